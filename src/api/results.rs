@@ -282,7 +282,6 @@ impl Results {
             replay: Box::new(|setting, seed| {
                 Some(crate::results::command::replay(self.path()?, &self.manifest, Some(setting), seed))
             }),
-            assumed_delays: self.assumed_delays(),
             screen: anstream::adapter::strip_str(&screen).to_string(),
         }
     }

@@ -270,14 +270,15 @@ impl Campaign {
         let judgements = self.evaluate(&kept);
         let evidence = self.evidence(&aggregate).map_err(|error| error.to_string())?;
         let mut notice_kinds = NoticeKinds::default();
-        let unrecovered =
-            advice::warnings(&evidence).into_iter().map(|text| notice_kinds.tag(NoticeKind::Unrecovered, text));
-        let of_samples = sample::verdicts::notices(&self.loaded, &self.expectations, &judgements);
-        let notices =
-            [of_samples, notices::sweep::of_settings(&self.loaded, &aggregate)?, unrecovered.collect()].concat();
+        let unrecovered = advice::warnings(&evidence);
         let contenders = Contender::all(&self.loaded, self.seeds.0)?;
         let frontier = Frontier::ranked(&contenders, &evidence, self.rank_by.as_ref());
-        let advice = Advice::new(contenders, evidence, self.questions(), self.sampling, &self.trial());
+        let mut advice = Advice::new(contenders, evidence, self.questions(), self.sampling, &self.trial());
+        let of_samples = sample::verdicts::notices(&self.loaded, &self.expectations, &judgements);
+        let mut notices =
+            Vec::from_iter(of_samples.into_iter().map(|text| notice_kinds.tag(NoticeKind::Untested, text)));
+        notices.extend(notices::sweep::of_settings(&self.loaded, &aggregate, &mut advice, &mut notice_kinds)?);
+        notices.extend(unrecovered.into_iter().map(|text| notice_kinds.tag(NoticeKind::Unrecovered, text)));
         Ok(Results { folded: aggregate, kept, judgements, frontier, advice, notices, notice_kinds })
     }
 

@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 
 use crate::campaign::Campaign;
 use crate::campaign::aggregate::Aggregate;
-use crate::campaign::notices::kind::{NoticeKind, NoticeKinds, topic};
+use crate::campaign::notices::kind::{NoticeKind, NoticeKinds, Weight, topic};
+use crate::kernel::sort;
 use crate::measure::wording::{count, counted, list};
 
 /// The most notices about only some settings that a sweep lists.
@@ -18,6 +19,8 @@ pub(super) struct SettingNotices {
     pub own: Vec<Vec<String>>,
     /// The kinds of the notices in `own`.
     pub kinds: NoticeKinds,
+    /// The settings that the answer names.
+    chosen: Vec<usize>,
     groups: Vec<Group>,
     /// The place of each key in `groups`.
     places: BTreeMap<GroupKey, usize>,
@@ -25,8 +28,9 @@ pub(super) struct SettingNotices {
 
 /// Notices that say the same, perhaps with other numbers.
 struct Group {
-    /// The first of them.
+    /// The first of them, or the first of a chosen setting.
     text: String,
+    is_of_chosen: bool,
     settings: Vec<usize>,
     /// Whether the others have other numbers.
     varies: bool,
@@ -46,11 +50,12 @@ fn group_keys(notices: &[String], kinds: &NoticeKinds) -> Vec<GroupKey> {
 impl SettingNotices {
     /// # Errors
     /// The numbers of the runs cannot be read.
-    pub fn of(campaign: &Campaign, aggregate: &Aggregate) -> Result<SettingNotices, String> {
+    pub fn of(campaign: &Campaign, aggregate: &Aggregate, chosen: Vec<usize>) -> Result<SettingNotices, String> {
         let settings = campaign.loaded.settings.len();
         let mut all = SettingNotices {
             own: vec![Vec::new(); settings],
             kinds: campaign.loaded.notice_kinds.clone(),
+            chosen,
             groups: Vec::new(),
             places: BTreeMap::new(),
         };
@@ -83,11 +88,20 @@ impl SettingNotices {
     fn add(&mut self, setting: usize, key: GroupKey, text: &str, is_of_a_run: bool) {
         let at = *self.places.entry(key).or_insert_with(|| {
             let runs = is_of_a_run.then_some(0);
-            self.groups.push(Group { text: text.into(), settings: Vec::new(), varies: false, runs });
+            self.groups.push(Group {
+                text: text.into(),
+                is_of_chosen: false,
+                settings: Vec::new(),
+                varies: false,
+                runs,
+            });
             self.groups.len() - 1
         });
         let group = &mut self.groups[at];
         (group.varies, group.runs) = (group.varies || group.text != text, group.runs.map(|runs| runs + 1));
+        if !group.is_of_chosen && self.chosen.contains(&setting) {
+            (group.text, group.is_of_chosen) = (text.into(), true);
+        }
         if group.settings.last() != Some(&setting) {
             group.settings.push(setting);
             self.own[setting].push(text.into());
@@ -100,17 +114,22 @@ impl SettingNotices {
         let is_common = |group: &&Group| group.settings.len() == names.len();
         let is_own = |text: &&String| self.places.contains_key(&(text.to_string(), 0));
         let mut listed: Vec<String> = general.iter().filter(|text| !is_own(text)).cloned().collect();
-        let (common, others): (Vec<&Group>, Vec<&Group>) = self.groups.iter().partition(is_common);
-        listed.extend(
-            common
-                .into_iter()
-                .chain(others.iter().copied().take(LISTED_MAX))
-                .map(|one| self.kinds.tag(self.kinds.of(&one.text), one.said(names, runs))),
-        );
-        let more = others.len().saturating_sub(LISTED_MAX);
-        listed.extend((more > 0).then(|| {
-            format!("{} about single settings: see `settings` in summary.json", counted(more, "more notice"))
+        let (common, mut others): (Vec<&Group>, Vec<&Group>) = self.groups.iter().partition(is_common);
+        let kind = |group: &Group| match self.kinds.of(&group.text) {
+            kind if self.chosen.is_empty() || group.is_of_chosen || kind.weight() != Weight::Weakens => kind,
+            _ => NoticeKind::OfOtherSettings,
+        };
+        sort::by_key(&mut others, |group| kind(group).weight() as u8);
+        let more = others.split_off(others.len().min(LISTED_MAX));
+        let mut said =
+            Vec::from_iter(common.into_iter().chain(others).map(|group| (kind(group), group.said(names, runs))));
+        said.extend(more.first().map(|heaviest| {
+            (
+                kind(heaviest),
+                format!("{} about single settings: see `settings` in summary.json", counted(more.len(), "more notice")),
+            )
         }));
+        listed.extend(said.into_iter().map(|(kind, text)| self.kinds.tag(kind, text)));
         listed
     }
 }
@@ -124,7 +143,7 @@ impl Group {
         let of: usize = self.settings.iter().map(|setting| runs[*setting]).sum();
         let some = self.runs.filter(|runs| *runs < of);
         parts.extend(some.map(|runs| format!("{} of {}", count(runs as u64), counted(of, "run"))));
-        parts.extend(self.varies.then(|| "one of several such notes".to_string()));
+        parts.extend(self.varies.then(|| "the numbers vary".to_string()));
         if parts.is_empty() { self.text.clone() } else { format!("{} ({})", self.text, parts.join("; ")) }
     }
 }

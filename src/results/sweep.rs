@@ -136,7 +136,7 @@ impl Sweep<'_> {
     fn values(&self, shown: &[Query]) -> Result<SummaryOfSweep, String> {
         let (loaded, Results { folded: aggregate, kept, judgements, frontier, advice, notices, notice_kinds }) =
             (&self.campaign.loaded, self.results);
-        let mut own = SettingNotices::of(self.campaign, aggregate)?;
+        let mut own = SettingNotices::of(self.campaign, aggregate, advice.chosen())?;
         own.kinds.copy(notice_kinds, notices);
         let settings = loaded.settings.iter().zip(self.replication).zip(&advice.contenders).zip(&own.own);
         let settings = settings.map(|(((one, of), contender), notices)| SettingOfSweep {

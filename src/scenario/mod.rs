@@ -340,7 +340,10 @@ fn expand(
             if paths::get(&combination.tree, "measure.bucket").is_none() {
                 spec.measure.bucket = needs::bucket(&spec);
             }
-            store.iter().flat_map(|store| store.gaps_of_scenario(&spec)).for_each(|gap| rules.notice(gap));
+            store
+                .iter()
+                .flat_map(|store| store.gaps_of_scenario(&spec))
+                .for_each(|gap| rules.notice_of_kind(crate::cluster::notice::NoticeKind::Gap, &gap));
             files.read(&mut spec, &combination.tree, source, cx);
             // Traces bring clients of their own.
             rules::check_sessions(&spec, &combination.tree, cx);

@@ -3,6 +3,7 @@
 //! The views of a run or a sweep get its stored results and nothing else, so they cannot disagree.
 
 mod cases;
+mod caveats;
 mod changes;
 pub(crate) mod check;
 pub(crate) mod ci;

@@ -155,14 +155,6 @@ fn sign(verdict: Verdict) -> (&'static str, &'static str) {
     }
 }
 
-/// A line if latencies rest on any of these delays, and one for the default of one storage worker.
-fn assumptions(out: &mut String, paths: &[String], one_worker: bool, width: usize) {
-    super::assumed_delays(paths, 2).inspect(|text| paragraph(out, "  ", 4, text, width, YELLOW));
-    if one_worker {
-        paragraph(out, "  ", 4, super::ONE_WORKER, width, YELLOW);
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -9,6 +9,7 @@ mod compare;
 mod completions;
 mod drills;
 mod examples;
+mod first_lines;
 mod fit;
 mod front_door;
 mod gates;

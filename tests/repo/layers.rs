@@ -261,7 +261,8 @@ const STORED: &[&str] = &[
 #[test]
 fn the_views_of_runs_and_sweeps_get_only_stored_results() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/view");
-    let mut files = vec![root.join("terminal.rs"), root.join("cases.rs"), root.join("headline.rs")];
+    let mut files =
+        vec![root.join("terminal.rs"), root.join("cases.rs"), root.join("headline.rs"), root.join("caveats.rs")];
     files
         .extend(["terminal", "cases", "page", "figures"].iter().flat_map(|folder| rust_files_below(root.join(folder))));
     // `nines` makes no runs.

@@ -11,7 +11,7 @@ use super::bounds::{Reading, are_guaranteed_zeros, subject};
 use super::cases;
 use super::estimate::SEEDS_MIN;
 use super::evidence::{Evidence, Sample};
-use super::harms::worse_than_seen;
+use super::harms::few_seeds;
 use super::load_limit::{LoadLimit, load_limits};
 use super::ranking::{RankBy, Ranking};
 use super::trial::Trial;
@@ -25,7 +25,7 @@ record! {
     #[derive(Clone, PartialEq, Debug)]
     #[non_exhaustive]
     pub struct Answer {
-        /// The answer in one sentence. If a setting meets the bounds, it ends with how rare a problem the runs could miss.
+        /// The answer in one sentence.
         pub statement: String,
         /// The number of the first setting that meets all bounds; one for each load if the load varies. Empty if none meets
         /// them, or if only the load varies.
@@ -39,7 +39,7 @@ record! {
         pub notes: Vec<String>,
         /// In a sweep over load, between which loads the bounds break.
         pub load_limits: Vec<LoadLimit> [Later],
-        /// What may make the answer too good, such as runs that end before a fault has recovered.
+        /// What may make the answer too good, such as few seeds, or runs that end before a fault has recovered.
         pub warnings: Vec<String> [Later],
     }
 }
@@ -171,7 +171,7 @@ pub(super) fn answer(
     let of_setting =
         |samples| of_runs().filter(move |bound| applies(samples, *bound)).map(move |bound| measured(samples, bound));
     let runs = meeting.flat_map(|samples| of_setting(samples)).min();
-    answer.statement.extend(runs.map(|runs| format!("; {}", worse_than_seen(runs))));
+    answer.warnings.extend(runs.and_then(few_seeds));
     answer
 }
 

@@ -29,15 +29,17 @@ pub(super) fn share_verdicts(contenders: &[Contender], fits: &mut [SettingFit]) 
             (fit.fit, !fit.is_unconfirmed(), violated, std::cmp::Reverse(**setting))
         };
         let worst = *settings.iter().max_by_key(says_more).expect("a candidate has a setting");
-        let SettingFit { fit, text, unconfirmed, .. } = fits[worst].clone();
+        let SettingFit { fit, text, first_reason, unconfirmed, .. } = fits[worst].clone();
         let others = settings.iter().filter(|setting| fits[**setting].fit == Fit::Fails).count().saturating_sub(1);
         let others = if others > 0 { format!(" and {others} more") } else { String::new() };
         let case = contenders[worst].case.as_ref().map_or("", |case| &case.label);
-        let text = match text.is_empty() || fits[worst].is_unconfirmed() {
+        let in_case = |text: String| match text.is_empty() || fits[worst].is_unconfirmed() {
             true => text,
             false => format!("{case}{others}: {text}"),
         };
+        let (text, first_reason) = (in_case(text), first_reason.map(in_case));
         for setting in settings {
+            fits[setting].first_reason.clone_from(&first_reason);
             fits[setting].unconfirmed = unconfirmed;
             (fits[setting].name, fits[setting].fit, fits[setting].text) = (own.name.clone(), fit, text.clone());
         }

@@ -87,7 +87,12 @@ pub fn unseen(runs: usize) -> f64 {
     exact(0.0, runs as f64).1
 }
 
-/// What every verdict from so many runs must admit.
+/// The caveat of a verdict from so many runs, if they are few.
+pub(crate) fn few_seeds(runs: usize) -> Option<String> {
+    (runs < 20).then(|| format!("Only {}: rare problems may be missed", counted(runs, "seed")))
+}
+
+/// How rare a problem so many runs could miss.
 pub fn worse_than_seen(runs: usize) -> String {
     let (basis, one_in) = (counted(runs, "run"), (1.0 / unseen(runs)).round() as u64);
     format!("based on {basis}, a problem in under 1 run of {} could be missed", count(one_in))

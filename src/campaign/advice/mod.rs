@@ -51,6 +51,16 @@ pub struct Advice {
 }
 
 impl Advice {
+    /// The settings that the answer names, with all their cases.
+    pub(crate) fn chosen(&self) -> Vec<usize> {
+        let Some(answer) = &self.answer else { return Vec::new() };
+        cases::candidates(&self.contenders)
+            .into_iter()
+            .filter(|cases| cases.iter().any(|case| answer.best.contains(case)))
+            .flatten()
+            .collect()
+    }
+
     /// From runs that were sampled by a rule, and are judged in this trial.
     pub(crate) fn new(
         contenders: Vec<Contender>,

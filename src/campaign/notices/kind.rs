@@ -1,15 +1,20 @@
 //! How the kinds of notices are stored, and which notices count as the same.
 
-pub(crate) use crate::cluster::notice::{NoticeKind, NoticeKinds};
+pub(crate) use crate::cluster::notice::{NoticeKind, NoticeKinds, Weight};
 use crate::encoding::{Encoded, Json, Mismatch, Named};
 
-const KEYS: [(NoticeKind, &str); 6] = [
+const KEYS: [(NoticeKind, &str); 11] = [
     (NoticeKind::Unrecovered, "unrecovered"),
     (NoticeKind::Saturated, "saturated"),
     (NoticeKind::IneffectiveFaults, "ineffective_faults"),
     (NoticeKind::RoughRecovery, "rough_recovery"),
     (NoticeKind::Skipped, "skipped"),
     (NoticeKind::PartialQuorum, "partial_quorum"),
+    (NoticeKind::Untested, "untested"),
+    (NoticeKind::FewIneffectiveFaults, "few_ineffective_faults"),
+    (NoticeKind::Gap, "gap"),
+    (NoticeKind::OfOtherSettings, "of_other_settings"),
+    (NoticeKind::Remark, "remark"),
 ];
 
 /// The notices of each kind. A kind that only a later version knows is read as [`NoticeKind::Other`].
@@ -46,7 +51,7 @@ impl Encoded for NoticeKinds {
 /// A key that is equal for notices that differ only in their numbers, or in the random faults that they list.
 pub(crate) fn topic(notice: &str, kinds: &NoticeKinds) -> String {
     match kinds.of(notice) {
-        NoticeKind::IneffectiveFaults => String::new(),
+        NoticeKind::IneffectiveFaults | NoticeKind::FewIneffectiveFaults => String::new(),
         _ => notice.replace(|c: char| c.is_ascii_digit() || c == ',' || c == '.', ""),
     }
 }

@@ -13,7 +13,7 @@ use crate::scenario::spec::Store;
 use crate::workload::config::{Arrival, GroupConfig, OperationKind};
 
 /// From this share of their time on, disks and links make requests wait long.
-pub(super) const STRAINED: f64 = 0.8;
+pub(crate) const STRAINED: f64 = 0.8;
 
 /// What can be too busy, with the metric of the busiest one.
 pub(crate) const RESOURCES: [(Metric, &str); 4] = [
@@ -45,14 +45,15 @@ pub(crate) fn after(config: &RunConfig, measured: &Measured, kinds: &mut NoticeK
         Some(("the busiest link".into(), measured.value(&Metric::NetworkUtilization, scope).number()?))
     });
     let stalls = config.groups.iter().zip(0..).filter_map(|(group, id)| hidden_stall(group, GroupId(id), measured));
+    let idle = Vec::from_iter(idle_groups(config, measured).map(|text| kinds.tag(NoticeKind::Untested, text)));
     disk.into_iter()
         .chain(cpu)
         .chain(link)
         .chain(full_coordinators(config, measured))
         .chain(stand_in_load(config, measured))
         .chain(stalls)
-        .chain(idle_groups(config, measured))
-        .chain(Store::gaps_of_run(config, measured))
+        .chain(idle)
+        .chain(Store::gaps_of_run(config, measured).into_iter().map(|text| kinds.tag(NoticeKind::Gap, text)))
         .collect()
 }
 

@@ -1,21 +1,33 @@
 //! Notices about all runs of a sweep: overload, and changes of membership that did not complete.
 
+use super::kind::{NoticeKind, NoticeKinds};
 use super::load::{QUEUEING, RESOURCES, STRAINED, percent};
-use crate::campaign::aggregate::{Aggregate, Numbers};
+use crate::campaign::advice::Advice;
+use crate::campaign::advice::answer::{Fit, SettingFit};
+use crate::campaign::advice::cases::candidates;
+use crate::campaign::aggregate::Aggregate;
 use crate::measure::Metric;
 use crate::scenario::sweep::describe;
 use crate::scenario::{Loaded, Setting};
 
-/// A notice about overload names the setting where it was worst.
+/// A notice about overload names the setting where it was worst. The answer gets a warning about its own.
 ///
 /// # Errors
 /// Numbers that lie outside of memory cannot be read.
-pub(crate) fn of_settings(loaded: &Loaded, aggregate: &Aggregate) -> Result<Vec<String>, String> {
+pub(crate) fn of_settings(
+    loaded: &Loaded,
+    aggregate: &Aggregate,
+    advice: &mut Advice,
+    kinds: &mut NoticeKinds,
+) -> Result<Vec<String>, String> {
+    let greatest = |runs: &Vec<Option<f64>>| runs.iter().flatten().copied().fold(0.0, f64::max);
     let shares = aggregate.some_columns(&RESOURCES, |row, (metric, _)| row.number(metric))?;
-    let notice = |(shares, (_, what)): (Numbers, (Metric, &str))| {
-        let most = shares.iter().map(|of_setting| of_setting.iter().flatten().copied().fold(0.0, f64::max));
+    let shares: Vec<Vec<f64>> = shares.iter().map(|settings| settings.iter().map(greatest).collect()).collect();
+    warn_of_busy_choice(advice, &shares);
+    let kind = if advice.chosen().is_empty() { NoticeKind::Saturated } else { NoticeKind::OfOtherSettings };
+    let notice = |(shares, (_, what)): (Vec<f64>, (Metric, &str))| {
         let strained: Vec<(f64, &Setting)> =
-            most.zip(&loaded.settings).filter(|(share, _)| *share >= STRAINED).collect();
+            shares.into_iter().zip(&loaded.settings).filter(|(share, _)| *share >= STRAINED).collect();
         let (share, worst) = strained.iter().max_by(|a, b| a.0.total_cmp(&b.0))?;
         let setting =
             if worst.values.is_empty() { String::new() } else { format!(" with {}", describe(&worst.values)) };
@@ -25,9 +37,40 @@ pub(crate) fn of_settings(loaded: &Loaded, aggregate: &Aggregate) -> Result<Vec<
         };
         Some(format!("the busiest {what} was in use {} of the time{setting}{others}: {QUEUEING}", percent(*share)))
     };
+    let mut notices =
+        Vec::from_iter(shares.into_iter().zip(RESOURCES).filter_map(notice).map(|text| kinds.tag(kind, text)));
     // The table of cases says it of each.
     let incomplete = if loaded.base.has_cases() { None } else { incomplete_changes(aggregate)? };
-    Ok(shares.into_iter().zip(RESOURCES).filter_map(notice).chain(incomplete).collect())
+    notices.extend(incomplete.map(|text| kinds.tag(NoticeKind::Untested, text)));
+    Ok(notices)
+}
+
+/// `shares` has the utilization by resource, then by setting.
+fn warn_of_busy_choice(Advice { answer, contenders, .. }: &mut Advice, shares: &[Vec<f64>]) {
+    let Some(answer) = answer else { return };
+    // Each case has the strain of its candidate's worst.
+    let mut strains = vec![None; contenders.len()];
+    for cases in candidates(contenders) {
+        let worst = |shares: &Vec<f64>| cases.iter().filter_map(|case| shares.get(*case).copied()).fold(0.0, f64::max);
+        let strain =
+            shares.iter().map(worst).zip(RESOURCES.map(|(_, what)| what)).find(|(share, _)| *share >= STRAINED);
+        cases.iter().for_each(|case| strains[*case] = strain);
+    }
+    let warning = |best: &SettingFit| {
+        let (share, what) = strains[best.setting]?;
+        let mut others = answer
+            .settings
+            .iter()
+            .filter(|one| one.fit != Fit::Fails && contenders[one.setting].load == contenders[best.setting].load);
+        let relief = match others.find(|one| strains[one.setting].is_none()) {
+            Some(one) => format!("the first under {} is {}", percent(STRAINED), one.name),
+            None => format!("no setting that may meet the bounds is under {}", percent(STRAINED)),
+        };
+        Some(format!("with {} the busiest {what} is {} busy; {relief}", best.name, percent(share)))
+    };
+    let warnings =
+        Vec::from_iter(answer.settings.iter().filter(|one| answer.best.contains(&one.setting)).filter_map(warning));
+    answer.warnings.splice(..0, warnings);
 }
 
 fn incomplete_changes(aggregate: &Aggregate) -> Result<Option<String>, String> {

@@ -18,8 +18,42 @@ pub enum NoticeKind {
     Skipped,
     /// Two quorums need not have a replica in common.
     PartialQuorum,
-    /// A notice that is always shown as it is.
+    /// A notice that nobody has classified.
     Other,
+    /// Something that the scenario asks for did not happen, or could not be measured.
+    Untested,
+    /// A few of many faults affected nothing, as is usual for random ones.
+    FewIneffectiveFaults,
+    /// The run has reached a known difference between the model and its store.
+    Gap,
+    /// It concerns only settings other than those that the answer names.
+    OfOtherSettings,
+    /// It says how the scenario was understood.
+    Remark,
+}
+
+/// What a notice does to the answer, which decides where it stands.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum Weight {
+    /// It stands in the first lines.
+    Voids,
+    /// It stands directly below the answer.
+    Weakens,
+    /// It stands in the details.
+    Informs,
+}
+
+impl NoticeKind {
+    /// A notice weakens the answer unless it is known to be harmless.
+    pub fn weight(self) -> Weight {
+        use NoticeKind::*;
+        match self {
+            Untested | IneffectiveFaults => Weight::Voids,
+            Unrecovered | Saturated | RoughRecovery | FewIneffectiveFaults | Gap | Other => Weight::Weakens,
+            Skipped | PartialQuorum | OfOtherSettings | Remark => Weight::Informs,
+        }
+    }
 }
 
 /// The kind that each notice was given where it was made. Released types hold notices as lists of texts, so the kinds

@@ -21,9 +21,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::campaign::Status;
 use crate::campaign::advice::estimate::SEEDS_MIN;
-use crate::campaign::advice::harms::worse_than_seen;
+use crate::campaign::advice::harms::few_seeds;
 use crate::encoding::{keyed, record};
-use crate::measure::wording::{capitalized, counted, list};
+use crate::measure::wording::{counted, list};
 use setting::Comparison;
 pub(crate) use side::Side;
 use side::StoredSetting;
@@ -184,13 +184,14 @@ impl Changes {
     pub(crate) fn caveat(&self) -> Option<String> {
         let has_outlier = self.rows.iter().any(|row| row.verdict == ChangeVerdict::Undecided && row.replay.is_some());
         let more = if has_outlier { " More seeds may decide." } else { "" };
-        (!self.rows.is_empty()).then(|| match self.seeds.0 {
+        let caveat = match self.seeds.0 {
             _ if self.are_identical() => "With other seeds the runs may differ.".into(),
             ..SEEDS_MIN => {
                 format!("A verdict on numbers needs {SEEDS_MIN} seeds on both sides, and rare harms need 80.")
             }
-            seeds => format!("{}.{more}", capitalized(&worse_than_seen(seeds))),
-        })
+            seeds => few_seeds(seeds).map_or(more.trim_start().into(), |few| format!("{few}.{more}")),
+        };
+        (!self.rows.is_empty() && !caveat.is_empty()).then_some(caveat)
     }
 
     /// Compares the old results with the new.

@@ -6,8 +6,9 @@ use crate::campaign::harms::CheckHarmKind;
 use crate::measure::wording::{count, counted};
 use crate::results::summary::{Summary, SummaryOfRun, SummaryOfSweep};
 use crate::view::cases::{CaseSheet, Selection};
+use crate::view::caveats::Caveats;
+use crate::view::headline;
 use crate::view::terminal::grid::Grids;
-use crate::view::{ONE_WORKER, assumed_delays, headline};
 
 /// All that is said of some results.
 pub(crate) struct Report<'a> {
@@ -16,7 +17,6 @@ pub(crate) struct Report<'a> {
     pub summary: &'a Summary,
     /// Whether `choose` has made them. Its status goes by its answer, whatever other settings violate.
     pub is_choice: bool,
-    pub assumed_delays: Vec<String>,
     /// The text for a terminal, without styles.
     pub screen: String,
     /// Gives the command that repeats the run of a setting and a seed, if the results are stored.
@@ -44,18 +44,19 @@ impl Report<'_> {
             page.paragraph(&answer.statement);
             page.list(answer.bounds.iter().map(|bound| &bound.text));
         }
-        let (finding, one_worker) = match self.summary {
-            Summary::Run(run) => (headline::of_run(run), run.assumes_one_worker),
-            Summary::Sweep(sweep) => (headline::of_sweep(sweep), sweep.assumes_one_worker),
+        let (finding, caveats) = match self.summary {
+            Summary::Run(run) => (headline::of_run(run), Caveats::of_run(run)),
+            Summary::Sweep(sweep) => (headline::of_sweep(sweep), Caveats::of_sweep(sweep)),
         };
         if !self.is_choice && !finding.is_empty() {
             page.paragraph(&finding);
         }
+        page.list(caveats.weighty());
         if !self.is_choice || self.status == Status::Failed {
             page.problems(&cases);
         }
         let selection = if self.is_choice { Selection::WorstOfTheAnswer } else { Selection::Worst };
-        let mut notes = match sweep.and_then(|sweep| CaseSheet::of(sweep, selection, usize::MAX)) {
+        let notes = match sweep.and_then(|sweep| CaseSheet::of(sweep, selection, usize::MAX)) {
             Some(sheet) => {
                 let header = [
                     "case",
@@ -80,9 +81,7 @@ impl Report<'_> {
                 None => self.harms().into_iter().map(|(_, text)| text).collect(),
             },
         };
-        notes.extend(one_worker.then(|| ONE_WORKER.into()));
-        notes.splice(..0, answer.iter().flat_map(|answer| answer.warnings.clone()));
-        page.list(notes.into_iter().chain(assumed_delays(&self.assumed_delays, 3)));
+        page.list(notes);
         page.collapsible("Numbers and notes", |page| page.code(&self.screen));
         page.finish()
     }

@@ -6,9 +6,8 @@ use super::common::{failing, series, tail_latency, window_words, with_interval};
 use super::metric::scale_of;
 use super::settings::{Setting, Settings};
 use super::units::NumericAxis;
-use crate::campaign::advice::answer::{Bound, Fit};
+use crate::campaign::advice::answer::Bound;
 use crate::campaign::advice::estimate::SEEDS_MIN;
-use crate::campaign::advice::harms::worse_than_seen;
 use crate::kernel::sort;
 use crate::measure::metrics::Unit;
 use crate::measure::wording::{limit, share};
@@ -96,10 +95,6 @@ pub fn curve(settings: &Settings) -> Option<Figure> {
         Some(Shade { from: place(first.within)?, to: place(first.beyond)?, label: "breaks here".into() })
     });
     let mut notes: Vec<String> = limits.iter().take(2 * MOST_LINES).map(|one| format!("{}.", one.text)).collect();
-    let caveat = settings.list.iter().filter_map(|one| one.fit.as_ref()).filter(|fit| fit.fit == Fit::Meets);
-    notes.extend(
-        caveat.map(|fit| fit.seeds).min().map(|seeds| format!("Where a bound is met, {}.", worse_than_seen(seeds))),
-    );
     let title = match limits.first().filter(|_| all.len() == 1) {
         Some(first) => {
             notes.remove(0);

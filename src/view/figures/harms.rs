@@ -76,8 +76,7 @@ fn zeros<'a>(settings: &[&'a Setting], kinds: &[HarmKind], zero: Zero) -> Vec<&'
 /// What the zeros without a guarantee rule out, by the one with the fewest runs.
 pub fn zero_note(settings: &[&Setting], kinds: &[HarmKind]) -> Option<String> {
     let zero = zeros(settings, kinds, Zero::NoneSeen).into_iter().min_by_key(|harm| harm.runs)?;
-    let (runs, most) = (counted(zero.runs, "run"), share(zero.high));
-    Some(format!("None seen is no guarantee: after {runs}, up to {most} of runs may still have some."))
+    Some(format!("None seen in {} is no guarantee.", counted(zero.runs, "run")))
 }
 
 /// What a guaranteed zero rests on, if there is one.

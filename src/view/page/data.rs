@@ -11,6 +11,7 @@ use crate::results::reader::{Results, RunFiles, SweepFiles, Table};
 use crate::results::summary::SummaryOfSweep;
 use crate::scenario::sweep::written_name;
 use crate::view::cases::{CaseSheet, Selection};
+use crate::view::caveats::Caveats;
 use crate::view::{ONE_WORKER, assumed_delays, headline};
 
 /// The data of a page.
@@ -30,6 +31,7 @@ fn of_run(run: &RunFiles) -> Json {
         "name": run.values.scenario,
         "title": format!("run of seed {}", run.values.seed),
         "about": run.values.about,
+        "notices": notices(Caveats::of_run(&run.values)),
         "headline": headline::of_run(&run.values),
         "one_worker": run.values.assumes_one_worker.then_some(ONE_WORKER),
         "assumed_delays": assumed_delays(&run.values.assumed_delays, usize::MAX),
@@ -51,6 +53,7 @@ fn of_sweep(sweep: &SweepFiles) -> Result<Json, StoredError> {
         "one_worker": sweep.values.assumes_one_worker.then_some(ONE_WORKER),
         "has_step_expectations": sweep.values.has_step_expectations,
         "assumed_delays": assumed_delays(&sweep.values.assumed_delays(), usize::MAX),
+        "notices": notices(Caveats::of_sweep(&sweep.values)),
         "cases": cases(&sweep.values, sweep.origin.is_choice()),
         "manifest": sweep.origin.encode(),
         "scenario": sweep.scenario,
@@ -66,6 +69,11 @@ fn of_sweep(sweep: &SweepFiles) -> Result<Json, StoredError> {
     data["tables"]["staleness"] = table("staleness.csv", &sweep.staleness)?;
     data["tables"]["differences"] = table("differences.csv", &sweep.differences)?;
     Ok(data)
+}
+
+fn notices(Caveats { voiding, warnings, weakening, informing, .. }: Caveats) -> Json {
+    let warnings = [voiding, warnings].concat();
+    json!({ "warnings": warnings, "weakening": weakening, "informing": informing })
 }
 
 /// The table of cases in the words of the terminal, and all its rows if it leaves any out.

@@ -47,10 +47,12 @@ function header(sweep) {
     el("p", { class: "kind" }, DATA.cases && sweep.axes.some((axis) => axis.cases && axis.name === "drill") ? "Drills" : isSweep ? "Sweep" : "Run", !(DATA.cases && isUntested) && el("span", { class: `status ${word}`, title: meaning }, isUntested ? meaning : `${sign} ${word}${sweep && sweep.answer && word === "violated" && manifest.sampling?.rule !== "choice" ? " in single runs" : ""}`)),
     el("h1", {}, DATA.name),
     DATA.headline && el("p", { id: "headline" }, DATA.headline),
+    DATA.notices.warnings.map((text) => el("p", { class: "warning" }, withCode(`Warning: ${text}.`))),
     DATA.about && el("p", { class: "lead" }, DATA.about),
     el("dl", { class: "facts" }, facts),
     DATA.assumed_delays && el("p", { class: "warning", id: "assumed-delays" }, `${DATA.assumed_delays}.`),
     DATA.one_worker && el("p", { class: "warning", id: "one-worker" }, DATA.one_worker),
+    DATA.notices.weakening.length > 0 && el("ul", { class: "notices" }, DATA.notices.weakening.map((text) => el("li", {}, withCode(text)))),
     DATA.omissions && el("p", { class: "hint", id: "omissions" }, DATA.omissions),
   ]);
 }
@@ -68,9 +70,8 @@ function wrongTiles(sweep) {
     const bad = all.filter((one) => one.total > 0).sort((a, b) => b.fraction - a.fraction);
     const one = bad[0] || all.reduce((least, other) => (other.runs < least.runs ? other : least));
     const whose = sweep.settings.length < 2 ? "" : choice || bad.length ? `with ${sweep.name(one.setting)}` : "with every setting";
-    const isCertain = one.runs < 2 || all.every(({ setting }) => sweep.total(setting, kind).note === GUARANTEED);
     const runs = one.runs < 2 ? "" : bad.length ? `in ${plain(one.runs_with)} of ${plain(one.runs)} runs` : `in ${plain(one.runs)} runs`;
-    const more = bad.length > 1 ? `; ${plain(bad.length - 1)} other ${bad.length > 2 ? "settings" : "setting"} had some` : bad.length || isCertain ? "" : `; up to ${percent(Number(one.high.toPrecision(3)))} of runs may still have some`;
+    const more = bad.length > 1 ? `; ${plain(bad.length - 1)} other ${bad.length > 2 ? "settings" : "setting"} had some` : "";
     const share = bad.length ? percent(Number(one.fraction.toPrecision(3))) : "";
     return tileOf(HARMS[kind].toLowerCase(), one.total, "plain", [`${share} ${whose}`.trim(), runs].filter(Boolean).join(", ") + more, metric);
   };
@@ -118,7 +119,7 @@ function takeAway(sweep, chooser) {
     const isSaid = sweep.answer && figure && figure.querySelector("h3").textContent === sweep.answer.statement;
     if (!figure && !sweep.answer && !sweep.frontier && !(summary.harms || []).length) return null;
     return section("summary", sweep.answer ? "Answer" : "Summary", sweep.answer && !isSaid && el("p", { class: "statement" }, sweep.answer.statement),
-      sweep.answer && sweep.answer.warnings.map((text) => el("p", { class: "warning" }, `Warning: ${text}.`)), figure,
+      figure,
       wrongTiles(sweep), sweep.answer && answerDetails(sweep, chip), sweep.frontier && frontierDetails(sweep, chip));
   }
   const { metrics } = summary;
@@ -199,16 +200,13 @@ function expectations(sweep) {
   return simpleTable("Expectations", ["", "expectation (assertion)", "value", ...(sweep ? ["setting"] : []), ...(hasWhy ? ["reason"] : [])], rows);
 }
 
-/** Skipped combinations have a list of their own. */
-const toldNotices = () => summary.notices.filter((notice) => !(summary.skipped?.length && notice.startsWith("skipped ")));
-
 function verdicts(sweep) {
   const { properties = [], faults = [], steps = [], skipped = [] } = summary;
   const block = (title, head, rows) => rows.length > 0 && [el("h3", {}, title), simpleTable(title, head, rows)];
   const seconds = (ms) => (isNumber(ms) ? `${plain(ms / 1000)} s` : NOTHING);
   const text = (value) => (value === undefined || value === null ? "" : typeof value === "object" ? JSON.stringify(value) : String(value));
   const columns = ["step", "outcome", "values", "latency_ms", "coordinator", "stale", "broken"].filter((name) => steps.some((step) => step[name] !== undefined));
-  const told = DATA.cases ? [] : toldNotices();
+  const told = DATA.cases ? [] : DATA.notices.informing;
   const isAwaited = faults.some((one) => one.recovered_ms !== undefined);
   return section("verdicts", "Verdicts", expectations(sweep),
     block("Properties", ["", "property", "violations", "asserted", "remark"], properties.map((one) =>
@@ -349,8 +347,8 @@ function sources() {
 /** Whole runs of cases differ in their length, so the sections that compare settings would mislead. */
 function ofCases(sweep) {
   const { answer } = sweep;
-  const above = [answer && [el("p", { class: "statement" }, answer.statement), answer.warnings.map((text) => el("p", { class: "warning" }, `Warning: ${text}.`))], !answer && violations(sweep)];
-  const [results, assumptions] = caseSections(above, leading("drills"), toldNotices());
+  const above = [answer && el("p", { class: "statement" }, answer.statement), !answer && violations(sweep)];
+  const [results, assumptions] = caseSections(above, leading("drills"), DATA.notices.informing);
   const fits = answer && section("candidates", "Settings", answerDetails(sweep, (number) => sweep.name(sweep.get(number))));
   return [results, assumptions, fits, (summary.expect.length > 0 || summary.skipped.length > 0) && verdicts(sweep), sources()].filter(Boolean);
 }

@@ -24,7 +24,13 @@ pub(super) fn sign(fit: Fit) -> (&'static str, &'static str) {
     }
 }
 
-/// The statement with its warnings, the numbers of the setting to take, then the settings by verdict.
+pub(super) fn statement(out: &mut String, answer: &Answer, is_choice: bool, width: usize) {
+    let (color, mark) = sign(answer.settings.first().map_or(Fit::Undecided, |first| first.fit));
+    let begins = if is_choice { format!("{color}{mark}{RESET} ") } else { "  ".into() };
+    paragraph(out, &begins, 2, &answer.statement, width, BOLD);
+}
+
+/// The numbers of the setting to take, then the settings by verdict.
 pub(super) fn answer(
     out: &mut String,
     sweep: &SummaryOfSweep,
@@ -33,13 +39,7 @@ pub(super) fn answer(
     verbosity: Verbosity,
     width: usize,
 ) {
-    let (color, mark) = sign(answer.settings.first().map_or(Fit::Undecided, |first| first.fit));
-    let begins = if is_choice { format!("{color}{mark}{RESET} ") } else { "  ".into() };
-    paragraph(out, &begins, 2, &answer.statement, width, BOLD);
-    answer.warnings.iter().for_each(|text| paragraph(out, &format!("  {YELLOW}!{RESET} "), 4, text, width, YELLOW));
-    for limit in
-        answer.load_limits.iter().filter(|limit| !answer.statement.starts_with(&limit.text)).take(verbosity.of(5))
-    {
+    for limit in answer.load_limits.iter().filter(|limit| answer.statement != limit.text).take(verbosity.of(5)) {
         paragraph(out, &format!("  {GREEN}▸{RESET} "), 4, &limit.text, width, "");
     }
     let firsts: Vec<usize> = sweep.cases.iter().filter_map(|table| Some(table.rows.first()?.setting)).collect();
@@ -66,7 +66,14 @@ pub(super) fn answer(
             (!answer.order.is_empty()).then(|| format!("{} by {}", counted(listed.len(), "setting"), answer.order));
         let needs_seeds = answer.best.is_empty() && answer.with(Fit::Undecided).any(|one| !has_gap(&one));
         let more = needs_seeds.then(|| "more seeds (--budget) may decide, and reuse these runs".to_string());
-        let notes: Vec<String> = order.into_iter().chain(answer.notes.iter().cloned()).chain(more).collect();
+        let missed = answer
+            .with(Fit::Meets)
+            .map(|one| one.seeds)
+            .min()
+            .filter(|_| verbosity == Verbosity::Details)
+            .map(worse_than_seen);
+        let notes: Vec<String> =
+            order.into_iter().chain(answer.notes.iter().cloned()).chain(more).chain(missed).collect();
         paragraph(out, "  ", 2, &notes.join("; "), width, DIM);
     }
     out.push_str(if listed.is_empty() { "" } else { "\n" });
@@ -171,7 +178,7 @@ pub(super) fn precision(out: &mut String, precision: &Precision, width: usize) {
         _ if short.is_empty() => {
             let mut all = precision.settings.iter().flat_map(|setting| &setting.latencies);
             let place = if all.all(|one| one.window == BEFORE) { " before the first fault" } else { "" };
-            format!("the headline latencies{place} are known to within {target}; {}", worse_than_seen(seeds))
+            format!("the headline latencies{place} are known to within {target}")
         }
         (Some((failed, metric)), _) => {
             format!("no precision{which}: {} of the operations failed, so {metric} is no time", share(failed))

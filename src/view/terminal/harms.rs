@@ -9,8 +9,7 @@ use crate::measure::metrics::MetricOp;
 use crate::measure::wording::{brief, count, counted, interval, share};
 use crate::results::summary::SummaryOfSweep;
 
-/// What the first lines of a screen do not say of the harms: the worst settings, unless a grid shows them, the causes,
-/// and what a zero is worth.
+/// What the first lines of a screen do not say of the harms: the worst settings, unless a grid shows them, and the causes.
 pub(super) fn briefly(out: &mut String, sweep: &SummaryOfSweep, has_grid: bool, width: usize) {
     let mut lines: Vec<String> = Vec::new();
     for kind in HarmKind::ALL.into_iter().filter(|_| !has_grid && sweep.settings.len() > 1) {
@@ -19,14 +18,6 @@ pub(super) fn briefly(out: &mut String, sweep: &SummaryOfSweep, has_grid: bool, 
     }
     // Sums over settings that compete would be nobody's numbers.
     lines.extend(causes(sweep, sweep.settings.len() == 1));
-    let zeros = sweep.harms.iter().filter(|harm| harm.total == 0 && !is_guaranteed(harm, sweep));
-    lines.extend(zeros.min_by_key(|harm| harm.runs).filter(|harm| harm.runs > 1).map(|harm| {
-        format!(
-            "Based on {}, a problem that occurs in under {} of runs could be missed.",
-            counted(harm.runs, "seed"),
-            share(harm.high)
-        )
-    }));
     out.push_str(if lines.is_empty() { "" } else { "\n" });
     lines.iter().for_each(|line| paragraph(out, "  ", 2, line, width, ""));
 }

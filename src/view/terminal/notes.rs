@@ -1,35 +1,56 @@
-//! Which notices the screen of a sweep has. The details have the others too.
+//! Where the notices of a run or a sweep stand on its screen.
 
-use super::Verbosity;
 use super::grid::Grids;
+use super::{DIM, RESET, Verbosity, YELLOW, notices, paragraph};
 use crate::campaign::notices::kind::NoticeKind;
 use crate::measure::wording::counted;
 use crate::results::summary::SummaryOfSweep;
+use crate::view::caveats::Caveats;
 
-pub(super) fn of_sweep(sweep: &SummaryOfSweep, grids: Option<&Grids<'_>>, verbosity: Verbosity) -> Vec<String> {
-    // The table of cases says of each how far it has recovered.
-    let is_said = |notice: &&String| {
-        sweep.has_cases() && sweep.notice_kinds.of(notice) == NoticeKind::Unrecovered
-            || sweep.answer.iter().any(|answer| answer.warnings.contains(notice))
-    };
-    let all = sweep.notices.iter().filter(|notice| !is_said(notice));
-    match verbosity {
-        Verbosity::Details => all.cloned().collect(),
-        // The table and its sentences leave little of a screen.
-        Verbosity::Answer if sweep.has_cases() => joined(all.filter(|notice| can_change_the_answer(notice, sweep)))
-            .into_iter()
-            .chain(skipped(sweep, grids))
-            .collect(),
-        Verbosity::Answer => {
-            all.filter(|notice| can_change_the_answer(notice, sweep)).cloned().chain(skipped(sweep, grids)).collect()
-        }
+/// A list of notices ends once it has so many lines, which leaves the screen room for its numbers.
+const LINES_MAX: usize = 4;
+
+/// Writes what voids the answer.
+pub(super) fn voiding(out: &mut String, caveats: &Caveats, verbosity: Verbosity, width: usize) {
+    list(out, &caveats.voiding, YELLOW, verbosity, width);
+}
+
+/// Writes what weakens the answer.
+pub(super) fn weakening(out: &mut String, caveats: &Caveats, verbosity: Verbosity, width: usize) {
+    list(out, &caveats.warnings, YELLOW, Verbosity::Details, width);
+    list(out, &caveats.assumed, "", Verbosity::Details, width);
+    list(out, &caveats.weakening, "", verbosity, width);
+}
+
+/// Writes what only informs: in the details, or if there is nothing else to say.
+pub(super) fn informing(out: &mut String, caveats: &Caveats, verbosity: Verbosity, width: usize) {
+    if verbosity == Verbosity::Details || caveats.weighty().chain(&caveats.informing).count() == 1 {
+        notices(out, "\n", caveats.informing.iter(), width);
     }
 }
 
-/// A notice stays unless it is known to be harmless. Skipped combinations get one note together, and the stale reads
-/// of partial quorums are on the screen.
-fn can_change_the_answer(notice: &str, sweep: &SummaryOfSweep) -> bool {
-    !matches!(sweep.notice_kinds.of(notice), NoticeKind::Skipped | NoticeKind::PartialQuorum)
+fn list(out: &mut String, all: &[String], style: &str, verbosity: Verbosity, width: usize) {
+    let (start, mark) = (out.len(), format!("  {YELLOW}!{RESET} "));
+    for (at, text) in all.iter().enumerate() {
+        if out[start..].lines().count() >= verbosity.of(LINES_MAX) && at + 1 < all.len() {
+            let more = format!("{} with --details", counted(all.len() - at, "more such notice"));
+            return paragraph(out, &mark, 4, &more, width, DIM);
+        }
+        paragraph(out, &mark, 4, text, width, style);
+    }
+}
+
+/// The caveats of a sweep with its skipped combinations, which get one notice together on a screen.
+pub(super) fn of_sweep(sweep: &SummaryOfSweep, grids: Option<&Grids<'_>>, verbosity: Verbosity) -> Caveats {
+    let (mut caveats, kinds) = (Caveats::of_sweep(sweep), &sweep.notice_kinds);
+    if verbosity == Verbosity::Details {
+        caveats.informing.extend(sweep.notices.iter().filter(|text| kinds.of(text) == NoticeKind::Skipped).cloned());
+    } else {
+        // The stale reads of partial quorums are on the screen, and so is the verdict on other settings.
+        caveats.informing.retain(|text| kinds.of(text) == NoticeKind::Remark);
+        caveats.weakening.splice(..0, skipped(sweep, grids));
+    }
+    caveats
 }
 
 /// Nobody expects a grid to have an R or W above N.
@@ -41,18 +62,4 @@ fn skipped(sweep: &SummaryOfSweep, grids: Option<&Grids<'_>>) -> Option<String> 
         0 => format!("skipped {values}: {}", first.because),
         more => format!("skipped {values}: {}; and {}", first.because, counted(more, "more combination")),
     })
-}
-
-/// Notices, with those that follow each other and begin with the same words before a colon as one.
-fn joined<'a>(notices: impl Iterator<Item = &'a String>) -> Vec<String> {
-    let mut all: Vec<String> = Vec::new();
-    for notice in notices {
-        match (notice.split_once(": "), all.last_mut()) {
-            (Some((subject, rest)), Some(last)) if last.starts_with(&format!("{subject}: ")) => {
-                last.push_str(&format!(" • {rest}"));
-            }
-            _ => all.push(notice.clone()),
-        }
-    }
-    all
 }

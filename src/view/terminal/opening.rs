@@ -13,7 +13,6 @@ pub(super) fn of_run(out: &mut String, run: &SummaryOfRun, width: usize) {
     let steps = run.steps.iter().filter_map(|step| step.held).map(of_step);
     let verdicts: Vec<Verdict> = steps.chain(run.expect.iter().map(|one| one.held)).collect();
     lines(out, &subject, verdict(run.status, &verdicts), &headline::of_run(run), width);
-    about(out, &run.about, width);
 }
 
 pub(super) fn of_sweep(out: &mut String, sweep: &SummaryOfSweep, width: usize) {
@@ -24,10 +23,6 @@ pub(super) fn of_sweep(out: &mut String, sweep: &SummaryOfSweep, width: usize) {
         2.. if !sweep.has_cases() => format!("{}, {}, {seeds}", sweep.scenario, counted(runs().len(), "setting")),
         _ => format!("{}, {seeds}", sweep.scenario),
     };
-    // The answer follows, which says what settings meet the bounds.
-    if sweep.answer.is_some() && sweep.status != Status::Failed {
-        return paragraph(out, "", 0, &format!("{subject}:"), width, "");
-    }
     let expectations = sweep.expect.chunk_by(|a, b| a.expectation == b.expectation);
     let verdicts: Vec<Verdict> = expectations.filter_map(|all| all.iter().map(|one| one.held).max()).collect();
     let verdict = match (sweep.status, sweep.violated_steps.len()) {
@@ -39,12 +34,23 @@ pub(super) fn of_sweep(out: &mut String, sweep: &SummaryOfSweep, width: usize) {
         (status, _) => verdict(status, &verdicts),
     };
     match (verdict, headline::of_sweep(sweep)) {
+        // The answer follows, which says what settings meet the bounds.
+        (None, _) if sweep.answer.is_some() => paragraph(out, "", 0, &format!("{subject}:"), width, ""),
+        (Some((verdict, text)), _) if sweep.answer.is_some() => {
+            let is_partial =
+                matches!(sweep.status, Status::Violated | Status::Inconclusive) && sweep.violated_steps.is_empty();
+            lines(
+                out,
+                &subject,
+                Some((verdict, text + if is_partial { " in at least one setting" } else { "" })),
+                "",
+                width,
+            );
+        }
         // The legend of the table of cases names the seeds.
         (None, worst) if !sweep.cases.is_empty() => paragraph(out, "", 0, &worst, width, BOLD),
         (verdict, finding) => lines(out, &subject, verdict, &finding, width),
     }
-    about(out, &sweep.about, width);
-    out.push('\n');
 }
 
 fn of_step(held: bool) -> Verdict {
@@ -83,7 +89,7 @@ fn lines(out: &mut String, subject: &str, verdict: Option<(Verdict, String)>, fi
     }
 }
 
-fn about(out: &mut String, text: &str, width: usize) {
+pub(super) fn about(out: &mut String, text: &str, width: usize) {
     if !text.is_empty() {
         paragraph(out, "", 0, text, width, DIM);
     }

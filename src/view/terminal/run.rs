@@ -6,16 +6,14 @@ use std::fmt::Write;
 use super::facts::facts;
 use super::operations::operations;
 use super::phases::phases;
-use super::{
-    BOLD, DIM, GREEN, NOTHING_TESTED, RED, RESET, Verbosity, YELLOW, assumptions, called, notices, opening, paragraph,
-    sign,
-};
+use super::{BOLD, DIM, GREEN, NOTHING_TESTED, RED, RESET, Verbosity, YELLOW, called, notes, opening, paragraph, sign};
 use crate::check::Verdict;
 use crate::check::expectation::shown;
 use crate::measure::metrics::Unit;
 use crate::measure::wording::{brief, counted, duration, list, times};
 use crate::results::summary::expectation_kind::ExpectationKind;
 use crate::results::summary::{ExpectationOfRun, PropertyOutcome, StepOutcome, SummaryOfRun, Value};
+use crate::view::caveats::Caveats;
 
 /// The most steps of one outcome that a screen lists.
 const LISTED_MAX: usize = 10;
@@ -23,7 +21,11 @@ const LISTED_MAX: usize = 10;
 /// One run in so many columns.
 pub fn run(run: &SummaryOfRun, verbosity: Verbosity, width: usize) -> String {
     let (mut out, is_detailed) = (String::new(), verbosity == Verbosity::Details);
+    let caveats = Caveats::of_run(run);
     opening::of_run(&mut out, run, width);
+    notes::voiding(&mut out, &caveats, verbosity, width);
+    opening::about(&mut out, &run.about, width);
+    notes::weakening(&mut out, &caveats, verbosity, width);
     if is_detailed {
         size(&mut out, run, width);
     }
@@ -32,9 +34,6 @@ pub fn run(run: &SummaryOfRun, verbosity: Verbosity, width: usize) -> String {
             operations(&mut out, overview, width);
         }
         phases(&mut out, run, overview, verbosity, width);
-        if overview.sessions > 0 && overview.sample == 1 {
-            assumptions(&mut out, &run.assumed_delays, run.assumes_one_worker, width);
-        }
     } else {
         paragraph(&mut out, "\n  ", 2, "Results of this format have their latencies only on the page.", width, DIM);
     }
@@ -47,8 +46,8 @@ pub fn run(run: &SummaryOfRun, verbosity: Verbosity, width: usize) -> String {
     steps(&mut out, &run.steps, verbosity, width);
     expectations(&mut out, run, width);
     unasserted(&mut out, &run.properties, width);
-    notices(&mut out, "\n", run.notices.iter(), width);
-    let more = if is_detailed { "" } else { "  --details prints all tables and faults\n" };
+    notes::informing(&mut out, &caveats, verbosity, width);
+    let more = if is_detailed { "" } else { "  --details prints all tables, faults and notes\n" };
     let _ = writeln!(out, "\n{DIM}{more}digest {}{RESET}", run.digest);
     out
 }
@@ -123,6 +122,7 @@ fn said(judgement: &ExpectationOfRun, properties: &[PropertyOutcome]) -> (String
         },
         (Verdict::Broken, ExpectationKind::Breaks(name)) => (format!("{name}: expected a violation"), because.clone()),
         (Verdict::Held, ExpectationKind::ALL_HOLD) => ("all properties hold".into(), String::new()),
+        (Verdict::Held, ExpectationKind::Holds(name)) => (name.into(), String::new()),
         (Verdict::Held, ExpectationKind::Breaks(name)) => (format!("{name}: violated, as expected"), String::new()),
         (Verdict::Held, ..) => {
             (text.clone(), judgement.value.map_or(String::new(), |value| seen(value, judgement.unit)))

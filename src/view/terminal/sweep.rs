@@ -5,32 +5,32 @@ use std::fmt::Write;
 
 use super::grid::Grids;
 use super::{
-    DIM, GREEN, NOTHING_TESTED, RED, RESET, Title, Verbosity, answer, assumptions, called, cases, harms, head, notes,
-    notices, opening, paragraph, settings, sign,
+    DIM, GREEN, NOTHING_TESTED, RED, RESET, Title, Verbosity, answer, called, cases, harms, head, notes, opening,
+    paragraph, settings, sign,
 };
+use crate::campaign::Status;
 use crate::campaign::advice::answer::{Answer, Fit};
 use crate::campaign::advice::frontier::Frontier;
 use crate::check::Verdict;
 use crate::measure::wording::counted;
 use crate::results::summary::expectation_kind::ExpectationKind;
 use crate::results::summary::{ExpectationOfSweep, SummaryOfSweep, ViolatedStep};
+use crate::view::caveats::Caveats;
 
 /// A sweep in so many columns. It `is_choice` if `choose` has made it.
 pub fn sweep(sweep: &SummaryOfSweep, is_choice: bool, verbosity: Verbosity, width: usize) -> String {
     let (mut out, has_cases) = (String::new(), sweep.has_cases());
     let is_detailed = verbosity == Verbosity::Details;
-    if !is_choice {
-        opening::of_sweep(&mut out, sweep, width);
-    }
-    sweep.answer.iter().for_each(|found| answer::answer(&mut out, sweep, found, is_choice, verbosity, width));
+    let is_plain = !is_choice && !has_cases;
+    // A precision needs the intervals of the table.
+    let grids = Grids::of(sweep, width).filter(|_| is_plain && sweep.precision.is_none());
+    let caveats = notes::of_sweep(sweep, grids.as_ref(), verbosity);
+    first_lines(&mut out, sweep, &caveats, is_choice, verbosity, width);
     if is_choice && (is_detailed || sweep.answer.is_none()) {
         size_of_choice(&mut out, sweep, width);
     }
     sweep.precision.iter().for_each(|reached| answer::precision(&mut out, reached, width));
     cases::cases(&mut out, sweep, is_choice, verbosity, width);
-    let is_plain = !is_choice && !has_cases;
-    // A precision needs the intervals of the table.
-    let grids = Grids::of(sweep, width).filter(|_| is_plain && sweep.precision.is_none());
     let has_table = is_detailed
         || sweep.columns.iter().any(|column| column.asked)
         || is_plain && grids.is_none() && !sweep.columns.is_empty();
@@ -45,7 +45,6 @@ pub fn sweep(sweep: &SummaryOfSweep, is_choice: bool, verbosity: Verbosity, widt
     if is_choice && !is_detailed {
         out.truncate(out.trim_end_matches('\n').len() + 1);
     }
-    assumptions(&mut out, &sweep.assumed_delays(), sweep.assumes_one_worker, width);
     if is_detailed {
         harms::in_detail(&mut out, sweep, width);
     } else if is_plain {
@@ -62,20 +61,42 @@ pub fn sweep(sweep: &SummaryOfSweep, is_choice: bool, verbosity: Verbosity, widt
         };
         let expectations = sweep.expect.chunk_by(|a, b| a.expectation == b.expectation);
         expectations.for_each(|all| expectation(&mut out, all, sweep, verbosity, width));
-        // In a grid nearly every setting is on the frontier, since each step of R or W buys something.
-        let frontier = sweep.frontier.iter().filter(|_| is_detailed || grids.is_none());
-        frontier.for_each(|frontier| compared(&mut out, frontier, verbosity, width));
+        let frontier = sweep.frontier.iter().filter(|_| is_detailed);
+        frontier.for_each(|frontier| compared(&mut out, frontier, width));
     }
     // Sections that are left out leave their empty lines.
     let mut out = format!("{}\n", out.trim_end_matches('\n')).replace("\n\n\n", "\n\n");
-    let gap = if is_detailed || !is_choice && !sweep.expect.is_empty() { "\n" } else { "" };
-    notices(&mut out, gap, notes::of_sweep(sweep, grids.as_ref(), verbosity).iter(), width);
+    notes::informing(&mut out, &caveats, verbosity, width);
     if verbosity == Verbosity::Answer
         && (is_choice || grids.is_some() || sweep.frontier.as_ref().is_some_and(|frontier| frontier.conclusive))
     {
         let _ = writeln!(out, "\n  {DIM}--details prints all settings, tables and reasons{RESET}");
     }
     out
+}
+
+/// The verdict, the answer, and what bears on them.
+fn first_lines(
+    out: &mut String,
+    sweep: &SummaryOfSweep,
+    caveats: &Caveats,
+    is_choice: bool,
+    verbosity: Verbosity,
+    width: usize,
+) {
+    if !is_choice || sweep.status == Status::Failed {
+        opening::of_sweep(out, sweep, width);
+    }
+    sweep.answer.iter().for_each(|found| answer::statement(out, found, is_choice, width));
+    notes::voiding(out, caveats, verbosity, width);
+    if !is_choice && sweep.answer.is_none() {
+        opening::about(out, &sweep.about, width);
+    }
+    notes::weakening(out, caveats, verbosity, width);
+    match &sweep.answer {
+        Some(found) => answer::answer(out, sweep, found, is_choice, verbosity, width),
+        None => out.push('\n'),
+    }
 }
 
 fn size_of_choice(out: &mut String, sweep: &SummaryOfSweep, width: usize) {
@@ -98,22 +119,12 @@ fn violated_steps(out: &mut String, steps: &[ViolatedStep], verbosity: Verbosity
     }
 }
 
-/// The frontier, and in detail why settings are or are not on it.
-fn compared(out: &mut String, frontier: &Frontier, verbosity: Verbosity, width: usize) {
+/// The frontier, and why settings are or are not on it.
+fn compared(out: &mut String, frontier: &Frontier, width: usize) {
     out.push('\n');
     let (color, style) = if frontier.conclusive { (GREEN, "") } else { (DIM, DIM) };
-    for statement in frontier.statements.iter().take(verbosity.of(3)) {
+    for statement in &frontier.statements {
         paragraph(out, &format!("  {color}▸{RESET} "), 4, statement, width, style);
-    }
-    if verbosity == Verbosity::Answer {
-        if frontier.statements.len() > 3 {
-            let _ = writeln!(
-                out,
-                "  {color}▸{RESET} {DIM}{}{RESET}",
-                counted(frontier.statements.len() as u64 - 3, "more frontier")
-            );
-        }
-        return;
     }
     let texts = frontier.dominated.iter().map(|one| &one.text).chain(frontier.trade_offs.iter().map(|one| &one.text));
     texts.for_each(|text| paragraph(out, &format!("  {DIM}·{RESET} "), 4, text, width, ""));

@@ -12,7 +12,10 @@ pub(super) fn check(rules: &mut Rules<'_>) {
     let spec = rules.spec;
     for (number, step) in spec.script.iter().enumerate() {
         for (field, why) in voided(&spec.cluster, &step.action) {
-            rules.notice(&format!("{}.{field}", rules.steps[number]), why);
+            rules.cx.notice_of_kind(
+                crate::cluster::notice::NoticeKind::Untested,
+                &format!("{}.{field}: {why}", rules.steps[number]),
+            );
         }
         let mut parts = selectors(&step.action).into_iter().flat_map(|selector| &selector.0);
         if step.repeat.as_ref().is_some_and(|repeat| repeat.times > 1)

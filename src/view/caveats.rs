@@ -1,0 +1,79 @@
+//! The notices and assumptions of a run or a sweep, by what they do to its answer.
+
+use super::{ONE_WORKER, assumed_delays};
+use crate::campaign::Status;
+use crate::campaign::advice::answer::Fit;
+use crate::campaign::advice::harms::few_seeds;
+use crate::campaign::notices::kind::{NoticeKind, NoticeKinds, Weight};
+use crate::results::summary::{SummaryOfRun, SummaryOfSweep};
+
+/// The most assumed delays that are named.
+const DELAYS_MAX: usize = 2;
+
+/// In the order in which they stand.
+#[derive(Default)]
+pub(super) struct Caveats {
+    pub voiding: Vec<String>,
+    /// The warnings of the answer, or else that of too few seeds.
+    pub warnings: Vec<String>,
+    /// Gaps come last, since they are long and the same for many scenarios.
+    pub weakening: Vec<String>,
+    pub assumed: Vec<String>,
+    pub informing: Vec<String>,
+}
+
+impl Caveats {
+    pub fn of_run(run: &SummaryOfRun) -> Caveats {
+        let has_latencies = run.overview.as_ref().is_none_or(|overview| overview.sessions > 0 && overview.sample == 1);
+        let assumed = if has_latencies { assumed(&run.assumed_delays, run.assumes_one_worker) } else { Vec::new() };
+        Caveats { assumed, ..Caveats::weighed(run.notices.iter(), &run.notice_kinds) }
+    }
+
+    pub fn of_sweep(sweep: &SummaryOfSweep) -> Caveats {
+        let warnings =
+            Vec::from_iter(sweep.answer.iter().flat_map(|answer| answer.warnings.clone()).chain(too_few_seeds(sweep)));
+        let is_said = |notice: &&String| match sweep.notice_kinds.of(notice) {
+            // Views list these from `skipped`.
+            NoticeKind::Skipped => true,
+            // The table of cases says of each how far it has recovered.
+            NoticeKind::Unrecovered if sweep.has_cases() => true,
+            _ => warnings.contains(notice),
+        };
+        let weighed = Caveats::weighed(sweep.notices.iter().filter(|notice| !is_said(notice)), &sweep.notice_kinds);
+        Caveats { warnings, assumed: assumed(&sweep.assumed_delays(), sweep.assumes_one_worker), ..weighed }
+    }
+
+    fn weighed<'a>(notices: impl Iterator<Item = &'a String>, kinds: &NoticeKinds) -> Caveats {
+        let (gaps, others): (Vec<&String>, Vec<&String>) = notices.partition(|text| kinds.of(text) == NoticeKind::Gap);
+        let mut all = Caveats::default();
+        for notice in others.into_iter().chain(gaps) {
+            match kinds.of(notice).weight() {
+                Weight::Voids => all.voiding.push(notice.clone()),
+                Weight::Informs => all.informing.push(notice.clone()),
+                _ => all.weakening.push(notice.clone()),
+            }
+        }
+        all
+    }
+
+    /// All that bear on the answer.
+    pub fn weighty(&self) -> impl Iterator<Item = &String> {
+        [&self.voiding, &self.warnings, &self.weakening, &self.assumed].into_iter().flatten()
+    }
+}
+
+fn assumed(delays: &[String], has_one_worker: bool) -> Vec<String> {
+    assumed_delays(delays, DELAYS_MAX).into_iter().chain(has_one_worker.then(|| ONE_WORKER.into())).collect()
+}
+
+/// Where anything passed or was not seen. An answer that is met has this among its warnings, and the legend of cases
+/// names their seeds.
+fn too_few_seeds(sweep: &SummaryOfSweep) -> Option<String> {
+    let is_met = sweep.answer.iter().any(|answer| answer.with(Fit::Meets).next().is_some());
+    let unseen = sweep.harms.iter().filter(|harm| {
+        harm.total == 0 && sweep.settings.get(harm.setting).is_some_and(|one| !one.rules_out(harm.kind.in_catalogue()))
+    });
+    let has_passed = sweep.status == Status::Passed && !sweep.expect.is_empty() || sweep.precision.is_some();
+    let runs = unseen.map(|harm| harm.runs).chain(sweep.settings.iter().map(|one| one.runs).filter(|_| has_passed));
+    few_seeds(runs.min().filter(|runs| *runs > 1 && !is_met && !sweep.has_cases())?)
+}

@@ -11,6 +11,9 @@ use crate::results::summary::FaultOutcome;
 /// A panel: its axis, and the columns with the names of their lines.
 type Strip = (Axis, &'static [(&'static str, &'static str)]);
 
+/// All panels share a legend, so each name has a colour of its own, and lines without a name have another.
+const LEGEND: [&str; 3] = ["get", "put", "all operations"];
+
 const P99_OF_SUCCESSES: [(&str, &str); 2] = [("get.latency_ok.p99_ms", "get"), ("put.latency_ok.p99_ms", "put")];
 /// Earlier results have only these columns.
 const P99_OF_ALL: [(&str, &str); 2] = [("get.latency.p99_ms", "get"), ("put.latency.p99_ms", "put")];
@@ -23,7 +26,7 @@ fn strips(run: &RunFiles) -> Vec<Strip> {
     let percent = |label: &str, least, most| Axis { least, most, ..axis(label, Scale::Linear, Form::Percent) };
     let count = |label: &str| Axis { least: Some(0.0), ..axis(label, Scale::Linear, Form::Plain) };
     vec![
-        (count("Operations per second"), &[("ops.rate_per_s", "")]),
+        (count("Operations per second"), &[("ops.rate_per_s", "all operations")]),
         (axis(p99, Scale::Log, Form::Plain), p99_columns),
         (percent("Success rate", None, Some(1.0)), &[("get.success", "get"), ("put.success", "put")]),
         (percent("Stale reads", Some(0.0), None), &[("stale.fraction", "")]),
@@ -48,7 +51,8 @@ pub fn timeline(run: &RunFiles) -> Option<Figure> {
     }
     for (y, columns) in strips(run) {
         let mut drawn = Vec::new();
-        for (color, (column, name)) in columns.iter().enumerate() {
+        for (column, name) in columns {
+            let color = LEGEND.iter().position(|known| known == name).unwrap_or(LEGEND.len());
             let mut points: Vec<Point> = rows
                 .iter()
                 .filter_map(|row| {

@@ -10,7 +10,8 @@ use crate::kernel::ids::{GroupId, NodeId};
 use crate::measure::metrics::{MetricOp, OpClass, Stat, Unit};
 use crate::measure::{Measured, Metric, MetricValue, Scope};
 
-const STATS: [Stat; 4] = [Stat::P50, Stat::P99, Stat::P999, Stat::Max];
+/// Those of [`OperationRow::latencies_ms`].
+pub(crate) const STATS: [Stat; 4] = [Stat::P50, Stat::P99, Stat::P999, Stat::Max];
 
 record! {
     /// A run at a glance. Counts are of real operations, also where a sample of them was simulated.
@@ -221,6 +222,13 @@ fn are_apart(all: MetricValue, of_successes: MetricValue) -> bool {
         (MetricValue::AtLeast(_), MetricValue::Number(_)) => true,
         _ => false,
     }
+}
+
+/// Whether a share of so many operations exceeds another by a tenth, and by four standard errors.
+pub(crate) fn exceeds((share, of): (f64, f64), (other, of_other): (f64, f64)) -> bool {
+    let both = (share * of + other * of_other) / (of + of_other);
+    let variance = both * (1.0 - both) * (1.0 / of + 1.0 / of_other);
+    share > 1.1 * other && (share - other) * (share - other) > 16.0 * variance
 }
 
 fn requests(measured: &Measured) -> Named<u64> {

@@ -4,6 +4,10 @@
 
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
+mod apart;
+
+pub use apart::Place;
+
 use crate::campaign::Results;
 use crate::campaign::advice::answer::BoundFit;
 use crate::campaign::advice::axes::is_of_fits;
@@ -43,6 +47,8 @@ record! {
         pub limit: Option<f64> [Sparse],
         /// Whether `--show` asked for it.
         pub asked: bool [Sparse],
+        /// If it is there because settings or groups are furthest apart in this place. Since format 9.
+        pub apart: Option<Place> [Sparse],
         /// By setting.
         pub cells: Vec<Cell>,
     }
@@ -139,14 +145,18 @@ pub(super) fn columns(
         all.add(query, Average::of_runs(&query.metric), all.averaged(&query.metric, &numbers.collect()));
     }
     all.harms();
+    if !loaded.base.has_cases() {
+        all.columns.extend(apart::latencies(results)?);
+        all.columns.extend(apart::groups(results)?);
+    }
     // The pauses in the script of a fitted scenario are normal operation, so whole runs count.
     for stat in [Stat::P99, Stat::P50].into_iter().filter(|_| loaded.base.sweep.axes.iter().any(is_of_fits)) {
-        all.of_rows(&[MetricOp::Get, MetricOp::Put].map(|op| Metric::Latency(op, stat)), ALL)?;
+        all.latencies(&[MetricOp::Get, MetricOp::Put].map(|op| Metric::Latency(op, stat)), ALL)?;
     }
     // Beside a bound in a window, the same metric of whole runs would mostly repeat it with other last digits.
     let compared = latencies.metrics.iter().filter(|metric| latencies.window != ALL || !all.has(metric));
-    all.of_rows(&compared.cloned().collect::<Vec<_>>(), latencies.window)?;
-    all.of_rows(&[MetricOp::Get, MetricOp::Put].map(|op| Metric::Latency(op, Stat::P99)), latencies.window)?;
+    all.latencies(&compared.cloned().collect::<Vec<_>>(), latencies.window)?;
+    all.latencies(&[MetricOp::Get, MetricOp::Put].map(|op| Metric::Latency(op, Stat::P99)), latencies.window)?;
     if loaded.settings.iter().flat_map(|setting| &setting.spec.clients).any(|group| group.levels.is_some()) {
         let shares = Metric::all().into_iter().filter(|metric| matches!(metric, Metric::LevelShare(..)));
         all.of_rows(&Vec::from_iter(shares), ALL)?;
@@ -169,7 +179,7 @@ pub(super) fn tail_latencies(results: &Results) -> Result<Vec<Column>, String> {
     let is_known = |metric: &Metric| results.advice.pooled.iter().all(|own| pooled_in(own, window, metric).is_some());
     let highest = |op| STATS.into_iter().map(|stat| Metric::Latency(op, stat)).find(is_known);
     let mut tails = Columns { results, columns: Vec::new(), shown: Vec::new() };
-    tails.of_rows(&Vec::from_iter([MetricOp::Get, MetricOp::Put].into_iter().filter_map(highest)), window)?;
+    tails.latencies(&Vec::from_iter([MetricOp::Get, MetricOp::Put].into_iter().filter_map(highest)), window)?;
     Ok(tails.columns)
 }
 
@@ -271,6 +281,19 @@ impl Columns<'_> {
         Ok(())
     }
 
+    /// Adds percentiles of the successful operations, or with failures where the runs have no others.
+    fn latencies(&mut self, metrics: &[Metric], window: &str) -> Result<(), String> {
+        for metric in metrics {
+            let plain =
+                if let Metric::Latency(op, stat) = metric { Metric::LatencyOk(*op, *stat) } else { metric.clone() };
+            let is_known = self.results.advice.pooled.iter().any(|own| pooled_in(own, window, &plain).is_some());
+            if !self.shown.contains(&without_all(&in_window(metric, window))) {
+                self.of_rows(&[if is_known { plain } else { metric.clone() }], window)?;
+            }
+        }
+        Ok(())
+    }
+
     /// Pooled where the runs have stored enough latencies.
     fn cells(&self, metric: &Metric, window: &str) -> Result<(Average, Vec<Cell>), String> {
         let cell = |one: &Latency| match one.value.is_finite() {
@@ -351,7 +374,15 @@ impl Columns<'_> {
 
 fn column(query: &Query, average: Average, cells: Vec<Cell>) -> Column {
     let of = query.metric.to_string();
-    Column { narrowed: subject(query)[of.len()..].trim().into(), of, average, limit: None, asked: false, cells }
+    Column {
+        narrowed: subject(query)[of.len()..].trim().into(),
+        of,
+        average,
+        limit: None,
+        asked: false,
+        apart: None,
+        cells,
+    }
 }
 
 fn without_all(query: &Query) -> Query {

@@ -180,6 +180,7 @@ impl Sweep<'_> {
             columns: settings_table::columns(loaded, self.results, ranked, shown)?,
             tail_latencies: settings_table::tail_latencies(self.results)?,
             assumes_one_worker: loaded.assumes_one_worker,
+            is_sampled: aggregate.metrics().contains(&Metric::RunSample),
             cases: cases::tables(loaded, &advice.contenders, aggregate)?,
             totals: totals(aggregate)?,
             has_step_expectations: has_step_expectations(loaded),

@@ -316,9 +316,12 @@ pub(super) fn append_harms(rows: &mut [Vec<String>], harms: &[Harm]) {
 /// Appends the pooled percentiles that any row has: after the header, each row is of these latencies in this window.
 pub(super) fn append_pooled(rows: &mut [Vec<String>], of: &[(&[Latency], &str)]) {
     let Some((header, rows)) = rows.split_first_mut() else { return };
-    for op in OPS {
+    let with_failures = OPS.map(|op| (Some(op), STATS.map(|stat| op.latency(stat))));
+    let singles = OPS.into_iter().filter_map(|op| op.single());
+    let of_successes = singles.map(|op| (None, STATS.map(|stat| Metric::LatencyOk(op, stat))));
+    for (failing, metrics) in with_failures.into_iter().chain(of_successes) {
         let mut failed = vec![String::new(); rows.len()];
-        for metric in STATS.into_iter().rev().map(|stat| op.latency(stat)) {
+        for metric in metrics.into_iter().rev() {
             let found: Vec<_> = of.iter().map(|(latencies, window)| pooled_in(latencies, window, &metric)).collect();
             if found.iter().all(Option::is_none) {
                 continue;
@@ -330,7 +333,7 @@ pub(super) fn append_pooled(rows: &mut [Vec<String>], of: &[(&[Latency], &str)])
                 latency.inspect(|latency| *failed = estimate(latency.failed.fraction()));
             }
         }
-        if failed.iter().any(|share| !share.is_empty()) {
+        if let Some(op) = failing.filter(|_| failed.iter().any(|share| !share.is_empty())) {
             header.push(format!("{POOLED}{}.failed.fraction", op.word()));
             rows.iter_mut().zip(failed).for_each(|(row, share)| row.push(share));
         }

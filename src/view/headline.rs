@@ -1,6 +1,8 @@
 //! The sentences with which the screen, the page and the Markdown of a run or a sweep begin.
 
 use super::cases;
+use super::percentile::Percentile;
+use super::place::{place_words, window_words};
 use crate::campaign::advice::harms::{Harm, HarmKind};
 use crate::campaign::harms::{CheckHarmKind, LOST_IS_NOT_STALE};
 use crate::measure::Metric;
@@ -29,7 +31,13 @@ pub(super) fn of_run(run: &SummaryOfRun) -> String {
     let (failed, unfinished) = (failures.sum::<f64>(), of(Metric::Unfinished(MetricOp::Ops)).unwrap_or(0.0));
     sentences.extend((failed > 0.0).then(|| format!("{} failed.", of_all(failed))));
     sentences.extend((unfinished > 0.0).then(|| format!("{} never finished.", of_all(unfinished))));
-    absent.extend((operations > 0.0 && failed + unfinished == 0.0).then_some("failures"));
+    if operations > 0.0 && failed + unfinished == 0.0 {
+        // Metrics leave out what began in the warm-up, but the line of a fault counts it.
+        match run.faults.iter().any(|one| one.failures_begun_before > 0 || one.in_warmup && one.failures > Some(0)) {
+            true => sentences.push("Only operations of the warm-up failed.".into()),
+            false => absent.push("failures"),
+        }
+    }
     match (of(Metric::StaleReads), in_brackets(of(Metric::StaleFraction))) {
         (Some(0.0), _) => absent.extend(of(Metric::StaleFraction).map(|_| "stale reads")),
         (Some(stale), share) => sentences.push(format!("{}{share} {} stale.", counted(stale, "read"), was(stale))),
@@ -104,11 +112,15 @@ pub(super) fn of_sweep(sweep: &SummaryOfSweep) -> String {
     }
     let was_seen = |kind: &CheckHarmKind| sweep.totals.get(&kind.declaration().metric.column()).is_some();
     seen.extend(CheckHarmKind::others().filter(was_seen).map(|kind| kind.words().to_string()));
-    let first = match seen.join(", ").split_at_checked(1) {
-        Some((initial, rest)) => Some(format!("{}{rest}.", initial.to_uppercase())),
-        None => sweep.columns.iter().find_map(range),
-    };
-    Vec::from_iter(first.into_iter().chain(none_of(&absent, " seen"))).join(" ")
+    let harms = sentence(&seen.join(", "));
+    let apart = sweep.columns.iter().filter(|column| column.apart.is_some()).find_map(range);
+    let apart = apart.or_else(|| sweep.columns.iter().filter(|_| harms.is_none()).find_map(range));
+    let absent = none_of(&absent, if sweep.is_sampled { " seen in a sample" } else { " seen" });
+    Vec::from_iter([harms, apart, absent].into_iter().flatten()).join(" ")
+}
+
+fn sentence(words: &str) -> Option<String> {
+    words.split_at_checked(1).map(|(initial, rest)| format!("{}{rest}.", initial.to_uppercase()))
 }
 
 /// The least and the greatest value of a column, if they differ and each setting has one.
@@ -116,6 +128,28 @@ fn range(column: &Column) -> Option<String> {
     let values: Vec<f64> = column.cells.iter().map(|cell| cell.value).collect::<Option<_>>()?;
     let unit = Metric::from_path(&column.of)?.unit();
     let end = |pick: fn(f64, f64) -> f64| Some(quantity(values.iter().copied().reduce(pick)?, unit));
-    let (subject, least, most) = (format!("{} {}", column.of, column.narrowed), end(f64::min)?, end(f64::max)?);
-    (least != most).then(|| format!("{} ranges from {least} to {most}.", subject.trim_end()))
+    let (least, most) = end(f64::min).zip(end(f64::max)).filter(|(least, most)| least != most)?;
+    let Some(percentile) = Percentile::in_table(column) else {
+        let subject = format!("{} {}", column.of, column.narrowed);
+        return Some(format!("{} ranges from {least} to {most}.", subject.trim_end()));
+    };
+    let place = match (&column.apart, column.narrowed.strip_prefix("in ")) {
+        (Some(place), _) => place_words(place, "`").join(", "),
+        (None, Some(window)) if !window.contains(' ') => window_words(window),
+        _ => column.narrowed.clone(),
+    };
+    let noun = match percentile.op {
+        "get" => "read",
+        "put" => "write",
+        "ops" => "operation",
+        other => other,
+    };
+    let subject = match percentile {
+        Percentile { digits: "50", has_failures: false, is_median_of_runs: false, .. } => {
+            format!("median {noun} takes")
+        }
+        _ => format!("{} is", percentile.label(&format!(" of {noun}s"))),
+    };
+    let least = least.strip_suffix(" ms").filter(|_| most.ends_with(" ms")).unwrap_or(&least);
+    sentence(format!("{place}, the {subject} {least} to {most}").trim_start_matches(", "))
 }

@@ -16,6 +16,8 @@ pub(crate) mod import;
 pub(crate) mod nines;
 mod numbers;
 pub mod page;
+mod percentile;
+mod place;
 pub mod playback;
 #[cfg(feature = "cli")]
 pub mod predict;

@@ -116,7 +116,11 @@ fn screens_count_the_keys_that_stay_different() {
     let keys = agreed_counts(&place)["divergence"];
     assert!((240..=360).contains(&keys), "{keys}");
     place.exits("run a.json", 0, &[&format!("{keys} keys differed")]);
-    place.exits("sweep a.json --seeds 1..1", 0, &[&format!("replicas that stay different in all runs: {keys}")]);
+    place.exits(
+        "sweep a.json --seeds 1..1",
+        0,
+        &[&format!("{keys} keys differed between replicas at the end, over 1 run.")],
+    );
 }
 
 #[test]

@@ -1,6 +1,7 @@
 //! Each command, as its users meet it.
 
 mod advice;
+mod apart;
 mod check;
 mod check_plan;
 mod choose;

@@ -270,7 +270,9 @@ impl Latencies {
             found.metrics.extend(stat.map(|stat| op.latency(stat)));
             found.notes.extend(match stat {
                 Some(Stat::P999) => None,
-                Some(stat) => Some(format!("{} of {word}s is used: too few samples for P99.9", percentile(stat))),
+                Some(stat) => {
+                    Some(format!("{} of {word}s is used: single runs have too few samples for P99.9", percentile(stat)))
+                }
                 None => Some(format!("the latency of {word}s is not compared: too few samples in some runs")),
             });
         }

@@ -9,6 +9,7 @@ use super::evidence::{OPS, STATS};
 use crate::campaign::aggregate::{Aggregate, Distributions};
 use crate::campaign::pool::{Percentile, Times};
 use crate::check::expectation::Query;
+use crate::measure::Metric;
 
 /// A pooled percentile in milliseconds. Where failures reach it, or an end of an interval, that is infinite.
 #[derive(Clone, PartialEq, Debug)]
@@ -115,9 +116,11 @@ pub(super) fn of_setting(
     for population in
         all.populations().filter(|one| OPS.contains(&one.class()) && one.client.is_none() && !one.from_sent)
     {
-        let of =
-            |stat| Percentile::of(&Query { metric: population.class().latency(stat), narrow: population.narrow() });
-        percentiles.extend(STATS.into_iter().filter_map(of).filter(|percentile| !bounded.contains(percentile)));
+        let class = population.class();
+        let of_successes = STATS.into_iter().filter_map(|stat| Some(Metric::LatencyOk(class.single()?, stat)));
+        let metrics = STATS.into_iter().map(|stat| class.latency(stat)).chain(of_successes);
+        let of = |metric| Percentile::of(&Query { metric, narrow: population.narrow() });
+        percentiles.extend(metrics.filter_map(of).filter(|percentile| !bounded.contains(percentile)));
     }
     let mut estimator = Estimator::new(percentiles, all);
     for run in aggregate.runs_of(setting) {

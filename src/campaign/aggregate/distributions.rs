@@ -21,8 +21,8 @@ pub struct Distributions {
     pub unfinished: [u64; MetricOp::ALL.len()],
     /// The multi-gets that never ended.
     pub unfinished_multi_gets: u64,
-    /// Latencies in a window, of a group or from the sending: those with a bound, those before the first fault, those of
-    /// each group, and where regions are measured those during the faults, of all clients and of each region.
+    /// Latencies in a window, of a group or from the sending: those with a bound, those before, during and after
+    /// the faults, and those of each group and region.
     pub pools: BTreeMap<Population, Pool>,
 }
 

@@ -158,12 +158,12 @@ fn pools(
     groups: &[GroupCounts],
 ) -> BTreeMap<Population, Pool> {
     let asked = result.answers.keys().filter_map(Percentile::of).map(|percentile| percentile.population);
-    let mut places = vec![("before", None)];
-    if config.by_region {
-        let regions = config.region_names.iter().filter(|_| config.region_names.len() > 1);
-        places.push(("during", None));
-        places.extend(regions.map(|region| ("during", Some(format!("{REGION}{region}")))));
+    let mut places = vec![("before", None), ("during", None), ("after", None)];
+    if config.region_names.len() > 1 && (config.by_region || config.region_totals) {
+        let window = if config.by_region || config.has_faults() { "during" } else { "all" };
+        places.extend(config.region_names.iter().map(|region| (window, Some(format!("{REGION}{region}")))));
     }
+    places.extend(groups.iter().map(|group| ("during", Some(group.name.clone()))));
     places.extend(groups.iter().map(|group| (group.window.as_deref().unwrap_or("all"), Some(group.name.clone()))));
     let headline = places.into_iter().flat_map(|(window, client)| {
         let of = |op: OpClass| Population { client: client.clone(), ..Population::of(op, Some(window)) };

@@ -205,6 +205,8 @@ record! {
         pub tail_latencies: Vec<Column> [Sparse],
         /// Whether storage takes time and the scenario leaves `cluster.storage.workers` at 1. Since format 8.
         pub assumes_one_worker: bool [Sparse],
+        /// Whether any run simulated only a sample of its keys and operations. Since format 9.
+        pub is_sampled: bool [Sparse],
         /// If an axis has cases: their table for each candidate.
         pub cases: Vec<CaseTable> [Sparse],
         /// The failures by reason, the losses by cause and the rarer harms in all runs together, by the name of their

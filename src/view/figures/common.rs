@@ -9,7 +9,8 @@ use crate::plot::figure::{Axis, Form, Point, Scale, Series, SeriesStyle};
 use crate::results::reader::{Row, RunFiles};
 use crate::results::tables::POOLED;
 use crate::scenario::sweep::written_name;
-use crate::view::numbers::with_point;
+use crate::view::percentile::{Percentile, WITH_FAILURES};
+pub use crate::view::place::window_words;
 
 /// Kinds of dots that are told apart in one panel: as many as the palette has colours.
 pub const MOST_SERIES: usize = 7;
@@ -71,18 +72,22 @@ pub fn with_interval(row: &Row<'_>, column: &str) -> Option<Estimate> {
     Some((value, interval))
 }
 
-/// The column of the highest percentile of an operation's latency that as many settings have as any other: pooled, or
-/// in results before format 5 a median. A percentile that was asked for comes first.
-pub fn tail_latency(settings: &Settings, op: &str, window: &str) -> Option<String> {
+/// The highest percentile of an operation's latency that as many settings have as any other, or the one that was asked
+/// for. It is of successes unless it must be `with_failures`, or the results have no other.
+pub(super) fn tail<'a>(settings: &Settings, op: &'a str, window: &str, with_failures: bool) -> Option<Percentile<'a>> {
     let has = |setting: &Setting, column: &str| setting.medians(window).and_then(|row| row.number(column)).is_some();
-    let of = |prefix: &str| {
-        let quantiles = ["p50", "p99", "p999"].map(|quantile| settings.request.percentile.unwrap_or(quantile));
-        let columns = quantiles.map(|quantile| format!("{prefix}{op}.latency.{quantile}_ms"));
-        let counted =
-            columns.map(|column| (settings.list.iter().filter(|setting| has(setting, &column)).count(), column));
-        counted.into_iter().max_by_key(|(count, _)| *count).filter(|(count, _)| *count > 0).map(|(_, column)| column)
-    };
-    of(POOLED).or_else(|| of(""))
+    let quantiles = ["p50", "p99", "p999"].map(|quantile| settings.request.percentile.unwrap_or(quantile));
+    let mut kinds = Percentile::by_preference(op, "").into_iter().filter(|kind| kind.has_failures || !with_failures);
+    kinds.find_map(|kind| {
+        let all = quantiles.map(|quantile| Percentile { digits: &quantile[1..], ..kind });
+        let counted = all.map(|one| (settings.list.iter().filter(|setting| has(setting, &one.column())).count(), one));
+        counted.into_iter().max_by_key(|(count, _)| *count).filter(|(count, _)| *count > 0).map(|(_, one)| one)
+    })
+}
+
+/// The column of the [`tail`] with failures. Under overload, the successes alone would look fast.
+pub fn tail_latency(settings: &Settings, op: &str, window: &str) -> Option<String> {
+    tail(settings, op, window, true).map(Percentile::column)
 }
 
 /// The share of operations that failed, if they reach the pooled percentile in this column.
@@ -100,19 +105,13 @@ pub fn failing(settings: &Settings, window: &str, column: &str) -> Option<String
     });
     let failing: Vec<String> = failing.collect();
     let why = if window == "before" { format!("; {}", crate::view::IN_FLIGHT) } else { String::new() };
-    (!failing.is_empty())
-        .then(|| format!("Not drawn, because failures reach the {}: {}{why}.", metric_words(column), listed(&failing)))
-}
-
-/// A window within a sentence.
-pub fn window_words(window: &str) -> String {
-    match window {
-        "all" => "in the whole run".into(),
-        "before" => "before any fault".into(),
-        "during" => "during faults".into(),
-        "after" => "after the faults".into(),
-        name => format!("during {name:?}"),
-    }
+    (!failing.is_empty()).then(|| {
+        format!(
+            "Not drawn, because failures reach the {}: {}{why}.",
+            metric_words(column).replace(&format!(" {WITH_FAILURES}"), ""),
+            listed(&failing)
+        )
+    })
 }
 
 /// An axis over what is there.
@@ -152,11 +151,11 @@ pub fn metric_label(column: &str) -> String {
         word if OPERATIONS.contains(&word) => plural(word),
         other => other.to_string(),
     };
+    if let Some(percentile) = Percentile::in_file(column).filter(|_| unit == "ms") {
+        return format!("{} (ms)", percentile.label(&format!(" of {}", ops(percentile.op))));
+    }
     let words = match name.split('.').collect::<Vec<_>>()[..] {
-        [op, "latency", quantile] => match quantile.strip_prefix('p').filter(|digits| digits.parse::<u64>().is_ok()) {
-            Some(digits) => format!("P{} of {}", with_point(digits), ops(op)),
-            None => format!("{quantile} latency of {}", ops(op)),
-        },
+        [op, "latency", stat] => format!("{stat} latency of {}", ops(op)),
         [op, "success"] => format!("success rate of {}", ops(op)),
         [op, rate @ ("throughput" | "goodput")] => {
             format!("{rate} of {}", if op == "ops" { "successful operations".into() } else { ops(op) })

@@ -1,6 +1,6 @@
 //! The columns of a scorecard: read latency, write latency, staleness, failures, and whatever else has a bound.
 
-use super::common::{capital, failed_share, metric_words, tail_latency, window_words, with_interval};
+use super::common::{capital, failed_share, metric_words, tail, window_words, with_interval};
 use super::harms::{harm_text, pooled, share_text};
 use super::settings::{Setting, Settings};
 use crate::campaign::advice::answer::{Bound, BoundFit, Fit};
@@ -10,8 +10,10 @@ use crate::measure::Metric;
 use crate::measure::metrics::Unit;
 use crate::measure::wording::{beside, count, counted, limit, quantity};
 use crate::plot::scorecard::{Cell, Column, Verdict};
+use crate::results::settings_table::Column as StoredColumn;
 use crate::results::tables::POOLED;
-use crate::view::numbers::with_point;
+use crate::view::percentile::Percentile;
+use crate::view::place::place_words;
 
 /// What settings are compared by, whether or not it has a bound.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -104,15 +106,18 @@ pub fn all(settings: &Settings, drawn: &[&Setting]) -> Vec<Criterion> {
                 Topic::Harm(kind) => of_harm(drawn, kind),
             });
         }
+        // With bounds, the user has said what matters.
+        let columns = settings.files.values.columns.iter().filter(|_| bounds.is_empty());
+        criteria.extend(columns.filter_map(|column| of_place(drawn, column, topic)).take(1));
     }
     criteria.extend(bounded(None));
     criteria
 }
 
-/// `P99.9` or `mean`, from a column of latencies.
-fn statistic(column: &str) -> String {
+/// `P99.9 with failures` or `mean`, from the latency that a bound is on.
+fn statistic(column: &str, after: &str) -> String {
     let word = column.rsplit('.').next().unwrap_or(column).trim_end_matches("_ms");
-    word.strip_prefix('p').map_or(word.into(), |digits| format!("P{}", with_point(digits)))
+    Percentile::of_metric(column).map_or_else(|| format!("{word}{after}"), |percentile| percentile.label(after))
 }
 
 /// The value of a full bar. Latencies that are timeouts would leave no room for the others, so their bars are cut.
@@ -134,7 +139,8 @@ fn failing(failed: f64) -> Cell {
 
 fn of_latency(settings: &Settings, drawn: &[&Setting], op: &str, topic: Topic) -> Option<Criterion> {
     let window = settings.latency_window();
-    let metric = tail_latency(settings, op, window)?;
+    let percentile = tail(settings, op, window, false)?;
+    let metric = percentile.column();
     let cell = |setting: &&Setting| {
         let row = setting.medians(window)?;
         let Some((value, interval)) = with_interval(row, &metric) else {
@@ -143,10 +149,33 @@ fn of_latency(settings: &Settings, drawn: &[&Setting], op: &str, topic: Topic) -
         Some(Cell { value: Some(value), interval, text: quantity(value, Unit::Ms), ..Cell::default() })
     };
     let cells: Vec<Cell> = drawn.iter().map(|setting| cell(setting).unwrap_or_else(absent)).collect();
-    let details = vec![format!("{} {}", statistic(&metric), window_words(window))];
+    let details = vec![format!("{} {}", percentile.label(""), window_words(window))];
     let column = Column { title: topic.title(), details, bounds: Vec::new(), most: full_bar(&cells, None, Unit::Ms) };
-    let source = if metric.starts_with(POOLED) { Source::Pooled } else { Source::Medians };
+    let source = if percentile.is_median_of_runs { Source::Medians } else { Source::Pooled };
     Some(Criterion { column, cells, source, is_latency: true, complaint: String::new() })
+}
+
+/// A column of the screen, if it is on this topic and of the place where settings are furthest apart.
+fn of_place(drawn: &[&Setting], stored: &StoredColumn, topic: Topic) -> Option<Criterion> {
+    let place = place_words(stored.apart.as_ref()?, "\"").join(" ");
+    let (detail, unit) = match (topic, Percentile::in_table(stored)) {
+        (Topic::ReadLatency, Some(one @ Percentile { op: "get", .. }))
+        | (Topic::WriteLatency, Some(one @ Percentile { op: "put", .. })) => {
+            (format!("{} {place}", one.label("")), Unit::Ms)
+        }
+        (Topic::Harm(kind), _) if kind.key() == stored.of => (place, Unit::Fraction),
+        _ => return None,
+    };
+    let cell = |setting: &&Setting| {
+        let value = stored.cells.get(setting.number)?.value?;
+        let text = if let Topic::Harm(kind) = topic { harm_text(setting, kind, value) } else { quantity(value, unit) };
+        Some(Cell { value: Some(value), text, ..Cell::default() })
+    };
+    let cells: Vec<Cell> = drawn.iter().map(|setting| cell(setting).unwrap_or_else(absent)).collect();
+    // No bar is cut, since the difference is the point.
+    let most = full_bar(&cells, None, Unit::Ratio);
+    let column = Column { title: topic.title(), details: vec![detail], bounds: Vec::new(), most };
+    Some(Criterion { column, cells, source: Source::Pooled, is_latency: unit == Unit::Ms, complaint: String::new() })
 }
 
 /// Lost writes have a column only if there are any.
@@ -258,16 +287,16 @@ fn of_bound(drawn: &[&Setting], at: usize, bound: &Bound, topic: Option<Topic>) 
     let op = metric.split('.').next().unwrap_or_default();
     let (title, detail) = match topic {
         Some(topic @ Topic::WriteLatency) if op != "put" => {
-            (topic.title(), format!("{} of {op}s {scope}", statistic(metric)))
+            (topic.title(), format!("{} {scope}", statistic(metric, &format!(" of {op}s"))))
         }
         Some(topic @ (Topic::MultiGetLatency | Topic::ReadLatency | Topic::WriteLatency)) => {
-            (topic.title(), format!("{} {scope}", statistic(metric)))
+            (topic.title(), format!("{} {scope}", statistic(metric, "")))
         }
         Some(_) if display.is_inverted && op != "ops" => (format!("Failed {op}s"), scope),
         Some(topic) if unit == Unit::Count => (topic.title(), format!("mean per run, {scope}")),
         Some(topic) => (topic.title(), scope),
         None if bound.metric.is_none() => (name.replace('_', " "), "violations".into()),
-        None => (metric_words(metric), scope),
+        None => (metric_words(&format!("{POOLED}{metric}")), scope),
     };
     let sign = bound.sign(display.is_inverted).unwrap_or_default();
     let said = display.limit.map(|value| format!("bound {sign}\u{a0}{}", limit(value, unit).replace(' ', "\u{a0}")));

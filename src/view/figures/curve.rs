@@ -182,5 +182,5 @@ fn of_bound(lines: &Lines, at: usize, bound: &Bound) -> Option<Panel> {
     let line = ends.map(|x| Point { x, y: most, ..Point::default() }).to_vec();
     drawn.push(series(format!("bound: {}", limit(most, Unit::Ms)), BOUND_COLOR, SeriesStyle::Dashed, line));
     let window = bound.window.as_deref().map_or(String::new(), |window| format!(", {}", window_words(window)));
-    Some(panel(metric_label(metric) + &window, drawn))
+    Some(panel(metric_label(&format!("{POOLED}{metric}")) + &window, drawn))
 }

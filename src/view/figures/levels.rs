@@ -7,9 +7,8 @@ use super::settings::{Setting, Settings};
 use crate::campaign::advice::axes::CANDIDATES;
 use crate::kernel::sort;
 use crate::results::summary::Levels;
-use crate::results::tables::POOLED;
 use crate::scenario::sweep::written_name;
-use crate::view::numbers::with_point;
+use crate::view::percentile::Percentile;
 
 /// The percentiles that results have, the highest first.
 pub const PERCENTILES: [&str; 3] = ["p999", "p99", "p50"];
@@ -126,16 +125,18 @@ pub fn mixed_note(settings: &Settings) -> Option<String> {
 pub struct Latencies {
     percentile: &'static str,
     window: &'static str,
-    /// Results before format 5 have only medians over the seeds.
-    prefix: &'static str,
+    kind: Percentile<'static>,
 }
 
 impl Latencies {
     /// The percentile that was asked for, or the highest whose intervals all span less than a factor of 2.
     pub fn of(settings: &Settings) -> Latencies {
-        let is_pooled = settings.files.settings.header().iter().any(|column| column.starts_with(POOLED));
-        let prefix = if is_pooled { POOLED } else { "" };
-        let at = |percentile| Latencies { percentile, window: settings.latency_window(), prefix };
+        let is_stored = |kind: &Percentile| {
+            ["get", "put"].iter().any(|op| settings.files.settings.has(&Percentile { op, ..*kind }.column()))
+        };
+        let kinds = Percentile::by_preference("", "50");
+        let kind = kinds.into_iter().find(is_stored).unwrap_or(kinds[2]);
+        let at = |percentile| Latencies { percentile, window: settings.latency_window(), kind };
         let estimates = |percentile| {
             let both = |setting| [Parameter::R, Parameter::W].map(|side| at(percentile).estimate(setting, side));
             settings.list.iter().flat_map(both).flatten().collect::<Vec<Estimate>>()
@@ -149,7 +150,8 @@ impl Latencies {
     }
 
     fn column(&self, side: Parameter) -> String {
-        format!("{}{}.latency.{}_ms", self.prefix, if side == Parameter::R { "get" } else { "put" }, self.percentile)
+        Percentile { op: if side == Parameter::R { "get" } else { "put" }, digits: &self.percentile[1..], ..self.kind }
+            .column()
     }
 
     /// The latency of the operations that wait for R replicas, or for W.
@@ -159,14 +161,14 @@ impl Latencies {
 
     /// `P99.9`.
     pub fn name(&self) -> String {
-        format!("P{}", with_point(&self.percentile[1..]))
+        Percentile { digits: &self.percentile[1..], ..self.kind }.label("")
     }
 
     /// What the latencies are, and which settings have none.
     pub fn notes(&self, settings: &Settings, drawn: &[&Setting], sides: &[Parameter]) -> Vec<String> {
-        let of = if self.prefix == POOLED { "of all runs together" } else { "of the median run" };
+        let of = if self.kind.is_median_of_runs { "" } else { " of all runs together" };
         let (name, window) = (self.name(), window_words(self.window));
-        let mut notes = vec![format!("Latency is the {name} {of}, {window}. Stale reads are pooled over whole runs.")];
+        let mut notes = vec![format!("Latency is the {name}{of}, {window}. Stale reads are pooled over whole runs.")];
         for &side in sides {
             let column = self.column(side);
             let missing = drawn.iter().filter(|setting| self.estimate(setting, side).is_none());

@@ -2,11 +2,11 @@
 
 const OPERATIONS = ["get", "put", "update", "multi_get"];
 const MOST_BUTTONS = 12; // values of an axis, above which it is a list
-const QUANTILES = [["p50_ms", "P50"], ["p99_ms", "P99"], ["p999_ms", "P99.9"]];
+const QUANTILES = ["p50_ms", "p99_ms", "p999_ms"];
 
-/** Which operations the latencies of the page are of: one choice for all of it, so that no two of them disagree. */
-const LATENCIES = { before: "before the first fault", all: "all operations", ok: "successful operations" };
-const latencyName = (kind) => LATENCIES[kind] || `operations during “${kind.slice("in ".length)}”`;
+/** Which window the latencies of the page are of: one choice for all of it, so that no two of them disagree. */
+const LATENCIES = { before: "before the first fault", during: "during the faults", after: "after the faults", all: "in the whole run" };
+const latencyName = (kind) => LATENCIES[kind] || `during “${kind}”`;
 /** Metrics that are pooled over the runs: a median would hide what a few of them had. */
 const POOLED = { "lost.fraction": "lost_writes", "stale.fraction": "stale_reads" };
 const HARMS = { lost_writes: "Lost acknowledged writes", stale_reads: "Stale reads", failed_operations: "Failed operations" };
@@ -41,11 +41,13 @@ class Sweep {
     this.spread = `${isEven && isNumber(summary.level) ? `${plain(Math.round(summary.level * 1000) / 10)} % ` : ""}confidence interval of the median`;
     const hasLatency = (window) => this.windows.some((row) => row.window === window && OPERATIONS.some((operation) => row[`${operation}.latency.p50_ms`]));
     const bound = this.answer && this.answer.bounds.find(({ metric }) => SWITCHED.test(metric));
-    // As the answer has it, or else the frontier.
-    const window = bound ? bound.window || "all" : this.frontier ? this.frontier.window : "all";
-    const first = window === "all" || !hasLatency(window) ? "all" : window === "before" ? window : `in ${window}`;
-    this.latencies = [...new Set([first, ...Object.keys(LATENCIES).filter((one) => one !== "before" || hasLatency(one))])];
-    [this.latency] = this.latencies;
+    const apart = (summary.columns || []).find((column) => column.apart && !(column.of in HARMS))?.apart;
+    // As the answer has it, or else where settings are furthest apart, or as the frontier has it.
+    const window = (bound || apart || this.frontier)?.window;
+    this.latency = hasLatency(window) ? window : "all";
+    this.latencies = [...new Set([...Object.keys(LATENCIES).filter((one) => one === "all" || hasLatency(one)), this.latency])];
+    this.withFailures = Boolean(bound);
+    this.sources = new Map();
     this.metrics = tables.settings.header.filter((name, _, all) => all.includes(`${name}.low`) && !name.startsWith("pooled."));
     this.isPooled = tables.settings.header.some((name) => name.startsWith("pooled."));
   }
@@ -53,7 +55,7 @@ class Sweep {
   /** What numbers and their intervals are. */
   inBrackets(where) {
     return DATA.summary.seeds.length < 2 ? "One seed, so there are no intervals" : this.isPooled
-      ? `Percentiles of latency are of all runs together, with failures ranked last and 95 % confidence intervals; other numbers are medians over the seeds, with the ${this.spread}`
+      ? `Percentiles of latency are of all runs together, with 95 % confidence intervals, and of successful operations unless they say “with failures”, which rank last; other numbers are medians over the seeds, with the ${this.spread}`
       : `Medians over the seeds; ${where}: ${this.spread}`;
   }
 
@@ -72,14 +74,25 @@ class Sweep {
   /** Median over the seeds with its interval; latencies are those that the page shows. */
   metric(setting, metric) {
     if (metric in POOLED && this.harm(setting, POOLED[metric])) return this.share(setting, POOLED[metric]);
-    if (SWITCHED.test(metric) && this.latency === "ok") return { value: (DATA.succeeded[setting.setting] || {})[metric] ?? null };
     if (!SWITCHED.test(metric)) return ranged(setting.row, metric);
-    const row = this.latency === "all" ? setting.row : this.windowsOf(setting).find((one) => one.window === this.latency.replace(/^in /, "")) || {};
-    const pooled = ranged(row, `pooled.${metric}`);
-    if (pooled.value === Infinity) return { value: Infinity, note: `${percent(toNumber(row[`pooled.${metric.split(".")[0]}.failed.fraction`]))} fail` };
-    if (pooled.value !== null) return pooled;
-    const median = ranged(row, metric);
-    return this.isPooled && median.value !== null ? { ...median, note: "median of runs" } : median;
+    const row = this.latencyRow(setting);
+    const found = ranged(row, this.percentile(metric).column);
+    const failed = toNumber(row[`pooled.${metric.split(".")[0]}.failed.fraction`]);
+    return found.value === Infinity && failed ? { value: Infinity, note: `${percent(failed)} fail` } : found;
+  }
+
+  latencyRow(setting) {
+    return this.latency === "all" ? setting.row : this.windowsOf(setting).find((one) => one.window === this.latency) || {};
+  }
+
+  /** The label and the column of a percentile, which are the same for all settings. */
+  percentile(metric) {
+    const key = `${metric} ${this.latency} ${this.withFailures}`;
+    if (!this.sources.has(key)) {
+      const all = DATA.percentiles[metric].filter((one) => one.has_failures || !this.withFailures);
+      this.sources.set(key, all.find(({ column }) => this.settings.some((setting) => this.latencyRow(setting)[column])) || all[0]);
+    }
+    return this.sources.get(key);
   }
 
   harm(setting, kind) {
@@ -124,7 +137,8 @@ class Sweep {
   /** How two settings differ, seed by seed where that is known. */
   paired(setting, versus, metric) {
     // Files pair latencies of all operations only.
-    if (metric in POOLED || (SWITCHED.test(metric) && this.latency !== "all")) return null;
+    const isOfAll = this.latency === "all" && (this.withFailures || ![setting, versus].some((one) => this.harm(one, "failed_operations")?.total));
+    if (metric in POOLED || (SWITCHED.test(metric) && !isOfAll)) return null;
     const find = (a, b) => this.differences.find((row) => Number(row.setting) === a.setting && Number(row.versus) === b.setting && row.metric === metric);
     const there = find(setting, versus);
     if (there) return { value: toNumber(there.difference), low: toNumber(there.low), high: toNumber(there.high), isPaired: true };
@@ -253,8 +267,9 @@ class Chooser {
       this.drawResults();
       if (this.onchoose) this.onchoose(this.chosen);
     };
-    return el("fieldset", { class: "axis", id: "latency" }, el("legend", {}, "Latency of"), sweep.latencies.map((kind) =>
-      el("label", { class: "option" }, el("input", { type: "radio", name: "latency", value: kind, checked: kind === sweep.latency, onchange: () => choose(kind) }), el("span", {}, latencyName(kind)))));
+    return el("fieldset", { class: "axis", id: "latency" }, el("legend", {}, "Latency"), sweep.latencies.map((kind) =>
+      el("label", { class: "option" }, el("input", { type: "radio", name: "latency", value: kind, checked: kind === sweep.latency, onchange: () => choose(kind) }), el("span", {}, latencyName(kind)))),
+    el("label", {}, el("input", { type: "checkbox", id: "with-failures", checked: sweep.withFailures, onchange: (event) => { sweep.withFailures = event.target.checked; choose(sweep.latency); } }), " with failures"));
   }
 
   drawAfter() {
@@ -360,7 +375,7 @@ class Chooser {
       if (this.times.length > 1) fresh(this.times[this.after], `P(fresh) after ${plain(this.times[this.after])} ms`, "fresh.after");
     }
     for (const operation of OPERATIONS) {
-      for (const [suffix, label] of QUANTILES) metric(`${operation}.latency.${suffix}`, `${operation} ${label}`, `Latency: ${latencyName(sweep.latency)}`);
+      for (const name of QUANTILES.map((suffix) => `${operation}.latency.${suffix}`)) metric(name, sweep.percentile(name).label, `Latency ${latencyName(sweep.latency)}`);
     }
     for (const operation of OPERATIONS) {
       if (sweep.settings.some((setting) => sweep.worst(setting, operation).value !== null)) {
@@ -445,6 +460,6 @@ class Chooser {
       el("thead", {}, el("tr", {}, el("th", { scope: "col" }, "What clients see"), el("th", { scope: "col" }, "● chosen"),
         versus && el("th", { scope: "col" }, this.pinned ? "◇ pinned" : "◇ previous"), versus && el("th", { scope: "col" }, "difference"), el("th", { scope: "col", class: "strip-cell" }, "among all settings"))),
       el("tbody", {}, body))),
-    el("p", { class: "small-print" }, `${sweep.inBrackets("in brackets")}. The share of stale reads and P(fresh) are pooled over all seeds${DATA.tables.staleness.header.includes("independent") ? ", with 95 % confidence intervals" : ""}. The latency of successful operations is pooled too; the others include failures. `, hasUnpaired ? "* Not paired by seed: the difference of the two numbers." : ""));
+    el("p", { class: "small-print" }, `${sweep.inBrackets("in brackets")}. The share of stale reads and P(fresh) are pooled over all seeds${DATA.tables.staleness.header.includes("independent") ? ", with 95 % confidence intervals" : ""}. `, hasUnpaired ? "* Not paired by seed: the difference of the two numbers." : ""));
   }
 }

@@ -9,9 +9,11 @@ use crate::encoding::Encoded;
 use crate::results::error::{Cause, StoredError};
 use crate::results::reader::{Results, RunFiles, SweepFiles, Table};
 use crate::results::summary::SummaryOfSweep;
+use crate::results::tables::POOLED;
 use crate::scenario::sweep::written_name;
 use crate::view::cases::{CaseSheet, Selection};
 use crate::view::caveats::Caveats;
+use crate::view::percentile::Percentile;
 use crate::view::{ONE_WORKER, assumed_delays, headline};
 
 /// The data of a page.
@@ -36,6 +38,7 @@ fn of_run(run: &RunFiles) -> Json {
         "one_worker": run.values.assumes_one_worker.then_some(ONE_WORKER),
         "assumed_delays": assumed_delays(&run.values.assumed_delays, usize::MAX),
         "has_step_expectations": run.values.steps.iter().any(|step| step.held.is_some()),
+        "percentiles": percentiles(true),
         "summary": run.values.encode(),
         "manifest": run.origin.encode(),
         "scenario": run.scenario,
@@ -59,8 +62,8 @@ fn of_sweep(sweep: &SweepFiles) -> Result<Json, StoredError> {
         "scenario": sweep.scenario,
         "axis_names": sweep.values.axes.iter().map(|axis| (&axis.name[..], written_name(&axis.name))).collect::<Json>(),
         "runs": sweep.runs.rows().count(),
+        "percentiles": percentiles(false),
         "counts": counts(sweep),
-        "succeeded": succeeded(sweep),
     });
     // The macro would copy these large values.
     data["summary"] = sweep.values.encode();
@@ -107,18 +110,21 @@ fn counts(sweep: &SweepFiles) -> Json {
     json!(settings)
 }
 
-/// Latencies of the operations of each setting that succeeded, under the names of metrics.
-fn succeeded(sweep: &SweepFiles) -> Json {
-    const QUANTILES: [(&str, &str); 3] = [("0.5", "p50"), ("0.99", "p99"), ("0.999", "p999")];
-    let mut settings: BTreeMap<&str, BTreeMap<String, f64>> = BTreeMap::new();
-    for row in sweep.latency.rows().filter(|row| row.text("outcome") == "ok") {
-        let quantile = QUANTILES.iter().find(|(quantile, _)| row.text("quantile") == *quantile);
-        if let (Some((_, name)), Some(latency)) = (quantile, row.number("latency_ms")) {
-            let metric = format!("{}.latency.{name}_ms", row.text("op"));
-            settings.entry(row.text("setting")).or_default().insert(metric, latency);
-        }
-    }
-    json!(settings)
+/// For each percentile, the columns that may have it with their labels, in the order of preference.
+fn percentiles(is_run: bool) -> Json {
+    let source = |one: Percentile| {
+        let column = if is_run { one.column().replace(POOLED, "") } else { one.column() };
+        json!({ "column": column, "label": format!("{} {}", one.op, one.label("")), "has_failures": one.has_failures })
+    };
+    let of = |op, digits| {
+        let sources =
+            Percentile::by_preference(op, digits).into_iter().filter(|one| !(is_run && one.is_median_of_runs));
+        (format!("{op}.latency.p{digits}_ms"), Json::from_iter(sources.map(source)))
+    };
+    ["get", "put", "update", "multi_get"]
+        .into_iter()
+        .flat_map(|op| ["50", "99", "999"].map(|digits| of(op, digits)))
+        .collect()
 }
 
 /// A table as header and rows. Cells stay texts, so that what a reader sees is what the file says.

@@ -126,11 +126,25 @@ function takeAway(sweep, chooser) {
   const { lost, failed } = wentWrong(metrics);
   const tiles = [
     tileOf("lost acknowledged writes", lost.value, "plain", lost.note, "lost.writes"),
-    tileOf("failed operations", failed.value, "plain", failed.note || `of ${plain(metrics["ops.count"])}`, "failed"),
+    tileOf("failed operations", failed.value, "plain", failed.note || `of ${plain(metrics["ops.count"])}${summary.faults.some((one) => one.failures > 0) ? " after the warm-up" : ""}`, "failed"),
     tileOf("stale reads", metrics["stale.reads"], "plain", metrics["stale.reads"] > 0 && `${percent(metrics["stale.fraction"])} of reads`, "stale.reads"),
   ];
   const parts = [violations(), tiles.some(Boolean) && el("dl", { class: "tiles wide" }, tiles), leading("timeline")].filter(Boolean);
   return parts.length > 0 && section("summary", "Summary", parts);
+}
+
+/** The labels and columns of a run's percentiles: of successes, then with failures if there were any. */
+function percentiles(operation) {
+  const { metrics } = summary;
+  const [ofSuccesses, ofAll] = [0, 1].map((at) => QUANTILES.map((suffix) => DATA.percentiles[`${operation}.latency.${suffix}`][at]));
+  return metrics[`${operation}.success`] === 1 && ofSuccesses[0].column in metrics ? ofSuccesses : [...ofSuccesses, ...ofAll];
+}
+
+/** What a recovery has left undone. */
+function stillMissing() {
+  const keys = summary.metrics["divergent_keys.end"];
+  if (keys > 0) return `, but ${plain(keys)} ${keys === 1 ? "key still differs" : "keys still differ"} at the end`;
+  return summary.metrics["recovery.time_ms"] === null ? ", but copies are still missing at the end" : "";
 }
 
 function keyNumbers() {
@@ -141,14 +155,12 @@ function keyNumbers() {
   };
   for (const operation of OPERATIONS.filter((name) => metrics[`${name}.count`] > 0 && !(name === "put" && metrics["put.count"] === metrics["update.count"]))) {
     tile(`${operation} success rate`, `${operation}.success`, `of ${plain(metrics[`${operation}.count`])}`);
-    tile(`${operation} P50`, `${operation}.latency.p50_ms`);
-    tile(`${operation} P99`, `${operation}.latency.p99_ms`);
-    tile(`${operation} P99.9`, `${operation}.latency.p999_ms`);
+    for (const { label, column } of percentiles(operation)) tile(label, column);
   }
   tile("hints delivered", "hints.delivered");
   tile("read repairs", "read_repair.writes");
   tile("siblings per read", "siblings.mean");
-  tile("recovered after", "recovered.after_ms", "nodes are trusted and have their hints");
+  tile("recovered after", "recovered.after_ms", `nodes are trusted and have their hints${stillMissing()}`);
   tile("all copies on disk after", "recovery.time_ms");
   return tiles.some(Boolean) && section("key-numbers", "Key numbers", el("dl", { class: "tiles" }, tiles), phases());
 }
@@ -156,11 +168,11 @@ function keyNumbers() {
 /** The key numbers before, during and after the faults. */
 function phases() {
   const names = ["before", "during", "after"].filter((name) => summary.windows[name]?.["ops.count"] > 0);
-  const metrics = [...OPERATIONS.flatMap((name) => [["success", "success rate"], ...QUANTILES.map(([suffix, label]) => [`latency.${suffix}`, label])].map(([suffix, label]) => [`${name}.${suffix}`, `${name} ${label}`])), ["stale.fraction", "stale reads"]];
+  const metrics = [...OPERATIONS.flatMap((name) => [[`${name}.success`, `${name} success rate`], ...percentiles(name).map(({ column, label }) => [column, label])]), ["stale.fraction", "stale reads"]];
   const rows = metrics.filter(([metric]) => names.some((name) => isNumber(summary.windows[name][metric]))).map(([metric, label]) =>
     el("tr", { "data-phases": metric }, el("th", { scope: "row" }, label), names.map((name) => el("td", { class: "number" }, shown(summary.windows[name][metric], formOf(metric))))));
   return names.length > 1 && [simpleTable("Before, during and after the faults", ["faults", ...names], rows),
-    el("p", { class: "hint" }, "Operations count in the phase in which they began.")];
+    el("p", { class: "hint" }, "Operations count in the phase in which they began. A plain percentile is of successful operations.")];
 }
 
 function simpleTable(label, head, rows) {
@@ -176,7 +188,8 @@ function expectations(sweep) {
     return its ? sweep.name(its) : "";
   };
   // Other units, such as fractions, are written as the expectation has them.
-  const found = (one) => (isNumber(one.value) ? shown(one.value, one.unit in FORMS ? one.unit : "plain") : "");
+  const found = (one) => (isNumber(one.value) ? [shown(one.value, one.unit in FORMS ? one.unit : "plain"), sweep && summary.seeds.length > 1 && el("div", { class: "interval" }, whose(one))] : "");
+  const whose = (one) => (isNumber(one.seed) ? ` in seed ${one.seed}` : one.text.includes("mean over seeds") ? " mean of runs" : " median of runs");
   const why = (one) => [one.because && el("div", {}, one.because), one.claim && el("div", { class: "claim" }, typeof one.claim === "string" ? one.claim : JSON.stringify(one.claim))];
   const hasWhy = summary.expect.some((one) => one.because || one.claim);
   const rows = [];
@@ -260,7 +273,9 @@ function sortable(label, columns, items, options) {
 
 function settingsTable(sweep, chooser) {
   const metricColumn = (metric) => ({
-    label: dotted(metric),
+    get label() {
+      return SWITCHED.test(metric) ? sweep.percentile(metric).label : [dotted(metric), metric.includes(".latency") ? ", median of runs" : ""];
+    },
     value: (setting) => sweep.metric(setting, metric).value,
     cell: (setting) => {
       const { value, low, high } = sweep.metric(setting, metric);

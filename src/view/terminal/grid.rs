@@ -4,12 +4,12 @@ use super::harms::{caveat, is_guaranteed};
 use super::{align, answer, columns, table};
 use crate::campaign::advice::harms::HarmKind;
 use crate::encoding::Named;
-use crate::measure::Metric;
-use crate::measure::metrics::{MetricOp, Stat};
+use crate::measure::metrics::MetricOp;
 use crate::measure::wording::{brief, share, significant};
 use crate::results::settings_table::Column;
 use crate::results::summary::{AxisOfSweep, SettingOfSweep, SkippedSetting, SummaryOfSweep};
 use crate::scenario::sweep::written_name;
+use crate::view::percentile::Percentile;
 
 /// With more values of the other axes, a table is easier to read.
 const PANELS_MAX: usize = 6;
@@ -108,7 +108,7 @@ impl<'a> Grids<'a> {
             let [reads, writes] = [MetricOp::Get, MetricOp::Put].map(|op| self.latency(op).filter(|_| at == 0));
             let mut header = vec![format!("{}: {}", self.title(panel[0]), kind.words())];
             header.extend(by_w.iter().map(|(w, _)| format!("W={w}")));
-            header.extend(reads.map(|(percentile, _)| format!("read {percentile}")));
+            header.extend(reads.map(|(percentile, _)| format!("read {}", percentile.label(""))));
             rows.extend((at > 0).then(|| vec![String::new()]));
             rows.push(header);
             for (r, in_row) in &by_r {
@@ -120,7 +120,7 @@ impl<'a> Grids<'a> {
             }
             if let Some((percentile, latencies)) = writes {
                 let cells = by_w.iter().map(|(_, in_column)| margin(latencies, in_column));
-                rows.push([format!("  write {percentile}")].into_iter().chain(cells).collect());
+                rows.push([format!("  write {}", percentile.label(""))].into_iter().chain(cells).collect());
             }
         }
         align(table(&rows[0]).add_rows(&rows[1..]), 1).replace(" \n", "\n")
@@ -134,11 +134,10 @@ impl<'a> Grids<'a> {
     }
 
     /// The name and the values of the stored percentile.
-    fn latency(&self, op: MetricOp) -> Option<(&'static str, &'a Column)> {
-        [(Stat::P999, "P99.9"), (Stat::P99, "P99"), (Stat::P50, "P50")].into_iter().find_map(|(stat, name)| {
-            let path = Metric::Latency(op, stat).to_string();
-            Some((name, self.sweep.tail_latencies.iter().find(|column| column.of == path)?))
-        })
+    fn latency(&self, op: MetricOp) -> Option<(Percentile<'a>, &'a Column)> {
+        let mut all =
+            self.sweep.tail_latencies.iter().filter_map(|column| Some((Percentile::in_table(column)?, column)));
+        all.find(|(percentile, _)| percentile.op == op.word())
     }
 
     fn cell(&self, setting: usize, kind: HarmKind, with_verdict: bool) -> String {

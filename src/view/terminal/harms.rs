@@ -6,7 +6,7 @@ use crate::campaign::advice::harms::{Harm, HarmKind};
 use crate::campaign::harms::CheckHarmKind;
 use crate::measure::Metric;
 use crate::measure::metrics::MetricOp;
-use crate::measure::wording::{brief, count, counted, interval, share};
+use crate::measure::wording::{count, counted, interval, share};
 use crate::results::summary::SummaryOfSweep;
 
 /// What the first lines of a screen do not say of the harms: the worst settings, unless a grid shows them, and the causes.
@@ -112,14 +112,27 @@ fn of_kind(kind: HarmKind, harms: &[&Harm], sweep: &SummaryOfSweep) -> String {
     align(&mut rows, 1)
 }
 
-/// What went wrong in all runs of all settings together, and `by_cause` what the harms were due to.
+/// The harms that have no column, and `by_cause` what the others were due to.
 fn causes(sweep: &SummaryOfSweep, by_cause: bool) -> Vec<String> {
-    let of_all = if sweep.settings.len() > 1 { "all runs of all settings" } else { "all runs" };
+    let runs = counted(sweep.settings.iter().map(|setting| setting.runs).sum::<usize>(), "run");
     let total = |metric: Metric| sweep.totals.get(&metric.column())?.number();
-    let others = CheckHarmKind::others().map(|kind| (kind.words(), kind.declaration().metric.clone()));
-    let others = [("unfinished operations", Metric::Unfinished(MetricOp::Ops))].into_iter().chain(others);
-    let others = others.map(|(what, metric)| (what, total(metric).map_or("0".into(), brief)));
-    let all = [("failed", failures(total)), ("lost writes", lost_writes(total))].into_iter().filter(|_| by_cause);
-    let some = all.chain(others).filter(|(_, reasons)| reasons != "0");
-    some.map(|(what, reasons)| format!("{what} in {of_all}: {reasons}")).collect()
+    let reasons = [("failed", failures(total)), ("lost writes", lost_writes(total))].into_iter();
+    let reasons = reasons.filter(|(_, reasons)| by_cause && reasons != "0");
+    let unfinished = total(Metric::Unfinished(MetricOp::Ops));
+    let unfinished = unfinished.map(|all| format!("{} never finished, over {runs}.", counted(all, "operation")));
+    let others = CheckHarmKind::others().filter_map(|kind| {
+        // Earlier formats have only the sum over all settings.
+        let sum = total(kind.declaration().metric.clone())? as u64;
+        Some(in_worst_setting(sweep, kind).unwrap_or_else(|| format!("{}, over {runs}.", kind.sentence(sum))))
+    });
+    reasons.map(|(what, reasons)| format!("{what} in all runs: {reasons}")).chain(unfinished).chain(others).collect()
+}
+
+/// `1 removed item came back, over 5 runs with R=1.` `None` for a single setting.
+fn in_worst_setting(sweep: &SummaryOfSweep, kind: CheckHarmKind) -> Option<String> {
+    let some = || sweep.settings.iter().filter_map(|one| Some((one, *one.other_harms.get(kind.key())?)));
+    let (worst, total) = some().max_by_key(|(_, total)| *total).filter(|_| sweep.settings.len() > 1)?;
+    let others =
+        if some().count() > 1 { format!(" (worst of {})", counted(some().count(), "setting")) } else { String::new() };
+    Some(format!("{}, over {} with {}{others}.", kind.sentence(total), counted(worst.runs, "run"), worst.name))
 }

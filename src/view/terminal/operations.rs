@@ -3,20 +3,24 @@
 use std::fmt::Write;
 
 use super::{DIM, align, paragraph, table};
+use crate::measure::Metric;
 use crate::measure::metrics::{MetricOp, OpClass};
 use crate::measure::wording::{brief, count, percent};
-use crate::results::overview::{OperationRow, RunOverview};
-use crate::results::summary::Value;
+use crate::results::overview::{OperationRow, RunOverview, STATS};
+use crate::results::summary::{SummaryOfRun, Value};
+use crate::view::percentile::WITH_FAILURES;
 
 /// A row for each kind of operation, and below it one for each phase of a run with faults.
-pub(super) fn operations(out: &mut String, overview: &RunOverview, width: usize) {
+pub(super) fn operations(out: &mut String, run: &SummaryOfRun, overview: &RunOverview, width: usize) {
     let RunOverview { operations: rows, during, sample, .. } = overview;
     if rows.is_empty() {
         return;
     }
     let header = ["", "count", "success", "p50 ms", "p99 ms", "p99.9 ms", "max ms"].map(String::from);
     let mut shown = table(if *sample > 1 { &header[..3] } else { &header[..] });
-    shown.add_rows(rows.iter().map(cells));
+    let lines =
+        Vec::from_iter(rows.chunk_by(|_, next| next.ok_only).flat_map(|pair| lines(run, &pair[0], pair.get(1))));
+    shown.add_rows(&lines);
     let _ = write!(out, "\n{}", align(&mut shown, 1));
     let notes = [
         (!during.is_empty(), format!("during: {during}; operations count in the phase in which they began")),
@@ -30,7 +34,7 @@ pub(super) fn operations(out: &mut String, overview: &RunOverview, width: usize)
             "a multi_get waits for all its gets, which count in their row too".into(),
         ),
         (
-            rows.iter().any(|row| row.latencies_ms.contains(&Value::Unknown)),
+            lines.iter().flatten().any(|cell| cell == "–"),
             "– too few samples: p50 needs 20, p99 1,000, p99.9 10,000".into(),
         ),
         (rows.iter().any(|row| !row.lower_bounds.is_empty()), "≥ a lower bound: some operations never finished".into()),
@@ -44,17 +48,28 @@ pub(super) fn sample_note(sample: u64) -> String {
     format!("1 in {} keys and operations is simulated: counts are multiplied, and latency is unknown", count(sample))
 }
 
-fn cells(row: &OperationRow) -> Vec<String> {
-    let label = match (row.phase.as_str(), row.ok_only) {
-        ("", false) => row.op.clone(),
-        ("", true) => "  ok only".into(),
-        (phase, false) => format!("  {phase}"),
-        (_, true) => "    ok only".into(),
+/// A line with the latencies of successes, and below it one with failures if they change any.
+fn lines(run: &SummaryOfRun, row: &OperationRow, ok_only: Option<&OperationRow>) -> Vec<Vec<String>> {
+    let (label, indent, metrics) = match row.phase.as_str() {
+        "" => (row.op.clone(), "  ", Some(&run.metrics)),
+        phase => (format!("  {phase}"), "    ", run.windows.get(phase)),
     };
+    let op = MetricOp::ALL.iter().find(|op| op.word() == row.op);
+    let measured = |stat| metrics?.get(&Metric::LatencyOk(*op?, stat).column())?.number();
+    let all = latencies(row);
+    let plain = match ok_only.or((row.success == 1.0).then_some(row)) {
+        Some(successes) => latencies(successes),
+        None => STATS.into_iter().take(all.len()).map(|stat| measured(stat).map_or("–".into(), brief)).collect(),
+    };
+    let second =
+        (plain != all).then(|| [vec![format!("{indent}{WITH_FAILURES}"), String::new(), String::new()], all].concat());
+    [[vec![label, count(row.count), percent(row.success)], plain].concat()].into_iter().chain(second).collect()
+}
+
+fn latencies(row: &OperationRow) -> Vec<String> {
     let latency = |(at, latency): (usize, &Value)| match latency.number() {
         Some(least) if row.lower_bounds.contains(&at) => format!("≥ {}", brief(least)),
         number => number.map_or("–".into(), brief),
     };
-    let success = if row.ok_only { String::new() } else { percent(row.success) };
-    [label, count(row.count), success].into_iter().chain(row.latencies_ms.iter().enumerate().map(latency)).collect()
+    row.latencies_ms.iter().enumerate().map(latency).collect()
 }

@@ -8,7 +8,7 @@ use crate::kernel::sort;
 use crate::measure::Metric;
 use crate::measure::metrics::{MetricOp, Stat};
 use crate::measure::wording::{brief, counted, share, significant};
-use crate::results::overview::RunOverview;
+use crate::results::overview::{RunOverview, exceeds};
 use crate::results::summary::{SummaryOfRun, Value};
 
 const PERCENTILES: [(Stat, &str); 3] = [(Stat::P50, "P50"), (Stat::P99, "P99"), (Stat::P999, "P99.9")];
@@ -39,13 +39,6 @@ impl Row<'_> {
         shares.into_iter().flatten().any(|(own, other)| exceeds(own, other))
             || latencies.filter_map(|one| self.get(&one).zip(other.get(&one))).any(|(own, other)| own > 2.0 * other)
     }
-}
-
-/// Whether a share of so many operations exceeds another by a tenth, and by four standard errors.
-fn exceeds((share, of): (f64, f64), (other, of_other): (f64, f64)) -> bool {
-    let both = (share * of + other * of_other) / (of + of_other);
-    let variance = both * (1.0 - both) * (1.0 / of + 1.0 / of_other);
-    share > 1.1 * other && (share - other) * (share - other) > 16.0 * variance
 }
 
 /// A row for each group of clients, the worst first; none if they fare alike.
@@ -82,9 +75,9 @@ pub(super) fn phases(out: &mut String, run: &SummaryOfRun, overview: &RunOvervie
     }
     let more = of_groups.split_off(of_groups.len().min(verbosity.of(GROUPS_ON_A_SCREEN))).len();
     rows.splice(below..below, of_groups);
-    let mut text = laid_out(&rows, &PERCENTILES);
+    let mut text = laid_out(&rows, PERCENTILES.len());
     if text.lines().any(|line| columns(line) > width) {
-        text = laid_out(&rows, &PERCENTILES[1..]);
+        text = laid_out(&rows, PERCENTILES.len() - 1);
     }
     let _ = write!(out, "\n{text}");
     let notes = [
@@ -100,14 +93,17 @@ pub(super) fn phases(out: &mut String, run: &SummaryOfRun, overview: &RunOvervie
     paragraph(out, "  ", 2, &Vec::from_iter(notes.into_iter().flatten()).join("; "), width, DIM);
 }
 
-fn laid_out(rows: &[Row<'_>], percentiles: &[(Stat, &str)]) -> String {
+/// Each kind of operation has the highest of its known percentiles, so many at most.
+fn laid_out(rows: &[Row<'_>], percentiles: usize) -> String {
     let mut shown = vec![("operations".to_string(), COUNT), ("success".into(), SUCCESS)];
     if rows[0].get(&Metric::StaleReads) > Some(0.0) {
         shown.push(("stale".into(), Metric::StaleFraction));
     }
     for op in OPS.into_iter().filter(|op| rows[0].get(&Metric::LatencyOk(*op, Stat::P50)).is_some()) {
         let first = shown.len();
-        shown.extend(percentiles.iter().map(|(stat, name)| (name.to_string(), Metric::LatencyOk(op, *stat))));
+        let all = PERCENTILES.iter().map(|(stat, name)| (name.to_string(), Metric::LatencyOk(op, *stat)));
+        let known = Vec::from_iter(all.filter(|(_, metric)| rows.iter().any(|row| row.get(metric).is_some())));
+        shown.extend_from_slice(&known[known.len().saturating_sub(percentiles)..]);
         shown[first].0.insert_str(0, &format!("{} ", op.word()));
     }
     let headings = shown.iter().map(|(heading, _)| heading.clone());

@@ -31,7 +31,7 @@ pub fn run(run: &SummaryOfRun, verbosity: Verbosity, width: usize) -> String {
     }
     if let Some(overview) = &run.overview {
         if is_detailed {
-            operations(&mut out, overview, width);
+            operations(&mut out, run, overview, width);
         }
         phases(&mut out, run, overview, verbosity, width);
     } else {

@@ -11,6 +11,8 @@ use crate::results::settings_table::{Average, Cell, Column};
 use crate::results::summary::{SettingOfSweep, SummaryOfSweep};
 use crate::scenario::sweep::written_name;
 use crate::view::IN_FLIGHT;
+use crate::view::percentile::Percentile;
+use crate::view::place::place_words;
 
 const SETTINGS_ON_A_SCREEN: usize = 20;
 
@@ -118,8 +120,14 @@ fn heading(column: &Column, has_several_runs: bool) -> String {
         Average::Pooled if has_several_runs => " †",
         _ => "",
     };
+    let narrowed = column.apart.as_ref().map_or(column.narrowed.clone(), |place| place_words(place, "").join("\n"));
+    let narrowed = if narrowed.is_empty() { narrowed } else { format!("\n{narrowed}") };
+    if let Some(one) = Percentile::in_table(column) {
+        let one = Percentile { is_median_of_runs: one.is_median_of_runs && has_several_runs, ..one };
+        return format!("{} {}{narrowed}", one.op, one.lines(&format!(" ms{mark}")).join("\n"));
+    }
     if let Some(kind) = HarmKind::ALL.into_iter().find(|kind| kind.key() == column.of) {
-        return kind.words().replace(' ', "\n") + mark;
+        return kind.words().replace(' ', "\n") + mark + &narrowed;
     }
     let unit = match unit(column) {
         Unit::Ms => " ms",
@@ -128,7 +136,6 @@ fn heading(column: &Column, has_several_runs: bool) -> String {
         Unit::PerOp => " /op",
         Unit::Count | Unit::Fraction | Unit::Ratio | Unit::Risk => "",
     };
-    let narrowed = if column.narrowed.is_empty() { String::new() } else { format!("\n{}", column.narrowed) };
     match column.of.rsplit_once('.').filter(|_| !column.of.contains('(')) {
         Some((first, last)) => format!("{first}\n{last}{unit}{mark}{narrowed}"),
         None => format!("{}{unit}{mark}{narrowed}", column.of),

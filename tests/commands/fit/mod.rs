@@ -94,7 +94,7 @@ fn one_level_gives_a_range_that_has_the_truth_and_asks_for_a_second() {
 
     let paused = r#"[{"at": "100ms", "for": "5ms", "pause": {"nodes": "n1"}}]"#;
     let sweep = fit.range().set("duration", "300ms").unwrap().set("script", paused).unwrap().sweep().unwrap();
-    assert!(sweep.text(200).unwrap().contains("p99 ms"));
+    assert!(sweep.text(200).unwrap().contains("P99 ms"));
 
     // A fit is no choice.
     let plan = fit.range().require("get.latency.p50<3ms").unwrap().plan_choice().unwrap();

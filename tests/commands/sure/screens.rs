@@ -96,7 +96,8 @@ fn failures_before_a_fault_and_a_recovery_that_waits_for_a_flush_are_explained()
         --set clients.users.arrival.open.rate=8000/s --set duration=400ms --set clients.users.mix={"put":1}
         --set sweep.axes=[{"name":"r","path":"cluster.replication.r","values":[1,2]}]"#;
     let explained = "a fault fails some of those just before it";
-    place.exits(&format!("sweep shop.json --seeds 2 -o out {}", one_line(slow)), 0, &["% fail", explained]);
+    let bound = r#"--set expect=[{"metric":"put.latency.p99","window":"before","below":"1s"}]"#;
+    place.exits(&format!("sweep shop.json --seeds 2 -o out {bound} {}", one_line(slow)), 1, &["% fail", explained]);
     place.ok("plot out --figure scorecard --format svg --text -o .");
     assert!(place.read("scorecard.svg").contains("Failures before any fault"));
     let flushed = r#"run shop.json --set cluster.storage.flush=10s --set settle=1min"#;

@@ -4,5 +4,6 @@
 
 mod agreement;
 mod browser;
+mod labels;
 mod playback;
 mod results;

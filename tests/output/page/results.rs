@@ -198,6 +198,7 @@ const CHOOSE: &str = r##"
     return input.disabled;
   };
   document.querySelector('#latency input[value="all"]').click();
+  document.querySelector("#with-failures:not(:checked)")?.click();
   const all = [];
   const first = Number(document.getElementById("chosen").value);
   for (const setting of JSON.parse(document.getElementById("data").textContent).summary.settings) {
@@ -339,7 +340,8 @@ fn the_chooser_shows_the_numbers_of_the_files() {
 /// What is said of one setting in several places, for each choice of latencies, and what went wrong in all.
 const SAID: &str = r##"
   const number = (place) => Number(document.querySelector(`${place} data`).value);
-  const latency = [...document.querySelectorAll("#latency input")].map((input) => {
+  document.querySelector("#with-failures:checked")?.click();
+  const latency = [...document.querySelectorAll("#latency :is([value=before], [value=all], #with-failures)")].map((input) => {
     input.click();
     return [input.value, number('.meets tr[data-metric="get.latency.p50_ms"] .now-cell'), number('#settings tr.is-chosen td[data-metric="get.latency.p50_ms"]'), document.querySelector(".latency-kind").textContent];
   });
@@ -365,9 +367,13 @@ fn a_page_says_one_thing_of_one_number() {
     };
     let succeeded = [("op", "get"), ("outcome", "ok"), ("quantile", "0.5")];
     let expected = [
-        ("before", find("windows.csv", "pooled.get.latency.p50_ms", &[("window", "before")]), "before the first fault"),
-        ("all", find("summary.csv", "pooled.get.latency.p50_ms", &[]), "all operations"),
-        ("ok", find("latency.csv", "latency_ms", &succeeded), "successful operations"),
+        (
+            "before",
+            find("windows.csv", "pooled.get.latency_ok.p50_ms", &[("window", "before")]),
+            "before the first fault",
+        ),
+        ("all", find("latency.csv", "latency_ms", &succeeded), "in the whole run"),
+        ("on", find("summary.csv", "pooled.get.latency.p50_ms", &[]), "in the whole run"),
     ];
     assert_eq!(seen["latency"], json!(expected.map(|(kind, value, said)| json!([kind, value, value, said]))));
     assert_eq!(seen["first"], json!(["lost.writes", "failed"]), "what went wrong comes first");
@@ -388,7 +394,7 @@ fn a_run_without_expectations_has_not_passed_and_shows_its_phases() {
   "clients": [ { "name": "users", "arrival": { "open": { "rate": "1200/s" } }, "mix": { "get": 1 } } ],
   "script": [ { "at": "1s", "for": "1s", "crash": { "nodes": "n2" } } ] }"#,
     );
-    let script = r#"return [".status", '.tile[data-metric="get.latency.p99_ms"] dt', '#key-numbers thead']
+    let script = r#"return [".status", '.tile[data-metric="get.latency_ok.p99_ms"] dt', '#key-numbers thead']
       .map((place) => document.querySelector(place).textContent);"#;
     let says = ["the scenario has no expectations, so nothing was tested", "get P99", "faultsbeforeduringafter"];
     assert_eq!(seen(&page(folder.path()).1, script, &[]), json!(says));

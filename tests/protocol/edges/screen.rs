@@ -7,10 +7,10 @@ const OPEN: &str = r#"clients.u.arrival={"open": {"rate": "2000/s"}}"#;
 #[test]
 fn quick_failures_do_not_hide_the_latency_of_successes() {
     let refused = run("quick-failures", &[]);
-    refused.must_exit(1).must_say_in_detail("ok only").must_say("of gets failed, and it allows 50%");
+    refused.must_exit(1).must_say_in_detail("with failures").must_say("of gets failed, and it allows 50%");
     assert!(refused.metric("get.latency.p50_ms") < 1.0 && refused.metric("get.latency_ok.p50_ms") > 11.0);
     run("quick-failures", &[r#"expect=[{"metric": "get.latency_ok.p50", "at_most": "2ms"}]"#]).must_exit(1);
-    assert!(!run("quick-failures", &["script=null"]).says("ok only"));
+    assert!(!run("quick-failures", &["script=null"]).says("with failures"));
 }
 
 #[test]

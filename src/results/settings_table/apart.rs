@@ -1,0 +1,125 @@
+//! The columns for the window, group or region in which settings are furthest apart. Totals would hide it.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::{APART, Average, Cell, Column, column, spread, without_all};
+use crate::campaign::Results;
+use crate::campaign::advice::estimate::Events;
+use crate::campaign::advice::evidence::ALL;
+use crate::campaign::advice::harms::HarmKind;
+use crate::campaign::pool::Percentile;
+use crate::check::expectation::{Narrow, Query};
+use crate::encoding::record;
+use crate::measure::Metric;
+use crate::measure::metrics::{MetricOp, Stat};
+use crate::results::overview::exceeds;
+
+const DURING: &str = "during";
+
+record! {
+    /// Some of the operations of each run.
+    #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+    #[non_exhaustive]
+    pub struct Place {
+        /// A group, or `region:NAME`; missing for all clients.
+        pub clients: Option<String> [Sparse],
+        pub window: String,
+        /// The step whose window has the same operations as `during`.
+        pub step: Option<String> [Sparse],
+    }
+}
+
+impl Place {
+    fn new(window: Option<&str>, clients: Option<&str>) -> Place {
+        Place { window: window.unwrap_or(ALL).into(), clients: clients.map(String::from), step: None }
+    }
+
+    fn query(&self, metric: Metric) -> Query {
+        let narrow = Narrow { window: Some(self.window.clone()), client: self.clients.clone(), ..Narrow::default() };
+        without_all(&Query { metric, narrow })
+    }
+
+    fn column(&self, metric: Metric, cells: Vec<Cell>) -> Column {
+        Column { apart: Some(self.clone()), ..column(&self.query(metric), Average::Pooled, cells) }
+    }
+}
+
+/// P50 and P99 of gets or of puts where settings are furthest apart, the more telling first. None if the window of the
+/// other columns shows nearly as much.
+pub(super) fn latencies(results: &Results) -> Result<Vec<Column>, String> {
+    let settings = || (0..results.advice.contenders.len() as u32).map(|setting| results.folded.distributions(setting));
+    let of = |place: &Place, op, stat| {
+        let metric = Metric::LatencyOk(op, stat);
+        let percentile = Percentile::of(&place.query(metric.clone())).expect("it is one");
+        let values = settings().map(|all| {
+            let times = all?.times(&percentile).filter(|times| times.operations() >= metric.samples_needed())?;
+            Some(times.quantile(percentile.q)? as f64 / 1e6)
+        });
+        place.column(metric.clone(), values.map(Cell::of).collect())
+    };
+    let populations = settings().flatten().flat_map(|all| all.pools.keys());
+    let places = BTreeSet::from_iter(populations.map(|one| Place::new(one.window.as_deref(), one.client.as_deref())));
+    let kinds = [[Stat::P50, Stat::P99], [Stat::P99, Stat::P50]];
+    let kinds = || kinds.into_iter().flat_map(|stats| [MetricOp::Get, MetricOp::Put].map(|op| (op, stats)));
+    let usual = Place::new(Some(results.advice.latencies.window), None);
+    let mut widest = kinds().map(|(op, stats)| spread(&of(&usual, op, stats[0]).cells, 0.0)).fold(1.0, f64::max);
+    let mut found = None;
+    // All clients come before some, and medians before tails. What comes later must show clearly more.
+    for (place, (op, stats)) in places.iter().flat_map(|place| kinds().map(move |kind| (place, kind))) {
+        let own = spread(&of(place, op, stats[0]).cells, 0.0);
+        if own > APART * widest {
+            (widest, found) = (own, Some((place.clone(), op, stats)));
+        }
+    }
+    let Some((mut place, op, stats)) = found else { return Ok(Vec::new()) };
+    if place.window == DURING {
+        place.step = only_step(results)?;
+    }
+    let columns = stats.into_iter().map(|stat| of(&place, op, stat));
+    Ok(columns.filter(|column| column.cells.iter().any(|cell| cell.value.is_some())).collect())
+}
+
+fn only_step(results: &Results) -> Result<Option<String>, String> {
+    let names = results.folded.windows(0).into_iter().map(|(name, _)| name);
+    let [step] = Vec::from_iter(names.filter(|name| !["before", DURING, "after", "recovery"].contains(name)))[..]
+    else {
+        return Ok(None);
+    };
+    let count = Metric::Count(MetricOp::Ops);
+    let counts = results.folded.some_columns(&[step, DURING], |row, window| row.number_in(window, &count))?;
+    Ok((counts[0] == counts[1]).then(|| step.into()))
+}
+
+/// The failures, or else the stale reads, of the two groups of clients that fare most differently in one setting.
+pub(super) fn groups(results: &Results) -> Result<Vec<Column>, String> {
+    let settings = results.advice.contenders.len();
+    let mut all: BTreeMap<Place, Vec<[Events; 2]>> = BTreeMap::new();
+    results.folded.each(|run, row| {
+        for group in &row.groups {
+            let own = all.entry(Place::new(group.window.as_deref(), Some(&group.name)));
+            let sums = &mut own.or_insert_with(|| vec![Default::default(); settings])[run.setting as usize];
+            let counts = [(group.failed, group.operations), (group.stale, group.reads)];
+            for (sum, (count, operations)) in sums.iter_mut().zip(counts) {
+                *sum = Events::sum(&[*sum, Events { count, operations }]);
+            }
+        }
+    })?;
+    let of_kind = |(at, kind): (usize, HarmKind)| {
+        let share = |place: &Place, setting: usize| {
+            let events = all[place][setting][at];
+            (events.operations > 0).then(|| (events.fraction(), events.operations as f64))
+        };
+        let gaps = (0..settings).filter_map(|setting| {
+            let shares = || all.keys().filter_map(|place| Some((share(place, setting)?, place)));
+            let (most, worst) = shares().max_by(|a, b| a.0.0.total_cmp(&b.0.0))?;
+            let (least, best) = shares().min_by(|a, b| a.0.0.total_cmp(&b.0.0))?;
+            exceeds(most, least).then_some((most.0 - least.0, [worst, best]))
+        });
+        Some(gaps.max_by(|a, b| a.0.total_cmp(&b.0))?.1.map(|place| {
+            let cells = (0..settings).map(|setting| Cell::of(share(place, setting).map(|(share, _)| share)));
+            Column { of: kind.key().into(), ..place.column(Metric::Count(MetricOp::Ops), cells.collect()) }
+        }))
+    };
+    let found = [HarmKind::FailedOperations, HarmKind::StaleReads].into_iter().enumerate().find_map(of_kind);
+    Ok(found.map_or_else(Vec::new, Vec::from))
+}

@@ -1,0 +1,67 @@
+//! A percentile of latency, which knows both its label and the column of its value, so that no view pairs them wrongly.
+//!
+//! A plain `P99` is of successful operations, over all runs together. Any other says so.
+
+use super::numbers::with_point;
+use crate::results::settings_table::{Average, Column};
+use crate::results::tables::POOLED;
+
+pub(super) const WITH_FAILURES: &str = "with failures";
+
+#[derive(Clone, Copy)]
+pub(super) struct Percentile<'a> {
+    pub op: &'a str,
+    /// `999` for P99.9.
+    pub digits: &'a str,
+    pub has_failures: bool,
+    pub is_median_of_runs: bool,
+}
+
+impl<'a> Percentile<'a> {
+    /// Of a metric in one run, or in all runs together as bounds take it. `None` for other metrics.
+    pub fn of_metric(path: &'a str) -> Option<Percentile<'a>> {
+        let [op, kind @ ("latency" | "latency_ok"), stat] = Vec::from_iter(path.split('.'))[..] else { return None };
+        let digits = stat.trim_end_matches("_ms").strip_prefix('p')?;
+        Some(Percentile { op, digits, has_failures: kind == "latency", is_median_of_runs: false })
+    }
+
+    /// Of a column of `summary.csv` or `windows.csv`.
+    pub fn in_file(column: &'a str) -> Option<Percentile<'a>> {
+        let pooled = column.strip_prefix(POOLED);
+        Some(Percentile { is_median_of_runs: pooled.is_none(), ..Percentile::of_metric(pooled.unwrap_or(column))? })
+    }
+
+    /// Of a column of the table of settings.
+    pub fn in_table(column: &'a Column) -> Option<Percentile<'a>> {
+        Some(Percentile { is_median_of_runs: column.average == Average::Median, ..Percentile::of_metric(&column.of)? })
+    }
+
+    /// The plain percentile, then what stands in for it in results that lack it.
+    pub fn by_preference(op: &'a str, digits: &'a str) -> [Percentile<'a>; 3] {
+        [(false, false), (true, false), (true, true)].map(|(has_failures, is_median_of_runs)| Percentile {
+            op,
+            digits,
+            has_failures,
+            is_median_of_runs,
+        })
+    }
+
+    /// Where `summary.csv` and `windows.csv` have its value.
+    pub fn column(self) -> String {
+        let prefix = if self.is_median_of_runs { "" } else { POOLED };
+        format!("{prefix}{}.latency{}.p{}_ms", self.op, if self.has_failures { "" } else { "_ok" }, self.digits)
+    }
+
+    /// `P99 of gets with failures, median of runs`, where `after` is ` of gets`.
+    pub fn label(self, after: &str) -> String {
+        let parts = self.lines(after);
+        format!("{} {}", parts[0], parts[1..].join(", ")).trim_end().into()
+    }
+
+    /// The label for a narrow heading.
+    pub fn lines(self, after: &str) -> Vec<String> {
+        let others = [self.has_failures.then_some(WITH_FAILURES), self.is_median_of_runs.then_some("median of runs")];
+        let name = format!("P{}{after}", with_point(self.digits));
+        [name].into_iter().chain(others.into_iter().flatten().map(String::from)).collect()
+    }
+}

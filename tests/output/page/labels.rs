@@ -1,0 +1,138 @@
+//! A percentile has one value on the screen, in the Markdown and on the page.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use proptest::prelude::*;
+use proptest::strategy::ValueTree;
+use proptest::test_runner::TestRunner;
+use serde_json::json;
+
+use super::browser::all_seen;
+use crate::common::{folder, one_line, root, text};
+
+/// Timeouts are far above all delays, so a percentile with failures is far from one without.
+fn scenarios() -> impl Strategy<Value = String> {
+    let faults = prop::sample::select(vec![
+        ("crash", json!({ "nodes": "n2", "silent": true })),
+        ("cut", json!({ "between": [["n1"], ["n2", "n3"]] })),
+        ("link", json!({ "from": "n3", "to": ["n1", "n2"], "extra": "40ms" })),
+    ]);
+    (faults, 1..4, 1..4, 200..700).prop_map(|((kind, fault), delay, w, at)| {
+        json!({ "version": 1, "duration": "1500ms",
+            "cluster": { "nodes": 3, "versioning": "dotted", "replication": { "quorum": "strict", "w": w } },
+            "network": { "within_region": { "exponential": { "mean": format!("{delay}ms") } } },
+            "clients": [{ "name": "app", "arrival": { "open": { "rate": "2500/s" } }, "mix": { "get": 0.8, "put": 0.2 } }],
+            "script": [{ "name": "x", "at": format!("{at}ms"), "for": "500ms", kind: fault }],
+            "sweep": { "seeds": 2, "axes": [{ "name": "r", "path": "cluster.replication.r", "values": [1, 3] }] } })
+        .to_string()
+    })
+}
+
+/// Each number of a page after the words around it, in every position of the switches.
+const NUMBERS: &str = r##"
+  const all = (selector, root = document) => [...root.querySelectorAll(selector)];
+  const found = [];
+  const add = (words, place) => place.querySelector("data") && found.push([words, place.querySelector("data").value]);
+  const table = (id, words) => all(`${id} tbody tr`).forEach((row) => [...row.children].forEach((cell, at) =>
+    add(`${words(row)} ${all(`${id} thead th`)[at].textContent}`, cell)));
+  all(".tile").forEach((tile) => add(tile.firstChild.textContent, tile));
+  table("#key-numbers", (row) => row.firstChild.textContent);
+  for (const input of all("#latency [type=radio]").flatMap((one) => [one, document.getElementById("with-failures")])) {
+    input.click();
+    const when = document.querySelector(".latency-kind").textContent;
+    table("#settings", (row) => `#${row.dataset.setting} ${when}`);
+    all(".meets .now-cell").forEach((cell) => add(`#${document.getElementById("chosen").value} ${when} ${cell.previousSibling.textContent}`, cell));
+  }
+  return found;
+"##;
+
+/// Each cell of the tables of a text after the words of its row and column. Numbers end where their headings end.
+fn numbers(text: &str) -> Vec<(String, String)> {
+    let mut found = Vec::new();
+    for table in text.split("\n\n") {
+        let mut headings: BTreeMap<usize, String> = BTreeMap::new();
+        let (mut op, mut row) = ("", "");
+        for line in table.lines() {
+            let cells = Vec::from_iter(line.split("  ").map(str::trim).filter(|cell| !cell.is_empty()));
+            let end = |cell: &str| line[..cell.as_ptr() as usize - line.as_ptr() as usize + cell.len()].chars().count();
+            let is_heading = row.is_empty() && !cells.iter().any(|cell| cell.parse::<f64>().is_ok());
+            if !is_heading && cells.len() > 1 && cells[0] != "with failures" {
+                row = cells[0];
+            }
+            for cell in &cells {
+                op = ["get", "put"].into_iter().find(|op| cell.starts_with(op)).unwrap_or(op);
+                let heading = headings.entry(end(cell)).or_default();
+                if is_heading {
+                    *heading += &format!(" {op} {cell}");
+                } else {
+                    let setting = row.rsplit(' ').next().unwrap_or_default();
+                    found.push((format!("{heading} {op} #{setting} {row} {}", cells[0]), cell.replace(',', "")));
+                }
+            }
+        }
+    }
+    found
+}
+
+/// What some words call a percentile, in one spelling.
+fn label(words: &str) -> Option<String> {
+    let words = words.to_lowercase().replace(',', "");
+    let any = |wanted: &[&str]| words.split(' ').find(|word| wanted.contains(word));
+    let rest = [any(&["#0", "#1"]), any(&["before", "during", "after"]), any(&["failures"]), any(&["median"])];
+    let rest = rest.map(Option::unwrap_or_default).join(" ");
+    Some(one_line(&format!("{} {} {rest}", any(&["get", "put"])?, any(&["p50", "p99", "p99.9"])?)))
+}
+
+#[test]
+#[ignore = "needs Chromium"]
+fn no_label_has_two_values() {
+    let (mut runner, mut texts, mut pages) = (TestRunner::deterministic(), Vec::new(), Vec::new());
+    for more in ["", "--require get.latency.p50<1s", "--show get.latency.p50", ""] {
+        let scenario = scenarios().new_tree(&mut runner).expect("it can be drawn").current();
+        for command in ["run x.json --set sweep=null".into(), format!("sweep x.json {more}")] {
+            let place = folder(&[("x.json", &scenario)]);
+            let markdown = format!("{} -o out --format markdown", command.trim_end());
+            let views = [&markdown, "report out --text", "report out --text --details"];
+            texts.push(views.map(|view| text(&place.run(view).stdout)));
+            place.ok("report out -o out.html");
+            pages.push(place.read("out.html"));
+        }
+    }
+    let mut has_failures = false;
+    for (texts, page) in texts.iter().zip(all_seen(&pages, NUMBERS)) {
+        let views = texts.iter().map(|text| numbers(text)).chain([serde_json::from_value(page).expect("pairs")]);
+        let mut labels: BTreeMap<String, Vec<(usize, f64)>> = BTreeMap::new();
+        for (view, numbers) in views.enumerate() {
+            for (label, value) in numbers.iter().filter_map(|(words, value)| label(words).zip(value.parse().ok())) {
+                labels.entry(label).or_default().push((view, value));
+            }
+        }
+        for (label, values) in &labels {
+            // Screens have three digits.
+            let agrees = |value: f64| value == values[0].1 || (value / values[0].1 - 1.0).abs() <= 0.005;
+            assert!(values.iter().all(|(_, value)| agrees(*value)), "{label}: {values:?}\n{}", texts[2]);
+            has_failures |= label.contains("failures") && values[0].1 > 500.0;
+        }
+        let everywhere = labels.values().filter(|all| BTreeSet::from_iter(all.iter().map(|one| one.0)).len() == 4);
+        assert!(everywhere.count() >= 2, "{labels:?}\n{}", texts[1]);
+    }
+    assert!(has_failures, "no draw tells the two kinds of percentiles apart");
+}
+
+#[test]
+#[ignore = "needs Chromium"]
+fn a_page_opens_where_settings_differ_and_says_what_a_recovery_left() {
+    let place = folder(&[]);
+    crate::common::copy(&root().join("tests/data/field/headlines"), place.path());
+    place.ok("run a1.json --set sweep=null --set cluster.replication.quorum=strict -o run");
+    place.ok("sweep grey.json --seeds 1 -o sweep");
+    let pages = ["run", "sweep"].map(|name| {
+        place.ok(&format!("report {name} -o out.html"));
+        place.read("out.html")
+    });
+    let script = r#"return document.querySelector('.tile[data-metric="recovered.after_ms"], .latency-kind').textContent.replaceAll(",", "");"#;
+    let (seen, run) = (all_seen(&pages, script), place.json("run/summary.json"));
+    let left = format!("{} keys still differ", run["metrics"]["divergent_keys.end"]);
+    assert!(seen[0].to_string().contains(&left) && pages[0].contains(">all operations<"), "{}", seen[0]);
+    assert_eq!(seen[1], "during the faults");
+}

@@ -45,6 +45,15 @@ pub enum FigureChoice {
         /// A sweep axis whose values each get a line.
         by: Option<String>,
     },
+    /// A custom figure for each of several metrics.
+    Metrics {
+        /// The metrics on the vertical axes.
+        y: Vec<String>,
+        /// The sweep axis or metric on the horizontal axes; by default the axis with the most values.
+        x: Option<String>,
+        /// A sweep axis whose values each get a line.
+        by: Option<String>,
+    },
 }
 
 /// The size and style of a figure or diagram. Lengths are in pixels, 96 to an inch.
@@ -190,7 +199,13 @@ impl Results {
             (FigureChoice::Metric { y, x, by }, reader::Results::Sweep(sweep)) => {
                 vec![figures::custom(sweep, &request, y, x, by.as_deref()).map_err(Error::about(&place))?]
             }
-            (FigureChoice::Metric { .. }, reader::Results::Run(_)) => Vec::new(),
+            (FigureChoice::Metrics { y, x, by }, reader::Results::Sweep(sweep)) => {
+                let x = x.clone().or_else(|| figures::longest_axis(sweep, &request, by.as_deref()));
+                let x = x.ok_or_else(|| Error::input(format!("{place}: no axis is left to draw against; give --x")))?;
+                let all = y.iter().map(|y| figures::custom(sweep, &request, y, &x, by.as_deref()));
+                all.collect::<Result<_, _>>().map_err(Error::about(&place))?
+            }
+            (FigureChoice::Metric { .. } | FigureChoice::Metrics { .. }, reader::Results::Run(_)) => Vec::new(),
             (_, tables) => figures::requested(tables, &request),
         };
         if let FigureChoice::Named(names) = choice {

@@ -163,6 +163,7 @@ pub fn plot_all<'a>(results: impl IntoIterator<Item = &'a Results>, options: &Pl
             let hint =
                 |name: &&str| Some(format!("  {name}: {}", figures::needs(name).filter(|_| results.is_sweep())?));
             plots.notes.extend(absent.iter().filter_map(hint));
+            plots.notes.extend(drawn.is_empty().then(|| format!("{place}: {}", figures::way_out(tables))));
         }
     }
     Ok(plots)
@@ -172,7 +173,7 @@ pub fn plot_all<'a>(results: impl IntoIterator<Item = &'a Results>, options: &Pl
 fn each_figure_is_somewhere(choice: &FigureChoice, scope: &FigureScope, chosen: &Drawings<'_>) -> Result<(), Error> {
     let mut drawn = chosen.iter().flat_map(|(_, figures)| figures);
     let missing = match choice {
-        FigureChoice::Metric { .. } if drawn.next().is_none() => {
+        FigureChoice::Metric { .. } | FigureChoice::Metrics { .. } if drawn.next().is_none() => {
             return Err(Error::input("--y and --x need results of a sweep, not of a single run"));
         }
         FigureChoice::Named(names) => {
@@ -183,10 +184,15 @@ fn each_figure_is_somewhere(choice: &FigureChoice, scope: &FigureScope, chosen: 
     let Some(name) = missing else { return Ok(()) };
     let mut known: Vec<String> = Vec::new();
     for (results, _) in chosen {
-        known.extend(results.figures_with(&FigureChoice::All, scope)?.iter().map(|figure| figure.name().to_string()));
+        known.extend(
+            results.chosen_figures(&FigureChoice::All, scope, true)?.iter().map(|figure| figure.name().to_string()),
+        );
     }
     known.dedup();
     let hint = match (figures::needs(name), nearest(name, known.iter().map(String::as_str))) {
+        (needs, _) if known.is_empty() && !chosen.is_empty() => {
+            needs.map_or(String::new(), |needs| format!("{needs}; ")) + &figures::way_out(chosen[0].0.tables()?)
+        }
         (Some(needs), _) => needs.into(),
         (None, Some(near)) => format!("did you mean `{near}`?"),
         (None, None) => format!("available: {}", known.join(", ")),

@@ -19,10 +19,10 @@ pub(super) struct PlotArguments {
     /// Only these figures
     #[arg(long, value_name = "NAME", num_args = 1.., value_delimiter = ',', conflicts_with = "y")]
     figure: Vec<String>,
-    /// Draw one custom figure: this metric of a sweep, or `METRIC in WINDOW` …
-    #[arg(long, value_name = "METRIC", requires = "x")]
-    y: Option<String>,
-    /// … against this axis or metric
+    /// Draw a custom figure of this metric of a sweep, or `METRIC in WINDOW`; may be repeated …
+    #[arg(long, value_name = "METRIC")]
+    y: Vec<String>,
+    /// … against this axis or metric [default: the axis with the most values]
     #[arg(long, value_name = "AXIS|METRIC", requires = "y")]
     x: Option<String>,
     /// … with a line for each value on this axis
@@ -79,10 +79,10 @@ impl SheetArguments {
 /// Draws and writes figures, and prints their paths.
 pub(super) fn plot(arguments: &PlotArguments) -> Result<u8, Stop> {
     let PlotArguments { directories, out, format, figure, y, x, by, height, sheet, .. } = arguments;
-    let figures = match y.clone().zip(x.clone()) {
-        Some((y, x)) => FigureChoice::Metric { y, x, by: by.clone() },
-        None if figure.is_empty() => FigureChoice::All,
-        None => FigureChoice::Named(figure.clone()),
+    let figures = match (&y[..], &figure[..]) {
+        ([], []) => FigureChoice::All,
+        ([], _) => FigureChoice::Named(figure.clone()),
+        _ => FigureChoice::Metrics { y: y.clone(), x: x.clone(), by: by.clone() },
     };
     let found: Vec<Vec<Results>> = directories.iter().map(Results::open_all).collect::<Result<_, _>>()?;
     let scope = FigureScope { only: arguments.only.clone(), percentile: arguments.percentile.clone() };

@@ -145,11 +145,37 @@ impl Ruler {
         };
         let touch = |one: &Tick, next: &Tick| 2.0 * (next.at - one.at).abs() < length(&one.text) + length(&next.text);
         let is_legible = |ticks: &Vec<Tick>| ticks.len() > 1 && !ticks.windows(2).any(|two| touch(&two[0], &two[1]));
-        [1.0, 1.3, 1.7, 2.2, 3.0, 4.0].into_iter().map(labelled).find(is_legible).unwrap_or_else(|| {
-            let mut ticks = labelled(0.5);
-            ticks.dedup_by(|next, one| touch(one, next));
-            ticks
-        })
+        let mut ticks =
+            [1.0, 1.3, 1.7, 2.2, 3.0, 4.0].into_iter().map(labelled).find(is_legible).unwrap_or_else(|| {
+                let mut ticks = labelled(0.5);
+                ticks.dedup_by(|next, one| touch(one, next));
+                ticks
+            });
+        // Unlike a linear scale, a logarithmic one cannot be continued by eye beyond its last tick.
+        for end in [self.begin, self.end] {
+            let is_near = |tick: &Tick| (tick.at - end).abs() <= (self.end - self.begin).abs() / 4.0;
+            if !ticks.iter().any(is_near) {
+                let fits = |new: &Tick| is_near(new) && !ticks.iter().any(|tick| touch(tick, new));
+                ticks.extend(self.round_values().into_iter().find(fits));
+            }
+        }
+        ticks.sort_by(|one, other| (other.at - self.end).abs().total_cmp(&(one.at - self.end).abs()));
+        ticks
+    }
+
+    /// The values of up to two digits on a short logarithmic axis, the roundest first.
+    fn round_values(&self) -> Vec<Tick> {
+        let Kind::Log { least: least @ 1e-6..1e8, most } = self.kind else { return Vec::new() };
+        let powers = (log10(least).floor() as i32..=log10(most).floor() as i32).filter(|_| decades(least, most) < 2.0);
+        let mut all_tenths = Vec::from_iter(10..100_i32);
+        all_tenths.sort_by_key(|tenths| (![10, 20, 50].contains(tenths), tenths % 10 != 0, tenths % 5 != 0));
+        let tick = |tenths: i32, power: i32| {
+            let unit = pow(10.0, f64::from(power));
+            let (value, step) = (f64::from(tenths) * unit / 10.0, if tenths % 10 == 0 { unit } else { unit / 10.0 });
+            (self.has(value) && (step >= 1.0 || !self.whole))
+                .then(|| Tick { at: self.place(value), text: written(value, self.form, step) })
+        };
+        all_tenths.into_iter().flat_map(|tenths| powers.clone().filter_map(move |power| tick(tenths, power))).collect()
     }
 
     fn linear_ticks(&self, least: f64, most: f64, most_ticks: f64) -> Vec<Tick> {
@@ -341,6 +367,17 @@ mod tests {
         assert_eq!(texts(&ruler, 40.0), ["0.01%", "0.1%", "1%", "10%", "100%"]);
         let ruler = Ruler::new(&axis(Scale::Log, Form::Plain), &[11.0, 14.0], 0.0, 400.0, NO_ROOM);
         assert_eq!(texts(&ruler, 100.0), ["11", "12", "13", "14"]);
+    }
+
+    #[test]
+    fn the_ticks_of_a_short_logarithmic_axis_reach_its_outer_quarters() {
+        for (least, factor) in (10..100).flat_map(|least| [2.0, 3.0, 4.5, 9.0].map(|by| (f64::from(least) + 0.3, by))) {
+            let ruler = Ruler::new(&axis(Scale::Log, Form::Plain), &[least, least * factor], 0.0, 100.0, NO_ROOM);
+            let ticks = ruler.legible_ticks(16.0, &|_| 20.0);
+            // A quarter, or too little for one more label at the next value of two digits.
+            assert!(ticks[0].at < 34.0 && ticks[ticks.len() - 1].at > 66.0, "{least} × {factor}: {ticks:?}");
+            assert!(ticks.windows(2).all(|two| two[1].at - two[0].at >= 20.0), "{ticks:?}");
+        }
     }
 
     #[test]

@@ -1,5 +1,6 @@
 //! Results on disk: JSON, CSV and HDR files, the same bytes for the same seed. None holds a time of day, host or path.
 
+mod axis_paths;
 pub(crate) mod cases;
 pub mod command;
 pub(crate) mod compare;

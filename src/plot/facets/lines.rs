@@ -26,9 +26,10 @@ pub fn draw(place: &Place, remarks: &[Rect], canvas: &mut dyn Canvas) {
     let mut from_below: Vec<&Line> = lines.iter().rev().collect();
     from_below.sort_by_key(|line| line.stroke == Stroke::Reference);
     let segments: Vec<Segment> = from_below.into_iter().flat_map(|line| stroke(place, line, canvas)).collect();
-    for line in lines {
-        line.dots.iter().filter(|dot| place.shows(dot)).for_each(|dot| mark(place, line, dot, canvas));
-    }
+    let mut marks = Vec::from_iter(lines.iter().flat_map(|line| (0..line.dots.len()).map(move |at| (line, at))));
+    marks.retain(|(line, at)| place.shows(&line.dots[*at]));
+    marks.sort_by_key(|&(line, at)| at == 0 || !stays_at_zero(&line.dots[at - 1..=at]));
+    marks.into_iter().for_each(|(line, at)| mark(place, line, &line.dots[at], canvas));
     let names = match place.figure.naming {
         Naming::Along => names_along(place, &segments, canvas),
         Naming::Start | Naming::End => names_in_a_column(place, remarks, canvas),
@@ -36,22 +37,34 @@ pub fn draw(place: &Place, remarks: &[Rect], canvas: &mut dyn Canvas) {
     strays(place, &[remarks, &names].concat(), &segments, canvas);
 }
 
+/// Whether a line goes on along a shelf to the next guide. Many lines do, so such a step is not drawn, and its mark lies
+/// beneath that of the line which arrives there.
+fn stays_at_zero(pair: &[Dot]) -> bool {
+    pair[1].guide.is_some() && pair[1].shelf.is_some() && pair[0].shelf == pair[1].shelf
+}
+
 /// Draws a line and its intervals, and returns the line's segments.
 fn stroke(place: &Place, line: &Line, canvas: &mut dyn Canvas) -> Vec<Segment> {
     let (plane, color) = (place.plane(), color_of(&COLORS, line));
     let (line_color, line_width) = legend::line_style(color, &place.figure.legend);
-    let mut parts = plane.line(&line.dots.iter().map(|dot| place.at(dot)).collect::<Vec<_>>(), None);
+    let above_zero = || line.dots.iter().filter(|dot| dot.shelf.is_none());
+    let mut parts = plane.line(&above_zero().map(|dot| place.at(dot)).collect::<Vec<_>>(), None);
     match line.stroke {
         Stroke::Reference => parts.iter().for_each(|part| legend::reference(part, line.style, canvas)),
         Stroke::Band => {
-            for band in plane.bands(line.dots.iter().map(|dot| &dot.point)) {
+            for band in plane.bands(above_zero().map(|dot| &dot.point)) {
                 canvas.area(&band, color.clear(0.2));
             }
             parts.iter().for_each(|part| canvas.line(part, line_color, line_width, WHOLE));
         }
         Stroke::Joined | Stroke::Marks | Stroke::Crosses => parts.clear(),
     }
-    for pair in line.dots.windows(2).filter(|_| line.stroke == Stroke::Joined) {
+    let is_joined = |pair: &&[Dot]| match line.stroke {
+        Stroke::Joined => !stays_at_zero(pair),
+        Stroke::Band => pair[1].shelf.is_some(),
+        Stroke::Marks | Stroke::Crosses | Stroke::Reference => false,
+    };
+    for pair in line.dots.windows(2).filter(is_joined) {
         let on_shelves = pair.iter().filter(|dot| dot.shelf.is_some()).count();
         // A value below the axis must not seem to lie on a shelf.
         let is_too_low = |dot: &Dot| dot.shelf.is_none() && place.at(dot).1 > place.y.span().1;
@@ -91,7 +104,7 @@ fn mark(place: &Place, line: &Line, dot: &Dot, canvas: &mut dyn Canvas) {
     });
     let is_small = place.area.width < 190.0 || place.area.height < 200.0;
     match line.stroke {
-        Stroke::Band | Stroke::Reference if line.dots.len() > 1 => {}
+        Stroke::Band | Stroke::Reference if line.dots.len() > 1 && dot.shelf.is_none() => {}
         Stroke::Reference => legend::cross(at, GRAY, canvas),
         Stroke::Crosses => legend::cross(at, color, canvas),
         Stroke::Band | Stroke::Joined | Stroke::Marks => {
@@ -128,7 +141,7 @@ fn names_in_a_column(place: &Place, remarks: &[Rect], canvas: &mut dyn Canvas) -
         [x - 8.0, x + 8.0, place.x.place(low) - 2.0, place.x.place(high) + 2.0]
     });
     let edge = reach.reduce(if is_left { f64::min } else { f64::max }).unwrap_or(area.x);
-    let floor = remarks.iter().map(|remark| remark.y).fold(area.y + area.height, f64::min);
+    let floor = remarks.iter().map(|remark| remark.y).fold(area.y + area.height - 2.0, f64::min);
     let wanted: Vec<(f64, f64)> = ends.iter().map(|(_, at)| (at.1, TIGHT_LINE - 1.0)).collect();
     let name = |((line, at), y): (&(&Line, At), f64)| {
         let text = fitting(&line.name, SMALL, if is_left { edge - area.x } else { area.x + area.width - edge });

@@ -53,14 +53,22 @@ impl Parameter {
     }
 
     /// Whether an axis varies this parameter: it has a label for each value, and either its labels are levels that
-    /// clients use or it has the parameter's name.
+    /// clients use or it has the parameter's name or path.
     fn is_axis(self, settings: &Settings, axis: &str) -> bool {
         let pairs: BTreeSet<_> = settings.list.iter().map(|setting| (setting.value(axis), self.of(setting))).collect();
         let values: BTreeSet<_> = pairs.iter().map(|(_, value)| value).collect();
         let is_used = |(label, value): &(&str, &str)| {
             value.split(Levels::SEPARATOR).any(|level| level.eq_ignore_ascii_case(label))
         };
-        values.len() == pairs.len() && (axis.eq_ignore_ascii_case(self.letter()) || pairs.iter().all(is_used))
+        values.len() == pairs.len()
+            && (axis.eq_ignore_ascii_case(self.letter())
+                || pairs.iter().all(is_used)
+                || settings.files.axis_varies(axis, &self.letter().to_lowercase()))
+    }
+
+    /// The name of the axis that varies this parameter; empty if there is none.
+    pub fn axis<'a>(self, settings: &'a Settings) -> &'a str {
+        settings.axes.iter().find(|axis| self.is_axis(settings, axis)).map_or("", String::as_str)
     }
 }
 

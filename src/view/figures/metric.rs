@@ -4,6 +4,7 @@ use super::Request;
 use super::common::{self, Estimate, MOST_PANELS, MOST_SERIES, axis, capital, distinct, file_name, listed, lower};
 use super::common::{metric_axis, metric_label, not_drawn, series, value_label};
 use super::harms::{SHELVES, Zero, kind_of, never_note, zero_note};
+use super::levels::Parameter;
 use super::quantity::{Quantity, column, metrics, split};
 use super::settings::{Setting, Settings};
 use super::units::NumericAxis;
@@ -68,6 +69,31 @@ pub(crate) fn custom(
         legend: Vec::new(),
         notes,
     }))
+}
+
+/// The first of the axes with the most values.
+pub(crate) fn longest_axis(sweep: &SweepFiles, request: &Request, except: Option<&str>) -> Option<String> {
+    let settings = Settings::of(sweep, request);
+    let others = settings.all_axes.iter().rev().filter(|axis| Some(written_name(axis)) != except.map(written_name));
+    others.max_by_key(|axis| settings.values(axis).len()).cloned()
+}
+
+/// What to ask for where results have no standard figure.
+#[cfg(not(target_family = "wasm"))]
+pub(crate) fn way_out(results: &crate::results::reader::Results) -> String {
+    let crate::results::reader::Results::Sweep(sweep) = results else { return "this run has nothing to draw".into() };
+    let request = Request::default();
+    let settings = Settings::of(sweep, &request);
+    let differs = |metric: &String| {
+        let quantity = Quantity::of_whole_runs(metric);
+        let mut values = settings.list.iter().filter_map(|setting| Some(quantity.estimate(setting)?.0));
+        values.next().is_some_and(|first| values.any(|value| value != first))
+    };
+    let options = metrics(&sweep.settings).into_iter().filter(differs).take(4).map(|metric| format!(" --y {metric}"));
+    match options.collect::<String>().as_str() {
+        "" => "no metric differs between settings".into(),
+        options => format!("to draw what differs between settings, use{options}"),
+    }
 }
 
 fn chart(settings: &Settings, y: &str, x: &str, by: Option<&str>) -> Result<Figure, String> {
@@ -332,14 +358,14 @@ pub fn convergence(settings: &Settings) -> Option<Figure> {
 /// Balance of the ring against the size of its metadata (Dynamo, Figure 8).
 pub fn balance(settings: &Settings) -> Option<Figure> {
     const BALANCE: &str = "ring.efficiency";
-    const AXIS: &str = "per_node";
+    const FIELD: &str = "per_node";
     let sweep = settings.files;
-    let is_there = settings.axes.iter().any(|axis| axis == AXIS) && sweep.settings.has(BALANCE);
-    let is_numeric = |setting: &Setting| number(setting.value(AXIS)).is_some();
-    if !is_there || !settings.list.iter().all(is_numeric) {
+    let axis = settings.axes.iter().find(|axis| *axis == FIELD || sweep.axis_varies(axis, FIELD))?;
+    let is_numeric = |setting: &Setting| number(setting.value(axis)).is_some();
+    if !sweep.settings.has(BALANCE) || !settings.list.iter().all(is_numeric) {
         return None;
     }
-    let figure = figure(settings, &Quantity::of_whole_runs(BALANCE), &Horizontal::Positions(AXIS.into()), None);
+    let figure = figure(settings, &Quantity::of_whole_runs(BALANCE), &Horizontal::Positions(axis.clone()), None);
     let title = "Balance of the ring against the size of its metadata (Dynamo, Figure 8)".into();
     Some(Figure { name: "balance".into(), title, ..figure })
 }
@@ -369,7 +395,8 @@ pub fn of_expectations(settings: &Settings, others: &[Drawing]) -> Vec<Figure> {
     let columns: Vec<String> = words.filter_map(|word| column(&metrics, word)).collect();
     let wanted = columns.iter().map(String::as_str).filter(|column| !is_shown(column) && is_something(column));
     let columns = distinct(wanted);
-    let axes = settings.axes.iter().filter(|axis| !["n", "r", "w"].contains(&axis.as_str()));
+    let of_quorums = [Parameter::N, Parameter::R, Parameter::W].map(|parameter| parameter.axis(settings));
+    let axes = settings.axes.iter().filter(|axis| !of_quorums.contains(&axis.as_str()));
     let numeric = axes.filter_map(|axis| Some((NumericAxis::of(settings, axis)?, settings.values(axis).len())));
     let longest = numeric.filter(|(_, count)| *count >= 3).max_by_key(|(_, count)| *count);
     let longest = longest.map(|(axis, _)| Horizontal::Numbers(axis));

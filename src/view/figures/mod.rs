@@ -30,12 +30,14 @@ use crate::campaign::advice::harms::HarmKind;
 use crate::plot::Drawing;
 use crate::plot::figure::Figure;
 use crate::results::reader::{Results, RunFiles, SweepFiles};
-use levels::Parameter;
+use levels::Parameter::{self, R, W};
 use settings::Settings;
 
 pub use charts::all;
 pub use metric::against;
-pub(crate) use metric::custom;
+#[cfg(not(target_family = "wasm"))]
+pub(crate) use metric::way_out;
+pub(crate) use metric::{custom, longest_axis};
 pub(crate) use request::{Request, value_on};
 pub(crate) use units::size_on;
 pub(crate) use visibility::add_predictions;
@@ -66,16 +68,16 @@ const OF_SWEEPS: &[(&str, OfSweep)] = &[
     (CURVES, |sweep| each(trade_off::curves(sweep), Drawing::Facets)),
     (GRIDS, |sweep| each(quorums::grids(sweep), Drawing::Grids)),
     ("visibility", |sweep| each(visibility::of_sweep(sweep), Drawing::Facets)),
-    (HALVES[0], |sweep| half(sweep, Parameter::R, HALVES[0])),
-    (HALVES[1], |sweep| half(sweep, Parameter::W, HALVES[1])),
+    (HALVES[0], |sweep| half(sweep, R, HALVES[0])),
+    (HALVES[1], |sweep| half(sweep, W, HALVES[1])),
     ("lost-writes", |sweep| each(harms::figure(sweep, HarmKind::LostWrites, "lost-writes"), Drawing::Scorecard)),
     ("stale-reads", |sweep| each(harms::figure(sweep, HarmKind::StaleReads, "stale-reads"), Drawing::Scorecard)),
     ("failures", |sweep| each(harms::figure(sweep, HarmKind::FailedOperations, "failures"), Drawing::Scorecard)),
     ("availability", |sweep| each(availability::availability(sweep), Drawing::Chart)),
-    ("latency-get", |sweep| each(latency::of_sweep(sweep, "get", "r"), Drawing::Chart)),
-    ("latency-put", |sweep| each(latency::of_sweep(sweep, "put", "w"), Drawing::Chart)),
-    ("latency-update", |sweep| each(latency::of_sweep(sweep, "update", "w"), Drawing::Chart)),
-    ("latency-multi-get", |sweep| each(latency::of_sweep(sweep, "multi_get", "r"), Drawing::Chart)),
+    ("latency-get", |sweep| each(latency::of_sweep(sweep, "get", R.axis(sweep)), Drawing::Chart)),
+    ("latency-put", |sweep| each(latency::of_sweep(sweep, "put", W.axis(sweep)), Drawing::Chart)),
+    ("latency-update", |sweep| each(latency::of_sweep(sweep, "update", W.axis(sweep)), Drawing::Chart)),
+    ("latency-multi-get", |sweep| each(latency::of_sweep(sweep, "multi_get", R.axis(sweep)), Drawing::Chart)),
     ("convergence", |sweep| each(metric::convergence(sweep), Drawing::Chart)),
     ("balance", |sweep| each(metric::balance(sweep), Drawing::Chart)),
 ];

@@ -93,7 +93,7 @@ fn figure(
     Some(Facets {
         name,
         title: format!("Stale reads against latency as {} rises{with}", letters.join(" or ")),
-        about: settings.about(&format!("{bars} A line ends once it stays at zero.")),
+        about: settings.about(bars),
         x: sides.iter().map(x).collect(),
         y: axis("Stale reads", if span > LINEAR_SPAN { Scale::Log } else { Scale::Linear }, Form::Percent),
         rows,
@@ -121,7 +121,7 @@ impl Raising<'_> {
             let dots = steps.iter().enumerate().filter_map(|(guide, (_, own))| {
                 Some(Dot { guide: Some(guide), ..self.dot(own.iter().find(|setting| fixed.of(setting) == value)?)? })
             });
-            let dots = until_zero(dots.collect());
+            let dots: Vec<Dot> = dots.collect();
             lines.extend((!dots.is_empty()).then(|| Line {
                 name: fixed.label(value),
                 style,
@@ -129,20 +129,11 @@ impl Raising<'_> {
                 dots,
             }));
         }
-        let mut remarks = Vec::new();
-        for shelf in 0..SHELVES.len() {
-            let lies_there = |line: &Line| line.dots.iter().all(|dot| dot.shelf == Some(shelf));
-            if lines.iter().filter(|line| lies_there(line)).count() > 1 {
-                let names: Vec<String> = lines.extract_if(.., |line| lies_there(line)).map(|line| line.name).collect();
-                let names = names.join(", ").replace(&format!(", {}", fixed.label("")), ", ");
-                remarks.push((shelf, format!("throughout with {names}")));
-            }
-        }
         let mut guides: Vec<Guide> = steps.into_iter().map(|(guide, _)| guide).collect();
         if let Some(leftmost) = guides.iter_mut().min_by(|one, other| one.x.total_cmp(&other.x)) {
             leftmost.label = self.raised.label(&leftmost.label);
         }
-        Facet { guides, lines, remarks, ..Facet::default() }
+        Facet { guides, lines, ..Facet::default() }
     }
 
     /// A guide for each value, at the median latency of its settings. Named levels are ordered by that latency.
@@ -172,12 +163,4 @@ impl Raising<'_> {
             guide: None,
         })
     }
-}
-
-/// A line without its last dots, as far as they stay on one shelf: a higher level then only costs latency.
-fn until_zero(mut dots: Vec<Dot>) -> Vec<Dot> {
-    while matches!(&dots[..], [.., before, last] if last.shelf.is_some() && last.shelf == before.shelf) {
-        dots.pop();
-    }
-    dots
 }

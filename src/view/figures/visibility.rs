@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use super::common::{MOST_LINES, about_run, axis, finite, listed, series};
-use super::harms::{Zero, zero_note};
+use super::harms::{SHELVES, Zero, zero_note};
 use super::levels::{self, Parameter, are_named};
 use super::settings::{Setting, Settings};
 use crate::campaign::advice::harms::HarmKind::StaleReads;
@@ -24,6 +24,8 @@ const LEAST_STALE: f64 = 10.0;
 const LEAST_POINTS: usize = 5;
 /// Time ends where the slowest line has fallen by this factor.
 const FALL: f64 = 100.0;
+/// A line that ends above this share of the highest point would seem to stay there.
+const STILL_HIGH: f64 = 0.1;
 const MOST_ROWS: usize = 8;
 /// How to get curves from a scenario that has none.
 pub const ADVICE: &str = "curves need ten stale reads at five times after a write; clients with the mix `write_then_read` \
@@ -98,13 +100,29 @@ fn curves(settings: &Settings, least: f64) -> Curves {
     let curve = |setting: &Setting| {
         let rows = &setting.staleness;
         let rows = &rows[rows.iter().position(has_enough)?..=rows.iter().rposition(has_enough)?];
-        let dots = points(rows.iter().copied()).into_iter().filter(|fresh| fresh.y < 1.0).map(|fresh| {
-            let y_interval = fresh.y_interval.map(|(low, high)| (1.0 - high, 1.0 - low));
-            Dot::from(Point { x: fresh.x, y: 1.0 - fresh.y, y_interval, ..setting.point() })
-        });
-        Some((setting.number, dots.collect()))
+        let stale = points(rows.iter().copied()).into_iter().filter(|fresh| fresh.y < 1.0);
+        Some((setting.number, stale.map(|fresh| dot(setting, &fresh)).collect()))
     };
     settings.list.iter().filter_map(curve).collect()
+}
+
+fn dot(setting: &Setting, fresh: &Point) -> Dot {
+    let shelf = (fresh.y >= 1.0).then(|| Zero::NoneSeen.shelf());
+    let y_interval = fresh.y_interval.filter(|_| shelf.is_none()).map(|(low, high)| (1.0 - high, 1.0 - low));
+    Dot { shelf, ..Point { x: fresh.x, y: 1.0 - fresh.y, y_interval, ..setting.point() }.into() }
+}
+
+/// Continues the lines that end high, however few reads are stale, until they have dropped.
+fn add_drops(settings: &Settings, curves: &mut Curves) {
+    let high = STILL_HIGH * curves.values().flatten().map(|dot| dot.point.y).fold(0.0, f64::max);
+    for setting in &settings.list {
+        let Some(dots) = curves.get_mut(&setting.number) else { continue };
+        for fresh in points(setting.staleness.iter().copied()) {
+            if dots.last().is_some_and(|last| last.point.x < fresh.x && last.point.y > high) {
+                dots.push(dot(setting, &fresh));
+            }
+        }
+    }
 }
 
 /// Stale reads on a logarithmic axis, so that the nines show.
@@ -114,6 +132,7 @@ pub fn of_sweep(settings: &Settings) -> Option<Facets> {
     if is_sparse {
         all = settings.request.includes_sparse.then(|| curves(settings, 1.0))?;
     }
+    add_drops(settings, &mut all);
     let mut rows = rows(settings, &all, if is_sparse { Stroke::Joined } else { Stroke::Band });
     let more = rows.split_off(rows.len().min(MOST_ROWS));
     let end = |Line { dots, .. }: &Line| {
@@ -123,12 +142,16 @@ pub fn of_sweep(settings: &Settings) -> Option<Facets> {
         else {
             return dots.last().map(|dot| dot.point.x);
         };
+        if below.y == 0.0 {
+            // Its mark needs a little room.
+            return Some(below.x * 1.04);
+        }
         Some(above.x + (below.x - above.x) * ln(above.y / fallen) / ln(above.y / below.y))
     };
     let most = lines(&rows).filter_map(end).reduce(f64::max)?;
     let mut notes = vec![match is_sparse {
         true => format!("These points rest on few reads: {ADVICE}."),
-        false => "A line ends where fewer than ten reads are stale.".into(),
+        false => "A line ends once it has dropped and fewer than ten reads are stale.".into(),
     }];
     let more = lines(&more).filter_map(|line| settings.numbered(line.dots[0].point.setting? as usize));
     let more: Vec<String> = more.map(|setting| settings.label(setting)).collect();
@@ -146,7 +169,7 @@ pub fn of_sweep(settings: &Settings) -> Option<Facets> {
         x: vec![Axis { least: Some(0.0), most: (most > 0.0 && !is_sparse).then_some(most), ..time }],
         y: Axis { most: (highest > 0.1).then_some(1.0), ..axis("Stale reads", Scale::Log, Form::Percent) },
         rows,
-        shelves: Vec::new(),
+        shelves: SHELVES.map(String::from).into(),
         naming: Naming::Along,
         legend: simulated.into_iter().chain(without_lines(settings, &all)).collect(),
         notes,
@@ -216,7 +239,8 @@ pub fn add_predictions(drawing: &mut Drawing, predicted: &dyn Fn(usize) -> Vec<(
         _ => return false,
     };
     let crosses = |line: &Line| {
-        let Point { x: end, setting, .. } = line.dots.last().filter(|_| line.stroke != Stroke::Crosses)?.point;
+        let Point { x: end, setting, .. } =
+            line.dots.iter().rfind(|dot| dot.shelf.is_none() && line.stroke != Stroke::Crosses)?.point;
         let points = predicted(setting? as usize).into_iter().filter(|(x, _)| *x <= end);
         let dots: Vec<Dot> = points.map(|(x, y)| Point { x, y, setting, ..Point::default() }.into()).collect();
         (!dots.is_empty()).then(|| Line { name: MODEL.into(), style: line.style, stroke: Stroke::Crosses, dots })

@@ -12,6 +12,7 @@ use serde_json::json;
 
 use crate::common::{self, folder, forge, text};
 
+mod complete;
 mod finish;
 mod labels;
 mod levels;

@@ -42,7 +42,7 @@ fn curves_and_grids(all: &[Drawing]) -> (&Facets, &Grids) {
 
 #[test]
 #[ignore = "slow"]
-fn each_curve_runs_until_its_quorums_overlap_and_visibility_meets_the_prediction() {
+fn each_setting_has_a_mark_and_visibility_meets_the_prediction() {
     let mut scenario = field("curves", 2);
     scenario["duration"] = json!("300ms");
     let folder = swept(&scenario);
@@ -50,8 +50,8 @@ fn each_curve_runs_until_its_quorums_overlap_and_visibility_meets_the_prediction
     folder.write("wars.csv", folder.ok("predict s.json --no-simulation --trials 4000 --after 2ms --format csv"));
     folder.ok("plot out --format csv --percentile 99 --reference wars.csv");
     let (marks, settings) = (folder.table("figures/trade-off.csv"), folder.table("out/summary.csv"));
-    // In each half, the line of W has R = 1 to N + 1 − W: N (N + 1) / 2 marks for N = 3 and 5.
-    assert_eq!(marks.len(), 2 * (6 + 15));
+    // In each half, N × N marks for N = 3 and 5.
+    assert_eq!(marks.len(), 2 * (9 + 25));
     for mark in &marks {
         let setting = &settings[number(mark, "setting") as usize];
         let (op, line) = if mark["panel"].ends_with('R') { ("get", "w") } else { ("put", "r") };
@@ -115,7 +115,10 @@ fn named_levels_are_ordered_by_latency_and_their_overlap_is_no_guarantee() {
     for panel in curves.panels() {
         assert!(panel.guides.is_sorted_by_key(|guide| guide.x), "{:?}", panel.guides);
         assert_eq!(panel.guides.last().expect("a guide").label, "all†", "ALL fails while a node is down");
-        assert!(panel.dots().all(|dot| dot.shelf != Some(1)) && panel.remarks[0].1.ends_with("all"), "{panel:?}");
+        assert!(
+            panel.dots().all(|dot| dot.shelf != Some(1)) && panel.lines.iter().any(|line| line.name.ends_with("=all")),
+            "{panel:?}"
+        );
     }
     // Of six copies, LOCAL_QUORUM reads two of one region's three. Only EACH_QUORUM and ALL must have written one of them.
     let overlap: Vec<bool> = grids.sections[0].grids[0].cells[2].iter().flatten().map(|cell| cell.is_beyond).collect();

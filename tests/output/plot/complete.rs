@@ -1,0 +1,36 @@
+//! Figures draw every setting, whatever its axes are called.
+
+use serde_json::json;
+
+use super::trade_offs::{field, number, swept};
+
+#[test]
+fn balance_goes_by_the_path_of_an_axis() {
+    let folder = swept(&field("vn", 1));
+    folder.ok("plot out --format csv");
+    let tokens = Vec::from_iter(folder.table("figures/balance.csv").iter().map(|mark| number(mark, "x")));
+    assert_eq!(tokens, [1.0, 4.0, 16.0, 64.0, 256.0].map(|per_node| 20.0 * per_node));
+}
+
+#[test]
+fn without_any_figure_it_names_options_that_draw_some() {
+    let mut scenario = field("vn", 1);
+    scenario["sweep"]["axes"] = json!([{ "name": "size", "path": "cluster.nodes", "values": [5, 20] }]);
+    let folder = swept(&scenario);
+    let said = folder.exits("plot out", 0, &["--y ring.efficiency"]);
+    let options = &said[said.find("--y").expect("it is said")..];
+    folder.refused("plot out --figure balance", 2, options);
+    let files = folder.ok(&format!("plot out --format csv {options}")).lines().count();
+    assert!(files > 1 && files == options.matches("--y").count(), "{said}");
+}
+
+#[test]
+fn settings_without_stale_reads_have_marks_and_visibility_shows_its_drop() {
+    let folder = swept(&field("two-centres", 1));
+    folder.ok("plot out --format csv");
+    assert_eq!(folder.table("figures/trade-off.csv").len(), 2 * 4, "two panels of four settings");
+    // A write reaches the other region after 40 ms, and the next time that is measured is 50 ms.
+    let last = folder.table("figures/visibility.csv").pop().expect("a point");
+    assert_eq!(["x", "y"].map(|column| number(&last, column)), [50.0, 0.0]);
+    folder.refused("plot out --figure balance", 2, "visibility");
+}

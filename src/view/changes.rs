@@ -1,5 +1,7 @@
 //! A comparison in words. The terminal and the reports for CI show the same ones.
 
+use super::numbers::with_point;
+use crate::check::Property;
 use crate::measure::wording::{brief, count, counted, duration, list, share};
 use crate::results::compare::{Change, ChangeVerdict, Changes};
 
@@ -21,7 +23,37 @@ pub(super) fn answer(changes: &Changes) -> String {
 }
 
 fn name(row: &Change) -> String {
-    if row.setting.is_empty() { row.measure.clone() } else { format!("{}: {}", row.setting, row.measure) }
+    let (path, part) = row.measure.split_at(row.measure.find(' ').unwrap_or(row.measure.len()));
+    in_setting(row, &(plain_words(path) + part))
+}
+
+pub(super) fn in_setting(row: &Change, measure: &str) -> String {
+    if row.setting.is_empty() { measure.into() } else { format!("{}: {measure}", row.setting) }
+}
+
+/// A metric that clients feel, or a property. Latencies keep their paths: "get P99" is of all runs together.
+fn plain_words(path: &str) -> String {
+    let of = |words: &str, statistic: &str| match statistic.strip_prefix('p') {
+        Some("50") => format!("median {words}"),
+        Some(digits) => format!("P{} of {words}", with_point(digits)),
+        None => format!("{statistic} {words}"),
+    };
+    match Vec::from_iter(path.split('.'))[..] {
+        ["siblings", "false"] => "false siblings".into(),
+        ["siblings", "false_dominance"] => "siblings wrongly dropped".into(),
+        ["siblings", statistic] if !statistic.starts_with("share") => of("siblings per read", statistic),
+        ["vulnerability", statistic] => of("time until N copies", statistic),
+        ["stale", "age", statistic] => of("age of stale reads", statistic),
+        ["stale", "versions", statistic] => of("versions behind", statistic),
+        ["visibility", statistic] => of("time until visible", statistic),
+        ["session", property, "violations"] => format!("violations of {}", property.replace('_', " ")),
+        ["movement", "time"] => "time to move data".into(),
+        ["phantom", "writes"] | ["divergent_keys", "end"] | ["recovery" | "convergence", "time"] => {
+            super::figures::common::metric_words(path)
+        }
+        _ if Property::from_name(path).is_some() => path.replace('_', " "),
+        _ => path.into(),
+    }
 }
 
 /// What was compared, with at most so many of the edits.
@@ -59,7 +91,11 @@ pub(super) fn cells(row: &Change) -> [String; 4] {
         (Some(fraction), _) if row.seeds == 1 => share(fraction),
         (Some(fraction), Some(runs)) => format!("{} in {}", share(fraction), counted(runs, "run")),
     };
-    let separator = if row.reason.is_empty() { "" } else { "; " };
+    let separator = match row.reason.as_str() {
+        "" => "",
+        size if size.starts_with("by ") => " ",
+        _ => "; ",
+    };
     let verdict = format!("{}{separator}{}", row.verdict.words(), row.reason);
     let old = value(row.old, row.old_runs_with, row.old_guaranteed);
     [name(row), old, value(row.new, row.new_runs_with, row.new_guaranteed), verdict]

@@ -50,6 +50,14 @@ pub(crate) struct Report<'a> {
     pub own_expectations: usize,
 }
 
+pub(super) fn mark(status: Status) -> char {
+    match status {
+        Status::Passed => '✓',
+        Status::Inconclusive => '?',
+        Status::Violated | Status::Failed => '✗',
+    }
+}
+
 impl Report<'_> {
     /// The report of the check with every setting and every failing seed, the table of properties and the coverage
     /// points.
@@ -150,7 +158,7 @@ impl Report<'_> {
                 .into_iter()
                 .for_each(|kinds| kinds.retain(|kind| *kind != CheckHarmKind::Divergence));
             let runs = counted(unsettled, "run");
-            lines.push(format!("Too early to tell: {runs} ended before replicas could agree; add --set settle=10min"));
+            lines.push(format!("Whether replicas converge needs a longer `settle` in {runs}: add --set settle=10min"));
         }
         let words = |kinds: Vec<CheckHarmKind>| kinds.into_iter().map(|kind| kind.words().to_string()).collect();
         lines.extend(listed(if self.has_sample { "Not seen in a sample:" } else { "Not seen:" }, words(unseen)));

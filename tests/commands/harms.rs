@@ -126,7 +126,9 @@ fn screens_count_the_keys_that_stay_different() {
 #[test]
 fn keys_that_wait_in_a_queue_do_not_stay_different() {
     // Without anti-entropy `all` does not assert convergence.
-    for (repair, status, says) in [("", 3, "storage queue"), ("--set cluster.anti_entropy=off", 0, "Too early")] {
+    for (repair, status, says) in
+        [("", 3, "storage queue"), ("--set cluster.anti_entropy=off", 0, "needs a longer `settle`")]
+    {
         let place = with("backlog");
         let said = [
             place.exits(&format!("check a.json --as-is --seeds 1 {repair}"), status, &[says]),

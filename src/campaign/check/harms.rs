@@ -7,9 +7,10 @@ use std::collections::BTreeMap;
 
 use super::amounts::{Amount, Amounts, Run};
 use super::candidates::Overrides;
-use super::causes::Causes;
+use super::causes::{Cause, Causes};
 use super::faults::{TriedFaults, is_fault};
 use crate::campaign::harms::CheckHarmKind;
+use crate::measure::metrics::LossCause;
 use crate::measure::wording::share;
 use crate::scenario::swarm::FaultKind;
 
@@ -195,8 +196,12 @@ impl Tally {
     fn recorded_cause(&self) -> Option<String> {
         let ((cause, events), all) = (self.causes.commonest()?, self.amount.events);
         let words = cause.words()?;
-        let part = if events < all { format!(" ({})", share(events as f64 / all as f64)) } else { String::new() };
-        Some(format!("{words}{part}"))
+        Some(match events as f64 / all as f64 {
+            1.0.. => words.into(),
+            part if cause == Cause::Loss(LossCause::Unexplained) => format!("for {}, {words}", share(part)),
+            0.95.. => format!("nearly all because {words}"),
+            part => format!("{} because {words}", share(part)),
+        })
     }
 }
 

@@ -66,6 +66,14 @@ pub(super) fn judge(table: Vec<&mut Measurement>, tolerance: f64) {
     }
 }
 
+/// How "worse" or "better" goes on: `by 99%`.
+pub(super) fn by_share(old: f64, new: f64) -> String {
+    let percent = 100.0 * (new / old - 1.0).abs();
+    // A fall by 100% would leave nothing.
+    let digits = usize::from(percent < 10.0 || (99.5..100.0).contains(&percent));
+    format!("by {percent:.digits$}%")
+}
+
 impl Measurement {
     fn differs(&self) -> bool {
         self.differences.iter().any(|difference| *difference != 0.0)
@@ -113,13 +121,16 @@ impl Measurement {
             self.row.worst_seed = seed;
             let numbers = self.outlier_numbers.take().filter(|_| !is_worse).map(|numbers| format!(": {numbers}"));
             let text = text.map(|text| text + &numbers.unwrap_or_default());
+            if is_worse && by.is_some() {
+                return (Worse, by_share(old, new) + &text.map_or(String::new(), |text| format!(" (most in {text})")));
+            }
             return (if is_worse { Worse } else { Undecided }, Vec::from_iter(by.into_iter().chain(text)).join(", "));
         }
         if self.row.old_runs_with == Some(0) && self.worst.is_some() {
             return (TooRare, "use the same seeds on both sides".into());
         }
         if -mean > margin && looks_better && !self.is_only_shorter {
-            return (Better, by.unwrap_or_default());
+            return (Better, by.map_or(String::new(), |_| by_share(old, new)));
         }
         let Some((q, latencies)) = &self.percentile else { return (NoChangeSeen, String::new()) };
         let bound = (q + margin < 1.0 && old > 0.0).then(|| latencies.quantile(q + margin) as f64 / 1e6);

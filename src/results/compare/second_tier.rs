@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::ChangeVerdict::{Better, Changed, Undecided, Worse};
 use super::conditions::Conditions;
 use super::family::Family;
-use super::rule::Measurement;
+use super::rule::{Measurement, by_share};
 use super::run::StoredRun;
 use super::shifts::{Shift, shifts};
 use super::{Change, ChangeVerdict};
@@ -108,7 +108,7 @@ impl SecondTier {
             new: shift.means[1],
             seeds: shift.pairs,
             verdict,
-            reason: Vec::from_iter(size(shift).into_iter().chain(doubt.map(String::from))).join(", "),
+            reason: Vec::from_iter(size(shift, verdict).into_iter().chain(doubt.map(String::from))).join(", "),
             t: (shift.error > 0.0).then(|| shift.mean / shift.error),
             t_critical: Some(student(tail, shift.pairs - 1)),
             worst_seed: (is_bad && doubt.is_none()).then_some(shift.worst_seed),
@@ -184,10 +184,11 @@ fn unit(metric: &Metric) -> &'static str {
     }
 }
 
-fn size(shift: &Shift) -> Option<String> {
+fn size(shift: &Shift, verdict: ChangeVerdict) -> Option<String> {
     match (shift.never_ended, shift.means) {
         ([old, new], _) if old != new => Some(format!("never ended in {}, in old {old}", counted(new, "run"))),
         _ if shift.metric.unit() == Unit::Fraction => None,
+        (_, [Some(old), Some(new)]) if old > 0.0 && matches!(verdict, Worse | Better) => Some(by_share(old, new)),
         (_, [Some(old), Some(new)]) if old > 0.0 => Some(format!("{:+.0}%", 100.0 * (new / old - 1.0))),
         _ => None,
     }

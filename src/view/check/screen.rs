@@ -68,12 +68,7 @@ impl Report<'_> {
     }
 
     pub(super) fn signed_answer(&self) -> String {
-        let sign = match self.outcome.verdict {
-            Status::Passed => '✓',
-            Status::Inconclusive => '?',
-            Status::Violated | Status::Failed => '✗',
-        };
-        format!("{sign} {}", self.answer())
+        format!("{} {}", super::mark(self.outcome.verdict), self.answer())
     }
 
     /// Each kind of harm in its worst setting.
@@ -150,7 +145,6 @@ impl Report<'_> {
             lines.extend(listed("Not tried:", self.untried.iter().map(|fault| fault.words.clone()).collect()));
         }
         lines.extend(coverage(self.seeds, self.outcome).filter(|_| self.is_built_in));
-        lines.extend(self.audit_line());
         lines.push(last_line(self.seeds));
         lines
     }

@@ -4,7 +4,7 @@ use super::markdown::sign;
 use super::{Case, Markdown, Suite};
 use crate::measure::wording::counted;
 use crate::results::compare::{Change, ChangeVerdict, Changes};
-use crate::view::changes::{answer, cells, heading, notable_and_quiet, replays};
+use crate::view::changes::{answer, cells, heading, in_setting, notable_and_quiet, replays};
 
 const HEADER: [&str; 4] = ["measure", "old", "new", "verdict"];
 
@@ -31,10 +31,10 @@ pub(crate) fn markdown(changes: &Changes) -> String {
 
 pub(crate) fn suite(changes: &Changes) -> Suite {
     let case = |row: &Change| {
-        let [name, old, new, verdict] = cells(row);
+        let [_, old, new, verdict] = cells(row);
         let lost = row.lost_guarantee.as_ref().map_or(String::new(), |what| format!(": {what}"));
         let text = format!("{old} → {new}: {verdict}{lost}\n{}", row.replay.as_deref().unwrap_or(""));
-        Case::new(&name, row.verdict.status(), text.trim_end())
+        Case::new(&in_setting(row, &row.measure), row.verdict.status(), text.trim_end())
     };
     let mut cases: Vec<Case> = changes.rows.iter().map(case).collect();
     if cases.is_empty() {

@@ -132,7 +132,7 @@ fn the_harms_of_a_story_are_counted_one_by_one() {
     // The nodes are down for 10 s of a run that ends 5 s later, at 20 s.
     assert_eq!(check["faults"]["share_of_time"], 0.5);
     // Without time to recover, replicas that differ are no finding, and are not hidden either.
-    let said = directory.exits("check story.json --seeds 1 --set settle=0s", 0, &["Too early to tell: 1 run"]);
+    let said = directory.exits("check story.json --seeds 1 --set settle=0s", 0, &["needs a longer `settle` in 1 run"]);
     assert!(!said.contains("eplicas that stay different"), "{said}");
 }
 

@@ -49,7 +49,7 @@ fn a_slower_join_is_worse_also_if_it_never_ends() {
     let command = format!(
         r#"{PLAIN} --set settle=20s --set cluster.spares=1 --set script=[{{"at":"1s","join":{{"node":"n7"}}}}]"#
     );
-    for (throttle, says) in [("10kB/s", "movement.time"), ("100B/s", "never ended in 8 runs")] {
+    for (throttle, says) in [("10kB/s", "Worse: time to move data"), ("100B/s", "never ended in 8 runs")] {
         let change = format!("--set cluster.transfer.throttle={throttle} --set cluster.transfer.batch=2kB");
         compared(&command, ["", &change], 1, &[says]);
     }
@@ -59,7 +59,7 @@ fn a_slower_join_is_worse_also_if_it_never_ends() {
 fn more_siblings_are_worse() {
     let command =
         format!(r#"{PLAIN} --set clients.app.mix={{"get":3,"put":2}} --set clients.app.keys.uniform.count=10"#);
-    compared(&command, ["", "--set clients.app.context=none"], 1, &["Worse: siblings."]);
+    compared(&command, ["", "--set clients.app.context=none"], 1, &["siblings per read.", "worse by "]);
 }
 
 #[test]

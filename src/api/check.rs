@@ -242,7 +242,7 @@ impl Check {
 
     /// JUnit XML for CI systems, with a test case for each property and expectation.
     pub fn junit(&self) -> String {
-        self.shown(ci::check::junit_with_harms)
+        self.shown(ci::check::suite).xml()
     }
 
     /// Markdown for a pull request, with the verdict first.
@@ -255,7 +255,7 @@ impl Check {
         ci::junit_of_error(scenario, "check", reason)
     }
 
-    fn shown<T>(&self, show: impl FnOnce(&Report<'_>) -> T) -> T {
+    pub(crate) fn shown<T>(&self, show: impl FnOnce(&Report<'_>) -> T) -> T {
         show(&Report {
             name: &self.name,
             is_built_in: self.is_built_in,

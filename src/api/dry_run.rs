@@ -29,6 +29,7 @@ pub struct DryRun<'a> {
     stored: usize,
     threads: usize,
     cost: Cost,
+    may_end_early: bool,
 }
 
 impl Plan {
@@ -65,7 +66,16 @@ impl Plan {
             .count();
         let cost = Cost::of(self, &jobs, clock).map_err(|reason| self.scenario.error(reason))?;
         let threads = self.scenario.host.threads();
-        Ok(DryRun { plan: self, shard, runs: jobs.len(), least, stored: stored.len(), threads, cost })
+        Ok(DryRun {
+            plan: self,
+            shard,
+            runs: jobs.len(),
+            least,
+            stored: stored.len(),
+            threads,
+            cost,
+            may_end_early: false,
+        })
     }
 }
 
@@ -74,6 +84,12 @@ impl DryRun<'_> {
     pub fn seconds(&self) -> f64 {
         // More threads than cores or runs are of no use.
         self.cost.cpu_s / self.threads.min(Threads(0).threads()).min(self.runs).max(1) as f64
+    }
+
+    /// Drills end with their recovery, long before their `duration`, so they have their own estimate for a seed.
+    pub(crate) fn of_drills(self, cpu_seconds: f64) -> Self {
+        let cpu_s = cpu_seconds * self.runs as f64 / self.plan.setting_count() as f64;
+        DryRun { cost: Cost { cpu_s, rehearsed: 1, ..self.cost }, may_end_early: true, ..self }
     }
 
     fn least_seconds(&self) -> f64 {
@@ -119,6 +135,7 @@ impl DryRun<'_> {
         let settings = counted(plan.setting_count(), "setting");
         let _ = writeln!(text, "\n  runs        {runs} ({settings}, {seeds}{rule}{part}){stored}");
         let operations = match cost.operations {
+            Some(operations) if self.may_end_early => format!("up to {}", wording::brief(operations)),
             Some(operations) => format!("{about} {}", wording::brief(operations)),
             None => "unknown, since the rate of closed clients depends on latency".into(),
         };

@@ -20,6 +20,8 @@ mod history;
 mod host;
 mod import;
 mod input;
+#[cfg(feature = "cli")]
+mod narrowing;
 mod nines;
 pub mod parse;
 mod plan;
@@ -78,7 +80,10 @@ pub use crate::scenario::policies::{Parameters, Policies};
 pub use crate::scenario::source::Source;
 pub use crate::trace::Kind as EventKind;
 #[cfg(feature = "cli")]
-pub(crate) use crate::view::ci::{junit_of_error, markdown_of_error};
+pub(crate) use crate::view::ci::{
+    junit_of_error, markdown_of_error,
+    scenarios::{ScenarioReport, SuiteReport},
+};
 pub use check::{Check, CheckOptions, FailingRun};
 pub use check_plan::CheckPlan;
 pub use compare::CompareOptions;

@@ -267,11 +267,11 @@ impl Results {
     /// JUnit XML for CI systems, with a test case for each expectation in each setting.
     #[cfg(feature = "cli")]
     pub fn junit(&self) -> String {
-        self.for_ci().junit()
+        self.for_ci().suite().xml()
     }
 
     #[cfg(feature = "cli")]
-    fn for_ci(&self) -> crate::view::ci::results::Report<'_> {
+    pub(crate) fn for_ci(&self) -> crate::view::ci::results::Report<'_> {
         // The details of a sweep can be longer than a report may be.
         let screen = if self.is_sweep() { self.text(100) } else { self.details(100) };
         crate::view::ci::results::Report {

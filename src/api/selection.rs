@@ -47,7 +47,7 @@ impl Scenario {
         Error::SeveralSettings { file: self.source.name().into(), count: left.len(), reason: choices(all, left) }
     }
 
-    fn chosen_settings(&self, settings: &[Setting]) -> Result<Vec<usize>, InputError> {
+    pub(super) fn chosen_settings(&self, settings: &[Setting]) -> Result<Vec<usize>, InputError> {
         let fits = |at: &usize| self.points.iter().all(|(axis, value)| is_at(&settings[*at], axis, value));
         if let Some(number) = self.setting {
             let at = settings.iter().position(|setting| setting.number == number);

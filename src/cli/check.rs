@@ -2,24 +2,26 @@
 
 use super::host::{Display, Terminal};
 use super::out::{Stop, print_data, say};
+use super::suite::Suite;
 use super::{CheckArguments, VerdictFormat, load};
 use crate::wording::{counted, duration};
-use crate::{CheckOptions, Listing, Scenario};
+use crate::{Check, CheckOptions, Listing, Scenario, ScenarioReport};
 
-/// Checks a scenario, or the built-in profile.
+/// Checks scenarios, or the built-in profile.
 pub(super) fn check(arguments: &CheckArguments) -> Result<u8, Stop> {
-    let file = arguments.file.as_deref().unwrap_or(Scenario::PROFILE);
-    let scenario = load::open(file, &arguments.set, arguments.seeds)?;
-    let options =
-        CheckOptions { as_is: arguments.as_is, fail_fast: arguments.fail_fast.map(u64::from), defers_notices: true };
+    let file = match &arguments.files[..] {
+        [] => Scenario::PROFILE,
+        [file] => file.as_str(),
+        _ => return suite(arguments),
+    };
     // The screen of a file begins with its verdict, which is known only at the end.
-    let is_streamed = arguments.format == VerdictFormat::Text && file == Scenario::PROFILE;
+    let is_streamed = arguments.format == VerdictFormat::Text && file == Scenario::PROFILE && !arguments.quiet;
     let display = if is_streamed { Display::FailingSeeds } else { Display::Progress };
     #[expect(clippy::disallowed_types, reason = "people want to know how fast it is")]
     let start = std::time::Instant::now();
-    let check =
-        Terminal::new(arguments.jobs.count, display).with(scenario, |scenario| scenario.check_with(&options))?;
+    let check = checked(arguments, file, display)?;
     let text = match arguments.format {
+        VerdictFormat::Text if arguments.quiet => String::new(),
         VerdictFormat::Text if arguments.details => check.details(),
         VerdictFormat::Text => check.text(),
         VerdictFormat::Json => check.json(),
@@ -27,6 +29,9 @@ pub(super) fn check(arguments: &CheckArguments) -> Result<u8, Stop> {
         VerdictFormat::Markdown => check.markdown(),
     };
     let status = print_data(text.as_bytes()).map_or_else(Stop::say, |_| check.status().exit_code());
+    if arguments.quiet {
+        return Ok(status);
+    }
     check.notices().iter().for_each(|notice| say(&format!("note: {notice}")));
     let (seconds, count, events) = (start.elapsed().as_secs_f64(), check.seed_count(), check.event_count());
     let speed = count as f64 / seconds.max(1e-9);
@@ -38,4 +43,22 @@ pub(super) fn check(arguments: &CheckArguments) -> Result<u8, Stop> {
         say(&format!("coverage point {name} was not reached: {about}"));
     }
     Ok(status)
+}
+
+fn suite(arguments: &CheckArguments) -> Result<u8, Stop> {
+    let CheckArguments { ref files, format, details, quiet, .. } = *arguments;
+    Suite { command: "check", files, format, details, quiet }.run(|file| {
+        let check = checked(arguments, file, Display::Progress)?;
+        let mut report = check.shown(|report| ScenarioReport::of_check(file, report));
+        (report.json, report.details) = (check.json().into(), check.details());
+        report.details.extend(check.notices().iter().map(|notice| format!("note: {notice}\n")));
+        Ok(report)
+    })
+}
+
+fn checked(arguments: &CheckArguments, file: &str, display: Display) -> Result<Check, Stop> {
+    let scenario = arguments.only.apply(load::open(file, &arguments.set, arguments.seeds)?)?;
+    let options =
+        CheckOptions { as_is: arguments.as_is, fail_fast: arguments.fail_fast.map(u64::from), defers_notices: true };
+    Terminal::new(arguments.jobs.count, display).with(scenario, |scenario| scenario.check_with(&options))
 }

@@ -41,7 +41,7 @@ pub(super) struct ChooseArguments {
 /// Runs the settings of a scenario, cheapest first, until one meets its bounds.
 pub(super) fn choose(arguments: ChooseArguments) -> Result<u8, Stop> {
     let ChooseArguments { file, bounds, budget, seeds, jobs, results, format, details, dry_run, resume } = arguments;
-    let common = Common { seed: None, seeds, jobs, results, format, details };
+    let common = Common { seed: None, seeds, jobs, results, format, details, folder: None };
     let scenario = bounds.apply(common.scenario(&file)?)?;
     let plan = budget.into_iter().fold(scenario, crate::Scenario::budget).plan_choice()?;
     sweep::simulate_as("choose", plan, &common, &How { dry_run, resume, ..How::default() })

@@ -25,11 +25,14 @@ pub(super) struct DrillArguments {
     /// Resume interrupted drills
     #[arg(long, conflicts_with = "force")]
     resume: bool,
+    /// Print the planned drills and their estimated cost without running them
+    #[arg(long, conflicts_with_all = ["resume", "write"])]
+    dry_run: bool,
 }
 
 /// Runs the drills for a scenario, or writes them.
 pub(super) fn drill(arguments: &DrillArguments) -> Result<u8, Stop> {
-    let DrillArguments { file, names, require, write, common, resume } = arguments;
+    let DrillArguments { file, names, require, write, common, resume, dry_run } = arguments;
     let scenario = require.iter().try_fold(common.scenario(file)?, |scenario, bound| scenario.require(bound))?;
     let drills = scenario.drills(&names.iter().map(String::as_str).collect::<Vec<_>>())?;
     let plan = drills.scenario().validate()?;
@@ -41,10 +44,15 @@ pub(super) fn drill(arguments: &DrillArguments) -> Result<u8, Stop> {
         let files_in = folder(Path::new(file)).filter(|from| Some(from) != folder(path).as_ref());
         return write_and_name(path, drills.json(files_in.as_deref())?);
     }
-    if !common.results.quiet && !resume {
+    if !common.results.quiet && !resume && !dry_run {
         say_cost(&drills, &plan)?;
     }
-    sweep::simulate(plan, common, &sweep::How { resume: *resume, ..sweep::How::default() })
+    let cost_of_drills = dry_run.then(|| drills.cpu_seconds(&sweep::cpu_clock())).transpose()?;
+    sweep::simulate(
+        plan,
+        common,
+        &sweep::How { resume: *resume, dry_run: *dry_run, cost_of_drills, ..sweep::How::default() },
+    )
 }
 
 /// Like progress, the estimate is only for a person who waits.

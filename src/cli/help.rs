@@ -31,6 +31,7 @@ pub(super) const RUN: &str = "\
 Examples:
   dynamo-sim run quickstart                               an example
   dynamo-sim run mine.json --seeds 1..20                  a file, twenty seeds
+  dynamo-sim run suite/*.json                             several, in one report
   dynamo-sim run mine.json --set cluster.replication.r=1  one field changed";
 
 pub(super) const SWEEP: &str = "\

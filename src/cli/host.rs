@@ -13,8 +13,6 @@ use crate::{Host, Progress, Scenario, Threads};
 /// What is shown besides messages.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Display {
-    /// No progress.
-    Quiet,
     /// The progress of sweeps, checks and shrinking.
     Progress,
     /// The virtual time of a single run.
@@ -70,9 +68,6 @@ impl Terminal {
     pub fn new(jobs: Option<u16>, display: Display) -> Arc<Terminal> {
         // More threads would wait for the interpreter's lock.
         let threads = Threads(if super::load::are_policies_interpreted() { 1 } else { jobs.map_or(0, usize::from) });
-        if display == Display::Quiet {
-            meter::stop();
-        }
         Arc::new(Terminal { threads, display, runs: Mutex::default(), unheard: OnceLock::new() })
     }
 

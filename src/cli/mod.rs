@@ -31,6 +31,7 @@ mod report;
 mod run;
 mod shrink;
 mod stop;
+mod suite;
 mod sweep;
 mod trace;
 mod verify;
@@ -45,7 +46,7 @@ use clap::builder::PossibleValue;
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand, ValueEnum};
 
 use crate::{BUILD, Destination, Error, Policies, Scenario, Seeds, Status, parse};
-use options::{Jobs, ResultOptions};
+use options::{Jobs, ResultOptions, Where, no_progress};
 use out::{Stop, print_data};
 
 /// All expectations held.
@@ -92,12 +93,13 @@ enum Command {
     /// Join the shards of a sweep into its results
     Merge(merge::MergeArguments),
     /// Print the events of a run, all or only those of a key, node, operation or time
-    #[command(after_help = help::TRACE)]
+    #[command(after_help = help::TRACE, arg = no_progress())]
     Trace(trace::TraceArguments),
     /// Repeat a run from its results or its scenario, and check its digest
-    #[command(after_help = help::REPLAY)]
+    #[command(after_help = help::REPLAY, arg = no_progress())]
     Replay(replay::ReplayArguments),
     /// Predict staleness and latency by the WARS model, and compare with runs
+    #[command(arg = no_progress())]
     Predict(predict::PredictArguments),
     /// Estimate durability and availability from failure rates
     #[command(after_help = help::NINES)]
@@ -106,7 +108,7 @@ enum Command {
     #[command(after_help = help::IMPORT)]
     Import(import::ImportArguments),
     /// Fit delays of a scenario to measured latencies, or only compare the two
-    #[command(after_help = help::FIT)]
+    #[command(after_help = help::FIT, arg = no_progress())]
     Fit(fit::FitArguments),
     /// Rehearse restarts, outages and changes of members on a cluster
     #[command(after_help = help::DRILL)]
@@ -115,12 +117,12 @@ enum Command {
     #[command(after_help = help::CHECK)]
     Check(CheckArguments),
     /// Tell whether new results are worse than old ones
-    #[command(after_help = help::COMPARE)]
+    #[command(after_help = help::COMPARE, arg = no_progress())]
     Compare(compare::CompareArguments),
     /// Reduce a failing run to the smallest scenario with the same failure
     Shrink(shrink::ShrinkArguments),
     /// Draw figures from the files of results
-    #[command(after_help = help::PLOT)]
+    #[command(after_help = help::PLOT, arg = no_progress())]
     Plot(plot::PlotArguments),
     /// Check scenario files without running them
     Validate {
@@ -151,8 +153,10 @@ enum Command {
         marks: bool,
     },
     /// Write an HTML page about a run or a sweep
+    #[command(arg = no_progress())]
     Report(report::ReportArguments),
     /// Check whether histories of operations are linearizable
+    #[command(arg = no_progress())]
     History(history::HistoryArguments),
     /// Print completions for a shell
     #[command(after_help = help::COMPLETIONS)]
@@ -193,8 +197,9 @@ enum VerdictFormat {
 
 #[derive(Debug, clap::Args)]
 struct CheckArguments {
-    /// Scenario file or name of an example; `-` is standard input. Without one, the built-in profile
-    file: Option<String>,
+    /// Scenario files or names of examples; `-` is standard input. Without one, the built-in profile
+    #[arg(id = "file", value_name = "FILE")]
+    files: Vec<String>,
     /// Seeds, instead of 1..1000: a count, or `first..last`
     #[arg(long, value_name = "A..B", value_parser = parse::seeds)]
     seeds: Option<Seeds>,
@@ -203,6 +208,8 @@ struct CheckArguments {
     /// Override a field; may be repeated
     #[arg(long, value_name = "PATH=VALUE", value_parser = assignment)]
     set: Vec<(String, String)>,
+    #[command(flatten)]
+    only: Where,
     /// Run the scenario as it is, without random faults and settings
     #[arg(long, requires = "file")]
     as_is: bool,
@@ -215,20 +222,20 @@ struct CheckArguments {
     /// Stop after this number of failing seeds
     #[arg(long, value_name = "N", value_parser = count::<u32>(1..=u32::MAX.into()))]
     fail_fast: Option<u32>,
+    /// Print only errors, and what --format asks for
+    #[arg(short, long)]
+    quiet: bool,
 }
 
 #[derive(Debug, clap::Args)]
 struct RunArguments {
-    /// Scenario file or name of an example; `-` is standard input. With --chaos and without a file: the built-in profile of `check`
-    #[arg(
-        required_unless_present = "chaos",
-        default_value_if("chaos", "true", Scenario::PROFILE),
-        default_value = "",
-        hide_default_value = true
-    )]
-    file: String,
+    /// Scenario files or names of examples; `-` is standard input. With --chaos and without a file: the built-in profile of `check`
+    #[arg(id = "file", value_name = "FILE", required_unless_present = "chaos")]
+    files: Vec<String>,
     #[command(flatten)]
     common: Common,
+    #[command(flatten)]
+    only: Where,
     /// Use the random faults and settings that `check` draws for this seed
     #[arg(long, conflicts_with = "seeds")]
     chaos: bool,
@@ -238,7 +245,7 @@ struct RunArguments {
 }
 
 /// Options of single runs and sweeps.
-#[derive(Debug, Default, clap::Args)]
+#[derive(Clone, Debug, Default, clap::Args)]
 struct Common {
     /// One seed, instead of those of the scenario
     #[arg(long, value_name = "N", value_parser = parse::seed, conflicts_with = "seeds")]
@@ -256,6 +263,9 @@ struct Common {
     /// Print all settings, tables, faults and notes
     #[arg(long)]
     details: bool,
+    /// The folder in `results`, instead of the name of the scenario.
+    #[arg(skip)]
+    folder: Option<String>,
 }
 
 impl Common {
@@ -266,7 +276,8 @@ impl Common {
 
     /// The output directory; by default the one of this name among the results of the plan.
     fn destination(&self, plan: &crate::Plan, name: &str) -> Destination {
-        let path = self.results.out.clone().unwrap_or_else(|| Path::new("results").join(plan.name()).join(name));
+        let folder = self.folder.as_deref().unwrap_or(plan.name());
+        let path = self.results.out.clone().unwrap_or_else(|| Path::new("results").join(folder).join(name));
         Destination::new(path).existing(self.results.existing())
     }
 
@@ -369,6 +380,9 @@ pub fn main_with_interpreter(
     let limit = memory::Limit::of(arguments.max_memory);
     load::allow(limit.of_a_run());
     meter::start(move || limit.enforce());
+    if matches.subcommand().is_some_and(|(_, given)| matches!(given.try_get_one::<bool>("quiet"), Ok(Some(true)))) {
+        meter::stop();
+    }
     #[cfg(debug_assertions)]
     if let Some(notice) = arguments.mutant.as_deref().and_then(crate::plant_bug) {
         out::say(&notice);

@@ -49,11 +49,11 @@ pub(super) fn nines(arguments: &NinesArguments) -> Result<u8, Stop> {
     let NinesArguments { precision, budget, seed, jobs, format, ref results, .. } = *arguments;
     let scenario = load::open(&arguments.file, &results.set, seed.map(|seed| Seeds::Range(seed, seed)))?;
     let scenario = budget.into_iter().fold(precision.into_iter().fold(scenario, Scenario::precision), Scenario::budget);
-    let host = Terminal::new(jobs.count, if results.quiet { Display::Quiet } else { Display::Progress });
+    let host = Terminal::new(jobs.count, Display::Progress);
     let (nines, path) =
         host.with(scenario, |scenario| scenario.nines_into(results.out.as_deref(), results.existing()))?;
     match format {
-        _ if results.quiet => Ok(HELD),
+        NinesFormat::Text if results.quiet => Ok(HELD),
         NinesFormat::Text => {
             let has_losses = nines.settings().any(|setting| setting.likeliest_loss().is_some());
             let hint = if has_losses { "; `trace` draws the likeliest losses, loss-*.json" } else { "" };

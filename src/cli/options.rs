@@ -2,8 +2,9 @@
 
 use std::path::PathBuf;
 
+use super::out::{Stop, say};
 use super::{assignment, count};
-use crate::Existing;
+use crate::{Existing, Scenario};
 
 #[derive(Clone, Copy, Debug, Default, clap::Args)]
 pub(super) struct Jobs {
@@ -24,7 +25,7 @@ pub(super) struct ResultOptions {
     /// Overwrite existing results
     #[arg(long)]
     pub force: bool,
-    /// Print only errors
+    /// Print only errors, and what --format asks for
     #[arg(short, long)]
     pub quiet: bool,
 }
@@ -33,4 +34,24 @@ impl ResultOptions {
     pub fn existing(&self) -> Existing {
         if self.force { Existing::Overwrite } else { Existing::Refuse }
     }
+}
+
+#[derive(Debug, Default, clap::Args)]
+pub(super) struct Where {
+    /// Only the settings with this value on an axis; may be repeated
+    #[arg(long = "where", value_name = "AXIS=VALUE", value_parser = assignment)]
+    points: Vec<(String, String)>,
+}
+
+impl Where {
+    pub fn apply(&self, scenario: Scenario) -> Result<Scenario, Stop> {
+        let (scenario, note) = scenario.narrowed(&self.points)?;
+        note.inspect(|note| say(note));
+        Ok(scenario)
+    }
+}
+
+/// `--quiet` of the commands whose answer is what they print.
+pub(super) fn no_progress() -> clap::Arg {
+    clap::arg!(-q --quiet "Show no progress")
 }

@@ -1,10 +1,14 @@
 //! `run` and `validate`.
 
+use std::collections::BTreeSet;
+
 use super::host::{Display, Terminal};
-use super::out::{Stop, print_data, print_file, print_results, say, terminal_width};
+use super::out::{Stop, print_data, print_file, print_results, refuse, say, terminal_width};
+use super::suite::Suite;
 use super::sweep::{self, How};
-use super::{Common, Format, HELD, RunArguments, load};
+use super::{Common, Format, HELD, RunArguments, VerdictFormat, load};
 use crate::wording::counted;
+use crate::{Plan, Results, Run, Scenario, ScenarioReport, Sweep};
 
 /// Checks a scenario without simulating it.
 pub(super) fn validate(file: &str, set: &[(String, String)], expand: bool) -> Result<u8, Stop> {
@@ -22,31 +26,20 @@ pub(super) fn validate(file: &str, set: &[(String, String)], expand: bool) -> Re
     Ok(HELD)
 }
 
-/// Runs a scenario and writes its results.
+/// Runs scenarios and writes their results.
 pub(super) fn run(arguments: &RunArguments) -> Result<u8, Stop> {
     let common = &arguments.common;
-    let scenario = common.scenario(&arguments.file)?.chaos(arguments.chaos);
-    load::warn_if_stored(&arguments.file, &scenario);
-    let plan = scenario.history(arguments.history).validate()?;
+    let plan = match &arguments.files[..] {
+        [] => plan(arguments, Scenario::PROFILE)?,
+        [file] => plan(arguments, file)?,
+        _ => return suite(arguments),
+    };
     if plan.run_count() > 1 {
-        return sweep::simulate(plan, common, &How { resumes_unasked: true, ..How::default() });
+        return sweep::print(&all_runs(plan, common)?, common);
     }
-    let seed = *plan.seeds().start();
-    let place = if arguments.chaos { Common::destination } else { Common::free_destination };
-    let mut destination = place(common, &plan, &format!("run-{seed}"));
-    // `check` prints such commands, and they must work whatever has been run before.
-    if arguments.chaos && common.results.out.is_none() && !common.results.force {
-        for number in 1.. {
-            if !destination.path().exists() {
-                break;
-            }
-            destination = common.destination(&plan, &format!("run-{seed}-chaos-{number}"));
-        }
-    }
-    let host = Terminal::new(Some(1), if common.results.quiet { Display::Quiet } else { Display::Time });
-    let run = host.end(plan.host(host.clone()).run_into(destination))?;
+    let run = only_run(plan, common, arguments.chaos)?;
     match common.format {
-        _ if common.results.quiet => Ok(HELD),
+        Format::Text if common.results.quiet => Ok(HELD),
         Format::Text if common.details => print_results(&run, &run.details(terminal_width())),
         Format::Text => print_results(&run, &run.text(terminal_width())),
         Format::Json => print_file(&run, "summary.json"),
@@ -57,6 +50,66 @@ pub(super) fn run(arguments: &RunArguments) -> Result<u8, Stop> {
     Ok(run.status().exit_code())
 }
 
+fn suite(arguments: &RunArguments) -> Result<u8, Stop> {
+    let RunArguments { files, common, .. } = arguments;
+    let format = match common.format {
+        Format::Text => VerdictFormat::Text,
+        Format::Json => VerdictFormat::Json,
+        Format::Junit => VerdictFormat::Junit,
+        Format::Markdown => VerdictFormat::Markdown,
+        Format::Csv => return refuse("--format csv: takes one scenario, since each has its own columns; use json"),
+    };
+    let mut taken = BTreeSet::new();
+    Suite { command: "run", files, format, details: common.details, quiet: common.results.quiet }.run(|file| {
+        let plan = plan(arguments, file)?;
+        let (mut folder, mut number) = (plan.name().to_string(), 1);
+        // Some file systems ignore case.
+        while !taken.insert(folder.to_lowercase()) {
+            number += 1;
+            folder = format!("{}-{number}", plan.name());
+        }
+        let mut own = Common { folder: Some(folder.clone()), ..common.clone() };
+        own.results.out = own.results.out.map(|out| out.join(folder));
+        let report = |results: &Results| {
+            let mut report = ScenarioReport::of_results(file, &results.for_ci(), results.path());
+            (report.json, report.details) = (results.file("summary.json")?, results.details(terminal_width()));
+            Ok::<_, Stop>(report)
+        };
+        match plan.run_count() {
+            1 => report(&*only_run(plan, &own, arguments.chaos)?),
+            _ => report(&*all_runs(plan, &own)?),
+        }
+    })
+}
+
+fn plan(arguments: &RunArguments, file: &str) -> Result<Plan, Stop> {
+    let scenario = arguments.only.apply(arguments.common.scenario(file)?)?.chaos(arguments.chaos);
+    load::warn_if_stored(file, &scenario);
+    Ok(scenario.history(arguments.history).validate()?)
+}
+
+fn all_runs(plan: Plan, common: &Common) -> Result<Sweep, Stop> {
+    let destination = sweep::destination("sweep", &plan, common, &How { resumes_unasked: true, ..How::default() });
+    sweep::whole(plan, destination, common)
+}
+
+fn only_run(plan: Plan, common: &Common, chaos: bool) -> Result<Run, Stop> {
+    let seed = *plan.seeds().start();
+    let place = if chaos { Common::destination } else { Common::free_destination };
+    let mut destination = place(common, &plan, &format!("run-{seed}"));
+    // `check` prints such commands, and they must work whatever has been run before.
+    if chaos && common.results.out.is_none() && !common.results.force {
+        for number in 1.. {
+            if !destination.path().exists() {
+                break;
+            }
+            destination = common.destination(&plan, &format!("run-{seed}-chaos-{number}"));
+        }
+    }
+    let host = Terminal::new(Some(1), Display::Time);
+    host.end(plan.host(host.clone()).run_into(destination))
+}
+
 #[cfg(test)]
 mod tests {
     use std::path::Path;
@@ -64,10 +117,10 @@ mod tests {
     use serde_json::{Value as Json, json};
 
     use super::*;
-    use crate::cli::options::ResultOptions;
+    use crate::cli::options::{ResultOptions, Where};
     use crate::cli::{BAD_INPUT, NO_OUTPUT};
     use crate::results::files::sorted_entries;
-    use crate::{History, Scenario, Status};
+    use crate::{History, Status};
 
     const HISTORY: &str = "history.jsonl";
 
@@ -100,7 +153,8 @@ mod tests {
         let file = directory.join("pair.json");
         std::fs::write(&file, scenario).expect("it can be written");
         let mut arguments = RunArguments {
-            file: file.to_string_lossy().into_owned(),
+            files: vec![file.to_string_lossy().into_owned()],
+            only: Where::default(),
             common: Common {
                 results: ResultOptions { out: Some(directory.join(out)), quiet: true, ..ResultOptions::default() },
                 ..Common::default()
@@ -364,7 +418,7 @@ mod tests {
         let directory = tempfile::tempdir().expect("a temporary directory");
         let path = directory.path();
         assert_eq!(run(&arguments(path, "{", "out", |_| {})), BAD_INPUT);
-        assert_eq!(run(&arguments(path, LOAD, "out", |a| a.file = "missing.json".into())), BAD_INPUT);
+        assert_eq!(run(&arguments(path, LOAD, "out", |a| a.files[0] = "missing.json".into())), BAD_INPUT);
         assert!(!path.join("out").exists(), "nothing is written for a scenario that cannot run");
         let many =
             |a: &mut RunArguments| a.common.results.set = vec![("sweep.seeds".into(), "\"1..9000000000\"".into())];
@@ -377,7 +431,8 @@ mod tests {
         let scenario = PAIR
             .replace("EXPECT", r#"{ "metric": "get.count", "above": 1 }, { "metric": "lost.writes", "equals": 0 }"#);
         let arguments = arguments(directory.path(), &scenario, "out", |_| {});
-        let text = Scenario::load(&arguments.file).and_then(|scenario| scenario.run()).expect("it runs").details(80);
+        let text =
+            Scenario::load(&arguments.files[0]).and_then(|scenario| scenario.run()).expect("it runs").details(80);
         let plain = anstream::adapter::strip_str(&text).to_string();
         let lines: Vec<&str> =
             plain.lines().filter(|line| !line.contains("digest") && !line.contains("events")).collect();

@@ -28,11 +28,14 @@ pub(super) struct ShrinkArguments {
     /// Overwrite an existing file
     #[arg(long)]
     force: bool,
+    /// Print only errors
+    #[arg(short, long)]
+    quiet: bool,
 }
 
 /// Shrinks a failing run and writes the scenario.
 pub(super) fn shrink(arguments: &ShrinkArguments) -> Result<u8, Stop> {
-    let ShrinkArguments { which, property, budget, jobs, out, force } = arguments;
+    let ShrinkArguments { which, property, budget, jobs, out, force, quiet } = arguments;
     let options = ShrinkOptions { property: *property, budget: *budget };
     let (found, files) = Terminal::new(*jobs, Display::Progress)
         .with(which.scenario()?, |scenario| scenario.shrink_into(&options, out.as_deref(), *force))?;
@@ -40,6 +43,8 @@ pub(super) fn shrink(arguments: &ShrinkArguments) -> Result<u8, Stop> {
         Ok(path) => format!("its diagram is {}", path.display()),
         Err(why) => format!("no diagram: {why}"),
     };
-    say(&format!("{}; written to {}; {diagram}", found.text(), files.scenario.display()));
+    if !quiet {
+        say(&format!("{}; written to {}; {diagram}", found.text(), files.scenario.display()));
+    }
     Ok(HELD)
 }

@@ -3,16 +3,20 @@
 use std::sync::Arc;
 
 use super::host::{Display, Terminal};
+use super::options::Where;
 use super::out::{Stop, print_data, print_file, print_results, print_styled, refuse, say, terminal_width};
 use super::{Common, Format, HELD};
-use crate::{Existing, Plan, Scenario, Shard, ShardResult, Sweep, parse};
+use crate::{Destination, DryRun, Existing, Plan, Scenario, Shard, ShardResult, Sweep, parse};
 
 #[derive(Debug, Default, clap::Args)]
+#[command(mut_arg("points", |arg| arg.conflicts_with("shard")))]
 pub(super) struct SweepArguments {
     /// Scenario file or name of an example; `-` is standard input
     file: String,
     #[command(flatten)]
     common: Common,
+    #[command(flatten)]
+    only: Where,
     #[command(flatten)]
     how: How,
     #[command(flatten)]
@@ -62,6 +66,9 @@ pub(super) struct How {
     /// For a command that has no `--resume`.
     #[arg(skip)]
     pub resumes_unasked: bool,
+    /// For a dry run of drills: the CPU seconds of a seed.
+    #[arg(skip)]
+    pub cost_of_drills: Option<f64>,
     /// Also write long.csv: a row for each run, window and metric
     #[arg(long, conflicts_with_all = ["dry_run", "shard"])]
     pub long: bool,
@@ -69,21 +76,22 @@ pub(super) struct How {
 
 /// Runs the sweep of a scenario.
 pub(super) fn sweep(arguments: &SweepArguments) -> Result<u8, Stop> {
-    let SweepArguments { file, common, how, bounds, precision, budget } = arguments;
+    let SweepArguments { file, common, only, how, bounds, precision, budget } = arguments;
     if how.shard.is_some() && bounds.by.is_some() {
         return refuse("--by: shards judge nothing; give it to `merge`");
     }
     if how.shard.is_some() && !bounds.show.is_empty() {
         return refuse("--show: shards print no table; give it to `merge`");
     }
-    let scenario = precision.iter().copied().fold(bounds.apply(common.scenario(file)?)?, Scenario::precision);
+    let scenario = only.apply(bounds.apply(common.scenario(file)?)?)?;
+    let scenario = precision.iter().copied().fold(scenario, Scenario::precision);
     super::load::warn_if_stored(file, &scenario);
     simulate(budget.iter().copied().fold(scenario, Scenario::budget).validate()?, common, how)
 }
 
 /// The host of a sweep.
 pub(super) fn host(common: &Common) -> Arc<Terminal> {
-    Terminal::new(common.jobs.count, if common.results.quiet { Display::Quiet } else { Display::Progress })
+    Terminal::new(common.jobs.count, Display::Progress)
 }
 
 /// Simulates all runs of a plan and writes their results.
@@ -101,41 +109,20 @@ pub(super) fn simulate_as(name: &str, plan: Plan, common: &Common, how: &How) ->
     let host = host(common);
     let plan = plan.host(host.clone());
     let name = how.shard.map(Shard::pair).map_or(name.into(), |(number, of)| format!("shard-{number}-of-{of}"));
-    // `merge` is given shards by the pattern of their names.
-    let place = if how.shard.is_some() { Common::destination } else { Common::free_destination };
-    let destination = place(common, &plan, &name).long_table(how.long);
-    let resumes = how.resume || how.resumes_unasked && !common.results.force && plan.finds_own_journal(&destination);
-    let mut destination = if resumes { destination.existing(Existing::Resume) } else { destination };
+    let mut destination = destination(&name, &plan, common, how);
     let path = destination.path().to_path_buf();
     if how.dry_run {
         let clock = cpu_clock();
         let planned =
             if how.shard.is_some() { plan.dry_run(how.shard, &clock) } else { plan.dry_run_into(destination, &clock) }?;
+        let planned = how.cost_of_drills.into_iter().fold(planned, DryRun::of_drills);
         return match common.format {
             Format::Json => print_data(planned.json(&path).as_bytes()),
             _ => print_styled(&planned.text(&path)),
         };
     }
-    if super::load::are_policies_interpreted() {
-        destination.has_spot_checks = true;
-        let worker = plan.worker();
-        for (job, error) in plan.policy_probes() {
-            if worker.simulate(job, &*host)? != worker.simulate(job, &*host)? {
-                return Err(error.into());
-            }
-        }
-    }
-    let Some(shard) = how.shard else {
-        let sweep = host.end(plan.sweep_into(destination))?;
-        if sweep.reused_runs() > 0 && !common.results.quiet {
-            say(&format!(
-                "note: {} runs were taken from the earlier results in {}",
-                sweep.reused_runs(),
-                path.display()
-            ));
-        }
-        return print(&sweep, common);
-    };
+    let Some(shard) = how.shard else { return print(&whole(plan, destination, common)?, common) };
+    probe_policies(&plan, &host, &mut destination)?;
     let result = host.end(plan.shard_into(shard, destination))?;
     let (ShardResult { runs, failed, was_complete }, (number, of), path) = (result, shard.pair(), path.display());
     match was_complete {
@@ -147,6 +134,40 @@ pub(super) fn simulate_as(name: &str, plan: Plan, common: &Common, how: &How) ->
         )),
     }
     Ok(result.status().exit_code())
+}
+
+pub(super) fn destination(name: &str, plan: &Plan, common: &Common, how: &How) -> Destination {
+    // `merge` is given shards by the pattern of their names.
+    let place = if how.shard.is_some() { Common::destination } else { Common::free_destination };
+    let destination = place(common, plan, name).long_table(how.long);
+    let resumes = how.resume || how.resumes_unasked && !common.results.force && plan.finds_own_journal(&destination);
+    if resumes { destination.existing(Existing::Resume) } else { destination }
+}
+
+/// Simulates a sweep that is not split into shards.
+pub(super) fn whole(plan: Plan, mut destination: Destination, common: &Common) -> Result<Sweep, Stop> {
+    let (host, path) = (host(common), destination.path().display().to_string());
+    let plan = plan.host(host.clone());
+    probe_policies(&plan, &host, &mut destination)?;
+    let sweep = host.end(plan.sweep_into(destination))?;
+    if sweep.reused_runs() > 0 && !common.results.quiet {
+        say(&format!("note: {} runs were taken from the earlier results in {path}", sweep.reused_runs()));
+    }
+    Ok(sweep)
+}
+
+/// Makes sure that interpreted policies give the same run twice.
+fn probe_policies(plan: &Plan, host: &Terminal, destination: &mut Destination) -> Result<(), Stop> {
+    if super::load::are_policies_interpreted() {
+        destination.has_spot_checks = true;
+        let worker = plan.worker();
+        for (job, error) in plan.policy_probes() {
+            if worker.simulate(job, host)? != worker.simulate(job, host)? {
+                return Err(error.into());
+            }
+        }
+    }
+    Ok(())
 }
 
 /// The CPU-seconds of the process, which other work on the machine does not add to.
@@ -168,7 +189,7 @@ pub(super) fn cpu_clock() -> impl Fn() -> f64 {
 /// Prints the results of a sweep.
 pub(super) fn print(sweep: &Sweep, common: &Common) -> Result<u8, Stop> {
     match common.format {
-        _ if common.results.quiet => Ok(HELD),
+        Format::Text if common.results.quiet => Ok(HELD),
         Format::Text if common.details => print_results(sweep, &sweep.details(terminal_width())?),
         Format::Text => print_results(sweep, &sweep.text(terminal_width())?),
         Format::Json => print_file(sweep, "summary.json"),

@@ -133,7 +133,8 @@ pub fn matches(values: &[AxisValue], condition: Option<&Where>) -> bool {
 
 /// Whether a value of `where` names a point: the same value, or its label.
 fn same_label(wanted: &Scalar, point: &Scalar) -> bool {
-    wanted.same_as(point) || matches!((wanted, point), (Scalar::Text(a), Scalar::Text(b)) if a == b)
+    // An override turns the label "3" into a number.
+    wanted.same_as(point) || wanted.label() == point.label()
 }
 
 /// The setting that `values` is compared with: the same but for what `versus` names.

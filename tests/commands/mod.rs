@@ -24,6 +24,7 @@ mod replay;
 mod screens;
 mod shrink;
 mod signals;
+mod suites;
 mod sure;
 mod sweep;
 mod trace;

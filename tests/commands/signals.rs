@@ -34,6 +34,16 @@ fn a_signal_ends_it_with_130_and_no_results() {
     }
 }
 
+#[test]
+fn a_signal_ends_a_whole_suite() {
+    let directory = scenarios();
+    let mut process = Process::start(&mut directory.command(&format!("{RUN} short.json")));
+    wait_until("the journal exists", || directory.join("out/endless/journal.partial").exists());
+    process.signal("INT");
+    assert_eq!(status(&process.output()), 130);
+    assert!(!directory.join("out/short").exists());
+}
+
 #[cfg(target_os = "linux")]
 #[test]
 fn a_signal_that_is_ignored_stays_ignored() {

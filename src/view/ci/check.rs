@@ -36,7 +36,7 @@ pub fn junit(
 }
 
 /// The JUnit report of a check, including the harms found in a user's scenario.
-pub(crate) fn junit_with_harms(report: &Report<'_>) -> String {
+pub(crate) fn suite(report: &Report<'_>) -> Suite {
     let mut cases = cases(report.seeds, report.expectations, report.outcome, report.replay);
     cases.extend(report.harms.iter().map(|harm| {
         let setting = if harm.setting.is_empty() { String::new() } else { format!(" ({})", harm.setting) };
@@ -47,7 +47,7 @@ pub(crate) fn junit_with_harms(report: &Report<'_>) -> String {
         (format!("{}{setting}", kind.key()), format!("in {runs_with} of {}", counted(*runs, "run")))
     };
     let properties = report.harms.iter().map(property).collect();
-    Suite { properties, output: report.survey_text(), ..Suite::new(report.name, cases) }.xml()
+    Suite { properties, output: report.survey_text(), ..Suite::new(report.name, cases) }
 }
 
 pub(crate) fn markdown(report: &Report<'_>) -> String {

@@ -52,12 +52,16 @@ impl Suite {
     }
 
     pub fn xml(&self) -> String {
-        let count = |element| self.cases.iter().filter(|case| case.element() == Some(element)).count();
-        let [failures, errors, skipped] = ["failure", "error", "skipped"].map(count);
-        let (suite, all) = (escaped(&self.name), self.cases.len());
-        let totals = format!(r#"tests="{all}" failures="{failures}" errors="{errors}" time="0""#);
-        let mut out = String::from("<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n");
-        let _ = writeln!(out, r#"<testsuites {totals} name="{}">"#, program());
+        document(&[self])
+    }
+
+    fn count(&self, element: &str) -> usize {
+        self.cases.iter().filter(|case| case.element() == Some(element)).count()
+    }
+
+    fn element(&self) -> String {
+        let (suite, totals, skipped) = (escaped(&self.name), totals(&[self]), self.count("skipped"));
+        let mut out = String::new();
         // The schema of Jenkins' xUnit allows `skipped` only on a single suite.
         let _ = writeln!(out, "  <testsuite name=\"{suite}\" {totals} skipped=\"{skipped}\">\n    <properties>");
         for (name, value) in [&("program".into(), program())].into_iter().chain(&self.properties) {
@@ -78,6 +82,18 @@ impl Suite {
         if !self.output.is_empty() {
             let _ = writeln!(out, "    <system-out>{}</system-out>", escaped(&self.output));
         }
-        out + "  </testsuite>\n</testsuites>\n"
+        out + "  </testsuite>\n"
     }
+}
+
+pub(super) fn document(suites: &[&Suite]) -> String {
+    let root = format!(r#"<testsuites {} name="{}">"#, totals(suites), program());
+    let elements: String = suites.iter().map(|suite| suite.element()).collect();
+    format!("<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n{root}\n{elements}</testsuites>\n")
+}
+
+fn totals(suites: &[&Suite]) -> String {
+    let all: usize = suites.iter().map(|suite| suite.cases.len()).sum();
+    let [failures, errors] = ["failure", "error"].map(|kind| suites.iter().map(|one| one.count(kind)).sum::<usize>());
+    format!(r#"tests="{all}" failures="{failures}" errors="{errors}" time="0""#)
 }

@@ -6,6 +6,8 @@ mod junit;
 mod markdown;
 #[cfg(feature = "cli")]
 pub(crate) mod results;
+#[cfg(feature = "cli")]
+pub(crate) mod scenarios;
 
 use crate::campaign::Status;
 use junit::{Case, Suite};

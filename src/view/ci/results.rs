@@ -24,13 +24,13 @@ pub(crate) struct Report<'a> {
 }
 
 impl Report<'_> {
-    pub fn junit(&self) -> String {
+    pub fn suite(&self) -> Suite {
         let mut cases = self.cases();
         if cases.is_empty() {
             cases.push(Case::new("runs", self.status, &self.verdict(&[])));
         }
         cases.extend(self.harms().iter().map(|(name, text)| Case::harm(name, text)));
-        Suite { output: self.screen.clone(), ..Suite::new(self.name, cases) }.xml()
+        Suite { output: self.screen.clone(), ..Suite::new(self.name, cases) }
     }
 
     pub fn markdown(&self) -> String {
@@ -86,7 +86,7 @@ impl Report<'_> {
         page.finish()
     }
 
-    fn verdict(&self, cases: &[Case]) -> String {
+    pub(super) fn verdict(&self, cases: &[Case]) -> String {
         let with_status = cases.iter().filter(|case| case.status == Some(self.status)).count();
         match self.status {
             Status::Failed => "the program or a policy failed in a run".into(),
@@ -98,7 +98,7 @@ impl Report<'_> {
         }
     }
 
-    fn cases(&self) -> Vec<Case> {
+    pub(super) fn cases(&self) -> Vec<Case> {
         let mut cases = match self.summary {
             Summary::Run(run) => of_run(run),
             Summary::Sweep(sweep) => of_sweep(sweep, self.is_choice, &self.replay),

@@ -14,6 +14,7 @@ use dynamo_sim::scenario::load;
 use dynamo_sim::scenario::source::Memory;
 
 mod fields;
+mod options;
 mod sessions;
 use sessions::{blocks, differences};
 

@@ -1,0 +1,137 @@
+//! The one report of a command that was given several scenarios.
+
+use std::path::Path;
+
+use serde_json::{Value as Json, json};
+
+use super::markdown::sign;
+use super::{Case, Markdown, Suite, check, junit, markdown_of_error, results};
+use crate::campaign::Status;
+use crate::campaign::harms::CheckHarmKind;
+use crate::measure::wording::{counted, list};
+use crate::results::files::pretty;
+use crate::scenario::text::printable;
+
+/// The bytes of Markdown after which no scenario's own report is added. GitHub takes 65,536 characters in a comment.
+const MARKDOWN_MAX: usize = 60_000;
+
+/// What came of one scenario.
+pub(crate) struct ScenarioReport {
+    /// `Failed` for any error.
+    status: Status,
+    exit_status: u8,
+    verdict: String,
+    /// Named by the file, since scenarios may have the same name.
+    junit: Suite,
+    markdown: String,
+    directory: Option<String>,
+    /// What the scenario alone would print as JSON, and with `--details`.
+    pub json: Vec<u8>,
+    pub details: String,
+}
+
+impl ScenarioReport {
+    pub fn of_results(file: &str, report: &results::Report<'_>, directory: Option<&Path>) -> ScenarioReport {
+        let cases = report.cases();
+        let first = cases.iter().find(|case| case.status == Some(report.status) && report.status != Status::Passed);
+        let verdict = report.verdict(&cases) + &first.map_or(String::new(), |case| format!(": {}", case.name));
+        let directory = directory.map(|path| path.display().to_string());
+        ScenarioReport { directory, ..Self::new(file, report.status, &verdict, report.suite(), report.markdown()) }
+    }
+
+    pub fn of_check(file: &str, report: &crate::view::check::Report<'_>) -> ScenarioReport {
+        let seed = report.seeds.failures.first().map_or(String::new(), |one| format!("; see seed {}", one.seed));
+        let verdict = format!("{}{seed}", report.answer().trim_end_matches('.'));
+        Self::new(file, report.outcome.verdict, &verdict, check::suite(report), check::markdown(report))
+    }
+
+    pub fn of_error(file: &str, command: &str, exit_status: u8, why: &str) -> ScenarioReport {
+        let suite = Suite::new(file, vec![Case::new(command, Status::Inconclusive, why)]);
+        let (verdict, markdown) = (why.lines().next().unwrap_or(""), markdown_of_error(file, command, why));
+        let verdict = verdict.strip_prefix(&format!("{file}: ")).unwrap_or(verdict);
+        ScenarioReport { exit_status, ..Self::new(file, Status::Failed, verdict, suite, markdown) }
+    }
+
+    fn new(file: &str, status: Status, verdict: &str, suite: Suite, markdown: String) -> ScenarioReport {
+        // A scenario that passes may still lose writes.
+        let is_seen = |harm: &&str| suite.cases.iter().any(|case| case.name.starts_with(&Case::harm(harm, "").name));
+        let harms = Vec::from_iter(CheckHarmKind::ALL.into_iter().map(CheckHarmKind::words).filter(is_seen));
+        let verdict = match status {
+            Status::Passed if !harms.is_empty() => format!("{verdict}; seen: {}", list(harms.iter().copied(), 2)),
+            _ => verdict.into(),
+        };
+        let (junit, exit_status) = (Suite { name: file.into(), ..suite }, status.exit_code());
+        let (directory, json, details) = Default::default();
+        ScenarioReport { status, exit_status, verdict, junit, markdown, directory, json, details }
+    }
+}
+
+/// The reports of all scenarios, in the order of the arguments.
+pub(crate) struct SuiteReport(pub Vec<ScenarioReport>);
+
+impl SuiteReport {
+    /// An error comes before a violation, and that before an inconclusive result.
+    pub fn exit_status(&self) -> u8 {
+        self.0.iter().map(|one| (one.status, one.exit_status)).max().map_or(0, |(_, exit_status)| exit_status)
+    }
+
+    fn status(&self) -> Status {
+        self.0.iter().map(|one| one.status).max().unwrap_or(Status::Passed)
+    }
+
+    fn verdict(&self) -> String {
+        let part = |status: Status| match self.0.iter().filter(|one| one.status == status).count() {
+            0 => None,
+            count if status == Status::Failed => Some(format!("{count} ended with an error")),
+            count => Some(format!("{count} {status}")),
+        };
+        let parts = [Status::Failed, Status::Violated, Status::Inconclusive, Status::Passed].into_iter();
+        format!("{}: {}.", counted(self.0.len(), "scenario"), Vec::from_iter(parts.filter_map(part)).join(", "))
+    }
+
+    pub fn text(&self, has_details: bool) -> String {
+        let mark = crate::view::check::mark;
+        let width = self.0.iter().map(|one| one.junit.name.chars().count()).max().unwrap_or(0);
+        let mut text = format!("{} {}\n", mark(self.status()), self.verdict());
+        for one in &self.0 {
+            let place = one.directory.as_ref().map_or(String::new(), |path| format!(" → {path}"));
+            text += &printable(&format!("  {} {:width$}  {}{place}", mark(one.status), one.junit.name, one.verdict));
+            text.push('\n');
+        }
+        for one in self.0.iter().filter(|one| has_details && !one.details.is_empty()) {
+            text += &format!("\n{}:\n{}", printable(&one.junit.name), one.details);
+        }
+        text
+    }
+
+    pub fn json(&self) -> String {
+        let scenarios = self.0.iter().map(|one| {
+            json!({
+                "file": one.junit.name, "exit_status": one.exit_status, "verdict": one.verdict,
+                "directory": one.directory, "result": serde_json::from_slice::<Json>(&one.json).ok(),
+            })
+        });
+        pretty(&json!({ "exit_status": self.exit_status(), "scenarios": scenarios.collect::<Json>() }))
+    }
+
+    pub fn junit(&self) -> String {
+        junit::document(&Vec::from_iter(self.0.iter().map(|one| &one.junit)))
+    }
+
+    /// A table, and the reports of the scenarios that did not pass. The worst come first, since both may be cut.
+    pub fn markdown(&self) -> String {
+        let mut all = Vec::from_iter(&self.0);
+        all.sort_by_key(|one| std::cmp::Reverse(one.status));
+        let mut page = Markdown::new(self.status(), &self.verdict());
+        let rows = all.iter().map(|one| [format!("{} {}", sign(one.status), one.junit.name), one.verdict.clone()]);
+        page.table(["scenario", "verdict"], rows);
+        let mut text = page.finish();
+        for one in all.iter().filter(|one| one.status != Status::Passed) {
+            if text.len() + one.markdown.len() > MARKDOWN_MAX {
+                return text + "… and more; `--format json` has all numbers.\n\n";
+            }
+            text += &one.markdown;
+        }
+        text
+    }
+}

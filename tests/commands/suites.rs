@@ -1,0 +1,99 @@
+//! Several scenarios in one command, and the options that commands share.
+
+use serde_json::{Value as Json, json};
+
+use crate::common::{Folder, folder, status, text};
+
+/// One read.
+fn scenario(expect: &Json) -> Json {
+    json!({ "version": 1, "cluster": { "nodes": ["A", "B", "C"] }, "network": { "within_region": "1ms", "client": "1ms" },
+        "script": [{ "at": "0ms", "client": "bob", "get": { "key": "K", "via": "A" } }], "expect": expect })
+}
+
+fn scenarios() -> Folder {
+    let with = |metric, most: Json| scenario(&json!([{ "metric": metric, "at_most": most }])).to_string();
+    let (good, bad) = (with("get.count", json!(1)), with("get.count", json!(0)));
+    let open = with("get.latency.p999", json!("1s"));
+    folder(&[("a.json", &good), ("b.json", &good), ("bad/a.json", &bad), ("open.json", &open), ("torn.json", "{")])
+}
+
+#[test]
+fn the_worst_status_has_the_first_mark_in_every_format() {
+    for command in ["run", "run --seeds 2", "check --as-is --seeds 2"] {
+        for (files, code, marks, sign) in [
+            ("a.json b.json", 0, "✓✓✓", "✅"),
+            ("a.json open.json", 3, "?✓?", "⚠️"),
+            ("open.json bad/a.json a.json", 1, "✗?✗✓", "❌"),
+            ("torn.json open.json bad/a.json a.json", 2, "✗✗?✗✓", "❌"),
+        ] {
+            let (folder, count) = (scenarios(), files.split(' ').count());
+            let options = ["", "-q", "-q --format json", "--format junit", "--format markdown", "--details"];
+            let [screen, quiet, json, xml, markdown, details] = options.map(|options| {
+                let output = folder.run(&format!("{command} {files} {options}"));
+                assert_eq!(status(&output), code, "{command} {files} {options}");
+                text(&output.stdout)
+            });
+            assert_eq!(String::from_iter(screen.lines().filter_map(|line| line.trim().chars().next())), marks);
+            assert!(quiet.is_empty() && details.starts_with(&screen) && details.contains("\na.json:\n"), "{details}");
+            let json: Json = serde_json::from_str(&json).expect("one document");
+            assert!(json["exit_status"] == code && json["scenarios"][count - 1]["result"]["status"].is_string());
+            let times = |part| xml.matches(part).count();
+            assert_eq!(["<?xml", "</testsuites>", "<testsuite "].map(times), [1, 1, count]);
+            let [tests, failures, errors] = ["<testcase ", "<failure ", "<error "].map(times);
+            assert!(xml.contains(&format!(r#"<testsuites tests="{tests}" failures="{failures}" errors="{errors}""#)));
+            assert_eq!(failures + errors == 0, code == 0);
+            assert!(markdown.starts_with(&format!("### {sign} {count} scenarios")), "{markdown}");
+        }
+    }
+}
+
+#[test]
+fn scenarios_of_one_name_keep_their_own_results() {
+    let folder = scenarios();
+    for (options, places) in [("", ["results/a/run-1", "results/a-2/run-1"]), ("-o out", ["out/a", "out/a-2"])] {
+        folder.exits(&format!("run a.json bad/a.json --force {options}"), 1, &places);
+        assert_eq!(places.map(|at| folder.json(&format!("{at}/summary.json"))["status"] == "held"), [true, false]);
+    }
+    folder.refused("run a.json b.json --format csv", 2, "takes one scenario");
+}
+
+#[test]
+fn where_keeps_some_settings_and_the_expectations_about_them() {
+    // A has a copy, so R=1 takes two messages, and a higher R four.
+    let mut file = scenario(&json!([
+        { "metric": "get.latency.max", "along": "r", "equals": ["2ms", "4ms", "4ms"] },
+        { "metric": "get.count", "where": { "r": [1, 2] }, "equals": 0 },
+        { "metric": "get.count", "where": { "r": 3 }, "versus": { "where": { "r": 1 } }, "equals": 1 },
+    ]));
+    file["sweep"] = json!({ "axes": [{ "name": "r", "path": "cluster.replication.r", "values": [1, 2, 3] }] });
+    let folder = folder(&[("s.json", &file.to_string())]);
+    for command in ["run -o one --force", "sweep", "check --as-is --seeds 1"] {
+        folder.exits(&format!("{command} s.json --where r=2"), 1, &["leaves out 1 expectation"]);
+        folder.exits(&format!("{command} s.json --where r=3"), 0, &["leaves out 2 expectations"]);
+        folder.refused(&format!("{command} s.json --where r=4"), 2, "no point");
+    }
+    folder.ok("replay one");
+    folder.exits("run s.json --where r=1 --where r=3 -o two", 1, &[]);
+    assert_eq!(Vec::from_iter(folder.table("two/runs.csv").iter().map(|run| run["r"].clone())), ["1", "3"]);
+}
+
+#[test]
+fn where_copes_with_labels_of_digits_and_with_invalid_combinations() {
+    let mut file = scenario(&json!([
+        { "metric": "get.count", "where": { "n": "2" }, "equals": 1 },
+        { "metric": "get.count", "where": { "r": 3 }, "equals": 0 },
+    ]));
+    let points = [2, 3].map(|n| json!({ "label": n.to_string(), "set": { "cluster.replication.n": n } }));
+    let reads = json!({ "name": "r", "path": "cluster.replication.r", "values": [1, 3] });
+    file["sweep"] = json!({ "axes": [{ "name": "n", "points": points }, reads] });
+    folder(&[("s.json", &file.to_string())]).exits("run s.json --where n=2", 0, &["leaves out 1 ", "✓"]);
+}
+
+#[test]
+fn quiet_commands_say_nothing_and_a_dry_drill_writes_nothing() {
+    let folder = scenarios();
+    assert_eq!(folder.exits("check bad/a.json --as-is --seeds 1 --quiet", 1, &[]), "");
+    assert_eq!(folder.exits("shrink bad/a.json --budget 5 --quiet", 0, &[]), "");
+    folder.exits("drill quickstart node-down --dry-run", 0, &["node-down", "CPU time"]);
+    assert!(!folder.join("results").exists());
+}

@@ -170,7 +170,8 @@ pub(super) fn columns(
     Ok(all.columns)
 }
 
-/// Of gets and of puts, the highest percentile for which all runs of each setting together have enough samples.
+/// Of gets and of puts, the highest percentile for which all runs of each setting together have enough samples:
+/// first with failures, then of successes.
 ///
 /// # Errors
 /// The numbers of the runs cannot be read.
@@ -179,8 +180,14 @@ pub(super) fn tail_latencies(results: &Results) -> Result<Vec<Column>, String> {
     let is_known = |metric: &Metric| results.advice.pooled.iter().all(|own| pooled_in(own, window, metric).is_some());
     let highest = |op| STATS.into_iter().map(|stat| Metric::Latency(op, stat)).find(is_known);
     let mut tails = Columns { results, columns: Vec::new(), shown: Vec::new() };
-    tails.latencies(&Vec::from_iter([MetricOp::Get, MetricOp::Put].into_iter().filter_map(highest)), window)?;
+    let metrics = Vec::from_iter([MetricOp::Get, MetricOp::Put].into_iter().filter_map(highest));
+    tails.of_rows(&metrics, window)?;
+    tails.of_rows(&Vec::from_iter(metrics.iter().map(of_successes)), window)?;
     Ok(tails.columns)
+}
+
+fn of_successes(metric: &Metric) -> Metric {
+    if let Metric::Latency(op, stat) = metric { Metric::LatencyOk(*op, *stat) } else { metric.clone() }
 }
 
 /// The greatest value over the least. `floor` is added to both, so that a count of 0 beside 1 is no great difference.
@@ -284,8 +291,7 @@ impl Columns<'_> {
     /// Adds percentiles of the successful operations, or with failures where the runs have no others.
     fn latencies(&mut self, metrics: &[Metric], window: &str) -> Result<(), String> {
         for metric in metrics {
-            let plain =
-                if let Metric::Latency(op, stat) = metric { Metric::LatencyOk(*op, *stat) } else { metric.clone() };
+            let plain = of_successes(metric);
             let is_known = self.results.advice.pooled.iter().any(|own| pooled_in(own, window, &plain).is_some());
             if !self.shown.contains(&without_all(&in_window(metric, window))) {
                 self.of_rows(&[if is_known { plain } else { metric.clone() }], window)?;

@@ -18,6 +18,7 @@ pub(super) struct Caveats {
     pub warnings: Vec<String>,
     /// Gaps come last, since they are long and the same for many scenarios.
     pub weakening: Vec<String>,
+    #[cfg_attr(not(feature = "cli"), expect(dead_code, reason = "a page names all assumed delays"))]
     pub assumed: Vec<String>,
     pub informing: Vec<String>,
 }
@@ -57,6 +58,7 @@ impl Caveats {
     }
 
     /// All that bear on the answer.
+    #[cfg(feature = "cli")]
     pub fn weighty(&self) -> impl Iterator<Item = &String> {
         [&self.voiding, &self.warnings, &self.weakening, &self.assumed].into_iter().flatten()
     }

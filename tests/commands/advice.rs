@@ -102,7 +102,10 @@ fn latency_is_compared_in_a_window_that_has_operations() {
     assert_eq!((found.window, &found.of[0][..], &found.best[..]), ("all", "get.latency.p99_ms", &[0][..]));
     assert_shows(
         &sweep,
-        &["N=4 R=3 W=3 is dominated by N=4 R=2 W=3: in a typical run its get P99 is", "compared over the whole run"],
+        &[
+            "N=4 R=3 W=3 is dominated by N=4 R=2 W=3: in a typical run its get P99 with failures is",
+            "compared over the whole run",
+        ],
     );
 }
 
@@ -143,11 +146,7 @@ fn a_load_is_no_choice_to_dominate() {
     let answer = sweep.answer().expect("there is a bound");
     assert_eq!(
         (sweep.frontier(), &answer.statement[..], answer.best.len()),
-        (
-            None,
-            "get.latency.p50 < 4 ms is met up to 1000/s; undecided at 4500/s; based on 5 runs, a problem in under 1 run of 2 could be missed",
-            0
-        )
+        (None, "get.latency.p50 < 4 ms is met up to 1000/s; undecided at 4500/s", 0)
     );
     let both = swept(&scenario.axis("nodes", "cluster.nodes", [6, 12]).expect("it is a field"));
     let found = frontier(&both);

@@ -38,12 +38,16 @@ fn a_script_runs_to_its_last_step_after_a_long_crash_or_wait() {
 #[test]
 fn a_step_that_never_began_is_named_first() {
     let place = inputs();
-    for (command, lines) in [("run", 2), ("sweep --seeds 2", 2), ("run --format markdown", 3)] {
+    for (command, lines) in [("run", 2), ("sweep --seeds 2", 2), ("run --format markdown", 3), ("run after.json", 2)] {
         let screen = place.ok(&format!("{command} after.json --set duration=10s"));
         assert!(first(lines, &screen).contains("step read did not begin"), "{screen}");
-        assert!(!screen.contains("storage takes no time"), "{screen}");
     }
-    assert!(place.ok("run after.json --set duration=10s --details").contains("storage takes no time"));
+    for (option, is_shown) in [("", false), ("--details", true)] {
+        assert_eq!(
+            place.ok(&format!("run after.json --set duration=10s {option}")).contains("storage takes no time"),
+            is_shown
+        );
+    }
 }
 
 #[test]
@@ -119,7 +123,8 @@ fn the_first_mark_of_drawn_results_is_that_of_the_exit_status() {
     let bounds =
         ["put.latency.p50<4ms", "stale.reads=0", "put.latency.p50<1s", "put.latency.p50<1us", "get.latency.p999<1s"];
     for case in 0..24 {
-        let verb = one_of(&["run --set sweep=null", "sweep --seeds 2", "sweep --seeds 5", "choose --budget 5"]);
+        let verb =
+            one_of(&["sweep --seeds 1 --set sweep=null", "sweep --seeds 2", "sweep --seeds 5", "choose --budget 5"]);
         let command = format!(
             "{verb} levels.json --set duration=200ms --require {} --require {} -o {case}",
             one_of(&bounds),
@@ -129,7 +134,7 @@ fn the_first_mark_of_drawn_results_is_that_of_the_exit_status() {
         let (mark, sign, word) = match status(&output) {
             0 => ('✓', "### ✅", "held"),
             1 => ('✗', "### ❌", "broken"),
-            3 => ('?', "### ⚠️", "not_judged"),
+            3 => ('?', "### ⚠️", "inconclusive"),
             _ => panic!("{command}: {}", text(&output.stderr)),
         };
         assert!(text(&output.stdout).starts_with(mark), "{command}: {}", text(&output.stdout));
@@ -140,4 +145,9 @@ fn the_first_mark_of_drawn_results_is_that_of_the_exit_status() {
         seen.insert(mark);
     }
     assert_eq!(seen.len(), 3);
+    for (metric, limit, code, mark) in [("p50", "1s", 0, '✓'), ("p50", "1us", 1, '✗'), ("p999", "1s", 3, '?')] {
+        let expect = format!(r#"expect=[{{"metric":"get.latency.{metric}","below":"{limit}"}}]"#);
+        let output = place.run(&format!("run levels.json --set sweep=null --set {expect}"));
+        assert_eq!((status(&output), text(&output.stdout).chars().next()), (code, Some(mark)));
+    }
 }

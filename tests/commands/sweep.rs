@@ -498,7 +498,8 @@ fn the_summary_says_which_settings_are_worth_having() {
     assert_eq!(frontier["of"].as_array().map(Vec::len), Some(5), "vector clocks lose writes: {frontier}");
     assert_eq!(frontier["best"], json(b"[0, 1, 2]"), "{frontier}");
     assert!(summary["statements"][0].as_str().expect("a sentence").starts_with("On the frontier: all settings"));
-    for text in ["On the frontier: all settings", "skipped n=1, w=2, r=1", "of all runs together"] {
+    assert!(place.ok("report out --text --details").contains("On the frontier: all settings"));
+    for text in ["skipped n=1, w=2, r=1", "of all runs together"] {
         assert!(printed.contains(text), "{printed}");
     }
 }

@@ -84,7 +84,7 @@ fn latency_is_drawn_from_a_window_that_has_operations() {
     assert_eq!(card.rows.iter().filter_map(|row| row.cells[0].value).collect::<Vec<_>>(), pooled);
     assert_eq!(swept.card("trade-off-get").rows, card.rows, "without curves their file has the scorecard");
     assert_eq!(card.columns[0].details, ["P99.9 in the whole run"]);
-    assert!(card.notes.iter().any(|note| note.contains("after 6 runs, up to 45.9% of runs")), "{:?}", card.notes);
+    assert!(card.notes.iter().any(|note| note.contains("None seen in 6 runs is no guarantee")), "{:?}", card.notes);
 }
 
 /// A shorter sweep over load, whose bound breaks before the cluster collapses.
@@ -143,7 +143,7 @@ fn small_quorum_example() -> Json {
 fn the_scorecard_marks_the_answer_and_why_each_other_setting_is_out() {
     let swept = Swept::of(&small_quorum_example());
     let card = swept.card("scorecard");
-    let title = "N=3 R=2 W=2 is the cheapest setting that meets all 3 bounds; based on 5 runs, a problem in under 1 run of 2 could be missed";
+    let title = "N=3 R=2 W=2 is the cheapest setting that meets all 3 bounds";
     assert_eq!(card.title, title, "{}", swept.screen);
     let titles: Vec<&str> = card.columns.iter().map(|column| column.title.as_str()).collect();
     assert_eq!(titles, ["Read latency", "Write latency", "Stale reads", "Failed operations"]);

@@ -361,8 +361,10 @@ impl<'a> Group<'a> {
         let reason = |lead: Lead| match &self.measures[lead.criterion] {
             Measure::Latency(_, metric) => {
                 let (op, stat) = &OpClass::of_latency(metric).expect("settings are compared by percentiles");
-                let (name, ratio) =
-                    (format!("in a typical run its {} {}", op.word(), percentile(*stat)), exp(lead.log_ratio));
+                let (name, ratio) = (
+                    format!("in a typical run its {} {} with failures", op.word(), percentile(*stat)),
+                    exp(lead.log_ratio),
+                );
                 match ratio < 2.0 {
                     true => format!("{name} is {:.0}% higher", 100.0 * (ratio - 1.0)),
                     false => format!("{name} is {} times as high", significant(ratio, 2)),

@@ -56,7 +56,7 @@ impl RankBy {
     /// Whether it is an axis of whole numbers with a name in the plural, such as `nodes`.
     pub(super) fn counts_things(&self) -> bool {
         matches!(self, RankBy::Axis { name, is_numeric: true, places }
-            if name.ends_with('s') && !name.ends_with("ss") && places.iter().all(|place| place.fract() == 0.0))
+            if name.ends_with('s') && !name.ends_with("ss") && places.iter().all(|place| place.trunc() == *place))
     }
 
     /// That a setting with this name comes first, as the words before "the bounds".

@@ -190,15 +190,13 @@ impl<'a> Trial<'a> {
                     shown(value)
                 ))
             }
+            _ if is_open && analysis.scatter.is_some() && !(CLOSE * bound..=bound / CLOSE).contains(&value) => {
+                let (least, most) = analysis.scatter?;
+                let most = if most.is_finite() { shown(most) } else { "failures".into() };
+                Some(format!("{name}: the runs scatter from {} to {most}", shown(least)))
+            }
             _ if is_open && [*low, *high].contains(&Some(bound)) => {
-                let is_close = (CLOSE * bound..=bound / CLOSE).contains(&value);
-                Some(match analysis.scatter.filter(|_| !is_close) {
-                    Some((least, most)) => {
-                        let most = if most.is_finite() { shown(most) } else { "failures".into() };
-                        format!("{name}: the runs scatter from {} to {most}", shown(least))
-                    }
-                    None => format!("{name} {} is too close to {limit} to tell", shown(value)),
-                })
+                Some(format!("{name} {} is too close to {limit} to tell", shown(value)))
             }
             _ if is_open => {
                 let ends = interval(value, (low.unwrap_or(0.0), high.unwrap_or(f64::INFINITY)), &shown);

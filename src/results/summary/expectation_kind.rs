@@ -1,6 +1,6 @@
 //! What a stored expectation is about.
 
-use crate::check::expectation::{Expectation, Subject};
+use crate::check::expectation::{Expectation, Over, Subject};
 use crate::encoding::record;
 
 const ALL: &str = "all properties";
@@ -14,6 +14,8 @@ record! {
         pub property: Option<String> [Sparse],
         /// Whether a run must violate the property.
         pub must_break: bool [Sparse],
+        /// Whether it is on the mean over the seeds. Since format 9.
+        pub is_of_mean: bool [Sparse],
     }
 }
 
@@ -26,7 +28,7 @@ impl ExpectationSubject {
                 (None, Some(named.map_or(ALL, |property| property.name()).into()), *must_break)
             }
         };
-        ExpectationSubject { metric, property, must_break }
+        ExpectationSubject { metric, property, must_break, is_of_mean: expectation.over == Some(Over::Mean) }
     }
 
     /// Formats 1 to 7 store only a text: `PROPERTY holds`, `PROPERTY breaks`, or one that begins with its metric.
@@ -35,7 +37,12 @@ impl ExpectationSubject {
             Some((property, "holds" | "breaks")) => (None, Some(property.into())),
             _ => (text.split_whitespace().next().map(String::from), None),
         };
-        ExpectationSubject { metric, property, must_break: text.ends_with(" breaks") }
+        ExpectationSubject {
+            metric,
+            property,
+            must_break: text.ends_with(" breaks"),
+            is_of_mean: text.contains("mean over seeds"),
+        }
     }
 }
 

@@ -109,7 +109,7 @@ const GAPS: &[Gap] = &[
     gap(
         CASSANDRA,
         Sign::Run(relays_through_queues),
-        "a node relays a write to its data centre only once the write has passed its own queue; here at once",
+        "a node relays a write to its data centre only once the write has passed its own queue; here immediately",
     ),
     gap(
         CASSANDRA,

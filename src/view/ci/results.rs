@@ -44,14 +44,14 @@ impl Report<'_> {
             page.paragraph(&answer.statement);
             page.list(answer.bounds.iter().map(|bound| &bound.text));
         }
-        let (finding, caveats) = match self.summary {
-            Summary::Run(run) => (headline::of_run(run), Caveats::of_run(run)),
-            Summary::Sweep(sweep) => (headline::of_sweep(sweep), Caveats::of_sweep(sweep)),
+        let finding = match self.summary {
+            Summary::Run(run) => headline::of_run(run),
+            Summary::Sweep(sweep) => headline::of_sweep(sweep),
         };
         if !self.is_choice && !finding.is_empty() {
             page.paragraph(&finding);
         }
-        page.list(caveats.weighty());
+        page.list(self.caveats().weighty());
         if !self.is_choice || self.status == Status::Failed {
             page.problems(&cases);
         }
@@ -84,6 +84,13 @@ impl Report<'_> {
         page.list(notes);
         page.collapsible("Numbers and notes", |page| page.code(&self.screen));
         page.finish()
+    }
+
+    pub(super) fn caveats(&self) -> Caveats {
+        match self.summary {
+            Summary::Run(run) => Caveats::of_run(run),
+            Summary::Sweep(sweep) => Caveats::of_sweep(sweep),
+        }
     }
 
     pub(super) fn verdict(&self, cases: &[Case]) -> String {

@@ -35,6 +35,7 @@ impl ScenarioReport {
         let cases = report.cases();
         let first = cases.iter().find(|case| case.status == Some(report.status) && report.status != Status::Passed);
         let verdict = report.verdict(&cases) + &first.map_or(String::new(), |case| format!(": {}", case.name));
+        let verdict = verdict + &report.caveats().voiding.first().map_or(String::new(), |text| format!("; but {text}"));
         let directory = directory.map(|path| path.display().to_string());
         ScenarioReport { directory, ..Self::new(file, report.status, &verdict, report.suite(), report.markdown()) }
     }

@@ -116,7 +116,8 @@ pub fn of_sweep(settings: &Settings, op: &str, by: &str) -> Option<Figure> {
         let last = settings.axes.last().map_or("", String::as_str);
         let by = if is_axis(by) { by } else { last };
         let rest = settings.axes.iter().find(|axis| *axis != by).map_or("", String::as_str);
-        let panel_axis = if by != "n" && is_axis("n") { "n" } else { rest };
+        let n = super::levels::Parameter::N.axis(settings);
+        let panel_axis = if by != n && is_axis(n) { n } else { rest };
         let groups = distinct(curves.iter().map(|(setting, _)| setting.value(panel_axis)));
         let colors = thinned(distinct(curves.iter().map(|(setting, _)| setting.value(by))), &mut notes);
         for group in groups.iter().take(MOST_PANELS) {

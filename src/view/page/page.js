@@ -189,7 +189,7 @@ function expectations(sweep) {
   };
   // Other units, such as fractions, are written as the expectation has them.
   const found = (one) => (isNumber(one.value) ? [shown(one.value, one.unit in FORMS ? one.unit : "plain"), sweep && summary.seeds.length > 1 && el("div", { class: "interval" }, whose(one))] : "");
-  const whose = (one) => (isNumber(one.seed) ? ` in seed ${one.seed}` : one.text.includes("mean over seeds") ? " mean of runs" : " median of runs");
+  const whose = (one) => (isNumber(one.seed) ? ` in seed ${one.seed}` : one.subject?.is_of_mean ? " mean of runs" : manifest.format === 8 ? " over the runs" : " median of runs");
   const why = (one) => [one.because && el("div", {}, one.because), one.claim && el("div", { class: "claim" }, typeof one.claim === "string" ? one.claim : JSON.stringify(one.claim))];
   const hasWhy = summary.expect.some((one) => one.because || one.claim);
   const rows = [];

@@ -137,7 +137,7 @@ impl<'a> Grids<'a> {
     fn latency(&self, op: MetricOp) -> Option<(Percentile<'a>, &'a Column)> {
         let mut all =
             self.sweep.tail_latencies.iter().filter_map(|column| Some((Percentile::in_table(column)?, column)));
-        all.find(|(percentile, _)| percentile.op == op.word())
+        all.rfind(|(percentile, _)| percentile.op == op.word())
     }
 
     fn cell(&self, setting: usize, kind: HarmKind, with_verdict: bool) -> String {

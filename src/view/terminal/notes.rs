@@ -8,18 +8,18 @@ use crate::results::summary::SummaryOfSweep;
 use crate::view::caveats::Caveats;
 
 /// A list of notices ends once it has so many lines, which leaves the screen room for its numbers.
-const LINES_MAX: usize = 4;
+pub(super) const LINES_MAX: usize = 4;
 
 /// Writes what voids the answer.
 pub(super) fn voiding(out: &mut String, caveats: &Caveats, verbosity: Verbosity, width: usize) {
-    list(out, &caveats.voiding, YELLOW, verbosity, width);
+    list(out, &caveats.voiding, YELLOW, verbosity.of(LINES_MAX), width);
 }
 
-/// Writes what weakens the answer.
-pub(super) fn weakening(out: &mut String, caveats: &Caveats, verbosity: Verbosity, width: usize) {
-    list(out, &caveats.warnings, YELLOW, Verbosity::Details, width);
-    list(out, &caveats.assumed, "", Verbosity::Details, width);
-    list(out, &caveats.weakening, "", verbosity, width);
+/// Writes what weakens the answer: all warnings and assumptions, and about so many `lines` of notices.
+pub(super) fn weakening(out: &mut String, caveats: &Caveats, lines: usize, width: usize) {
+    list(out, &caveats.warnings, YELLOW, usize::MAX, width);
+    list(out, &caveats.assumed, "", usize::MAX, width);
+    list(out, &caveats.weakening, "", lines, width);
 }
 
 /// Writes what only informs: in the details, or if there is nothing else to say.
@@ -29,11 +29,11 @@ pub(super) fn informing(out: &mut String, caveats: &Caveats, verbosity: Verbosit
     }
 }
 
-fn list(out: &mut String, all: &[String], style: &str, verbosity: Verbosity, width: usize) {
+fn list(out: &mut String, all: &[String], style: &str, lines: usize, width: usize) {
     let (start, mark) = (out.len(), format!("  {YELLOW}!{RESET} "));
     for (at, text) in all.iter().enumerate() {
-        if out[start..].lines().count() >= verbosity.of(LINES_MAX) && at + 1 < all.len() {
-            let more = format!("{} with --details", counted(all.len() - at, "more such notice"));
+        if out[start..].lines().count() >= lines && at + 1 < all.len() {
+            let more = format!("{} with --details", counted(all.len() - at, "more warning"));
             return paragraph(out, &mark, 4, &more, width, DIM);
         }
         paragraph(out, &mark, 4, text, width, style);

@@ -25,7 +25,7 @@ pub fn run(run: &SummaryOfRun, verbosity: Verbosity, width: usize) -> String {
     opening::of_run(&mut out, run, width);
     notes::voiding(&mut out, &caveats, verbosity, width);
     opening::about(&mut out, &run.about, width);
-    notes::weakening(&mut out, &caveats, verbosity, width);
+    notes::weakening(&mut out, &caveats, verbosity.of(notes::LINES_MAX), width);
     if is_detailed {
         size(&mut out, run, width);
     }

@@ -92,9 +92,12 @@ fn first_lines(
     if !is_choice && sweep.answer.is_none() {
         opening::about(out, &sweep.about, width);
     }
-    notes::weakening(out, caveats, verbosity, width);
+    // A long table of cases leaves little of a screen.
+    let is_crowded = sweep.has_cases() && sweep.settings.len() > 8;
+    notes::weakening(out, caveats, verbosity.of(if is_crowded { 2 } else { notes::LINES_MAX }), width);
     match &sweep.answer {
         Some(found) => answer::answer(out, sweep, found, is_choice, verbosity, width),
+        None if is_crowded => {}
         None => out.push('\n'),
     }
 }

@@ -45,11 +45,7 @@ fn no_single_run_needs_enough_samples_and_a_verdict_admits_what_it_has_not_seen(
     // 2 ms · ln 1000
     assert!(bound.low < Some(13.816) && Some(13.816) < bound.high && bound.high <= Some(17.0), "{bound:?}");
     // 1 − 0.025^(1/80)
-    assert!(
-        answer.statement.ends_with("; based on 80 runs, a problem in under 1 run of 22 could be missed"),
-        "{}",
-        answer.statement
-    );
+    assert_eq!(bound.note, "based on 80 runs, a problem in under 1 run of 22 could be missed");
 }
 
 /// Every get is refused within no time from the middle of the run on.
@@ -133,7 +129,7 @@ fn stored_verdicts_about_averages_are_judged_again_or_withdrawn() {
     let value =
         answer.settings.iter().find(|one| one.setting == 0).and_then(|one| one.bounds[0].value).expect("it has one");
     assert!((value / median - 1.0).abs() < 0.002 && stored["settings"][0]["bounds"][0]["value"] != value, "{value}");
-    assert!(answer.statement.ends_with("could be missed"), "{}", answer.statement);
+    assert!(answer.warnings.iter().any(|text| text.ends_with("rare problems may be missed")), "{answer:?}");
 
     std::fs::remove_file(place.join("choose/journal.jsonl")).expect("it is there");
     let without = Results::open(place.join("choose")).expect("it opens");

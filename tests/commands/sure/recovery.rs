@@ -13,7 +13,7 @@ fn an_answer_from_runs_that_end_with_their_fault_says_so_beside_itself() {
     let place = folder(&[("shop.json", SHOP)]);
     let choose = "choose shop.json --require stale.fraction<0.5% --budget 10 --set cluster.replication.n=3";
     let said = place.exits(choose, 0, &["N=3 R=1 W=1 is the cheapest", "raise `duration`"]);
-    assert!(said.contains(&format!("could be missed ! {TOO_SOON}")), "{said}");
+    assert!(said.contains(&format!(" ! {TOO_SOON}")), "{said}");
     place.ok("plot results/shop/choose --figure scorecard --format svg --text -o .");
     assert!(place.read("choose-scorecard.svg").contains("duration"));
     // The node that returns lacks the writes of half a second, and R=1 reads it.

@@ -147,8 +147,8 @@ pub(super) fn columns(
     all.harms();
     if !loaded.base.has_cases() {
         all.columns.extend(apart::latencies(results)?);
-        all.columns.extend(apart::groups(results)?);
     }
+    all.columns.extend(apart::groups(results)?);
     // The pauses in the script of a fitted scenario are normal operation, so whole runs count.
     for stat in [Stat::P99, Stat::P50].into_iter().filter(|_| loaded.base.sweep.axes.iter().any(is_of_fits)) {
         all.latencies(&[MetricOp::Get, MetricOp::Put].map(|op| Metric::Latency(op, stat)), ALL)?;
@@ -165,6 +165,9 @@ pub(super) fn columns(
     let tells_apart = |column: &Column| spread(&column.cells, 0.0) >= APART;
     if loaded.settings.len() > 1 && !loaded.base.has_cases() && !all.columns.iter().any(tells_apart) {
         all.differing()?;
+    }
+    if !loaded.base.has_cases() {
+        all.columns.extend(apart::outage(results)?);
     }
     asked.iter().try_for_each(|query| all.asked(query))?;
     Ok(all.columns)

@@ -92,7 +92,7 @@ pub(super) fn of_sweep(sweep: &SummaryOfSweep) -> String {
             let (worst, total) = totals.max_by_key(|(_, total)| *total)?;
             Some(format!("In {} with {}, {}.", counted(worst.runs, "run"), worst.name, kind.sentence(total)))
         });
-        return Vec::from_iter(cases::worst(sweep).into_iter().chain(damage)).join(" ");
+        return Vec::from_iter(cases::worst(sweep).into_iter().chain(outage(sweep)).chain(damage)).join(" ");
     }
     let (mut seen, mut absent) = (Vec::new(), Vec::new());
     for kind in HarmKind::ALL {
@@ -116,7 +116,17 @@ pub(super) fn of_sweep(sweep: &SummaryOfSweep) -> String {
     let apart = sweep.columns.iter().filter(|column| column.apart.is_some()).find_map(range);
     let apart = apart.or_else(|| sweep.columns.iter().filter(|_| harms.is_none()).find_map(range));
     let absent = none_of(&absent, if sweep.is_sampled { " seen in a sample" } else { " seen" });
-    Vec::from_iter([harms, apart, absent].into_iter().flatten()).join(" ")
+    Vec::from_iter([harms, outage(sweep), apart, absent].into_iter().flatten()).join(" ")
+}
+
+/// The greatest share of failures in any window or group that the table singles out.
+fn outage(sweep: &SummaryOfSweep) -> Option<String> {
+    let columns = sweep.columns.iter().filter(|column| column.of == HarmKind::FailedOperations.key());
+    let shares =
+        columns.flat_map(|column| column.cells.iter().filter_map(|cell| cell.value.zip(column.apart.as_ref())));
+    let (most, place) = shares.max_by(|a, b| a.0.total_cmp(&b.0))?;
+    let up_to = if sweep.settings.len() > 1 { "up to " } else { "" };
+    sentence(&format!("{}, {up_to}{} of operations fail", place_words(place, "`").join(", "), share(most)))
 }
 
 fn sentence(words: &str) -> Option<String> {

@@ -75,3 +75,16 @@ fn a_run_has_no_column_without_a_number() {
 fn a_sweep_of_samples_says_so() {
     inputs().exits("sweep a1.json --seeds 1 --set sample=10", 0, &["seen in a sample."]);
 }
+
+/// Every write at ALL needs the node that is down, and half of the clients write so.
+#[test]
+fn the_outage_of_one_step_or_one_group_is_in_the_headline() {
+    let scenario = r#"{ "version": 1, "duration": "10s", "cluster": { "nodes": 3, "replication": { "quorum": "strict" } }, "clients": [
+        { "name": "web", "arrival": { "open": { "rate": "50/s" } }, "mix": { "put": 1 } },
+        { "name": "billing", "w": "all", "arrival": { "open": { "rate": "50/s" } }, "mix": { "put": 1 } } ],
+      "script": [{ "name": "blip", "at": "1s", "for": "100ms", "pause": { "nodes": "n1" } },
+        { "name": "down", "at": "8s", "crash": { "nodes": "n1" } }] }"#;
+    let place = folder(&[("x.json", scenario)]);
+    place.exits("sweep x.json --seeds 2 --set clients.web.w=all", 0, &["During `down`, 100% of operations fail."]);
+    place.exits("drill x.json node-down=5s", 0, &["for `billing`, up to 100% of operations fail."]);
+}

@@ -137,6 +137,15 @@ fn bar(cell: &Cell, verdict: Verdict, column: &Column, place: &ColumnPlace, band
     let ends = cell.interval.and_then(|(low, high)| along(low, column, place).zip(along(high, column, place)));
     if let Some((low, high)) = ends.filter(|(low, high)| high - low > 2.0) {
         canvas.line(&[(low, middle), (high, middle)], BLACK.clear(0.7), 1.0, WHOLE);
+        // An arrowhead says that the interval goes on.
+        if cell.interval.zip(column.most).is_some_and(|((_, end), most)| end > most) {
+            canvas.line(
+                &[(high - 3.0, middle - 3.0), (high, middle), (high - 3.0, middle + 3.0)],
+                BLACK.clear(0.7),
+                1.0,
+                WHOLE,
+            );
+        }
     }
 }
 

@@ -15,6 +15,10 @@ use crate::measure::metrics::{MetricOp, Stat};
 use crate::results::overview::exceeds;
 
 const DURING: &str = "during";
+const PHASES: [&str; 4] = ["before", DURING, "after", "recovery"];
+
+/// A smaller share of failures is no outage.
+const OUTAGE_MIN: f64 = 0.05;
 
 record! {
     /// Some of the operations of each run.
@@ -24,7 +28,7 @@ record! {
         /// A group, or `region:NAME`; missing for all clients.
         pub clients: Option<String> [Sparse],
         pub window: String,
-        /// The step whose window has the same operations as `during`.
+        /// The step whose window has the same operations.
         pub step: Option<String> [Sparse],
     }
 }
@@ -81,13 +85,46 @@ pub(super) fn latencies(results: &Results) -> Result<Vec<Column>, String> {
 
 fn only_step(results: &Results) -> Result<Option<String>, String> {
     let names = results.folded.windows(0).into_iter().map(|(name, _)| name);
-    let [step] = Vec::from_iter(names.filter(|name| !["before", DURING, "after", "recovery"].contains(name)))[..]
-    else {
+    let [step] = Vec::from_iter(names.filter(|name| !PHASES.contains(name)))[..] else {
         return Ok(None);
     };
     let count = Metric::Count(MetricOp::Ops);
     let counts = results.folded.some_columns(&[step, DURING], |row, window| row.number_in(window, &count))?;
     Ok((counts[0] == counts[1]).then(|| step.into()))
+}
+
+/// The failures in the window in which a setting had the greatest share of them, unless whole runs show nearly as much.
+pub(super) fn outage(results: &Results) -> Result<Option<Column>, String> {
+    let windows = BTreeSet::from_iter(
+        (0..results.advice.contenders.len() as u32).flat_map(|at| results.folded.windows(at)).map(|(name, _)| name),
+    );
+    // Of equal windows the last is taken, and the name of a step says most.
+    let steps = windows.into_iter().filter(|name| !PHASES.contains(name));
+    let names = Vec::from_iter([DURING].into_iter().chain(steps));
+    let mut sums = vec![vec![Events::default(); results.advice.contenders.len()]; names.len()];
+    results.folded.each(|run, row| {
+        for (name, sums) in names.iter().zip(&mut sums) {
+            let [count, success] =
+                [Metric::Count, Metric::Success].map(|of| row.number_in(name, &of(MetricOp::Ops)).unwrap_or(0.0));
+            let sum = &mut sums[run.setting as usize];
+            *sum = Events::sum(&[
+                *sum,
+                Events { count: (count * (1.0 - success)).round() as u64, operations: count as u64 },
+            ]);
+        }
+    })?;
+    let greatest = |sums: &[Events]| sums.iter().map(|events| events.fraction()).fold(0.0, f64::max);
+    let whole = results.advice.harms.iter().filter(|harm| harm.kind == HarmKind::FailedOperations);
+    let least = whole.map(|harm| APART * harm.fraction).fold(OUTAGE_MIN, f64::max);
+    let worst = names.iter().zip(&sums).max_by(|a, b| greatest(a.1).total_cmp(&greatest(b.1)));
+    Ok(worst.filter(|(_, sums)| greatest(sums) > least).map(|(name, sums)| {
+        let cells = sums.iter().map(|events| Cell::of((events.operations > 0).then(|| events.fraction())));
+        let place = Place { step: (*name != DURING).then(|| name.to_string()), ..Place::new(Some(name), None) };
+        Column {
+            of: HarmKind::FailedOperations.key().into(),
+            ..place.column(Metric::Count(MetricOp::Ops), cells.collect())
+        }
+    }))
 }
 
 /// The failures, or else the stale reads, of the two groups of clients that fare most differently in one setting.

@@ -101,6 +101,13 @@ impl Report<'_> {
             Status::Violated if self.is_choice => "no setting meets the bounds".into(),
             Status::Inconclusive if self.is_choice => "undecided".into(),
             _ if cases.is_empty() => "no expectations, so nothing was tested".into(),
+            status if matches!(self.summary, Summary::Sweep(sweep) if sweep.settings.len() > 1) => {
+                format!(
+                    "{} of {} {status} (each setting counts)",
+                    count(with_status as u64),
+                    counted(cases.len(), "expectation")
+                )
+            }
             status => format!("{} of {} {status}", count(with_status as u64), counted(cases.len(), "expectation")),
         }
     }

@@ -105,7 +105,7 @@ pub fn availability(settings: &Settings) -> Option<Figure> {
     let failures = settings.list.iter().filter_map(|setting| setting.harm(HarmKind::FailedOperations));
     let rare = failures.into_iter().any(|harm| harm.total > 0 && 2 * harm.runs_with <= harm.runs);
     let shared = only_fault.is_none().then(|| take_shared_label(&mut drawn)).flatten();
-    let shared = shared.map(|window| format!("All rates below 99.9% are {}.", window_words(&window)));
+    let shared = shared.map(|window| format!("All marks below 99.9% are of the time {}.", window_words(&window)));
     let x = axis("Success rate", Scale::Linear, Form::Percent);
     Some(Figure {
         name: "availability".into(),

@@ -59,7 +59,7 @@ pub(super) fn settings(out: &mut String, sweep: &SummaryOfSweep, verbosity: Verb
         Average::Mean => "means of counts and shares",
         Average::Verdict => "* as in the verdicts",
         Average::Precise => "± of all runs together, with the reach of the 95 % interval",
-        Average::Pooled => "† of all runs together",
+        Average::Pooled => "† of all runs together, and a plain percentile of successes",
     });
     let hidden = (hidden > 0).then(|| format!("{} in summary.csv and windows.csv", counted(hidden, "more column")));
     let hidden = hidden.or(sweep.columns.is_empty().then(|| "summary.csv has the numbers of each setting".into()));

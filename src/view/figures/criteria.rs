@@ -94,6 +94,11 @@ pub fn all(settings: &Settings, drawn: &[&Setting]) -> Vec<Criterion> {
         let own = bounds.iter().enumerate().filter(move |(_, bound)| topic(bound) == wanted);
         own.filter_map(move |(at, bound)| of_bound(drawn, at, bound, wanted))
     };
+    // With bounds, the user has said what matters.
+    let columns = || settings.files.values.columns.iter().filter(|_| bounds.is_empty());
+    let place = |topic: Topic| columns().find_map(|column| of_place(drawn, column, topic));
+    // A narrow figure has no room for two more columns, so each then replaces the usual one of its topic.
+    let is_crowded = TOPICS.into_iter().filter_map(place).count() > 1;
     let mut criteria = Vec::new();
     for topic in TOPICS {
         let before = criteria.len();
@@ -106,9 +111,12 @@ pub fn all(settings: &Settings, drawn: &[&Setting]) -> Vec<Criterion> {
                 Topic::Harm(kind) => of_harm(drawn, kind),
             });
         }
-        // With bounds, the user has said what matters.
-        let columns = settings.files.values.columns.iter().filter(|_| bounds.is_empty());
-        criteria.extend(columns.filter_map(|column| of_place(drawn, column, topic)).take(1));
+        if let Some(place) = place(topic) {
+            if is_crowded {
+                criteria.truncate(before);
+            }
+            criteria.push(place);
+        }
     }
     criteria.extend(bounded(None));
     criteria

@@ -182,9 +182,10 @@ fn a_sweep_with_bounds_begins_with_the_cheapest_setting_that_meets_them() {
     assert_eq!(names(&sweep, Fit::Meets), ["N=3 R=1 W=2"]);
     assert_eq!(names(&sweep, Fit::Fails), ["N=3 R=1 W=1", "N=3 R=2 W=2"]);
     assert_eq!(sweep.status(), Status::Violated, "the status follows each run");
-    assert!(
-        screen(&sweep).starts_with("slo, 3 settings, 20 seeds: N=3 R=1 W=2 is the cheapest setting that meets all 3")
-    );
+    assert!(screen(&sweep).starts_with(
+        "✗ slo, 3 settings, 20 seeds: 2 of 3 expectations violated in at least one setting. \
+         N=3 R=1 W=2 is the cheapest setting that meets all 3"
+    ));
     assert_shows(
         &sweep,
         &["met by all runs together, but violated in 3 of 20 runs", "is above 0.1%", "is above 20 ms"],

@@ -103,13 +103,13 @@ fn a_gap_is_named_only_for_its_store_and_where_it_is_reached() {
 #[test]
 #[ignore = "slow"]
 fn an_experiment_that_differs_from_the_real_cassandra_says_so() {
-    let gaps = ["128 requests at a time", "80 % busy", "replica that turns slow", "after a loss"];
+    let gaps = ["takes 128 at a time", "latencies are those of its queue", "after a loss"];
     for (name, reached) in [
         ("queue-50", &gaps[..0]),
         ("queue-80", &gaps[1..2]),
         ("queue-110", &gaps[..2]),
-        ("slow", &gaps[2..3]),
-        ("loss", &gaps[3..]),
+        ("slow", &gaps[..0]),
+        ("loss", &gaps[2..]),
     ] {
         let run = open(&read_json(format!("tests/data/cassandra/scenarios/{name}.json"))).run().unwrap();
         let is_named = |gap: &&str| run.notices().iter().any(|notice| notice.contains(gap));

@@ -165,7 +165,8 @@ fn of_latency(settings: &Settings, drawn: &[&Setting], op: &str, topic: Topic) -
 
 /// A column of the screen, if it is on this topic and of the place where settings are furthest apart.
 fn of_place(drawn: &[&Setting], stored: &StoredColumn, topic: Topic) -> Option<Criterion> {
-    let place = place_words(stored.apart.as_ref()?, "\"").join(" ");
+    // As two words, a region can wrap in a narrow column.
+    let place = place_words(stored.apart.as_ref()?, "\"").join(" ").replace("\"region:", "region \"");
     let (detail, unit) = match (topic, Percentile::in_table(stored)) {
         (Topic::ReadLatency, Some(one @ Percentile { op: "get", .. }))
         | (Topic::WriteLatency, Some(one @ Percentile { op: "put", .. })) => {

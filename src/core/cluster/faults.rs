@@ -317,7 +317,7 @@ fn notify_peers(env: &mut Environment<'_>, script: &mut Script, nodes: &[NodeId]
     }
 }
 
-/// Crashes a node's process, or prolongs its outage if it is down. Returns the number of keys and hints that it loses.
+/// Crashes a node's process, or prolongs its outage if it is down. Returns how many keys, hints and requests it loses.
 fn crash(env: &mut Environment<'_>, node: NodeId, disk: DiskFate, fault: u32) -> u64 {
     if env.processes.is_down(node) {
         env.processes.keep_down(node, fault, env.passed_over(node));

@@ -388,16 +388,20 @@ fn expand(
     }
     expectations::check(base, tree, &settings, &skipped, cx);
     cases::check(base, tree, &settings, &skipped, cx);
-    // A notice that every setting has is said once.
+    lift_common_notices(&mut settings, cx);
+    Some((settings, skipped))
+}
+
+/// A notice that every setting has is said once.
+fn lift_common_notices(settings: &mut [Setting], cx: &mut Errors) {
     let mut common: BTreeSet<String> = settings[0].notices.iter().cloned().collect();
     for setting in &settings[1..] {
         common = setting.notices.iter().filter(|notice| common.contains(*notice)).cloned().collect();
     }
     settings[0].notices.iter().filter(|notice| common.contains(*notice)).for_each(|notice| cx.notice(notice));
-    for setting in &mut settings {
+    for setting in settings {
         setting.notices.retain(|notice| !common.contains(notice));
     }
-    Some((settings, skipped))
 }
 
 /// Making the schema takes longer than reading most scenarios, and `shrink` reads thousands.

@@ -9,7 +9,7 @@ use crate::measure::metrics::{FailureReason, MetricOp, Stat};
 use crate::measure::{Measured, Metric, Scope};
 use crate::network::CutSpec;
 use crate::protocol::admin::{Admin, Task};
-use crate::protocol::config::{Deletes, Joins};
+use crate::protocol::config::{Deletes, Hedge, Joins};
 use crate::protocol::disk::{DiskFate, FailingAccess};
 use crate::protocol::level::Scope as Of;
 use crate::scenario::decode::Decode;
@@ -140,6 +140,16 @@ const GAPS: &[Gap] = &[
                 && number(run, Metric::StorageUtilization) >= 0.95
         }),
         "more writes fail under overload than here: 48 against 36 % at 110 % load",
+    ),
+    gap(
+        CASSANDRA,
+        Sign::Run(|config, run| {
+            matches!(config.node.reads.hedge, Hedge::Percentile(_))
+                && number(run, Metric::Count(MetricOp::Get)) > 0.0
+                && number(run, Metric::StorageUtilization) >= 0.75
+        }),
+        "with storage 80 % busy, speculative retries make queues unstable: the median was three times the real one, and \
+         differs widely between seeds",
     ),
     gap(
         BOTH,

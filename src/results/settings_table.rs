@@ -49,6 +49,8 @@ record! {
         pub asked: bool [Sparse],
         /// If it is there because settings or groups are furthest apart in this place. Since format 9.
         pub apart: Option<Place> [Sparse],
+        /// Whether it is stored only for programs: screens show the same percentile of successes. Since format 9.
+        pub is_hidden: bool [Sparse],
         /// By setting.
         pub cells: Vec<Cell>,
     }
@@ -118,6 +120,7 @@ struct Columns<'a> {
     results: &'a Results,
     columns: Vec<Column>,
     shown: Vec<Query>,
+    hidden: Vec<Column>,
 }
 
 /// The most important first. `ranked` is the metric that orders the settings, and `asked` those of `--show`.
@@ -130,7 +133,7 @@ pub(super) fn columns(
     ranked: Option<&Query>,
     asked: &[Query],
 ) -> Result<Vec<Column>, String> {
-    let mut all = Columns { results, columns: Vec::new(), shown: Vec::new() };
+    let mut all = Columns { results, columns: Vec::new(), shown: Vec::new(), hidden: Vec::new() };
     let latencies = &results.advice.latencies;
     all.precise();
     all.bounded();
@@ -170,6 +173,11 @@ pub(super) fn columns(
         all.columns.extend(apart::outage(results)?);
     }
     asked.iter().try_for_each(|query| all.asked(query))?;
+    for column in all.hidden {
+        if all.columns.iter().all(|known| (&known.of, &known.narrowed) != (&column.of, &column.narrowed)) {
+            all.columns.push(column);
+        }
+    }
     Ok(all.columns)
 }
 
@@ -182,7 +190,7 @@ pub(super) fn tail_latencies(results: &Results) -> Result<Vec<Column>, String> {
     let window = results.advice.latencies.window;
     let is_known = |metric: &Metric| results.advice.pooled.iter().all(|own| pooled_in(own, window, metric).is_some());
     let highest = |op| STATS.into_iter().map(|stat| Metric::Latency(op, stat)).find(is_known);
-    let mut tails = Columns { results, columns: Vec::new(), shown: Vec::new() };
+    let mut tails = Columns { results, columns: Vec::new(), shown: Vec::new(), hidden: Vec::new() };
     let metrics = Vec::from_iter([MetricOp::Get, MetricOp::Put].into_iter().filter_map(highest));
     tails.of_rows(&metrics, window)?;
     tails.of_rows(&Vec::from_iter(metrics.iter().map(of_successes)), window)?;
@@ -296,8 +304,13 @@ impl Columns<'_> {
         for metric in metrics {
             let plain = of_successes(metric);
             let is_known = self.results.advice.pooled.iter().any(|own| pooled_in(own, window, &plain).is_some());
-            if !self.shown.contains(&without_all(&in_window(metric, window))) {
+            let query = without_all(&in_window(metric, window));
+            if !self.shown.contains(&query) {
                 self.of_rows(&[if is_known { plain } else { metric.clone() }], window)?;
+            }
+            if is_known {
+                let (average, cells) = self.cells(metric, window)?;
+                self.hidden.push(Column { is_hidden: true, ..column(&query, average, cells) });
             }
         }
         Ok(())
@@ -390,6 +403,7 @@ fn column(query: &Query, average: Average, cells: Vec<Cell>) -> Column {
         limit: None,
         asked: false,
         apart: None,
+        is_hidden: false,
         cells,
     }
 }

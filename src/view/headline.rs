@@ -114,7 +114,7 @@ pub(super) fn of_sweep(sweep: &SummaryOfSweep) -> String {
     seen.extend(CheckHarmKind::others().filter(was_seen).map(|kind| kind.words().to_string()));
     let harms = sentence(&seen.join(", "));
     let apart = sweep.columns.iter().filter(|column| column.apart.is_some()).find_map(range);
-    let apart = apart.or_else(|| sweep.columns.iter().filter(|_| harms.is_none()).find_map(range));
+    let apart = apart.or_else(|| sweep.columns.iter().filter(|one| harms.is_none() && !one.is_hidden).find_map(range));
     let absent = none_of(&absent, if sweep.is_sampled { " seen in a sample" } else { " seen" });
     Vec::from_iter([harms, outage(sweep), apart, absent].into_iter().flatten()).join(" ")
 }

@@ -88,3 +88,15 @@ fn the_outage_of_one_step_or_one_group_is_in_the_headline() {
     place.exits("sweep x.json --seeds 2 --set clients.web.w=all", 0, &["During `down`, 100% of operations fail."]);
     place.exits("drill x.json node-down=5s", 0, &["for `billing`, up to 100% of operations fail."]);
 }
+
+#[test]
+fn the_summary_keeps_the_columns_with_failures_that_programs_look_up() {
+    let place = inputs();
+    assert!(!place.ok("sweep grey.json --seeds 1 -o out").contains("with failures"));
+    let summary = place.json("out/summary.json");
+    let [all, successes] = ["get.latency.p99", "get.latency_ok.p99"].map(|of| {
+        let mut columns = summary["columns"].as_array().expect("a list").iter();
+        &columns.find(|one| one["of"] == of && one["narrowed"] == "in before").expect(of)["cells"]
+    });
+    assert_eq!(all, successes, "nothing fails");
+}

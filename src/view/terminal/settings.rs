@@ -32,7 +32,7 @@ pub(super) fn settings(out: &mut String, sweep: &SummaryOfSweep, verbosity: Verb
     let mut used = 1 + (0..rows[0].len()).map(|place| wide(&mut rows.iter().map(|row| &row[place]))).sum::<usize>();
     used += sweep.columns.iter().filter(|one| one.asked).map(|one| wide(&mut texts(one).iter())).sum::<usize>();
     let (mut hidden, mut averages, mut fails_before) = (0, BTreeSet::new(), false);
-    for column in &sweep.columns {
+    for column in sweep.columns.iter().filter(|column| !column.is_hidden) {
         let cells = texts(column);
         let own = if column.asked { 0 } else { wide(&mut cells.iter()) };
         if !column.asked && used + own > width {

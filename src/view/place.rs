@@ -17,5 +17,9 @@ pub fn window_words(window: &str) -> String {
 pub(super) fn place_words(place: &Place, quotes: &str) -> Vec<String> {
     let step = place.step.as_ref().map(|step| format!("during {quotes}{step}{quotes}"));
     let window = step.or_else(|| (place.window != "all").then(|| window_words(&place.window)));
-    window.into_iter().chain(place.clients.as_ref().map(|clients| format!("for {quotes}{clients}{quotes}"))).collect()
+    let clients = place.clients.as_ref().map(|clients| match clients.strip_prefix("region:") {
+        Some(region) => format!("for region {quotes}{region}{quotes}"),
+        None => format!("for {quotes}{clients}{quotes}"),
+    });
+    window.into_iter().chain(clients).collect()
 }

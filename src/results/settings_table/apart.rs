@@ -55,22 +55,28 @@ pub(super) fn latencies(results: &Results) -> Result<Vec<Column>, String> {
     let of = |place: &Place, op, stat| {
         let metric = Metric::LatencyOk(op, stat);
         let percentile = Percentile::of(&place.query(metric.clone())).expect("it is one");
-        let values = settings().map(|all| {
+        let with_failures = Percentile::of(&place.query(Metric::Latency(op, stat))).expect("it is one");
+        let cells = settings().map(|all| {
+            let failed = all?.times(&with_failures).map(|times| times.failed as f64 / times.operations() as f64);
+            // The few successes of clients that mostly fail say nothing of them.
+            if failed? > 0.5 {
+                return Some(Cell { failed, ..Cell::default() });
+            }
             let times = all?.times(&percentile).filter(|times| times.operations() >= metric.samples_needed())?;
-            Some(times.quantile(percentile.q)? as f64 / 1e6)
+            Some(Cell::of(Some(times.quantile(percentile.q)? as f64 / 1e6)))
         });
-        place.column(metric.clone(), values.map(Cell::of).collect())
+        place.column(metric.clone(), cells.map(Option::unwrap_or_default).collect())
     };
     let populations = settings().flatten().flat_map(|all| all.pools.keys());
     let places = BTreeSet::from_iter(populations.map(|one| Place::new(one.window.as_deref(), one.client.as_deref())));
     let kinds = [[Stat::P50, Stat::P99], [Stat::P99, Stat::P50]];
     let kinds = || kinds.into_iter().flat_map(|stats| [MetricOp::Get, MetricOp::Put].map(|op| (op, stats)));
     let usual = Place::new(Some(results.advice.latencies.window), None);
-    let mut widest = kinds().map(|(op, stats)| spread(&of(&usual, op, stats[0]).cells, 0.0)).fold(1.0, f64::max);
+    let mut widest = kinds().map(|(op, stats)| spread_of_values(of(&usual, op, stats[0]))).fold(1.0, f64::max);
     let mut found = None;
     // All clients come before some, and medians before tails. What comes later must show clearly more.
     for (place, (op, stats)) in places.iter().flat_map(|place| kinds().map(move |kind| (place, kind))) {
-        let own = spread(&of(place, op, stats[0]).cells, 0.0);
+        let own = spread_of_values(of(place, op, stats[0]));
         if own > APART * widest {
             (widest, found) = (own, Some((place.clone(), op, stats)));
         }
@@ -81,6 +87,12 @@ pub(super) fn latencies(results: &Results) -> Result<Vec<Column>, String> {
     }
     let columns = stats.into_iter().map(|stat| of(&place, op, stat));
     Ok(columns.filter(|column| column.cells.iter().any(|cell| cell.value.is_some())).collect())
+}
+
+/// Failures have columns of their own.
+fn spread_of_values(mut column: Column) -> f64 {
+    column.cells.retain(|cell| cell.value.is_some());
+    spread(&column.cells, 0.0)
 }
 
 fn only_step(results: &Results) -> Result<Option<String>, String> {

@@ -165,8 +165,7 @@ fn of_latency(settings: &Settings, drawn: &[&Setting], op: &str, topic: Topic) -
 
 /// A column of the screen, if it is on this topic and of the place where settings are furthest apart.
 fn of_place(drawn: &[&Setting], stored: &StoredColumn, topic: Topic) -> Option<Criterion> {
-    // As two words, a region can wrap in a narrow column.
-    let place = place_words(stored.apart.as_ref()?, "\"").join(" ").replace("\"region:", "region \"");
+    let place = place_words(stored.apart.as_ref()?, "\"").join(" ");
     let (detail, unit) = match (topic, Percentile::in_table(stored)) {
         (Topic::ReadLatency, Some(one @ Percentile { op: "get", .. }))
         | (Topic::WriteLatency, Some(one @ Percentile { op: "put", .. })) => {
@@ -176,7 +175,8 @@ fn of_place(drawn: &[&Setting], stored: &StoredColumn, topic: Topic) -> Option<C
         _ => return None,
     };
     let cell = |setting: &&Setting| {
-        let value = stored.cells.get(setting.number)?.value?;
+        let own = stored.cells.get(setting.number)?;
+        let Some(value) = own.value else { return own.failed.map(failing) };
         let text = if let Topic::Harm(kind) = topic { harm_text(setting, kind, value) } else { quantity(value, unit) };
         Some(Cell { value: Some(value), text, ..Cell::default() })
     };

@@ -46,7 +46,7 @@ function header(sweep) {
   fill(document.getElementById("head"), {}, [
     el("p", { class: "kind" }, DATA.cases && sweep.axes.some((axis) => axis.cases && axis.name === "drill") ? "Drills" : isSweep ? "Sweep" : "Run", !(DATA.cases && isUntested) && el("span", { class: `status ${word}`, title: meaning }, isUntested ? meaning : `${sign} ${word}${sweep && sweep.answer && word === "violated" && manifest.sampling?.rule !== "choice" ? " in single runs" : ""}`)),
     el("h1", {}, DATA.name),
-    DATA.headline && el("p", { id: "headline" }, DATA.headline),
+    DATA.headline && el("p", { id: "headline" }, withCode(DATA.headline)),
     DATA.notices.warnings.map((text) => el("p", { class: "warning" }, withCode(`Warning: ${text}.`))),
     DATA.about && el("p", { class: "lead" }, DATA.about),
     el("dl", { class: "facts" }, facts),

@@ -6,6 +6,7 @@ pub use dynamo_sim_core::{ring, store, version};
 mod api;
 mod encoding;
 pub mod history;
+mod import;
 
 #[cfg(feature = "cli")]
 use measure::wording;

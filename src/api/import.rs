@@ -4,9 +4,9 @@ use std::path::Path;
 
 use super::plan::may_write;
 use super::{Error, Finding, ImportOptions, InputFile, Scenario, write_file};
+use crate::import::read::{Contents, FORMATS};
+use crate::import::{Imported, import};
 use crate::results::command::quoted;
-use crate::scenario::import::read::{Contents, FORMATS};
-use crate::scenario::import::{Imported, import};
 use crate::scenario::source::Memory;
 
 /// A scenario generated from a cluster's files, with a report of what was read, assumed and ignored.

@@ -62,6 +62,7 @@ pub use crate::campaign::fit::{
 pub use crate::campaign::guarantees::PropertyGuarantee;
 pub use crate::check::Property;
 pub use crate::history::Format as HistoryFormat;
+pub use crate::import::{Finding, ImportOptions};
 pub use crate::kernel::ids::NodeId;
 pub use crate::protocol::plugin::fail_policy;
 pub use crate::protocol::policy::{
@@ -74,7 +75,6 @@ pub use crate::results::files::OutputError;
 #[cfg(feature = "cli")]
 pub(crate) use crate::results::files::replace as replace_file;
 pub use crate::results::merge::Coverage;
-pub use crate::scenario::import::{Finding, ImportOptions};
 pub use crate::scenario::numbers::Seeds;
 pub use crate::scenario::policies::{Parameters, Policies};
 pub use crate::scenario::source::Source;

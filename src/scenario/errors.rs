@@ -307,7 +307,7 @@ pub fn suggestion<'a>(name: &str, known: impl IntoIterator<Item = &'a str>) -> S
     format!("; {}", nearest_or_all(name, &mut known.into_iter()))
 }
 
-pub(super) fn nearest_or_all(name: &str, known: &mut dyn Iterator<Item = &str>) -> String {
+pub(crate) fn nearest_or_all(name: &str, known: &mut dyn Iterator<Item = &str>) -> String {
     let all: Vec<&str> = known.collect();
     match (nearest(name, all.iter().copied()), all.len()) {
         (Some(near), _) => format!("did you mean `{near}`?"),

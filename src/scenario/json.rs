@@ -272,7 +272,7 @@ fn other_format(text: &str) -> Option<String> {
     let is_section = first.starts_with('[') && is_key(first.trim_matches(['[', ']'])) && text.contains('=');
     let format = match first {
         _ if first.starts_with("```") => return Some("not JSON: remove the lines with ``` around the scenario".into()),
-        _ if is_followed_by('=') && super::import::read::ycsb::is_workload(text.lines()) => {
+        _ if is_followed_by('=') && super::files::ycsb_workload::is_workload(text.lines()) => {
             return Some("this looks like a YCSB workload; `dynamo-sim import` makes a scenario of it".into());
         }
         _ if first == "---" || is_followed_by(':') => "YAML",

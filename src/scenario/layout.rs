@@ -18,7 +18,7 @@ impl fmt::Display for Spec {
 }
 
 /// The text of an object, with a line's end at its end.
-pub(super) fn text(tree: &Json) -> String {
+pub(crate) fn text(tree: &Json) -> String {
     let mut text = String::from("{\n");
     let fields = tree.as_object().expect("a scenario is an object");
     for (number, (name, value)) in fields.iter().enumerate() {

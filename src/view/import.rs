@@ -1,7 +1,7 @@
 //! The account of an import on a terminal.
 
 use super::terminal::{BOLD, RESET, paragraph};
-use crate::scenario::import::{Finding, Findings};
+use crate::import::{Finding, Findings};
 
 /// Three lists, with a line for each finding: its subject, its text, and its source in parentheses.
 pub fn text(findings: &Findings, width: usize) -> String {

@@ -9,6 +9,8 @@ mod dates;
 mod heading;
 pub(crate) mod histogram_log;
 pub(crate) mod latencies;
+pub(crate) mod nodetool;
+pub(crate) mod paste;
 mod quantiles;
 mod replay;
 mod round_trips;
@@ -17,6 +19,7 @@ mod seconds;
 mod sheet;
 mod table;
 mod trace;
+pub(crate) mod ycsb_workload;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

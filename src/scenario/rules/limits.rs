@@ -13,7 +13,7 @@ use crate::version::VALUE_BYTES_MAX;
 /// Keys that groups of clients count.
 pub(in crate::scenario) const KEYS: u64 = 1 << 26;
 /// Sessions of all groups.
-pub(in crate::scenario) const SESSIONS: u32 = 1 << 22;
+pub(crate) const SESSIONS: u32 = 1 << 22;
 /// Partitions, or tokens of all nodes.
 const PARTITIONS: u64 = 1 << 20;
 /// Faults that scripts repeat.

@@ -12,7 +12,8 @@ mod references;
 mod sample;
 mod timeline;
 
-pub(super) use limits::{KEYS, SESSIONS, check_sessions};
+pub(crate) use limits::SESSIONS;
+pub(super) use limits::{KEYS, check_sessions};
 pub(super) use operations::MAX_OPERATIONS;
 pub(super) use references::lasts;
 pub(super) use sample::unsampled_keys;

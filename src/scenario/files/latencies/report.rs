@@ -5,7 +5,7 @@ use std::borrow::Cow;
 use super::columns::{QuantileRow, SeriesCells};
 use crate::kernel::time::Span;
 use crate::measure::wording::list;
-use crate::scenario::import::read::undecorated;
+use crate::scenario::files::paste::undecorated;
 use crate::scenario::input_error::InputError;
 use crate::scenario::text::excerpt;
 

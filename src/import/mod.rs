@@ -14,15 +14,15 @@ use core::time::Duration;
 
 use serde_json::json;
 
-use super::errors::Errors;
-use super::input_error::InputError;
-use super::rewrite::rewritten;
-use super::source::Memory;
-use super::stores::Store;
-use super::{Loaded, layout, load};
+use crate::scenario::errors::Errors;
+use crate::scenario::files::nodetool::Subject;
+use crate::scenario::input_error::InputError;
+use crate::scenario::rewrite::rewritten;
+use crate::scenario::source::Memory;
+use crate::scenario::stores::Store;
+use crate::scenario::{Loaded, layout, load};
 use keyspace::Schema;
 use read::Contents;
-use read::histograms::Subject;
 use shares::Shares;
 use topology::Topology;
 use writer::{Writer, listed};

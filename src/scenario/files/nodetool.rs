@@ -2,8 +2,7 @@
 //!
 //! Columns are found by their headers, since releases order them differently.
 
-use super::paste::{Paste, Role};
-use super::{Place, from_percent, number};
+use super::paste::{Paste, Place, Role};
 use crate::kernel::sort;
 use crate::kernel::time::Span;
 use crate::scenario::input_error::InputError;
@@ -52,7 +51,7 @@ struct Row {
     cells: Vec<f64>,
 }
 
-pub(super) fn read(paste: &mut Paste<'_>) -> Result<Vec<Histograms>, InputError> {
+pub fn read(paste: &mut Paste<'_>) -> Result<Vec<Histograms>, InputError> {
     let mut found = Vec::new();
     for index in 0..paste.lines.len() {
         let Some(columns) = columns(&paste.lines[index].text) else { continue };
@@ -187,7 +186,7 @@ fn goes_on(paste: &Paste<'_>, index: usize, width: usize) -> bool {
 }
 
 /// Whether most words of a line are numbers.
-pub(super) fn is_row(line: &str) -> bool {
+pub fn is_row(line: &str) -> bool {
     let (numbers, others): (Vec<&str>, Vec<&str>) = line.split_whitespace().partition(|word| number(word).is_some());
     numbers.len() >= others.len().max(1)
 }
@@ -214,4 +213,20 @@ fn percentiles(paste: &Paste<'_>, rows: &[Row], column: usize, name: &str) -> Re
     let (Some(&(_, first)), Some(&(_, last))) = (found.points.first(), found.points.last()) else { return Ok(None) };
     // Percentiles are edges of buckets, so they may lie beyond the extremes.
     Ok(Some(Percentiles { min: found.min.map(|min| min.min(first)), max: found.max.map(|max| max.max(last)), ..found }))
+}
+
+/// A number as `nodetool` prints it, with a decimal comma in some locales.
+pub fn number(word: &str) -> Option<f64> {
+    word.replace(',', ".").parse().ok()
+}
+
+/// Without the rounding 99.9 % would not be 0.999.
+pub fn from_percent(percent: f64) -> f64 {
+    (percent * 1e6).round() / 1e8
+}
+
+/// Only the tables of percentiles in a text.
+pub fn read_histograms(file: &str, text: &str) -> Result<Vec<Histograms>, InputError> {
+    // A table of samples may have more lines than a paste.
+    if text.contains("Percentile") { read(&mut Paste::new(file, text)?) } else { Ok(Vec::new()) }
 }

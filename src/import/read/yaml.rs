@@ -8,8 +8,7 @@ use std::rc::Rc;
 
 use saphyr_parser::{Event, Parser, ScalarStyle};
 
-use super::Place;
-use super::paste::{Line, Paste, Role};
+use crate::scenario::files::paste::{Line, Paste, Place, Role};
 use crate::scenario::input_error::InputError;
 
 const DEPTH_MAX: usize = 100;

@@ -1,10 +1,10 @@
 //! Kubernetes manifests: `K8ssandraCluster`, `CassandraDatacenter`, `ScyllaCluster`, and the Helm values of the last.
 
+use super::Contents;
 use super::nodes::{NodeRow, NodeTable};
-use super::paste::{Paste, Role};
 use super::settings::{self, settings};
 use super::yaml::{self, Entry, Node};
-use super::{Contents, Place};
+use crate::scenario::files::paste::{Paste, Place, Role};
 use crate::scenario::input_error::InputError;
 
 const KINDS: [&str; 3] = ["K8ssandraCluster", "CassandraDatacenter", "ScyllaCluster"];

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 use serde_json::{Map, Value as Json, json};
 
-use super::read::Place;
 use super::writer::{Writer, listed};
 use crate::kernel::ids::{NodeId, SegmentId};
 use crate::kernel::math::pow;
@@ -13,6 +12,7 @@ use crate::kernel::sort;
 use crate::ring::{Config, Layout, Ring, RingKind, shares_any};
 use crate::scenario::Loaded;
 use crate::scenario::build::run_config;
+use crate::scenario::files::paste::Place;
 use crate::scenario::input_error::InputError;
 use crate::scenario::levels::Replicas;
 use crate::scenario::spec::TokenChoice;

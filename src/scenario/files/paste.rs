@@ -1,17 +1,43 @@
 //! The lines of a text that may have passed through a terminal, a mail or a chat.
 
 use std::borrow::Cow;
+use std::fmt;
 
-use super::Place;
 use crate::scenario::input_error::InputError;
 use crate::scenario::text::check_line_count;
 
 /// A ring of as many tokens as a scenario may have fits twice.
 const LINES_MAX: usize = 1 << 21;
 
+/// A line of a file.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Place {
+    /// The name of the file.
+    pub file: String,
+    /// The line, from 1.
+    pub line: usize,
+}
+
+impl Place {
+    /// Says that an error is here.
+    pub fn locate(&self, error: InputError) -> InputError {
+        error.in_file(&self.file).on_line(self.line as u32)
+    }
+
+    pub fn error(&self, reason: impl Into<String>) -> InputError {
+        self.locate(InputError::new(reason))
+    }
+}
+
+impl fmt::Display for Place {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}:{}", self.file, self.line)
+    }
+}
+
 /// What a line is.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Role {
+pub enum Role {
     /// No reader has used it yet.
     Unused,
     /// A shell prompt with its command, or the fence of a code block. It ends the output above it.
@@ -19,12 +45,12 @@ pub(super) enum Role {
     Used,
 }
 
-pub(super) struct Line {
+pub struct Line {
     pub text: String,
     pub role: Role,
 }
 
-pub(super) struct Paste<'a> {
+pub struct Paste<'a> {
     file: &'a str,
     pub lines: Vec<Line>,
 }

@@ -5,15 +5,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::{Value as Json, json};
 
 use super::ImportOptions;
-use super::read::from_percent;
-use super::read::histograms::Subject;
+use super::read::Contents;
 use super::read::schema::{Object, OptionValue, Statement, Verb};
-use super::read::{Contents, Place};
 use super::topology::Topology;
 use super::writer::{Writer, listed, time};
 use crate::kernel::sort;
 use crate::kernel::time::Span;
 use crate::scenario::errors::nearest_or_all;
+use crate::scenario::files::nodetool::Subject;
+use crate::scenario::files::nodetool::from_percent;
+use crate::scenario::files::paste::Place;
 use crate::scenario::input_error::InputError;
 use crate::scenario::scalars::parse_duration;
 

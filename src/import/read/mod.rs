@@ -3,24 +3,19 @@
 //! A file is recognised by its content and may hold several outputs, such as a whole terminal session. No error
 //! repeats an address or a password. Each line that may bear on the model is taken, listed, or an error.
 
-pub mod histograms;
 mod manifests;
 pub mod nodes;
-mod paste;
 pub mod schema;
 pub mod settings;
 mod yaml;
 pub mod ycsb;
 
-use std::fmt;
-
-use histograms::Histograms;
 use nodes::{NodeTable, NodeTables};
-pub(in crate::scenario) use paste::undecorated;
-use paste::{Paste, Role};
 use schema::Statement;
 use settings::Settings;
 
+use crate::scenario::files::nodetool::{self, Histograms};
+use crate::scenario::files::paste::{Paste, Place, Role};
 use crate::scenario::input_error::InputError;
 
 /// The kinds of content that [`Contents::add`] recognises.
@@ -35,32 +30,6 @@ const SEARCHED_MAX: usize = 100_000;
 
 /// The most lines of a file that are listed as not understood.
 const UNREAD_MAX: usize = 1_000;
-
-/// A line of a file.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Place {
-    /// The name of the file.
-    pub file: String,
-    /// The line, from 1.
-    pub line: usize,
-}
-
-impl Place {
-    /// Says that an error is here.
-    pub fn locate(&self, error: InputError) -> InputError {
-        error.in_file(&self.file).on_line(self.line as u32)
-    }
-
-    pub fn error(&self, reason: impl Into<String>) -> InputError {
-        self.locate(InputError::new(reason))
-    }
-}
-
-impl fmt::Display for Place {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}:{}", self.file, self.line)
-    }
-}
 
 /// What some files contain, in the order of the files.
 #[derive(Clone, Debug, Default)]
@@ -99,7 +68,7 @@ impl Contents {
         // Each reader marks the lines that it has used. Settings come last, since they are what lies between the others.
         let mut paste = Paste::new(file, text)?;
         manifests::read(&mut paste, self)?;
-        self.histograms.extend(histograms::read(&mut paste)?);
+        self.histograms.extend(nodetool::read(&mut paste)?);
         let NodeTables { status, ring } = nodes::read(&mut paste)?;
         self.status.extend(status);
         self.ring.extend(ring);
@@ -149,7 +118,7 @@ fn may_bear(line: &str) -> bool {
     ];
     let words =
         || lower.split(|sign: char| !sign.is_alphanumeric() && sign != '_').filter(|word| word.len() > 8).take(20);
-    let is_percentile = lower.split_whitespace().count() > 2 && histograms::is_row(&lower)
+    let is_percentile = lower.split_whitespace().count() > 2 && nodetool::is_row(&lower)
         || line.contains("Percentile") && line.contains("Read Latency");
     let is_data_centre = lower.split_once(':').is_some_and(|(key, _)| {
         key.len() < 20 && (key.contains("datacenter") || strsim::osa_distance(key, "datacenter") <= 1)
@@ -160,20 +129,4 @@ fn may_bear(line: &str) -> bool {
             || is_data_centre
             || signs.iter().any(|sign| lower.contains(sign))
             || words().any(|word| settings::bears(word) || settings::is_misspelled(word)))
-}
-
-/// A number as `nodetool` prints it, with a decimal comma in some locales.
-fn number(word: &str) -> Option<f64> {
-    word.replace(',', ".").parse().ok()
-}
-
-/// Without the rounding 99.9 % would not be 0.999.
-pub(in crate::scenario) fn from_percent(percent: f64) -> f64 {
-    (percent * 1e6).round() / 1e8
-}
-
-/// Only the tables of percentiles in a text.
-pub(in crate::scenario) fn read_histograms(file: &str, text: &str) -> Result<Vec<Histograms>, InputError> {
-    // A table of samples may have more lines than a paste.
-    if text.contains("Percentile") { histograms::read(&mut Paste::new(file, text)?) } else { Ok(Vec::new()) }
 }

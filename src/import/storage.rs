@@ -4,10 +4,10 @@ use serde_json::{Value as Json, json};
 
 use super::keyspace::Schema;
 use super::read::Contents;
-use super::read::histograms::{Histograms, Percentiles, Subject};
 use super::writer::{Writer, encoded, listed, shown};
 use crate::kernel::math::{ln, pow};
 use crate::kernel::time::Span;
+use crate::scenario::files::nodetool::{Histograms, Percentiles, Subject};
 use crate::scenario::scalars::Size;
 use crate::scenario::spec::ValueOrigin;
 

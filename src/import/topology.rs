@@ -9,13 +9,14 @@ use serde_json::{Map, Value as Json, json};
 use super::ImportOptions;
 use super::keyspace::Copies;
 use super::mechanisms::setting;
+use super::read::Contents;
 use super::read::nodes::{NodeRow, NodeTable, State};
 use super::read::settings::{Setting, SettingValue};
-use super::read::{Contents, Place};
 use super::shares::ROUNDING;
 use super::writer::{Writer, encoded, listed, shown};
 use crate::kernel::sort;
 use crate::measure::wording::{counted, significant};
+use crate::scenario::files::paste::Place;
 use crate::scenario::input_error::InputError;
 use crate::scenario::scalars::Size;
 

@@ -4,8 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use super::Place;
-use super::paste::{Paste, Role};
+use crate::scenario::files::paste::{Paste, Place, Role};
 use crate::scenario::input_error::InputError;
 
 /// What a statement is about.

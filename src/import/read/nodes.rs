@@ -5,8 +5,8 @@
 
 use std::collections::{BTreeSet, VecDeque};
 
-use super::paste::{Paste, Role};
-use super::{Place, number};
+use crate::scenario::files::nodetool::number;
+use crate::scenario::files::paste::{Paste, Place, Role};
 use crate::scenario::input_error::InputError;
 
 /// The state of a node in the ring.
@@ -34,7 +34,7 @@ pub struct NodeRow {
     /// The line, from 1.
     pub line: usize,
     /// Tells the rows of one node from those of another. Empty for the nodes of a manifest.
-    pub(in crate::scenario) address: String,
+    pub(in crate::import) address: String,
     /// The data centre; empty if the text does not name it.
     pub data_centre: String,
     /// May be empty.

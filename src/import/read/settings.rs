@@ -4,10 +4,10 @@
 
 use std::collections::BTreeMap;
 
-use super::paste::{Paste, Role};
+use super::Contents;
 use super::yaml::{self, Entry};
-use super::{Contents, Place};
 use crate::kernel::time::Span;
+use crate::scenario::files::paste::{Paste, Place, Role};
 use crate::scenario::input_error::InputError;
 
 /// The value of a setting.

@@ -1,0 +1,29 @@
+//! The lines of a YCSB workload file, and how such a file is recognised.
+
+/// The properties by which a workload is recognised.
+const SIGNS: &str = "recordcount operationcount threadcount requestdistribution readproportion updateproportion \
+                     insertproportion readmodifywriteproportion scanproportion fieldcount fieldlength \
+                     cassandra.readconsistencylevel cassandra.writeconsistencylevel scylla.readconsistencylevel \
+                     scylla.writeconsistencylevel";
+
+/// The name, the separator and the value in a line.
+pub fn split(line: &str) -> Option<(&str, char, &str)> {
+    let line = line.trim();
+    let end = line.find(|c: char| !c.is_ascii_alphanumeric() && !"._-".contains(c))?;
+    let (name, rest) = Some(line.split_at(end)).filter(|(name, _)| name.starts_with(char::is_alphabetic))?;
+    match rest.trim_start().chars().next()? {
+        separator @ ('=' | ':') => Some((name, separator, rest.trim_start()[1..].trim_start())),
+        _ => rest.starts_with(char::is_whitespace).then(|| (name, ' ', rest.trim_start())),
+    }
+}
+
+/// The separator of a line by which a workload is recognised.
+pub fn sign(line: &str) -> Option<char> {
+    let (name, separator, value) = split(line)?;
+    let is_class = name == "workload" && value.contains(".ycsb.");
+    (is_class || SIGNS.split(' ').any(|sign| sign == name)).then_some(separator)
+}
+
+pub fn is_workload<'a>(mut lines: impl Iterator<Item = &'a str>) -> bool {
+    lines.any(|line| sign(line).is_some())
+}

@@ -43,7 +43,7 @@ struct Options {
     /// Replication factor of each data centre, instead of that of the files
     #[arg(long, value_name = "N", value_parser = count::<u32>(1..=u8::MAX.into()))]
     copies: Option<u32>,
-    /// Consistency level, instead of local_quorum
+    /// Consistency level, instead of the assumed one
     #[arg(long, value_name = "LEVEL")]
     level: Option<String>,
     /// Level of writes, if it differs

@@ -42,7 +42,7 @@ pub struct ImportOptions {
     pub nodes: Option<u32>,
     /// The replication factor of each data centre, instead of that of the files.
     pub copies: Option<u32>,
-    /// The consistency level; by default `local_quorum`.
+    /// The consistency level; by default `local_quorum`, or `quorum` under SimpleStrategy or with a YCSB workload.
     pub level: Option<String>,
     /// The consistency level of writes, if it differs from `level`.
     pub write_level: Option<String>,

@@ -18,6 +18,8 @@ use crate::scenario::text::excerpt;
 const RECORDS_MAX: u64 = 10_000_000;
 /// The most unused properties of a file that are named.
 const LISTED_MAX: usize = 100;
+/// YCSB divides proportions by their sum, so percentages work too.
+const PROPORTION_MAX: f64 = 100.0;
 const DISTRIBUTIONS: [&str; 5] = ["uniform", "zipfian", "latest", "hotspot", "sequential"];
 
 /// Replaces what was assumed about the clients. Each property is taken, listed, or an error.
@@ -99,9 +101,7 @@ impl<'a> Workload<'a> {
     fn write_mix(&mut self) -> Result<(), InputError> {
         const NAMES: [&str; 4] =
             ["readproportion", "updateproportion", "insertproportion", "readmodifywriteproportion"];
-        // YCSB divides by the sum, so percentages work too.
-        const MOST: f64 = 100.0;
-        if self.number("scanproportion", 0.0, MOST)? > 0.0 {
+        if self.number("scanproportion", 0.0, PROPORTION_MAX)? > 0.0 {
             let error = self.by_name["scanproportion"].error("scans are not simulated");
             return Err(error.hint("set it to 0; a group's `fan_out` reads several keys, but not a range"));
         }
@@ -110,7 +110,7 @@ impl<'a> Workload<'a> {
         }
         let mut weights = [0.95, 0.05, 0.0, 0.0];
         for (weight, name) in weights.iter_mut().zip(NAMES) {
-            *weight = self.number(name, *weight, MOST)?;
+            *weight = self.number(name, *weight, PROPORTION_MAX)?;
         }
         let ([read, update, insert, cycle], total) = (weights, weights.iter().sum::<f64>());
         if total == 0.0 {
@@ -130,7 +130,7 @@ impl<'a> Workload<'a> {
             };
             self.leave_out("new records", text, &["insertproportion"]);
         }
-        if update + cycle > 0.0 && is_latest {
+        if update + cycle > 0.0 && insert > 0.0 && is_latest {
             let text = "YCSB updates the newest keys; here each write takes the oldest and makes it the newest";
             self.leave_out("keys of updates", text, &["requestdistribution"]);
         }
@@ -145,7 +145,9 @@ impl<'a> Workload<'a> {
 
     fn write_keys(&mut self) -> Result<(), InputError> {
         self.writer.retract("keys", "clients.app.keys");
-        let records = self.count("recordcount", 0..=i64::MAX as u64)?.filter(|count| *count > 0);
+        let distribution = self.get("requestdistribution");
+        let name = distribution.map_or("uniform", |property| &property.value);
+        let records = self.requested_records(name)?;
         let count = records.map_or(KEYS.into(), |count| count.min(RECORDS_MAX));
         if records.is_none() {
             self.writer.assume_field("number of keys", "clients.app.keys", count, "recordcount");
@@ -153,13 +155,13 @@ impl<'a> Workload<'a> {
             self.leave_out(
                 "further records",
                 &format!("only {} are simulated", counted(count, "key")),
-                &["recordcount"],
+                &["recordcount", "insertcount"],
             );
         }
-        let distribution = self.get("requestdistribution");
-        let name = distribution.map_or("uniform", |property| &property.value);
+        // Only an insert changes which record is the latest.
+        let is_fixed = name == "latest" && self.number("insertproportion", 0.0, PROPORTION_MAX)? == 0.0;
         let keys = match name {
-            "zipfian" => json!({ "zipf": { "count": count } }),
+            _ if is_fixed || name == "zipfian" => json!({ "zipf": { "count": count } }),
             "hotspot" => self.hot_keys(count)?,
             _ if DISTRIBUTIONS.contains(&name) => json!({ name: { "count": count } }),
             _ => {
@@ -172,8 +174,20 @@ impl<'a> Workload<'a> {
         if name == "zipfian" {
             self.writer.set("clients.0.scrambled", json!(true));
         }
-        self.take("keys", format!("{count}, {name}"), &["requestdistribution", "recordcount"]);
+        let remark = if is_fixed { ", which is zipf without inserts" } else { "" };
+        self.take("keys", format!("{count}, {name}{remark}"), &["requestdistribution", "insertcount", "recordcount"]);
         Ok(())
+    }
+
+    /// The number of records that requests choose from, as in `CoreWorkload.init`.
+    fn requested_records(&mut self, distribution: &str) -> Result<Option<u64>, InputError> {
+        let all = self.count("recordcount", 0..=i64::MAX as u64)?.filter(|count| *count > 0);
+        if distribution == "latest" {
+            return Ok(all);
+        }
+        let end = all.unwrap_or(i64::MAX as u64);
+        let start = self.count("insertstart", 0..=end - 1)?.unwrap_or(0);
+        Ok(self.count("insertcount", 1..=end - start)?.or(all.map(|all| all - start)))
     }
 
     fn hot_keys(&mut self, count: u64) -> Result<Json, InputError> {
@@ -205,7 +219,8 @@ impl<'a> Workload<'a> {
             self.writer.set("clients.0.count", json!(threads));
             self.take("sessions", threads.to_string(), &["threadcount"]);
         }
-        let target = self.count("target", 0..=i32::MAX as u64)?.filter(|target| *target > 0);
+        let is_unlimited = self.get("target").is_some_and(|target| matches!(target.value.parse::<i32>(), Ok(..=0)));
+        let target = if is_unlimited { None } else { self.count("target", 0..=i32::MAX as u64)? };
         if threads.or(target).is_none() || !self.writer.retract("load", "clients.app.arrival.open.rate") {
             self.used.remove("target");
         } else if let Some(target) = target {
@@ -221,16 +236,27 @@ impl<'a> Workload<'a> {
     }
 
     fn write_levels(&mut self) {
-        for (side, field) in [("read", "r"), ("write", "w")] {
+        // The defaults of `CassandraCQLClient` and `ScyllaCQLClient`.
+        let (usual, reason) = match self.get("scylla.local_dc").filter(|name| !name.value.is_empty()) {
+            Some(_) => {
+                let text = "it only chooses the default levels; `clients.app.location` places the clients";
+                self.leave_out("local data centre", text, &["scylla.local_dc"]);
+                ("local_quorum", "as in YCSB with scylla.local_dc")
+            }
+            None => ("quorum", "as on YCSB's main branch; 0.17.0 uses one"),
+        };
+        for (side, field, option) in [("read", "r", "--level"), ("write", "w", "--write-level")] {
             let (subject, path) = (format!("{side} level"), format!("cluster.replication.{field}"));
-            for name in ["cassandra", "scylla"].map(|binding| format!("{binding}.{side}consistencylevel")) {
-                if self.by_name.contains_key(name.as_str())
-                    && self.writer.retract(&subject, &path)
-                    && let Some(level) = self.get(&name)
-                {
-                    self.writer.set(&path, json!(level.value.to_lowercase()));
-                    self.writer.take(&subject, level.value.to_lowercase(), &level.place);
-                }
+            if !self.writer.retract(&subject, &path) {
+                continue;
+            }
+            let names = ["cassandra", "scylla"].map(|binding| format!("{binding}.{side}consistencylevel"));
+            if let Some(level) = names.iter().find_map(|name| self.get(name)) {
+                self.writer.set(&path, json!(level.value.to_lowercase()));
+                self.writer.take(&subject, level.value.to_lowercase(), &level.place);
+            } else {
+                self.writer.set(&path, json!(usual));
+                self.writer.assume_field(&subject, &path, format!("{usual}, {reason}"), option);
             }
         }
     }

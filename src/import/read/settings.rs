@@ -153,9 +153,7 @@ const OF_WHOLE_FILES: [&str; 3] = ["seed_provider", "partitioner", "commitlog_sy
 
 /// Reads the YAML that the other readers have left.
 pub(super) fn read(paste: &mut Paste<'_>, contents: &mut Contents) -> Result<(), InputError> {
-    let is_known =
-        |key: &str| bears(key) || key == "cluster_name" || OF_SCYLLADB.contains(&key) || OF_CASSANDRA_5.contains(&key);
-    for (lines, documents) in yaml::find(paste, &is_known)? {
+    for (lines, documents) in yaml::find(paste, &is_setting)? {
         let place = |line: usize| paste.place(lines.start + line);
         for document in documents {
             let own = settings(document.entries(), place(document.line), &place)?;
@@ -170,6 +168,11 @@ pub(super) fn read(paste: &mut Paste<'_>, contents: &mut Contents) -> Result<(),
         paste.lines[lines].iter_mut().for_each(|line| line.role = Role::Used);
     }
     Ok(())
+}
+
+/// Whether a configuration file is recognised by this key.
+pub(super) fn is_setting(key: &str) -> bool {
+    bears(key) || key == "cluster_name" || OF_SCYLLADB.contains(&key) || OF_CASSANDRA_5.contains(&key)
 }
 
 fn is_unsimulated(key: &str) -> bool {

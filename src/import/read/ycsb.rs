@@ -1,9 +1,10 @@
 //! The properties of a YCSB workload file, which Java reads as `name=value`, `name: value` or `name value`.
 
-use std::collections::BTreeSet;
+use std::ops::Range;
 
+use super::settings::is_setting;
 use crate::scenario::files::paste::{Paste, Place, Role};
-use crate::scenario::files::ycsb_workload::{sign, split};
+use crate::scenario::files::ycsb_workload::{is_sign, split};
 
 #[derive(Clone, Debug)]
 pub struct Property {
@@ -12,22 +13,72 @@ pub struct Property {
     pub place: Place,
 }
 
-/// The properties in the order of their lines. Other outputs may stand in the same text, so a line counts only between
-/// the prompts around a sign of YCSB, and only with `=` or the separator of such a sign.
+/// The properties in the order of their lines. A line counts only between the prompts around a sign of YCSB. If other
+/// outputs stand there too, it must be a sign or have `=`, since Java would take any line for a property.
 pub(super) fn read(paste: &mut Paste<'_>) -> Vec<Property> {
-    let (mut found, indices) = (Vec::new(), Vec::from_iter(0..paste.lines.len()));
-    for output in indices.split(|at| paste.lines[*at].role == Role::Prompt) {
-        let unused = || output.iter().copied().filter(|at| paste.lines[*at].role == Role::Unused);
-        let separators: BTreeSet<char> = unused().filter_map(|at| sign(&paste.lines[at].text)).collect();
-        for at in unused().filter(|_| !separators.is_empty()) {
-            let parts = split(&paste.lines[at].text).filter(|(_, own, _)| *own == '=' || separators.contains(own));
-            found.extend(parts.map(|(name, _, value)| Property {
-                name: name.into(),
-                value: value.into(),
-                place: paste.place(at),
-            }));
+    let (mut found, mut start) = (Vec::new(), 0);
+    while start < paste.lines.len() {
+        let end = start + paste.lines[start..].iter().take_while(|line| line.role != Role::Prompt).count();
+        found.extend(read_output(paste, start..end));
+        start = end + 1;
+    }
+    found
+}
+
+fn read_output(paste: &mut Paste<'_>, output: Range<usize>) -> Vec<Property> {
+    let (lines, mut found) = (joined_lines(paste, output.clone()), Vec::new());
+    if !lines.iter().any(|(_, text)| is_sign(text)) {
+        return found;
+    }
+    let is_alone = paste.lines[output].iter().all(|line| line.role == Role::Unused)
+        && !lines.iter().filter_map(|(_, text)| split(text)).any(|(name, ..)| is_setting(name));
+    for (indices, text) in lines {
+        if let Some((name, separator, value)) = split(&text)
+            && (is_alone || separator == '=' || is_sign(&text))
+        {
+            found.push(Property { name: name.into(), value: unescaped(value), place: paste.place(indices.start) });
+            paste.lines[indices].iter_mut().for_each(|line| line.role = Role::Used);
         }
     }
-    found.iter().for_each(|property| paste.lines[property.place.line - 1].role = Role::Used);
     found
+}
+
+/// The unused lines, with their indices. An odd number of backslashes at its end continues a line, but not a comment.
+fn joined_lines(paste: &Paste<'_>, output: Range<usize>) -> Vec<(Range<usize>, String)> {
+    let (mut lines, mut continued) = (Vec::<(Range<usize>, String)>::new(), None);
+    for at in output.filter(|at| paste.lines[*at].role == Role::Unused) {
+        let text = paste.lines[at].text.as_str();
+        let goes_on = (text.len() - text.trim_end_matches('\\').len()) % 2 == 1;
+        let text = &text[..text.len() - usize::from(goes_on)];
+        match lines.last_mut().filter(|_| continued == Some(at)) {
+            Some((indices, joined)) => {
+                indices.end = at + 1;
+                joined.push_str(text.trim_start());
+            }
+            None if text.trim_start().starts_with(['#', '!']) => continue,
+            None => lines.push((at..at + 1, text.into())),
+        }
+        continued = goes_on.then_some(at + 1);
+    }
+    lines
+}
+
+/// Resolves Java's escapes. A malformed one becomes U+FFFD, which no number or name has.
+fn unescaped(value: &str) -> String {
+    let (mut text, mut chars) = (String::new(), value.chars());
+    while let Some(next) = chars.next() {
+        text.push(match (next == '\\').then(|| chars.next()).flatten() {
+            None => next,
+            Some('t') => '\t',
+            Some('n') => '\n',
+            Some('r') => '\r',
+            Some('f') => '\u{c}',
+            Some('u') => {
+                let code = (0..4).try_fold(0, |code, _| Some(code * 16 + chars.next()?.to_digit(16)?));
+                code.and_then(char::from_u32).unwrap_or(char::REPLACEMENT_CHARACTER)
+            }
+            Some(other) => other,
+        });
+    }
+    text
 }

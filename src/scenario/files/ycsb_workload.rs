@@ -4,7 +4,8 @@
 const SIGNS: &str = "recordcount operationcount threadcount requestdistribution readproportion updateproportion \
                      insertproportion readmodifywriteproportion scanproportion fieldcount fieldlength \
                      cassandra.readconsistencylevel cassandra.writeconsistencylevel scylla.readconsistencylevel \
-                     scylla.writeconsistencylevel";
+                     scylla.writeconsistencylevel scylla.local_dc insertstart insertcount hotspotdatafraction \
+                     hotspotopnfraction fieldlengthdistribution readallfields writeallfields maxexecutiontime";
 
 /// The name, the separator and the value in a line.
 pub fn split(line: &str) -> Option<(&str, char, &str)> {
@@ -17,13 +18,16 @@ pub fn split(line: &str) -> Option<(&str, char, &str)> {
     }
 }
 
-/// The separator of a line by which a workload is recognised.
-pub fn sign(line: &str) -> Option<char> {
-    let (name, separator, value) = split(line)?;
-    let is_class = name == "workload" && value.contains(".ycsb.");
-    (is_class || SIGNS.split(' ').any(|sign| sign == name)).then_some(separator)
+/// Whether a workload is recognised by this line.
+pub fn is_sign(line: &str) -> bool {
+    split(line).is_some_and(|(name, separator, value)| match name {
+        // Notes and manifests have these two words as well.
+        "workload" => value.contains(".ycsb."),
+        "target" => value.parse::<i32>().is_ok() && (separator == '=' || line.starts_with(name)),
+        _ => SIGNS.split(' ').any(|sign| sign == name),
+    })
 }
 
 pub fn is_workload<'a>(mut lines: impl Iterator<Item = &'a str>) -> bool {
-    lines.any(|line| sign(line).is_some())
+    lines.any(is_sign)
 }

@@ -4,6 +4,7 @@
 
 pub mod campaign {
     pub use self::play::{Kept, KeptRuns, Played, Wanted, play};
+    pub use crate::campaign::wars_ladder as ladder;
     pub use crate::scenario::swarm;
 
     pub mod fold {
@@ -29,8 +30,8 @@ pub mod campaign {
 }
 
 pub mod edit {
-    pub use crate::campaign::ladder as rungs;
     pub use crate::campaign::shrink::{faults, record, requests as operations, script as steps};
+    pub use crate::campaign::wars_ladder as rungs;
 }
 
 pub mod expect {
@@ -45,7 +46,13 @@ pub mod predict {
     pub use crate::campaign::predict::{BatchSimulator as PlayEach, Comparison as Simulate, PredictionOptions as Wish};
 }
 
+pub mod results {
+    pub use crate::results::single_run as single;
+}
+
 pub mod scenario {
+    pub use crate::scenario::memory_estimate as needs;
+
     pub mod world {
         pub use crate::scenario::name_table::{NameTable as World, *};
     }
@@ -61,6 +68,10 @@ pub mod shrink_case {
 
 pub mod statistics {
     pub use crate::campaign::statistics::{MedianInterval as Middle, median_interval as middle};
+}
+
+pub mod view {
+    pub use crate::view::check_wording as seeds;
 }
 
 /// A method cannot have an alias, so each old name forwards to the new one.
@@ -163,11 +174,11 @@ pub mod root {
 
         pub mod seeds {
             pub use crate::campaign::seeds::{Broken, Outcome, Row, Seeds, Seen};
-            pub use crate::view::seeds::*;
+            pub use crate::view::check_wording::*;
         }
 
         pub mod single {
-            pub use crate::results::single::{SingleRun as Single, *};
+            pub use crate::results::single_run::{SingleRun as Single, *};
         }
 
         pub mod summary {

@@ -17,8 +17,8 @@ use crate::results::files::pretty;
 use crate::scenario::json::Node;
 use crate::scenario::swarm::{Additions, Swarm};
 use crate::view::check::Report;
+use crate::view::check_wording as report;
 use crate::view::ci;
-use crate::view::seeds as report;
 
 /// Options of [`Scenario::check_with`].
 #[derive(Clone, Copy, Debug, Default)]

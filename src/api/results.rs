@@ -13,12 +13,12 @@ use super::plan::is_same_place;
 use super::{Answer, CaseTable, Destination, Error, Frontier, Harm, Plan, Precision, Setting, Status};
 use crate::encoding::Encoded;
 use crate::results::error::Cause;
+use crate::results::file_store::Store;
 use crate::results::manifest::ManifestFile;
 use crate::results::provenance::Provenance;
 use crate::results::reader as files;
 use crate::results::run_dir::{MANIFEST, StoredResults};
 use crate::results::run_dir::{Manifest, RunDir};
-use crate::results::store::Store;
 use crate::results::summary::{ExpectationOfRun, ExpectationOfSweep, SUMMARY, Summary, SummaryOfSweep, Value};
 use crate::results::{data_copies, journal, ongoing, untrusted};
 #[cfg(feature = "cli")]

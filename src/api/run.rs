@@ -13,7 +13,7 @@ use crate::cluster::observation::Observer;
 use crate::history::log::HistoryLog;
 use crate::results::provenance::Provenance;
 use crate::results::run_dir::RunDir;
-use crate::results::single::SingleRun;
+use crate::results::single_run::SingleRun;
 use crate::results::{ongoing, tables};
 
 const HISTORY: &str = "history.jsonl";

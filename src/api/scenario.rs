@@ -18,7 +18,7 @@ use crate::results::command::{assignments, quoted};
 use crate::scenario::json::MAX_BYTES;
 use crate::scenario::source::{Disk, WithPolicies};
 use crate::scenario::text::read_stream;
-use crate::scenario::{self, Draft, Loaded, needs, requirement, swarm};
+use crate::scenario::{self, Draft, Loaded, memory_estimate, requirement, swarm};
 
 /// The name of a scenario from standard input.
 const STANDARD_INPUT: &str = "<stdin>";
@@ -91,7 +91,7 @@ impl Scenario {
             points: Vec::new(),
             goal: Goal::default(),
             shown: Vec::new(),
-            max_memory: needs::ALLOWED,
+            max_memory: memory_estimate::ALLOWED,
             host: Arc::new(Threads::default()),
             stored: None,
         }

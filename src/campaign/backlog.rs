@@ -3,7 +3,7 @@
 //! A queue that grows makes a run look the better the shorter it is. The utilisation of a whole run does not show one that
 //! began late, or one at a single partition of a node.
 
-use super::auxiliary::auxiliary;
+use super::auxiliary_queries::auxiliary;
 use crate::check::expectation::{Narrow, Query};
 use crate::cluster::config::RunConfig;
 use crate::kernel::time::SimTime;

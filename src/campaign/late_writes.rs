@@ -1,7 +1,7 @@
 //! Nearly every write can time out, and in most runs none does. So a property that only
 //! [late writes](Threat::OF_LATE_WRITES) threaten is not guaranteed, but `"all"` holds each run without one to it.
 
-use super::auxiliary::auxiliary;
+use super::auxiliary_queries::auxiliary;
 use crate::check::assumptions::Threat;
 use crate::check::expectation::{Expectation, Narrow, Query, Subject};
 use crate::check::judge::Violations;

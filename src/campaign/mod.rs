@@ -28,21 +28,20 @@
 pub(crate) mod abort;
 pub mod advice;
 pub mod aggregate;
-pub(crate) mod auxiliary;
+pub(crate) mod auxiliary_queries;
 pub(crate) mod backlog;
+pub(crate) mod bound_rule;
 pub mod buckets;
 pub mod check;
 pub mod expect;
 pub(crate) mod fit;
-pub(crate) mod gate;
 pub(crate) mod guarantees;
 pub(crate) mod harms;
-pub mod ladder;
 mod late_writes;
 pub(crate) mod names;
 pub(crate) mod nines;
 pub(crate) mod notices;
-pub(crate) mod pool;
+pub(crate) mod pooled_latencies;
 pub mod predict;
 pub mod region_timeline;
 mod replication;
@@ -50,10 +49,11 @@ pub(crate) mod rounds;
 pub(crate) mod run_result;
 pub mod sample;
 pub mod shrink;
-mod shrunk;
+mod shrink_caveat;
 pub mod simulate;
 pub mod statistics;
 mod status;
+pub mod wars_ladder;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -158,7 +158,7 @@ impl Campaign {
         }
         let expectations = expect::expectations(&loaded)?;
         let mut campaign = Campaign {
-            wanted: gate::checks(&loaded, &expectations),
+            wanted: bound_rule::checks(&loaded, &expectations),
             requirements: Vec::new(),
             risks: Arc::default(),
             loaded,

@@ -4,9 +4,9 @@
 //! every expectation may use, and nothing is known here of how they were simulated.
 
 use super::Campaign;
-use super::ladder::{Rung, below};
 use super::names::group_names;
 use super::run_result::{Checks, RunResult};
+use super::wars_ladder::{Rung, below};
 use crate::check::expectation::{Narrow, Query};
 use crate::cluster::config::RunConfig;
 use crate::kernel::math;

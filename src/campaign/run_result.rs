@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use super::auxiliary::is_auxiliary;
+use super::auxiliary_queries::is_auxiliary;
 use super::status::Status;
 use crate::check::expectation::{Expectation, Query, Subject};
 use crate::check::properties::{Finding, Property};

@@ -1,11 +1,11 @@
 //! One run from its configuration to its numbers: a function of plain data, without files.
 
-use super::auxiliary::is_auxiliary;
+use super::auxiliary_queries::is_auxiliary;
 use super::names::{scope, step_name};
 use super::notices::kind::NoticeKind;
 use super::notices::{load, recovery, throttles};
 use super::run_result::{Checks, RunResult};
-use super::{gate, late_writes, sample};
+use super::{bound_rule, late_writes, sample};
 use crate::check::Marker;
 use crate::check::audit::Auditor;
 use crate::check::expectation::Query;
@@ -83,7 +83,7 @@ pub(crate) fn simulate_while(
     }
     let answer = |query: &Query| match (&measured, scope(config, &query.narrow)) {
         _ if *query == late_writes::query() => late_writes::answer(config, violations.as_ref()),
-        (Some(measured), _) if is_auxiliary(query) => gate::answer(config, measured, query),
+        (Some(measured), _) if is_auxiliary(query) => bound_rule::answer(config, measured, query),
         (Some(measured), Some(scope)) => measured.value(&query.metric, &scope),
         _ => MetricValue::NothingToMeasure,
     };

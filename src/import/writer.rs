@@ -6,6 +6,7 @@ use serde_json::{Value as Json, json};
 
 use super::{Finding, Findings};
 use crate::kernel::time::Span;
+use crate::measure::wording::list;
 use crate::scenario::decode::Decode;
 use crate::scenario::errors::Errors;
 use crate::scenario::json::{Node, Origin};
@@ -149,10 +150,6 @@ pub(super) fn time(span: Span) -> Json {
 /// Some names, and the number of the others.
 pub(super) fn listed(names: impl IntoIterator<Item: Display>) -> String {
     const SHOWN: usize = 8;
-    let mut names = names.into_iter();
-    let shown = names.by_ref().take(SHOWN).map(|name| name.to_string()).collect::<Vec<_>>().join(", ");
-    match names.count() {
-        0 => shown,
-        more => format!("{shown} and {more} more"),
-    }
+    let names: Vec<String> = names.into_iter().map(|name| name.to_string()).collect();
+    list(names.iter().map(String::as_str), SHOWN)
 }

@@ -2,8 +2,8 @@
 //! same from `latency.hlog` of a run.
 
 use super::error::{Cause, StoredError};
+use super::file_store::Store;
 use super::reader::Table;
-use super::store::Store;
 use super::tables::{csv, texts};
 use crate::campaign::aggregate::Aggregate;
 use crate::measure::histogram::Histogram;

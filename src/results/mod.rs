@@ -7,6 +7,7 @@ pub(crate) mod compare;
 pub(crate) mod data_copies;
 mod earlier_builds;
 pub(crate) mod error;
+pub(crate) mod file_store;
 pub(crate) mod files;
 mod histograms;
 pub mod journal;
@@ -24,11 +25,13 @@ pub(crate) mod region_timelines;
 pub(crate) mod reuse;
 pub mod run_dir;
 pub(crate) mod settings_table;
-pub mod single;
-pub(crate) mod store;
+pub mod single_run;
 pub(crate) mod summary;
 pub mod sweep;
 pub mod tables;
 mod unfinished;
 pub(crate) mod untrusted;
 mod upgrade;
+
+#[doc(hidden)]
+pub use crate::released::results::*;

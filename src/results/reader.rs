@@ -9,13 +9,13 @@ use csv::{Position, StringRecord};
 use serde_json::Value as Json;
 
 use super::error::{Cause, StoredError, system};
+use super::file_store::Store;
 use super::files::sorted_entries;
 use super::histograms;
 use super::journal::COMPLETE;
 use super::manifest::ManifestFile;
 use super::provenance::Build;
 use super::run_dir::{MANIFEST, Manifest, StoredResults};
-use super::store::Store;
 use super::summary::{SUMMARY, Summary, SummaryOfRun, SummaryOfSweep};
 use super::unfinished::stopped_in;
 use super::upgrade;

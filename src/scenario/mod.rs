@@ -22,11 +22,11 @@ pub(crate) mod input_error;
 pub mod json;
 pub(crate) mod layout;
 pub(crate) mod levels;
-mod loss;
+mod lost_key_script;
+pub mod memory_estimate;
 pub mod metrics;
 pub mod name_table;
 pub mod names;
-pub mod needs;
 mod nullable;
 pub mod numbers;
 pub mod paths;
@@ -57,7 +57,7 @@ use files::Files;
 
 use identity::Overrides;
 use json::{Node, Origin};
-use needs::Needs;
+use memory_estimate::Needs;
 pub(crate) use nullable::published_schema;
 use source::Source;
 use spec::Spec;
@@ -337,7 +337,7 @@ fn expand(
             spec.expanded_store = store;
             spec.assume_default_delays(&combination.tree);
             if paths::get(&combination.tree, "measure.bucket").is_none() {
-                spec.measure.bucket = needs::bucket(&spec);
+                spec.measure.bucket = memory_estimate::bucket(&spec);
             }
             store
                 .iter()
@@ -346,7 +346,7 @@ fn expand(
             files.read(&mut spec, &combination.tree, source, cx);
             // Traces bring clients of their own.
             rules::check_sessions(&spec, &combination.tree, cx);
-            let (bytes, path, what) = needs::estimate_with(&build::sample::simulated(&spec, files), files);
+            let (bytes, path, what) = memory_estimate::estimate_with(&build::sample::simulated(&spec, files), files);
             let mut said = Errors::new(source.name(), source.text());
             said.error_in(&combination.tree, &path, Needs::message(bytes, &what));
             cx.copy_notice_kinds(&rules);

@@ -9,6 +9,7 @@ use crate::measure::wording::{count, counted, significant};
 use crate::results::cases::{CaseRow, CaseTable, StaleReads};
 use crate::results::summary::SummaryOfSweep;
 use crate::scenario::text::printable;
+use crate::view::numbers::bytes;
 
 /// Fewer failures or stale reads are given as a count, since their share is mostly chance.
 const EVENTS_FEW: u64 = 100;
@@ -98,7 +99,7 @@ fn failed(row: &CaseRow) -> String {
         (0, _) => "none seen".into(),
         (1..EVENTS_FEW, 1) => counted(row.failed, "op"),
         (1..EVENTS_FEW, _) => format!("{} seen", row.failed),
-        _ => format!("{} for {}", percent(row.failed_fraction), time(row.outage_s)),
+        _ => format!("{} for {}", rough_percent(row.failed_fraction), time(row.outage_s)),
     }
 }
 
@@ -107,14 +108,14 @@ fn stale(reads: Option<StaleReads>, sample: u64) -> String {
     match (reads.stale, sample) {
         (0, 1) => "0".into(),
         // The rule of three.
-        (0, _) => format!("<{}", percent(significant(3.0 / reads.reads as f64, 1))),
+        (0, _) => format!("<{}", rough_percent(significant(3.0 / reads.reads as f64, 1))),
         (1..EVENTS_FEW, 1) => counted(reads.stale, "read"),
         // The count of a sample means nothing without its size.
         (1..EVENTS_FEW, _) => match significant(reads.reads as f64, 2) {
             thousands @ 1e4.. => format!("{} of {}k", reads.stale, thousands / 1e3),
             few => format!("{} of {}", reads.stale, rough(few)),
         },
-        _ => percent(reads.fraction()),
+        _ => rough_percent(reads.fraction()),
     }
 }
 
@@ -122,7 +123,8 @@ fn stale(reads: Option<StaleReads>, sample: u64) -> String {
 fn recovered(row: &CaseRow) -> String {
     let seconds = |ms: Option<f64>, is_open: bool| if is_open { Some(f64::INFINITY) } else { ms.map(|ms| ms / 1e3) };
     let never = row.waited_s.map_or("not by the end".into(), |waited| format!("not within {}", time(waited)));
-    let moved = |took| format!("{} in {}", bytes(row.moved_bytes.unwrap_or(0.0)), time(took));
+    let moved =
+        |took| format!("{} in {}", bytes(row.moved_bytes.unwrap_or(0.0), |size| significant(size, 2)), time(took));
     match (seconds(row.movement_ms, row.still_moving), seconds(row.recovered_ms, row.not_recovered)) {
         (Some(f64::INFINITY), _) if row.waited_s.is_none() => "still moving".into(),
         (Some(f64::INFINITY), _) | (None, Some(f64::INFINITY)) => never,
@@ -151,7 +153,7 @@ fn rough(value: f64) -> String {
     }
 }
 
-fn percent(share: f64) -> String {
+fn rough_percent(share: f64) -> String {
     match share {
         0.0 => "0".into(),
         0.995.. if share < 1.0 => ">99%".into(),
@@ -167,10 +169,4 @@ fn time(seconds: f64) -> String {
         _ => (seconds / 86_400.0, "d"),
     };
     format!("{} {unit}", significant(value, 2))
-}
-
-fn bytes(bytes: f64) -> String {
-    let units = [(1e12, "TB"), (1e9, "GB"), (1e6, "MB"), (1e3, "kB")];
-    let (size, unit) = units.into_iter().find(|(size, _)| bytes >= *size).unwrap_or((1.0, "B"));
-    format!("{} {unit}", significant(bytes / size, 2))
 }

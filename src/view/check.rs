@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value as Json, json};
 
-use super::seeds::{coverage, inconclusive, judgement_line, last_line, line_of, table};
+use super::check_wording::{coverage, inconclusive, judgement_line, last_line, line_of, table};
 use crate::campaign::Status;
 use crate::campaign::check::{
     CheckHarm, CheckHarmKind, Failure, Fix, Outcome, Seeds, Survey, UntriedFault, Violation, is_over_seeds,
@@ -142,7 +142,7 @@ impl Report<'_> {
         let runs = relevant.filter_map(|property| Some((property.name(), self.seeds.rows.get(property)?.measured)));
         let violated =
             runs.filter(|(_, runs)| *runs > 0).map(|(name, runs)| format!("{name} in {}", counted(runs, "run")));
-        listed("Violated, but not asserted:", violated.collect())
+        wrapped_list("Violated, but not asserted:", violated.collect())
     }
 
     /// What was not seen, and what could not have been.
@@ -161,8 +161,8 @@ impl Report<'_> {
             lines.push(format!("Whether replicas converge needs a longer `settle` in {runs}: add --set settle=10min"));
         }
         let words = |kinds: Vec<CheckHarmKind>| kinds.into_iter().map(|kind| kind.words().to_string()).collect();
-        lines.extend(listed(if self.has_sample { "Not seen in a sample:" } else { "Not seen:" }, words(unseen)));
-        lines.extend(listed("Not tested by this scenario:", words(untested)));
+        lines.extend(wrapped_list(if self.has_sample { "Not seen in a sample:" } else { "Not seen:" }, words(unseen)));
+        lines.extend(wrapped_list("Not tested by this scenario:", words(untested)));
         lines
     }
 
@@ -248,7 +248,7 @@ impl Report<'_> {
         let tried = faults.runs.iter().map(|(kind, runs)| format!("{} in {}", kind.words(), counted(*runs, "run")));
         let most = Some(faults.downs.most).filter(|most| *most > 0 && !faults.runs.is_empty());
         let down = most.map(|most| format!("never more than {} down", counted(most, "node")));
-        let mut lines = listed("Faults tried:", tried.chain(down).collect());
+        let mut lines = wrapped_list("Faults tried:", tried.chain(down).collect());
         if lines.is_empty() && !faults.are_in_vain() {
             lines.push("No run had a fault.".into());
         }
@@ -332,7 +332,7 @@ fn remedy(remedy: &Remedy) -> String {
 }
 
 /// A heading and its items, in as many lines as they need; none without items.
-fn listed(heading: &str, items: Vec<String>) -> Vec<String> {
+fn wrapped_list(heading: &str, items: Vec<String>) -> Vec<String> {
     let mut lines: Vec<String> = Vec::new();
     for item in items {
         match lines.last_mut() {

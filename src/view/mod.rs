@@ -4,9 +4,10 @@
 
 mod cases;
 mod caveats;
-mod changes;
 pub(crate) mod check;
+pub mod check_wording;
 pub(crate) mod ci;
+mod compare_wording;
 pub mod figures;
 pub(crate) mod fit;
 mod headline;
@@ -21,9 +22,11 @@ mod place;
 pub mod playback;
 #[cfg(feature = "cli")]
 pub mod predict;
-pub mod seeds;
 #[cfg(feature = "cli")]
 pub(crate) mod terminal;
+
+#[doc(hidden)]
+pub use crate::released::view::*;
 
 /// The sentence for results whose latencies rest on these delays, if there are any. It names so many at most.
 fn assumed_delays(paths: &[String], named: usize) -> Option<String> {

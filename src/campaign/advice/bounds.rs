@@ -11,12 +11,12 @@ use super::evidence::{events, number};
 use super::harms::{HarmKind, worse_than_seen};
 use super::latency::Latency;
 use crate::campaign::aggregate::{Distributions, Row};
-use crate::campaign::auxiliary::auxiliary;
-use crate::campaign::gate::{self, Part};
+use crate::campaign::auxiliary_queries::auxiliary;
+use crate::campaign::bound_rule::{self, Part};
 use crate::campaign::harms::ruled_out_by;
 use crate::campaign::late_writes;
 use crate::campaign::nines::{Risks, TOO_CLOSE, margin};
-use crate::campaign::pool::Percentile;
+use crate::campaign::pooled_latencies::Percentile;
 use crate::campaign::run_result::{Checks, RunSummary};
 use crate::campaign::sample::rule::{Basis, Doubt, SampledQuery, doubts_decide};
 use crate::check::expectation::{BoundKind, Expectation, Over, Query, Subject};
@@ -285,7 +285,7 @@ pub fn requirements(loaded: &Loaded, expectations: &[Expectation]) -> Vec<Requir
                         let plain = Requirement::new(number, query, kind, limit)?;
                         Some(Requirement { settings: settings.clone(), ruled_out: plain.ruled_out_in(loaded), ..plain })
                     };
-                    let parts = gate::parts(loaded, expectation).into_iter();
+                    let parts = bound_rule::parts(loaded, expectation).into_iter();
                     let parts = parts.filter_map(|part| of(&part.query).map(|requirement| (part, requirement)));
                     Some(Requirement { parts: parts.collect(), ..of(query)? })
                 }));
@@ -400,10 +400,10 @@ impl Requirement {
             _ if run.failed.is_some() => Reading::Unknown,
             Target::Metric { query, percentile, sampled, .. } => {
                 let sampled = sampled.get(run.setting as usize).and_then(Option::as_ref);
-                let basis = sampled.and_then(|query| query.basis(&|asked| gate::answered(checks, run, asked)));
+                let basis = sampled.and_then(|query| query.basis(&|asked| bound_rule::answered(checks, run, asked)));
                 let of_sample = |value, events| basis.map(|basis| Reading::Sampled { value, events, basis });
-                let auxiliary = |metric: &Metric| gate::answered(checks, run, &auxiliary(metric, &query.narrow));
-                match gate::answered(checks, run, query).or_else(|| auxiliary(&query.metric)) {
+                let auxiliary = |metric: &Metric| bound_rule::answered(checks, run, &auxiliary(metric, &query.narrow));
+                match bound_rule::answered(checks, run, query).or_else(|| auxiliary(&query.metric)) {
                     _ if row.sample() > 1 && query.metric.needs_full_load() => {
                         let unmeasured = self.settings.as_ref().map(|_| Reading::Exempt).or(of_sample(None, None));
                         failures_in_sample(&query.metric, row, &auxiliary).or(unmeasured).unwrap_or(Reading::Absent)
@@ -426,7 +426,7 @@ impl Requirement {
             Target::Properties { asserted, is_all, in_doubt } => {
                 let asserted = asserted.get(run.setting as usize).map_or(&[][..], Vec::as_slice);
                 let findings = checks.properties.iter().zip(&run.findings).filter(|(one, _)| asserted.contains(one));
-                let late = gate::answered(checks, run, &late_writes::query()).filter(|_| *is_all);
+                let late = bound_rule::answered(checks, run, &late_writes::query()).filter(|_| *is_all);
                 let findings = findings.filter(|(one, _)| !late_writes::excuse(late, **one));
                 let findings: Vec<&Finding> = findings.map(|(_, finding)| finding).collect();
                 match () {
@@ -640,7 +640,7 @@ fn failures_in_sample(
     row: &Row,
     auxiliary: &dyn Fn(&Metric) -> Option<MetricValue>,
 ) -> Option<Reading> {
-    let op = gate::counted_op(metric).filter(|_| auxiliary(metric) == Some(MetricValue::Never))?;
+    let op = bound_rule::counted_op(metric).filter(|_| auxiliary(metric) == Some(MetricValue::Never))?;
     let operations = auxiliary(&op.count())?.number()? / row.sample() as f64;
     let count = (operations * (1.0 - auxiliary(&op.success())?.number()?)).round() as u64;
     Some(Reading::Slow { beyond: Events { count, operations: operations as u64 }, near: count, time_ns: None })

@@ -10,7 +10,7 @@ use super::ranking::RankBy;
 use super::saturation::Strain;
 use crate::campaign::aggregate::{Aggregate, Distributions, Row};
 use crate::campaign::harms::CheckHarmKind;
-use crate::campaign::pool::Percentile;
+use crate::campaign::pooled_latencies::Percentile;
 use crate::campaign::run_result::{Checks, RunSummary};
 use crate::measure::Metric;
 use crate::measure::metrics::{MetricOp, OpClass, Stat};

@@ -7,7 +7,7 @@ use std::io;
 use super::estimate::{Events, TAIL, exact, independent};
 use super::evidence::{OPS, STATS};
 use crate::campaign::aggregate::{Aggregate, Distributions};
-use crate::campaign::pool::{Percentile, Times};
+use crate::campaign::pooled_latencies::{Percentile, Times};
 use crate::check::expectation::Query;
 use crate::measure::Metric;
 

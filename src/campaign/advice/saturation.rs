@@ -3,9 +3,9 @@
 use super::estimate::{SEEDS_MIN, mean, mean_and_error};
 use super::evidence::Sample;
 use crate::campaign::aggregate::Row;
-use crate::campaign::notices::load::{RESOURCES, STRAINED, percent};
+use crate::campaign::notices::load::{RESOURCES, STRAINED, whole_percent};
 use crate::campaign::run_result::{Checks, RunSummary};
-use crate::campaign::{backlog, gate};
+use crate::campaign::{backlog, bound_rule};
 use crate::measure::MetricValue;
 
 /// An M/M/1 queue at this load takes about 1,500 service times to forget how it began: 1/(1 − √ρ)².
@@ -28,7 +28,7 @@ pub(super) struct Strain {
 
 impl Strain {
     pub fn of(run: &RunSummary, row: &Row, checks: &Checks) -> Strain {
-        match gate::answered(checks, run, &backlog::growth_query()) {
+        match bound_rule::answered(checks, run, &backlog::growth_query()) {
             // Closed clients keep a cluster busy without any queue growing.
             Some(MetricValue::NothingToMeasure) => Strain::default(),
             growth => Strain {
@@ -49,7 +49,7 @@ fn utilizations(samples: &[Sample]) -> impl Iterator<Item = (&'static str, f64)>
 /// What is so busy that runs differ widely, if anything is.
 pub(super) fn strained(samples: &[Sample]) -> Option<String> {
     let (resource, busy) = utilizations(samples).find(|(_, busy)| *busy >= STRAINED)?;
-    Some(format!("the {resource} is {} busy", percent(busy)))
+    Some(format!("the {resource} is {} busy", whole_percent(busy)))
 }
 
 /// Why longer runs would be worse than these, if they would. Growth is tested once, at the last analysis.
@@ -59,7 +59,10 @@ pub(super) fn unsettled(samples: &[Sample], is_last: bool) -> Option<String> {
     }
     let saturated = utilizations(samples).find_map(|(resource, busy)| {
         (busy >= SATURATED).then(|| {
-            format!("the busiest {resource} is in use {} of the time, so longer runs would be slower", percent(busy))
+            format!(
+                "the busiest {resource} is in use {} of the time, so longer runs would be slower",
+                whole_percent(busy)
+            )
         })
     });
     saturated.or_else(|| {

@@ -5,7 +5,7 @@ use super::estimate::{SEEDS_MIN, TAIL};
 use super::evidence::Sample;
 use super::latency::Latency;
 use super::saturation::{strained, unsettled};
-use crate::campaign::gate;
+use crate::campaign::bound_rule;
 use crate::measure::metrics::Narrowing;
 use crate::measure::wording::{beside, count, counted, interval, limit};
 
@@ -176,7 +176,7 @@ impl<'a> Trial<'a> {
         if let Some((failed, percentile)) = failed.zip(requirement.percentile()).filter(|_| requirement.bound.is_upper)
         {
             let doubt = if *fit == Fit::Fails { "" } else { " so far" };
-            return Some(format!("{name}: {}", gate::failures(percentile, failed, doubt)));
+            return Some(format!("{name}: {}", bound_rule::failures(percentile, failed, doubt)));
         }
         let (value, is_open) = (value.unwrap_or(f64::INFINITY), analysis.is_open && seeds >= SEEDS_MIN && !is_left);
         match fit {

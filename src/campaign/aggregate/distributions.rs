@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::campaign::buckets::Buckets;
-use crate::campaign::pool::{Percentile, Pool, Population, Times};
+use crate::campaign::pooled_latencies::{Percentile, Pool, Population, Times};
 use crate::measure::freshness::Freshness;
 use crate::measure::metrics::{MetricOp, OpClass};
 

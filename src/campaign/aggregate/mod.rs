@@ -15,10 +15,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::{fmt, io};
 
-use super::auxiliary::{is_auxiliary, plain};
+use super::auxiliary_queries::{is_auxiliary, plain};
 use super::backlog;
-use super::gate::{answered, with_failures_last};
-use super::pool::Percentile;
+use super::bound_rule::{answered, with_failures_last};
+use super::pooled_latencies::Percentile;
 use super::run_result::{Checks, RunSummaries, RunSummary};
 use crate::check::expectation::Query;
 use crate::kernel::sort;

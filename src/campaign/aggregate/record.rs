@@ -8,7 +8,7 @@ use super::parts::{self, Part};
 use crate::campaign::buckets::Buckets;
 use crate::campaign::names::{REGION, scope};
 use crate::campaign::notices::recovery;
-use crate::campaign::pool::{Percentile, Pool, Population};
+use crate::campaign::pooled_latencies::{Percentile, Pool, Population};
 use crate::campaign::region_timeline::RegionTimeline;
 use crate::campaign::run_result::{RunResult, RunSummary};
 use crate::cluster::config::{Action, RunConfig, WindowSpan};

@@ -93,7 +93,7 @@ pub(super) fn judge_seed(
         .cloned()
         .collect();
     let mut judgements = evaluate(&of_metrics, &kept);
-    crate::campaign::gate::apply(loaded, &of_metrics, &kept, &mut judgements);
+    crate::campaign::bound_rule::apply(loaded, &of_metrics, &kept, &mut judgements);
     let all = runs.iter().zip(&loaded.settings);
     all.map(|((config, run), setting)| {
         let run = match run {
@@ -201,7 +201,8 @@ impl SeedResult {
             match &expectation.subject {
                 Subject::Metric { query, versus, .. } => {
                     let queries = [Some(query), versus.as_ref().map(|versus| &versus.query)];
-                    let auxiliary = run.answers.keys().filter(|query| crate::campaign::auxiliary::is_auxiliary(query));
+                    let auxiliary =
+                        run.answers.keys().filter(|query| crate::campaign::auxiliary_queries::is_auxiliary(query));
                     for query in queries.into_iter().flatten().chain(auxiliary) {
                         if let Some(value) = run.answers.get(query) {
                             self.answers.insert(query.clone(), *value);

@@ -156,7 +156,7 @@ impl Seeds {
         let expectations = &campaign.expectations;
         let over_seeds: Vec<Expectation> = expectations.iter().filter(|one| is_over_seeds(one)).cloned().collect();
         let mut judgements = evaluate(&over_seeds, self);
-        crate::campaign::gate::apply(&campaign.loaded, &over_seeds, self, &mut judgements);
+        crate::campaign::bound_rule::apply(&campaign.loaded, &over_seeds, self, &mut judgements);
         let missing: Vec<CoveragePoint> =
             self.marks.iter().filter(|(_, (runs, _))| *runs == 0).map(|(mark, _)| *mark).collect();
         let verdict = |wanted: Verdict| judgements.iter().any(|judgement| judgement.verdict == wanted);

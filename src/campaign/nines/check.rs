@@ -76,7 +76,7 @@ pub fn run(
     Ok(())
 }
 
-/// Takes what a series has found, as far as it can be trusted.
+/// Records in `row` the risks that a series of episodes estimates, or the reason why the estimate is unreliable.
 pub fn judge(series: &Series, sums: [f64; 2], goal: &Goal, row: &mut Row) {
     const MORE: &str = "a larger --budget may help";
     let Series { episodes, unfinished, .. } = *series;

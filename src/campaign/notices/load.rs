@@ -72,7 +72,7 @@ fn strained(
         found.max_by(|one, other| one.0.1.total_cmp(&other.0.1))
     })?;
     let kind = if place.is_empty() { NoticeKind::Saturated } else { NoticeKind::Other };
-    Some(kinds.tag(kind, format!("{what} was in use {} of the time{place}: {QUEUEING}", percent(share))))
+    Some(kinds.tag(kind, format!("{what} was in use {} of the time{place}: {QUEUEING}", whole_percent(share))))
 }
 
 /// Requests that found all places of their coordinator taken, or that would at the full load of a sample.
@@ -149,7 +149,7 @@ fn hidden_stall(group: &GroupConfig, id: GroupId, measured: &Measured) -> Option
     ))
 }
 
-pub(crate) fn percent(share: f64) -> String {
+pub(crate) fn whole_percent(share: f64) -> String {
     format!("{:.0}%", 100.0 * share)
 }
 
@@ -181,7 +181,7 @@ pub(crate) fn overload(config: &RunConfig) -> Option<String> {
         "{}clients offer {offered:.0} operations a second, {} of what the disks can do ({:.0}): each takes {each} of \
          disk time, and there are {} nodes with `cluster.storage.workers` {workers}{lanes}{}",
         when(config, phase),
-        percent(share),
+        whole_percent(share),
         offered / share,
         nodes(phase),
         if calls_stand_ins { more } else { "" }

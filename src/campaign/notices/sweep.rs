@@ -1,7 +1,7 @@
 //! Notices about all runs of a sweep: overload, and changes of membership that did not complete.
 
 use super::kind::{NoticeKind, NoticeKinds};
-use super::load::{QUEUEING, RESOURCES, STRAINED, percent};
+use super::load::{QUEUEING, RESOURCES, STRAINED, whole_percent};
 use crate::campaign::advice::Advice;
 use crate::campaign::advice::answer::{Fit, SettingFit};
 use crate::campaign::advice::cases::candidates;
@@ -33,9 +33,12 @@ pub(crate) fn of_settings(
             if worst.values.is_empty() { String::new() } else { format!(" with {}", describe(&worst.values)) };
         let others = match strained.len() {
             1 => String::new(),
-            all => format!(", and at least {} in {all} settings", percent(STRAINED)),
+            all => format!(", and at least {} in {all} settings", whole_percent(STRAINED)),
         };
-        Some(format!("the busiest {what} was in use {} of the time{setting}{others}: {QUEUEING}", percent(*share)))
+        Some(format!(
+            "the busiest {what} was in use {} of the time{setting}{others}: {QUEUEING}",
+            whole_percent(*share)
+        ))
     };
     let mut notices =
         Vec::from_iter(shares.into_iter().zip(RESOURCES).filter_map(notice).map(|text| kinds.tag(kind, text)));
@@ -63,10 +66,10 @@ fn warn_of_busy_choice(Advice { answer, contenders, .. }: &mut Advice, shares: &
             .iter()
             .filter(|one| one.fit != Fit::Fails && contenders[one.setting].load == contenders[best.setting].load);
         let relief = match others.find(|one| strains[one.setting].is_none()) {
-            Some(one) => format!("the first under {} is {}", percent(STRAINED), one.name),
-            None => format!("no setting that may meet the bounds is under {}", percent(STRAINED)),
+            Some(one) => format!("the first under {} is {}", whole_percent(STRAINED), one.name),
+            None => format!("no setting that may meet the bounds is under {}", whole_percent(STRAINED)),
         };
-        Some(format!("with {} the busiest {what} is {} busy; {relief}", best.name, percent(share)))
+        Some(format!("with {} the busiest {what} is {} busy; {relief}", best.name, whole_percent(share)))
     };
     let warnings =
         Vec::from_iter(answer.settings.iter().filter(|one| answer.best.contains(&one.setting)).filter_map(warning));

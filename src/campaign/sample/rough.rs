@@ -2,7 +2,7 @@
 //!
 //! An error is two standard deviations of a count, plus the bias of keys that get fewer operations than real ones.
 
-use crate::campaign::auxiliary::auxiliary;
+use crate::campaign::auxiliary_queries::auxiliary;
 use crate::campaign::names::scope;
 use crate::campaign::notices::kind::{NoticeKind, NoticeKinds};
 use crate::check::expectation::{Narrow, Query};

@@ -4,7 +4,7 @@
 //! says that it saw nothing, unless a guarantee says so too.
 
 use super::rough::{self, ROUGH, is_of_staleness};
-use crate::campaign::auxiliary::auxiliary;
+use crate::campaign::auxiliary_queries::auxiliary;
 use crate::campaign::harms::ruled_out_by;
 use crate::check::Property;
 use crate::check::expectation::{BoundKind, Query};

@@ -1,7 +1,7 @@
 //! What a failure is, and whether a candidate still has it.
 
 use super::search::Verdict;
-use crate::campaign::{RunResult, RunSummaries, expect, gate, simulate};
+use crate::campaign::{RunResult, RunSummaries, bound_rule, expect, simulate};
 use crate::check::assumptions::Guarantee;
 use crate::check::expectation::Expectation;
 use crate::check::properties::{Finding, Property, PropertyGroup};
@@ -64,11 +64,11 @@ pub(super) fn ran(files: &dyn Source, spec: &Spec) -> Option<CandidateResult> {
 
 fn run(ready: Candidate) -> Option<CandidateResult> {
     let expectations = expect::expectations(&ready.loaded).ok()?;
-    let wanted = gate::checks(&ready.loaded, &expectations);
+    let wanted = bound_rule::checks(&ready.loaded, &expectations);
     let result = simulate(&ready.built.config, 0, &wanted, false);
     let kept = RunSummaries::new(&wanted, [result.kept()]);
     let mut judgements = evaluate(&expectations, &kept);
-    gate::apply(&ready.loaded, &expectations, &kept, &mut judgements);
+    bound_rule::apply(&ready.loaded, &expectations, &kept, &mut judgements);
     Some(CandidateResult { ready, played: result, judgements })
 }
 

@@ -10,7 +10,7 @@ use super::{Change, QUANTILES};
 use crate::campaign::advice::estimate::{Events, SEEDS_MIN, TAIL};
 use crate::campaign::buckets::Buckets;
 use crate::campaign::harms::{Among, CheckHarmKind};
-use crate::campaign::pool::Times;
+use crate::campaign::pooled_latencies::Times;
 use crate::kernel::math::sqrt;
 use crate::measure::Metric;
 use crate::measure::metrics::{MetricOp, Stat};

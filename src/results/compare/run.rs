@@ -8,7 +8,7 @@ use crate::campaign::aggregate::groups::GroupCounts;
 use crate::campaign::aggregate::{Distributions, Row};
 use crate::campaign::buckets::Buckets;
 use crate::campaign::harms::{Among, CheckHarmKind};
-use crate::campaign::pool::Population;
+use crate::campaign::pooled_latencies::Population;
 use crate::campaign::region_timeline::RegionTimeline;
 use crate::measure::Metric;
 use crate::measure::metrics::{MetricOp, OpClass};

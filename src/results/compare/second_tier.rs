@@ -14,7 +14,7 @@ use crate::campaign::aggregate::parts::Part;
 use crate::campaign::buckets::Buckets;
 use crate::campaign::harms::CheckHarmKind;
 use crate::campaign::names::REGION;
-use crate::campaign::pool::Times;
+use crate::campaign::pooled_latencies::Times;
 use crate::kernel::math::sqrt;
 use crate::measure::Metric;
 use crate::measure::metrics::{Direction, Narrowing, OpClass, Unit};

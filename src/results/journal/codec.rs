@@ -13,7 +13,7 @@ use crate::campaign::aggregate::parts::Part;
 use crate::campaign::aggregate::{Distributions, OUTCOMES, Record, Row, UnknownValues, Values, window_vocabulary};
 use crate::campaign::buckets::Buckets;
 use crate::campaign::notices::kind::of_earlier_formats;
-use crate::campaign::pool::{Pool, Population};
+use crate::campaign::pooled_latencies::{Pool, Population};
 use crate::campaign::region_timeline::RegionTimeline;
 use crate::campaign::run_result::{Checks, RunSummary};
 use crate::check::expectation::Subject;

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use super::head::{Schema, query_name};
 use crate::campaign::aggregate::{Row, UnknownValues, Values};
-use crate::campaign::auxiliary::is_auxiliary;
+use crate::campaign::auxiliary_queries::is_auxiliary;
 use crate::campaign::run_result::Checks;
 use crate::check::expectation::{Narrow, Query};
 use crate::check::{Finding, Property};

@@ -7,7 +7,7 @@ use crate::campaign::Results;
 use crate::campaign::advice::estimate::Events;
 use crate::campaign::advice::evidence::ALL;
 use crate::campaign::advice::harms::HarmKind;
-use crate::campaign::pool::Percentile;
+use crate::campaign::pooled_latencies::Percentile;
 use crate::check::expectation::{Narrow, Query};
 use crate::encoding::record;
 use crate::measure::Metric;

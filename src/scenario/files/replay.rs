@@ -19,7 +19,7 @@ pub(super) struct Findings {
     pub notices: Vec<String>,
 }
 
-/// How many operations lie before and after the time of a group.
+/// The numbers of a trace's operations that are due before their client group starts, and after it stops.
 #[derive(Clone, Copy)]
 struct Outside {
     early: usize,

@@ -1,6 +1,6 @@
 //! The sentences below the table of cases: what is left to do, how to read it, and what decides its numbers.
 
-use super::{NamedRow, percent, rough, time};
+use super::{NamedRow, rough, rough_percent, time};
 use crate::measure::wording::{count, list};
 use crate::results::cases::{CaseAssumptions, CaseRow, CaseTable};
 use crate::scenario::text::printable;
@@ -13,7 +13,7 @@ pub(super) fn amount(number: u64, row: &CaseRow) -> String {
     if row.sample > 1 { format!("≈{}", rough(number as f64)) } else { count(number) }
 }
 
-fn listed(beginning: &str, items: &[String]) -> Option<String> {
+fn list_sentence(beginning: &str, items: &[String]) -> Option<String> {
     (!items.is_empty()).then(|| format!("{beginning}: {}", list(items.iter().map(String::as_str), NAMED_MAX)))
 }
 
@@ -26,14 +26,14 @@ pub(super) fn losses(tables: &[&CaseTable]) -> Option<String> {
             all.push(format!("{} in {}", amount(row.lost_writes, row), printable(name.trim())));
         }
     }
-    listed("Acknowledged writes lost", &all)
+    list_sentence("Acknowledged writes lost", &all)
 }
 
 pub(super) fn findings(rows: &[NamedRow<'_>]) -> Vec<String> {
     let differing = rows.iter().filter(|one| one.row.divergent_keys > 0);
     let differing: Vec<String> =
         differing.map(|one| format!("{} in {}", amount(one.row.divergent_keys, one.row), one.name)).collect();
-    let differing = listed("Keys that differ until a repair", &differing);
+    let differing = list_sentence("Keys that differ until a repair", &differing);
     rows.iter().filter_map(repair).chain(differing).chain(remote_writes(rows)).collect()
 }
 
@@ -61,13 +61,13 @@ fn remote_writes(rows: &[NamedRow<'_>]) -> Option<String> {
         _ => {
             let named = |is_named: fn(f64) -> bool| -> Vec<String> {
                 let some = shares.iter().filter(|(_, share)| is_named(*share));
-                some.map(|(name, share)| format!("{} in {name}", percent(*share))).collect()
+                some.map(|(name, share)| format!("{} in {name}", rough_percent(*share))).collect()
             };
             let exceptions = named(|share| share < NEARLY_ALL);
             if 2 * exceptions.len() < shares.len() {
-                listed(&format!("Nearly all stale reads {WHAT}, except"), &exceptions)
+                list_sentence(&format!("Nearly all stale reads {WHAT}, except"), &exceptions)
             } else {
-                listed(&format!("Stale reads that {WHAT}"), &named(|share| share > 0.0))
+                list_sentence(&format!("Stale reads that {WHAT}"), &named(|share| share > 0.0))
             }
         }
     }
@@ -97,7 +97,7 @@ pub(super) fn assumptions(assumed: &CaseAssumptions) -> String {
     let mut parts = vec![format!("{keys} (decides stale reads and differing keys)")];
     parts.push(match assumed.utilization {
         Some(0.0) => "requests take no disk or CPU time".into(),
-        Some(share) => format!("busiest node {} in use (decides P99)", percent(share)),
+        Some(share) => format!("busiest node {} in use (decides P99)", rough_percent(share)),
         None => "the file's service times (decide P99)".into(),
     });
     if assumed.closed_clients {

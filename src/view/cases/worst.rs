@@ -1,6 +1,6 @@
 //! The sentences above the table of cases: which was the worst, and how bad.
 
-use super::{EVENTS_FEW, percent, rough, sentences, time};
+use super::{EVENTS_FEW, rough, rough_percent, sentences, time};
 use crate::measure::wording::counted;
 use crate::results::cases::{CaseRow, CaseTable, StaleReads};
 use crate::results::summary::SummaryOfSweep;
@@ -52,7 +52,7 @@ fn failures(row: &CaseRow) -> String {
         (1, 1) => "1 operation fails".into(),
         (2..EVENTS_FEW, 1) => format!("{} operations fail", row.failed),
         (1..EVENTS_FEW, _) => format!("A sample has {}", counted(row.failed, "failure")),
-        _ => format!("Up to {} of operations fail for {}", percent(row.failed_fraction), time(row.outage_s)),
+        _ => format!("Up to {} of operations fail for {}", rough_percent(row.failed_fraction), time(row.outage_s)),
     }
 }
 
@@ -65,7 +65,7 @@ fn stalest(row: &CaseRow) -> Option<StaleReads> {
 fn stale(reads: StaleReads) -> String {
     match reads.stale {
         ..EVENTS_FEW => "some reads are stale".into(),
-        _ => format!("{} of reads are stale", percent(reads.fraction())),
+        _ => format!("{} of reads are stale", rough_percent(reads.fraction())),
     }
 }
 

@@ -1,12 +1,12 @@
 //! The short screen of a check: the verdict, then what went wrong for clients, then what was not tried.
 
-use super::{Report, WIDTH, fix_line, listed, paragraphs};
+use super::{Report, WIDTH, fix_line, paragraphs, wrapped_list};
 use crate::campaign::Status;
 use crate::campaign::check::{CheckHarm, CheckHarmKind, Failure, Violation};
 use crate::check::expectation::Subject;
 use crate::check::{Property, Verdict};
 use crate::measure::wording::{count, counted, list, share};
-use crate::view::seeds::{coverage, inconclusive, judgement_line, last_line, short};
+use crate::view::check_wording::{coverage, inconclusive, judgement_line, last_line, short};
 
 /// The height of the screen, less the usual notes and the line of speed that the command line adds.
 const LINES: usize = 17;
@@ -142,7 +142,7 @@ impl Report<'_> {
                 let in_vain = survey.faults.are_in_vain();
                 lines.push(if in_vain { "No fault had any effect." } else { "No run had a fault." }.into());
             }
-            lines.extend(listed("Not tried:", self.untried.iter().map(|fault| fault.words.clone()).collect()));
+            lines.extend(wrapped_list("Not tried:", self.untried.iter().map(|fault| fault.words.clone()).collect()));
         }
         lines.extend(coverage(self.seeds, self.outcome).filter(|_| self.is_built_in));
         lines.push(last_line(self.seeds));

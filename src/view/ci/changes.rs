@@ -4,7 +4,7 @@ use super::markdown::sign;
 use super::{Case, Markdown, Suite};
 use crate::measure::wording::counted;
 use crate::results::compare::{Change, ChangeVerdict, Changes};
-use crate::view::changes::{answer, cells, heading, in_setting, notable_and_quiet, replays};
+use crate::view::compare_wording::{answer, cells, heading, in_setting, notable_and_quiet, replays};
 
 const HEADER: [&str; 4] = ["measure", "old", "new", "verdict"];
 

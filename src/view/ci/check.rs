@@ -56,7 +56,7 @@ pub(crate) fn markdown(report: &Report<'_>) -> String {
     report.seeds.failures.first().inspect(|failure| page.code(&(report.replay)(failure.seed)));
     page.table(["harm", "cause"], report.harms.iter().map(|harm| [harm_lines(harm).remove(0), harm.cause.clone()]));
     page.collapsible("Commands, and the faults that were tried", |page| {
-        page.code(&(report.survey_text() + &crate::view::seeds::last_line(report.seeds)))
+        page.code(&(report.survey_text() + &crate::view::check_wording::last_line(report.seeds)))
     });
     page.finish()
 }

@@ -7,7 +7,7 @@ use crate::campaign::Status;
 use crate::measure::wording::counted;
 use crate::results::compare::{ChangeVerdict, Changes};
 use crate::scenario::text::printable;
-use crate::view::changes::{answer, cells, heading, notable_and_quiet, replays};
+use crate::view::compare_wording::{answer, cells, heading, notable_and_quiet, replays};
 
 const ROWS_ON_A_SCREEN: usize = 8;
 const NOTES_ON_A_SCREEN: usize = 3;

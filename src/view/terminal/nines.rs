@@ -8,6 +8,7 @@ use crate::measure::metrics::RiskKind::{
     self, AnyLoss, LostShare, LostWrite, ReadOutages, Reads, WriteOutages, Writes,
 };
 use crate::measure::wording::{brief, count, duration};
+use crate::view::numbers::bytes;
 
 const NONE: &str = "–";
 
@@ -20,7 +21,8 @@ pub fn nines(title: &Title<'_>, goal: &Goal, rows: &[Row]) -> String {
         let header =
             ["lost write", "nines", "any loss", "nines", "share lost", "nines", "mean loss", "repair", "main cause"];
         section(&mut out, "Durability in a year", &header, rows, |row| {
-            let size = row.loss_size.map(|share| if row.data > 0.0 { bytes(share * row.data) } else { number(share) });
+            let size =
+                row.loss_size.map(|share| if row.data > 0.0 { bytes(share * row.data, brief) } else { number(share) });
             let repair = row.repair_time.map(|time| duration(time.as_ms()));
             let others = [size, repair, cause(row, AnyLoss)].map(|cell| cell.unwrap_or_else(|| NONE.into()));
             [&cells(row, LostWrite)[..], &cells(row, AnyLoss), &cells(row, LostShare), &others].concat()
@@ -108,10 +110,4 @@ fn number(value: f64) -> String {
         0.0995.. => format!("{value:.2}"),
         _ => format!("{value:.1e}"),
     }
-}
-
-fn bytes(bytes: f64) -> String {
-    let units = [(1e12, "TB"), (1e9, "GB"), (1e6, "MB"), (1e3, "kB")];
-    let (size, unit) = units.into_iter().find(|(size, _)| bytes >= *size).unwrap_or((1.0, "B"));
-    format!("{} {unit}", brief(bytes / size))
 }

@@ -27,7 +27,7 @@ pub fn sweep(sweep: &SummaryOfSweep, is_choice: bool, verbosity: Verbosity, widt
     let caveats = notes::of_sweep(sweep, grids.as_ref(), verbosity);
     first_lines(&mut out, sweep, &caveats, is_choice, verbosity, width);
     if is_choice && (is_detailed || sweep.answer.is_none()) {
-        size_of_choice(&mut out, sweep, width);
+        heading_of_choice(&mut out, sweep, width);
     }
     sweep.precision.iter().for_each(|reached| answer::precision(&mut out, reached, width));
     cases::cases(&mut out, sweep, is_choice, verbosity, width);
@@ -102,7 +102,7 @@ fn first_lines(
     }
 }
 
-fn size_of_choice(out: &mut String, sweep: &SummaryOfSweep, width: usize) {
+fn heading_of_choice(out: &mut String, sweep: &SummaryOfSweep, width: usize) {
     head(out, &Title { name: &sweep.scenario, about: &sweep.about, notices: &[], width });
     let runs = || sweep.settings.iter().map(|setting| setting.runs);
     let (seeds, all) = (runs().max().unwrap_or(0), counted(sweep.settings.len(), "setting"));

@@ -6,9 +6,9 @@
 //!
 //! The metrics of a run do not tell that, so each run answers some further queries, which are called auxiliary here.
 
-use super::auxiliary::{auxiliary, plain};
+use super::auxiliary_queries::{auxiliary, plain};
 use super::names::{REGION, scope};
-use super::pool::{Percentile, Pool, Times};
+use super::pooled_latencies::{Percentile, Pool, Times};
 use super::run_result::{Checks, RunSummary};
 use super::{backlog, late_writes, sample};
 use crate::check::expectation::{BoundKind, Expectation, Narrow, Query, Subject};

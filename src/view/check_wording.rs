@@ -1,4 +1,4 @@
-//! What many seeds came to, in words and as JSON.
+//! The results of `check`, in words and as JSON.
 
 use std::fmt::Write;
 

@@ -1,4 +1,4 @@
-//! Auxiliary queries: the numbers that a run reports only so that bounds can be judged by the rule in `gate`.
+//! Auxiliary queries: the numbers that a run reports only so that bounds can be judged by the rule in `bound_rule`.
 
 use crate::check::expectation::{Narrow, Query};
 use crate::measure::Metric;

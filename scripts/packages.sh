@@ -12,7 +12,7 @@ cargo package --workspace --no-verify --allow-dirty --quiet
 rm -rf target/package/unpacked
 mkdir target/package/unpacked
 cd target/package/unpacked
-for crate in dynamo-sim dynamo-sim-core dynamo-sim-plot; do
+for crate in dynamo-sim dynamo-sim-core dynamo-sim-data dynamo-sim-plot; do
   mkdir $crate
   # Archives have a fixed modification time, with which cargo would reuse an earlier check.
   tar -xmzf "../$crate-$version.crate" -C $crate --strip-components 1
@@ -29,4 +29,5 @@ done
 
 cargo check --quiet --manifest-path dynamo-sim/Cargo.toml \
   --config "patch.crates-io.dynamo-sim-core.path='dynamo-sim-core'" \
+  --config "patch.crates-io.dynamo-sim-data.path='dynamo-sim-data'" \
   --config "patch.crates-io.dynamo-sim-plot.path='dynamo-sim-plot'"

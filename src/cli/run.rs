@@ -303,7 +303,7 @@ mod tests {
 
     #[test]
     fn the_histograms_of_a_run_are_read_back_whole() {
-        use crate::scenario::files::samples::from_base64;
+        use crate::scenario::files::histogram_log::from_base64;
         use hdrhistogram::serialization::Deserializer;
         use hdrhistogram::serialization::interval_log::{IntervalLogIterator, LogEntry};
         let directory = tempfile::tempdir().expect("a temporary directory");

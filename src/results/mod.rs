@@ -18,7 +18,6 @@ pub(crate) mod merge;
 mod notices;
 pub mod ongoing;
 pub(crate) mod overview;
-mod packed;
 pub mod provenance;
 pub mod reader;
 pub(crate) mod region_timelines;

@@ -8,7 +8,6 @@ pub mod build;
 pub(crate) mod cases;
 pub(crate) mod combinations;
 pub mod containers;
-pub mod decimal;
 pub mod decode;
 pub(crate) mod drills;
 pub mod edit;
@@ -18,7 +17,6 @@ pub mod expectations;
 pub mod files;
 mod healthy;
 pub(crate) mod identity;
-pub(crate) mod input_error;
 pub mod json;
 pub(crate) mod layout;
 pub(crate) mod levels;
@@ -43,12 +41,13 @@ mod spelling;
 pub(crate) mod stores;
 pub mod swarm;
 pub mod sweep;
-pub(crate) mod text;
 pub mod visit;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+pub use dynamo_sim_data::decimal;
+pub(crate) use dynamo_sim_data::{input_error, text};
 use serde_json::{Value as Json, json};
 
 use decode::{Decode, Definitions};

@@ -18,6 +18,7 @@ const LAYERS: &[&[&str]] = &[
     &["campaign"],
     &["import"],
     &["scenario", "encoding"],
+    &["data"],
     &["check", "measure"],
     &["cluster"],
     &["workload", "staleness"],
@@ -197,10 +198,10 @@ fn only_hosts_use_threads_clocks_processes_and_standard_streams() {
     assert!(wrong.is_empty(), "it belongs in src/cli, which the feature `cli` can leave out:\n{}", wrong.join("\n"));
 }
 
-/// Who may handle JSON: `scenario` knows how an experiment is spelled and `import` writes one, the layers from `results` up
-/// write and read files, and `plot` tells the script of a page about its marks.
+/// Who may handle JSON: `scenario` knows how an experiment is spelled and `import` writes one, `data` and the layers from
+/// `results` up write and read files, and `plot` tells the script of a page about its marks.
 const KNOW_JSON: &[&str] =
-    &["api", "import", "scenario", "results", "trace", "history", "view", "cli", "plot", "encoding.rs"];
+    &["api", "data", "import", "scenario", "results", "trace", "history", "view", "cli", "plot", "encoding.rs"];
 
 #[test]
 fn only_scenario_knows_how_an_experiment_is_spelled() {

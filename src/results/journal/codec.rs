@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use dynamo_sim_data::packed::{Packer, Unpacker};
 use serde_json::{Map, Value as Json, json};
 
 use super::format1;
@@ -24,7 +25,6 @@ use crate::measure::freshness::{Freshness, Threshold};
 use crate::measure::histogram::{Histogram, LARGEST};
 use crate::measure::metrics::{MetricOp, OpClass};
 use crate::measure::{Metric, MetricValue};
-use crate::results::packed::{Packer, Unpacker};
 
 /// The metrics of the lines that this build writes.
 #[derive(Clone, Debug)]

@@ -3,6 +3,7 @@
 use super::Builder;
 use crate::kernel::ids::KeyId;
 use crate::kernel::time::SimTime;
+use crate::scenario::files::TimedTrace;
 use crate::scenario::levels::{QuorumOverride, Replicas};
 use crate::scenario::spec as from;
 use crate::workload::config as to;
@@ -94,7 +95,7 @@ impl Builder<'_> {
             from::Arrival::Trace(trace) => {
                 let recorded = &self.files.traces[&trace.file];
                 let keys = recorded.keys.iter().map(|key| self.keys.id(key).unwrap_or(KeyId(0)));
-                to::Arrival::Trace(recorded.timed(group.spread_trace).replayed(trace, keys.collect()))
+                to::Arrival::Trace(TimedTrace::new(recorded, group.spread_trace).replayed(trace, keys.collect()))
             }
         }
     }

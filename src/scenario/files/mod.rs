@@ -1,34 +1,25 @@
 //! Files that a scenario names: quantiles, samples, traces and round trips.
 //!
-//! `text` decodes a file, `table` splits its lines, `sheet` finds header and data, and `quantity` reads cells. An error
-//! names the file, its line and the column. Every file's hash goes into the manifest.
+//! The crate `dynamo-sim-data` reads their rows. Every file's hash goes into the manifest.
 
-pub(crate) mod cells;
 pub(crate) mod curves;
-mod dates;
-mod heading;
-pub(crate) mod histogram_log;
 pub(crate) mod latencies;
 pub(crate) mod nodetool;
 pub(crate) mod paste;
 mod quantiles;
 mod replay;
-mod round_trips;
-pub(crate) mod samples;
-mod seconds;
-mod sheet;
-mod table;
-mod trace;
 pub(crate) mod ycsb_workload;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+pub(crate) use dynamo_sim_data::files::{FileErrors, Parsed, cells, histogram_log, samples};
+use dynamo_sim_data::files::{fractions, heading, round_trips, seconds, sheet, table, trace};
+pub(super) use replay::TimedTrace;
 use round_trips::RoundTrips;
 use trace::Trace;
 
-use super::errors::{Errors, SHOWN_AT_MOST};
-use super::input_error::InputError;
+use super::errors::Errors;
 use super::json::{MAX_BYTES, Node};
 use super::name_table::NameTable;
 use super::policies::Policies;
@@ -73,56 +64,6 @@ impl<T> Default for Tables<T> {
     }
 }
 
-/// What a file says, and what was guessed or skipped in reading it.
-#[derive(Debug)]
-pub(crate) struct Parsed<T> {
-    pub value: T,
-    pub notices: Vec<String>,
-}
-
-/// What is wrong with a file: the first errors, and how many more there are.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct FileErrors {
-    errors: Vec<InputError>,
-    more: usize,
-}
-
-impl FileErrors {
-    fn of_file(reason: impl Into<String>) -> FileErrors {
-        InputError::new(reason).into()
-    }
-
-    fn of_line(line: u32, reason: impl Into<String>) -> FileErrors {
-        InputError::new(reason).on_line(line).into()
-    }
-
-    fn add(&mut self, line: u32, error: InputError) {
-        if self.errors.len() == SHOWN_AT_MOST {
-            self.more += 1;
-        } else {
-            self.errors.push(error.on_line(line));
-        }
-    }
-
-    /// What was read, unless anything is wrong.
-    fn or<T>(self, read: T) -> Result<T, FileErrors> {
-        if self.errors.is_empty() { Ok(read) } else { Err(self) }
-    }
-
-    /// A line for each error, which begins with the name of the file.
-    pub fn text(self, file: &str) -> String {
-        let more = (self.more > 0).then(|| InputError::new(format!("and {} more", self.more)));
-        let lines = self.errors.into_iter().chain(more).map(|error| error.in_file(file).to_string());
-        lines.collect::<Vec<_>>().join("\n")
-    }
-}
-
-impl From<InputError> for FileErrors {
-    fn from(error: InputError) -> FileErrors {
-        FileErrors { errors: vec![error], more: 0 }
-    }
-}
-
 impl Files {
     /// Reads the files that `spec` names and that are not read yet. A group has as many sessions as its trace has clients.
     pub fn read(&mut self, spec: &mut Spec, tree: &Node, source: &dyn Source, cx: &mut Errors) {
@@ -141,7 +82,7 @@ impl Files {
             reader.once(&format!("clients.{}.arrival.trace", group.name), file, &mut self.traces, Trace::read);
             let Some(trace) = self.traces.get_mut(file) else { continue };
             let says_count = paths::get(tree, &format!("clients.{}.count", group.name)).is_some();
-            let findings = trace.prepare(group.spread_trace).fit(group, says_count, spec.duration);
+            let findings = TimedTrace::prepare(trace, group.spread_trace).fit(group, says_count, spec.duration);
             findings.notices.into_iter().for_each(|notice| reader.cx.notice(notice));
             findings.wrong.into_iter().for_each(|(path, reason)| reader.cx.error_in(tree, &path, reason));
         }

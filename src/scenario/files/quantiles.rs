@@ -1,19 +1,15 @@
 //! Tables of quantiles: a fraction and a value in each row.
 
+use super::fractions::{FRACTIONS, fraction, named};
 use super::samples::likely_columns;
 use super::sheet::{Sheet, is_summary, no_rows};
 use super::table::Row;
 use super::{FileErrors, Parsed};
 use crate::scenario::decimal::Decimal;
-use crate::scenario::input_error::InputError;
 use crate::scenario::numbers::Fraction;
-use crate::scenario::quantity::{self, Context, Dimension, Refusal};
+use crate::scenario::quantity::{self, Context, Dimension};
 use crate::scenario::spec::{QuantilePoint, Quantity, check_points};
 use crate::scenario::text::excerpt;
-
-/// Names of the column of fractions.
-pub(super) const FRACTIONS: [&str; 9] =
-    ["quantile", "percentile", "fraction", "percent", "pct", "probability", "cdf", "q", "p"];
 
 /// Reads the points of a quantile function.
 pub(super) fn read<T: Quantity>(text: &str, dimension: Dimension) -> Result<Parsed<Vec<QuantilePoint<T>>>, FileErrors> {
@@ -36,7 +32,7 @@ pub(super) fn read<T: Quantity>(text: &str, dimension: Dimension) -> Result<Pars
         let at = fraction(row.cell(of_fractions), context, in_percent).map_err(|error| error.field("fraction"))?;
         values
             .required(row)
-            .map(|value| QuantilePoint { at, value: T::of(value) })
+            .map(|value| QuantilePoint { at: Fraction(at), value: T::of(value) })
             .map_err(|error| error.field("value"))
     };
     let (mut points, mut errors) = (Vec::new(), FileErrors::default());
@@ -91,33 +87,6 @@ fn columns(sheet: &mut Sheet<'_>, first: &Row<'_>, dimension: Dimension) -> Resu
             ),
         )),
     }
-}
-
-/// `0.99`, `99%`, `p99` or `max`.
-pub(super) fn fraction(cell: &str, context: Context, in_percent: bool) -> Result<Fraction, InputError> {
-    let number = named(cell).map_or_else(
-        || {
-            quantity::number(cell, context)
-                .map(|number| if in_percent && !cell.contains('%') { number.shifted(-2) } else { number })
-        },
-        Ok,
-    );
-    let at = number.map(Decimal::to_f64).and_then(|at| if at <= 1.0 { Ok(at) } else { Err(Refusal::NotANumber) });
-    at.map(Fraction).map_err(|refusal| refusal.error(cell, "fraction", "0 to 1, or 0% to 100%"))
-}
-
-pub(super) fn named(cell: &str) -> Option<Decimal> {
-    let lower = cell.to_ascii_lowercase();
-    let percent = match lower.as_str() {
-        "min" => "0",
-        "median" => "50",
-        "max" => "100",
-        other => other.strip_prefix('p')?,
-    };
-    let (number, _) = Decimal::split(percent).filter(|(_, rest)| rest.is_empty())?;
-    // `p999` is 99.9 %.
-    let is_all_nines = percent.len() < 10 && percent.starts_with("99") && number.scale == 0 && !percent.contains('.');
-    Some(number.shifted(if is_all_nines { -(percent.len() as i32) } else { -2 }))
 }
 
 #[cfg(test)]

@@ -33,28 +33,26 @@ pub(in crate::scenario) struct TimedTrace {
     is_spread: bool,
 }
 
-impl Trace {
+impl TimedTrace {
     /// `spread` is the group's field `spread_trace`.
-    pub(in crate::scenario) fn timed(&self, spread: Option<bool>) -> TimedTrace {
-        let is_spread = spread.unwrap_or(self.is_in_whole_seconds);
+    pub fn new(trace: &Trace, spread: Option<bool>) -> TimedTrace {
+        let is_spread = spread.unwrap_or(trace.is_in_whole_seconds);
         let rows = match is_spread {
-            true => self.spread_rows.clone().unwrap_or_else(|| Arc::new(seconds::spread(&self.rows))),
-            false => self.rows.clone(),
+            true => trace.spread_rows.clone().unwrap_or_else(|| Arc::new(seconds::spread(&trace.rows))),
+            false => trace.rows.clone(),
         };
-        TimedTrace { rows, clients: self.clients, is_spread }
+        TimedTrace { rows, clients: trace.clients, is_spread }
     }
 
     /// Keeps the spread rows if a group needs them, so that its runs share them.
-    pub(super) fn prepare(&mut self, spread: Option<bool>) -> TimedTrace {
-        let timed = self.timed(spread);
+    pub(super) fn prepare(trace: &mut Trace, spread: Option<bool>) -> TimedTrace {
+        let timed = TimedTrace::new(trace, spread);
         if timed.is_spread {
-            self.spread_rows = Some(timed.rows.clone());
+            trace.spread_rows = Some(timed.rows.clone());
         }
         timed
     }
-}
 
-impl TimedTrace {
     /// The trace as a group replays it.
     pub fn replayed(&self, how: &TraceArrival, keys: Arc<[KeyId]>) -> Replayed {
         let TraceArrival { offset: SignedSpan(offset), speed, period, .. } = *how;

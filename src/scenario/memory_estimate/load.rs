@@ -8,7 +8,7 @@ use crate::kernel::time::Span;
 use crate::protocol::config::{Fanout, Hedge};
 use crate::protocol::level::Scope;
 use crate::scenario::build::{sample::write_share, typical};
-use crate::scenario::files::Files;
+use crate::scenario::files::{Files, TimedTrace};
 use crate::scenario::levels::{Answers, QuorumOverride, Replicas};
 use crate::scenario::name_table::NameTable;
 use crate::scenario::spec::{
@@ -166,7 +166,8 @@ impl<'a> Pace<'a> {
     /// How many rows of its trace a group replays, and the share of writes in the trace.
     fn replayed(&self, group: &ClientGroup, how: &TraceArrival, stop: Span) -> Option<(f64, f64)> {
         let once = TraceArrival { period: None, ..how.clone() };
-        let trace = self.files.traces.get(&how.file)?.timed(group.spread_trace).replayed(&once, Arc::default());
+        let trace =
+            TimedTrace::new(self.files.traces.get(&how.file)?, group.spread_trace).replayed(&once, Arc::default());
         let before = |end: Span| trace.rows.partition_point(|row| trace.time(row, 0).is_none_or(|at| at.0 < end.0));
         let rows = match how.period {
             Some(period) => {

@@ -129,7 +129,7 @@ mod tests {
     use flate2::read::DeflateDecoder;
 
     use super::*;
-    use crate::scenario::files::samples::from_base64;
+    use crate::scenario::files::histogram_log::from_base64;
 
     fn bytes(text: &Json) -> Vec<u8> {
         let packed = from_base64(text.as_str().expect("a text")).expect("it is base64");

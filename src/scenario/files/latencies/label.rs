@@ -1,5 +1,7 @@
 //! What the user says about a file of latencies that does not say it itself.
 
+use super::Setup;
+use super::words::{kind, level};
 use crate::kernel::time::Span;
 use crate::scenario::input_error::InputError;
 use crate::scenario::scalars::{parse_duration, parse_rate};
@@ -13,27 +15,6 @@ pub struct Label {
     pub(super) tag: Option<String>,
     pub(super) unit: Option<Span>,
     pub(super) setup: Setup,
-}
-
-/// The levels and the load of a measurement, where they are not the scenario's.
-#[derive(Clone, Debug, Default, PartialEq)]
-pub struct Setup {
-    /// In lower case.
-    pub level: Option<String>,
-    /// That of writes, if it differs.
-    pub write_level: Option<String>,
-    /// Of all clients together.
-    pub rate: Option<String>,
-}
-
-impl Setup {
-    pub fn at(level: &str) -> Setup {
-        Setup { level: Some(level.into()), ..Setup::default() }
-    }
-
-    pub fn level_of(&self, kind: OpKind) -> Option<&str> {
-        self.write_level.as_deref().filter(|_| kind != OpKind::Get).or(self.level.as_deref())
-    }
 }
 
 impl Label {
@@ -64,33 +45,5 @@ impl Label {
             }
         }
         Ok(label)
-    }
-}
-
-/// A word that may be a level, as scenarios spell it. Whether it is one, the scenario says.
-pub(super) fn level(word: &str) -> Option<String> {
-    let is_word = word.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_');
-    (is_word && !word.is_empty()).then(|| {
-        word.to_lowercase().replace("localq", "local_q").replace("localo", "local_o").replace("eachq", "each_q")
-    })
-}
-
-/// The name of an operation in results.
-pub const fn word(kind: OpKind) -> &'static str {
-    match kind {
-        OpKind::Get => "get",
-        OpKind::Put => "put",
-        OpKind::Update => "update",
-        OpKind::Delete => "delete",
-    }
-}
-
-pub(super) fn kind(word: &str) -> Option<OpKind> {
-    match word.to_lowercase().as_str() {
-        "get" | "read" | "select" => Some(OpKind::Get),
-        "put" | "write" | "insert" | "set" => Some(OpKind::Put),
-        "update" => Some(OpKind::Update),
-        "delete" => Some(OpKind::Delete),
-        _ => None,
     }
 }

@@ -2,10 +2,10 @@
 
 use super::columns::QuantileRow;
 use super::kind;
-use super::label::level;
 use super::report::{Report, latency, lines};
+use super::words::level;
 use crate::scenario::files::FileErrors;
-use crate::scenario::files::quantiles::named;
+use crate::scenario::files::fractions::named;
 use crate::scenario::input_error::InputError;
 use crate::scenario::text::excerpt;
 

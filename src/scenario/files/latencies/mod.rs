@@ -2,21 +2,20 @@
 //!
 //! Each line or column that may have latencies is taken, named in a notice, or an error.
 
-mod columns;
 mod label;
 mod latte;
-mod meaning;
 mod report;
-mod series;
 mod stress;
 mod ycsb;
 
-pub use label::{Label, Setup, word};
-pub use series::{Resolution, Series, Vantage};
+pub use label::Label;
+pub use series::{Resolution, Series, Setup, Vantage};
+pub use words::word;
 
 use columns::{QuantileRow, SeriesCells};
-use label::kind;
+use dynamo_sim_data::files::latencies::{columns, series, words};
 use report::Report;
+use words::{kind, ycsb_operation};
 
 use super::quantiles::drop_rounded_repeats;
 use super::{FileErrors, Parsed, histogram_log};
@@ -168,7 +167,7 @@ impl Found<'_> {
         // YCSB has a log for each operation, in microseconds.
         let of_ycsb = text.strip_prefix("#[Logging for: ").and_then(|rest| rest.split(']').next());
         let operation = |tag: &str| match of_ycsb {
-            Some(name) if tag.is_empty() => label.kind.or(ycsb::operation(name)),
+            Some(name) if tag.is_empty() => label.kind.or(ycsb_operation(name)),
             _ => kind([".ok", "-rt", "-st"].iter().find_map(|end| tag.strip_suffix(end)).unwrap_or(tag)),
         };
         let names: Vec<_> = log.tagged.keys().map(|tag| (tag.as_str(), operation(tag))).collect();
@@ -188,7 +187,7 @@ impl Found<'_> {
 
     fn table(&mut self, text: &str) -> Result<(), FileErrors> {
         let unknown = || FileErrors::of_file(format!("no latencies are recognised in it; fit reads {FORMATS}"));
-        let table = columns::read(text, self.label)?.ok_or_else(unknown)?;
+        let table = columns::read(text, self.label.kind, self.label.unit)?.ok_or_else(unknown)?;
         self.notes.extend(table.notices);
         table.value.into_iter().try_for_each(|cells| self.add(cells).map(|_| ()))
     }

@@ -1,12 +1,12 @@
 //! The results of cassandra-stress: `Latency 99th percentile : 2.5 ms [READ: 2.6 ms, WRITE: 2.1 ms]`.
 
 use super::columns::QuantileRow;
-use super::label::level;
 use super::report::{Report, latency, lines};
+use super::words::level;
 use super::{Resolution, kind};
 use crate::kernel::time::Span;
 use crate::scenario::files::FileErrors;
-use crate::scenario::files::quantiles::named;
+use crate::scenario::files::fractions::named;
 use crate::scenario::input_error::InputError;
 
 /// It prints milliseconds with one decimal.

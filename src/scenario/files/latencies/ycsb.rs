@@ -2,14 +2,14 @@
 
 use std::collections::BTreeMap;
 
+use super::Resolution;
 use super::columns::{QuantileRow, SeriesCells};
 use super::report::{Report, latency, lines};
-use super::{Resolution, kind};
+use super::words::ycsb_operation;
 use crate::kernel::time::Span;
 use crate::scenario::files::FileErrors;
-use crate::scenario::files::quantiles::named;
+use crate::scenario::files::fractions::named;
 use crate::scenario::input_error::InputError;
-use crate::workload::OpKind;
 
 const RAW: &str = " latency raw data:";
 
@@ -18,21 +18,6 @@ const UNUSED: [&str; 8] = ["average", "latencyvariance", "return=", "below is", 
 
 /// The width of the buckets of `measurementtype=histogram`.
 const BUCKET: Span = Span(1_000_000);
-
-/// Its UPDATE is a plain write.
-pub(super) fn operation(name: &str) -> Option<OpKind> {
-    match name.to_uppercase().trim_start_matches("INTENDED-") {
-        "UPDATE" => Some(OpKind::Put),
-        "READ-MODIFY-WRITE" => Some(OpKind::Update),
-        name => kind(name),
-    }
-}
-
-/// The name in a heading such as `[READ] 99thPercentileLatency(us)`, of a table with a row for each run.
-pub(super) fn name_in_heading(heading: &str) -> Option<&str> {
-    let (name, metric) = heading.strip_prefix('[')?.split_once(']')?;
-    metric.to_ascii_lowercase().contains("percentilelatency").then_some(name)
-}
 
 /// `None` if the text is not YCSB's.
 pub(super) fn read(text: &str, lower: &str) -> Result<Option<Report>, FileErrors> {
@@ -54,7 +39,8 @@ pub(super) fn read(text: &str, lower: &str) -> Result<Option<Report>, FileErrors
             first.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')).filter(|_| cells.len() > 1)
         {
             metric(&mut report, &mut fastest, name, &cells[1..], number)
-        } else if raw.is_some() && cells.len() > 1 && (raw.as_deref() == Some(first) || operation(first).is_some()) {
+        } else if raw.is_some() && cells.len() > 1 && (raw.as_deref() == Some(first) || ycsb_operation(first).is_some())
+        {
             let name = raw.as_deref().filter(|name| name.eq_ignore_ascii_case(first)).unwrap_or(first);
             match cells[1..] {
                 [_, value] => {
@@ -74,7 +60,7 @@ pub(super) fn read(text: &str, lower: &str) -> Result<Option<Report>, FileErrors
     report
         .operations
         .retain(|(name, cells)| !name.ends_with("CLEANUP") && cells.samples.len() + cells.quantiles.len() > 0);
-    report.operations.iter_mut().for_each(|(name, cells)| cells.kind = operation(name));
+    report.operations.iter_mut().for_each(|(name, cells)| cells.kind = ycsb_operation(name));
     // Only that mode prints a variance. Old releases had no other, and printed milliseconds.
     let percentiles = report.operations.iter().flat_map(|(_, cells)| &cells.quantiles).filter(|row| row.fraction < 1.0);
     let are_whole = percentiles.into_iter().all(|row| row.value.0.is_multiple_of(BUCKET.0));

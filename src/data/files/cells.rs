@@ -3,12 +3,12 @@
 use std::borrow::Cow;
 
 /// A cell that no spreadsheet takes for a formula: a text that looks like one has an apostrophe before it.
-pub(crate) fn guarded(cell: String) -> String {
+pub fn guarded(cell: String) -> String {
     if is_formula(&cell) { format!("'{cell}") } else { cell }
 }
 
 /// The text that a cell was made of.
-pub(crate) fn unguarded(cell: &str) -> &str {
+pub fn unguarded(cell: &str) -> &str {
     cell.strip_prefix('\'').filter(|text| is_formula(text)).unwrap_or(cell)
 }
 
@@ -20,13 +20,13 @@ fn is_formula(cell: &str) -> bool {
 }
 
 /// A key in a trace. One that reading a cell would change is written as a JSON string.
-pub(crate) fn key_cell(key: &str) -> String {
+pub fn key_cell(key: &str) -> String {
     let is_plain = !key.is_empty() && key.trim() == key && !key.contains(char::is_control) && quoted_key(key).is_none();
     if is_plain { key.into() } else { serde_json::Value::from(key).to_string() }
 }
 
 /// The key that a cell of a trace stands for.
-pub(super) fn key_of(cell: &str) -> Cow<'_, str> {
+pub fn key_of(cell: &str) -> Cow<'_, str> {
     let cell = unguarded(cell);
     quoted_key(cell).map_or(cell.into(), Cow::Owned)
 }

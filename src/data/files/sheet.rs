@@ -4,11 +4,11 @@
 use super::FileErrors;
 use super::heading::{Heading, is_unit};
 use super::table::{Row, Separator, Table};
+use crate::input_error::InputError;
 use crate::kernel::time::Span;
 use crate::measure::wording::counted;
-use crate::scenario::input_error::InputError;
-use crate::scenario::quantity::{Context, DecimalMark, Dimension, Numeral, Refusal, Unit, ascii};
-use crate::scenario::text::excerpt;
+use crate::quantity::{Context, DecimalMark, Dimension, Numeral, Refusal, Unit, ascii};
+use crate::text::excerpt;
 
 /// The header is among so many first rows.
 const SEARCHED_ROWS: usize = 256;
@@ -34,7 +34,7 @@ const SUMMARIES: [&str; 13] = [
 ];
 
 /// A table whose header and data have been found.
-pub(super) struct Sheet<'a> {
+pub struct Sheet<'a> {
     /// One for each column; empty without a header.
     pub headings: Vec<Heading>,
     /// The line of the header, or else of the first data.
@@ -49,7 +49,7 @@ pub(super) struct Sheet<'a> {
 
 /// A column of quantities.
 #[derive(Clone, Copy)]
-pub(super) struct Column {
+pub struct Column {
     pub number: usize,
     pub dimension: Dimension,
     pub context: Context,
@@ -331,7 +331,7 @@ impl<'a> Layout<'a> {
     }
 }
 
-pub(super) fn no_rows() -> FileErrors {
+pub fn no_rows() -> FileErrors {
     FileErrors::of_file("the file has no rows of data")
 }
 
@@ -344,16 +344,16 @@ fn filled(row: &Row<'_>) -> usize {
     row.cells.iter().filter(|cell| !is_missing(cell)).count()
 }
 
-pub(super) fn is_missing(cell: &str) -> bool {
+pub fn is_missing(cell: &str) -> bool {
     MISSING.iter().any(|word| word.eq_ignore_ascii_case(cell))
 }
 
-pub(super) fn is_summary(label: &str) -> bool {
+pub fn is_summary(label: &str) -> bool {
     SUMMARIES.iter().any(|word| word.eq_ignore_ascii_case(label.trim_end_matches(':')))
 }
 
 /// Whether a cell is meant as a number. One with a misspelled unit is, or its row would be skipped as a title.
-pub(super) fn is_numeric(cell: &str) -> bool {
+pub fn is_numeric(cell: &str) -> bool {
     let is_short = |rest: &str| rest.len() <= 4 && !rest.contains(|c: char| c.is_ascii_digit());
     let cell = ascii(cell);
     Numeral::split(&cell).is_some_and(|(_, rest)| {

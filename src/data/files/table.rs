@@ -5,17 +5,17 @@
 
 use std::borrow::Cow;
 
-use crate::scenario::input_error::InputError;
-use crate::scenario::text::check_line_count;
+use crate::input_error::InputError;
+use crate::text::check_line_count;
 
 /// The most lines of a table.
-pub(super) const MAX_LINES: usize = 10_000_000;
+pub const MAX_LINES: usize = 10_000_000;
 /// The most cells of a row.
 const MAX_COLUMNS: usize = 4_096;
 
 /// What stands between cells.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Separator {
+pub enum Separator {
     Character(char),
     /// Any number of spaces and tabs.
     Spaces,
@@ -25,7 +25,7 @@ pub(super) enum Separator {
 
 /// The lines of a table with one way to split them.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Table<'a> {
+pub struct Table<'a> {
     text: &'a str,
     first_line: u32,
     pub separator: Separator,
@@ -33,7 +33,7 @@ pub(super) struct Table<'a> {
 
 /// A line that is not blank.
 #[derive(Clone, Debug)]
-pub(super) struct Row<'a> {
+pub struct Row<'a> {
     /// From 1.
     pub line: u32,
     /// Without quotes and surrounding spaces.

@@ -7,12 +7,12 @@ use super::samples::likely_columns;
 use super::sheet::{Column, Sheet, is_missing, is_numeric, no_rows};
 use super::table::Row;
 use super::{FileErrors, Parsed};
+use crate::decimal::Decimal;
+use crate::input_error::InputError;
 use crate::kernel::time::Span;
-use crate::scenario::decimal::Decimal;
-use crate::scenario::errors::nearest_or_all;
-use crate::scenario::input_error::InputError;
-use crate::scenario::quantity::{DecimalMark, Dimension, Unit};
-use crate::scenario::text::{excerpt, printable};
+use crate::quantity::{DecimalMark, Dimension, Unit};
+use crate::suggestions::nearest_or_all;
+use crate::text::{excerpt, printable};
 
 /// The most regions of a table. A scenario uses some of them.
 const MAX_REGIONS: usize = 1_024;
@@ -23,7 +23,7 @@ const TARGETS: [&str; 5] = ["to", "destination", "dst", "dest", "target"];
 
 /// What was measured between regions.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub(in crate::scenario) struct RoundTrips {
+pub struct RoundTrips {
     first_line: u32,
     regions: Regions,
     /// By the numbers of both regions; `None` where there is no entry.
@@ -45,10 +45,10 @@ struct Entry {
 struct Regions(BTreeMap<String, usize>);
 
 /// The delays between the regions of a scenario.
-pub(in crate::scenario) struct Ways {
+pub struct Ways {
     /// The numbers of two regions, and half of their round trip.
     pub all: Vec<(u32, u32, Span)>,
-    pub(super) notices: Vec<String>,
+    pub notices: Vec<String>,
 }
 
 impl Regions {
@@ -84,7 +84,7 @@ fn is_alike(one: &str, other: &str) -> bool {
 }
 
 impl RoundTrips {
-    pub(super) fn read(text: &str) -> Result<Parsed<RoundTrips>, FileErrors> {
+    pub fn read(text: &str) -> Result<Parsed<RoundTrips>, FileErrors> {
         let mut sheet = Sheet::of_numbers(text, 2)?;
         if sheet.headings.is_empty() {
             return Err(FileErrors::of_line(sheet.line, "the first row must name the regions"));

@@ -9,17 +9,18 @@ use super::heading::Heading;
 use super::sheet::{Column, Sheet, is_missing, no_rows};
 use super::table::{MAX_LINES, Row};
 use super::{FileErrors, Parsed, seconds};
+use crate::decimal::Decimal;
+use crate::input_error::InputError;
 use crate::kernel::time::Span;
-use crate::scenario::decimal::Decimal;
-use crate::scenario::errors::nearest_or_all;
-use crate::scenario::input_error::InputError;
-use crate::scenario::quantity::{self, Dimension, Unit, ascii};
-use crate::scenario::text::{excerpt, printable};
+use crate::quantity::{self, Dimension, Unit, ascii};
+use crate::suggestions::nearest_or_all;
+use crate::text::{excerpt, printable};
 use crate::version::VALUE_BYTES_MAX;
 use crate::workload::config::{OperationKind, TraceRow};
 
 /// What a trace says.
 #[derive(Clone, Debug, PartialEq, Default)]
+#[non_exhaustive]
 pub struct Trace {
     /// Its operations. Runs share them.
     pub rows: Arc<Vec<TraceRow>>,
@@ -28,9 +29,9 @@ pub struct Trace {
     /// How many clients the rows number; `None` without a column `client`.
     pub clients: Option<u32>,
     /// Whether the times seem to be truncated to seconds.
-    pub(super) is_in_whole_seconds: bool,
+    pub is_in_whole_seconds: bool,
     /// The rows spread over their seconds, once a group has asked for that.
-    pub(super) spread_rows: Option<Arc<Vec<TraceRow>>>,
+    pub spread_rows: Option<Arc<Vec<TraceRow>>>,
 }
 
 /// The names of each column. The others count only where the first is absent, and only the first three columns are required.
@@ -104,7 +105,7 @@ struct Reader {
 }
 
 impl Trace {
-    pub(super) fn read(text: &str) -> Result<Parsed<Trace>, FileErrors> {
+    pub fn read(text: &str) -> Result<Parsed<Trace>, FileErrors> {
         let mut sheet = sheet(text)?;
         let mut reader = Reader::new(&mut sheet)?;
         // A key may begin with `#`. A time, an operation and a size cannot.

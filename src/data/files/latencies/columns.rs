@@ -2,26 +2,26 @@
 
 use std::collections::BTreeMap;
 
-use super::label::level;
 use super::meaning::{Content, Meaning, is_among};
-use super::{Label, Resolution, kind, word, ycsb};
+use super::series::Resolution;
+use super::words::{kind, level, word, ycsb_name_in_heading};
+use crate::files::fractions::{FRACTIONS, fraction, named};
+use crate::files::heading::Heading;
+use crate::files::samples::likely_columns;
+use crate::files::sheet::{Column, Sheet, is_missing, is_numeric, is_summary};
+use crate::files::table::Row;
+use crate::files::{FileErrors, Parsed};
+use crate::input_error::InputError;
 use crate::kernel::sort;
 use crate::kernel::time::Span;
 use crate::measure::wording::{counted, list};
-use crate::scenario::files::heading::Heading;
-use crate::scenario::files::quantiles::{FRACTIONS, fraction, named};
-use crate::scenario::files::samples::likely_columns;
-use crate::scenario::files::sheet::{Column, Sheet, is_missing, is_numeric, is_summary};
-use crate::scenario::files::table::Row;
-use crate::scenario::files::{FileErrors, Parsed};
-use crate::scenario::input_error::InputError;
-use crate::scenario::quantity::{self, Context, Dimension};
-use crate::scenario::text::excerpt;
+use crate::quantity::{self, Context, Dimension};
+use crate::text::excerpt;
 use crate::workload::OpKind;
 
 /// The cells of one series.
 #[derive(Default)]
-pub(super) struct SeriesCells {
+pub struct SeriesCells {
     pub kind: Option<OpKind>,
     pub client: Option<String>,
     pub level: Option<String>,
@@ -32,7 +32,7 @@ pub(super) struct SeriesCells {
 }
 
 #[derive(Clone, Copy)]
-pub(super) struct QuantileRow {
+pub struct QuantileRow {
     pub fraction: f64,
     pub value: Span,
     pub line: u32,
@@ -58,11 +58,15 @@ struct Columns {
     values: Vec<(Column, Meaning)>,
 }
 
-/// The series of a table; `None` if the text has no column of latencies.
-pub(super) fn read(text: &str, label: &Label) -> Result<Option<Parsed<Vec<SeriesCells>>>, FileErrors> {
+/// The series of a table; `None` if the text has no column of latencies. The file's label gives `wanted` and `unit`.
+pub fn read(
+    text: &str,
+    wanted: Option<OpKind>,
+    unit: Option<Span>,
+) -> Result<Option<Parsed<Vec<SeriesCells>>>, FileErrors> {
     const SKIPPED_MAX: usize = 8;
     let Some(mut sheet) = sheet(text) else { return Ok(None) };
-    let Some(columns) = Columns::of(&mut sheet, label)? else { return Ok(None) };
+    let Some(columns) = Columns::of(&mut sheet, wanted, unit)? else { return Ok(None) };
     let (mut all, mut errors, mut skipped) = (AllCells::new(), FileErrors::default(), BTreeMap::new());
     for row in sheet.rows() {
         if let Some(label) = columns.reason_to_skip(&row, &sheet.headings) {
@@ -79,7 +83,7 @@ pub(super) fn read(text: &str, label: &Label) -> Result<Option<Parsed<Vec<Series
         .iter()
         .map(|(label, (line, count))| format!("skipped: {} with {label}, from line {line} on", counted(count, "row")));
     let mut notices: Vec<String> = skipped.chain(columns.account(&sheet.headings)).chain(sheet.notices).collect();
-    if columns.time.is_some() || sheet.headings.iter().any(|own| ycsb::name_in_heading(&own.text).is_some()) {
+    if columns.time.is_some() || sheet.headings.iter().any(|own| ycsb_name_in_heading(&own.text).is_some()) {
         all.values_mut().for_each(medians);
         notices.push(
             "each percentile is the median of its rows; over the whole time it is higher if it has spikes".into(),
@@ -122,14 +126,14 @@ fn cell<'a>(row: &'a Row<'_>, column: Option<usize>) -> Option<&'a str> {
 }
 
 impl Columns {
-    fn of(sheet: &mut Sheet<'_>, label: &Label) -> Result<Option<Columns>, FileErrors> {
+    fn of(sheet: &mut Sheet<'_>, wanted: Option<OpKind>, unit: Option<Span>) -> Result<Option<Columns>, FileErrors> {
         let Some(first) = sheet.rows().find(|row| row.cells.iter().any(|cell| is_numeric(cell))) else {
             return Ok(None);
         };
         let mut columns = Columns::labels(sheet, &first);
         let mut chosen = columns.latencies(&sheet.headings, &first).map_err(|error| error.on_line(sheet.line))?;
         // Beside a column that names the label's operation, one that names none is of something else, such as scans.
-        if label.kind.is_some() && chosen.iter().any(|(_, own)| own.kind == label.kind) {
+        if wanted.is_some() && chosen.iter().any(|(_, own)| own.kind == wanted) {
             chosen.retain(|(_, own)| own.kind.is_some());
         }
         if chosen.is_empty() {
@@ -146,7 +150,7 @@ impl Columns {
         let mark = sheet.mark(&chosen.iter().map(|(number, _)| *number).chain(columns.quantile).collect::<Vec<_>>());
         for (number, meaning) in chosen {
             let mut column = sheet.column(number, Dimension::Time, mark)?;
-            let of_label = label.unit.and_then(|unit| quantity::number(&unit.0.to_string(), Context::default()).ok());
+            let of_label = unit.and_then(|unit| quantity::number(&unit.0.to_string(), Context::default()).ok());
             column.context.unit = column.context.unit.or(of_label);
             sheet.inherit_unit(&mut column);
             columns.values.push((column, meaning));
@@ -286,7 +290,7 @@ impl Columns {
                 (Content::Percentile(fraction), _) => fraction,
                 (_, Some(quantile)) => {
                     let at = fraction(row.cell(quantile), Context { unit: None, ..column.context }, self.is_percent);
-                    at.map_err(|error| error.field("quantile"))?.0
+                    at.map_err(|error| error.field("quantile"))?
                 }
                 (_, None) => {
                     cells.samples.push(Span(value));

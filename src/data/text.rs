@@ -33,7 +33,7 @@ const WINDOWS_1252: [char; 32] = [
 
 /// The text of a file.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Text {
+pub struct Text {
     /// With its line ends and a UTF-8 byte-order mark, since stored hashes cover those; [`plain`] removes them.
     pub text: String,
     /// Set if the encoding is a guess.
@@ -44,7 +44,7 @@ pub(crate) struct Text {
 ///
 /// Only regular files are opened, because a named pipe without a writer would block forever. The pipes that a shell makes
 /// for `<(…)` are below `/dev`.
-pub(crate) fn read_file(path: &Path, limit: usize) -> Result<Vec<u8>, InputError> {
+pub fn read_file(path: &Path, limit: usize) -> Result<Vec<u8>, InputError> {
     let meta = std::fs::metadata(path)?;
     if meta.is_dir() {
         return Err(InputError::new("is a directory"));
@@ -63,7 +63,7 @@ pub(crate) fn read_file(path: &Path, limit: usize) -> Result<Vec<u8>, InputError
 }
 
 /// The bytes of a stream. Reading stops as soon as the stream or one of its lines is too long.
-pub(crate) fn read_stream(mut reader: impl Read, limit: usize) -> Result<Vec<u8>, InputError> {
+pub fn read_stream(mut reader: impl Read, limit: usize) -> Result<Vec<u8>, InputError> {
     const CHUNK: u64 = 1 << 20;
     let (mut bytes, mut line_bytes) = (Vec::new(), 0);
     loop {
@@ -87,7 +87,7 @@ fn too_large(limit: usize) -> InputError {
 }
 
 /// Unpacks and decodes a file of at most `limit` bytes.
-pub(crate) fn decode(mut bytes: Vec<u8>, limit: usize) -> Result<Text, InputError> {
+pub fn decode(mut bytes: Vec<u8>, limit: usize) -> Result<Text, InputError> {
     if bytes.len() > limit {
         return Err(too_large(limit));
     }
@@ -147,13 +147,13 @@ fn windows_1252(bytes: &[u8], first_wrong: usize) -> Result<Text, InputError> {
 
 /// The text as [`str::lines`] needs it: without lone CRs, and without byte-order marks, which joined files have in
 /// the middle too.
-pub(crate) fn plain(text: &str) -> Cow<'_, str> {
+pub fn plain(text: &str) -> Cow<'_, str> {
     let text = with_line_feeds(text.trim_start_matches('\u{feff}'));
     if text.contains("\n\u{feff}") { text.replace("\n\u{feff}", "\n").into() } else { text }
 }
 
 /// The text with LF for each CR that ends a line alone. Every byte keeps its place.
-pub(crate) fn with_line_feeds(text: &str) -> Cow<'_, str> {
+pub fn with_line_feeds(text: &str) -> Cow<'_, str> {
     if text.split('\r').skip(1).all(|after| after.starts_with('\n')) {
         return text.into();
     }
@@ -161,7 +161,7 @@ pub(crate) fn with_line_feeds(text: &str) -> Cow<'_, str> {
 }
 
 /// Refuses a text of more than `limit` lines.
-pub(crate) fn check_line_count(text: &str, limit: usize) -> Result<(), InputError> {
+pub fn check_line_count(text: &str, limit: usize) -> Result<(), InputError> {
     if text.len() > limit && text.lines().nth(limit).is_some() {
         return Err(InputError::over_limit(limit, "lines"));
     }
@@ -169,7 +169,7 @@ pub(crate) fn check_line_count(text: &str, limit: usize) -> Result<(), InputErro
 }
 
 /// The text with escapes such as `\u{1b}` for its control characters, which a terminal would obey.
-pub(crate) fn printable(text: &str) -> Cow<'_, str> {
+pub fn printable(text: &str) -> Cow<'_, str> {
     if !text.contains(char::is_control) {
         return text.into();
     }
@@ -178,7 +178,7 @@ pub(crate) fn printable(text: &str) -> Cow<'_, str> {
 }
 
 /// The beginning of a user's text in quotes, for a message.
-pub(crate) fn excerpt(text: &str) -> String {
+pub fn excerpt(text: &str) -> String {
     const LENGTH: usize = 60;
     match text.char_indices().nth(LENGTH) {
         Some((end, _)) => format!("{:?}…", &text[..end]),

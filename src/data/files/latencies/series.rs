@@ -1,9 +1,29 @@
 //! Measured quantiles, and how exact they are.
 
-use super::Setup;
 use crate::kernel::math::{ln, sqrt};
 use crate::kernel::time::Span;
 use crate::workload::OpKind;
+
+/// The levels and the load of a measurement, where they are not the scenario's.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Setup {
+    /// In lower case.
+    pub level: Option<String>,
+    /// That of writes, if it differs.
+    pub write_level: Option<String>,
+    /// Of all clients together.
+    pub rate: Option<String>,
+}
+
+impl Setup {
+    pub fn at(level: &str) -> Setup {
+        Setup { level: Some(level.into()), ..Setup::default() }
+    }
+
+    pub fn level_of(&self, kind: OpKind) -> Option<&str> {
+        self.write_level.as_deref().filter(|_| kind != OpKind::Get).or(self.level.as_deref())
+    }
+}
 
 /// The ratio of the edges of a bucket of Cassandra's histograms.
 const BUCKET: f64 = 1.2;
@@ -30,7 +50,7 @@ pub enum Resolution {
 
 impl Resolution {
     /// Buckets if all values are edges of Cassandra's, which begin at a nanosecond or a microsecond. ScyllaDB prints others.
-    pub(super) fn of_nodetool(points: &[(f64, Span)]) -> Resolution {
+    pub fn of_nodetool(points: &[(f64, Span)]) -> Resolution {
         let edges =
             || std::iter::successors(Some(1.0), |last: &f64| Some((last * BUCKET).round().max(last + 1.0))).take(170);
         // Hundredths of a microsecond are printed.

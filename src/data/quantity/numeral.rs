@@ -1,13 +1,13 @@
 //! Numbers as people and programs write them: with a decimal point or comma, groups of thousands, and an exponent.
 
-use crate::scenario::decimal::Decimal;
+use crate::decimal::Decimal;
 
 /// Significant digits that are kept of a fraction. Times the nanoseconds of a day, they still fit 128 bits.
 const DIGITS_KEPT: u128 = 10u128.pow(23);
 
 /// The decimal mark of the numbers around one. It decides what `1,500` and `1.500` mean.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) enum DecimalMark {
+pub enum DecimalMark {
     /// Nothing is known: `1.500` is 1.5, and `1,500` is ambiguous.
     #[default]
     Unknown,
@@ -41,7 +41,7 @@ enum Shape {
 
 /// A number as it is written.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Numeral<'a> {
+pub struct Numeral<'a> {
     pub is_negative: bool,
     mantissa: &'a str,
     exponent: Option<i32>,

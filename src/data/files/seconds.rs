@@ -11,13 +11,13 @@ fn by_second(rows: &[TraceRow]) -> impl Iterator<Item = &[TraceRow]> {
 }
 
 /// Whether all times are whole seconds, and most rows share theirs with another row.
-pub(super) fn are_truncated(rows: &[TraceRow]) -> bool {
+pub fn are_truncated(rows: &[TraceRow]) -> bool {
     let alone = || by_second(rows).filter(|rows| rows.len() == 1).count();
     rows.iter().all(|row| row.at.0.is_multiple_of(SECOND_NS)) && 2 * alone() < rows.len()
 }
 
 /// The rows of each second at equal distances within it, in their order.
-pub(super) fn spread(rows: &[TraceRow]) -> Vec<TraceRow> {
+pub fn spread(rows: &[TraceRow]) -> Vec<TraceRow> {
     let mut spread = Vec::with_capacity(rows.len());
     for second in by_second(rows) {
         let (start, count) = (second[0].at.0 / SECOND_NS * SECOND_NS, second.len() as u64);

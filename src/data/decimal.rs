@@ -51,29 +51,29 @@ impl Decimal {
         if product % divisor == 0 { Ok(product / divisor) } else { Err(Inexact::Fraction) }
     }
 
-    pub(crate) const fn whole(digits: u128) -> Decimal {
+    pub const fn whole(digits: u128) -> Decimal {
         Decimal { digits, scale: 0 }
     }
 
     /// The number times 10^`power`. Here and below, what exceeds 128 bits saturates, and is too large for every use.
-    pub(crate) fn shifted(self, power: i32) -> Decimal {
+    pub fn shifted(self, power: i32) -> Decimal {
         let scale = if self.digits == 0 { 0 } else { i64::from(self.scale) - i64::from(power) };
         let digits = self.digits.saturating_mul(10u128.saturating_pow((-scale).max(0) as u32));
         Decimal { digits, scale: scale.max(0) as u32 }
     }
 
-    pub(crate) fn product(self, other: Decimal) -> Decimal {
+    pub fn product(self, other: Decimal) -> Decimal {
         let exact = self.digits.checked_mul(other.digits);
         exact.map_or(Decimal::whole(u128::MAX), |digits| Decimal { digits, scale: self.scale + other.scale })
     }
 
-    pub(crate) fn sum(self, other: Decimal) -> Decimal {
+    pub fn sum(self, other: Decimal) -> Decimal {
         let scale = self.scale.max(other.scale);
         let [one, other] = [self, other].map(|number| number.shifted(scale as i32).digits);
         one.checked_add(other).map_or(Decimal::whole(u128::MAX), |digits| Decimal { digits, scale })
     }
 
-    pub(crate) fn floor(self) -> u128 {
+    pub fn floor(self) -> u128 {
         10u128.checked_pow(self.scale).map_or(0, |divisor| self.digits / divisor)
     }
 

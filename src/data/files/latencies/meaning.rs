@@ -1,9 +1,9 @@
 //! What the heading of a column says about the latencies in it.
 
-use super::{kind, ycsb};
-use crate::scenario::files::heading::{Heading, is_unit};
-use crate::scenario::files::quantiles::named;
-use crate::scenario::quantity::{Dimension, Unit};
+use super::words::{kind, ycsb_name_in_heading, ycsb_operation};
+use crate::files::fractions::named;
+use crate::files::heading::{Heading, is_unit};
+use crate::quantity::{Dimension, Unit};
 use crate::workload::OpKind;
 
 /// Words for what is no latency, and for what says too little about them.
@@ -43,7 +43,7 @@ impl Meaning {
             None if has(SUMMARIES) => Content::Summary,
             None => Content::Values,
         };
-        if let Some(kind) = ycsb::name_in_heading(&heading.text).map(ycsb::operation) {
+        if let Some(kind) = ycsb_name_in_heading(&heading.text).map(ycsb_operation) {
             return Meaning { content: if kind.is_some() { content } else { Content::Other }, kind };
         }
         // Without a percentile, `reads` are counted.

@@ -3,14 +3,12 @@
 use std::collections::BTreeMap;
 
 use super::heading::Heading;
-#[cfg(test)]
-pub(crate) use super::histogram_log::from_base64;
 use super::sheet::{Column, Sheet, is_missing, is_numeric, no_rows};
 use super::table::Row;
 use super::{FileErrors, Parsed, histogram_log};
-use crate::scenario::input_error::InputError;
-use crate::scenario::quantity::{Context, Dimension, Refusal, Unit};
-use crate::scenario::text::excerpt;
+use crate::input_error::InputError;
+use crate::quantity::{Context, Dimension, Refusal, Unit};
+use crate::text::excerpt;
 
 /// Names of columns that say when a sample was taken, or number the rows.
 const POSITIONS: [&str; 13] =
@@ -21,10 +19,10 @@ const WEIGHTS: [&str; 9] =
 
 /// Samples in nanoseconds or bytes.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(in crate::scenario) struct Values {
-    pub(super) amounts: Vec<u64>,
+pub struct Values {
+    pub amounts: Vec<u64>,
     /// How often each amount counts; empty if all count once.
-    pub(super) repeats: Vec<u32>,
+    pub repeats: Vec<u32>,
 }
 
 impl Values {
@@ -41,18 +39,18 @@ impl Values {
 
 /// The samples of a file.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(in crate::scenario) struct Samples {
+pub struct Samples {
     /// By the tag of a log or the name of a column; that is empty where there is neither.
-    pub(super) tagged: BTreeMap<String, Values>,
+    pub tagged: BTreeMap<String, Values>,
     /// Whether the file does not state its unit.
-    pub(super) is_log: bool,
+    pub is_log: bool,
     /// Whether the log looks like one of YCSB, which records microseconds.
-    pub(super) is_of_ycsb: bool,
+    pub is_of_ycsb: bool,
 }
 
 impl Samples {
     /// Reads a log or a table.
-    pub(super) fn read(text: &str, dimension: Dimension) -> Result<Parsed<Samples>, FileErrors> {
+    pub fn read(text: &str, dimension: Dimension) -> Result<Parsed<Samples>, FileErrors> {
         if histogram_log::is_log(text) {
             return Ok(Parsed { value: histogram_log::read(text)?, notices: Vec::new() });
         }
@@ -88,7 +86,7 @@ impl Samples {
     }
 
     /// A notice if the values of a log are too small to be durations in nanoseconds.
-    pub(super) fn doubt_unit(&self, values: &Values) -> Option<String> {
+    pub fn doubt_unit(&self, values: &Values) -> Option<String> {
         let median = self.is_log.then(|| values.expanded()).and_then(|all| all.get(all.len() / 2).copied())?;
         let (unit, factor) = match median {
             _ if self.is_of_ycsb => ("microseconds, as YCSB records them", 1_000),
@@ -171,7 +169,7 @@ fn value_columns(sheet: &mut Sheet<'_>, first: &Row<'_>, dimension: Dimension) -
 }
 
 /// The columns that look most like measurements, by their names and units.
-pub(super) fn likely_columns(headings: &[Heading], first: &Row<'_>, dimension: Dimension) -> Vec<usize> {
+pub fn likely_columns(headings: &[Heading], first: &Row<'_>, dimension: Dimension) -> Vec<usize> {
     let rank = |(heading, at): (&Heading, usize)| {
         let cell = first.cell(at);
         let in_cell = dimension.read(cell, Context::default());

@@ -1,15 +1,15 @@
 //! One thing that is wrong with a file, an option or a request, in the parts that its message is made of.
 //!
 //! Whoever finds it gives the reason, and each caller adds the part of the place that it knows. The errors of a scenario's
-//! own text are collected in [`errors`](super::errors).
+//! own text are collected in `scenario::errors` of the crate `dynamo-sim`.
 
 use std::fmt;
 
-use super::errors::nearest_or_all;
+use super::suggestions::nearest_or_all;
 
 /// Reads as `file:line: field: reason (got …, allowed …); hint`, without the parts that it lacks.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct InputError(Box<Parts>);
+pub struct InputError(Box<Parts>);
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Parts {

@@ -11,7 +11,7 @@ use super::export::header;
 use super::{Call, Effect, Failure, FieldError, History, Object, OperationRecord, Problems, is_remark};
 use crate::check::linear::Operation;
 use crate::check::linear::models::{MultiValueCall, RegisterCall, TextCall};
-use crate::scenario::input_error::InputError;
+use crate::input_error::InputError;
 
 /// The value of `format` in the first line of a file.
 pub const FORMAT: &str = "dynamo-sim history";

@@ -3,8 +3,6 @@
 //!
 //! `docs/reference/histories.md` describes the formats and what each says of operations that failed.
 
-#![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
-
 pub(crate) mod edn;
 mod edn_export;
 pub(crate) mod etcd;
@@ -13,21 +11,15 @@ pub(crate) mod jepsen;
 mod jepsen_log;
 pub(crate) mod jsonl;
 pub mod judge;
-pub mod log;
 pub(crate) mod pairs;
 pub mod show;
-pub(crate) mod with_faults;
 
-#[doc(inline)]
-pub use crate::check::linear;
 use crate::check::linear::Operation;
 use crate::check::linear::models::{MultiValueCall, RegisterCall, TextCall};
-#[doc(hidden)]
-pub use crate::released::history::*;
-use crate::scenario::text::{check_line_count, plain, printable};
+use crate::text::{check_line_count, plain, printable};
 
 /// The largest history that is read, in bytes and in lines.
-pub(crate) const MAX_BYTES: usize = 1 << 30;
+pub const MAX_BYTES: usize = 1 << 30;
 const MAX_LINES: usize = 1 << 23;
 
 /// The format of a history file.

@@ -9,7 +9,7 @@ use super::{Call, History};
 use crate::check::linear::HistoryVerdict;
 use crate::check::linear::models::{MultiValueCall, RegisterCall, TextCall};
 use crate::measure::wording::counted;
-use crate::scenario::text::printable;
+use crate::text::printable;
 
 /// Up to this number of keys, each key is listed even if it is linearizable.
 const KEYS_SHOWN: usize = 20;

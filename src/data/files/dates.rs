@@ -2,8 +2,8 @@
 
 use chrono::{FixedOffset, NaiveDate, NaiveTime};
 
-use crate::scenario::input_error::InputError;
-use crate::scenario::text::excerpt;
+use crate::input_error::InputError;
+use crate::text::excerpt;
 
 const DATES: [&str; 7] = ["%Y-%m-%d", "%Y/%m/%d", "%d.%m.%Y", "%d/%b/%Y", "%d-%b-%Y", "%d %B %Y", "%B %d, %Y"];
 const TIMES: [&str; 4] = ["%I:%M:%S%.f %p", "%I:%M %p", "%H:%M:%S%.f", "%H:%M"];

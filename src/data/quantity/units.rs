@@ -1,11 +1,11 @@
 //! The names of units of time and size.
 
-use crate::scenario::decimal::Decimal;
+use crate::decimal::Decimal;
 
 const SECOND: u128 = 1_000_000_000;
 
 /// Nanoseconds of each unit of time, with its names. The first is the one that files are written with.
-pub(crate) const TIME_UNITS: [(u128, &[&str]); 7] = [
+pub const TIME_UNITS: [(u128, &[&str]); 7] = [
     (1, &["ns", "nsec", "nsecs", "nanos", "nanosecond", "nanoseconds"]),
     (1_000, &["us", "usec", "usecs", "micros", "microsecond", "microseconds"]),
     (1_000_000, &["ms", "msec", "msecs", "millis", "millisec", "millisecond", "milliseconds"]),
@@ -21,7 +21,7 @@ const PREFIXES: [(&str, &str, &str); 5] =
 
 /// What a word says as a unit.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Unit {
+pub enum Unit {
     /// So many nanoseconds or bytes.
     Known(Decimal),
     /// It may stand for either of these units.
@@ -31,7 +31,7 @@ pub(crate) enum Unit {
 
 /// What a small `b` means, as in `Mb`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum SmallB {
+pub enum SmallB {
     /// In a size, people write it for bytes although the standard says bits.
     Ambiguous,
     /// In a throughput it is bits, if the prefix is a capital and so shows that case was meant.
@@ -41,7 +41,7 @@ pub(crate) enum SmallB {
 }
 
 /// A unit of time, in any letter case.
-pub(crate) fn of_time(word: &str) -> Unit {
+pub fn of_time(word: &str) -> Unit {
     let word = word.strip_suffix('.').unwrap_or(word);
     if word.eq_ignore_ascii_case("m") {
         return Unit::Ambiguous(["ms".into(), "min".into()]);
@@ -51,7 +51,7 @@ pub(crate) fn of_time(word: &str) -> Unit {
 }
 
 /// A unit of size. `KB` is 1 000 bytes.
-pub(crate) fn of_size(word: &str, small_b: SmallB) -> Unit {
+pub fn of_size(word: &str, small_b: SmallB) -> Unit {
     let lower = word.to_ascii_lowercase();
     let prefixed = PREFIXES.iter().zip(1..).find_map(|((symbol, decimal, binary), power)| {
         let (of_ten, of_two) = (1000u128.pow(power), 1 << (10 * power));

@@ -13,8 +13,8 @@ use flate2::read::ZlibDecoder;
 
 use super::FileErrors;
 use super::samples::{Samples, Values};
+use crate::input_error::InputError;
 use crate::kernel::time::Span;
-use crate::scenario::input_error::InputError;
 
 /// A histogram of more values is represented by so many.
 const REPRESENTED: u64 = 1 << 16;
@@ -32,7 +32,7 @@ const COMPRESSED: [u64; 3] = [0x1c84_9309, 0x1c84_9302, 0x1c84_9304];
 const WORD_SIZE_BITS: u64 = 0xf0;
 
 /// Whether a text is a log rather than a table. In Base64, all cookies begin alike.
-pub(super) fn is_log(text: &str) -> bool {
+pub fn is_log(text: &str) -> bool {
     let first_lines = text.lines().filter(|line| !line.trim().is_empty() && !is_comment(line)).take(2);
     first_lines.into_iter().any(|line| {
         let encoded = fields(line).next_back().unwrap_or("");
@@ -41,7 +41,7 @@ pub(super) fn is_log(text: &str) -> bool {
 }
 
 /// The histograms of a log, those of one tag together.
-pub(super) fn read(text: &str) -> Result<Samples, FileErrors> {
+pub fn read(text: &str) -> Result<Samples, FileErrors> {
     let mut log = Log::default();
     for (number, line) in (1..).zip(text.lines()) {
         if !line.trim().is_empty() && !is_comment(line) && !is_legend(line) {
@@ -57,10 +57,10 @@ pub(super) fn read(text: &str) -> Result<Samples, FileErrors> {
 }
 
 /// The buckets of a histogram that have values: the middle of each, and its count.
-pub(crate) type BucketCounts = Vec<(u64, u64)>;
+pub type BucketCounts = Vec<(u64, u64)>;
 
 /// The whole histogram of each tag; `None` if the log is damaged.
-pub(crate) fn tagged_cells(text: &str) -> Option<Vec<(&str, BucketCounts)>> {
+pub fn tagged_cells(text: &str) -> Option<Vec<(&str, BucketCounts)>> {
     let mut log = Log::default();
     text.lines().filter(|line| !is_comment(line) && !is_legend(line)).try_for_each(|line| log.add(line)).ok()?;
     Some(log.histograms.into_iter().map(|(tag, histogram)| (tag, histogram.counts.into_iter().collect())).collect())
@@ -265,7 +265,7 @@ fn unpacked(bytes: Vec<u8>) -> Result<Vec<u8>, InputError> {
 
 /// Decodes Base64, in which logs have their histograms. A text that is cut off gives its whole bytes, so that the
 /// reader of the histogram can say what is wrong.
-pub(crate) fn from_base64(text: &str) -> Option<Vec<u8>> {
+pub fn from_base64(text: &str) -> Option<Vec<u8>> {
     const LENIENT: GeneralPurpose = GeneralPurpose::new(&STANDARD, NO_PAD.with_decode_allow_trailing_bits(true));
     let digits = match text.trim_end_matches('=').as_bytes() {
         // A lone digit after the last group of four holds no whole byte.

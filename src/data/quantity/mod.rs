@@ -3,24 +3,22 @@
 //! Every spelling with one meaning is read. One with two meanings is refused with both, and a message never suggests
 //! another quantity. Arithmetic is decimal, so nothing is rounded on the way.
 
-mod axis;
 mod numeral;
 mod units;
 
 use std::borrow::Cow;
 
-pub use axis::AxisUnit;
-pub(crate) use numeral::{DecimalMark, Numeral};
-pub(crate) use units::{SmallB, TIME_UNITS, Unit, of_size, of_time};
+pub use numeral::{DecimalMark, Numeral};
+pub use units::{SmallB, TIME_UNITS, Unit, of_size, of_time};
 
 use super::decimal::Decimal;
 use super::input_error::InputError;
 use super::text::excerpt;
 
-pub(super) const DURATION: &str = "a decimal and a unit ns us ms s min h d, like \"5ms\"";
-pub(super) const RATE: &str = "a decimal, / and a unit us ms s min h d, like \"2000/s\"";
-pub(super) const SIZE: &str = "a decimal and a unit B kB MB GB TB KiB MiB GiB TiB, like \"4kB\"";
-pub(super) const THROUGHPUT: &str = "a size per second, like \"10MB/s\" or \"1Gbit/s\"";
+pub const DURATION: &str = "a decimal and a unit ns us ms s min h d, like \"5ms\"";
+pub const RATE: &str = "a decimal, / and a unit us ms s min h d, like \"2000/s\"";
+pub const SIZE: &str = "a decimal and a unit B kB MB GB TB KiB MiB GiB TiB, like \"4kB\"";
+pub const THROUGHPUT: &str = "a size per second, like \"10MB/s\" or \"1Gbit/s\"";
 
 /// What rates may say that they count.
 const EVENTS: [&str; 11] =
@@ -28,7 +26,7 @@ const EVENTS: [&str; 11] =
 
 /// Why a text is not a quantity.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Refusal {
+pub enum Refusal {
     /// It has these two readings.
     Ambiguous([String; 2]),
     /// It is a bare number.
@@ -54,7 +52,7 @@ impl Refusal {
 
 /// What the surroundings of a text say about it.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Context {
+pub struct Context {
     pub mark: DecimalMark,
     /// Nanoseconds or bytes that a bare number counts.
     pub unit: Option<Decimal>,
@@ -64,7 +62,7 @@ pub(crate) struct Context {
 
 /// What is measured.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Dimension {
+pub enum Dimension {
     Time,
     Size,
 }
@@ -89,7 +87,7 @@ impl Dimension {
 }
 
 /// The trimmed text with plain characters in place of typographic and full-width ones.
-pub(crate) fn ascii(text: &str) -> Cow<'_, str> {
+pub fn ascii(text: &str) -> Cow<'_, str> {
     let text = text.trim();
     if text.is_ascii() {
         return text.into();
@@ -118,7 +116,7 @@ fn leading(text: &str, context: Context) -> Result<(Decimal, &str), Refusal> {
 }
 
 /// A number without a unit, or a percentage.
-pub(crate) fn number(text: &str, context: Context) -> Result<Decimal, Refusal> {
+pub fn number(text: &str, context: Context) -> Result<Decimal, Refusal> {
     match leading(&ascii(text), context)? {
         (number, "") => Ok(number),
         (number, "%") => Ok(number.shifted(-2)),
@@ -207,7 +205,7 @@ fn followed_by(rest: &str) -> impl Fn(Refusal) -> Refusal {
 }
 
 /// So many events in so many nanoseconds.
-pub(crate) fn rate(text: &str) -> Result<(Decimal, u128), Refusal> {
+pub fn rate(text: &str) -> Result<(Decimal, u128), Refusal> {
     let text = ascii(text);
     let lower = text.to_ascii_lowercase();
     let abbreviated = ["rps", "qps", "tps", "iops", "hz"].iter().find_map(|unit| lower.strip_suffix(unit));
@@ -223,7 +221,7 @@ pub(crate) fn rate(text: &str) -> Result<(Decimal, u128), Refusal> {
 }
 
 /// So many bytes in so many nanoseconds.
-pub(crate) fn throughput(text: &str) -> Result<(Decimal, u128), Refusal> {
+pub fn throughput(text: &str) -> Result<(Decimal, u128), Refusal> {
     let text = ascii(text);
     // `mbps` is megabits in every letter case; only `MBps` is megabytes, and `MBPS` could be either.
     let spelled_out = [("bps", "bit/s"), ("Bps", "B/s")]

@@ -1,9 +1,9 @@
 //! The name of a column and its unit: `latency_ms`, `Latency (ms)`, `latencyMs`, `latency in milliseconds`.
 
-use crate::scenario::decimal::Decimal;
-use crate::scenario::input_error::InputError;
-use crate::scenario::quantity::{Dimension, SmallB, Unit, ascii, of_size, of_time};
-use crate::scenario::text::excerpt;
+use crate::decimal::Decimal;
+use crate::input_error::InputError;
+use crate::quantity::{Dimension, SmallB, Unit, ascii, of_size, of_time};
+use crate::text::excerpt;
 
 /// Longer cells are prose, not the names of columns.
 const LONGEST: usize = 200;
@@ -14,7 +14,7 @@ const SIZES: [&str; 3] = ["value", "size", "length"];
 
 /// What a cell of a header says.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(super) struct Heading {
+pub struct Heading {
     /// As it is written.
     pub text: String,
     /// Its words without the unit, in lower case and joined by `_`.
@@ -99,7 +99,7 @@ impl Heading {
 }
 
 /// Whether a word is, or may be, a unit of time, size or share.
-pub(super) fn is_unit(word: &str) -> bool {
+pub fn is_unit(word: &str) -> bool {
     word.len() < 16 && (word == "%" || of_time(word) != Unit::Unknown || of_size(word, SmallB::Bytes) != Unit::Unknown)
 }
 

@@ -1,0 +1,36 @@
+//! The fractions of quantiles, as tables and reports spell them.
+
+use crate::decimal::Decimal;
+use crate::input_error::InputError;
+use crate::quantity::{self, Context, Refusal};
+
+/// Names of the column of fractions.
+pub const FRACTIONS: [&str; 9] =
+    ["quantile", "percentile", "fraction", "percent", "pct", "probability", "cdf", "q", "p"];
+
+/// `0.99`, `99%`, `p99` or `max`.
+pub fn fraction(cell: &str, context: Context, in_percent: bool) -> Result<f64, InputError> {
+    let number = named(cell).map_or_else(
+        || {
+            quantity::number(cell, context)
+                .map(|number| if in_percent && !cell.contains('%') { number.shifted(-2) } else { number })
+        },
+        Ok,
+    );
+    let at = number.map(Decimal::to_f64).and_then(|at| if at <= 1.0 { Ok(at) } else { Err(Refusal::NotANumber) });
+    at.map_err(|refusal| refusal.error(cell, "fraction", "0 to 1, or 0% to 100%"))
+}
+
+pub fn named(cell: &str) -> Option<Decimal> {
+    let lower = cell.to_ascii_lowercase();
+    let percent = match lower.as_str() {
+        "min" => "0",
+        "median" => "50",
+        "max" => "100",
+        other => other.strip_prefix('p')?,
+    };
+    let (number, _) = Decimal::split(percent).filter(|(_, rest)| rest.is_empty())?;
+    // `p999` is 99.9 %.
+    let is_all_nines = percent.len() < 10 && percent.starts_with("99") && number.scale == 0 && !percent.contains('.');
+    Some(number.shifted(if is_all_nines { -(percent.len() as i32) } else { -2 }))
+}

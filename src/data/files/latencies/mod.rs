@@ -1,0 +1,6 @@
+//! Measured latencies of whole requests, and the tables that hold them.
+
+pub mod columns;
+mod meaning;
+pub mod series;
+pub mod words;

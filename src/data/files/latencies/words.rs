@@ -1,0 +1,46 @@
+//! The words of load generators for operations and levels.
+
+use crate::workload::OpKind;
+
+/// A word that may be a level, as scenarios spell it. Whether it is one, the scenario says.
+pub fn level(word: &str) -> Option<String> {
+    let is_word = word.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_');
+    (is_word && !word.is_empty()).then(|| {
+        word.to_lowercase().replace("localq", "local_q").replace("localo", "local_o").replace("eachq", "each_q")
+    })
+}
+
+/// The name of an operation in results.
+pub const fn word(kind: OpKind) -> &'static str {
+    match kind {
+        OpKind::Get => "get",
+        OpKind::Put => "put",
+        OpKind::Update => "update",
+        OpKind::Delete => "delete",
+    }
+}
+
+pub fn kind(word: &str) -> Option<OpKind> {
+    match word.to_lowercase().as_str() {
+        "get" | "read" | "select" => Some(OpKind::Get),
+        "put" | "write" | "insert" | "set" => Some(OpKind::Put),
+        "update" => Some(OpKind::Update),
+        "delete" => Some(OpKind::Delete),
+        _ => None,
+    }
+}
+
+/// YCSB's UPDATE is a plain write.
+pub fn ycsb_operation(name: &str) -> Option<OpKind> {
+    match name.to_uppercase().trim_start_matches("INTENDED-") {
+        "UPDATE" => Some(OpKind::Put),
+        "READ-MODIFY-WRITE" => Some(OpKind::Update),
+        name => kind(name),
+    }
+}
+
+/// The name in a heading such as `[READ] 99thPercentileLatency(us)`, of a table with a row for each run.
+pub fn ycsb_name_in_heading(heading: &str) -> Option<&str> {
+    let (name, metric) = heading.strip_prefix('[')?.split_once(']')?;
+    metric.to_ascii_lowercase().contains("percentilelatency").then_some(name)
+}

@@ -1,0 +1,72 @@
+//! Tables and logs: samples, traces, round trips and measured latencies.
+//!
+//! `table` splits the lines of a text, `sheet` finds header and data, and `quantity` reads cells. An error names the line
+//! and the column.
+
+pub mod cells;
+mod dates;
+pub mod fractions;
+pub mod heading;
+pub mod histogram_log;
+pub mod latencies;
+pub mod round_trips;
+pub mod samples;
+pub mod seconds;
+pub mod sheet;
+pub mod table;
+pub mod trace;
+
+use crate::input_error::InputError;
+
+/// How many errors are shown one by one.
+pub const SHOWN_AT_MOST: usize = 20;
+
+/// What a file says, and what was guessed or skipped in reading it.
+#[derive(Debug)]
+pub struct Parsed<T> {
+    pub value: T,
+    pub notices: Vec<String>,
+}
+
+/// What is wrong with a file: the first errors, and how many more there are.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct FileErrors {
+    pub errors: Vec<InputError>,
+    pub more: usize,
+}
+
+impl FileErrors {
+    pub fn of_file(reason: impl Into<String>) -> FileErrors {
+        InputError::new(reason).into()
+    }
+
+    pub fn of_line(line: u32, reason: impl Into<String>) -> FileErrors {
+        InputError::new(reason).on_line(line).into()
+    }
+
+    pub fn add(&mut self, line: u32, error: InputError) {
+        if self.errors.len() == SHOWN_AT_MOST {
+            self.more += 1;
+        } else {
+            self.errors.push(error.on_line(line));
+        }
+    }
+
+    /// What was read, unless anything is wrong.
+    pub fn or<T>(self, read: T) -> Result<T, FileErrors> {
+        if self.errors.is_empty() { Ok(read) } else { Err(self) }
+    }
+
+    /// A line for each error, which begins with the name of the file.
+    pub fn text(self, file: &str) -> String {
+        let more = (self.more > 0).then(|| InputError::new(format!("and {} more", self.more)));
+        let lines = self.errors.into_iter().chain(more).map(|error| error.in_file(file).to_string());
+        lines.collect::<Vec<_>>().join("\n")
+    }
+}
+
+impl From<InputError> for FileErrors {
+    fn from(error: InputError) -> FileErrors {
+        FileErrors { errors: vec![error], more: 0 }
+    }
+}

@@ -1,0 +1,17 @@
+//! Bytes to values and back: text, quantities, tables, histories and packed numbers. Nothing here knows scenarios.
+//!
+//! This is a crate of its own so that the work for each row of a file is optimised, while the code above it is built fast.
+//! Only what the crate `dynamo-sim` exports of it is a stable API.
+
+#![allow(missing_docs, reason = "an item whose name says it has no comment")]
+
+pub mod decimal;
+pub mod files;
+pub mod history;
+pub mod input_error;
+pub mod packed;
+pub mod quantity;
+pub mod suggestions;
+pub mod text;
+
+use dynamo_sim_core::{check, kernel, measure, version, workload};

@@ -1,0 +1,40 @@
+//! The known name that a misspelled one may stand for.
+
+const LONGEST_NAME: usize = 200;
+
+/// The known name nearest to `name`, if it is near enough to be meant.
+pub fn nearest<'a>(name: &str, known: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
+    nearest_of(name, &mut known.into_iter())
+}
+
+fn nearest_of<'a>(name: &str, known: &mut dyn Iterator<Item = &'a str>) -> Option<&'a str> {
+    // To compare megabytes takes minutes, and no known name is as long.
+    if name.len() > LONGEST_NAME {
+        return None;
+    }
+    let lower = name.to_lowercase();
+    let mut best: Option<(usize, &str)> = None;
+    for candidate in known {
+        let distance = strsim::damerau_levenshtein(&lower, &candidate.to_lowercase());
+        let near_enough = distance <= (candidate.chars().count().max(name.chars().count()) / 3).max(1);
+        if near_enough && best.is_none_or(|(least, _)| distance < least) {
+            best = Some((distance, candidate));
+        }
+    }
+    best.map(|(_, candidate)| candidate)
+}
+
+/// `; did you mean X?` when a known name is near, otherwise the list of what is known.
+pub fn suggestion<'a>(name: &str, known: impl IntoIterator<Item = &'a str>) -> String {
+    format!("; {}", nearest_or_all(name, &mut known.into_iter()))
+}
+
+pub fn nearest_or_all(name: &str, known: &mut dyn Iterator<Item = &str>) -> String {
+    let all: Vec<&str> = known.collect();
+    match (nearest(name, all.iter().copied()), all.len()) {
+        (Some(near), _) => format!("did you mean `{near}`?"),
+        (None, 0) => "none are known".to_string(),
+        (None, 1..=24) => format!("known: {}", all.join(", ")),
+        (None, many) => format!("known: {} … {} ({many})", all[..3].join(", "), all[many - 1]),
+    }
+}

@@ -268,6 +268,7 @@ fn plain_work(group: &mut ClientGroup) {
         scrambled: false,
         fan_out: None,
         spread_trace: None,
+        trace_rate: None,
         ..group.clone()
     };
 }

@@ -27,7 +27,10 @@ const NOT_DRAWN: &[(&str, &[&str])] = &[
     ),
     ("`check` chooses it", &["seed"]),
     ("it needs a user's policy", &["clients.levels"]),
-    ("it reads a file", &["clients.arrival.trace", "clients.spread_trace", "network.round_trips"]),
+    (
+        "it reads a file",
+        &["clients.arrival.trace", "clients.spread_trace", "clients.trace_rate", "network.round_trips"],
+    ),
     (
         "it stands for fields that are drawn; CI checks the profile with each store",
         &[

@@ -50,6 +50,34 @@ fn cache_traces_are_read_with_or_without_a_header() {
 }
 
 #[test]
+fn small_timestamps_are_seconds_and_operations_may_be_letters() {
+    let longer = TRACE.replace("1s", "9s");
+    let text = "timestamp,op,key\n0,W,a\n2,R,a\n3.5,r,b\n";
+    assert_eq!(run_of(&longer, text), run_of(&longer, "at,op,key\n0s,put,a\n2s,get,a\n3500ms,get,b\n"));
+    let is_guessed = |text| with_data(&longer, text).unwrap().notices.concat().contains("read in seconds");
+    assert!(is_guessed(text) && !is_guessed("timestamp,op,key\n0,W,a\n2ms,R,a\n"));
+}
+
+#[test]
+fn errors_name_the_columns_of_the_file_and_a_missing_unit_once() {
+    let error = with_data(TRACE, "time,op,key\n1,get,a\n2,get,a\n").unwrap_err();
+    assert!(error.contains("data:2: time: \"1\" has no unit") && !error.contains("data:3"), "{error}");
+    let error = with_data(TRACE, "at,cmd,item\n1ms,x,a\n2ms,get,\n").unwrap_err();
+    assert!(error.contains("data:2: cmd: unknown") && error.contains("data:3: item: is empty"), "{error}");
+}
+
+#[test]
+fn a_trace_without_times_takes_the_rate_of_its_group() {
+    let at_rate = TRACE.replace(r#""arrival""#, r#""trace_rate": "10/s", "arrival""#);
+    let text = "key,op,size,op_count,key_size\n11,SET,82,1,40\n11,GET,82,2,40\n";
+    let timed = "at_ms,op,key,size\n0,put,11,82\n100,get,11,82\n200,get,11,82\n";
+    assert_eq!(run_of(&at_rate, text), run_of(TRACE, timed));
+    assert_eq!(run_of(&at_rate, timed.replace("00,", ",")), run_of(TRACE, timed));
+    assert!(with_data(TRACE, text).unwrap_err().contains("`trace_rate`"));
+    assert!(with_data(&at_rate.replace("10/s", "0/s"), text).is_err());
+}
+
+#[test]
 fn a_region_is_a_whole_word_of_one_label() {
     let regions = |names: &str| ROUND_TRIPS.replace(r#""london", "tokyo", "sydney""#, names);
     let rows = "North (Oslo) no-1,1,20,180\nNorth (Alta) no-10,20,1,200\nSouth (Lima) pe-1,184,200,1\n";

@@ -11,10 +11,11 @@ pub mod histogram_log;
 pub mod latencies;
 pub mod round_trips;
 pub mod samples;
-pub mod seconds;
+mod seconds;
 pub mod sheet;
 pub mod table;
 pub mod trace;
+pub mod trace_variants;
 
 use crate::input_error::InputError;
 

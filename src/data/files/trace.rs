@@ -8,11 +8,12 @@ use super::dates::{self, DateOrder};
 use super::heading::Heading;
 use super::sheet::{Column, Sheet, is_missing, no_rows};
 use super::table::{MAX_LINES, Row};
+use super::trace_variants::Variant;
 use super::{FileErrors, Parsed, seconds};
 use crate::decimal::Decimal;
 use crate::input_error::InputError;
 use crate::kernel::time::Span;
-use crate::quantity::{self, Dimension, Unit, ascii};
+use crate::quantity::{self, DecimalMark, Dimension, Refusal, Unit, ascii};
 use crate::suggestions::nearest_or_all;
 use crate::text::{excerpt, printable};
 use crate::version::VALUE_BYTES_MAX;
@@ -30,11 +31,13 @@ pub struct Trace {
     pub clients: Option<u32>,
     /// Whether the times seem to be truncated to seconds.
     pub is_in_whole_seconds: bool,
-    /// The rows spread over their seconds, once a group has asked for that.
-    pub spread_rows: Option<Arc<Vec<TraceRow>>>,
+    /// Without a column of times, all rows are at zero.
+    pub has_times: bool,
+    /// The rows as groups have asked for them.
+    pub(super) variants: Vec<(Variant, Arc<Vec<TraceRow>>)>,
 }
 
-/// The names of each column. The others count only where the first is absent, and only the first three columns are required.
+/// The names of each column. The others count only where the first is absent, and only `op` and `key` are required.
 const COLUMNS: [&[&str]; 6] = [
     &[
         "at",
@@ -60,11 +63,14 @@ const COLUMNS: [&[&str]; 6] = [
 /// The column of times in CacheLib's traces, which counts seconds.
 const OP_TIME: &str = "op_time";
 
+/// The names under which small bare numbers are seconds, as in the cache traces of Twitter.
+const TIMESTAMPS: [&str; 3] = ["timestamp", "time_stamp", "ts"];
+
 /// The columns of Twitter's cache traces, which are published without a header.
 const TWITTER: [&str; 7] = ["at_s", "key", "key_size", "size_bytes", "client", "op", "ttl"];
 
 /// The words for operations; other stores have other words.
-const OPERATIONS: [(&str, OperationKind); 20] = [
+const OPERATIONS: [(&str, OperationKind); 22] = [
     ("get", OperationKind::Get),
     ("put", OperationKind::Put),
     ("update", OperationKind::Update),
@@ -75,6 +81,8 @@ const OPERATIONS: [(&str, OperationKind); 20] = [
     ("set", OperationKind::Put),
     ("insert", OperationKind::Put),
     ("del", OperationKind::Delete),
+    ("r", OperationKind::Get),
+    ("w", OperationKind::Put),
     // The verbs of memcached. The read before a `cas` is a row of its own.
     ("gets", OperationKind::Get),
     ("get_lease", OperationKind::Get),
@@ -93,7 +101,9 @@ const UNIX_TIMES: std::ops::Range<u128> = 1_262_304_000..2_208_988_800;
 
 /// The columns of a trace, and the names that its rows have had so far.
 struct Reader {
-    at: Column,
+    /// The file's name of each column, for errors.
+    names: Vec<String>,
+    at: Option<Column>,
     date_order: DateOrder,
     op: usize,
     key: usize,
@@ -110,7 +120,7 @@ impl Trace {
         let mut reader = Reader::new(&mut sheet)?;
         // A key may begin with `#`. A time, an operation and a size cannot.
         let may_look_like_comment =
-            ![reader.at.number, reader.op].contains(&0) && reader.size.is_none_or(|size| size.number != 0);
+            reader.op != 0 && [reader.at, reader.size].iter().flatten().all(|column| column.number != 0);
         let (mut rows, mut errors, mut marked) = (Vec::<TraceRow>::new(), FileErrors::default(), None);
         for row in sheet.rows_and_comments().filter(|row| may_look_like_comment || !row.is_comment()) {
             let width = sheet.headings.len();
@@ -119,9 +129,10 @@ impl Trace {
                     return Err(InputError::over_limit(MAX_LINES, "operations").on_line(row.line).into());
                 }
                 Ok((read, repeats)) => {
-                    if rows.last().is_some_and(|last| last.at > read.at) {
-                        let error = InputError::new("the rows are not in the order of time").field("at");
-                        errors.add(row.line, error.got(excerpt(row.cell(reader.at.number))).hint("sort them"));
+                    if let Some(at) = reader.at.filter(|_| rows.last().is_some_and(|last| last.at > read.at)) {
+                        let error =
+                            InputError::new("the rows are not in the order of time").field(&reader.names[at.number]);
+                        errors.add(row.line, error.got(excerpt(row.cell(at.number))).hint("sort them"));
                     }
                     marked = marked.or(row.is_comment().then_some(row.line));
                     rows.extend(std::iter::repeat_n(read, repeats));
@@ -141,8 +152,9 @@ impl Trace {
         let mut keys = vec![String::new(); reader.keys.len()];
         reader.keys.into_iter().for_each(|(name, number)| keys[number as usize] = name);
         let clients = reader.client.map(|_| reader.clients.len() as u32);
-        let is_in_whole_seconds = seconds::are_truncated(&rows);
-        let trace = Trace { rows: Arc::new(rows), keys, clients, is_in_whole_seconds, spread_rows: None };
+        let has_times = reader.at.is_some();
+        let is_in_whole_seconds = has_times && seconds::are_truncated(&rows);
+        let trace = Trace { rows: Arc::new(rows), keys, clients, is_in_whole_seconds, has_times, variants: Vec::new() };
         Ok(Parsed { value: trace, notices: sheet.notices })
     }
 }
@@ -189,7 +201,7 @@ fn places(sheet: &mut Sheet<'_>) -> Result<[Option<usize>; COLUMNS.len()], Input
     for (kind, columns) in found.iter().enumerate() {
         let name = COLUMNS[kind][0];
         match columns[..] {
-            [] if kind < 3 => {
+            [] if matches!(name, "op" | "key") => {
                 let hint = nearest_or_all(name, &mut sheet.headings.iter().map(|heading| heading.text.as_str()));
                 let error = InputError::new(format!("no column {name:?}"));
                 return Err(error.hint(printable(&hint.replace("known:", "there are"))));
@@ -213,31 +225,50 @@ fn places(sheet: &mut Sheet<'_>) -> Result<[Option<usize>; COLUMNS.len()], Input
     Ok(places)
 }
 
+/// The column of times. If its heading has no unit, the size of its numbers or its name may give one.
+fn time_column(sheet: &mut Sheet<'_>, number: usize, mark: DecimalMark) -> Result<Column, FileErrors> {
+    let mut at = sheet.column(number, Dimension::Time, mark)?;
+    if at.context.unit.is_some() {
+        return Ok(at);
+    }
+    let bare = |row: &Row<'_>| quantity::number(row.cell(number), at.context).ok();
+    let first = sheet.rows().find_map(|row| bare(&row));
+    // Zero needs no unit, so it does not show whether the others have one.
+    let after_zero = sheet.rows().find(|row| bare(row).is_none_or(|time| time.digits > 0));
+    let without_unit = after_zero.and_then(|row| Some((bare(&row)?, row)));
+    let units = [("seconds", 9), ("milliseconds", 6), ("microseconds", 3), ("nanoseconds", 0)];
+    let is_unix_time =
+        |(_, power): &(&str, i32)| first.is_some_and(|first| UNIX_TIMES.contains(&first.shifted(power - 9).floor()));
+    if let Some((name, power)) = units.into_iter().find(is_unix_time) {
+        at.context.unit = Some(Decimal::whole(1).shifted(power));
+        sheet.notices.push(format!("the times have no unit and are read as Unix times in {name}"));
+    } else if first.is_some() && sheet.headings[number].name == OP_TIME {
+        at.context.unit = Some(Decimal::whole(1).shifted(9));
+        sheet.notices.push("the times have no unit and are read in seconds, as CacheLib logs them".into());
+    } else if let Some((time, row)) = without_unit {
+        let Heading { name, unit, .. } = &sheet.headings[number];
+        if !TIMESTAMPS.contains(&name.as_str()) || unit.is_some() || time.floor() >= UNIX_TIMES.start {
+            return Err(at.error(&Refusal::NoUnit, row.cell(number)).field(name).on_line(row.line).into());
+        }
+        at.context.unit = Some(Decimal::whole(1).shifted(9));
+        sheet
+            .notices
+            .push(format!("the times have no unit and are read in seconds; a name such as `{name}_ms` gives another"));
+    }
+    Ok(at)
+}
+
 impl Reader {
     fn new(sheet: &mut Sheet<'_>) -> Result<Reader, FileErrors> {
         let places = places(sheet).map_err(|error| error.on_line(sheet.line))?;
-        let [Some(at), Some(op), Some(key), size, client, op_count] = places else {
-            unreachable!("the first three are required")
+        let [at, Some(op), Some(key), size, client, op_count] = places else {
+            unreachable!("`op` and `key` are required")
         };
         if key != 0 && client != Some(0) {
             sheet.skip_summaries();
         }
-        let mark = sheet.mark(&[at].into_iter().chain(size).collect::<Vec<_>>());
-        let mut at = sheet.column(at, Dimension::Time, mark)?;
-        let first = sheet.rows().find_map(|row| {
-            quantity::number(row.cell(at.number), at.context).ok().filter(|_| at.context.unit.is_none())
-        });
-        let units = [("seconds", 9), ("milliseconds", 6), ("microseconds", 3), ("nanoseconds", 0)];
-        let is_unix_time = |(_, power): &(&str, i32)| {
-            first.is_some_and(|first| UNIX_TIMES.contains(&first.shifted(power - 9).floor()))
-        };
-        if let Some((name, power)) = units.into_iter().find(is_unix_time) {
-            at.context.unit = Some(Decimal::whole(1).shifted(power));
-            sheet.notices.push(format!("the times have no unit and are read as Unix times in {name}"));
-        } else if first.is_some() && sheet.headings[at.number].name == OP_TIME {
-            at.context.unit = Some(Decimal::whole(1).shifted(9));
-            sheet.notices.push("the times have no unit and are read in seconds, as CacheLib logs them".into());
-        }
+        let mark = sheet.mark(&at.into_iter().chain(size).collect::<Vec<_>>());
+        let at = at.map(|at| time_column(sheet, at, mark)).transpose()?;
         let mut size = size.map(|size| sheet.column(size, Dimension::Size, mark)).transpose()?;
         if let Some(size) = size.as_mut().filter(|size| size.context.unit.is_none()) {
             let is_bare = |row: Row<'_>| {
@@ -248,30 +279,45 @@ impl Reader {
             }
             size.context.unit = Some(Decimal::whole(1));
         }
-        let date_order = DateOrder::of(sheet.rows().map(|row| row.cell(at.number).to_string()));
-        Ok(Reader { at, date_order, op, key, size, client, op_count, keys: BTreeMap::new(), clients: BTreeMap::new() })
+        let date_order = DateOrder::of(sheet.rows().map_while(|row| Some(row.cell(at?.number).to_string())));
+        let names = sheet.headings.iter().map(|heading| heading.name.clone()).collect();
+        Ok(Reader {
+            names,
+            at,
+            date_order,
+            op,
+            key,
+            size,
+            client,
+            op_count,
+            keys: BTreeMap::new(),
+            clients: BTreeMap::new(),
+        })
     }
 
     fn time(&self, row: &Row<'_>) -> Result<u64, InputError> {
-        let cell = row.cell(self.at.number);
+        let Some(at) = &self.at else { return Ok(0) };
+        let cell = row.cell(at.number);
         let is_date = |cell: &str| cell.len() >= 8 && !cell.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.');
         let date = is_date(cell).then(|| dates::instant(&ascii(cell), self.date_order)).flatten();
-        date.unwrap_or_else(|| self.at.required(row))
+        date.unwrap_or_else(|| at.required(row)).map_err(|error| error.field(&self.names[at.number]))
     }
 
     /// The operation of a row, and how often it was made.
     fn row(&mut self, row: &Row<'_>) -> Result<(TraceRow, usize), InputError> {
-        let at = Span(self.time(row).map_err(|error| error.field("at"))?);
+        let at = Span(self.time(row)?);
         let word = ascii(row.cell(self.op));
         let Some(operation) = operation(&word) else {
-            let error = InputError::new(format!("unknown operation {}", excerpt(&word))).field("op");
-            return Err(if is_missing(&word) { error } else { error.suggest(&word, OPERATIONS.map(|(word, _)| word)) });
+            let error = InputError::new(format!("unknown operation {}", excerpt(&word))).field(&self.names[self.op]);
+            // Every letter is near to every other.
+            let words = OPERATIONS.iter().map(|(word, _)| *word).filter(|word| word.len() > 1);
+            return Err(if is_missing(&word) { error } else { error.suggest(&word, words) });
         };
-        let size = self.size.map(|size| size.amount(row)).transpose().map_err(|error| error.field("size"))?;
-        let size = size.flatten().map(|size| size.min(VALUE_BYTES_MAX) as u32);
-        for (name, column) in [("key", Some(self.key)), ("client", self.client)] {
-            if column.is_some_and(|column| row.cell(column).is_empty()) {
-                return Err(InputError::new("is empty").field(name));
+        let size = self.size.map(|size| size.amount(row).map_err(|error| error.field(&self.names[size.number])));
+        let size = size.transpose()?.flatten().map(|size| size.min(VALUE_BYTES_MAX) as u32);
+        for column in [Some(self.key), self.client].into_iter().flatten() {
+            if row.cell(column).is_empty() {
+                return Err(InputError::new("is empty").field(&self.names[column]));
             }
         }
         let count = |cell: &str| {

@@ -95,7 +95,7 @@ impl Builder<'_> {
             from::Arrival::Trace(trace) => {
                 let recorded = &self.files.traces[&trace.file];
                 let keys = recorded.keys.iter().map(|key| self.keys.id(key).unwrap_or(KeyId(0)));
-                to::Arrival::Trace(TimedTrace::new(recorded, group.spread_trace).replayed(trace, keys.collect()))
+                to::Arrival::Trace(TimedTrace::new(recorded, group).replayed(trace, keys.collect()))
             }
         }
     }

@@ -14,12 +14,13 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 pub(crate) use dynamo_sim_data::files::{FileErrors, Parsed, cells, histogram_log, samples};
-use dynamo_sim_data::files::{fractions, heading, round_trips, seconds, sheet, table, trace};
+use dynamo_sim_data::files::{fractions, heading, round_trips, sheet, table, trace, trace_variants};
 pub(super) use replay::TimedTrace;
 use round_trips::RoundTrips;
 use trace::Trace;
 
 use super::errors::Errors;
+use super::input_error::InputError;
 use super::json::{MAX_BYTES, Node};
 use super::name_table::NameTable;
 use super::policies::Policies;
@@ -79,10 +80,17 @@ impl Files {
         }
         for group in &mut spec.clients {
             let Arrival::Trace(TraceArrival { file, .. }) = &group.arrival else { continue };
-            reader.once(&format!("clients.{}.arrival.trace", group.name), file, &mut self.traces, Trace::read);
+            let path = format!("clients.{}.arrival.trace", group.name);
+            reader.once(&path, file, &mut self.traces, Trace::read);
             let Some(trace) = self.traces.get_mut(file) else { continue };
+            if !trace.has_times && group.trace_rate.is_none() {
+                let error = InputError::new("no column \"at\"")
+                    .hint("give that name to the column of times, or give the group a `trace_rate` such as \"1000/s\"");
+                reader.complain(&path, file, error.into());
+                continue;
+            }
             let says_count = paths::get(tree, &format!("clients.{}.count", group.name)).is_some();
-            let findings = TimedTrace::prepare(trace, group.spread_trace).fit(group, says_count, spec.duration);
+            let findings = TimedTrace::prepare(trace, group).fit(group, says_count, spec.duration);
             findings.notices.into_iter().for_each(|notice| reader.cx.notice(notice));
             findings.wrong.into_iter().for_each(|(path, reason)| reader.cx.error_in(tree, &path, reason));
         }

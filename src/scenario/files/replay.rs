@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use super::seconds;
 use super::trace::Trace;
+use super::trace_variants::{Times, Variant};
 use crate::kernel::ids::KeyId;
 use crate::kernel::time::{SimTime, Span};
 use crate::scenario::rules::{MAX_OPERATIONS, SESSIONS};
@@ -26,31 +26,32 @@ struct Outside {
     late: usize,
 }
 
-/// A trace with the times that a group gives its rows: as recorded, or spread over their seconds.
+/// A trace with the times that a group gives its rows: as recorded, spread over their seconds, or at a rate.
 pub(in crate::scenario) struct TimedTrace {
     rows: Arc<Vec<TraceRow>>,
     clients: Option<u32>,
     is_spread: bool,
 }
 
+fn variant(trace: &Trace, group: &ClientGroup) -> Variant {
+    let times = match group.trace_rate {
+        Some(rate) => Times::Rate(rate.per_second()),
+        None if group.spread_trace.unwrap_or(trace.is_in_whole_seconds) => Times::Spread,
+        None => Times::Recorded,
+    };
+    Variant { times }
+}
+
 impl TimedTrace {
-    /// `spread` is the group's field `spread_trace`.
-    pub fn new(trace: &Trace, spread: Option<bool>) -> TimedTrace {
-        let is_spread = spread.unwrap_or(trace.is_in_whole_seconds);
-        let rows = match is_spread {
-            true => trace.spread_rows.clone().unwrap_or_else(|| Arc::new(seconds::spread(&trace.rows))),
-            false => trace.rows.clone(),
-        };
-        TimedTrace { rows, clients: trace.clients, is_spread }
+    pub fn new(trace: &Trace, group: &ClientGroup) -> TimedTrace {
+        let variant = variant(trace, group);
+        TimedTrace { rows: trace.rows_of(variant), clients: trace.clients, is_spread: variant.times == Times::Spread }
     }
 
-    /// Keeps the spread rows if a group needs them, so that its runs share them.
-    pub(super) fn prepare(trace: &mut Trace, spread: Option<bool>) -> TimedTrace {
-        let timed = TimedTrace::new(trace, spread);
-        if timed.is_spread {
-            trace.spread_rows = Some(timed.rows.clone());
-        }
-        timed
+    /// Also keeps the group's rows in the trace, so that its runs share them.
+    pub(super) fn prepare(trace: &mut Trace, group: &ClientGroup) -> TimedTrace {
+        trace.keep(variant(trace, group));
+        TimedTrace::new(trace, group)
     }
 
     /// The trace as a group replays it.

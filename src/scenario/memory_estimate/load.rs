@@ -166,8 +166,7 @@ impl<'a> Pace<'a> {
     /// How many rows of its trace a group replays, and the share of writes in the trace.
     fn replayed(&self, group: &ClientGroup, how: &TraceArrival, stop: Span) -> Option<(f64, f64)> {
         let once = TraceArrival { period: None, ..how.clone() };
-        let trace =
-            TimedTrace::new(self.files.traces.get(&how.file)?, group.spread_trace).replayed(&once, Arc::default());
+        let trace = TimedTrace::new(self.files.traces.get(&how.file)?, group).replayed(&once, Arc::default());
         let before = |end: Span| trace.rows.partition_point(|row| trace.time(row, 0).is_none_or(|at| at.0 < end.0));
         let rows = match how.period {
             Some(period) => {

@@ -44,6 +44,8 @@ object! {
         /// Whether the rows of a trace are spread evenly over their second. Default: only if all times are whole seconds
         /// and most rows share theirs.
         spread_trace: Option<bool>,
+        /// The operations of a trace begin evenly at this rate, whatever their times. A trace without times needs it.
+        trace_rate: Option<Rate>,
         /// Which keys the operations use; not with a trace.
         keys: KeyChoice = {"uniform": {"count": 1000}},
         /// Makes `zipf` keys those of YCSB's `zipfian`: a rank among ten billion is hashed onto the keys.

@@ -60,7 +60,8 @@ impl Heading {
     /// Whether a word of its name says that it has measurements of this kind.
     pub fn is_named_for(&self, dimension: Dimension) -> bool {
         let names: &[&str] = if dimension == Dimension::Time { &DURATIONS } else { &SIZES };
-        self.name.split('_').any(|word| names.contains(&word))
+        let is_code = self.name.ends_with("_code") || self.name.ends_with("_status");
+        !is_code && self.name.split('_').any(|word| names.contains(&word))
     }
 
     /// Whether it has a unit, or the name of a measurement.

@@ -155,6 +155,38 @@ fn a_damaged_file_is_refused_with_its_line() {
 }
 
 #[test]
+fn the_last_line_of_each_operation_of_go_ycsb_counts() {
+    let line = |name: &str, count: u32, percentiles: &str| {
+        format!(
+            "{name:6} - Takes(s): 9.0, Count: {count}, OPS: 9.0, Avg(us): 900, Min(us): 500, Max(us): 2400, {percentiles}\n"
+        )
+    };
+    let run = [
+        line("READ", 1_000, "50th(us): 700, 99th(us): 900"),
+        "Run finished, takes 20.1s\n".into(),
+        line("READ", 2_000, "50th(us): 1100, 99th(us): 2100"),
+        line("READ_ERROR", 5, "50th(us): 600, 99th(us): 700"),
+        line("TOTAL", 4_000, "50th(us): 1150, 99th(us): 2150"),
+        line("UPDATE", 2_000, "50th(us): 1200, 99th(us): 2200"),
+    ]
+    .concat();
+    assert_eq!(points(&run), points("quantile,get_ms,put_ms\n0.5,1.1,1.2\n0.99,2.1,2.2\n"));
+    assert!(shown(&run).contains("the errors in line 4"));
+    let error = Measurements::default().with("", &InputFile::from_text("m.txt", &run.repeat(2))).unwrap_err();
+    assert!(error.to_string().starts_with("m.txt:7: a second run"), "{error}");
+    // Within the minimum and the maximum, these buckets span 0.5 to 1 ms and 2 to 2.4 ms.
+    let in_buckets = line("READ", 2_000, "95th(us): 1000, 99th(us): 3000");
+    assert_eq!(points(&in_buckets), points("quantile,get_ms\n0.95,0.75\n0.99,2.2\n"));
+}
+
+#[test]
+fn a_response_code_is_an_outcome_and_no_latency() {
+    let rows = "1700000000000,GET,4,200\n1700000000001,PUT,6,204\n1700000000002,GET,1,503\n".repeat(20);
+    let text = format!("Start Time,Request Type,Latency,Response Code\n{rows}");
+    assert_eq!(labelled_points("unit:ms", &text), points("quantile,get_ms,put_ms\n0.5,4,6\n"));
+}
+
+#[test]
 fn a_cycle_of_latte_counts_only_if_it_is_one_request() {
     let three = field("latte-three-requests.txt");
     let error = Measurements::default().with("", &InputFile::from_text("m.txt", &three)).unwrap_err().to_string();

@@ -125,6 +125,11 @@ fn cell<'a>(row: &'a Row<'_>, column: Option<usize>) -> Option<&'a str> {
     column.map(|column| row.cell(column)).filter(|cell| !cell.is_empty())
 }
 
+/// Whether a cell is a word for success, or such a status of HTTP.
+fn is_success(cell: &str) -> bool {
+    matches!(cell.parse(), Ok(200..300_u16)) || is_among(cell, "ok success successful succeeded true yes")
+}
+
 impl Columns {
     fn of(sheet: &mut Sheet<'_>, wanted: Option<OpKind>, unit: Option<Span>) -> Result<Option<Columns>, FileErrors> {
         let Some(first) = sheet.rows().find(|row| row.cells.iter().any(|cell| is_numeric(cell))) else {
@@ -178,10 +183,13 @@ impl Columns {
             width,
             quantile: called(&FRACTIONS.join(" ")).or((headings.is_empty() && width == 2).then_some(0)),
             op: called("op operation")
-                .or(having("type op_type optype command kind request name", &|cell| kind(cell).is_some())),
+                .or(having("type op_type optype command kind request request_type method name", &|cell| {
+                    kind(cell).is_some()
+                })),
             client: called("client"),
             level: having("level consistency consistency_level cl", &is_level),
-            outcome: called("outcome status result return success ok"),
+            outcome: called("outcome status result return success ok")
+                .or(having("response_code response_status status_code http_status http_code code", &is_success)),
             error: called("error failed"),
             count: called("samples count"),
             time: called("time timestamp date datetime ts t at"),
@@ -263,9 +271,7 @@ impl Columns {
         let is_total = |first: &&str| is_summary(first) && !(self.quantile.is_some() && named(first).is_some());
         // A status of 1 may be a success or a failure.
         let is_flag = || self.outcome.is_some_and(|at| is_among(&headings[at].name, "success ok"));
-        let is_failure = |cell: &&str| {
-            !(is_among(cell, "ok success successful succeeded true yes 200") || *cell == "1" && is_flag())
-        };
+        let is_failure = |cell: &&str| !(is_success(cell) || *cell == "1" && is_flag());
         let is_error = |cell: &&str| !is_missing(cell) && !is_among(cell, "0 false no");
         let reason = Some(row.cell(0)).filter(is_total).or(cell(row, self.op).filter(|op| kind(op).is_none()));
         reason.or(cell(row, self.outcome).filter(is_failure)).or(cell(row, self.error).filter(is_error)).map(excerpt)

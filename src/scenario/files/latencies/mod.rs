@@ -2,6 +2,7 @@
 //!
 //! Each line or column that may have latencies is taken, named in a notice, or an error.
 
+mod go_ycsb;
 mod label;
 mod latte;
 mod report;
@@ -27,7 +28,7 @@ use crate::scenario::text::{excerpt, plain};
 use crate::workload::OpKind;
 
 /// The kinds of content that [`read`] recognises.
-pub const FORMATS: &str = "the output of nodetool proxyhistograms, cassandra-stress, YCSB and latte, an HdrHistogram log, \
+pub const FORMATS: &str = "the output of nodetool proxyhistograms, cassandra-stress, YCSB, go-ycsb and latte, an HdrHistogram log, \
                            a table of samples such as `get_ms`, or of quantiles such as `quantile,get_ms,put_ms`";
 
 /// The quantiles that are taken from samples, and from a table that has more than these.
@@ -40,7 +41,7 @@ const FRACTIONS: [f64; 9] = [0.1, 0.25, 0.5, 0.75, 0.9, 0.95, 0.98, 0.99, 0.999]
 pub fn read(file: &str, text: &str, label: &Label) -> Result<Parsed<Vec<Series>>, FileErrors> {
     let text = &*plain(text);
     let (tables, lower) = (read_histograms(file, text)?, text.to_ascii_lowercase());
-    let reports = [ycsb::read(text, &lower)?, stress::read(text, &lower)?, latte::read(text)?];
+    let reports = [ycsb::read(text, &lower)?, go_ycsb::read(text)?, stress::read(text, &lower)?, latte::read(text)?];
     let reports: Vec<Report> = reports.into_iter().flatten().filter(|report| !report.operations.is_empty()).collect();
     let mut found = Found { file, label, series: Vec::new(), notes: Vec::new() };
     let (is_log, is_printed) = (histogram_log::is_log(text), !tables.is_empty() || !reports.is_empty());

@@ -17,7 +17,7 @@ const RAW: &str = " latency raw data:";
 const UNUSED: [&str; 8] = ["average", "latencyvariance", "return=", "below is", "runtime", "count", "time(", ">"];
 
 /// The width of the buckets of `measurementtype=histogram`.
-const BUCKET: Span = Span(1_000_000);
+pub(super) const BUCKET: Span = Span(1_000_000);
 
 /// `None` if the text is not YCSB's.
 pub(super) fn read(text: &str, lower: &str) -> Result<Option<Report>, FileErrors> {
@@ -74,7 +74,7 @@ pub(super) fn read(text: &str, lower: &str) -> Result<Option<Report>, FileErrors
 }
 
 /// Moves each percentile to the middle of that part of its bucket which lies between the fastest and the slowest request.
-fn centre_in_buckets(cells: &mut SeriesCells, fastest: Option<Span>) {
+pub(super) fn centre_in_buckets(cells: &mut SeriesCells, fastest: Option<Span>) {
     let slowest = cells.quantiles.iter().find(|row| row.fraction == 1.0).map(|row| row.value);
     for row in cells.quantiles.iter_mut().filter(|row| row.fraction < 1.0) {
         let (low, high) = (row.value, row.value + BUCKET);

@@ -1,0 +1,75 @@
+//! The output of go-ycsb: `READ   - Takes(s): 20.0, Count: 20000, …, 99th(us): 2500`.
+//!
+//! It prints such lines during a run too. Each covers the run so far, so the last line of an operation counts.
+
+use super::Resolution;
+use super::columns::{QuantileRow, SeriesCells};
+use super::report::{Report, latency, lines};
+use super::words::ycsb_operation;
+use super::ycsb::{BUCKET, centre_in_buckets};
+use crate::kernel::time::Span;
+use crate::scenario::files::FileErrors;
+use crate::scenario::files::fractions::named;
+use crate::scenario::input_error::InputError;
+use crate::scenario::text::excerpt;
+
+const SIGN: &str = "- Takes(s):";
+
+/// `None` if the text is not go-ycsb's.
+pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
+    if !text.contains(SIGN) {
+        return Ok(None);
+    }
+    let second_run = |line| InputError::new("a second run").hint("give each run a file of its own").on_line(line);
+    let (mut report, mut is_finished) = (Report::default(), false);
+    for (number, line) in lines(text) {
+        if line.contains("Run finished") && std::mem::replace(&mut is_finished, true) {
+            return Err(second_run(number).into());
+        }
+        let Some((before, fields)) = line.split_once(SIGN) else { continue };
+        let name = before.split_whitespace().next_back().unwrap_or("");
+        if name.ends_with("_ERROR") {
+            report.errors.push(number);
+            continue;
+        }
+        let cells = summary(fields, number).map_err(|error| error.on_line(number))?;
+        let known = report.operation(name)?;
+        if cells.count < known.count {
+            return Err(second_run(number).into());
+        }
+        *known = SeriesCells { kind: ycsb_operation(&name.replace('_', "-")), ..cells };
+        report.load = Some(number);
+    }
+    if report.operations.iter().any(|(_, cells)| cells.resolution == Resolution::Step(BUCKET)) {
+        report.notes.push("its percentiles are the upper edges of buckets of 1 ms, whose middles are taken".into());
+    }
+    Ok(Some(report))
+}
+
+/// The latencies of one line, from the value of `Takes(s)` on.
+fn summary(fields: &str, line: u32) -> Result<SeriesCells, InputError> {
+    let mut cells = SeriesCells { resolution: Resolution::Step(Span::from_us(1)), ..SeriesCells::default() };
+    let mut fastest = None;
+    for field in fields.split(',').skip(1).map(str::trim) {
+        let unknown = || InputError::new("not a field of go-ycsb").got(excerpt(field));
+        let (name, value) = field.split_once(':').ok_or_else(unknown)?;
+        match name {
+            "OPS" | "Avg(us)" => {}
+            "Count" => cells.count = Some(value.trim().parse().map_err(|_| unknown())?),
+            "Min(us)" => fastest = Some(latency(value, 1e3)?),
+            _ => {
+                let percent = if name == "Max(us)" { Some("100") } else { name.strip_suffix("th(us)") };
+                let fraction = percent.and_then(|percent| named(&format!("p{percent}"))).map(|at| at.to_f64());
+                let fraction = fraction.filter(|at| *at <= 1.0).ok_or_else(unknown)?;
+                cells.quantiles.push(QuantileRow { fraction, value: latency(value, 1e3)?, line });
+            }
+        }
+    }
+    // Old releases count in buckets, print their upper edges, and have no median.
+    let is_edge = |row: &QuantileRow| row.fraction > 0.5 && row.value.0 > 0 && row.value.0.is_multiple_of(BUCKET.0);
+    if cells.quantiles.iter().filter(|row| row.fraction < 1.0).all(is_edge) {
+        cells.quantiles.iter_mut().filter(|row| row.fraction < 1.0).for_each(|row| row.value.0 -= BUCKET.0);
+        centre_in_buckets(&mut cells, fastest);
+    }
+    Ok(cells)
+}

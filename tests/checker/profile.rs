@@ -29,7 +29,13 @@ const NOT_DRAWN: &[(&str, &[&str])] = &[
     ("it needs a user's policy", &["clients.levels"]),
     (
         "it reads a file",
-        &["clients.arrival.trace", "clients.spread_trace", "clients.trace_rate", "network.round_trips"],
+        &[
+            "clients.arrival.trace",
+            "clients.spread_trace",
+            "clients.trace_rate",
+            "clients.trace_clients",
+            "network.round_trips",
+        ],
     ),
     (
         "it stands for fields that are drawn; CI checks the profile with each store",

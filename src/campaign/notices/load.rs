@@ -1,5 +1,7 @@
 //! What can be told of a run before and after it: overload, and what its numbers hide.
 
+use dynamo_sim_data::files::trace::count_within;
+
 use super::kind::{NoticeKind, NoticeKinds};
 use super::phases::{Phase, phases};
 use crate::cluster::config::{RunConfig, WindowSpan};
@@ -45,6 +47,7 @@ pub(crate) fn after(config: &RunConfig, measured: &Measured, kinds: &mut NoticeK
         Some(("the busiest link".into(), measured.value(&Metric::NetworkUtilization, scope).number()?))
     });
     let stalls = config.groups.iter().zip(0..).filter_map(|(group, id)| hidden_stall(group, GroupId(id), measured));
+    let waits = config.groups.iter().zip(0..).filter_map(|(group, id)| waiting_rows(group, GroupId(id), measured));
     let idle = Vec::from_iter(idle_groups(config, measured).map(|text| kinds.tag(NoticeKind::Untested, text)));
     disk.into_iter()
         .chain(cpu)
@@ -52,6 +55,7 @@ pub(crate) fn after(config: &RunConfig, measured: &Measured, kinds: &mut NoticeK
         .chain(full_coordinators(config, measured))
         .chain(stand_in_load(config, measured))
         .chain(stalls)
+        .chain(waits)
         .chain(idle)
         .chain(Store::gaps_of_run(config, measured).into_iter().map(|text| kinds.tag(NoticeKind::Gap, text)))
         .collect()
@@ -147,6 +151,25 @@ fn hidden_stall(group: &GroupConfig, id: GroupId, measured: &Measured) -> Option
         group.name,
         latency.max() as f64 / 1e6
     ))
+}
+
+/// A client of a trace is one sequential session. If it stands for a whole service, its rows queue even in an idle cluster.
+fn waiting_rows(group: &GroupConfig, id: GroupId, measured: &Measured) -> Option<String> {
+    // A short trace is a script, whose rows may be meant to wait.
+    const ROWS_MIN: usize = 100;
+    const SHARE_MIN: f64 = 0.1;
+    let Arrival::Trace(trace) = &group.arrival else { return None };
+    let median = measured.tally(0, Some(id)).latency(MetricOp::Ops as usize, None, false).quantile(0.5);
+    let waiting = count_within(&trace.rows, Span((median as f64 * trace.speed) as u64));
+    let share = waiting as f64 / trace.rows.len() as f64;
+    (waiting >= ROWS_MIN && share >= SHARE_MIN).then(|| {
+        format!(
+            "rows of clients {} wait for their session, which counts as latency: {} follow the previous row of their client \
+             within the median latency. If a client of the trace is a whole service, set `\"trace_clients\": false`",
+            group.name,
+            whole_percent(share)
+        )
+    })
 }
 
 pub(crate) fn whole_percent(share: f64) -> String {

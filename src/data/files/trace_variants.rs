@@ -11,6 +11,7 @@ use crate::workload::config::TraceRow;
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Variant {
     pub times: Times,
+    pub ignores_clients: bool,
 }
 
 /// When the rows of a trace begin.
@@ -28,11 +29,15 @@ impl Trace {
         if let Some((_, rows)) = self.variants.iter().find(|(known, _)| *known == variant) {
             return rows.clone();
         }
-        match variant.times {
+        let mut rows = match variant.times {
             Times::Recorded => self.rows.clone(),
             Times::Spread => Arc::new(seconds::spread(&self.rows)),
             Times::Rate(rate) => Arc::new(at_rate(&self.rows, rate)),
+        };
+        if variant.ignores_clients {
+            Arc::make_mut(&mut rows).iter_mut().for_each(|row| row.client = None);
         }
+        rows
     }
 
     /// Keeps the rows of a variant, so that runs share them.

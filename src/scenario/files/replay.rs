@@ -39,13 +39,14 @@ fn variant(trace: &Trace, group: &ClientGroup) -> Variant {
         None if group.spread_trace.unwrap_or(trace.is_in_whole_seconds) => Times::Spread,
         None => Times::Recorded,
     };
-    Variant { times }
+    Variant { times, ignores_clients: group.trace_clients == Some(false) }
 }
 
 impl TimedTrace {
     pub fn new(trace: &Trace, group: &ClientGroup) -> TimedTrace {
         let variant = variant(trace, group);
-        TimedTrace { rows: trace.rows_of(variant), clients: trace.clients, is_spread: variant.times == Times::Spread }
+        let clients = trace.clients.filter(|_| !variant.ignores_clients);
+        TimedTrace { rows: trace.rows_of(variant), clients, is_spread: variant.times == Times::Spread }
     }
 
     /// Also keeps the group's rows in the trace, so that its runs share them.

@@ -81,8 +81,11 @@ fn workload(rules: &mut Rules<'_>, group: &ClientGroup) {
     if group.trace_rate.is_some_and(|rate| rate.events <= 0.0) {
         rules.fail(path("trace_rate"), "must be greater than 0 (got 0)".to_string());
     }
-    for (field, is_set) in [("spread_trace", group.spread_trace.is_some()), ("trace_rate", group.trace_rate.is_some())]
-    {
+    for (field, is_set) in [
+        ("spread_trace", group.spread_trace.is_some()),
+        ("trace_rate", group.trace_rate.is_some()),
+        ("trace_clients", group.trace_clients.is_some()),
+    ] {
         if is_set && !matches!(group.arrival, Arrival::Trace(_)) {
             rules.notice(&path(field), "has no effect unless `arrival` is a trace");
         }

@@ -160,6 +160,23 @@ pub fn with_line_feeds(text: &str) -> Cow<'_, str> {
     text.split("\r\n").map(|part| part.replace('\r', "\n")).collect::<Vec<_>>().join("\r\n").into()
 }
 
+/// The text with LF for each CRLF.
+pub fn with_lf(text: &str) -> Cow<'_, str> {
+    if text.contains('\r') { text.replace("\r\n", "\n").into() } else { text.into() }
+}
+
+/// [`str::contains`] for a whole file. The method would be compiled into its caller, which may not be optimised.
+#[inline(never)]
+pub fn contains(text: &str, part: &str) -> bool {
+    text.contains(part)
+}
+
+/// [`str::to_ascii_lowercase`] for a whole file, for the same reason as [`contains`].
+#[inline(never)]
+pub fn ascii_lowercase(text: &str) -> String {
+    text.to_ascii_lowercase()
+}
+
 /// Refuses a text of more than `limit` lines.
 pub fn check_line_count(text: &str, limit: usize) -> Result<(), InputError> {
     if text.len() > limit && text.lines().nth(limit).is_some() {

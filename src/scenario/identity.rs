@@ -4,6 +4,8 @@
 
 use xxhash_rust::xxh3::{Xxh3, xxh3_128};
 
+use super::text::with_lf;
+
 /// The hash of a data file's text.
 pub(crate) fn of_data(text: &str) -> u128 {
     xxh3_128(with_lf(text).as_bytes())
@@ -35,10 +37,6 @@ impl Overrides {
         hasher.update(&self.0);
         hasher.digest128()
     }
-}
-
-fn with_lf(text: &str) -> String {
-    text.replace("\r\n", "\n")
 }
 
 /// The length keeps neighbouring texts apart.

@@ -28,6 +28,9 @@ pub struct Values {
 impl Values {
     /// All samples.
     pub fn expanded(&self) -> Vec<u64> {
+        if self.repeats.is_empty() {
+            return self.amounts.clone();
+        }
         let repeats = self.repeats.iter().copied().chain(std::iter::repeat(1));
         self.amounts
             .iter()

@@ -173,7 +173,15 @@ impl<'a> Sheet<'a> {
     /// The decimal mark of the numbers in these columns.
     pub fn mark(&mut self, columns: &[usize]) -> DecimalMark {
         let (mut mark, mut if_point, mut if_comma) = (DecimalMark::Unknown, None, None);
+        // In most files nothing can contradict the first decimal point, which saves a pass over their rows.
+        let is_plain = !self.body.may_have_commas_or_groups();
+        if is_plain && !self.body.has_points() {
+            return mark;
+        }
         for row in self.rows() {
+            if is_plain && mark == DecimalMark::Point {
+                break;
+            }
             for cell in columns.iter().map(|column| row.cell(*column)).filter(|cell| cell.contains(['.', ','])) {
                 let plain = ascii(cell);
                 let Some((numeral, _)) = Numeral::split(&plain).filter(|(_, rest)| rest.is_empty() || is_unit(rest))
@@ -227,12 +235,34 @@ impl Column {
     /// Whole nanoseconds or bytes, rounded down; `None` if the value is missing.
     pub fn amount(&self, row: &Row<'_>) -> Result<Option<u64>, InputError> {
         let cell = row.cell(self.number);
+        if cell.is_empty() {
+            return Ok(None);
+        }
+        if let Some(amount) = self.plain_amount(cell) {
+            return Ok(Some(amount));
+        }
         match self.dimension.read(cell, self.context).map(|amount| u64::try_from(amount.floor())) {
             Ok(Ok(amount)) if amount <= Span::MAX.0 => Ok(Some(amount)),
             Ok(_) => Err(InputError::new("too large").got(excerpt(cell))),
             Err(_) if is_missing(cell) => Ok(None),
             Err(refusal) => Err(self.error(&refusal, cell)),
         }
+    }
+
+    /// The amount of the usual cell, a few digits with at most one point, without the grammar of quantities.
+    fn plain_amount(&self, cell: &str) -> Option<u64> {
+        let unit = u64::try_from(self.context.unit.filter(|unit| unit.scale == 0)?.digits).ok()?;
+        let is_point_decimal = matches!(self.context.mark, DecimalMark::Point | DecimalMark::Unknown);
+        let (mut digits, mut decimals) = (0_u64, None);
+        for (at, byte) in cell.bytes().enumerate() {
+            match byte {
+                b'0'..=b'9' => digits = digits.checked_mul(10)?.checked_add(u64::from(byte - b'0'))?,
+                b'.' if is_point_decimal && at > 0 && decimals.is_none() => decimals = Some(cell.len() - at - 1),
+                _ => return None,
+            }
+        }
+        let amount = digits.checked_mul(unit)? / 10_u64.checked_pow(decimals.unwrap_or(0) as u32)?;
+        (amount <= Span::MAX.0).then_some(amount)
     }
 
     /// The cell's amount in whole nanoseconds or bytes. A missing value is an error.
@@ -349,7 +379,8 @@ pub fn is_missing(cell: &str) -> bool {
 }
 
 pub fn is_summary(label: &str) -> bool {
-    SUMMARIES.iter().any(|word| word.eq_ignore_ascii_case(label.trim_end_matches(':')))
+    let label = label.trim_end_matches(':');
+    SUMMARIES.iter().any(|word| word.eq_ignore_ascii_case(label))
 }
 
 /// Whether a cell is meant as a number. One with a misspelled unit is, or its row would be skipped as a title.
@@ -365,4 +396,33 @@ pub fn is_numeric(cell: &str) -> bool {
 fn is_row_of_units(row: &Row<'_>) -> bool {
     let is_unit = |cell: &str| Heading::new(cell).is_bare_unit() || cell == "B";
     row.cells.iter().all(|cell| cell.is_empty() || cell == "-" || is_unit(cell))
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+    use crate::decimal::Decimal;
+
+    proptest! {
+        #[test]
+        fn plain_amounts_are_those_of_the_grammar(cell in "[0-9.]{1,4}\\.?[0-9]{0,4}|[0-9.]{15,22}", power in -1..10) {
+            for mark in [DecimalMark::Unknown, DecimalMark::Point, DecimalMark::Comma, DecimalMark::Mixed] {
+                let context = Context { mark, unit: Some(Decimal::whole(1).shifted(power)), is_measured: true };
+                let column = Column { number: 0, dimension: Dimension::Time, context };
+                if let Some(amount) = column.plain_amount(&cell) {
+                    prop_assert_eq!(Dimension::Time.read(&cell, context).map(Decimal::floor), Ok(amount.into()));
+                }
+            }
+        }
+    }
+
+    #[test]
+    fn a_later_row_may_contradict_the_first_decimal_point() {
+        for last in ["\"2,5\"", "1.000.000", "1.00.000"] {
+            let text = format!("host,ms\na,0.5\nb,0.7\nc,{last}\n");
+            assert_eq!(Sheet::of_numbers(&text, 1).expect("a table").mark(&[1]), DecimalMark::Mixed, "{last}");
+        }
+    }
 }

@@ -67,11 +67,24 @@ impl<'a> Table<'a> {
             (onward.text, onward.first_line) = (&onward.text[text.len()..], onward.first_line + 1);
             row
         });
-        let is_rule = |cell: &str| cell.bytes().all(|byte| b"-=:+ ".contains(&byte));
+        let is_rule = |cell: &str| cell.bytes().all(|byte| matches!(byte, b'-' | b'=' | b':' | b'+' | b' '));
         rows.filter(move |row| {
             let is_drawn = row.cells.iter().all(|cell| is_rule(cell)) && row.cells.iter().any(|cell| cell.len() > 2);
             (row.width() > 0 || row.flaw.is_some()) && !is_drawn && !row.text.starts_with("```")
         })
+    }
+
+    pub(super) fn has_points(self) -> bool {
+        self.text.contains('.')
+    }
+
+    /// Whether a cell may have a comma, or points between groups of digits as `1.000.000` has. No row is split for this.
+    pub(super) fn may_have_commas_or_groups(self) -> bool {
+        let only_separates = self.separator == Separator::Character(',') && !self.text.contains('"');
+        let is_group = |part: &[u8]| matches!(part.len(), 2 | 3) && part.iter().all(u8::is_ascii_digit);
+        !self.text.is_ascii()
+            || !only_separates && self.text.contains(',')
+            || self.text.as_bytes().split(|byte| *byte == b'.').skip(1).any(is_group)
     }
 
     /// The table without its first line.
@@ -99,6 +112,9 @@ impl<'a> Table<'a> {
 impl<'a> Row<'a> {
     fn new(text: &'a str, onward: Table<'a>) -> Row<'a> {
         let mut row = Row { line: onward.first_line, cells: Vec::new(), flaw: None, text, onward };
+        if let Some(cells) = bare_cells(text, onward.separator) {
+            return Row { cells, ..row };
+        }
         let mut rest = Some(match onward.separator {
             Separator::Character('|') => {
                 text.trim().strip_prefix('|').map_or(text, |inner| inner.strip_suffix('|').unwrap_or(inner))
@@ -159,13 +175,31 @@ impl<'a> Row<'a> {
         let is_error = || {
             first == "#N/A" || first.ends_with(['!', '?']) && !first.contains(|c: char| c == ' ' || c.is_lowercase())
         };
-        first.starts_with("//") || first.starts_with('#') && !is_error()
+        matches!(first.as_bytes(), [b'/', b'/', ..]) || matches!(first.as_bytes(), [b'#', ..]) && !is_error()
     }
 
     /// The cells of a comment after its marker, where NumPy writes the header.
     pub fn uncommented(&self) -> Row<'a> {
         Row::new(self.text.trim_start().trim_start_matches(['#', '/']), self.onward)
     }
+}
+
+/// The cells of a line without quotes and padding, as programs write it, in one pass. `None` for other lines.
+fn bare_cells(text: &str, separator: Separator) -> Option<Vec<Cow<'_, str>>> {
+    if text.len() >= MAX_COLUMNS || separator == Separator::Character('|') {
+        return None;
+    }
+    let (mut cells, mut start) = (Vec::with_capacity(8), 0);
+    for (at, byte) in text.bytes().enumerate() {
+        if byte.is_ascii() && separator == Separator::Character(byte.into()) {
+            cells.push(Cow::Borrowed(&text[start..at]));
+            start = at + 1;
+        } else if !byte.is_ascii_graphic() || byte == b'"' {
+            return None;
+        }
+    }
+    cells.push(Cow::Borrowed(&text[start..]));
+    Some(cells)
 }
 
 /// The place of the first quote that is not doubled.

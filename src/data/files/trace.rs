@@ -1,6 +1,5 @@
 //! Traces of operations: a header that names the columns, then a row for each operation in the order of time.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::cells::key_of;
@@ -12,6 +11,7 @@ use super::trace_variants::Variant;
 use super::{FileErrors, Parsed, seconds};
 use crate::decimal::Decimal;
 use crate::input_error::InputError;
+use crate::kernel::map::Map;
 use crate::kernel::time::Span;
 use crate::quantity::{self, DecimalMark, Dimension, Refusal, Unit, ascii};
 use crate::suggestions::nearest_or_all;
@@ -110,8 +110,8 @@ struct Reader {
     size: Option<Column>,
     client: Option<usize>,
     op_count: Option<usize>,
-    keys: BTreeMap<String, u32>,
-    clients: BTreeMap<String, u32>,
+    keys: Numbering,
+    clients: Numbering,
 }
 
 impl Trace {
@@ -149,9 +149,8 @@ impl Trace {
             .notices
             .extend(marked.map(|line| format!("line {line} begins like a comment, but is read as an operation")));
         rows.shrink_to_fit();
-        let mut keys = vec![String::new(); reader.keys.len()];
-        reader.keys.into_iter().for_each(|(name, number)| keys[number as usize] = name);
-        let clients = reader.client.map(|_| reader.clients.len() as u32);
+        let keys = reader.keys.names;
+        let clients = reader.client.map(|_| reader.clients.names.len() as u32);
         let has_times = reader.at.is_some();
         let is_in_whole_seconds = has_times && seconds::are_truncated(&rows);
         let trace = Trace { rows: Arc::new(rows), keys, clients, is_in_whole_seconds, has_times, variants: Vec::new() };
@@ -298,8 +297,8 @@ impl Reader {
             size,
             client,
             op_count,
-            keys: BTreeMap::new(),
-            clients: BTreeMap::new(),
+            keys: Numbering::default(),
+            clients: Numbering::default(),
         })
     }
 
@@ -333,20 +332,32 @@ impl Reader {
             cell.strip_suffix(".0").unwrap_or(cell).parse().ok().filter(|count| *count > 0).ok_or_else(error)
         };
         let repeats = self.op_count.map_or(Ok(1), |column| count(row.cell(column)))?;
-        let key = number(&mut self.keys, &key_of(row.cell(self.key)));
-        let client = self.client.map(|client| number(&mut self.clients, row.cell(client)));
+        let key = self.keys.number(&key_of(row.cell(self.key)));
+        let client = self.client.map(|client| self.clients.number(row.cell(client)));
         Ok((TraceRow { at, key, client, size, operation }, repeats))
     }
 }
 
-/// The number of a name, which may be new.
-fn number(names: &mut BTreeMap<String, u32>, name: &str) -> u32 {
-    if let Some(number) = names.get(name) {
-        return *number;
+/// Numbers names in the order in which they come.
+#[derive(Default)]
+struct Numbering {
+    names: Vec<String>,
+    numbers: Map<String, u32>,
+    /// The map needs a `String` to look for, and this one spares each row an allocation.
+    wanted: String,
+}
+
+impl Numbering {
+    fn number(&mut self, name: &str) -> u32 {
+        name.clone_into(&mut self.wanted);
+        if let Some(number) = self.numbers.get(&self.wanted) {
+            return *number;
+        }
+        let number = self.names.len() as u32;
+        self.names.push(name.into());
+        self.numbers.insert(name.into(), number);
+        number
     }
-    let number = names.len() as u32;
-    names.insert(name.to_string(), number);
-    number
 }
 
 #[cfg(test)]

@@ -31,6 +31,12 @@ pub struct SeriesCells {
     pub count: Option<u64>,
 }
 
+impl SeriesCells {
+    pub fn sort_samples(&mut self) {
+        self.samples.sort_unstable();
+    }
+}
+
 #[derive(Clone, Copy)]
 pub struct QuantileRow {
     pub fraction: f64,

@@ -11,13 +11,13 @@ use crate::kernel::time::Span;
 use crate::scenario::files::FileErrors;
 use crate::scenario::files::fractions::named;
 use crate::scenario::input_error::InputError;
-use crate::scenario::text::excerpt;
+use crate::scenario::text::{contains, excerpt};
 
 const SIGN: &str = "- Takes(s):";
 
 /// `None` if the text is not go-ycsb's.
 pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
-    if !text.contains(SIGN) {
+    if !contains(text, SIGN) {
         return Ok(None);
     }
     let second_run = |line| InputError::new("a second run").hint("give each run a file of its own").on_line(line);

@@ -7,7 +7,7 @@ use super::words::level;
 use crate::scenario::files::FileErrors;
 use crate::scenario::files::fractions::named;
 use crate::scenario::input_error::InputError;
-use crate::scenario::text::excerpt;
+use crate::scenario::text::{contains, excerpt};
 
 const OF_FUNCTION: &str = "CYCLE LATENCY for ";
 
@@ -16,8 +16,8 @@ const OF_ALL: [&str; 2] = ["RESPONSE LATENCY [ms]", "RESPONSE TIMES [ms]"];
 
 /// `None` if the text is not latte's.
 pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
-    let has_functions = text.contains(OF_FUNCTION);
-    if !has_functions && !OF_ALL.iter().any(|title| text.contains(title)) {
+    let has_functions = contains(text, OF_FUNCTION);
+    if !has_functions && !OF_ALL.iter().any(|title| contains(text, title)) {
         return Ok(None);
     }
     let (mut report, mut wrong) = (Report::default(), FileErrors::default());

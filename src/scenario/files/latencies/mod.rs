@@ -24,7 +24,7 @@ use crate::kernel::sort;
 use crate::kernel::time::Span;
 use crate::scenario::files::nodetool::{Histograms, Subject, read_histograms};
 use crate::scenario::input_error::InputError;
-use crate::scenario::text::{excerpt, plain};
+use crate::scenario::text::{ascii_lowercase, excerpt, plain};
 use crate::workload::OpKind;
 
 /// The kinds of content that [`read`] recognises.
@@ -40,7 +40,7 @@ const FRACTIONS: [f64; 9] = [0.1, 0.25, 0.5, 0.75, 0.9, 0.95, 0.98, 0.99, 0.999]
 /// The file is none of the [`FORMATS`], or is damaged.
 pub fn read(file: &str, text: &str, label: &Label) -> Result<Parsed<Vec<Series>>, FileErrors> {
     let text = &*plain(text);
-    let (tables, lower) = (read_histograms(file, text)?, text.to_ascii_lowercase());
+    let (tables, lower) = (read_histograms(file, text)?, ascii_lowercase(text));
     let reports = [ycsb::read(text, &lower)?, go_ycsb::read(text)?, stress::read(text, &lower)?, latte::read(text)?];
     let reports: Vec<Report> = reports.into_iter().flatten().filter(|report| !report.operations.is_empty()).collect();
     let mut found = Found { file, label, series: Vec::new(), notes: Vec::new() };
@@ -78,10 +78,11 @@ struct Found<'a> {
 }
 
 impl Found<'_> {
-    fn add(&mut self, cells: SeriesCells) -> Result<&mut Series, FileErrors> {
+    fn add(&mut self, mut cells: SeriesCells) -> Result<&mut Series, FileErrors> {
+        cells.sort_samples();
         let SeriesCells { kind, client, level, samples, quantiles, resolution, count } = cells;
         let count = Some(samples.len() as u64).filter(|count| *count > 0).or(count);
-        let (points, max) = if samples.is_empty() { of_quantiles(quantiles)? } else { of_samples(samples)? };
+        let (points, max) = if samples.is_empty() { of_quantiles(quantiles)? } else { of_sorted_samples(&samples)? };
         let label = self.label;
         if let Some((own, given)) = level.as_ref().zip(label.setup.level.as_ref()).filter(|(own, given)| own != given) {
             return Err(FileErrors::of_file(format!("it was measured at {own}, and its label says {given}")));
@@ -197,8 +198,7 @@ impl Found<'_> {
 /// Fractions with their latencies, and the slowest request.
 type Points = (Vec<(f64, Span)>, Option<Span>);
 
-fn of_samples(mut values: Vec<Span>) -> Result<Points, FileErrors> {
-    sort::ascending(&mut values);
+fn of_sorted_samples(values: &[Span]) -> Result<Points, FileErrors> {
     let count = values.len() as f64;
     // A quantile with fewer than ten samples beyond it is mostly noise.
     let fractions = FRACTIONS.into_iter().filter(|fraction| count * fraction.min(1.0 - fraction) > 9.999);

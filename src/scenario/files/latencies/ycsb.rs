@@ -10,6 +10,7 @@ use crate::kernel::time::Span;
 use crate::scenario::files::FileErrors;
 use crate::scenario::files::fractions::named;
 use crate::scenario::input_error::InputError;
+use crate::scenario::text::contains;
 
 const RAW: &str = " latency raw data:";
 
@@ -21,8 +22,8 @@ pub(super) const BUCKET: Span = Span(1_000_000);
 
 /// `None` if the text is not YCSB's.
 pub(super) fn read(text: &str, lower: &str) -> Result<Option<Report>, FileErrors> {
-    let is_summary = ["percentilelatency(", "[overall]"].iter().any(|sign| lower.contains(sign)) && text.contains(']');
-    if !is_summary && !lower.contains(RAW) {
+    let is_summary = ["percentilelatency(", "[overall]"].iter().any(|sign| contains(lower, sign)) && text.contains(']');
+    if !is_summary && !contains(lower, RAW) {
         return Ok(None);
     }
     let (mut report, mut errors, mut raw) = (Report::default(), FileErrors::default(), None::<String>);
@@ -64,7 +65,7 @@ pub(super) fn read(text: &str, lower: &str) -> Result<Option<Report>, FileErrors
     // Only that mode prints a variance. Old releases had no other, and printed milliseconds.
     let percentiles = report.operations.iter().flat_map(|(_, cells)| &cells.quantiles).filter(|row| row.fraction < 1.0);
     let are_whole = percentiles.into_iter().all(|row| row.value.0.is_multiple_of(BUCKET.0));
-    if are_whole && ["latencyvariance", "percentilelatency(ms)"].iter().any(|sign| lower.contains(sign)) {
+    if are_whole && ["latencyvariance", "percentilelatency(ms)"].iter().any(|sign| contains(lower, sign)) {
         report.operations.iter_mut().for_each(|(name, cells)| centre_in_buckets(cells, fastest.get(name).copied()));
         let note = "its percentiles are the lower edges of buckets of 1 ms, whose middles are taken; \
                     `measurementtype=hdrhistogram` gives exact ones";

@@ -269,7 +269,7 @@ fn plain_work(group: &mut ClientGroup) {
         fan_out: None,
         spread_trace: None,
         trace_rate: None,
-        trace_clients: None,
+        trace_overlaps: None,
         ..group.clone()
     };
 }

@@ -132,7 +132,6 @@ impl KeySet {
 /// Whether sessions remember each key that they use, because some of their writes have no read of their own.
 fn keeps_contexts(group: &ClientGroup, files: &Files) -> bool {
     let writes_alone = match &group.arrival {
-        Arrival::Trace(_) if group.trace_clients == Some(false) => false,
         Arrival::Trace(how) => files.traces.get(&how.file).is_some_and(|trace| trace.clients.is_some()),
         _ => group.mix.put + group.mix.delete + group.mix.write_then_read > 0.0,
     };

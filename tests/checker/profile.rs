@@ -33,7 +33,7 @@ const NOT_DRAWN: &[(&str, &[&str])] = &[
             "clients.arrival.trace",
             "clients.spread_trace",
             "clients.trace_rate",
-            "clients.trace_clients",
+            "clients.trace_overlaps",
             "network.round_trips",
         ],
     ),

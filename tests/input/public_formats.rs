@@ -5,6 +5,11 @@ use dynamo_sim::{Scenario, Status};
 use super::{QUANTILES, ROUND_TRIPS, TRACE, run_of, with_data};
 use crate::common::{folder, root};
 
+fn number(scenario: &str, data: &str, metric: &str) -> f64 {
+    let folder = folder(&[("data", data), ("x.json", scenario)]);
+    Scenario::load(folder.join("x.json")).unwrap().run().unwrap().number(metric).unwrap()
+}
+
 fn spread(is_on: bool) -> String {
     TRACE.replace(r#""arrival""#, &format!(r#""spread_trace": {is_on}, "arrival""#))
 }
@@ -78,20 +83,23 @@ fn a_trace_without_times_takes_the_rate_of_its_group() {
 }
 
 #[test]
-fn rows_that_wait_for_their_client_get_a_notice_and_the_column_can_be_ignored() {
+fn rows_that_wait_for_their_client_get_a_notice_and_may_overlap() {
     let trace = |clients: u32| {
         let rows: String = (0..200).map(|row| format!("{row},get,a,{}\n", row % clients)).collect();
         format!("at_ms,op,key,client\n{rows}")
     };
     // A get takes over 10 ms. Each of 2 clients has a row every 2 ms, each of 50 every 50 ms.
     let sequential = TRACE.replace(r#""cluster""#, r#""network": { "client": "5ms" }, "cluster""#);
-    let ignoring = sequential.replace(r#""arrival""#, r#""trace_clients": false, "count": 7, "arrival""#);
-    for (scenario, clients, waits) in [(&sequential, 2, true), (&sequential, 50, false), (&ignoring, 2, false)] {
+    let overlapping = sequential.replace(r#""arrival""#, r#""trace_overlaps": true, "arrival""#);
+    for (scenario, clients, waits) in [(&sequential, 2, true), (&sequential, 50, false), (&overlapping, 2, false)] {
         let folder = folder(&[("data", &trace(clients)), ("x.json", scenario)]);
         let text = Scenario::load(folder.join("x.json")).unwrap().run().unwrap().text(120);
-        assert_eq!(text.contains("trace_clients"), waits, "{text}");
+        assert_eq!(text.contains("trace_overlaps"), waits, "{text}");
     }
-    assert_eq!(run_of(&ignoring, trace(2)), run_of(&ignoring, trace(2).replace("client", "host")));
+    assert_eq!(number(&overlapping, &trace(2), "get.latency.max"), number(&sequential, &trace(50), "get.latency.max"));
+    // Each put knows the one before it, so it replaces it.
+    let puts = "at_ms,op,key,client\n0,put,a,c\n100,put,a,c\n200,put,a,c\n300,get,a,c\n";
+    assert_eq!(run_of(&overlapping, puts), run_of(&sequential, puts));
 }
 
 #[test]

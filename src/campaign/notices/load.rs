@@ -162,10 +162,10 @@ fn waiting_rows(group: &GroupConfig, id: GroupId, measured: &Measured) -> Option
     let median = measured.tally(0, Some(id)).latency(MetricOp::Ops as usize, None, false).quantile(0.5);
     let waiting = count_within(&trace.rows, Span((median as f64 * trace.speed) as u64));
     let share = waiting as f64 / trace.rows.len() as f64;
-    (waiting >= ROWS_MIN && share >= SHARE_MIN).then(|| {
+    (!group.trace_overlaps && waiting >= ROWS_MIN && share >= SHARE_MIN).then(|| {
         format!(
             "rows of clients {} wait for their session, which counts as latency: {} follow the previous row of their client \
-             within the median latency. If a client of the trace is a whole service, set `\"trace_clients\": false`",
+             within the median latency. If a client of the trace is a whole service, set `\"trace_overlaps\": true`",
             group.name,
             whole_percent(share)
         )

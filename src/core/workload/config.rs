@@ -410,6 +410,8 @@ pub struct GroupConfig {
     pub driver: Driver,
     /// Whether a perfect lock admits one operation of the group at a time.
     pub one_at_a_time: bool,
+    /// Whether the rows of one client of a trace may overlap.
+    pub trace_overlaps: bool,
     /// If set, each get of the mix is a multi-get of this many keys.
     pub fan_out: Option<u32>,
 }

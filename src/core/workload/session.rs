@@ -201,6 +201,7 @@ pub(super) mod tests {
             retries: 0,
             driver: Default::default(),
             one_at_a_time: false,
+            trace_overlaps: false,
             fan_out: None,
         }
     }

@@ -7,7 +7,7 @@ use super::dates::{self, DateOrder};
 use super::heading::Heading;
 use super::sheet::{Column, Sheet, is_missing, no_rows};
 use super::table::{MAX_LINES, Row};
-use super::trace_variants::Variant;
+use super::trace_variants::Times;
 use super::{FileErrors, Parsed, seconds};
 use crate::decimal::Decimal;
 use crate::input_error::InputError;
@@ -34,7 +34,7 @@ pub struct Trace {
     /// Without a column of times, all rows are at zero.
     pub has_times: bool,
     /// The rows as groups have asked for them.
-    pub(super) variants: Vec<(Variant, Arc<Vec<TraceRow>>)>,
+    pub(super) variants: Vec<(Times, Arc<Vec<TraceRow>>)>,
 }
 
 /// The names of each column. The others count only where the first is absent, and only `op` and `key` are required.

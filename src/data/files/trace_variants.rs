@@ -1,4 +1,4 @@
-//! The rows of a trace as a group of clients wants them.
+//! The rows of a trace at the times that a group of clients gives them.
 
 use std::sync::Arc;
 
@@ -6,13 +6,6 @@ use super::seconds;
 use super::trace::Trace;
 use crate::kernel::time::Span;
 use crate::workload::config::TraceRow;
-
-/// What a group changes in the rows of its trace.
-#[derive(Clone, Copy, Debug, PartialEq)]
-pub struct Variant {
-    pub times: Times,
-    pub ignores_clients: bool,
-}
 
 /// When the rows of a trace begin.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -25,25 +18,21 @@ pub enum Times {
 }
 
 impl Trace {
-    pub fn rows_of(&self, variant: Variant) -> Arc<Vec<TraceRow>> {
-        if let Some((_, rows)) = self.variants.iter().find(|(known, _)| *known == variant) {
+    pub fn rows_at(&self, times: Times) -> Arc<Vec<TraceRow>> {
+        if let Some((_, rows)) = self.variants.iter().find(|(known, _)| *known == times) {
             return rows.clone();
         }
-        let mut rows = match variant.times {
+        match times {
             Times::Recorded => self.rows.clone(),
             Times::Spread => Arc::new(seconds::spread(&self.rows)),
             Times::Rate(rate) => Arc::new(at_rate(&self.rows, rate)),
-        };
-        if variant.ignores_clients {
-            Arc::make_mut(&mut rows).iter_mut().for_each(|row| row.client = None);
         }
-        rows
     }
 
-    /// Keeps the rows of a variant, so that runs share them.
-    pub fn keep(&mut self, variant: Variant) {
-        if self.variants.iter().all(|(known, _)| *known != variant) {
-            self.variants.push((variant, self.rows_of(variant)));
+    /// Keeps the rows at these times, so that runs share them.
+    pub fn keep(&mut self, times: Times) {
+        if self.variants.iter().all(|(known, _)| *known != times) {
+            self.variants.push((times, self.rows_at(times)));
         }
     }
 }

@@ -45,6 +45,7 @@ impl Builder<'_> {
             retries: u32::from(self.byte(&format!("{path}.retries"), group.retries)),
             driver: driver(group),
             one_at_a_time: group.one_at_a_time,
+            trace_overlaps: group.trace_overlaps == Some(true),
             fan_out: group.fan_out,
         }
     }

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::trace::Trace;
-use super::trace_variants::{Times, Variant};
+use super::trace_variants::Times;
 use crate::kernel::ids::KeyId;
 use crate::kernel::time::{SimTime, Span};
 use crate::scenario::rules::{MAX_OPERATIONS, SESSIONS};
@@ -33,25 +33,23 @@ pub(in crate::scenario) struct TimedTrace {
     is_spread: bool,
 }
 
-fn variant(trace: &Trace, group: &ClientGroup) -> Variant {
-    let times = match group.trace_rate {
+fn times(trace: &Trace, group: &ClientGroup) -> Times {
+    match group.trace_rate {
         Some(rate) => Times::Rate(rate.per_second()),
         None if group.spread_trace.unwrap_or(trace.is_in_whole_seconds) => Times::Spread,
         None => Times::Recorded,
-    };
-    Variant { times, ignores_clients: group.trace_clients == Some(false) }
+    }
 }
 
 impl TimedTrace {
     pub fn new(trace: &Trace, group: &ClientGroup) -> TimedTrace {
-        let variant = variant(trace, group);
-        let clients = trace.clients.filter(|_| !variant.ignores_clients);
-        TimedTrace { rows: trace.rows_of(variant), clients, is_spread: variant.times == Times::Spread }
+        let times = times(trace, group);
+        TimedTrace { rows: trace.rows_at(times), clients: trace.clients, is_spread: times == Times::Spread }
     }
 
     /// Also keeps the group's rows in the trace, so that its runs share them.
     pub(super) fn prepare(trace: &mut Trace, group: &ClientGroup) -> TimedTrace {
-        trace.keep(variant(trace, group));
+        trace.keep(times(trace, group));
         TimedTrace::new(trace, group)
     }
 

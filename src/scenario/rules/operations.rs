@@ -84,7 +84,7 @@ fn workload(rules: &mut Rules<'_>, group: &ClientGroup) {
     for (field, is_set) in [
         ("spread_trace", group.spread_trace.is_some()),
         ("trace_rate", group.trace_rate.is_some()),
-        ("trace_clients", group.trace_clients.is_some()),
+        ("trace_overlaps", group.trace_overlaps.is_some()),
     ] {
         if is_set && !matches!(group.arrival, Arrival::Trace(_)) {
             rules.notice(&path(field), "has no effect unless `arrival` is a trace");

@@ -46,8 +46,8 @@ object! {
         spread_trace: Option<bool>,
         /// The operations of a trace begin evenly at this rate, whatever their times. A trace without times needs it.
         trace_rate: Option<Rate>,
-        /// Whether each client of a trace is one sequential session; `false` ignores the column. Default: if it has one.
-        trace_clients: Option<bool>,
+        /// Whether the rows of one client of a trace may overlap, as those of a whole service do. Default: each waits for the last.
+        trace_overlaps: Option<bool>,
         /// Which keys the operations use; not with a trace.
         keys: KeyChoice = {"uniform": {"count": 1000}},
         /// Makes `zipf` keys those of YCSB's `zipfian`: a rank among ten billion is hashed onto the keys.

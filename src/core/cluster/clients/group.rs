@@ -48,10 +48,9 @@ impl Group {
         let writes_alone = |kind: &OperationKind| {
             matches!(kind, OperationKind::Put | OperationKind::Delete | OperationKind::WriteThenRead)
         };
-        // A client that a trace names runs its operations sequentially, and writes with the context of its last
-        // response.
+        // A client that a trace names writes with the context of its last response.
         let has_clients = matches!(&config.arrival, Arrival::Trace(trace) if trace.names_clients());
-        let locks = match (config.one_at_a_time, has_clients) {
+        let locks = match (config.one_at_a_time, has_clients && !config.trace_overlaps) {
             (true, _) => vec![Lock::Free],
             (false, true) => (0..config.sessions).map(|_| Lock::Free).collect(),
             (false, false) => vec![Lock::None],

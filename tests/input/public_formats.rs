@@ -121,3 +121,16 @@ fn rounded_fractions_may_repeat_in_the_tail_of_a_distribution() {
     assert_eq!(run_of(QUANTILES, "q,ms\n0,1\n0.999998,40\n0.999998,41\n1,43\n1,44\n"), clean);
     assert!(with_data(QUANTILES, "q,ms\n0,1\n0.5,2\n0.5,3\n1,4\n").is_err());
 }
+
+/// At 100 MB/s a megabyte takes 10 ms, and nothing else takes time.
+#[test]
+fn the_first_recorded_size_of_a_key_is_that_of_its_initial_value() {
+    let scenario = r#"{ "version": 1, "duration": "1s", "network": { "within_region": "0s" },
+        "cluster": { "nodes": 3, "storage": { "throughput": "100MB/s" } },
+        "clients": [{ "name": "t", "value_size": "100kB", "arrival": { "trace": { "file": "data" } } }] }"#;
+    for (sizes, ms) in [(["1000000", "5"], 10.0), (["0", "2000000"], 20.0), (["", ""], 1.0)] {
+        let trace = format!("at_ms,op,key,size\n0,get,a,{}\n500,get,a,{}\n", sizes[0], sizes[1]);
+        let mean = number(scenario, &trace, "get.latency.mean");
+        assert!((mean - ms).abs() < 0.01, "{sizes:?}: {mean}");
+    }
+}

@@ -1,5 +1,6 @@
 //! The keys of a run: their names, positions and initial values.
 
+use std::num::NonZeroU32;
 use std::rc::Rc;
 
 use crate::kernel::ids::{ActorId, KeyId, NodeId};
@@ -106,14 +107,35 @@ fn maker(config: &RunConfig) -> Make {
     let sources: Vec<(u32, Source)> =
         config.keys.first_values().map(|(keys, first)| (keys.end, source(first))).collect();
     let (draws, scheme) = (Keyed::new(config.seed), config.node.versioning.scheme);
+    let recorded = recorded_sizes(config);
     Box::new(move |key, writer| {
         let (_, source) = &sources[sources.partition_point(|(end, _)| *end <= key.0)];
-        first_version((&draws, scheme), key, source, writer)
+        first_version((&draws, scheme), key, (source, recorded.get(key.index()).copied().flatten()), writer)
     })
 }
 
+/// The first size that a trace has for each key. Caches log a size of 0 for a miss, so that does not count.
+fn recorded_sizes(config: &RunConfig) -> Vec<Option<NonZeroU32>> {
+    let mut sizes = Vec::new();
+    for group in &config.groups {
+        let Arrival::Trace(trace) = &group.arrival else { continue };
+        sizes.resize(config.keys.preloaded(), None);
+        for row in trace.rows.iter() {
+            if let Some(unknown @ None) = sizes.get_mut(trace.keys[row.key as usize].index()) {
+                *unknown = row.size.and_then(NonZeroU32::new);
+            }
+        }
+    }
+    sizes
+}
+
 /// Creates the initial version of a key, as if `writer` had coordinated its write.
-fn first_version((draws, scheme): (&Keyed, Scheme), key: KeyId, source: &Source, writer: NodeId) -> Version {
+fn first_version(
+    (draws, scheme): (&Keyed, Scheme),
+    key: KeyId,
+    (source, recorded_size): (&Source, Option<NonZeroU32>),
+    writer: NodeId,
+) -> Version {
     let write = WriteId::of_initial_value(key);
     let (value, size) = match source {
         Source::Literal(literal, size) => (literal_value(literal, write.0, MergeRule::SetUnion), *size),
@@ -125,7 +147,7 @@ fn first_version((draws, scheme): (&Keyed, Scheme), key: KeyId, source: &Source,
                 Data::Set(rule) => Value::Set(SetValue::from_items(&[], write.0, rule).into()),
                 Data::Counter(_) => Value::Tombstone.with_amount(write.0, 0),
             };
-            let size = drawn.max(value.bytes().unwrap_or(0));
+            let size = recorded_size.map_or(drawn, u32::from).max(value.bytes().unwrap_or(0));
             (value, size)
         }
     };

@@ -192,6 +192,9 @@ impl Source for Derived {
     fn policies(&self) -> Policies {
         self.of.policies()
     }
+    fn parsed_files(&self) -> Option<&crate::scenario::source::ParsedFiles> {
+        self.of.parsed_files()
+    }
     fn file(&self, name: &str) -> Result<Vec<u8>, String> {
         self.of.file(name)
     }

@@ -16,7 +16,7 @@ use crate::check::expectation::Query;
 use crate::measure::Metric;
 use crate::results::command::{assignments, quoted};
 use crate::scenario::json::MAX_BYTES;
-use crate::scenario::source::{Disk, WithPolicies};
+use crate::scenario::source::{Disk, Equipped};
 use crate::scenario::text::read_stream;
 use crate::scenario::{self, Draft, Loaded, memory_estimate, requirement, swarm};
 
@@ -82,7 +82,7 @@ impl Scenario {
     /// A scenario whose text and data files come from a custom [`Source`].
     pub fn from_source(source: impl Source + Send + 'static) -> Scenario {
         Scenario {
-            source: Arc::new(source),
+            source: Arc::new(Equipped::new(source.policies(), Arc::new(source))),
             set: Vec::new(),
             seeds: None,
             chaos: false,
@@ -99,7 +99,7 @@ impl Scenario {
 
     /// Registers the policies that the scenario may refer to, replacing any registered before.
     pub fn policies(self, policies: &Policies) -> Scenario {
-        Scenario { source: Arc::new(WithPolicies(self.source, policies.clone())), ..self }
+        Scenario { source: Arc::new(Equipped::new(policies.clone(), self.source)), ..self }
     }
 
     /// The source of the scenario's name, text and data files.

@@ -6,6 +6,8 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+pub(crate) use dynamo_sim_data::files::cache::ParsedFiles;
+
 use super::json::MAX_BYTES;
 use super::policies::Policies;
 use super::text::{Text, decode, read_file};
@@ -37,6 +39,11 @@ pub trait Source: Sync {
     /// The policies that the scenario may name.
     fn policies(&self) -> Policies {
         Policies::default()
+    }
+    /// Where parsed data files are kept from one load of the scenario to the next.
+    #[doc(hidden)]
+    fn parsed_files(&self) -> Option<&ParsedFiles> {
+        None
     }
     /// The content of a data file. `name` is relative to the scenario.
     ///
@@ -99,12 +106,21 @@ impl Source for Edited<'_> {
     fn policies(&self) -> Policies {
         self.of.policies()
     }
+    fn parsed_files(&self) -> Option<&ParsedFiles> {
+        self.of.parsed_files()
+    }
 }
 
-/// Another source, with policies.
-pub(crate) struct WithPolicies(pub Arc<dyn Source + Send>, pub Policies);
+/// A source as the front door holds it: with policies, and with the data files that it has parsed.
+pub(crate) struct Equipped(Arc<dyn Source + Send>, Policies, ParsedFiles);
 
-impl Source for WithPolicies {
+impl Equipped {
+    pub fn new(policies: Policies, source: Arc<dyn Source + Send>) -> Equipped {
+        Equipped(source, policies, ParsedFiles::default())
+    }
+}
+
+impl Source for Equipped {
     fn name(&self) -> &str {
         self.0.name()
     }
@@ -122,6 +138,9 @@ impl Source for WithPolicies {
     }
     fn policies(&self) -> Policies {
         self.1.clone()
+    }
+    fn parsed_files(&self) -> Option<&ParsedFiles> {
+        self.0.parsed_files().or(Some(&self.2))
     }
     fn file(&self, name: &str) -> Result<Vec<u8>, String> {
         self.0.file(name)

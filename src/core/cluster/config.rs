@@ -454,6 +454,8 @@ pub struct RunConfig {
     pub store: Option<String>,
     /// Key hashes and delay tables that similar runs share to save time. They have no effect on results.
     pub precomputed: Arc<Precomputed>,
+    /// Keeps alive the samples that its distributions refer to.
+    pub shared_samples: Vec<Arc<crate::kernel::shared_samples::SharedSamples>>,
 }
 
 impl RunConfig {
@@ -582,6 +584,7 @@ impl RunConfig {
             seed: 1,
             store: None,
             precomputed: Arc::default(),
+            shared_samples: Vec::new(),
             warmup: SimTime::ZERO,
             duration: Some(SimTime::ZERO + Span::from_secs(10)),
             after_recovery: None,

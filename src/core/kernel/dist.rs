@@ -7,6 +7,7 @@
 
 use super::math;
 pub use super::sampler::Sampler;
+use super::shared_samples::SharedSamples;
 
 /// Larger values are limited to this: 292 years in nanoseconds.
 pub const VALUE_MAX: u64 = i64::MAX as u64;
@@ -60,7 +61,7 @@ pub enum Dist {
     /// (fraction, value) with both ascending, linear between. What lies below the first fraction takes
     /// the first value, what lies above the last takes the last.
     Quantiles(Vec<(f64, f64)>),
-    /// One of these values, with equal probabilities.
+    /// One of these values, with equal probabilities; or a reference to [`SharedSamples`].
     Samples(Vec<u64>),
     /// Another distribution plus a constant.
     Shifted {
@@ -72,6 +73,20 @@ pub enum Dist {
         by: f64,
         of: Box<Dist>,
     },
+}
+
+pub(super) fn mean_of(values: &[u64]) -> f64 {
+    values.iter().map(|&value| value as f64).sum::<f64>() / values.len() as f64
+}
+
+/// The values of a [`Dist::Samples`] in ascending order.
+pub(super) fn sorted(values: &[u64]) -> std::sync::Arc<[u64]> {
+    if let Some(shared) = SharedSamples::behind(values) {
+        return shared.sorted.clone();
+    }
+    let mut values: Vec<u64> = values.iter().map(|&value| value.min(VALUE_MAX)).collect();
+    values.sort_unstable();
+    values.into()
 }
 
 /// The standard normal quantile of 0.99.
@@ -153,7 +168,9 @@ impl Dist {
                 let between: f64 = points.windows(2).map(|w| (w[1].0 - w[0].0) * 0.5 * (w[0].1 + w[1].1)).sum();
                 first.0 * first.1 + between + (1.0 - last.0) * last.1
             }
-            Dist::Samples(values) => values.iter().map(|&v| v as f64).sum::<f64>() / values.len() as f64,
+            Dist::Samples(values) => {
+                SharedSamples::behind(values).map_or_else(|| mean_of(values), |shared| shared.mean)
+            }
             Dist::Shifted { by, of } => *by as f64 + of.mean(),
             Dist::Scaled { by, .. } if *by == 0.0 => 0.0,
             Dist::Scaled { by, of } => by * of.mean(),
@@ -195,8 +212,7 @@ impl Dist {
             Dist::Mixture(parts) => mixture_quantile(self, parts, p, q),
             Dist::Quantiles(points) => interpolate(points, p),
             Dist::Samples(values) => {
-                let mut values = values.clone();
-                values.sort_unstable();
+                let values = sorted(values);
                 let rank = (p * values.len() as f64).ceil() as usize;
                 values[rank.clamp(1, values.len()) - 1] as f64
             }
@@ -232,8 +248,11 @@ impl Dist {
                 })
             }
             Dist::Samples(values) => {
-                let at_most = values.iter().filter(|&&value| value as f64 <= x).count() as f64;
-                let all = values.len() as f64;
+                let is_within = |value: &u64| *value as f64 <= x;
+                let (at_most, all) = match SharedSamples::behind(values) {
+                    Some(shared) => (shared.sorted.partition_point(is_within) as f64, shared.sorted.len() as f64),
+                    None => (values.iter().copied().filter(is_within).count() as f64, values.len() as f64),
+                };
                 (at_most / all, (all - at_most) / all)
             }
             Dist::Quantiles(points) => {

@@ -16,6 +16,7 @@ pub(crate) mod prefetch;
 pub mod queue;
 pub mod rng;
 pub(crate) mod sampler;
+pub mod shared_samples;
 pub mod sort;
 pub mod time;
 pub(crate) mod timers;

@@ -4,7 +4,8 @@
 //! of 4 096 cells, linear within a cell, and the exact function in the cells where linear interpolation is too coarse,
 //! always in the upper tail. A draw takes a few nanoseconds, and the tail is exact.
 
-use super::dist::{Dist, VALUE_MAX, interpolate, total_weight};
+use super::dist::{Dist, VALUE_MAX, interpolate, sorted, total_weight};
+use super::shared_samples::SharedSamples;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -52,11 +53,17 @@ impl Samplers {
 #[derive(Clone, Debug)]
 enum Inner {
     Constant(u64),
-    Uniform { min: u64, count_less_1: u64 },
+    Uniform {
+        min: u64,
+        count_less_1: u64,
+    },
     Table(Arc<Table>),
     Points(Arc<[(f64, f64)]>),
     Pick(Arc<[u64]>),
     Mixture(Arc<[Part]>),
+    /// Shared samples are shifted and scaled after each draw, which spares a copy of them.
+    Shifted(u64, Arc<Sampler>),
+    Scaled(f64, Arc<Sampler>),
 }
 
 #[derive(Debug)]
@@ -92,17 +99,22 @@ impl Sampler {
             Dist::Uniform { min, max } => Inner::Uniform { min: *min, count_less_1: max - min },
             Dist::Mixture(parts) => return mixture(parts),
             Dist::Quantiles(points) => Inner::Points(points.as_slice().into()),
-            Dist::Samples(values) => {
-                let mut values: Vec<u64> = values.iter().map(|&value| value.min(VALUE_MAX)).collect();
-                values.sort_unstable();
-                if values[0] == values[values.len() - 1] {
-                    Inner::Constant(values[0])
-                } else {
-                    Inner::Pick(values.into())
-                }
+            Dist::Samples(values) => return Sampler::of_rising(Inner::Pick(sorted(values))),
+            Dist::Shifted { by, of } if is_of_samples(of) => {
+                return Sampler::of_rising(Inner::Shifted(*by, Sampler::of_simple(of).into()));
+            }
+            Dist::Scaled { by, of } if is_of_samples(of) => {
+                return Sampler::of_rising(Inner::Scaled(*by, Sampler::of_simple(of).into()));
             }
             _ => Inner::Table(Arc::new(Table::new(dist))),
         })
+    }
+
+    /// A sampler whose values rise with the position is a constant if its two ends are equal.
+    fn of_rising(inner: Inner) -> Sampler {
+        let sampler = Sampler(inner);
+        let least = sampler.sample(0);
+        if least == sampler.sample(u64::MAX) { Sampler(Inner::Constant(least)) } else { sampler }
     }
 
     /// The value at this position between 0 and 2^64: nanoseconds or bytes, at most `i64::MAX`.
@@ -125,6 +137,8 @@ impl Sampler {
                 part.sampler.sample(part.stretch(bits))
             }
             Inner::Uniform { min, count_less_1 } => (*min + below_or_at(bits, *count_less_1)).min(VALUE_MAX),
+            Inner::Shifted(by, of) => of.sample(bits).saturating_add(*by).min(VALUE_MAX),
+            Inner::Scaled(by, of) => whole(of.sample(bits) as f64 * by),
             Inner::Points(points) => whole(interpolate(points, position(bits).0)),
             Inner::Pick(values) => values[below_or_at(bits, values.len() as u64 - 1) as usize],
         }
@@ -266,12 +280,21 @@ fn simple(dist: &Dist) -> Dist {
     }
 }
 
+fn is_of_samples(dist: &Dist) -> bool {
+    match dist {
+        Dist::Shifted { of, .. } | Dist::Scaled { of, .. } => is_of_samples(of),
+        _ => matches!(dist, Dist::Samples(_)),
+    }
+}
+
 /// Carries one shift or factor into `of`: `count` moves a whole number, `real` any number, `wrap` a
 /// distribution that has no parts to carry it into.
 fn carried(of: Dist, count: impl Fn(u64) -> u64, real: &dyn Fn(f64) -> f64, wrap: &dyn Fn(Dist) -> Dist) -> Dist {
     match of {
         Dist::Constant(value) => Dist::Constant(count(value)),
-        Dist::Samples(values) => Dist::Samples(values.into_iter().map(count).collect()),
+        Dist::Samples(values) if SharedSamples::behind(&values).is_none() => {
+            Dist::Samples(values.into_iter().map(count).collect())
+        }
         Dist::Uniform { min, max } if count(max).saturating_sub(count(min)) == max - min => {
             Dist::Uniform { min: count(min), max: count(max) }
         }

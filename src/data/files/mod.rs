@@ -3,6 +3,7 @@
 //! `table` splits the lines of a text, `sheet` finds header and data, and `quantity` reads cells. An error names the line
 //! and the column.
 
+pub mod cache;
 pub mod cells;
 mod dates;
 pub mod fractions;
@@ -23,7 +24,7 @@ use crate::input_error::InputError;
 pub const SHOWN_AT_MOST: usize = 20;
 
 /// What a file says, and what was guessed or skipped in reading it.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Parsed<T> {
     pub value: T,
     pub notices: Vec<String>,

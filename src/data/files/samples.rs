@@ -1,12 +1,14 @@
 //! Measured values: a column of a table, or the histograms of a load generator's log.
 
 use std::collections::BTreeMap;
+use std::sync::{Arc, OnceLock};
 
 use super::heading::Heading;
 use super::sheet::{Column, Sheet, is_missing, is_numeric, no_rows};
 use super::table::Row;
 use super::{FileErrors, Parsed, histogram_log};
 use crate::input_error::InputError;
+use crate::kernel::shared_samples::SharedSamples;
 use crate::quantity::{Context, Dimension, Refusal, Unit};
 use crate::text::excerpt;
 
@@ -18,14 +20,26 @@ const WEIGHTS: [&str; 9] =
     ["count", "counts", "frequency", "freq", "weight", "quantile", "percentile", "fraction", "cdf"];
 
 /// Samples in nanoseconds or bytes.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub struct Values {
     pub amounts: Vec<u64>,
     /// How often each amount counts; empty if all count once.
     pub repeats: Vec<u32>,
+    /// Clones have the same.
+    shared: Arc<OnceLock<Option<Arc<SharedSamples>>>>,
 }
 
 impl Values {
+    /// Sorts the samples for all runs, unless that is done.
+    pub fn share(&self) {
+        self.shared.get_or_init(|| SharedSamples::new(self.expanded()));
+    }
+
+    /// What [`Values::share`] has made.
+    pub fn shared(&self) -> Option<&Arc<SharedSamples>> {
+        self.shared.get()?.as_ref()
+    }
+
     /// All samples.
     pub fn expanded(&self) -> Vec<u64> {
         if self.repeats.is_empty() {
@@ -41,7 +55,7 @@ impl Values {
 }
 
 /// The samples of a file.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub struct Samples {
     /// By the tag of a log or the name of a column; that is empty where there is neither.
     pub tagged: BTreeMap<String, Values>,

@@ -78,7 +78,8 @@ fn dist<T: InFiles>(spec: &DistSpec<T>, leg: Option<Leg>, files: &Files) -> Resu
         DistSpec::Samples(samples) => {
             let file = &samples.file;
             let read = T::tables(files).samples.get(file).ok_or_else(|| unread(file))?;
-            Dist::Samples(read.of(samples.tag.as_deref()).map_err(|error| error.in_file(file))?.expanded())
+            let values = read.of(samples.tag.as_deref()).map_err(|error| error.in_file(file))?;
+            values.shared().map_or_else(|| Dist::Samples(values.expanded()), |shared| shared.reference())
         }
         DistSpec::Shifted(shifted) => {
             Dist::Shifted { by: shifted.by.amount(), of: Box::new(dist(&shifted.of, leg, files)?) }

@@ -110,6 +110,7 @@ fn with_failures_or_not(spec: &Spec, seed: u64, files: &Files) -> Result<Built, 
         windows,
         measure: spec.measure.clone(),
         precomputed: Default::default(),
+        shared_samples: files.shared_samples(),
     };
     Ok(Built { config, world: builder.name_table, script_steps, notices: builder.notices })
 }

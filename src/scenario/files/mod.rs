@@ -30,6 +30,7 @@ use super::source::Source;
 use super::spec::{Arrival, DistSpec, FileRef, QuantilePoint, Quantiles, Quantity, Samples, Spec, TraceArrival};
 use super::visit::{DistAt, distributions};
 use super::{identity, paths, text};
+use crate::kernel::shared_samples::SharedSamples;
 use crate::kernel::time::Span;
 
 /// The size of the largest data file that results keep a copy of, as it is saved.
@@ -66,6 +67,12 @@ impl<T> Default for Tables<T> {
 }
 
 impl Files {
+    /// The samples that the distributions of runs refer to.
+    pub(super) fn shared_samples(&self) -> Vec<Arc<SharedSamples>> {
+        let files = self.durations.samples.values().chain(self.sizes.samples.values());
+        files.flat_map(|file| file.tagged.values()).filter_map(|values| values.shared().cloned()).collect()
+    }
+
     /// Reads the files that `spec` names and that are not read yet. A group has as many sessions as its trace has clients.
     pub fn read(&mut self, spec: &mut Spec, tree: &Node, source: &dyn Source, cx: &mut Errors) {
         self.policies = source.policies();
@@ -81,7 +88,7 @@ impl Files {
         for group in &mut spec.clients {
             let Arrival::Trace(TraceArrival { file, .. }) = &group.arrival else { continue };
             let path = format!("clients.{}.arrival.trace", group.name);
-            reader.once(&path, file, &mut self.traces, Trace::read);
+            reader.once(&path, (file, Dimension::Time), &mut self.traces, Trace::read);
             let Some(trace) = self.traces.get_mut(file) else { continue };
             if !trace.has_times && group.trace_rate.is_none() {
                 let error = InputError::new("no column \"at\"")
@@ -96,7 +103,7 @@ impl Files {
         }
         if let Some(FileRef { file }) = &spec.network.round_trips {
             const PATH: &str = "network.round_trips";
-            reader.once(PATH, file, &mut self.round_trips, RoundTrips::read);
+            reader.once(PATH, (file, Dimension::Time), &mut self.round_trips, RoundTrips::read);
             match self.round_trips.get(file).map(|trips| trips.ways(&NameTable::of(spec).regions)) {
                 Some(Ok(ways)) => reader.notice(PATH, file, ways.notices),
                 Some(Err(wrong)) => reader.complain(PATH, file, wrong),
@@ -115,20 +122,30 @@ struct Reader<'a> {
 }
 
 impl Reader<'_> {
-    fn dist<T: Quantity>(&mut self, path: &str, dist: &DistSpec<T>, dimension: Dimension, tables: &mut Tables<T>) {
+    fn dist<T: Quantity + Send + 'static>(
+        &mut self,
+        path: &str,
+        dist: &DistSpec<T>,
+        dimension: Dimension,
+        tables: &mut Tables<T>,
+    ) {
         match dist {
             DistSpec::Quantiles(Quantiles { file: Some(file), .. }) => {
-                self.once(path, file, &mut tables.quantiles, |text| quantiles::read(text, dimension));
+                self.once(path, (file, dimension), &mut tables.quantiles, |text| quantiles::read(text, dimension));
             }
             DistSpec::Samples(Samples { file, tag }) => {
-                self.once(path, file, &mut tables.samples, |text| samples::Samples::read(text, dimension));
+                self.once(path, (file, dimension), &mut tables.samples, |text| samples::Samples::read(text, dimension));
                 let Some(samples) = tables.samples.get(file) else { return };
-                match samples.of(tag.as_deref()) {
-                    Ok(values) if dimension == Dimension::Time && !path.contains(".scaled.of.") => {
-                        self.notice(path, file, samples.doubt_unit(values));
-                    }
-                    Ok(_) => {}
-                    Err(error) => self.complain(path, file, error.into()),
+                let values = match samples.of(tag.as_deref()) {
+                    Ok(values) => values,
+                    Err(error) => return self.complain(path, file, error.into()),
+                };
+                // Programs that build runs without the front door may look into their lists of samples.
+                if self.source.parsed_files().is_some() {
+                    values.share();
+                }
+                if dimension == Dimension::Time && !path.contains(".scaled.of.") {
+                    self.notice(path, file, samples.doubt_unit(values));
                 }
             }
             _ => {}
@@ -136,22 +153,30 @@ impl Reader<'_> {
     }
 
     /// Reads a file unless it is known.
-    fn once<T>(
+    fn once<T: Clone + Send + 'static>(
         &mut self,
         path: &str,
-        file: &str,
+        (file, dimension): (&str, Dimension),
         known: &mut BTreeMap<String, T>,
         parse: impl Fn(&str) -> Result<Parsed<T>, FileErrors>,
     ) {
         if known.contains_key(file) {
             return;
         }
+        let read = |bytes| {
+            let decoded = text::decode(bytes, MAX_BYTES)?;
+            Ok((identity::of_data(&decoded.text), decoded.notice, parse(&text::plain(&decoded.text))))
+        };
         let parsed = self.source.file(file).map_err(FileErrors::of_file).and_then(|bytes| {
             self.copies.extend((bytes.len() <= COPY_MAX).then(|| (file.to_string(), bytes[..].into())));
-            let decoded = text::decode(bytes, MAX_BYTES)?;
-            self.hashes.insert(file.to_string(), identity::of_data(&decoded.text));
-            self.notice(path, file, decoded.notice);
-            parse(&text::plain(&decoded.text))
+            let found: Result<_, InputError> = match self.source.parsed_files() {
+                Some(files) => files.get(format!("{dimension:?} {file}"), bytes, read),
+                None => read(bytes),
+            };
+            let (hash, notice, parsed) = found?;
+            self.hashes.insert(file.to_string(), hash);
+            self.notice(path, file, notice);
+            parsed
         });
         match parsed {
             Ok(Parsed { value, notices }) => {

@@ -1,0 +1,53 @@
+//! What files were parsed to. `check`, `shrink` and `replay` load one scenario many times.
+
+use std::any::{Any, TypeId};
+use std::collections::BTreeMap;
+use std::sync::{Mutex, PoisonError};
+
+use xxhash_rust::xxh3::xxh3_128;
+
+/// The hash of a file's bytes, and what they gave.
+type Entry = (u128, Box<dyn Any + Send>);
+
+/// The last result for each name of a file and way to read it.
+#[derive(Debug, Default)]
+pub struct ParsedFiles(Mutex<BTreeMap<(String, TypeId), Entry>>);
+
+impl ParsedFiles {
+    /// Calls `parse` unless it has succeeded with the same bytes. `name` must tell apart all ways to get a `T`.
+    pub fn get<T: Any + Clone + Send, E>(
+        &self,
+        name: String,
+        bytes: Vec<u8>,
+        parse: impl FnOnce(Vec<u8>) -> Result<T, E>,
+    ) -> Result<T, E> {
+        let (key, hash) = ((name, TypeId::of::<T>()), hash(&bytes));
+        let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(known) = all.get(&key).filter(|(own, _)| *own == hash).and_then(|(_, any)| any.downcast_ref::<T>())
+        {
+            return Ok(known.clone());
+        }
+        let parsed = parse(bytes)?;
+        all.insert(key, (hash, Box::new(parsed.clone())));
+        Ok(parsed)
+    }
+}
+
+/// Not inlined, because a caller in another crate may not be optimised.
+#[inline(never)]
+pub fn hash(bytes: &[u8]) -> u128 {
+    xxh3_128(bytes)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_file_is_parsed_again_only_if_it_has_changed() {
+        let files = ParsedFiles::default();
+        let calls = [("a", "x", 1), ("a", "x", 2), ("b", "x", 3), ("a", "y", 4)];
+        let found = calls.map(|(name, text, call)| files.get(name.into(), text.into(), |_| Ok::<i32, ()>(call)));
+        assert_eq!(found, [1, 1, 3, 4].map(Ok));
+    }
+}

@@ -295,6 +295,7 @@ mod tests {
             "expect",
             "properties",
             "notices",
+            "notice_kinds",
             "guarantees",
             "overview",
         ];

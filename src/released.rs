@@ -5,11 +5,12 @@
 pub mod campaign {
     pub use self::play::{Kept, KeptRuns, Played, Wanted, play};
     pub use crate::campaign::wars_ladder as ladder;
+    pub use crate::measure::buckets;
     pub use crate::scenario::swarm;
 
     pub mod fold {
         pub use crate::campaign::aggregate::{Aggregate as Folded, *};
-        pub use crate::campaign::buckets::Buckets as Cells;
+        pub use crate::measure::buckets::Buckets as Cells;
     }
 
     pub mod frontier {

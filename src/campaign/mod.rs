@@ -31,7 +31,6 @@ pub mod aggregate;
 pub(crate) mod auxiliary_queries;
 pub(crate) mod backlog;
 pub(crate) mod bound_rule;
-pub mod buckets;
 pub mod check;
 pub mod expect;
 pub(crate) mod fit;

@@ -2,9 +2,9 @@
 //!
 //! A percentile of each run would hide the bad runs in any average, and an operation that fails at once would count as fast.
 
-use super::buckets::Buckets;
 use crate::check::expectation::{Narrow, Query};
 use crate::measure::Metric;
+use crate::measure::buckets::Buckets;
 use crate::measure::histogram::{self, Histogram, LARGEST};
 use crate::measure::metrics::{MetricOp, OpClass, Stat};
 use crate::measure::tally::Tally;

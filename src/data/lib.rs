@@ -10,6 +10,7 @@ pub mod files;
 pub mod history;
 pub mod input_error;
 pub mod packed;
+pub mod packed_run;
 pub mod quantity;
 pub mod suggestions;
 pub mod text;

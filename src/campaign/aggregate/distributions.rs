@@ -2,13 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use crate::campaign::buckets::Buckets;
 use crate::campaign::pooled_latencies::{Percentile, Pool, Population, Times};
+use crate::measure::buckets::Buckets;
 use crate::measure::freshness::Freshness;
 use crate::measure::metrics::{MetricOp, OpClass};
-
-/// Outcomes that latencies are told apart by.
-pub const OUTCOMES: usize = 2;
 
 /// What is added up by setting.
 #[derive(Clone, Debug, Default)]

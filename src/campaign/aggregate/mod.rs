@@ -24,9 +24,10 @@ use crate::check::expectation::Query;
 use crate::kernel::sort;
 use crate::measure::freshness::Freshness;
 use crate::measure::{Metric, MetricValue};
-pub use distributions::{Distributions, OUTCOMES};
+pub use distributions::Distributions;
+pub use dynamo_sim_data::packed_run::{OUTCOMES, UnknownValues, Values};
 use record::is_headline;
-pub use record::{Record, Row, UnknownValues, Values, headline, window_vocabulary};
+pub use record::{Record, Row, headline, window_vocabulary};
 
 /// Where rows lie for which memory has no room.
 pub trait Rows: fmt::Debug + Send + Sync {

@@ -1,7 +1,8 @@
 //! What clients felt in each window, group and region of a run. Only `compare` reads it.
 
+use super::Values;
 use super::groups::GROUPS_MAX;
-use super::record::{Values, is_of_windows};
+use super::record::is_of_windows;
 use crate::campaign::names::{REGION, scope};
 use crate::check::expectation::Narrow;
 use crate::cluster::config::RunConfig;

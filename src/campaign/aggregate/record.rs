@@ -2,24 +2,20 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::distributions::{Distributions, OUTCOMES};
+use dynamo_sim_data::packed_run::{OUTCOMES, Values};
+
+use super::distributions::Distributions;
 use super::groups::{self, GroupCounts};
 use super::parts::{self, Part};
-use crate::campaign::buckets::Buckets;
 use crate::campaign::names::{REGION, scope};
 use crate::campaign::notices::recovery;
 use crate::campaign::pooled_latencies::{Percentile, Pool, Population};
 use crate::campaign::region_timeline::RegionTimeline;
 use crate::campaign::run_result::{RunResult, RunSummary};
 use crate::cluster::config::{Action, RunConfig, WindowSpan};
+use crate::measure::buckets::Buckets;
 use crate::measure::metrics::{HintCount, MessageClass, MetricOp, OpClass, Stat};
-use crate::measure::{Measured, Metric, MetricValue, Scope};
-
-/// Metrics of some scope, in the order of the vocabulary.
-pub type Values = Vec<(Metric, MetricValue)>;
-
-/// Values that another build has stored and this one has no metric for, by the name of their column.
-pub type UnknownValues = Vec<(String, MetricValue)>;
+use crate::measure::{Measured, Metric, Scope};
 
 /// The numbers of a run.
 #[derive(Clone, PartialEq, Debug, Default)]

@@ -3,6 +3,7 @@
 //!
 //! A [`Recorder`] observes the run and becomes [`Measured`] at its end.
 
+pub mod buckets;
 pub(crate) mod detection;
 mod formulas;
 pub mod freshness;

@@ -8,11 +8,11 @@ use super::rule::{Measurement, Subject};
 use super::run::{OPS, StoredRun, over_the_same_time};
 use super::{Change, QUANTILES};
 use crate::campaign::advice::estimate::{Events, SEEDS_MIN, TAIL};
-use crate::campaign::buckets::Buckets;
 use crate::campaign::harms::{Among, CheckHarmKind};
 use crate::campaign::pooled_latencies::Times;
 use crate::kernel::math::sqrt;
 use crate::measure::Metric;
+use crate::measure::buckets::Buckets;
 use crate::measure::metrics::{MetricOp, Stat};
 use crate::measure::wording::{brief, duration, share};
 

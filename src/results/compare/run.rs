@@ -6,11 +6,11 @@ use super::shifts::{self, Numbers};
 use crate::campaign::advice::estimate::Events;
 use crate::campaign::aggregate::groups::GroupCounts;
 use crate::campaign::aggregate::{Distributions, Row};
-use crate::campaign::buckets::Buckets;
 use crate::campaign::harms::{Among, CheckHarmKind};
 use crate::campaign::pooled_latencies::Population;
 use crate::campaign::region_timeline::RegionTimeline;
 use crate::measure::Metric;
+use crate::measure::buckets::Buckets;
 use crate::measure::metrics::{MetricOp, OpClass};
 
 /// The operations whose latency is compared. An update counts as a get and a put.

@@ -1,18 +1,21 @@
 //! How a run stands in a line of a journal: its numbers packed in the order of the vocabulary.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use dynamo_sim_data::packed::{Packer, Unpacker};
+use dynamo_sim_data::packed_run::{
+    Column, is_count, pack_freshness, pack_latency, split, unpack_answers, unpack_freshness, unpack_latency,
+    unpack_values,
+};
 use serde_json::{Map, Value as Json, json};
 
 use super::format1;
 use super::head::{Format, Schema};
-use super::layout::{Column, Layout, split};
+use super::layout::Layout;
 use crate::campaign::Campaign;
 use crate::campaign::aggregate::parts::Part;
-use crate::campaign::aggregate::{Distributions, OUTCOMES, Record, Row, UnknownValues, Values, window_vocabulary};
-use crate::campaign::buckets::Buckets;
+use crate::campaign::aggregate::{Distributions, Record, Row, UnknownValues, Values, window_vocabulary};
 use crate::campaign::notices::kind::of_earlier_formats;
 use crate::campaign::pooled_latencies::{Pool, Population};
 use crate::campaign::region_timeline::RegionTimeline;
@@ -20,9 +23,7 @@ use crate::campaign::run_result::{Checks, RunSummary};
 use crate::check::expectation::Subject;
 use crate::check::{Finding, Property};
 use crate::encoding::Encoded;
-use crate::kernel::time::Span;
-use crate::measure::freshness::{Freshness, Threshold};
-use crate::measure::histogram::{Histogram, LARGEST};
+use crate::measure::freshness::Freshness;
 use crate::measure::metrics::{MetricOp, OpClass};
 use crate::measure::{Metric, MetricValue};
 
@@ -252,10 +253,10 @@ pub(super) fn row_of(json: &Json, layout: &Layout) -> Option<StoredRow> {
     if layout.schema.format == Format::One {
         return format1::row(json, layout);
     }
-    let columns = json["columns"].as_str().map_or(Some(Vec::new()), |text| Unpacker::new(text).values(&layout.columns));
+    let columns = json["columns"].as_str().map_or(Some(Vec::new()), |text| unpack_values(text, &layout.columns));
     let windows = json["windows"].as_array().map_or(&[][..], Vec::as_slice);
     let window = |window: &Json| {
-        Some((window[0].as_str()?.to_string(), Unpacker::new(window[1].as_str()?).values(&layout.window_columns)?))
+        Some((window[0].as_str()?.to_string(), unpack_values(window[1].as_str()?, &layout.window_columns)?))
     };
     let unavailability = match json["unavailability"].as_str() {
         None => None,
@@ -279,7 +280,7 @@ pub(super) fn row_of(json: &Json, layout: &Layout) -> Option<StoredRow> {
 pub(super) fn parts_of(json: &Json, layout: &Layout) -> Option<Vec<(Part, Values)>> {
     let part = |json: &Json| {
         let [window, clients] = [0, 1].map(|at| json[at].as_str().map(String::from));
-        Some((Part { window, clients }, split(Unpacker::new(json[2].as_str()?).values(&layout.columns)?).0))
+        Some((Part { window, clients }, split(unpack_values(json[2].as_str()?, &layout.columns)?).0))
     };
     json["parts"].as_array().into_iter().flatten().map(part).collect()
 }
@@ -306,108 +307,14 @@ pub(super) fn latencies_of(json: &Json, layout: &Layout, row: &Row) -> Option<Di
     })
 }
 
-fn unpack_answers(text: &str) -> Option<Vec<MetricValue>> {
-    let mut from = Unpacker::new(text);
-    std::iter::from_fn(|| (!from.is_over()).then(|| from.value())).collect()
-}
-
-/// Steps between cells, and counts that are not one.
-fn pack_latency(to: &mut Packer, ((kind, outcome), cells): (&(usize, usize), &Buckets)) {
-    let head = [*kind as u64, *outcome as u64, cells.min, cells.max, cells.cells.len() as u64];
-    head.into_iter().for_each(|number| to.whole(number));
-    let mut last = 0;
-    for (cell, count) in &cells.cells {
-        to.whole(((cell - last) as u64) << 1 | u64::from(*count > 1));
-        if *count > 1 {
-            to.whole(*count);
-        }
-        last = *cell;
-    }
-}
-
-/// More than the operations of one run.
-pub(super) fn is_count(count: u64) -> bool {
-    u32::try_from(count).is_ok()
-}
-
-/// The cell a step behind the last one.
-fn next_cell(last: usize, step: u64, greatest: usize) -> Option<usize> {
-    usize::try_from(step).ok().and_then(|step| last.checked_add(step)).filter(|cell| *cell <= greatest)
-}
-
-fn unpack_latency(text: &str) -> Option<BTreeMap<(usize, usize), Buckets>> {
-    let greatest = Histogram::<11>::cell(LARGEST);
-    let (mut from, mut all) = (Unpacker::new(text), BTreeMap::new());
-    while !from.is_over() {
-        let (kind, outcome) = (from.whole()? as usize, from.whole()? as usize);
-        let mut cells = Buckets { min: from.whole()?, max: from.whole()?, ..Buckets::default() };
-        let mut last = 0;
-        for _ in 0..from.whole()? {
-            let step = from.whole()?;
-            last = next_cell(last, step >> 1, greatest)?;
-            let count = if step & 1 == 1 { from.whole()? } else { 1 };
-            cells.count = cells.count.checked_add(count).filter(|count| is_count(*count))?;
-            cells.cells.push((last, count));
-        }
-        let is_sound = kind < OpClass::ALL.len() && outcome < OUTCOMES && cells.min <= cells.max;
-        all.insert(Some((kind, outcome)).filter(|_| is_sound)?, cells);
-    }
-    Some(all)
-}
-
-/// Cells with their reads, one and fresh unless said otherwise, and pairs by threshold; nothing if there was no read.
-fn pack_freshness(to: &mut Packer, freshness: &Freshness) {
-    let cells: Vec<(usize, [u64; 2])> = freshness.cells().collect();
-    let thresholds: Vec<(Threshold, u64)> = freshness.thresholds().collect();
-    if cells.is_empty() && thresholds.is_empty() {
-        return;
-    }
-    to.whole(cells.len() as u64);
-    let mut last = 0;
-    for (cell, [fresh, reads]) in cells {
-        let stale = reads - fresh;
-        to.whole(((cell - last) as u64) << 2 | u64::from(reads > 1) << 1 | u64::from(stale > 0));
-        [(reads, 1), (stale, 0)]
-            .into_iter()
-            .filter(|(count, usual)| count > usual)
-            .for_each(|(count, _)| to.whole(count));
-        last = cell;
-    }
-    for (threshold, pairs) in thresholds {
-        // Zero is no pair.
-        match threshold {
-            Threshold::From(after) => [pairs, after.0].map(|number| to.whole(number)),
-            Threshold::Never => [0, pairs].map(|number| to.whole(number)),
-        };
-    }
-}
-
-fn unpack_freshness(text: &str) -> Option<Freshness> {
-    let (mut from, mut freshness) = (Unpacker::new(text), Freshness::default());
-    let (mut last, mut reads, mut pairs) = (0, 0u64, 0u64);
-    for _ in 0..if from.is_over() { 0 } else { from.whole()? } {
-        let step = from.whole()?;
-        last = next_cell(last, step >> 2, Freshness::last_cell())?;
-        let here = if step & 2 == 2 { from.whole()? } else { 1 };
-        let stale = if step & 1 == 1 { from.whole()? } else { 0 };
-        reads = reads.checked_add(here).filter(|reads| is_count(*reads))?;
-        freshness.add_cell(last, [here.checked_sub(stale)?, here]);
-    }
-    while !from.is_over() {
-        let (count, other) = (from.whole()?, from.whole()?);
-        let (threshold, count) =
-            if count == 0 { (Threshold::Never, other) } else { (Threshold::From(Span(other)), count) };
-        pairs = pairs.checked_add(count).filter(|pairs| is_count(*pairs))?;
-        freshness.tried(threshold, count);
-    }
-    Some(freshness)
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::check::expectation::{Narrow, Query};
     use crate::kernel::time::SimTime;
+    use crate::kernel::time::Span;
+    use crate::measure::buckets::Buckets;
+    use crate::measure::freshness::Threshold;
     use crate::measure::tally::DurationStats;
 
     fn extreme_distributions() -> Distributions {

@@ -2,14 +2,15 @@
 
 use std::collections::BTreeMap;
 
+use dynamo_sim_data::packed_run::is_count;
 use serde_json::Value as Json;
 
-use super::codec::{StoredRow, is_count};
+use super::codec::StoredRow;
 use super::layout::Layout;
 use crate::campaign::aggregate::{Distributions, OUTCOMES};
-use crate::campaign::buckets::Buckets;
 use crate::kernel::time::Span;
 use crate::measure::MetricValue;
+use crate::measure::buckets::Buckets;
 use crate::measure::freshness::{Freshness, Threshold};
 use crate::measure::histogram::{Histogram, LARGEST};
 use crate::measure::metrics::MetricOp;

@@ -2,10 +2,11 @@
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
-use std::sync::Arc;
+
+use dynamo_sim_data::packed_run::Column;
 
 use super::head::{Schema, query_name};
-use crate::campaign::aggregate::{Row, UnknownValues, Values};
+use crate::campaign::aggregate::Row;
 use crate::campaign::auxiliary_queries::is_auxiliary;
 use crate::campaign::run_result::Checks;
 use crate::check::expectation::{Narrow, Query};
@@ -14,13 +15,6 @@ use crate::measure::{Metric, MetricValue};
 
 const NOT_CHECKED: Finding = Finding::NotJudged("the build that simulated the run did not check it");
 const NOT_NAMED: Finding = Finding::NotJudged("a property did not pass, and the journal does not record which");
-
-/// A stored column.
-#[derive(Clone, Debug)]
-pub(super) enum Column {
-    Known(Metric),
-    Unknown(Arc<str>),
-}
 
 /// A journal's schema as this build understands it.
 #[derive(Clone, Debug)]
@@ -95,21 +89,6 @@ impl Layout {
         let names = self.schema.findings.as_ref().or(self.released_properties.as_ref());
         names.is_none_or(|names| names.iter().any(|name| name == property.name()))
     }
-}
-
-/// Separates the values of this build's metrics, in its order, from the others.
-pub(super) fn split(stored: Vec<(Column, MetricValue)>) -> (Values, UnknownValues) {
-    let (mut known, mut unknown) = (Vec::with_capacity(stored.len()), Vec::new());
-    for (column, value) in stored {
-        match column {
-            Column::Known(metric) => known.push((metric, value)),
-            Column::Unknown(name) => unknown.push((name.to_string(), value)),
-        }
-    }
-    if !known.is_sorted_by(|a, b| a.0 < b.0) {
-        known = known.into_iter().collect::<BTreeMap<_, _>>().into_iter().collect();
-    }
-    (known, unknown)
 }
 
 /// Names the findings of a release that stored them by position. Of `all` its properties it checked those that the scenario

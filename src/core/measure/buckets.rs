@@ -32,7 +32,7 @@ impl Buckets {
     }
 
     /// Adds all values of another.
-    pub(crate) fn add(&mut self, other: &Buckets) {
+    pub fn add(&mut self, other: &Buckets) {
         // After a few runs nearly all cells are there.
         let known = self.cells.len();
         for &(cell, count) in &other.cells {

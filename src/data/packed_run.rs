@@ -1,0 +1,144 @@
+//! The parts of a run that a journal packs: values of metrics, latencies and freshness.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use crate::kernel::time::Span;
+use crate::measure::buckets::Buckets;
+use crate::measure::freshness::{Freshness, Threshold};
+use crate::measure::histogram::{Histogram, LARGEST};
+use crate::measure::metrics::OpClass;
+use crate::measure::{Metric, MetricValue};
+use crate::packed::{Packer, Unpacker};
+
+/// Successes and failures.
+pub const OUTCOMES: usize = 2;
+
+/// Metrics of some scope, in the order of the vocabulary.
+pub type Values = Vec<(Metric, MetricValue)>;
+
+/// Values that another build has stored and this one has no metric for, by the name of their column.
+pub type UnknownValues = Vec<(String, MetricValue)>;
+
+/// A stored column.
+#[derive(Clone, Debug)]
+pub enum Column {
+    Known(Metric),
+    Unknown(Arc<str>),
+}
+
+/// Separates the values of this build's metrics, in its order, from the others.
+pub fn split(stored: Vec<(Column, MetricValue)>) -> (Values, UnknownValues) {
+    let (mut known, mut unknown) = (Vec::with_capacity(stored.len()), Vec::new());
+    for (column, value) in stored {
+        match column {
+            Column::Known(metric) => known.push((metric, value)),
+            Column::Unknown(name) => unknown.push((name.to_string(), value)),
+        }
+    }
+    if !known.is_sorted_by(|a, b| a.0 < b.0) {
+        known = known.into_iter().collect::<BTreeMap<_, _>>().into_iter().collect();
+    }
+    (known, unknown)
+}
+
+pub fn unpack_values(text: &str, columns: &[Column]) -> Option<Vec<(Column, MetricValue)>> {
+    Unpacker::new(text).values(columns)
+}
+
+pub fn unpack_answers(text: &str) -> Option<Vec<MetricValue>> {
+    let mut from = Unpacker::new(text);
+    std::iter::from_fn(|| (!from.is_over()).then(|| from.value())).collect()
+}
+
+/// Steps between cells, and counts that are not one.
+pub fn pack_latency(to: &mut Packer, ((kind, outcome), cells): (&(usize, usize), &Buckets)) {
+    let head = [*kind as u64, *outcome as u64, cells.min, cells.max, cells.cells.len() as u64];
+    head.into_iter().for_each(|number| to.whole(number));
+    let mut last = 0;
+    for (cell, count) in &cells.cells {
+        to.whole(((cell - last) as u64) << 1 | u64::from(*count > 1));
+        if *count > 1 {
+            to.whole(*count);
+        }
+        last = *cell;
+    }
+}
+
+/// More than the operations of one run.
+pub fn is_count(count: u64) -> bool {
+    u32::try_from(count).is_ok()
+}
+
+/// The cell a step behind the last one.
+fn next_cell(last: usize, step: u64, greatest: usize) -> Option<usize> {
+    usize::try_from(step).ok().and_then(|step| last.checked_add(step)).filter(|cell| *cell <= greatest)
+}
+
+pub fn unpack_latency(text: &str) -> Option<BTreeMap<(usize, usize), Buckets>> {
+    let greatest = Histogram::<11>::cell(LARGEST);
+    let (mut from, mut all) = (Unpacker::new(text), BTreeMap::new());
+    while !from.is_over() {
+        let (kind, outcome) = (from.whole()? as usize, from.whole()? as usize);
+        let mut cells = Buckets { min: from.whole()?, max: from.whole()?, ..Buckets::default() };
+        let mut last = 0;
+        for _ in 0..from.whole()? {
+            let step = from.whole()?;
+            last = next_cell(last, step >> 1, greatest)?;
+            let count = if step & 1 == 1 { from.whole()? } else { 1 };
+            cells.count = cells.count.checked_add(count).filter(|count| is_count(*count))?;
+            cells.cells.push((last, count));
+        }
+        let is_sound = kind < OpClass::ALL.len() && outcome < OUTCOMES && cells.min <= cells.max;
+        all.insert(Some((kind, outcome)).filter(|_| is_sound)?, cells);
+    }
+    Some(all)
+}
+
+/// Cells with their reads, one and fresh unless said otherwise, and pairs by threshold; nothing if there was no read.
+pub fn pack_freshness(to: &mut Packer, freshness: &Freshness) {
+    let cells: Vec<(usize, [u64; 2])> = freshness.cells().collect();
+    let thresholds: Vec<(Threshold, u64)> = freshness.thresholds().collect();
+    if cells.is_empty() && thresholds.is_empty() {
+        return;
+    }
+    to.whole(cells.len() as u64);
+    let mut last = 0;
+    for (cell, [fresh, reads]) in cells {
+        let stale = reads - fresh;
+        to.whole(((cell - last) as u64) << 2 | u64::from(reads > 1) << 1 | u64::from(stale > 0));
+        [(reads, 1), (stale, 0)]
+            .into_iter()
+            .filter(|(count, usual)| count > usual)
+            .for_each(|(count, _)| to.whole(count));
+        last = cell;
+    }
+    for (threshold, pairs) in thresholds {
+        // Zero is no pair.
+        match threshold {
+            Threshold::From(after) => [pairs, after.0].map(|number| to.whole(number)),
+            Threshold::Never => [0, pairs].map(|number| to.whole(number)),
+        };
+    }
+}
+
+pub fn unpack_freshness(text: &str) -> Option<Freshness> {
+    let (mut from, mut freshness) = (Unpacker::new(text), Freshness::default());
+    let (mut last, mut reads, mut pairs) = (0, 0u64, 0u64);
+    for _ in 0..if from.is_over() { 0 } else { from.whole()? } {
+        let step = from.whole()?;
+        last = next_cell(last, step >> 2, Freshness::last_cell())?;
+        let here = if step & 2 == 2 { from.whole()? } else { 1 };
+        let stale = if step & 1 == 1 { from.whole()? } else { 0 };
+        reads = reads.checked_add(here).filter(|reads| is_count(*reads))?;
+        freshness.add_cell(last, [here.checked_sub(stale)?, here]);
+    }
+    while !from.is_over() {
+        let (count, other) = (from.whole()?, from.whole()?);
+        let (threshold, count) =
+            if count == 0 { (Threshold::Never, other) } else { (Threshold::From(Span(other)), count) };
+        pairs = pairs.checked_add(count).filter(|pairs| is_count(*pairs))?;
+        freshness.tried(threshold, count);
+    }
+    Some(freshness)
+}

@@ -139,7 +139,7 @@ impl Scenario {
         // A panic before or after the simulation also counts as a failure of that seed.
         let failed = |seed, abort| Ok(vec![SeedResult::failed(seed, 0, String::new(), why(abort))]);
         let judge =
-            |seed: &u64| host.guarded(|| check.seen(*seed, simulate)).unwrap_or_else(|abort| failed(*seed, abort));
+            |seed: &u64| host.guarded(|| Ok(check.seen(*seed, simulate)?)).unwrap_or_else(|abort| failed(*seed, abort));
         let (mut seeds, mut early) = (check::Seeds::default(), BTreeMap::new());
         // `Err(None)` ends the work without an error.
         let take = &mut |at: usize, runs: Result<Vec<SeedResult>, String>| {

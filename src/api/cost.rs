@@ -1,6 +1,6 @@
 //! Estimates the CPU time of a plan on this machine, by timing ("rehearsing") the beginnings of some runs.
 
-use super::{Job, Plan};
+use super::{Error, Job, Plan};
 use crate::campaign::aggregate::Record;
 use crate::campaign::simulate::simulate_while;
 use crate::cluster::config::RunConfig;
@@ -46,7 +46,7 @@ fn work(config: &RunConfig, until: SimTime) -> f64 {
 }
 
 impl Cost {
-    pub fn of(plan: &Plan, jobs: &[Job], clock: &dyn Fn() -> f64) -> Result<Cost, String> {
+    pub fn of(plan: &Plan, jobs: &[Job], clock: &dyn Fn() -> f64) -> Result<Cost, Error> {
         let (campaign, since) = (&plan.campaign, clock());
         let mut runs = vec![0.0; campaign.loaded.settings.len()];
         jobs.iter().for_each(|job| runs[job.setting] += 1.0);
@@ -57,7 +57,8 @@ impl Cost {
             let part = &settings[part * settings.len() / rehearsed..(part + 1) * settings.len() / rehearsed];
             let price = price(plan, part[part.len() / 2], clock)?;
             for &setting in part {
-                let (config, _) = campaign.config(setting, campaign.seeds.0)?;
+                let (config, _) =
+                    campaign.config(setting, campaign.seeds.0).map_err(|reason| plan.scenario.error(reason))?;
                 let operations = config.operations_before(config.duration.unwrap_or(SimTime::MAX));
                 cost.operations = cost.operations.zip(operations).map(|(all, own)| all + runs[setting] * own);
                 let times = if price.work > 0.0 { work(&config, SimTime::MAX) / price.work } else { 1.0 };
@@ -80,14 +81,14 @@ fn rehearse(plan: &Plan, config: &RunConfig, clock: &dyn Fn() -> f64) -> (f64, f
     if is_over { (begun - since, clock() - begun, None) } else { (begun - since, last.0 - begun, Some(last.1)) }
 }
 
-fn price(plan: &Plan, setting: usize, clock: &dyn Fn() -> f64) -> Result<Price, String> {
+fn price(plan: &Plan, setting: usize, clock: &dyn Fn() -> f64) -> Result<Price, Error> {
     let campaign = &plan.campaign;
     let once = || {
         let since = clock();
-        let (config, _) = campaign.config(setting, campaign.seeds.0)?;
+        let (config, _) = campaign.config(setting, campaign.seeds.0).map_err(|reason| plan.scenario.error(reason))?;
         let built = clock() - since;
         let (set_up, rest, reached) = rehearse(plan, &config, clock);
-        Ok::<_, String>((config, built + set_up, rest, reached))
+        Ok::<_, Error>((config, built + set_up, rest, reached))
     };
     let first = once()?;
     let (config, set_up, mut rest, reached) = if first.1 + first.2 < BRIEF { once()? } else { first };
@@ -101,15 +102,15 @@ fn price(plan: &Plan, setting: usize, clock: &dyn Fn() -> f64) -> Result<Price, 
 }
 
 /// Estimates the seconds needed to simulate the cluster for the virtual `time`, without clients and faults.
-fn quiet_seconds(plan: &Plan, spec: &Spec, time: Span, clock: &dyn Fn() -> f64) -> Result<f64, String> {
+fn quiet_seconds(plan: &Plan, spec: &Spec, time: Span, clock: &dyn Fn() -> f64) -> Result<f64, Error> {
     if time == Span::ZERO {
         return Ok(0.0);
     }
     let (clients, script, windows) = (Vec::new(), Vec::new(), Map(Vec::new()));
     let idle = Spec { clients, script, windows, chaos: None, failures: None, settle: time, ..spec.clone() };
     let idle = Spec { duration: Some(Span(1)), warmup: Span::ZERO, ..idle };
-    let built =
-        run_config(&idle, plan.campaign.seeds.0, &plan.campaign.loaded.files).map_err(|wrong| wrong.join("\n"))?;
+    let built = run_config(&idle, plan.campaign.seeds.0, &plan.campaign.loaded.files)
+        .map_err(|wrong| plan.scenario.error(wrong.join("\n")))?;
     let (_, seconds, reached) = rehearse(plan, &built.config, clock);
     Ok(seconds * reached.map_or(1.0, |reached| time.as_ms() / reached.as_ms()))
 }

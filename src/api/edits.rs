@@ -8,6 +8,7 @@ use crate::plot::figure::Scale;
 use crate::plot::has_glyph;
 use crate::scenario::errors::nearest;
 use crate::scenario::files::curves::{self, Reference};
+use crate::scenario::input_error::InputError;
 use crate::view::figures::finish::{AxisChange, rename, split_rule};
 
 /// Changes to figures, spelled as the options of `plot`.
@@ -36,7 +37,7 @@ impl FigureEdits {
         let before: Vec<usize> = figures.iter().filter(|_| has_axes).map(|figure| outside(figure)).collect();
         for (direction, (option, text)) in [("--x-axis", &self.x_axis), ("--y-axis", &self.y_axis)].iter().enumerate() {
             let changed = text.iter().try_for_each(|text| change_axes(&mut figures, direction, text));
-            changed.map_err(|reason| Error::input(format!("{option}: {reason}")))?;
+            changed.map_err(|error| error.field(*option))?;
         }
         for (figure, before) in figures.iter_mut().zip(before) {
             let count = outside(figure);
@@ -82,9 +83,10 @@ fn no_label(rule: &str, labels: &[String]) -> Error {
     Error::input(format!("--rename: no label is {old:?}; {near}labels: {}", list(short.iter().map(String::as_str), 20)))
 }
 
-fn axis_change(text: &str) -> Result<AxisChange, String> {
+fn axis_change(text: &str) -> Result<AxisChange, InputError> {
     let wrong = || {
-        format!("write `log`, `linear`, limits in the unit of the axis, or both, like log,0.01%..100% (got {text:?})")
+        InputError::new("write `log`, `linear`, limits in the unit of the axis, or both, like log,0.01%..100%")
+            .got(format!("{text:?}"))
     };
     let lower = text.trim().to_lowercase();
     let scaled = [("log", Scale::Log), ("linear", Scale::Linear)].into_iter().find_map(|(word, scale)| {
@@ -97,17 +99,19 @@ fn axis_change(text: &str) -> Result<AxisChange, String> {
     let (least, most) = limits.split_once("..").ok_or_else(wrong)?;
     let limit = |text: &str| (!text.is_empty()).then(|| parse::number(text).map_err(|_| wrong())).transpose();
     match (limit(least.trim())?, limit(most.trim())?) {
-        (least, Some(most)) if least.unwrap_or(0.0) >= most => Err(format!("the limits must rise (got {text:?})")),
+        (least, Some(most)) if least.unwrap_or(0.0) >= most => {
+            Err(InputError::new("the limits must rise").got(format!("{text:?}")))
+        }
         (least, most) => Ok(AxisChange { scale, least, most }),
     }
 }
 
 /// Applies a scale or limits to the figures' axes. `direction` is 0 for horizontal axes, and 1 for vertical ones.
-fn change_axes(figures: &mut [&mut Figure], direction: usize, text: &str) -> Result<(), String> {
+fn change_axes(figures: &mut [&mut Figure], direction: usize, text: &str) -> Result<(), InputError> {
     let change = axis_change(text)?;
     let axes = figures.iter_mut().flat_map(|figure| std::mem::take(&mut figure.drawing.axes_mut()[direction]));
     let mut axes = axes.peekable();
-    axes.peek().ok_or("no chosen figure has such an axis of numbers")?;
+    axes.peek().ok_or_else(|| InputError::new("no chosen figure has such an axis of numbers"))?;
     axes.try_for_each(|axis| change.apply(axis))
 }
 
@@ -134,5 +138,5 @@ fn add_reference(figures: &mut [&mut Figure], file: &InputFile) -> Result<Vec<St
             "a prediction needs the figure `visibility` of a sweep with the same settings"
         }
     };
-    Err(Error::about(&file.name)(reason.into()))
+    Err(Error::about(&file.name)(reason))
 }

@@ -118,8 +118,8 @@ impl Error {
     }
 
     /// Turns a reason into an error about a file.
-    pub(super) fn about(file: &str) -> impl Fn(String) -> Error {
-        move |reason| Error::Input { file: Some(file.into()), reason }
+    pub(super) fn about<R: Into<String>>(file: &str) -> impl Fn(R) -> Error {
+        move |reason| Error::Input { file: Some(file.into()), reason: reason.into() }
     }
 
     pub(super) fn interrupted() -> Error {

@@ -6,6 +6,7 @@ use super::{Error, Results, parse};
 use crate::plot::{Caption, Drawing, Sheet};
 use crate::results::reader;
 use crate::results::summary::{SettingOfSweep, Summary};
+use crate::scenario::input_error::InputError;
 use crate::view::figures::{self, Request};
 use crate::view::page::page_of;
 
@@ -92,7 +93,7 @@ impl Layout {
     }
 
     /// The page geometry of a drawing whose default width is `width`.
-    pub(super) fn sheet(&self, width: f64) -> Result<Sheet, String> {
+    pub(super) fn sheet(&self, width: f64) -> Result<Sheet, InputError> {
         /// The range of widths at which a drawing with 12-pixel text is legible and can be rendered.
         const WIDTHS: std::ops::RangeInclusive<f64> = 240.0..=4_000.0;
         let Layout { height, no_title, keep_text, .. } = *self;
@@ -103,10 +104,15 @@ impl Layout {
         let in_mm = |width: &f64| (width * sheet.scale() * 25.4 / 96.0).ceil();
         if !(text > 0.0 && WIDTHS.contains(&(sheet.width / sheet.scale()))) {
             let (least, most) = (in_mm(WIDTHS.start()), in_mm(WIDTHS.end()));
-            return Err(format!("--width: with this size of text it must be from {least}mm to {most}mm"));
+            return Err(InputError::new(format!("with this size of text it must be from {least}mm to {most}mm"))
+                .field("--width"));
         }
         if height.is_some_and(|height| height / sheet.scale() > *WIDTHS.end()) {
-            return Err(format!("--height: with this size of text it must be at most {}mm", in_mm(WIDTHS.end())));
+            return Err(InputError::new(format!(
+                "with this size of text it must be at most {}mm",
+                in_mm(WIDTHS.end())
+            ))
+            .field("--height"));
         }
         Ok(sheet)
     }
@@ -186,7 +192,7 @@ impl Results {
         scope: &FigureScope,
         includes_sparse: bool,
     ) -> Result<Vec<Figure>, Error> {
-        let percentile = scope.percentile.as_deref().map(Request::percentile).transpose().map_err(Error::input)?;
+        let percentile = scope.percentile.as_deref().map(Request::percentile).transpose()?;
         let request = Request { only: scope.only.clone(), percentile, includes_sparse };
         let place = self.path().map_or(self.name().into(), |path| path.to_string_lossy());
         let settings: Arc<[SettingOfSweep]> = match &self.summary {

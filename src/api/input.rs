@@ -44,7 +44,7 @@ impl InputFile {
 /// Converts a read error into an error that names the file, for commands with one input. Where several files are read
 /// together, the name is part of the reason instead.
 pub(super) fn unreadable(name: &str) -> impl Fn(InputError) -> Error {
-    move |error| Error::about(name)(error.into())
+    move |error| Error::about(name)(error)
 }
 
 /// Prints only the name, since the text may hold passwords.

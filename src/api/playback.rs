@@ -121,7 +121,7 @@ impl Results {
             recorded(&selection.config, expected, &Opening::default()).map_err(|error| scenario.error(error.into()))?;
         if summary.digest != format!("{:032x}", run.digest) {
             let why = "the scenario stored with these results gives a different run: they come from another build or other policies";
-            return Err(Error::about(&path.to_string_lossy())(why.into()));
+            return Err(Error::about(&path.to_string_lossy())(why));
         }
         let page = Runs {
             name: self.name(),

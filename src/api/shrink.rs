@@ -90,7 +90,7 @@ impl Scenario {
             let picture = path.with_extension("svg");
             if picture == path {
                 let why = "the scenario needs another file name; this one is used for its diagram";
-                return Err(Error::about(&path.to_string_lossy())(why.into()));
+                return Err(Error::about(&path.to_string_lossy())(why));
             }
             may_write(&picture, overwrite)?;
             Ok((path, picture))

@@ -178,7 +178,7 @@ impl Trace {
         let chosen = || filter.operations(recording, config);
         let diagram =
             || Diagram::of(recording, config, filter, campaign.expected_properties(self.selection.setting().number));
-        let sheet = |diagram: &Diagram| layout.sheet(diagram.width()).map_err(InputError::new);
+        let sheet = |diagram: &Diagram| layout.sheet(diagram.width());
         let title = &campaign.loaded.name;
         match format {
             TraceFormat::Svg => diagram().and_then(|diagram| diagram.svg(title, &sheet(&diagram)?)),

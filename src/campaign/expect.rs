@@ -10,6 +10,7 @@ use crate::check::properties::{Finding, Property};
 pub use crate::released::expect::*;
 use crate::scenario::cases::exemption;
 use crate::scenario::expectations::{self as written, Resolved, counterpart, matches};
+use crate::scenario::input_error::InputError;
 use crate::scenario::name_table::NameTable;
 use crate::scenario::names::Selector;
 use crate::scenario::spec;
@@ -27,7 +28,7 @@ pub fn expectations(loaded: &Loaded) -> Result<Vec<Expectation>, String> {
         .collect()
 }
 
-fn one(loaded: &Loaded, expectation: &spec::Expectation) -> Result<Expectation, String> {
+fn one(loaded: &Loaded, expectation: &spec::Expectation) -> Result<Expectation, InputError> {
     let named = loaded.settings.iter().filter(|setting| matches(&setting.values, expectation.where_.as_ref()));
     let settings: Vec<&Setting> = named.filter(|setting| exemption(expectation, &setting.spec).is_none()).collect();
     let axes = &loaded.base.sweep.axes;
@@ -117,9 +118,10 @@ pub fn inspections(loaded: &Loaded, expectations: &[Expectation], run: &RunResul
     run.findings.iter().map(inspection).collect()
 }
 
-fn metric(loaded: &Loaded, expectation: &spec::Expectation, settings: &[&Setting]) -> Result<Subject, String> {
-    let resolved = written::resolve(expectation).map_err(|wrong| format!("{wrong:?}"))?;
-    let Resolved { metric, versus: other, bounds, within } = resolved.ok_or("neither a metric nor a property")?;
+fn metric(loaded: &Loaded, expectation: &spec::Expectation, settings: &[&Setting]) -> Result<Subject, InputError> {
+    let resolved = written::resolve(expectation).map_err(|wrong| InputError::new(format!("{wrong:?}")))?;
+    let Resolved { metric, versus: other, bounds, within } =
+        resolved.ok_or_else(|| InputError::new("neither a metric nor a property"))?;
     let region = expectation.region.as_ref().map(|region| format!("{REGION}{region}"));
     let narrow = Narrow {
         window: expectation.window.as_ref().map(ToString::to_string),
@@ -164,13 +166,15 @@ fn without_ignored_window(mut query: Query) -> Query {
 }
 
 /// Names of the nodes that a selector selects.
-fn nodes(loaded: &Loaded, selector: Option<&Selector>) -> Result<Option<Vec<String>>, String> {
+fn nodes(loaded: &Loaded, selector: Option<&Selector>) -> Result<Option<Vec<String>>, InputError> {
     let Some(selector) = selector else { return Ok(None) };
     let mut names: Vec<String> = Vec::new();
     // Settings may have other nodes: a name that a run does not know selects nothing there.
     for setting in &loaded.settings {
         let name_table = NameTable::of(&setting.spec);
-        let chosen = name_table.nodes_of(selector).ok_or("`node` is decided by chance or by the ring")?;
+        let chosen = name_table
+            .nodes_of(selector)
+            .ok_or_else(|| InputError::new("`node` is decided by chance or by the ring"))?;
         let known =
             chosen.into_iter().map(|node| name_table.nodes[node].name.clone()).filter(|name| !names.contains(name));
         let known: Vec<String> = known.collect();

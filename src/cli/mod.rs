@@ -46,7 +46,7 @@ use clap::builder::PossibleValue;
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand, ValueEnum};
 
 use crate::{BUILD, Destination, Error, Policies, Scenario, Seeds, Status, parse};
-use options::{Jobs, ResultOptions, Where, no_progress};
+use options::{Jobs, ResultOptions, ValueError, Where, no_progress};
 use out::{Stop, print_data};
 
 /// All expectations held.
@@ -304,20 +304,18 @@ fn version() -> &'static str {
 }
 
 /// The parser of a count within a range, in any spelling that scenarios allow.
-fn count<T: TryFrom<u64>>(allowed: RangeInclusive<u64>) -> impl Fn(&str) -> Result<T, String> + Clone {
+fn count<T: TryFrom<u64>>(allowed: RangeInclusive<u64>) -> impl Fn(&str) -> Result<T, ValueError> + Clone {
     move |text| {
-        let count =
-            Some(parse::count(text).map_err(|error| error.to_string())?).filter(|count| allowed.contains(count));
-        let outside = || format!("must be from {} to {}", allowed.start(), allowed.end());
-        count.and_then(|count| T::try_from(count).ok()).ok_or_else(outside)
+        let count = Some(parse::count(text).map_err(ValueError::NoCount)?).filter(|count| allowed.contains(count));
+        count.and_then(|count| T::try_from(count).ok()).ok_or_else(|| ValueError::Outside(allowed.clone()))
     }
 }
 
 /// `path=value` of `--set`.
-fn assignment(text: &str) -> Result<(String, String), String> {
+fn assignment(text: &str) -> Result<(String, String), ValueError> {
     match text.split_once('=') {
         Some((path, value)) if !path.trim().is_empty() => Ok((path.trim().to_string(), value.to_string())),
-        _ => Err("needs the form path=value, like cluster.replication.r=3".into()),
+        _ => Err(ValueError::NoAssignment),
     }
 }
 

@@ -1,5 +1,7 @@
 //! Options that several commands share.
 
+use std::fmt;
+use std::ops::RangeInclusive;
 use std::path::PathBuf;
 
 use super::out::{Stop, say};
@@ -55,3 +57,25 @@ impl Where {
 pub(super) fn no_progress() -> clap::Arg {
     clap::arg!(-q --quiet "Show no progress")
 }
+
+/// Why the value of an option is refused. clap adds the option and the value to the message.
+#[derive(Debug)]
+pub(super) enum ValueError {
+    NoCount(crate::Error),
+    Outside(RangeInclusive<u64>),
+    NoAssignment,
+    NoDigest,
+}
+
+impl fmt::Display for ValueError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            ValueError::NoCount(error) => error.fmt(f),
+            ValueError::Outside(allowed) => write!(f, "must be from {} to {}", allowed.start(), allowed.end()),
+            ValueError::NoAssignment => f.write_str("needs the form path=value, like cluster.replication.r=3"),
+            ValueError::NoDigest => f.write_str("needs 32 hexadecimal digits"),
+        }
+    }
+}
+
+impl std::error::Error for ValueError {}

@@ -1,5 +1,6 @@
 //! `replay`: repeats a run.
 
+use super::options::ValueError;
 use super::out::{Stop, print_styled, say, terminal_width};
 use super::trace::Which;
 use super::verify::{self, Twin};
@@ -27,10 +28,10 @@ pub(super) struct ReplayArguments {
     other_seed: Option<u64>,
 }
 
-fn digest(text: &str) -> Result<u128, String> {
+fn digest(text: &str) -> Result<u128, ValueError> {
     let digits = text.strip_prefix("0x").unwrap_or(text);
     let is_hex = digits.len() == 32 && digits.bytes().all(|digit| digit.is_ascii_hexdigit());
-    is_hex.then(|| u128::from_str_radix(digits, 16).ok()).flatten().ok_or_else(|| "needs 32 hexadecimal digits".into())
+    is_hex.then(|| u128::from_str_radix(digits, 16).ok()).flatten().ok_or(ValueError::NoDigest)
 }
 
 /// Repeats a run.

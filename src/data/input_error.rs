@@ -126,6 +126,8 @@ impl fmt::Display for InputError {
     }
 }
 
+impl std::error::Error for InputError {}
+
 impl From<std::io::Error> for InputError {
     fn from(error: std::io::Error) -> InputError {
         InputError::new(error.to_string())

@@ -62,6 +62,12 @@ pub(crate) enum Cause {
     DuplicateRun,
     /// It is not of the wanted runs, for this reason.
     OtherRuns(String),
+    DrillsWithoutJournal,
+    /// Each text says which settings that side of a comparison has.
+    NoCommonSetting {
+        old: String,
+        new: String,
+    },
     NoShard,
     NotAShard,
     IncompleteShard,
@@ -176,6 +182,12 @@ impl fmt::Display for Cause {
             Cause::ChangedMeanwhile => f.write_str("was changed while it was read"),
             Cause::DuplicateRun => f.write_str("the run is a duplicate"),
             Cause::OtherRuns(why) => f.write_str(why),
+            Cause::DrillsWithoutJournal => {
+                f.write_str("drills are compared by journal.jsonl, which these lack; run them again")
+            }
+            Cause::NoCommonSetting { old, new } => {
+                write!(f, "no setting in common: {old}; {new}. Settings are matched by their values on the axes")
+            }
             Cause::NoShard => f.write_str("holds no shard of a sweep"),
             Cause::NotAShard => f.write_str("is not a shard"),
             Cause::IncompleteShard => f.write_str(

@@ -5,6 +5,7 @@ use super::Setting;
 use super::Skipped;
 use super::containers::OneOrMany;
 use super::errors::{Errors, suggestion};
+use super::input_error::InputError;
 use super::json::Node;
 use super::metrics;
 use super::spec::*;
@@ -91,10 +92,9 @@ pub fn resolve(expectation: &Expectation) -> Result<Option<Resolved>, Vec<(Strin
         let names = bounds_of(expectation).map(|(name, ..)| name).join(", ");
         wrong.push((String::new(), format!("an expectation about a metric needs a bound: one of {names}")));
     }
-    let within = expectation
-        .within
-        .as_ref()
-        .and_then(|within| parse_within(within, unit).map_err(|message| wrong.push(("within".into(), message))).ok());
+    let within = expectation.within.as_ref().and_then(|within| {
+        parse_within(within, unit).map_err(|error| wrong.push(("within".into(), error.into()))).ok()
+    });
     match (&expectation.close_to, &expectation.within) {
         (Some(_), None) => {
             wrong.push(("close_to".into(), "needs `within`: \"2%\", a value in the metric's unit, or \"4se\"".into()))
@@ -108,7 +108,7 @@ pub fn resolve(expectation: &Expectation) -> Result<Option<Resolved>, Vec<(Strin
     if wrong.is_empty() { Ok(Some(Resolved { metric, versus: other, bounds, within })) } else { Err(wrong) }
 }
 
-fn parse_within(within: &Scalar, unit: Unit) -> Result<Within, String> {
+fn parse_within(within: &Scalar, unit: Unit) -> Result<Within, InputError> {
     if let Scalar::Text(text) = within {
         for (suffix, factor) in [("%", 0.01), ("se", 1.0)] {
             if let Some(Ok(number)) =
@@ -119,8 +119,8 @@ fn parse_within(within: &Scalar, unit: Unit) -> Result<Within, String> {
             }
         }
     }
-    let value = metrics::in_unit(unit, within)?;
-    if value < 0.0 { Err("must not be negative".into()) } else { Ok(Within::Absolute(value)) }
+    let value = metrics::in_unit(unit, within).map_err(InputError::new)?;
+    if value < 0.0 { Err(InputError::new("must not be negative")) } else { Ok(Within::Absolute(value)) }
 }
 
 /// Whether a setting is one of those that `condition` names.

@@ -203,7 +203,7 @@ impl<'a> Draft<'a> {
     /// # Errors
     /// The path leads nowhere.
     pub fn set(&mut self, path: &str, value: &Node, why: &str) -> Result<(), Errors> {
-        self.set_by(paths::set, path, value, why)
+        self.set_by(paths::set_as_given, path, value, why)
     }
 
     /// Sets a value that the program itself has encoded, so its spelling needs no normalizing.

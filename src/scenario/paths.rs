@@ -8,6 +8,7 @@ use serde_json::Value as Json;
 
 use super::containers::member_name;
 use super::errors::suggestion;
+use super::input_error::InputError;
 use super::json::{Entry, Node, Origin, Value};
 use super::spec::forget_origins;
 use super::spelling::respell_at;
@@ -62,30 +63,36 @@ pub(super) fn canonical(tree: &Node, path: &str) -> String {
     steps.collect::<Vec<_>>().join(".")
 }
 
-pub(super) type Setter = fn(&mut Node, &str, Node, &Json) -> Result<(), String>;
+pub(super) type Setter = fn(&mut Node, &str, Node, &Json) -> Result<(), InputError>;
 
 /// Sets the value at a path; `null` takes it out. `schema` tells what a field is that was left out. The value counts as
 /// given, whatever `origins` said of the one before.
 ///
 /// # Errors
 /// The sentence that says which step of the path leads nowhere.
-pub fn set(tree: &mut Node, path: &str, mut value: Node, schema: &Json) -> Result<(), String> {
+pub fn set(tree: &mut Node, path: &str, value: Node, schema: &Json) -> Result<(), String> {
+    Ok(set_as_given(tree, path, value, schema)?)
+}
+
+/// [`set`] with a typed error.
+pub(super) fn set_as_given(tree: &mut Node, path: &str, mut value: Node, schema: &Json) -> Result<(), InputError> {
     let path = respell_at(path, &mut value, schema);
     forget_origins(tree, &path);
     set_as_spelled(tree, &path, value, schema)
 }
 
 /// Sets the value at a path, and keeps the entry in `origins` of the value that is replaced.
-pub(super) fn vary(tree: &mut Node, path: &str, mut value: Node, schema: &Json) -> Result<(), String> {
+pub(super) fn vary(tree: &mut Node, path: &str, mut value: Node, schema: &Json) -> Result<(), InputError> {
     let path = respell_at(path, &mut value, schema);
     set_as_spelled(tree, &path, value, schema)
 }
 
 /// Sets the value at a path. Both must already be spelled as in the schema.
-pub(super) fn set_as_spelled(tree: &mut Node, path: &str, value: Node, schema: &Json) -> Result<(), String> {
+pub(super) fn set_as_spelled(tree: &mut Node, path: &str, value: Node, schema: &Json) -> Result<(), InputError> {
     let steps: Vec<&str> = path.split('.').collect();
     if steps.iter().any(|step| step.is_empty()) {
-        return Err(format!("not a path: {path:?} (allowed field names with dots, like cluster.replication.r)"));
+        return Err(InputError::new(format!("not a path: {path:?}"))
+            .allowed("field names with dots, like cluster.replication.r"));
     }
     let mut node = tree;
     for (at, step) in steps.iter().enumerate() {
@@ -96,7 +103,7 @@ pub(super) fn set_as_spelled(tree: &mut Node, path: &str, value: Node, schema: &
         node = match &mut node.value {
             Value::Map(entries) => {
                 if *step == "*" && entries.len() != 1 {
-                    return Err(format!("`{above}` has no single form for `*`"));
+                    return Err(InputError::new(format!("`{above}` has no single form for `*`")));
                 }
                 let position = entries.iter().position(|entry| *step == "*" || entry.name == *step);
                 let position = position.unwrap_or_else(|| {
@@ -113,7 +120,7 @@ pub(super) fn set_as_spelled(tree: &mut Node, path: &str, value: Node, schema: &
                 let Some(position) = member(list, step) else {
                     let names: Vec<String> = list.iter().enumerate().map(|(at, node)| list_name(at, node)).collect();
                     let hint = suggestion(step, names.iter().map(String::as_str));
-                    return Err(format!("`{above}` has no member {step:?}{hint}"));
+                    return Err(InputError::new(format!("`{above}` has no member {step:?}{hint}")));
                 };
                 &mut list[position]
             }
@@ -136,21 +143,21 @@ fn open_up(
     origin: &Origin,
     schema: &Json,
     steps: &[&str],
-) -> Result<(), String> {
+) -> Result<(), InputError> {
     if node.value == Value::Null {
         let default = default_at(schema, steps);
         match default {
             // `*` means the form that is there, and a form that is there by default is there.
             Some(default) if step == "*" => *node = Node::from_json(default, origin),
             Some(Json::String(text)) if text == "off" => *node = Node::new(Value::Text("off".into()), origin.clone()),
-            _ if step == "*" => return Err(format!("`{above}` is not given, so `*` matches no form")),
+            _ if step == "*" => return Err(InputError::new(format!("`{above}` is not given, so `*` matches no form"))),
             _ => *node = Node::empty_map(origin.clone()),
         }
     }
     let Value::Text(text) = &node.value else {
         return match node.value {
             Value::Map(_) | Value::List(_) => Ok(()),
-            _ => Err(format!("`{above}` is {}, which has no fields", node.brief())),
+            _ => Err(InputError::new(format!("`{above}` is {}, which has no fields", node.brief()))),
         };
     };
     let text = text.clone();
@@ -158,14 +165,14 @@ fn open_up(
     let fields = Node::empty_map(origin.clone());
     let is_node = steps.len() == 3 && steps[..2] == ["cluster", "nodes"];
     node.value = match text.as_str() {
-        "off" => return Err(format!("`{above}` is \"off\" – set it to \"on\" or to an object first")),
+        "off" => return Err(InputError::new(format!("`{above}` is \"off\" – set it to \"on\" or to an object first"))),
         "on" => Value::Map(Vec::new()),
         _ if is_node => {
             let name = Node::new(Value::Text(text), origin.clone());
             Value::Map(vec![Entry { name: "name".into(), origin, node: name }])
         }
         form if step == "*" || step == form => Value::Map(vec![Entry { name: text, origin, node: fields }]),
-        form => return Err(format!("`{above}` is {form:?}, which has no field {step:?}")),
+        form => return Err(InputError::new(format!("`{above}` is {form:?}, which has no field {step:?}"))),
     };
     Ok(())
 }
@@ -235,9 +242,9 @@ mod tests {
         parse(text, false, &mut Errors::default()).expect("the text is JSON")
     }
 
-    fn after(text: &str, path: &str, value: &str) -> Result<String, String> {
+    fn after(text: &str, path: &str, value: &str) -> Result<String, InputError> {
         let mut changed = tree(text);
-        set(&mut changed, path, tree(value), &super::super::schema())?;
+        set_as_given(&mut changed, path, tree(value), &super::super::schema())?;
         Ok(changed.to_json().to_string())
     }
 
@@ -270,10 +277,10 @@ mod tests {
     #[test]
     fn a_path_that_leads_nowhere_says_where_it_ends() {
         let off = after(r#"{"cluster":{"hints":"off"}}"#, "cluster.hints.ttl", "1");
-        assert_eq!(off, Err("`cluster.hints` is \"off\" – set it to \"on\" or to an object first".into()));
+        assert_eq!(off.unwrap_err().to_string(), "`cluster.hints` is \"off\" – set it to \"on\" or to an object first");
         assert!(after("{}", "cluster.storage.cache.count", "1").is_err(), "off by default is off");
         let none = after(r#"{"script":[{"name":"p1"}]}"#, "script.p2.at", "1");
-        assert_eq!(none, Err("`script` has no member \"p2\"; did you mean `p1`?".into()));
+        assert_eq!(none.unwrap_err().to_string(), "`script` has no member \"p2\"; did you mean `p1`?");
         assert!(after(r#"{"cluster":{"nodes":5}}"#, "cluster.nodes.x", "1").is_err());
         assert!(after("{}", "a..b", "1").is_err());
     }

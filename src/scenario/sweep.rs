@@ -174,7 +174,8 @@ pub fn combination(number: u64, sweep: &Sweep, tree: &Node, schema: &Json, cx: &
         };
         let origin = Origin::Point { axis: Arc::from(axis.name.0.as_str()), point: shown.into() };
         // Other fits are as fitted as the best one, and twice an assumed load is assumed.
-        let set = if axis.cases || axis.name.0 == "fit" && axis.points.is_some() { paths::vary } else { paths::set };
+        let set =
+            if axis.cases || axis.name.0 == "fit" && axis.points.is_some() { paths::vary } else { paths::set_as_given };
         for (path, node) in settings_of(axis, at, &value, &origin) {
             if let Some(given) = given_in_vain(axis, path, &tree) {
                 let reason =

@@ -254,6 +254,7 @@ const STORED: &[&str] = &[
     "results::summary::",
     "results::tables::POOLED",
     "scenario::errors::nearest",
+    "scenario::input_error::InputError",
     "scenario::quantity::AxisUnit",
     "scenario::sweep::axis_called",
     "scenario::sweep::written_name",

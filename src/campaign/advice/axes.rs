@@ -4,6 +4,7 @@ use super::load_limit::{LoadPoint, load_axis};
 use super::promise::Promise;
 use crate::campaign::replication::{ClientLevels, Replication, reads_and_writes};
 use crate::cluster::config::RunConfig;
+use crate::scenario::input_error::InputError;
 use crate::scenario::spec::{Axis, ClientGroup, Spec};
 use crate::scenario::sweep::written_name;
 use crate::scenario::{Loaded, build};
@@ -176,7 +177,7 @@ impl Contender {
     ///
     /// # Errors
     /// What makes no run although no rule forbids it.
-    pub fn all(loaded: &Loaded, seed: u64) -> Result<Vec<Contender>, String> {
+    pub fn all(loaded: &Loaded, seed: u64) -> Result<Vec<Contender>, InputError> {
         let axes = &loaded.base.sweep.axes;
         let (mut roles, load) = (AxisRole::all(axes), load_axis(axes));
         // The N, R and W of clients do not tell apart the values of an axis that no client follows.
@@ -189,8 +190,9 @@ impl Contender {
         }
         let is_choice = axes.iter().any(|axis| axis.name.0 == CANDIDATES);
         let settings = loaded.settings.iter().map(|setting| {
-            let config =
-                build::run_config(&setting.spec, seed, &loaded.files).map_err(|wrong| wrong.join("\n"))?.config;
+            let config = build::run_config(&setting.spec, seed, &loaded.files)
+                .map_err(|wrong| InputError::new(wrong.join("\n")))?
+                .config;
             let labels: Vec<String> = setting.values.iter().map(|value| value.value.label()).collect();
             let quorum =
                 if is_choice { recommended(&setting.spec, &config) } else { ClientLevels::of(&setting.spec).labels() };

@@ -25,6 +25,7 @@ use super::run_result::{Checks, RunResult};
 use crate::check::Property;
 use crate::cluster::config::RunConfig;
 use crate::scenario::Loaded;
+use crate::scenario::input_error::InputError;
 use crate::scenario::json::Node;
 use crate::scenario::swarm::Swarm;
 pub(crate) use faults::UntriedFault;
@@ -96,7 +97,7 @@ impl<'a> Check<'a> {
         let mut left = first..=last;
         while !left.is_empty() {
             let batch: Vec<u64> = left.by_ref().take(BATCH).collect();
-            for runs in together(&batch, &|seed| self.seen(seed, simulate)) {
+            for runs in together(&batch, &|seed| Ok(self.seen(seed, simulate)?)) {
                 let is_broken = seeds.add(runs?);
                 if !each(&seeds, is_broken) {
                     return Ok(seeds);
@@ -107,7 +108,7 @@ impl<'a> Check<'a> {
     }
 
     /// Runs and judges one seed in each setting.
-    pub(crate) fn seen(&self, seed: u64, simulate: &Simulator<'_>) -> Result<Vec<SeedResult>, String> {
+    pub(crate) fn seen(&self, seed: u64, simulate: &Simulator<'_>) -> Result<Vec<SeedResult>, InputError> {
         let is_asked_for =
             !self.swarm.has_added_properties() && self.campaign.expectations.iter().any(audit::is_needed_by);
         if !(self.swarm.is_built_in() || is_asked_for || audit::is_scheduled(seed - self.campaign.seeds.0 + 1)) {
@@ -126,8 +127,8 @@ impl<'a> Check<'a> {
         judged.count() - usize::from(self.swarm.has_added_properties())
     }
 
-    fn judge(&self, seed: u64, simulate: &Simulator<'_>, is_audited: bool) -> Result<Vec<SeedResult>, String> {
-        let of_seed = |reason: String| format!("seed {seed}: {reason}");
+    fn judge(&self, seed: u64, simulate: &Simulator<'_>, is_audited: bool) -> Result<Vec<SeedResult>, InputError> {
+        let of_seed = |reason: String| InputError::new(reason).field(format!("seed {seed}"));
         let loaded = self.swarm.loaded(seed).map_err(|errors| of_seed(errors.to_string()))?;
         let mut campaign = Campaign::without_nines(loaded, Some((seed, seed))).map_err(of_seed)?;
         campaign.precomputed = Arc::clone(&self.campaign.precomputed);

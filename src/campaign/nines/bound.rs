@@ -11,6 +11,7 @@ use crate::check::{self, Expectation, Judgement, Property, Runs, Verdict};
 use crate::measure::metrics::RiskKind;
 use crate::measure::{Metric, MetricValue};
 use crate::scenario::Loaded;
+use crate::scenario::input_error::InputError;
 
 const IGNORES_W: &str = "`loss.chance` and `loss.share` are about data that all N owners have, but clients write with W < N; \
                          bound `loss.write_chance` to cover every acknowledged write";
@@ -48,7 +49,7 @@ impl Risks {
     ///
     /// # Errors
     /// What `nines` refuses.
-    pub fn of(loaded: &Loaded, expectations: &[Expectation]) -> Result<Risks, String> {
+    pub fn of(loaded: &Loaded, expectations: &[Expectation]) -> Result<Risks, InputError> {
         let all: BTreeSet<(u32, RiskKind)> = expectations.iter().flat_map(asked).collect();
         let (mut rows, mut known) = (BTreeMap::new(), KnownRepairs::default());
         for setting in &loaded.settings {

@@ -148,7 +148,7 @@ impl<'a> Experiment<'a> {
             Ok(repairs) => repairs,
             Err(doubt) => {
                 self.kinds().for_each(|kind| row.findings[kind as usize] = Finding::Inconclusive);
-                row.doubts.push(doubt);
+                row.doubts.push(doubt.to_string());
                 return Ok(row);
             }
         };

@@ -55,8 +55,28 @@ pub struct Repairs {
     pub time_scale: f64,
 }
 
-/// The error says why copies are not restored.
-type Measured = Result<Repairs, String>;
+/// Why copies are not restored.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum NoRepair {
+    ReplacementStalls,
+    RefillStalls,
+    FailuresTooFrequent,
+}
+
+impl std::fmt::Display for NoRepair {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        const STALLS: &str = "a pilot with a single failure did not end: its copies were not restored";
+        match self {
+            NoRepair::ReplacementStalls => write!(f, "{STALLS}; a replacement needs `cluster.membership.gossip_every`"),
+            NoRepair::RefillStalls => write!(f, "{STALLS}; an empty node needs `cluster.anti_entropy.every`"),
+            NoRepair::FailuresTooFrequent => {
+                f.write_str("disks fail faster than the cluster can replace them, one at a time")
+            }
+        }
+    }
+}
+
+type Measured = Result<Repairs, NoRepair>;
 
 /// The repairs of the settings so far. Most settings of a choice differ only in R and W, which no repair depends on.
 #[derive(Default)]
@@ -99,17 +119,11 @@ impl Repairs {
         let Some(first) = classes.iter().find(|class| class.loses_disks) else { return Ok(Ok(repairs)) };
         let waits = classes.iter().filter(|class| class.loses_disks).map(|class| class.down_for.mean());
         if !repairs.measure(model, waits.fold(f64::INFINITY, f64::min), runner)? {
-            let needs = match replaces {
-                true => "a replacement needs `cluster.membership.gossip_every`",
-                false => "an empty node needs `cluster.anti_entropy.every`",
-            };
-            return Ok(Err(format!(
-                "a pilot with a single failure did not end: its copies were not restored; {needs}"
-            )));
+            return Ok(Err(if replaces { NoRepair::ReplacementStalls } else { NoRepair::RefillStalls }));
         }
         if replaces {
             let Some(queue) = repairs.queue(model, classes) else {
-                return Ok(Err("disks fail faster than the cluster can replace them, one at a time".into()));
+                return Ok(Err(NoRepair::FailuresTooFrequent));
             };
             repairs.queue = queue;
         }

@@ -23,6 +23,7 @@ use crate::kernel::time::Span;
 use crate::protocol::operation::Outcome;
 use crate::scenario::build::failures::without_failures;
 use crate::scenario::decode::defaults;
+use crate::scenario::input_error::InputError;
 use crate::scenario::source::Source;
 use crate::scenario::spec::{self, Action, Digest, ItemValue, LatencyBound, Name, OneOrMany, Spec, Step, StepExpect};
 use record::Recorder;
@@ -213,18 +214,28 @@ fn write_clients_out(search: &mut Search<'_>, case: &Case<'_>) {
 }
 
 /// The scenario as it is written: it expects what its run has shown.
-fn with_failure(case: &Case<'_>, spec: &Spec, ran: &case::CandidateResult) -> Result<Spec, String> {
+fn with_failure(case: &Case<'_>, spec: &Spec, ran: &case::CandidateResult) -> Result<Spec, InputError> {
     let mut spec = spec.clone();
     match &case.target {
         Target::Property(_) => {}
         Target::Metric => {
             let judgement = ran.judgements.first().filter(|judgement| judgement.verdict == Judged::Broken);
-            let judgement = judgement.ok_or("the expectation holds")?;
-            let seen = judgement.value.filter(|seen| seen.is_finite()).ok_or("the metric has no value")?;
-            spec.expect.first_mut().ok_or("the expectation is gone")?.expect_value(seen, judgement.unit);
+            let judgement = judgement.ok_or_else(|| InputError::new("the expectation holds"))?;
+            let seen = judgement
+                .value
+                .filter(|seen| seen.is_finite())
+                .ok_or_else(|| InputError::new("the metric has no value"))?;
+            spec.expect
+                .first_mut()
+                .ok_or_else(|| InputError::new("the expectation is gone"))?
+                .expect_value(seen, judgement.unit);
         }
         Target::Step(name) => {
-            let step = spec.script.iter_mut().find(|step| is_named(step, name)).ok_or("the step is gone")?;
+            let step = spec
+                .script
+                .iter_mut()
+                .find(|step| is_named(step, name))
+                .ok_or_else(|| InputError::new("the step is gone"))?;
             step.expect = Some(seen_at(step, name, ran)?);
         }
     }
@@ -236,9 +247,9 @@ fn is_named(step: &Step, name: &str) -> bool {
 }
 
 /// What came out of a step, where it expected something.
-fn seen_at(step: &Step, name: &str, ran: &case::CandidateResult) -> Result<StepExpect, String> {
-    let result = case::broken_step(ran, name).ok_or("the step is gone")?;
-    let outcome = result.outcome.ok_or("the result of an `inspect` cannot be shrunk")?;
+fn seen_at(step: &Step, name: &str, ran: &case::CandidateResult) -> Result<StepExpect, InputError> {
+    let result = case::broken_step(ran, name).ok_or_else(|| InputError::new("the step is gone"))?;
+    let outcome = result.outcome.ok_or_else(|| InputError::new("the result of an `inspect` cannot be shrunk"))?;
     let node = |node: crate::kernel::ids::NodeId| Name(ran.ready.built.config.node_names[node.index()].clone());
     let old = step.expect.clone().unwrap_or_else(defaults);
     let is_read = matches!(step.action, Action::Get(_)) && outcome == Outcome::Ok;

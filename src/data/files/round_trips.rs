@@ -309,9 +309,8 @@ mod tests {
     const TABLE: &str = "ms,east_us,west\neast_us,,80.5\nwest,79,0.3\n";
 
     /// Microseconds from east to west and back, and the notices.
-    fn read(text: &str) -> Result<(Vec<u64>, String), String> {
-        let ways = RoundTrips::read(text).and_then(|read| read.value.ways(&["east_us".into(), "west".into()]));
-        let ways = ways.map_err(|wrong| wrong.text(""))?;
+    fn read(text: &str) -> Result<(Vec<u64>, String), FileErrors> {
+        let ways = RoundTrips::read(text).and_then(|read| read.value.ways(&["east_us".into(), "west".into()]))?;
         Ok((ways.all.iter().map(|(.., span)| span.0 / 1_000).collect(), ways.notices.join("\n")))
     }
 
@@ -350,7 +349,7 @@ mod tests {
 
     #[test]
     fn what_is_wrong_or_missing_names_line_and_column() {
-        let wrong = |from: &str, to: &str| read(&TABLE.replace(from, to)).expect_err(to);
+        let wrong = |from: &str, to: &str| read(&TABLE.replace(from, to)).expect_err(to).text("");
         assert_eq!(wrong("79", "-79"), ":3: east_us: must not be negative (got \"-79\")");
         assert_eq!(wrong("0.3", "0.3,7"), ":3: 4 cells, but line 1 has 3; a cell with a comma needs quotes");
         assert_eq!(wrong("west,79", "east_us,79"), ":3: a second row of \"east_us\"");

@@ -212,8 +212,8 @@ pub fn likely_columns(headings: &[Heading], first: &Row<'_>, dimension: Dimensio
 mod tests {
     use super::*;
 
-    fn read(text: &str) -> Result<(Vec<u64>, Vec<String>), String> {
-        let read = Samples::read(text, Dimension::Time).map_err(|wrong| wrong.text(""))?;
+    fn read(text: &str) -> Result<(Vec<u64>, Vec<String>), FileErrors> {
+        let read = Samples::read(text, Dimension::Time)?;
         Ok((read.value.of(None)?.expanded(), read.notices))
     }
 
@@ -267,7 +267,7 @@ mod tests {
             ("host,latency_us\na,inf\nb,5\n", ":2: latency_us: not a number"),
             ("value\n", ": the file has no rows of data"),
         ] {
-            let said = read(text).expect_err(text);
+            let said = read(text).expect_err(text).text("");
             assert!(said.starts_with(cause), "{text}: {said}");
         }
     }

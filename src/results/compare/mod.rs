@@ -19,6 +19,7 @@ mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::error::{Cause, StoredError};
 use crate::campaign::Status;
 use crate::campaign::advice::estimate::SEEDS_MIN;
 use crate::campaign::advice::harms::few_seeds;
@@ -198,16 +199,13 @@ impl Changes {
     ///
     /// # Errors
     /// The two sides have no setting in common, or their runs cannot be read.
-    pub(crate) fn of(sides: [&Side<'_>; 2], tolerance: f64) -> Result<Changes, String> {
+    pub(crate) fn of(sides: [&Side<'_>; 2], tolerance: f64) -> Result<Changes, StoredError> {
         let names = [0, 1].map(|at| match sides[at].files.path().display().to_string() {
             path if path.is_empty() => SIDES[at].into(),
             path => path,
         });
         if let Some(at) = sides.iter().position(|side| side.has_cases() && side.journal.is_none()) {
-            return Err(format!(
-                "{}: drills are compared by journal.jsonl, which these lack; run them again",
-                names[at]
-            ));
+            return Err(Cause::DrillsWithoutJournal.at(&names[at]));
         }
         let settings = sides.map(Side::settings);
         let Matching { matched, only_old, only_new } = Matching::of(&settings);
@@ -293,11 +291,11 @@ fn lack(setting: &str, reason: String) -> Change {
     Change { setting: setting.into(), measure: "runs".into(), reason, ..Change::default() }
 }
 
-fn unrelated(names: &[String; 2], settings: &[Vec<StoredSetting>; 2]) -> String {
+fn unrelated(names: &[String; 2], settings: &[Vec<StoredSetting>; 2]) -> StoredError {
     let [old, new] = [0, 1].map(|at| match &settings[at][..] {
         [] => format!("{} has no finished run", names[at]),
         [only] if only.name.is_empty() => format!("{} has no axes", names[at]),
         all => format!("{} has {}", names[at], list(all.iter().map(|one| &*one.name), 3)),
     });
-    format!("no setting in common: {old}; {new}. Settings are matched by their values on the axes")
+    Cause::NoCommonSetting { old, new }.at("")
 }

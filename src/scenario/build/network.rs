@@ -142,11 +142,12 @@ mod tests {
     use crate::kernel::ids::{Endpoint, GroupId, NodeId};
     use crate::network::{Leg, Network};
     use crate::scenario::build::{Built, run_config};
+    use crate::scenario::errors::Errors;
     use crate::scenario::load;
     use crate::scenario::source::Memory;
 
     /// The run of a cluster with a node in each of these regions.
-    fn built(regions: &[String], table: String) -> Result<Built, String> {
+    fn built(regions: &[String], table: String) -> Result<Built, Errors> {
         let text = format!(
             r#"{{ "version": 1, "duration": "1s", "cluster": {{ "nodes": {}, "regions": {regions:?}, "replication": {{ "n": 2 }} }},
             "network": {{ "round_trips": {{ "file": "rtt.csv" }} }} }}"#,
@@ -154,7 +155,7 @@ mod tests {
         );
         let mut memory = Memory::new("x.json", &text);
         memory.files.insert("rtt.csv".into(), table.into_bytes());
-        let loaded = load(&memory, &[]).map_err(|errors| errors.to_string())?;
+        let loaded = load(&memory, &[])?;
         Ok(run_config(&loaded.settings[0].spec, 1, &loaded.files).expect("it is a run"))
     }
 
@@ -185,7 +186,7 @@ mod tests {
     #[test]
     fn what_a_table_lacks_is_said_with_its_place() {
         let regions = ["a", "b"].map(String::from);
-        let wrong = |table: &str| built(&regions, table.into()).map(|_| ()).expect_err(table);
+        let wrong = |table: &str| built(&regions, table.into()).map(|_| ()).expect_err(table).to_string();
         assert_eq!(
             wrong("ms,a,b\na,,\nb,,\n"),
             "x.json:2:51: network.round_trips.file: rtt.csv:2: the round trip between \"a\" and \"b\" is missing\n"

@@ -94,8 +94,8 @@ mod tests {
     use super::*;
     use crate::kernel::time::Span;
 
-    fn points(text: &str) -> Result<Vec<(f64, u64)>, String> {
-        let read = read::<Span>(text, Dimension::Time).map_err(|wrong| wrong.text(""))?;
+    fn points(text: &str) -> Result<Vec<(f64, u64)>, FileErrors> {
+        let read = read::<Span>(text, Dimension::Time)?;
         Ok(read.value.iter().map(|point| (point.at.0, point.value.0 / 1_000)).collect())
     }
 
@@ -118,8 +118,13 @@ mod tests {
 
     #[test]
     fn quantiles_go_from_0_to_1() {
-        assert!(points("0,1ms\n0.5,2ms\n").expect_err("it ends early").contains("from 0 to 1"));
-        assert!(points("0,1ms\n1.5,2ms\n").expect_err("it is too much").starts_with(":2: fraction: not a fraction"));
-        assert_eq!(points("q,ms\n0,1\n0.5,\n1,2\n"), Err(":3: value: is missing".into()));
+        assert!(points("0,1ms\n0.5,2ms\n").expect_err("it ends early").text("").contains("from 0 to 1"));
+        assert!(
+            points("0,1ms\n1.5,2ms\n")
+                .expect_err("it is too much")
+                .text("")
+                .starts_with(":2: fraction: not a fraction")
+        );
+        assert_eq!(points("q,ms\n0,1\n0.5,\n1,2\n").unwrap_err().text(""), ":3: value: is missing");
     }
 }

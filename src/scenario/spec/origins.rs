@@ -112,15 +112,16 @@ impl Map<ValueOrigin> {
 
 #[cfg(test)]
 mod tests {
+    use crate::scenario::errors::Errors;
     use crate::scenario::load;
     use crate::scenario::source::Memory;
 
     /// The assumed delays of each setting, or the errors.
-    fn assumed(fields: &str, set: &[(&str, &str)]) -> Result<Vec<String>, String> {
+    fn assumed(fields: &str, set: &[(&str, &str)]) -> Result<Vec<String>, Errors> {
         let text =
             format!(r#"{{ "version": 1, "cluster": {{ "nodes": 3, "storage": {{ "write": "0s" }} }}{fields} }}"#);
         let set: Vec<_> = set.iter().map(|(path, value)| (path.to_string(), value.to_string())).collect();
-        let loaded = load(&Memory::new("a.json", &text), &set).map_err(|errors| errors.to_string())?;
+        let loaded = load(&Memory::new("a.json", &text), &set)?;
         Ok(loaded.settings.iter().map(|setting| setting.spec.assumed_delays().join(" ")).collect())
     }
 
@@ -149,7 +150,7 @@ mod tests {
 
     #[test]
     fn a_misspelled_path_is_an_error() {
-        let error = assumed(r#", "origins": { "network.within_regoin": "assumed" }"#, &[]).unwrap_err();
+        let error = assumed(r#", "origins": { "network.within_regoin": "assumed" }"#, &[]).unwrap_err().to_string();
         assert!(error.contains("did you mean `network.within_region`?"), "{error}");
     }
 }

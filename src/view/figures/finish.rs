@@ -3,6 +3,7 @@
 use super::quantity::labels_of;
 use crate::plot::Drawing;
 use crate::plot::figure::{Axis, Scale};
+use crate::scenario::input_error::InputError;
 
 /// What is asked of an axis.
 #[derive(Clone, Debug, Default)]
@@ -15,13 +16,13 @@ pub struct AxisChange {
 impl AxisChange {
     /// # Errors
     /// The limits do not suit the axis.
-    pub fn apply(&self, axis: &mut Axis) -> Result<(), String> {
+    pub fn apply(&self, axis: &mut Axis) -> Result<(), InputError> {
         axis.scale = self.scale.clone().unwrap_or(axis.scale.clone());
         if axis.scale == Scale::Log && [self.least, self.most].contains(&Some(0.0)) {
-            return Err(format!(
+            return Err(InputError::new(format!(
                 "the logarithmic axis {:?} cannot reach 0; add `linear,` before the limits",
                 axis.label
-            ));
+            )));
         }
         // A limit of the figure's own gives way to one that contradicts it.
         axis.least = self.least.or(axis.least.filter(|least| self.most.is_none_or(|most| *least < most)));

@@ -14,6 +14,7 @@ use crate::plot::facets::{self, Dot, Facet, Facets, Line, Naming, Stroke};
 use crate::plot::figure::{Axis, Figure, Form, Panel, Point, Scale, Series, SeriesStyle};
 use crate::results::reader::{Row, SweepFiles};
 use crate::scenario::errors::nearest;
+use crate::scenario::input_error::InputError;
 use crate::scenario::sweep::axis_called;
 use crate::scenario::sweep::written_name;
 
@@ -28,7 +29,7 @@ const MOST_LABELLED: usize = 25;
 /// # Errors
 /// No such metric or axis, with the nearest there is.
 pub fn against(sweep: &SweepFiles, y: &str, x: &str, by: Option<&str>) -> Result<Figure, String> {
-    chart(&Settings::of(sweep, &Request::default()), y, x, by)
+    Ok(chart(&Settings::of(sweep, &Request::default()), y, x, by)?)
 }
 
 /// Plots one metric against an axis or another metric, for the requested settings. Against a numeric axis the figure is
@@ -39,7 +40,7 @@ pub(crate) fn custom(
     y: &str,
     x: &str,
     by: Option<&str>,
-) -> Result<Drawing, String> {
+) -> Result<Drawing, InputError> {
     let settings = Settings::of(sweep, request);
     let figure = chart(&settings, y, x, by)?;
     if !figure.panels.iter().flat_map(|panel| &panel.series).any(|series| series.mark == SeriesStyle::Line) {
@@ -96,7 +97,7 @@ pub(crate) fn way_out(results: &crate::results::reader::Results) -> String {
     }
 }
 
-fn chart(settings: &Settings, y: &str, x: &str, by: Option<&str>) -> Result<Figure, String> {
+fn chart(settings: &Settings, y: &str, x: &str, by: Option<&str>) -> Result<Figure, InputError> {
     let (sweep, all_axes) = (settings.files, &settings.all_axes);
     let called = |name| axis_called(name, all_axes.iter().map(String::as_str)).unwrap_or(name);
     let (x, by) = (called(x), by.map(called));
@@ -106,7 +107,7 @@ fn chart(settings: &Settings, y: &str, x: &str, by: Option<&str>) -> Result<Figu
         None => String::new(),
     };
     let Some(y) = Quantity::find(settings, y)? else {
-        return Err(format!("no run has a metric `{y}`{}", near(y, &metrics)));
+        return Err(InputError::new(format!("no run has a metric `{y}`{}", near(y, &metrics))));
     };
     let is_axis = all_axes.iter().any(|axis| axis == x);
     let x_metric = if is_axis { None } else { Quantity::find(settings, x)? };
@@ -114,10 +115,10 @@ fn chart(settings: &Settings, y: &str, x: &str, by: Option<&str>) -> Result<Figu
         let known: Vec<String> = all_axes.iter().chain(&metrics).cloned().collect();
         let hint = near(x, &known);
         let hint = if hint.is_empty() { format!("; the axes are {}", all_axes.join(", ")) } else { hint };
-        return Err(format!("the sweep has no axis and no metric `{x}`{hint}"));
+        return Err(InputError::new(format!("the sweep has no axis and no metric `{x}`{hint}")));
     }
     if let Some(by) = by.filter(|by| !all_axes.iter().any(|axis| axis == by)) {
-        return Err(format!("the sweep has no axis `{by}`; the axes are {}", all_axes.join(", ")));
+        return Err(InputError::new(format!("the sweep has no axis `{by}`; the axes are {}", all_axes.join(", "))));
     }
     let horizontal = match x_metric {
         Some(metric) => Horizontal::Metric(metric),

@@ -7,6 +7,7 @@ use crate::campaign::advice::harms::HarmKind;
 use crate::plot::figure::{Axis, Scale};
 use crate::results::reader::Table;
 use crate::results::tables::POOLED;
+use crate::scenario::input_error::InputError;
 
 /// The endings of columns that users may leave out.
 const UNITS: [&str; 4] = ["", "_ms", "_bytes", "_per_s"];
@@ -26,20 +27,24 @@ impl Quantity {
     ///
     /// # Errors
     /// The sweep has no such window, or has the metric only for whole runs.
-    pub fn find(settings: &Settings, text: &str) -> Result<Option<Quantity>, String> {
+    pub fn find(settings: &Settings, text: &str) -> Result<Option<Quantity>, InputError> {
         let (name, window) = split(text);
         let of_whole_runs = column(&metrics(&settings.files.settings), name);
         let Some(window) = window else { return Ok(of_whole_runs.as_deref().map(Quantity::of_whole_runs)) };
         let rows = settings.list.iter().flat_map(|setting| &setting.windows);
         let windows = distinct(["all"].into_iter().chain(rows.map(|row| row.text("window"))));
         if !windows.iter().any(|known| known == window) {
-            return Err(format!("the sweep has no window `{window}`; the windows are {}", listed(&windows)));
+            return Err(InputError::new(format!(
+                "the sweep has no window `{window}`; the windows are {}",
+                listed(&windows)
+            )));
         }
         let known = metrics(&settings.files.windows);
         match column(&known, name) {
-            None if of_whole_runs.is_some() => {
-                Err(format!("results have `{name}` only for whole runs; windows.csv has {}", listed(&known)))
-            }
+            None if of_whole_runs.is_some() => Err(InputError::new(format!(
+                "results have `{name}` only for whole runs; windows.csv has {}",
+                listed(&known)
+            ))),
             found => Ok(found.map(|column| Quantity { column, window: Some(window.into()) })),
         }
     }

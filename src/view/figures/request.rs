@@ -3,6 +3,7 @@
 use super::common::listed;
 use super::levels::PERCENTILES;
 use crate::results::summary::{SettingOfSweep, SummaryOfSweep};
+use crate::scenario::input_error::InputError;
 use crate::scenario::sweep::axis_called;
 
 /// Which settings and which numbers to draw.
@@ -31,13 +32,13 @@ pub fn value_on(setting: &SettingOfSweep, axis: &str) -> Option<String> {
 
 impl Request {
     /// Reads `99.9`, `P99.9` or `p999`.
-    pub fn percentile(text: &str) -> Result<&'static str, String> {
+    pub fn percentile(text: &str) -> Result<&'static str, InputError> {
         let number = text.trim().trim_start_matches(['p', 'P']).trim_end_matches('%');
         match number.replace(',', ".").parse::<f64>() {
             Ok(99.9 | 999.0) => Ok(PERCENTILES[0]),
             Ok(99.0) => Ok(PERCENTILES[1]),
             Ok(50.0) => Ok(PERCENTILES[2]),
-            _ => Err(format!("--percentile: results have 50, 99 and 99.9 (got {text:?})")),
+            _ => Err(InputError::new("results have 50, 99 and 99.9").got(format!("{text:?}")).field("--percentile")),
         }
     }
 
@@ -50,21 +51,23 @@ impl Request {
 
     /// # Errors
     /// The sweep lacks an axis or a value, or no setting is left.
-    pub fn check(&self, sweep: &SummaryOfSweep) -> Result<(), String> {
+    pub fn check(&self, sweep: &SummaryOfSweep) -> Result<(), InputError> {
         for (axis, wanted) in &self.only {
             let values: Vec<String> = sweep.settings.iter().filter_map(|setting| value_on(setting, axis)).collect();
             if values.is_empty() {
                 let axes: Vec<String> = sweep.axes.iter().map(|axis| axis.name.clone()).collect();
-                return Err(format!("--where: the sweep has no axis `{axis}`; the axes are {}", listed(&axes)));
+                return Err(InputError::new(format!("the sweep has no axis `{axis}`; the axes are {}", listed(&axes)))
+                    .field("--where"));
             }
             if !values.contains(wanted) {
                 let values = listed(&super::common::distinct(values.iter().map(String::as_str)));
-                return Err(format!(
-                    "--where: no setting has {axis}={wanted}; the values are {values}, one for each --where"
-                ));
+                return Err(InputError::new(format!(
+                    "no setting has {axis}={wanted}; the values are {values}, one for each --where"
+                ))
+                .field("--where"));
             }
         }
         let is_any = self.only.is_empty() || sweep.settings.iter().any(|setting| self.chooses(setting));
-        if is_any { Ok(()) } else { Err("--where: no setting has all of these values".into()) }
+        if is_any { Ok(()) } else { Err(InputError::new("no setting has all of these values").field("--where")) }
     }
 }

@@ -43,6 +43,10 @@ pub mod history {
     pub use crate::{staleness, workload::OpKind};
 }
 
+pub mod paths {
+    pub use crate::scenario::json::nearest_place;
+}
+
 pub mod predict {
     pub use crate::campaign::predict::{BatchSimulator as PlayEach, Comparison as Simulate, PredictionOptions as Wish};
 }

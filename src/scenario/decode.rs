@@ -14,7 +14,7 @@ use serde_json::{Map as JsonMap, Value as Json, json};
 
 use super::errors::{Errors, nearest, suggestion};
 use super::json::{Entry, Node, Origin, Value};
-use super::stores::not_modelled;
+use super::store_words::not_modelled;
 
 /// A type that a scenario can spell.
 pub trait Decode: Sized + PartialEq {

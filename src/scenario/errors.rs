@@ -11,8 +11,7 @@ pub use dynamo_sim_data::files::SHOWN_AT_MOST;
 pub(crate) use dynamo_sim_data::suggestions::nearest_or_all;
 pub use dynamo_sim_data::suggestions::{nearest, suggestion};
 
-use super::json::{Node, Origin};
-use super::paths;
+use super::json::{Node, Origin, nearest_place};
 use super::text::{printable, with_line_feeds};
 use crate::cluster::notice::{NoticeKind, NoticeKinds};
 
@@ -136,7 +135,7 @@ impl Errors {
     /// Records an error about a path of a tree.
     pub fn error_in(&mut self, tree: &Node, path: &str, message: impl Into<String>) {
         // Finding a place takes a search through each list on the way.
-        let origin = if self.is_full() { &Origin::Nowhere } else { paths::nearest_place(tree, path) };
+        let origin = if self.is_full() { &Origin::Nowhere } else { nearest_place(tree, path) };
         self.error_at(path.to_string(), origin, message);
     }
 

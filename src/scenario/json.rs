@@ -6,6 +6,7 @@
 use std::fmt;
 use std::sync::Arc;
 
+use dynamo_sim_data::files::ycsb_workload;
 use jsonc_parser::ast;
 use jsonc_parser::common::{Range, Ranged};
 use jsonc_parser::errors::ParseErrorKind;
@@ -216,6 +217,37 @@ impl Node {
     }
 }
 
+/// The value at a path, or the nearest value above it: where an error about the path belongs.
+pub fn nearest_place<'a>(tree: &'a Node, path: &str) -> &'a Origin {
+    let mut node = tree;
+    let mut origin = &tree.origin;
+    for step in path.split('.').filter(|step| !step.is_empty()) {
+        match child(node, step) {
+            Some(next) => node = next,
+            None => break,
+        }
+        origin = &node.origin;
+    }
+    origin
+}
+
+/// The value that one step of a path leads to.
+pub(super) fn child<'a>(node: &'a Node, step: &str) -> Option<&'a Node> {
+    match &node.value {
+        Value::Map(entries) if step == "*" && entries.len() == 1 => Some(&entries[0].node),
+        Value::Map(entries) => entries.iter().find(|entry| entry.name == step).map(|entry| &entry.node),
+        Value::List(list) => list.get(member(list, step)?),
+        _ => None,
+    }
+}
+
+/// The member of a list by its name, or by its number from 0.
+pub(super) fn member(list: &[Node], step: &str) -> Option<usize> {
+    let named = |node: &Node| node.as_text() == Some(step) || node.get("name").and_then(Node::as_text) == Some(step);
+    let number = || step.parse().ok().filter(|number| *number < list.len());
+    list.iter().position(named).or_else(number)
+}
+
 /// Reads a text into a tree; what is wrong goes to `errors`, and then there is no tree.
 ///
 /// `comments` allows comments and trailing commas (`.jsonc`).
@@ -272,7 +304,7 @@ fn other_format(text: &str) -> Option<String> {
     let is_section = first.starts_with('[') && is_key(first.trim_matches(['[', ']'])) && text.contains('=');
     let format = match first {
         _ if first.starts_with("```") => return Some("not JSON: remove the lines with ``` around the scenario".into()),
-        _ if is_followed_by('=') && super::files::ycsb_workload::is_workload(text.lines()) => {
+        _ if is_followed_by('=') && ycsb_workload::is_workload(text.lines()) => {
             return Some("this looks like a YCSB workload; `dynamo-sim import` makes a scenario of it".into());
         }
         _ if first == "---" || is_followed_by(':') => "YAML",

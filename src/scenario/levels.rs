@@ -4,7 +4,7 @@ use serde_json::Value as Json;
 
 use super::decode::Decode;
 use super::name_table::NameTable;
-use super::properties::{Sharers, reads, writes};
+use super::sharers::Sharers;
 use super::spec::*;
 use crate::protocol::config::{Quorum, WriteCoordinator};
 use crate::protocol::level::{Copies, Count, Need, Quota, Scope, answers_for, answers_in};
@@ -181,7 +181,8 @@ impl<'a> Demands<'a> {
         let region_of = |name: &str| name_table.regions.iter().position(|region| region == name).map(|at| at as u32);
         let stays = spec.cluster.coordination.write_coordinator == WriteCoordinator::Contacted;
         // The R of a group that only writes does not count where others read, nor the W of one that only reads.
-        let [nobody_reads, nobody_writes] = [reads, writes].map(|does| !clients.groups.iter().any(|group| does(group)));
+        let [nobody_reads, nobody_writes] =
+            [ClientGroup::reads, ClientGroup::writes].map(|does| !clients.groups.iter().any(|group| does(group)));
         for group in &clients.groups {
             let region = home_of(group, name_table).and_then(region_of);
             let writes_there = stays && !matches!(group.routing, Routing::ClientDriven(_));
@@ -189,8 +190,8 @@ impl<'a> Demands<'a> {
                 demands.add(
                     own,
                     [
-                        (nobody_reads || reads(group)).then_some(region),
-                        (nobody_writes || writes(group)).then_some(region.filter(|_| writes_there)),
+                        (nobody_reads || group.reads()).then_some(region),
+                        (nobody_writes || group.writes()).then_some(region.filter(|_| writes_there)),
                     ],
                 );
             }
@@ -258,7 +259,7 @@ impl<'a> Demands<'a> {
 /// The fewest copies that an acknowledgement of this group waits for, or else one of the script; `None` without writes.
 pub fn copies_at_ack(spec: &Spec, name_table: &NameTable, group: Option<&ClientGroup>) -> Option<u32> {
     let levels = match group {
-        Some(group) => writes(group).then(|| QuorumOverride::all_of_group(group))?,
+        Some(group) => group.writes().then(|| QuorumOverride::all_of_group(group))?,
         None => {
             let steps = spec.script.iter().filter(|step| !matches!(step.action, Action::Get(_)));
             steps.filter_map(|step| Some(QuorumOverride::of_operation(&step.action.operation()?))).collect()

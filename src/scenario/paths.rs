@@ -9,43 +9,15 @@ use serde_json::Value as Json;
 use super::containers::member_name;
 use super::errors::suggestion;
 use super::input_error::InputError;
-use super::json::{Entry, Node, Origin, Value};
+use super::json::{Entry, Node, Origin, Value, child, member};
 use super::spec::forget_origins;
 use super::spelling::respell_at;
-
-/// The value at a path, or the nearest value above it: where an error about the path belongs.
-pub fn nearest_place<'a>(tree: &'a Node, path: &str) -> &'a Origin {
-    let mut node = tree;
-    let mut origin = &tree.origin;
-    for step in path.split('.').filter(|step| !step.is_empty()) {
-        match child(node, step) {
-            Some(next) => node = next,
-            None => break,
-        }
-        origin = &node.origin;
-    }
-    origin
-}
+#[doc(hidden)]
+pub use crate::released::paths::*;
 
 /// The value at a path.
 pub fn get<'a>(tree: &'a Node, path: &str) -> Option<&'a Node> {
     path.split('.').try_fold(tree, child)
-}
-
-fn child<'a>(node: &'a Node, step: &str) -> Option<&'a Node> {
-    match &node.value {
-        Value::Map(entries) if step == "*" && entries.len() == 1 => Some(&entries[0].node),
-        Value::Map(entries) => entries.iter().find(|entry| entry.name == step).map(|entry| &entry.node),
-        Value::List(list) => list.get(member(list, step)?),
-        _ => None,
-    }
-}
-
-/// The member of a list by its name, or by its number from 0.
-fn member(list: &[Node], step: &str) -> Option<usize> {
-    let named = |node: &Node| node.as_text() == Some(step) || node.get("name").and_then(Node::as_text) == Some(step);
-    let number = || step.parse().ok().filter(|number| *number < list.len());
-    list.iter().position(named).or_else(number)
 }
 
 /// A path with numbers for the members of lists and with the form that `*` stands for, so that two paths can be compared.
@@ -235,7 +207,7 @@ fn push_fields(root: &Json, here: &Json, above: &str, depth: u32, found: &mut Ve
 #[cfg(test)]
 mod tests {
     use super::super::errors::Errors;
-    use super::super::json::parse;
+    use super::super::json::{nearest_place, parse};
     use super::*;
 
     fn tree(text: &str) -> Node {

@@ -1,16 +1,14 @@
 //! What threatens properties in a configuration. What each property assumes is in `check::assumptions`.
 
 mod lifetimes;
-mod sharers;
 mod timestamps;
 
 use std::collections::BTreeSet;
 use std::rc::Rc;
 
-pub(super) use sharers::Sharers;
-
 use super::levels::{Demand, Demands, Replicas};
 use super::name_table::{NameTable, NodeInfo, any_action, step_numbers};
+use super::sharers::Sharers;
 use super::spec::*;
 use crate::check::assumptions::{Guarantee, Threat};
 use crate::check::properties::Property;
@@ -48,19 +46,7 @@ pub fn weakest_quorum(spec: &Spec) -> (u32, u32, u32, bool) {
 
 /// Whether any client may write.
 pub(super) fn has_writes(spec: &Spec) -> bool {
-    spec.clients.iter().any(writes) || any_action(spec, is_write)
-}
-
-pub(crate) fn writes(group: &ClientGroup) -> bool {
-    let mix = &group.mix;
-    [mix.update, mix.remove, mix.put, mix.delete, mix.write_then_read].iter().any(|weight| *weight > 0.0)
-        || matches!(group.arrival, Arrival::Trace(_))
-}
-
-pub(super) fn reads(group: &ClientGroup) -> bool {
-    let mix = &group.mix;
-    [mix.get, mix.update, mix.remove, mix.write_then_read].iter().any(|weight| *weight > 0.0)
-        || matches!(group.arrival, Arrival::Trace(_))
+    spec.clients.iter().any(ClientGroup::writes) || any_action(spec, is_write)
 }
 
 fn is_write(action: &Action) -> bool {
@@ -120,7 +106,7 @@ impl<'a> Facts<'a> {
 
     /// Whether only other keys are written, and each owner keeps the initial values of these. Any owner is then a quorum.
     fn has_constant_keys(&self) -> bool {
-        let is_written = self.groups().any(writes) || self.operations().any(|step| is_write(&step.action));
+        let is_written = self.groups().any(ClientGroup::writes) || self.operations().any(|step| is_write(&step.action));
         let has_gaps =
             || self.loses_data() || self.moves() || self.spec.failures.is_some() || self.has(Threat::CopiesChange);
         !is_written && has_writes(self.spec) && !has_gaps()
@@ -237,7 +223,7 @@ impl<'a> Facts<'a> {
             Arrival::Open(_) | Arrival::Trace(_) if !group.one_at_a_time => u64::from(group.count.max(2)),
             _ => u64::from(group.count),
         };
-        let sessions: u64 = self.groups().filter(|group| writes(group)).map(writers).sum();
+        let sessions: u64 = self.groups().filter(|group| group.writes()).map(writers).sum();
         let steps = self.operations().filter(|step| is_write(&step.action));
         let scripted: BTreeSet<&str> = steps.filter_map(|step| step.client.as_deref()).collect();
         sessions + scripted.len() as u64 > 1 || self.clients.has_script && self.has_overlapping_scripted_writes()
@@ -296,14 +282,14 @@ impl<'a> Facts<'a> {
             }),
             _ => None,
         };
-        let of_groups = self.groups().filter(|group| writes(group)).map(|group| group.data);
+        let of_groups = self.groups().filter(|group| group.writes()).map(|group| group.data);
         let all = Vec::from_iter(of_groups.chain(self.operations().filter_map(of_step)));
         all.iter().any(|data| matches!(data.merge(), MergeRule::SetNewest | MergeRule::CounterNewest))
             || all.windows(2).any(|pair| std::mem::discriminant(&pair[0]) != std::mem::discriminant(&pair[1]))
     }
 
     fn has_writers(&self) -> bool {
-        self.groups().any(writes) || self.operations().any(|step| is_write(&step.action))
+        self.groups().any(ClientGroup::writes) || self.operations().any(|step| is_write(&step.action))
     }
 
     /// Whether a write may get a second coordinator. A client's retry follows a try that it has abandoned.
@@ -316,7 +302,7 @@ impl<'a> Facts<'a> {
         let cluster = &self.spec.cluster;
         let scripted =
             self.operations().filter(|step| is_write(&step.action)).filter_map(|step| step.action.operation());
-        let of_groups = self.groups().filter(|group| writes(group)).map(|group| group.timeout.0.is_some());
+        let of_groups = self.groups().filter(|group| group.writes()).map(|group| group.timeout.0.is_some());
         let may_fail = cluster.coordination.timeout_of_puts().is_some()
             || cluster.coordination.peer_timeout.0.is_some()
             || cluster.coordination.admission.timeout.0.is_some()

@@ -9,7 +9,6 @@ use crate::protocol::coverage::CoveragePoint;
 use crate::scenario::decode::Decode;
 use crate::scenario::levels::{QuorumOverride, Replicas};
 use crate::scenario::name_table::NameTable;
-use crate::scenario::properties::writes;
 use crate::scenario::spec::{Data, Mechanism, Spec, Versioning};
 use crate::version::MergeRule;
 use crate::workload::config::ContextRule;
@@ -110,7 +109,7 @@ fn levels(spec: &Spec, differs: fn(u32, u32) -> bool) -> Overrides {
     };
     for group in &spec.clients {
         for own in QuorumOverride::all_of_group(group) {
-            add(own, &format!("clients.{}", group.name), [true, writes(group)]);
+            add(own, &format!("clients.{}", group.name), [true, group.writes()]);
         }
     }
     if spec.script.iter().any(|step| step.action.operation().is_some()) {

@@ -17,6 +17,7 @@ pub mod sheet;
 pub mod table;
 pub mod trace;
 pub mod trace_variants;
+pub mod ycsb_workload;
 
 use crate::input_error::InputError;
 

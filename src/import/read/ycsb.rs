@@ -2,9 +2,10 @@
 
 use std::ops::Range;
 
+use dynamo_sim_data::files::ycsb_workload::{is_sign, split};
+
 use super::settings::is_setting;
 use crate::scenario::files::paste::{Paste, Place, Role};
-use crate::scenario::files::ycsb_workload::{is_sign, split};
 
 #[derive(Clone, Debug)]
 pub struct Property {

@@ -11,7 +11,6 @@ use crate::network::Degrade;
 use crate::protocol::config::StampClock;
 use crate::protocol::disk::DiskFate;
 use crate::scenario::names::{Select, Selector};
-use crate::scenario::properties::writes;
 use crate::scenario::spec::{self as from, DistSpec};
 
 /// The stream that picks the clients of skews. The classes of faults have the numbers from 1 upwards.
@@ -49,7 +48,12 @@ impl Builder<'_> {
         let versioning = &self.spec.cluster.versioning;
         let mut groups = occurs.clients.clone();
         if is_among_all && matches!(versioning, from::Versioning::LastWriteWins(it) if it.clock == StampClock::Client) {
-            let writers = self.spec.clients.iter().map(writes).chain(self.name_table.scripted.iter().map(|_| true));
+            let writers = self
+                .spec
+                .clients
+                .iter()
+                .map(from::ClientGroup::writes)
+                .chain(self.name_table.scripted.iter().map(|_| true));
             groups.extend(writers.enumerate().filter(|(_, writes)| *writes).map(|(at, _)| GroupId(at as u16)));
         }
         let mut stream = Stream::new(self.seed, Purpose::Chaos, SKEWED_CLIENTS);

@@ -14,7 +14,6 @@ use crate::ring::shares_any;
 use crate::scenario::files::Files;
 use crate::scenario::levels::label;
 use crate::scenario::name_table::{NameTable, NodeInfo};
-use crate::scenario::properties::{reads, writes};
 use crate::scenario::spec::{Arrival, Spec};
 
 /// A cluster under its steady load.
@@ -143,11 +142,11 @@ impl<'a> Subject<'a> {
         };
         let groups = || self.spec.clients.iter();
         let r = levels(
-            groups().filter(|it| reads(it)).map(|it| (it.r, it.read_level)),
+            groups().filter(|it| it.reads()).map(|it| (it.r, it.read_level)),
             label(replication.r, replication.read_level),
         );
         let w = levels(
-            groups().filter(|it| writes(it)).map(|it| (it.w, it.write_level)),
+            groups().filter(|it| it.writes()).map(|it| (it.w, it.write_level)),
             label(replication.w, replication.write_level),
         );
         let are_open = self.spec.clients.iter().all(|group| matches!(group.arrival, Arrival::Open(_)));

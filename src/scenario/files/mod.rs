@@ -8,7 +8,6 @@ pub(crate) mod nodetool;
 pub(crate) mod paste;
 mod quantiles;
 mod replay;
-pub(crate) mod ycsb_workload;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

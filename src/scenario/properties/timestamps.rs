@@ -1,6 +1,6 @@
 //! Under last write wins: what can give a version the greater timestamp although it does not stand for the other.
 
-use super::{Facts, writes};
+use super::Facts;
 use crate::check::assumptions::Threat;
 use crate::network::Leg;
 use crate::protocol::config::{StampClock, WriteCoordinator};
@@ -77,7 +77,7 @@ impl Facts<'_> {
     pub(super) fn renews_timestamps(&self) -> bool {
         let Some(timestamps) = self.timestamps() else { return false };
         let retries = |group: &ClientGroup| group.retries > 0 && group.retry_rule.on.contains(&Outcome::Timeout);
-        self.groups().any(|group| writes(group) && retries(group))
+        self.groups().any(|group| group.writes() && retries(group))
             || timestamps.clock != StampClock::Client && (self.duplicates_messages() || self.forwards_again())
     }
 

@@ -101,6 +101,18 @@ impl ClientGroup {
         decoded(&json!({ "name": name.encode(), "arrival": arrival.encode() })).expect("all else has a default")
     }
 
+    pub(crate) fn writes(&self) -> bool {
+        let mix = &self.mix;
+        [mix.update, mix.remove, mix.put, mix.delete, mix.write_then_read].iter().any(|weight| *weight > 0.0)
+            || matches!(self.arrival, Arrival::Trace(_))
+    }
+
+    pub(crate) fn reads(&self) -> bool {
+        let mix = &self.mix;
+        [mix.get, mix.update, mix.remove, mix.write_then_read].iter().any(|weight| *weight > 0.0)
+            || matches!(self.arrival, Arrival::Trace(_))
+    }
+
     /// The mean number of operations that one arrival begins, if a multi-get counts as its gets.
     pub(crate) fn operations_per_arrival(&self) -> f64 {
         let Mix { get, update, remove, put, delete, write_then_read } = self.mix;

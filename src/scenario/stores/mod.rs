@@ -5,8 +5,6 @@
 
 mod gaps;
 
-pub(super) use gaps::not_modelled;
-
 use super::decode::{Decode, Definitions, words};
 use super::errors::Errors;
 use super::json::{Entry, Node, Value};

@@ -1,6 +1,7 @@
 //! A module imports only from its own layer and from layers below. The rule keeps the protocol free of the
 //! world and the world free of the protocol; see the picture in `docs/architecture.md`.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::Path;
 
@@ -148,6 +149,34 @@ fn modules_import_from_their_own_layer_and_below() {
     }
     assert!(looked_at > 100, "the test reads imports: {looked_at} found");
     assert!(wrong.is_empty(), "imports against the layers:\n{}", wrong.join("\n"));
+}
+
+/// A circle is a set of modules that all import each other, directly or through others.
+#[test]
+fn no_circle_in_scenario_has_more_than_ten_modules() {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/scenario");
+    let mut reaches: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
+    for file in rust_files_below(&root) {
+        let path = file.strip_prefix(&root).unwrap().with_extension("");
+        let steps: Vec<&str> = path.iter().map(|step| step.to_str().unwrap()).filter(|step| *step != "mod").collect();
+        let Some(&module) = steps.first() else { continue };
+        let text = fs::read_to_string(&file).unwrap();
+        let code = text.split("#[cfg(test)]\nmod tests {").next().unwrap();
+        let code: String = code.lines().map(|line| line.split("//").next().unwrap()).collect();
+        let imports = [named("crate::scenario::", &code), named(&"super::".repeat(steps.len()), &code)];
+        reaches.entry(module.into()).or_default().extend(imports.concat());
+    }
+    let modules: Vec<String> = reaches.keys().cloned().collect();
+    for through in &modules {
+        let beyond = reaches[through].clone();
+        reaches.values_mut().filter(|own| own.contains(through)).for_each(|own| own.extend(beyond.clone()));
+    }
+    assert!(reaches["build"].contains("json"), "the test reads imports");
+    for one in &modules {
+        let circle: Vec<_> =
+            modules.iter().filter(|&other| reaches[one].contains(other) && reaches[other].contains(one)).collect();
+        assert!(circle.len() <= 10, "these import each other; move an item down: {circle:?}");
+    }
 }
 
 /// Modules of `std` that a system without threads, clocks and processes, like wasm32-unknown-unknown, does not have.

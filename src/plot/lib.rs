@@ -86,9 +86,14 @@ pub fn png_of(size: At, draw: &mut dyn FnMut(&mut dyn Canvas)) -> Vec<u8> {
     let mut encoder = png::Encoder::new(&mut file, width as u32, height as u32);
     encoder.set_color(png::ColorType::Rgb);
     encoder.set_depth(png::BitDepth::Eight);
-    encoder.set_compression(png::Compression::Best);
-    encoder.set_filter(png::FilterType::Up);
-    let written = encoder.write_header().and_then(|mut writer| writer.write_image_data(&bytes));
+    // The encoder's own levels are either slow or give large files. Rows of flat colours pack best without a filter.
+    let mut rows = Vec::with_capacity(bytes.len() + height);
+    for row in bytes.chunks(3 * width) {
+        rows.push(png::FilterType::NoFilter as u8);
+        rows.extend_from_slice(row);
+    }
+    let deflated = miniz_oxide::deflate::compress_to_vec_zlib(&rows, 2);
+    let written = encoder.write_header().and_then(|mut writer| writer.write_chunk(png::chunk::IDAT, &deflated));
     written.expect("memory takes every picture");
     file
 }

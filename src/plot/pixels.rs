@@ -32,12 +32,9 @@ pub fn picture(size: At, draw: &mut dyn FnMut(&mut dyn Canvas)) -> (usize, usize
     let mut means = Vec::with_capacity(width * height * 3);
     for y in 0..height {
         let (upper, lower) = fine[2 * y * row..][..2 * row].split_at(row);
-        for x in 0..width {
-            for at in 6 * x..6 * x + 3 {
-                let sum =
-                    u16::from(upper[at]) + u16::from(upper[at + 3]) + u16::from(lower[at]) + u16::from(lower[at + 3]);
-                means.push((sum / 4) as u8);
-            }
+        for (upper, lower) in upper.as_chunks::<6>().0.iter().zip(lower.as_chunks::<6>().0) {
+            let sum = |row: &[u8; 6], at: usize| u16::from(row[at]) + u16::from(row[at + 3]);
+            means.extend([0, 1, 2].map(|at| ((sum(upper, at) + sum(lower, at)) / 4) as u8));
         }
     }
     (width, height, means)

@@ -149,7 +149,7 @@ impl<const B: u32> Histogram<B> {
 
     /// Non-empty cells: number and count.
     pub fn filled(&self) -> Vec<(usize, u64)> {
-        if self.counts.is_empty() { in_order(&self.few) } else { filled(self.first, &self.counts) }
+        if self.counts.is_empty() { merged_cells(&self.few) } else { filled(self.first, &self.counts) }
     }
 
     /// The quantile `q` of `count` values; 0 without values.
@@ -178,7 +178,7 @@ impl<const B: u32> Histogram<B> {
 }
 
 /// Listed cells in order, each once. Not generic, like [`ranked`].
-fn in_order(few: &[(usize, u64)]) -> Vec<(usize, u64)> {
+fn merged_cells(few: &[(usize, u64)]) -> Vec<(usize, u64)> {
     let mut cells = few.to_vec();
     cells.sort_unstable_by_key(|(cell, _)| *cell);
     let united =

@@ -276,7 +276,7 @@ impl Exchanges {
     }
 
     /// The number of exchanges in progress.
-    pub fn open(&self) -> usize {
+    pub fn in_progress(&self) -> usize {
         self.exchanges.len()
     }
 

@@ -43,7 +43,7 @@ impl Node {
     pub fn crash(&mut self, shared: &mut Shared, fate: DiskFate) -> u64 {
         // Open requests, exchanges and the write buffer are in memory, so they are lost even if the disk survives.
         self.stats.requests_cut_short += self.requests_open() as u64;
-        self.stats.exchanges_cut_short += self.machines.exchanges.open() as u64;
+        self.stats.exchanges_cut_short += self.machines.exchanges.in_progress() as u64;
         let buffered = std::mem::take(&mut self.disk.buffered);
         let mut undone = self.disk.undo(shared, buffered);
         let mut hints_lost = 0;

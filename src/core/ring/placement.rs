@@ -391,14 +391,14 @@ impl Rings {
             name ^= hash_of(in_force.numbers[from]);
         };
         if in_force.numbers.len() - from > 1
-            && let Some(direct) = in_force.ring_from_members(era_of(layout, changes, &in_force.numbers))
+            && let Some(direct) = in_force.ring_from_members(layout_after(layout, changes, &in_force.numbers))
         {
             let direct = Some(Rc::new(direct));
             self.cache_ring(in_force.name, &direct);
             return direct;
         }
         for (place, &number) in in_force.numbers.iter().enumerate().skip(from) {
-            ring = apply(era_of(layout, changes, &in_force.numbers[..=place]), ring, changes.get(number).kind);
+            ring = apply(layout_after(layout, changes, &in_force.numbers[..=place]), ring, changes.get(number).kind);
             name ^= hash_of(number);
             self.cache_ring(name, &ring);
         }
@@ -416,7 +416,7 @@ impl Rings {
 }
 
 /// The layout with the replication factor that applies after the changes `numbers`.
-fn era_of<'a>(layout: &'a Layout, changes: &ChangeLog, numbers: &[u32]) -> &'a Layout {
+fn layout_after<'a>(layout: &'a Layout, changes: &ChangeLog, numbers: &[u32]) -> &'a Layout {
     let era = |&number: &u32| match changes.get(number).kind {
         ChangeKind::Replicate(era) => Some(&layout.eras[era as usize]),
         _ => None,

@@ -77,7 +77,8 @@ impl Part {
     }
 }
 
-/// What happens to the ranges. Each number is an upper bound, since cuts that are down together count one by one.
+/// How often and for how long ranges lose their quorum. Each number is an upper bound, since cuts that are down
+/// together count one by one.
 #[derive(Clone, Copy, PartialEq, Debug, Default)]
 #[non_exhaustive]
 pub struct Sum {

@@ -72,7 +72,7 @@ fn a_machine_alone_answers_equal_roots_with_the_end_and_others_with_hashes() {
         let answer = world.outputs(B, |cx| other.on_message(cx, NodeId(A), op, *roots));
         let [Output::Send { message: Message::Exchange(answer), .. }] = &answer[..] else { panic!("{answer:?}") };
         assert_eq!(matches!(**answer, ExchangeMessage::Children { .. }), differs, "{answer:?}");
-        assert_eq!((one.open(), other.open()), (1, usize::from(differs)));
+        assert_eq!((one.in_progress(), other.in_progress()), (1, usize::from(differs)));
     }
 }
 

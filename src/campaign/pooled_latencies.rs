@@ -5,7 +5,7 @@
 use crate::check::expectation::{Narrow, Query};
 use crate::measure::Metric;
 use crate::measure::buckets::Buckets;
-use crate::measure::histogram::{self, Histogram, LARGEST};
+pub(crate) use crate::measure::buckets::Times;
 use crate::measure::metrics::{MetricOp, OpClass, Stat};
 use crate::measure::tally::Tally;
 
@@ -67,48 +67,6 @@ impl Pool {
         let (kind, from_sent) = (population.class().index(), population.from_sent);
         let failed = tally.latency(kind, Some(1), from_sent).count() + tally.unfinished(kind);
         Pool { ok: Buckets::of(&tally.latency(kind, Some(0), from_sent)), failed }
-    }
-}
-
-/// A pool where it lies.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Times<'a> {
-    pub ok: &'a Buckets,
-    pub failed: u64,
-}
-
-impl Times<'_> {
-    pub fn operations(self) -> u64 {
-        self.ok.count + self.failed
-    }
-
-    /// The latency at or below which this share of all operations lies, in nanoseconds; `None` if failures reach it.
-    pub fn quantile(self, q: f64) -> Option<u64> {
-        let least = Histogram::<11>::least;
-        let cells = self.ok.cells.iter().map(|(cell, count)| (least(*cell), least(*cell + 1) - 1, *count));
-        let found = histogram::quantile(cells.chain([(u64::MAX - 1, u64::MAX - 1, self.failed)]), q, self.operations());
-        (found < u64::MAX - 1).then(|| if q < 1.0 { found.clamp(self.ok.min, self.ok.max) } else { self.ok.max })
-    }
-
-    /// How many failed or took at least so many nanoseconds. A cell is a thousandth wide, and the one that this time cuts
-    /// counts whole or not at all.
-    pub fn count_from(self, ns: u64, counts_cut_cell: bool) -> u64 {
-        let cut = Histogram::<11>::cell(ns.min(LARGEST));
-        let first = cut + usize::from(!counts_cut_cell && Histogram::<11>::least(cut) < ns);
-        let slow = match () {
-            () if ns <= self.ok.min => self.ok.count,
-            () if ns > self.ok.max => 0,
-            () => self.ok.cells.iter().rev().take_while(|(cell, _)| *cell >= first).map(|(_, count)| count).sum(),
-        };
-        slow + self.failed
-    }
-
-    /// How many failed or were slower than halfway between the median and a time in nanoseconds.
-    ///
-    /// Under queueing the few operations beyond a high percentile come in rare bursts, and runs that miss those seem to
-    /// agree. Halfway there bursts are common, so the spread between runs shows them.
-    pub fn count_near(self, ns: u64) -> u64 {
-        self.count_from(self.quantile(0.5).map_or(ns, |median| median.min(ns).midpoint(ns)), true)
     }
 }
 

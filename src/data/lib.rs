@@ -5,12 +5,14 @@
 
 #![allow(missing_docs, reason = "an item whose name says it has no comment")]
 
+pub mod csv_lines;
 pub mod decimal;
 pub mod files;
 pub mod history;
 pub mod input_error;
 pub mod packed;
 pub mod packed_run;
+pub mod page_columns;
 pub mod quantity;
 pub mod suggestions;
 pub mod text;

@@ -3,6 +3,7 @@
 use std::borrow::Cow;
 use std::io::Write;
 
+pub(super) use dynamo_sim_data::csv_lines::Lines;
 use hdrhistogram::serialization::V2DeflateSerializer;
 use hdrhistogram::serialization::interval_log::{IntervalLogWriterBuilder, Tag};
 
@@ -26,7 +27,6 @@ use crate::measure::share::LEVEL;
 use crate::measure::tally::DurationStats;
 use crate::measure::{Measured, Metric};
 use crate::network::TrafficClass;
-use crate::scenario::files::cells::guarded;
 use crate::scenario::sweep::is_column;
 use crate::scenario::{Loaded, Setting};
 
@@ -53,35 +53,6 @@ fn times(freshness: &Freshness) -> Vec<Span> {
     let decades = (0..6).scan(1_000, |unit: &mut u64, _| Some(std::mem::replace(unit, *unit * 10)));
     let steps = decades.flat_map(|unit| OF_DECADE.map(|step| Span(unit * step)));
     std::iter::once(Span::ZERO).chain(steps).chain([Span::from_ms(10_000)]).collect()
-}
-
-/// A CSV file that is written row by row.
-pub(super) struct Lines<'a> {
-    writer: csv::Writer<&'a mut dyn Write>,
-    written: Result<(), csv::Error>,
-}
-
-impl<'a> Lines<'a> {
-    pub fn new(out: &'a mut dyn Write, header: Vec<String>) -> Lines<'a> {
-        let writer = csv::WriterBuilder::new().terminator(csv::Terminator::Any(b'\n')).from_writer(out);
-        let mut lines = Lines { writer, written: Ok(()) };
-        lines.write(header);
-        lines
-    }
-
-    /// After an error nothing more is written.
-    pub fn write(&mut self, row: Vec<String>) {
-        if self.written.is_ok() {
-            self.written = self.writer.write_record(row.into_iter().map(guarded));
-        }
-    }
-
-    /// # Errors
-    /// What the operating system said when a row was written.
-    pub fn finish(mut self) -> Result<(), String> {
-        self.written.map_err(|error| error.to_string())?;
-        self.writer.flush().map_err(|error| error.to_string())
-    }
 }
 
 /// Rows of a CSV file as text.

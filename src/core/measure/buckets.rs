@@ -1,6 +1,6 @@
 //! A histogram of durations that keeps only its filled buckets, so that it is cheap to store and to merge.
 
-use crate::measure::histogram::{self, Histogram};
+use crate::measure::histogram::{self, Histogram, LARGEST};
 use crate::measure::tally::DurationStats;
 
 /// A distribution of durations in nanoseconds, as the cells of its histogram.
@@ -51,6 +51,51 @@ impl Buckets {
         };
         self.count += other.count;
         self.max = self.max.max(other.max);
+    }
+}
+
+/// The latencies of some operations, with failures ranked last.
+#[derive(Clone, Copy, Debug)]
+pub struct Times<'a> {
+    /// The latencies of the successes.
+    pub ok: &'a Buckets,
+    /// How many failed or never ended.
+    pub failed: u64,
+}
+
+impl Times<'_> {
+    /// Successes and failures together.
+    pub fn operations(self) -> u64 {
+        self.ok.count + self.failed
+    }
+
+    /// The latency at or below which this share of all operations lies, in nanoseconds; `None` if failures reach it.
+    pub fn quantile(self, q: f64) -> Option<u64> {
+        let least = Histogram::<11>::least;
+        let cells = self.ok.cells.iter().map(|(cell, count)| (least(*cell), least(*cell + 1) - 1, *count));
+        let found = histogram::quantile(cells.chain([(u64::MAX - 1, u64::MAX - 1, self.failed)]), q, self.operations());
+        (found < u64::MAX - 1).then(|| if q < 1.0 { found.clamp(self.ok.min, self.ok.max) } else { self.ok.max })
+    }
+
+    /// How many failed or took at least so many nanoseconds. A cell is a thousandth wide, and the one that this time cuts
+    /// counts whole or not at all.
+    pub fn count_from(self, ns: u64, counts_cut_cell: bool) -> u64 {
+        let cut = Histogram::<11>::cell(ns.min(LARGEST));
+        let first = cut + usize::from(!counts_cut_cell && Histogram::<11>::least(cut) < ns);
+        let slow = match () {
+            () if ns <= self.ok.min => self.ok.count,
+            () if ns > self.ok.max => 0,
+            () => self.ok.cells.iter().rev().take_while(|(cell, _)| *cell >= first).map(|(_, count)| count).sum(),
+        };
+        slow + self.failed
+    }
+
+    /// How many failed or were slower than halfway between the median and a time in nanoseconds.
+    ///
+    /// Under queueing the few operations beyond a high percentile come in rare bursts, and runs that miss those seem to
+    /// agree. Halfway there bursts are common, so the spread between runs shows them.
+    pub fn count_near(self, ns: u64) -> u64 {
+        self.count_from(self.quantile(0.5).map_or(ns, |median| median.min(ns).midpoint(ns)), true)
     }
 }
 

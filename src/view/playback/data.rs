@@ -4,8 +4,6 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value as Json, json};
 
-use super::columns::Form::{Plain, Rising, Signed, Walking};
-use super::columns::{lists, table, texts};
 use super::lanes::Lanes;
 use super::overview::overview;
 use super::thin::Kept;
@@ -23,6 +21,8 @@ use crate::trace::recording::{
     FindKind, Hint, HintEnd, Made, Message, MessageEnd, Operation, Recording, Role, Stored, What,
 };
 use crate::version::{Scheme, Version, WriteId};
+use dynamo_sim_data::page_columns::Form::{Plain, Rising, Signed, Walking};
+use dynamo_sim_data::page_columns::{lists, table, texts};
 
 /// Runs with more messages than this have whole microseconds, which halves what their times take.
 const EXACT: usize = 50_000;

@@ -3,7 +3,6 @@
 //! What a moment is has been written down by `trace::recording`. The page looks it up and derives nothing, so it
 //! cannot say anything else than the nodes themselves. Like the pages of results it is whole in itself.
 
-mod columns;
 mod data;
 mod lanes;
 mod opening;
@@ -22,8 +21,8 @@ use crate::scenario::input_error::InputError;
 use crate::scenario::sweep::AxisValue;
 use crate::trace::diagram::violations::Violation;
 use crate::trace::recording::Recording;
-use columns::packed;
 use data::Numbers;
+use dynamo_sim_data::page_columns::packed;
 pub use runs::page;
 pub(crate) use runs::{SeedRuns, is_still, recorded, simulate_seed};
 use thin::Limits;

@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 
 use serde_json::Value as Json;
 
-use super::columns::Form::{Plain, Rising, Walking};
-use super::columns::{lists, table, texts};
 use super::data::Numbers;
 use crate::kernel::ids::KeyId;
 use crate::trace::recording::Made;
 use crate::version::{Entry, Order, Scheme, Value, WriteId, order};
+use dynamo_sim_data::page_columns::Form::{Plain, Rising, Walking};
+use dynamo_sim_data::page_columns::{lists, table, texts};
 
 /// With so many versions made before it the store's judgement of a version is given, and what is true.
 const COMPARED: usize = 16;

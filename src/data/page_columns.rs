@@ -15,7 +15,7 @@ const SHORT: usize = 500;
 
 /// What stands in a column instead of its numbers.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Form {
+pub enum Form {
     /// The numbers, none below 0.
     Plain,
     /// The numbers, some below 0.
@@ -85,7 +85,7 @@ fn varint(mut code: u64, bytes: &mut Vec<u8>) {
 }
 
 /// Rows of numbers as named columns.
-pub(super) fn table<const N: usize>(columns: [(&str, Form); N], rows: impl Iterator<Item = [i64; N]>) -> Json {
+pub fn table<const N: usize>(columns: [(&str, Form); N], rows: impl Iterator<Item = [i64; N]>) -> Json {
     let mut filled = columns.map(|(_, form)| Column::new(form));
     for row in rows {
         for (column, number) in filled.iter_mut().zip(row) {
@@ -96,7 +96,7 @@ pub(super) fn table<const N: usize>(columns: [(&str, Form); N], rows: impl Itera
 }
 
 /// A list of numbers for each row: how many there are, and all of them.
-pub(super) fn lists<I: IntoIterator<Item = i64>>(form: Form, rows: impl Iterator<Item = I>) -> Json {
+pub fn lists<I: IntoIterator<Item = i64>>(form: Form, rows: impl Iterator<Item = I>) -> Json {
     let (mut counts, mut items) = (Column::new(Form::Plain), Column::new(form));
     for row in rows {
         let mut count = 0;
@@ -110,13 +110,13 @@ pub(super) fn lists<I: IntoIterator<Item = i64>>(form: Form, rows: impl Iterator
 }
 
 /// Texts, none of which has a line's end in it.
-pub(super) fn texts(texts: impl Iterator<Item = String>) -> Json {
+pub fn texts(texts: impl Iterator<Item = String>) -> Json {
     let lines: Vec<String> = texts.map(|text| text.replace('\n', " ")).collect();
     if lines.len() <= SHORT { json!(lines) } else { json!(packed(lines.join("\n").as_bytes())) }
 }
 
 /// Deflated, in base64.
-pub(super) fn packed(bytes: &[u8]) -> String {
+pub fn packed(bytes: &[u8]) -> String {
     let mut deflated = DeflateEncoder::new(Vec::new(), Compression::best());
     let written = deflated.write_all(bytes).and_then(|()| deflated.finish());
     BASE64_STANDARD.encode(written.expect("memory takes all that is written to it"))
@@ -129,7 +129,7 @@ mod tests {
     use flate2::read::DeflateDecoder;
 
     use super::*;
-    use crate::scenario::files::histogram_log::from_base64;
+    use crate::files::histogram_log::from_base64;
 
     fn bytes(text: &Json) -> Vec<u8> {
         let packed = from_base64(text.as_str().expect("a text")).expect("it is base64");

@@ -1,0 +1,34 @@
+//! Writes tables.
+
+use std::io::Write;
+
+use crate::files::cells::guarded;
+
+/// A CSV file that is written row by row.
+pub struct Lines<'a> {
+    writer: csv::Writer<&'a mut dyn Write>,
+    written: Result<(), csv::Error>,
+}
+
+impl<'a> Lines<'a> {
+    pub fn new(out: &'a mut dyn Write, header: Vec<String>) -> Lines<'a> {
+        let writer = csv::WriterBuilder::new().terminator(csv::Terminator::Any(b'\n')).from_writer(out);
+        let mut lines = Lines { writer, written: Ok(()) };
+        lines.write(header);
+        lines
+    }
+
+    /// After an error nothing more is written.
+    pub fn write(&mut self, row: Vec<String>) {
+        if self.written.is_ok() {
+            self.written = self.writer.write_record(row.into_iter().map(guarded));
+        }
+    }
+
+    /// # Errors
+    /// What the operating system said when a row was written.
+    pub fn finish(mut self) -> Result<(), String> {
+        self.written.map_err(|error| error.to_string())?;
+        self.writer.flush().map_err(|error| error.to_string())
+    }
+}

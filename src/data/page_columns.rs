@@ -10,6 +10,10 @@ use flate2::Compression;
 use flate2::write::DeflateEncoder;
 use serde_json::{Value as Json, json};
 
+use crate::kernel::ids::KeyId;
+use crate::kernel::map::Map;
+use crate::version::{Version, WriteId};
+
 /// Columns with at most so many numbers are lists: a stream of its own would take more room and time than it saves.
 const SHORT: usize = 500;
 
@@ -84,14 +88,35 @@ fn varint(mut code: u64, bytes: &mut Vec<u8>) {
     bytes.push(code as u8);
 }
 
+/// Not generic, so that it is optimised whichever crate calls.
+#[inline(never)]
+fn push_row(columns: &mut [Column], row: &[i64]) {
+    columns.iter_mut().zip(row).for_each(|(column, number)| column.push(*number));
+}
+
+/// The numbers under which a page has versions.
+#[derive(Default)]
+pub struct VersionNumbers(Map<(KeyId, WriteId, u64), i64>);
+
+impl VersionNumbers {
+    pub fn insert(&mut self, key: KeyId, version: &Version, number: i64) {
+        self.0.insert((key, version.write(), version.hash()), number);
+    }
+
+    pub fn get(&self, key: KeyId, version: &Version) -> Option<i64> {
+        self.0.get(&(key, version.write(), version.hash())).copied()
+    }
+
+    /// The numbers of those versions that have one, less `origin`.
+    pub fn counted_from(&self, origin: i64, key: KeyId, versions: &[Version]) -> Vec<i64> {
+        versions.iter().filter_map(|version| Some(self.get(key, version)? - origin)).collect()
+    }
+}
+
 /// Rows of numbers as named columns.
 pub fn table<const N: usize>(columns: [(&str, Form); N], rows: impl Iterator<Item = [i64; N]>) -> Json {
     let mut filled = columns.map(|(_, form)| Column::new(form));
-    for row in rows {
-        for (column, number) in filled.iter_mut().zip(row) {
-            column.push(number);
-        }
-    }
+    rows.for_each(|row| push_row(&mut filled, &row));
     columns.iter().zip(&filled).map(|((name, _), column)| ((*name).to_string(), column.packed())).collect()
 }
 
@@ -115,9 +140,9 @@ pub fn texts(texts: impl Iterator<Item = String>) -> Json {
     if lines.len() <= SHORT { json!(lines) } else { json!(packed(lines.join("\n").as_bytes())) }
 }
 
-/// Deflated, in base64.
+/// Deflated, in base64. The highest level takes four times as long, and saves 2 %.
 pub fn packed(bytes: &[u8]) -> String {
-    let mut deflated = DeflateEncoder::new(Vec::new(), Compression::best());
+    let mut deflated = DeflateEncoder::new(Vec::new(), Compression::new(4));
     let written = deflated.write_all(bytes).and_then(|()| deflated.finish());
     BASE64_STANDARD.encode(written.expect("memory takes all that is written to it"))
 }

@@ -17,12 +17,10 @@ use crate::protocol::config::StampClock;
 use crate::protocol::node_event::AppliedBy;
 use crate::protocol::operation::Outcome;
 use crate::trace::names::Names;
-use crate::trace::recording::{
-    FindKind, Hint, HintEnd, Made, Message, MessageEnd, Operation, Recording, Role, Stored, What,
-};
-use crate::version::{Scheme, Version, WriteId};
+use crate::trace::recording::{FindKind, Hint, HintEnd, Message, MessageEnd, Operation, Recording, Role, Stored, What};
+use crate::version::{Scheme, Version};
 use dynamo_sim_data::page_columns::Form::{Plain, Rising, Signed, Walking};
-use dynamo_sim_data::page_columns::{lists, table, texts};
+use dynamo_sim_data::page_columns::{VersionNumbers, lists, table, texts};
 
 /// Runs with more messages than this have whole microseconds, which halves what their times take.
 const EXACT: usize = 50_000;
@@ -38,7 +36,7 @@ pub(super) struct Numbers<'a> {
     pub keys: BTreeMap<KeyId, i64>,
     /// Indices into the versions of the recording, key by key.
     pub made: Vec<usize>,
-    versions: BTreeMap<(KeyId, WriteId, u64), i64>,
+    versions: VersionNumbers,
     pub actors: BTreeMap<ActorId, i64>,
 }
 
@@ -52,8 +50,10 @@ impl<'a> Numbers<'a> {
         }
         let mut made: Vec<usize> = (0..recording.versions.len()).collect();
         sort::by_key(&mut made, |at| recording.versions[*at].key);
-        let identity = |made: &Made| (made.key, made.version.write(), made.version.hash());
-        let versions = made.iter().enumerate().map(|(number, at)| (identity(&recording.versions[*at]), number as i64));
+        let mut versions = VersionNumbers::default();
+        for (at, number) in made.iter().zip(0..) {
+            versions.insert(recording.versions[*at].key, &recording.versions[*at].version, number);
+        }
         let dots = recording.versions.iter().flat_map(|made| {
             let entries = made.version.clock().entries().iter().chain(made.version.evicted());
             entries.map(|entry| entry.actor).chain([made.version.dot().actor])
@@ -66,7 +66,7 @@ impl<'a> Numbers<'a> {
             lanes: Lanes::new(config, &recording.operations),
             names: Names { config },
             tick: if recording.messages.len() > EXACT { 1_000 } else { 1 },
-            versions: versions.collect(),
+            versions,
             config,
             recording,
             keys,
@@ -87,14 +87,6 @@ impl<'a> Numbers<'a> {
 
     fn node(&self, node: Option<NodeId>) -> i64 {
         node.map_or(0, |node| self.lanes.node(node) + 1)
-    }
-
-    fn version(&self, key: KeyId, version: &Version) -> Option<i64> {
-        self.versions.get(&(key, version.write(), version.hash())).copied()
-    }
-
-    fn known(&self, key: KeyId, versions: &[Version]) -> Vec<i64> {
-        versions.iter().filter_map(|version| self.version(key, version)).collect()
     }
 
     /// The number of a key on the page.
@@ -168,31 +160,25 @@ impl<'a> Numbers<'a> {
             let role = |(_, message): (usize, &Message)| [message.role.map_or(0, |role| role as i64 + 1)];
             json["role"] = table([("role", Plain)], all().map(role))["role"].take();
         }
-        json["carries"] = lists(Signed, all().map(|(_, message)| self.carried(message)));
+        let abouts = Vec::from_iter(operations.iter().map(|operation| self.about(operation)));
+        json["carries"] = lists(Signed, all().map(|(_, message)| self.carried(message, &abouts)));
+        let mut places = vec![None; messages.len()];
+        kept.iter().zip(0..).for_each(|(at, place)| places[*at] = Some(place));
         json["cause"] =
-            table([("cause", Plain)], all().map(|(at, message)| [self.cause(kept, at, message)]))["cause"].take();
+            table([("cause", Plain)], all().map(|(at, message)| [cause(&places, at, message)]))["cause"].take();
         json
     }
 
-    /// How many messages before this one is that which made its sender send it; 0 if none did or it was left out.
-    fn cause(&self, kept: &[usize], at: usize, message: &Message) -> i64 {
-        let place = |at: usize| kept.binary_search(&at).ok();
-        let cause = message.cause.and_then(|cause| place(cause as usize));
-        cause.zip(place(at)).map_or(0, |(cause, at)| at as i64 - cause as i64)
-    }
-
     /// Versions as distances from the one that the operation is about, which is what most carry.
-    fn carried(&self, message: &Message) -> Vec<i64> {
+    fn carried(&self, message: &Message, abouts: &[i64]) -> Vec<i64> {
         let Some(key) = message.key else { return Vec::new() };
-        let operation = message.operation.map(|at| &self.recording.operations[at as usize]);
-        let about = operation.map_or(0, |operation| self.about(operation));
-        self.known(key, &message.carries).into_iter().map(|version| version - about).collect()
+        self.versions.counted_from(message.operation.map_or(0, |at| abouts[at as usize]), key, &message.carries)
     }
 
     /// The version that an operation wrote, or else the first that it read, or else the first of its key.
     fn about(&self, operation: &Operation) -> i64 {
         let Operation { key, written, read, .. } = operation;
-        let about = written.iter().chain(read.iter()).find_map(|version| self.version(*key, version));
+        let about = written.iter().chain(read.iter()).find_map(|version| self.versions.get(*key, version));
         about.unwrap_or_else(|| self.first_of(*key))
     }
 
@@ -220,7 +206,7 @@ impl<'a> Numbers<'a> {
                 self.at(SimTime(one.missed_for.0)),
                 written
                     .as_ref()
-                    .and_then(|version| self.version(*key, version))
+                    .and_then(|version| self.versions.get(*key, version))
                     .map_or(0, |at| 1 + at - self.first_of(*key)),
             ]
         });
@@ -240,10 +226,7 @@ impl<'a> Numbers<'a> {
             ("written", Plain),
         ];
         let mut json = table(columns, rows);
-        let read = |one: &Operation| {
-            let first = self.first_of(one.key);
-            self.known(one.key, &one.read).into_iter().map(move |version| version - first).collect::<Vec<_>>()
-        };
+        let read = |one: &Operation| self.versions.counted_from(self.first_of(one.key), one.key, &one.read);
         json["read"] = lists(Plain, all.iter().map(read));
         let counted = |one: &Operation| one.counted.iter().map(|node| self.lanes.node(*node)).collect::<Vec<_>>();
         json["counted"] = lists(Plain, all.iter().map(counted));
@@ -257,7 +240,7 @@ impl<'a> Numbers<'a> {
             [self.keys[&one.key], self.at(one.at), self.lanes.node(one.node), one.by.map_or(0, |by| 1 + by_number(by))]
         });
         let mut json = table([("key", Rising), ("at", Walking), ("lane", Plain), ("by", Plain)], rows);
-        json["versions"] = lists(Walking, all.iter().map(|one| self.known(one.key, &one.versions)));
+        json["versions"] = lists(Walking, all.iter().map(|one| self.versions.counted_from(0, one.key, &one.versions)));
         json
     }
 
@@ -279,7 +262,7 @@ impl<'a> Numbers<'a> {
                 self.lasts(one.at, one.ends.map(|(at, _)| at)),
                 self.lanes.node(one.holder),
                 self.lanes.node(one.owner),
-                self.version(one.key, &one.version).map_or(0, |version| version + 1),
+                self.versions.get(one.key, &one.version).map_or(0, |version| version + 1),
                 end,
             ]
         });
@@ -354,6 +337,12 @@ impl<'a> Numbers<'a> {
         };
         self.recording.spans.iter().filter_map(one).collect()
     }
+}
+
+/// How many kept messages before this one is that which made its sender send it; 0 if none did or it was left out.
+fn cause(places: &[Option<u32>], at: usize, message: &Message) -> i64 {
+    let cause = message.cause.and_then(|cause| *places.get(cause as usize)?);
+    cause.zip(places[at]).map_or(0, |(cause, at)| i64::from(at) - i64::from(cause))
 }
 
 /// The colour of a leg.

@@ -28,6 +28,8 @@ pub(super) struct Lanes<'a> {
     config: &'a RunConfig,
     order: Vec<Who>,
     places: BTreeMap<Who, i64>,
+    /// The places of nodes once more, since each message asks for two.
+    of_nodes: Vec<i64>,
     apart: bool,
 }
 
@@ -38,7 +40,7 @@ impl<'a> Lanes<'a> {
         let is_shared =
             |group: &GroupConfig| group.sessions > 1 && matches!(group.routing, Routing::ClientDriven { .. });
         let apart = sessions <= SESSIONS_APART && !config.groups.iter().any(is_shared);
-        let mut lanes = Lanes { config, order: Vec::new(), places: BTreeMap::new(), apart };
+        let mut lanes = Lanes { config, order: Vec::new(), places: BTreeMap::new(), of_nodes: Vec::new(), apart };
         let mut nodes: Vec<NodeId> = (0..config.node_names.len() as u32).map(NodeId).collect();
         let sides = first_cut(config).map(|cut| lanes.sides(cut)).unwrap_or_default();
         // Who is on no side stands between the first and the others.
@@ -72,6 +74,7 @@ impl<'a> Lanes<'a> {
         let of = |clients: Vec<(usize, Who)>| clients.into_iter().map(|(_, who)| who);
         lanes.order = of(above).chain(nodes.into_iter().map(Who::Node)).chain(of(below)).collect();
         lanes.places = lanes.order.iter().enumerate().map(|(place, who)| (*who, place as i64)).collect();
+        lanes.of_nodes = (0..places.len() as u32).map(|node| lanes.places[&Who::Node(NodeId(node))]).collect();
         lanes
     }
 
@@ -94,7 +97,7 @@ impl<'a> Lanes<'a> {
     /// The lane of a node. A coordinator that clients carry in themselves is on theirs.
     pub fn node(&self, node: NodeId) -> i64 {
         let Some(hidden) = node.index().checked_sub(self.config.node_names.len()) else {
-            return self.places[&Who::Node(node)];
+            return self.of_nodes[node.index()];
         };
         let carries = |(_, routing): &(usize, &Routing)| matches!(routing, Routing::ClientDriven { .. });
         let routings = self.config.groups.iter().map(|group| &group.routing).enumerate();

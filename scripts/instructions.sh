@@ -57,7 +57,21 @@ siblings() {
   counts=($(count cost/siblings duration=3s))
   small=${counts[0]} growth siblings cost/siblings duration=30s
 }
-export -f steady growth backlog siblings
+
+# Usage: each CASE UNIT COUNT ARGUMENT... The instructions of a whole command, for each of so many rows or runs.
+each() {
+  valgrind --tool=cachegrind --cache-sim=no --cachegrind-out-file=/dev/null "${DYNAMO_SIM:-./target/release/dynamo-sim}" \
+    "${@:4}" >"$work/$1.log" 2>&1 || { cat "$work/$1.log" >&2; return 1; }
+  printf '%-10s  each  %-8s  %d\n' "$1" "$2" $(($(sed -n 's/.*I *refs: *//p' "$work/$1.log" | tr -d ,) / $3))
+}
+export -f steady growth backlog siblings each
+
+awk 'BEGIN {
+  print "at_ms,op,key,size_bytes"
+  for (row = 0; row < 100000; row++) printf "%d.%d,%s,user%d,%d\n", row / 10, row % 10, row % 5 ? "get" : "put", row * 7919 % 10000, 100 + row % 1900
+}' >"$work/trace.csv"
+echo '{ "version": 1, "duration": "10s", "cluster": { "nodes": 5 },
+  "clients": [{ "name": "u", "arrival": { "trace": { "file": "trace.csv" } } }] }' >"$work/trace.json"
 
 counts=($(count cassandra))
 export small=${counts[0]}
@@ -75,6 +89,8 @@ growth duration cassandra duration=100s
 growth faults cassandra script.down.repeat.times=10
 backlog
 siblings
+each reading row 100000 validate $work/trace.json
+each sweep run 200 sweep benches/small-runs.json --seeds 100 --jobs 1 --quiet --out $work/sweep
 END
 awk -v mode="${1:-}" -v renewed="$work/renewed" '
   NR == FNR { before[$1, $3] = $4; next }
@@ -85,5 +101,5 @@ awk -v mode="${1:-}" -v renewed="$work/renewed" '
     printf "%-10s  %s %-8s  %s\n", $1, $2, $3, ($4 < old || mode == "--raise" ? $4 : old) >renewed
     held += verdict == "held"
   }
-  END { exit held < 12 }' "$known" "$work/now"
+  END { exit held < 14 }' "$known" "$work/now"
 case ${1:-} in --renew | --raise) cp "$work/renewed" "$known" ;; esac

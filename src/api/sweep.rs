@@ -66,7 +66,10 @@ impl Plan {
             })?;
         }
         self.conclude(aggregate, |sweep| {
-            let (mut files, mut runs) = (sweep.files_showing(&self.scenario.shown).map_err(Error::stored)?, Vec::new());
+            let (mut files, mut runs) = (
+                sweep.files_showing(&self.scenario.shown).map_err(|error| Error::stored(error.to_string()))?,
+                Vec::new(),
+            );
             let provenance = Provenance::of(&self.campaign, None);
             journal::write(&mut runs, &provenance, &codec, texts.into_values().map(Ok)).expect("memory can be written");
             files.push((journal::FINISHED, runs));

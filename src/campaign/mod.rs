@@ -65,6 +65,7 @@ use crate::cluster::precomputed::Precomputed;
 use crate::kernel::mutant;
 #[doc(hidden)]
 pub use crate::released::campaign::*;
+use crate::scenario::input_error::InputError;
 use crate::scenario::source::Source;
 use crate::scenario::{Loaded, build, load};
 use advice::Advice;
@@ -246,8 +247,8 @@ impl Campaign {
     ///
     /// # Errors
     /// What makes no run although no rule forbids it.
-    pub(crate) fn configuration_notices(&self, setting: usize) -> Result<Vec<String>, String> {
-        let (config, built) = self.config(setting, self.seeds.0)?;
+    pub(crate) fn configuration_notices(&self, setting: usize) -> Result<Vec<String>, InputError> {
+        let (config, built) = self.config(setting, self.seeds.0).map_err(InputError::new)?;
         Ok(built.into_iter().chain(overload(&config)).collect())
     }
 
@@ -276,7 +277,10 @@ impl Campaign {
         let of_samples = sample::verdicts::notices(&self.loaded, &self.expectations, &judgements);
         let mut notices =
             Vec::from_iter(of_samples.into_iter().map(|text| notice_kinds.tag(NoticeKind::Untested, text)));
-        notices.extend(notices::sweep::of_settings(&self.loaded, &aggregate, &mut advice, &mut notice_kinds)?);
+        notices.extend(
+            notices::sweep::of_settings(&self.loaded, &aggregate, &mut advice, &mut notice_kinds)
+                .map_err(|error| error.to_string())?,
+        );
         notices.extend(unrecovered.into_iter().map(|text| notice_kinds.tag(NoticeKind::Unrecovered, text)));
         Ok(Results { folded: aggregate, kept, judgements, frontier, advice, notices, notice_kinds })
     }

@@ -36,7 +36,7 @@ pub fn median_interval(values: &[f64]) -> Option<MedianInterval> {
     sorted.sort_unstable_by(f64::total_cmp);
     let (below, level) = rank_below(sorted.len());
     let (low, high) = (sorted[below], sorted[sorted.len() - 1 - below]);
-    Some(MedianInterval { median: median(values), low, high, level, seeds: values.len() })
+    Some(MedianInterval { median: median(&sorted), low, high, level, seeds: values.len() })
 }
 
 /// The level of the interval of a median over so many seeds.

@@ -3,6 +3,8 @@
 use std::io::Write;
 
 use crate::files::cells::guarded;
+use crate::measure::Metric;
+use crate::measure::number::{decimal, plain};
 
 /// A CSV file that is written row by row.
 pub struct Lines<'a> {
@@ -27,8 +29,14 @@ impl<'a> Lines<'a> {
 
     /// # Errors
     /// What the operating system said when a row was written.
-    pub fn finish(mut self) -> Result<(), String> {
-        self.written.map_err(|error| error.to_string())?;
-        self.writer.flush().map_err(|error| error.to_string())
+    pub fn finish(mut self) -> std::io::Result<()> {
+        self.written?;
+        self.writer.flush()
     }
+}
+
+/// Appends a cell for each metric. All cells of a column have one type, whatever their values.
+pub fn push_numbers(cells: &mut Vec<String>, metrics: &[Metric], numbers: &[Option<f64>]) {
+    let format = |metric: &Metric| if metric.is_whole() { plain } else { decimal };
+    cells.extend(metrics.iter().zip(numbers).map(|(metric, number)| number.map_or(String::new(), format(metric))));
 }

@@ -14,6 +14,7 @@ pub mod packed;
 pub mod packed_run;
 pub mod page_columns;
 pub mod quantity;
+pub mod run_numbers;
 pub mod suggestions;
 pub mod text;
 

@@ -1,6 +1,8 @@
 //! The parts of a run that a journal packs: values of metrics, latencies and freshness.
 
 use std::collections::BTreeMap;
+use std::fs::File;
+use std::io::{BufRead, BufReader, Seek, SeekFrom};
 use std::sync::Arc;
 
 use crate::kernel::time::Span;
@@ -19,6 +21,19 @@ pub type Values = Vec<(Metric, MetricValue)>;
 
 /// Values that another build has stored and this one has no metric for, by the name of their column.
 pub type UnknownValues = Vec<(String, MetricValue)>;
+
+/// The line at a place of a file.
+pub fn line_of(mut file: &File, at: u64) -> std::io::Result<Vec<u8>> {
+    let mut line = Vec::new();
+    file.seek(SeekFrom::Start(at))?;
+    BufReader::with_capacity(4_096, file).read_until(b'\n', &mut line)?;
+    Ok(line)
+}
+
+/// Calls `read` if the line is JSON. The parser is generic, and is optimised only if this crate calls it.
+pub fn with_json(line: &[u8], read: &mut dyn FnMut(&serde_json::Value)) {
+    serde_json::from_slice(line).iter().for_each(read);
+}
 
 /// A stored column.
 #[derive(Clone, Debug)]

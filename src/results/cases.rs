@@ -7,6 +7,7 @@ mod assumptions;
 pub use assumptions::CaseAssumptions;
 
 use std::cmp::Ordering;
+use std::io;
 
 use super::summary::with_six_decimals;
 use crate::campaign::advice::axes::Contender;
@@ -121,11 +122,7 @@ impl StaleReads {
 ///
 /// # Errors
 /// The numbers of the runs cannot be read.
-pub(super) fn tables(
-    loaded: &Loaded,
-    contenders: &[Contender],
-    aggregate: &Aggregate,
-) -> Result<Vec<CaseTable>, String> {
+pub(super) fn tables(loaded: &Loaded, contenders: &[Contender], aggregate: &Aggregate) -> io::Result<Vec<CaseTable>> {
     let table = |numbers: Vec<usize>| {
         let settings: Vec<&Setting> = numbers.iter().map(|number| &loaded.settings[*number]).collect();
         let case = |number: usize| contenders[number].case.clone().unwrap_or_default();
@@ -144,14 +141,10 @@ pub(super) fn name(label: &str) -> &str {
 }
 
 /// The greatest value of each metric in the runs of a setting.
-fn greatest<const N: usize>(
-    aggregate: &Aggregate,
-    setting: u32,
-    metrics: [Metric; N],
-) -> Result<[Option<f64>; N], String> {
+fn greatest<const N: usize>(aggregate: &Aggregate, setting: u32, metrics: [Metric; N]) -> io::Result<[Option<f64>; N]> {
     let mut most = [None; N];
     for run in aggregate.runs_of(setting) {
-        let row = aggregate.row(run).map_err(|error| error.to_string())?;
+        let row = aggregate.row(run)?;
         for (most, metric) in most.iter_mut().zip(&metrics) {
             *most = most.iter().copied().chain(row.number(metric)).reduce(f64::max);
         }
@@ -174,7 +167,7 @@ impl CaseRow {
         self.stale_remote as f64 / self.stale_total.max(1) as f64
     }
 
-    fn of(setting: &Setting, label: &str, aggregate: &Aggregate) -> Result<CaseRow, String> {
+    fn of(setting: &Setting, label: &str, aggregate: &Aggregate) -> io::Result<CaseRow> {
         let spec = &setting.spec;
         let first = spec.script.iter().find(|step| step.action.disturbs());
         let mut row = CaseRow {
@@ -187,7 +180,7 @@ impl CaseRow {
             ..CaseRow::default()
         };
         for run in aggregate.runs_of(setting.number) {
-            let numbers = aggregate.row(run).map_err(|error| error.to_string())?;
+            let numbers = aggregate.row(run)?;
             (row.seeds, row.sample) = (row.seeds + 1, row.sample.max(numbers.sample()));
             numbers.course.iter().for_each(|timeline| row.add(timeline));
         }

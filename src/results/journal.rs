@@ -18,6 +18,7 @@ use std::io::{BufRead, BufReader, Read, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use dynamo_sim_data::packed_run::{line_of, with_json};
 use serde_json::Value as Json;
 use xxhash_rust::xxh3::Xxh3;
 
@@ -393,9 +394,10 @@ impl Shelf {
     }
 
     /// What `pick` finds in the line at a place.
-    fn stored<T>(&self, at: u64, pick: impl FnOnce(&Json, &Layout) -> Option<T>) -> Result<T, StoredError> {
+    fn stored<T>(&self, at: u64, pick: impl Fn(&Json, &Layout) -> Option<T>) -> Result<T, StoredError> {
         let line = self.line(at).map_err(system(&self.path))?;
-        let found = serde_json::from_slice(&line).ok().and_then(|json| pick(&json, &self.layout));
+        let mut found = None;
+        with_json(&line, &mut |json| found = pick(json, &self.layout));
         found.ok_or_else(|| Cause::ChangedMeanwhile.at(&self.path))
     }
 
@@ -405,14 +407,6 @@ impl Shelf {
             None => line_of(&untrusted::open(&self.path)?, at),
         }
     }
-}
-
-/// The line at a place of a file.
-fn line_of(mut file: &File, at: u64) -> std::io::Result<Vec<u8>> {
-    let mut line = Vec::new();
-    file.seek(SeekFrom::Start(at))?;
-    BufReader::with_capacity(2_048, file).read_until(b'\n', &mut line)?;
-    Ok(line)
 }
 
 impl Rows for Shelf {

@@ -1,6 +1,7 @@
 //! The notices of a sweep: those of each setting, and each once with the settings that it concerns.
 
 use std::collections::BTreeMap;
+use std::io;
 
 use crate::campaign::Campaign;
 use crate::campaign::aggregate::Aggregate;
@@ -50,7 +51,7 @@ fn group_keys(notices: &[String], kinds: &NoticeKinds) -> Vec<GroupKey> {
 impl SettingNotices {
     /// # Errors
     /// The numbers of the runs cannot be read.
-    pub fn of(campaign: &Campaign, aggregate: &Aggregate, chosen: Vec<usize>) -> Result<SettingNotices, String> {
+    pub fn of(campaign: &Campaign, aggregate: &Aggregate, chosen: Vec<usize>) -> io::Result<SettingNotices> {
         let settings = campaign.loaded.settings.len();
         let mut all = SettingNotices {
             own: vec![Vec::new(); settings],
@@ -66,11 +67,14 @@ impl SettingNotices {
                 .zip(of_scenario)
                 .for_each(|(key, text)| all.add(setting, key, text, false));
             // The numbers of these, such as the load, are what they say.
-            for text in campaign.configuration_notices(setting)? {
+            for text in campaign.configuration_notices(setting).map_err(io::Error::other)? {
                 all.add(setting, (text.clone(), 0), &text, false);
             }
         }
-        aggregate.each(|run, row| {
+        if !aggregate.has_notices {
+            return Ok(all);
+        }
+        aggregate.visit(|run, row| {
             let Some(timeline) = &row.course else { return };
             let (notices, kinds, setting) = (&timeline.notices, &timeline.notice_kinds, run.setting as usize);
             for (key, text) in group_keys(notices, kinds).into_iter().zip(notices) {

@@ -1,6 +1,7 @@
 //! The files of a sweep that keeps the timelines of its runs: `regions.csv` and `timelines.csv`.
 
 use std::collections::BTreeMap;
+use std::io;
 
 use super::reader::Table;
 use super::tables::{csv, texts};
@@ -67,13 +68,13 @@ pub(crate) fn worst_buckets(timelines: &Table) -> Result<BTreeMap<usize, Vec<Wor
 ///
 /// # Errors
 /// The numbers of the runs cannot be read.
-pub(super) fn files(aggregate: &Aggregate) -> Result<Vec<(&'static str, Vec<u8>)>, String> {
+pub(super) fn files(aggregate: &Aggregate) -> io::Result<Vec<(&'static str, Vec<u8>)>> {
     let (run, counts) =
         (["setting", "seed", "region"], ["operations", "failed", "reads", "stale", "get.latency_ok.p99_ms"]);
     let mut regions = vec![texts(&[&run[..], &["window"], &counts, &["put.latency_ok.p99_ms"]].concat())];
     let mut timelines = vec![texts(&[&run[..], &["at_ms", "to_ms", "phase"], &counts].concat())];
     let mut last_setting = None;
-    aggregate.each(|run, row| {
+    aggregate.visit(|run, row| {
         let Some(timeline) = &row.course else { return };
         let of_run = [run.setting.to_string(), run.seed.to_string()];
         regions.extend(window_rows(timeline).map(|cells| [&of_run[..], &cells].concat()));

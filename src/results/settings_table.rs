@@ -8,6 +8,8 @@ mod apart;
 
 pub use apart::Place;
 
+use std::io;
+
 use crate::campaign::Results;
 use crate::campaign::advice::answer::BoundFit;
 use crate::campaign::advice::axes::is_of_fits;
@@ -132,7 +134,7 @@ pub(super) fn columns(
     results: &Results,
     ranked: Option<&Query>,
     asked: &[Query],
-) -> Result<Vec<Column>, String> {
+) -> io::Result<Vec<Column>> {
     let mut all = Columns { results, columns: Vec::new(), shown: Vec::new(), hidden: Vec::new() };
     let latencies = &results.advice.latencies;
     all.precise();
@@ -186,7 +188,7 @@ pub(super) fn columns(
 ///
 /// # Errors
 /// The numbers of the runs cannot be read.
-pub(super) fn tail_latencies(results: &Results) -> Result<Vec<Column>, String> {
+pub(super) fn tail_latencies(results: &Results) -> io::Result<Vec<Column>> {
     let window = results.advice.latencies.window;
     let is_known = |metric: &Metric| results.advice.pooled.iter().all(|own| pooled_in(own, window, metric).is_some());
     let highest = |op| STATS.into_iter().map(|stat| Metric::Latency(op, stat)).find(is_known);
@@ -291,7 +293,7 @@ impl Columns<'_> {
         }
     }
 
-    fn of_rows(&mut self, metrics: &[Metric], window: &str) -> Result<(), String> {
+    fn of_rows(&mut self, metrics: &[Metric], window: &str) -> io::Result<()> {
         for metric in metrics {
             let (average, cells) = self.cells(metric, window)?;
             self.add(&in_window(metric, window), average, cells);
@@ -300,7 +302,7 @@ impl Columns<'_> {
     }
 
     /// Adds percentiles of the successful operations, or with failures where the runs have no others.
-    fn latencies(&mut self, metrics: &[Metric], window: &str) -> Result<(), String> {
+    fn latencies(&mut self, metrics: &[Metric], window: &str) -> io::Result<()> {
         for metric in metrics {
             let plain = of_successes(metric);
             let is_known = self.results.advice.pooled.iter().any(|own| pooled_in(own, window, &plain).is_some());
@@ -317,7 +319,7 @@ impl Columns<'_> {
     }
 
     /// Pooled where the runs have stored enough latencies.
-    fn cells(&self, metric: &Metric, window: &str) -> Result<(Average, Vec<Cell>), String> {
+    fn cells(&self, metric: &Metric, window: &str) -> io::Result<(Average, Vec<Cell>)> {
         let cell = |one: &Latency| match one.value.is_finite() {
             true => Cell::of(Some(one.value)),
             false => Cell { failed: Some(one.failed.fraction()), ..Cell::default() },
@@ -326,12 +328,12 @@ impl Columns<'_> {
         if pooled.clone().any(|latency| latency.is_some()) {
             return Ok((Average::Pooled, pooled.map(|latency| latency.map(cell).unwrap_or_default()).collect()));
         }
-        let numbers = self.results.folded.some_columns(&[metric], |row, metric| row.number_about(window, metric))?;
-        Ok((Average::of_runs(metric), self.averaged(metric, &numbers[0])))
+        let numbers = self.results.folded.column(|row| row.number_about(window, metric))?;
+        Ok((Average::of_runs(metric), self.averaged(metric, &numbers)))
     }
 
     /// A column that was asked for is there even if it has no data.
-    fn asked(&mut self, query: &Query) -> Result<(), String> {
+    fn asked(&mut self, query: &Query) -> io::Result<()> {
         let window = query.narrow.window.as_deref().unwrap_or(ALL);
         let (average, mut cells) = self.cells(&query.metric, window)?;
         // The number of a whole run must not stand under the name of a window that the run lacks.
@@ -349,12 +351,12 @@ impl Columns<'_> {
     }
 
     /// Adds the metrics that differ most between the settings, and more than between the seeds of one.
-    fn differing(&mut self) -> Result<(), String> {
+    fn differing(&mut self) -> io::Result<()> {
         let aggregate = &self.results.folded;
         let mut metrics = aggregate.metrics();
         metrics.retain(|metric| !self.has(metric) && !metric.to_string().starts_with("run."));
         let mut found: Vec<(f64, Metric, Vec<Cell>)> = Vec::new();
-        aggregate.metric_columns(&metrics, |metric, numbers| {
+        aggregate.of_metrics(&metrics, |metric, numbers| {
             let ends = |end: fn(f64, f64) -> f64| {
                 numbers.iter().filter_map(move |seeds| seeds.iter().copied().flatten().reduce(end))
             };

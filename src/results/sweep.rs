@@ -1,7 +1,7 @@
 //! The files of a sweep, all made from what was aggregated.
 
 use std::collections::BTreeSet;
-use std::io::Write;
+use std::io::{self, Write};
 
 use serde_json::{Map, json};
 
@@ -78,9 +78,9 @@ impl Sweep<'_> {
         let loaded = &self.campaign.loaded;
         directory.stream("runs.csv", |out| tables::runs(loaded, aggregate, kept, judgements, out))?;
         if long {
-            directory.stream("long.csv", |out| self.long(out))?;
+            directory.stream("long.csv", |out| self.long(out).map_err(|error| error.to_string()))?;
         }
-        let unread = |reason| OutputError { path: directory.path().to_path_buf(), reason };
+        let unread = |error: io::Error| OutputError { path: directory.path().to_path_buf(), reason: error.to_string() };
         let files = self.medians(shown).map_err(unread)?;
         files.iter().try_for_each(|(name, bytes)| directory.write(name, bytes))
     }
@@ -90,20 +90,20 @@ impl Sweep<'_> {
     /// # Errors
     /// The numbers of the runs cannot be read.
     pub fn files(&self) -> Result<Vec<(&'static str, Vec<u8>)>, String> {
-        self.files_showing(&[])
+        self.files_showing(&[]).map_err(|error| error.to_string())
     }
 
-    pub(crate) fn files_showing(&self, shown: &[Query]) -> Result<Vec<(&'static str, Vec<u8>)>, String> {
+    pub(crate) fn files_showing(&self, shown: &[Query]) -> io::Result<Vec<(&'static str, Vec<u8>)>> {
         let Results { folded: aggregate, kept, judgements, .. } = self.results;
         let mut runs = Vec::new();
-        tables::runs(&self.campaign.loaded, aggregate, kept, judgements, &mut runs)?;
+        tables::runs(&self.campaign.loaded, aggregate, kept, judgements, &mut runs).map_err(io::Error::other)?;
         let mut files = self.medians(shown)?;
         files.push(("runs.csv", runs));
         Ok(files)
     }
 
     /// The files whose length is that of the settings.
-    fn medians(&self, shown: &[Query]) -> Result<Vec<(&'static str, Vec<u8>)>, String> {
+    fn medians(&self, shown: &[Query]) -> io::Result<Vec<(&'static str, Vec<u8>)>> {
         let Results { folded: aggregate, kept, judgements, .. } = self.results;
         let mut settings = tables::summary_rows(&self.campaign.loaded, aggregate, kept, judgements)?;
         tables::append_harms(&mut settings, &self.results.advice.harms);
@@ -133,7 +133,7 @@ impl Sweep<'_> {
         pretty(&self.values(&[]).expect("the runs can be read").encode())
     }
 
-    fn values(&self, shown: &[Query]) -> Result<SummaryOfSweep, String> {
+    fn values(&self, shown: &[Query]) -> io::Result<SummaryOfSweep> {
         let (loaded, Results { folded: aggregate, kept, judgements, frontier, advice, notices, notice_kinds }) =
             (&self.campaign.loaded, self.results);
         let mut own = SettingNotices::of(self.campaign, aggregate, advice.chosen())?;
@@ -219,7 +219,7 @@ impl Sweep<'_> {
     }
 
     /// `windows.csv`: a row a setting and window, in the order in which runs have them.
-    fn windows(&self) -> Result<Vec<u8>, String> {
+    fn windows(&self) -> io::Result<Vec<u8>> {
         let aggregate = &self.results.folded;
         let columns = aggregate.window_metrics();
         let mut header = header(&self.campaign.loaded, &["window", "seeds"]);
@@ -235,15 +235,17 @@ impl Sweep<'_> {
         let names: BTreeSet<&str> = places.iter().map(|(_, name)| *name).collect();
         let wanted: Vec<(&str, &Metric)> =
             names.iter().flat_map(|name| columns.iter().map(move |metric| (*name, metric))).collect();
-        aggregate.columns(
-            &wanted,
-            |row, (name, metric)| row.number_in(name, metric),
-            |(name, _), numbers| {
-                for ((setting, _), row) in places.iter().zip(&mut rows[1..]).filter(|((_, own), _)| own == name) {
-                    row.extend(tables::median_cells(of(&numbers, *setting)));
-                }
-            },
-        )?;
+        aggregate
+            .columns(
+                &wanted,
+                |row, (name, metric)| row.number_in(name, metric),
+                |(name, _), numbers| {
+                    for ((setting, _), row) in places.iter().zip(&mut rows[1..]).filter(|((_, own), _)| own == name) {
+                        row.extend(tables::median_cells(of(&numbers, *setting)));
+                    }
+                },
+            )
+            .map_err(io::Error::other)?;
         let pooled = &self.results.advice.pooled;
         let of: Vec<_> = places.iter().map(|(setting, window)| (&pooled[*setting as usize][..], *window)).collect();
         tables::append_pooled(&mut rows, &of);
@@ -251,10 +253,10 @@ impl Sweep<'_> {
     }
 
     /// `long.csv`: a row a run, window and metric. Of `all` there are all metrics, of other windows those that tell most.
-    fn long(&self, out: &mut dyn Write) -> Result<(), String> {
+    fn long(&self, out: &mut dyn Write) -> io::Result<()> {
         let loaded = &self.campaign.loaded;
         let mut lines = Lines::new(out, header(loaded, &["seed", "window", "metric", "unit", "value"]));
-        self.results.folded.each(|run, row| {
+        self.results.folded.visit(|run, row| {
             let all = std::iter::once(("all", &row.columns));
             let windows = all.chain(row.windows.iter().map(|(window, values)| (window.as_str(), values)));
             for (window, (metric, value)) in windows.flat_map(|(name, all)| all.iter().map(move |one| (name, one))) {
@@ -269,11 +271,11 @@ impl Sweep<'_> {
     }
 
     /// `differences.csv`: a row a pair of neighbours and headline metric.
-    fn differences(&self) -> Result<Vec<u8>, String> {
+    fn differences(&self) -> io::Result<Vec<u8>> {
         let axes = axes(&self.campaign.loaded);
         let pairs = neighbours(&self.campaign.loaded);
         let mut rows = vec![Vec::new(); pairs.len()];
-        self.results.folded.metric_columns(
+        self.results.folded.of_metrics(
             &if pairs.is_empty() { Vec::new() } else { headline() },
             |metric, numbers| {
                 for ((setting, versus, axis), rows) in pairs.iter().zip(&mut rows) {
@@ -312,19 +314,20 @@ fn add_caveat(SummaryOfSweep { answer, settings, .. }: &mut SummaryOfSweep) {
     answer.statement.extend(caveat.map(|caveat| format!("; {caveat}")));
 }
 
-fn add_other_harms(settings: &mut [SettingOfSweep], aggregate: &Aggregate) -> Result<(), String> {
-    let add = |kind: &CheckHarmKind, numbers: Numbers| {
+fn add_other_harms(settings: &mut [SettingOfSweep], aggregate: &Aggregate) -> io::Result<()> {
+    let mut kinds = CheckHarmKind::others();
+    let metrics = Vec::from_iter(CheckHarmKind::others().map(|kind| kind.declaration().metric.clone()));
+    aggregate.of_metrics(&metrics, |_, numbers| {
+        let kind = kinds.next().expect("each metric is that of a kind");
         for (setting, by_seed) in settings.iter_mut().zip(numbers) {
             let total = by_seed.into_iter().flatten().sum::<f64>() as u64;
             setting.other_harms.0.extend((total > 0).then(|| (kind.key().into(), total)));
         }
-    };
-    let kinds = Vec::from_iter(CheckHarmKind::others());
-    aggregate.columns(&kinds, |row, kind| Some(kind.events(&|metric| row.number(metric))?.count as f64), add)
+    })
 }
 
 /// What went wrong in all runs of all settings together.
-fn totals(aggregate: &Aggregate) -> Result<Named<Value>, String> {
+fn totals(aggregate: &Aggregate) -> io::Result<Named<Value>> {
     let failures = FailureReason::ALL.iter().map(|reason| Metric::Failures(MetricOp::Ops, *reason));
     let mut metrics: Vec<Metric> = failures.chain(LossCause::ALL.iter().map(|cause| Metric::Lost(*cause))).collect();
     metrics.extend([Metric::Unfinished(MetricOp::Ops), Metric::DivergentKeysEnd]);
@@ -334,7 +337,7 @@ fn totals(aggregate: &Aggregate) -> Result<Named<Value>, String> {
         let sum: f64 = numbers.into_iter().flatten().flatten().sum();
         totals.extend((sum > 0.0).then(|| (metric.column(), Value::of(Some(sum), Unit::Count))));
     };
-    aggregate.columns(&metrics, |row, metric| row.number(metric), add)?;
+    aggregate.of_metrics(&metrics, add)?;
     Ok(Named(totals))
 }
 

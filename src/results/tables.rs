@@ -1,9 +1,11 @@
 //! The CSV files of a run and of a sweep: columns, order and formats.
 
 use std::borrow::Cow;
-use std::io::Write;
+use std::io::{self, Write};
 
 pub(super) use dynamo_sim_data::csv_lines::Lines;
+use dynamo_sim_data::csv_lines::push_numbers;
+use dynamo_sim_data::run_numbers::{numbers, present};
 use hdrhistogram::serialization::V2DeflateSerializer;
 use hdrhistogram::serialization::interval_log::{IntervalLogWriterBuilder, Tag};
 
@@ -22,7 +24,7 @@ use crate::kernel::time::Span;
 use crate::measure::freshness::Freshness;
 use crate::measure::histogram::{Histogram, LARGEST};
 use crate::measure::metrics::OpClass;
-use crate::measure::number::{decimal, plain};
+use crate::measure::number::decimal;
 use crate::measure::share::LEVEL;
 use crate::measure::tally::DurationStats;
 use crate::measure::{Measured, Metric};
@@ -212,21 +214,20 @@ pub fn runs(
     let mut header = header(loaded, &["seed", "digest", "status"]);
     header.extend(columns.iter().map(Metric::column));
     header.extend(aggregate.unknown_columns().map(String::from));
-    let formats: Vec<_> = columns.iter().map(|metric| if metric.is_whole() { plain } else { decimal }).collect();
     let mut lines = Lines::new(out, header);
     let mut unread = None;
     aggregate.each(|run, row| {
         let mut cells = of_setting(&loaded.settings[run.setting as usize]);
         let digest = if run.failed.is_some() { String::new() } else { format!("{:032x}", run.digest) };
         cells.extend([run.seed.to_string(), digest, kept.status(run, &judgements[run.setting as usize]).to_string()]);
-        cells.extend(row.numbers(&columns).zip(&formats).map(|(number, format)| number.map_or(String::new(), format)));
+        push_numbers(&mut cells, &columns, &numbers(&row.columns, &columns));
         match aggregate.unknown_numbers(run) {
             Ok(numbers) => cells.extend(numbers.into_iter().map(|number| number.map_or(String::new(), decimal))),
             Err(why) => return unread = Some(why.to_string()),
         }
         lines.write(cells);
     })?;
-    unread.map_or_else(|| lines.finish(), Err)
+    unread.map_or_else(|| lines.finish().map_err(|error| error.to_string()), Err)
 }
 
 /// `summary.csv`: one row a setting, each metric's median over the seeds, and the interval of the median with its level.
@@ -239,7 +240,7 @@ pub fn summary(
     kept: &RunSummaries,
     judgements: &[Judgement],
 ) -> Result<Vec<u8>, String> {
-    summary_rows(loaded, aggregate, kept, judgements).map(csv)
+    summary_rows(loaded, aggregate, kept, judgements).map(csv).map_err(|error| error.to_string())
 }
 
 /// The rows of `summary.csv` as cells, the header first.
@@ -248,7 +249,7 @@ pub(super) fn summary_rows(
     aggregate: &Aggregate,
     kept: &RunSummaries,
     judgements: &[Judgement],
-) -> Result<Vec<Vec<String>>, String> {
+) -> io::Result<Vec<Vec<String>>> {
     let (columns, judgements) = (aggregate.metrics(), by_setting(loaded, judgements));
     let mut header = header(loaded, &["seeds", "broken"]);
     header.extend(columns.iter().flat_map(median_columns));
@@ -260,7 +261,7 @@ pub(super) fn summary_rows(
         let seeds = runs.iter().filter(|run| run.failed.is_none()).count();
         rows.push([of_setting(setting), vec![seeds.to_string(), broken.to_string()]].concat());
     }
-    aggregate.metric_columns(&columns, |_, numbers| {
+    aggregate.of_metrics(&columns, |_, numbers| {
         for (place, row) in rows[1..].iter_mut().enumerate() {
             row.extend(median_cells(numbers.get(place).map_or(&[], Vec::as_slice)));
         }
@@ -353,7 +354,7 @@ pub(super) fn median_cells(numbers: &[Option<f64>]) -> [String; 4] {
     let cells = |median_interval: MedianInterval| {
         [median_interval.median, median_interval.low, median_interval.high, median_interval.level].map(decimal)
     };
-    median_interval(&numbers.iter().copied().flatten().collect::<Vec<f64>>()).map_or_else(Default::default, cells)
+    median_interval(&present(numbers)).map_or_else(Default::default, cells)
 }
 
 #[cfg(test)]

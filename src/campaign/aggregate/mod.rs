@@ -12,7 +12,7 @@ mod record;
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::{fmt, io};
 
 use super::auxiliary_queries::{is_auxiliary, plain};
@@ -26,6 +26,8 @@ use crate::measure::freshness::Freshness;
 use crate::measure::{Metric, MetricValue};
 pub use distributions::Distributions;
 pub use dynamo_sim_data::packed_run::{OUTCOMES, UnknownValues, Values};
+pub use dynamo_sim_data::run_numbers::Numbers;
+use dynamo_sim_data::run_numbers::{Columns, add_metrics, numbers};
 use record::is_headline;
 pub use record::{Record, Row, headline, window_vocabulary};
 
@@ -71,9 +73,6 @@ pub enum Place {
     There(Arc<dyn Rows>, u64),
 }
 
-/// A number of every run, by number of the setting, then by seed: as many for each setting as any of them has.
-pub type Numbers = Vec<Vec<Option<f64>>>;
-
 /// Numbers that are held at a time when columns are put together: 32 MB, or 32 columns if they are more. Each time all
 /// rows are read.
 const AT_ONCE: usize = 1 << 22;
@@ -99,17 +98,11 @@ pub struct Aggregate {
     headline: Vec<Metric>,
     windows: BTreeMap<(u32, String), Window>,
     unknown: BTreeSet<String>,
-}
-
-/// Adds the metrics of these values.
-fn add_metrics(known: &mut Vec<Metric>, values: &Values) {
-    // Runs of one scenario mostly have the same, or some fewer.
-    let mut rest = known.iter();
-    if !values.iter().all(|(metric, _)| rest.any(|known| known == metric)) {
-        known.extend(values.iter().map(|(metric, _)| metric.clone()));
-        known.sort_unstable();
-        known.dedup();
-    }
+    /// The numbers of `columns`, once they were read and if they fit.
+    whole_runs: OnceLock<Columns>,
+    /// Whether any row has groups or notices. If none has, nobody need read the rows for them.
+    pub(crate) has_groups: bool,
+    pub(crate) has_notices: bool,
 }
 
 impl Aggregate {
@@ -137,6 +130,9 @@ impl Aggregate {
             return false;
         }
         self.settings.entry(setting).or_default().add(distributions, seed);
+        self.whole_runs.take();
+        self.has_groups |= !row.groups.is_empty();
+        self.has_notices |= row.course.is_some();
         add_metrics(&mut self.columns, &row.columns);
         for (at, (name, values)) in row.windows.iter().enumerate() {
             add_metrics(&mut self.headline, values);
@@ -245,11 +241,15 @@ impl Aggregate {
     ///
     /// # Errors
     /// A row cannot be read.
-    pub fn each(&self, mut visit: impl FnMut(&RunSummary, &Row)) -> Result<(), String> {
+    pub fn each(&self, visit: impl FnMut(&RunSummary, &Row)) -> Result<(), String> {
+        self.visit(visit).map_err(|error| error.to_string())
+    }
+
+    pub(crate) fn visit(&self, mut visit: impl FnMut(&RunSummary, &Row)) -> io::Result<()> {
         for (kept, place) in self.runs.values() {
             match place {
                 Place::Here(row) => visit(kept, row),
-                Place::There(rows, at) => visit(kept, &rows.row(*at)?),
+                Place::There(rows, at) => visit(kept, &rows.row(*at).map_err(io::Error::other)?),
             }
         }
         Ok(())
@@ -275,6 +275,7 @@ impl Aggregate {
         take: impl FnMut(&K, Numbers),
     ) -> Result<(), String> {
         self.gather(of, &|row, some| some.iter().map(|key| pick(row, key)).collect(), take)
+            .map_err(|error| error.to_string())
     }
 
     /// Passes the column of each whole-run metric in `of` to `take`, in the order of the metric vocabulary.
@@ -282,7 +283,35 @@ impl Aggregate {
     /// # Errors
     /// A row cannot be read.
     pub fn metric_columns(&self, of: &[Metric], take: impl FnMut(&Metric, Numbers)) -> Result<(), String> {
-        self.gather(of, &|row, some| row.numbers(some).collect(), take)
+        self.of_metrics(of, take).map_err(|error| error.to_string())
+    }
+
+    /// Passes the column of each whole-run metric to `take`. If all columns fit into memory, rows are read only once.
+    pub(crate) fn of_metrics(&self, of: &[Metric], mut take: impl FnMut(&Metric, Numbers)) -> io::Result<()> {
+        if self.columns.len() * self.count() > AT_ONCE {
+            return self.gather(of, &|row, some| numbers(&row.columns, some), take);
+        }
+        if self.whole_runs.get().is_none() {
+            _ = self.whole_runs.set(self.read(self.columns.len(), &|row| numbers(&row.columns, &self.columns))?);
+        }
+        let all = self.whole_runs.get().expect("they were just read");
+        of.iter().for_each(|one| take(one, all.get(self.columns.binary_search(one).ok(), self.setting_count())));
+        Ok(())
+    }
+
+    /// The one column that `pick` finds.
+    pub(crate) fn column(&self, pick: impl Fn(&Row) -> Option<f64>) -> io::Result<Numbers> {
+        Ok(self.read(1, &|row| vec![pick(row)])?.get(Some(0), self.setting_count()))
+    }
+
+    fn setting_count(&self) -> usize {
+        self.settings.last_key_value().map_or(0, |(last, _)| *last as usize + 1)
+    }
+
+    fn read(&self, count: usize, pick: &dyn Fn(&Row) -> Vec<Option<f64>>) -> io::Result<Columns> {
+        let mut columns = Columns::new(count, self.count(), self.seeds().into_iter().collect());
+        self.visit(|run, row| columns.push(run.setting, run.seed, pick(row)))?;
+        Ok(columns)
     }
 
     fn gather<K>(
@@ -290,30 +319,10 @@ impl Aggregate {
         of: &[K],
         pick: &impl Fn(&Row, &[K]) -> Vec<Option<f64>>,
         mut take: impl FnMut(&K, Numbers),
-    ) -> Result<(), String> {
-        let seeds: Vec<u64> = self.seeds().into_iter().collect();
-        let settings = self.settings.last_key_value().map_or(0, |(last, _)| *last as usize + 1);
-        let runs: Vec<(u32, u64)> = self.runs.keys().copied().collect();
+    ) -> io::Result<()> {
         for some in of.chunks((AT_ONCE / self.count().max(1)).max(32)) {
-            // Half as large as optional numbers are.
-            let mut columns: Vec<Vec<f64>> = some.iter().map(|_| Vec::with_capacity(self.count())).collect();
-            self.each(|_, row| {
-                for (column, number) in columns.iter_mut().zip(pick(row, some)) {
-                    column.push(number.unwrap_or(f64::NAN));
-                }
-            })?;
-            for (column, key) in columns.into_iter().zip(some) {
-                let mut numbers: Numbers = vec![vec![None; seeds.len()]; settings];
-                let mut place = 0;
-                for ((setting, seed), number) in runs.iter().zip(column) {
-                    // Seeds rise within a setting, and most settings have all of them.
-                    place =
-                        if seeds.get(place) == Some(seed) { place } else { seeds.partition_point(|one| one < seed) };
-                    numbers[*setting as usize][place] = Some(number).filter(|number| !number.is_nan());
-                    place += 1;
-                }
-                take(key, numbers);
-            }
+            let columns = self.read(some.len(), &|row| pick(row, some))?;
+            some.iter().enumerate().for_each(|(place, key)| take(key, columns.get(Some(place), self.setting_count())));
         }
         Ok(())
     }

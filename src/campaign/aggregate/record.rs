@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use dynamo_sim_data::packed_run::{OUTCOMES, Values};
+use dynamo_sim_data::run_numbers::{number, numbers};
 
 use super::distributions::Distributions;
 use super::groups::{self, GroupCounts};
@@ -36,11 +37,6 @@ pub struct Row {
     pub parts: Vec<(Part, Values)>,
 }
 
-fn number(values: &Values, metric: &Metric) -> Option<f64> {
-    let found = values.binary_search_by(|(known, _)| known.cmp(metric));
-    found.ok().and_then(|place| values[place].1.number())
-}
-
 impl Row {
     /// The number in a column, if there is one.
     pub fn number(&self, metric: &Metric) -> Option<f64> {
@@ -54,15 +50,7 @@ impl Row {
 
     /// The numbers in these columns, which are in the order of the vocabulary.
     pub fn numbers(&self, metrics: &[Metric]) -> impl Iterator<Item = Option<f64>> {
-        let mut rest = &self.columns[..];
-        metrics.iter().map(move |metric| {
-            // Mostly it is the next one.
-            if rest.first()?.0 != *metric {
-                rest = &rest[rest.partition_point(|(known, _)| known < metric)..];
-                rest.first().filter(|(known, _)| known == metric)?;
-            }
-            rest.split_off_first()?.1.number()
-        })
+        numbers(&self.columns, metrics).into_iter()
     }
 
     /// The headline numbers of a window that was open.
@@ -161,6 +149,9 @@ fn pools(
     }
     places.extend(groups.iter().map(|group| ("during", Some(group.name.clone()))));
     places.extend(groups.iter().map(|group| (group.window.as_deref().unwrap_or("all"), Some(group.name.clone()))));
+    places.retain(|(name, _)| {
+        config.windows.iter().position(|window| window.name == *name).is_some_and(|at| measured.was_open(at as u32))
+    });
     let headline = places.into_iter().flat_map(|(window, client)| {
         let of = |op: OpClass| Population { client: client.clone(), ..Population::of(op, Some(window)) };
         [MetricOp::Get.into(), MetricOp::Put.into(), MetricOp::Update.into(), OpClass::MultiGet].map(of)

@@ -1,5 +1,7 @@
 //! Notices about all runs of a sweep: overload, and changes of membership that did not complete.
 
+use std::io;
+
 use super::kind::{NoticeKind, NoticeKinds};
 use super::load::{QUEUEING, RESOURCES, STRAINED, whole_percent};
 use crate::campaign::advice::Advice;
@@ -19,10 +21,11 @@ pub(crate) fn of_settings(
     aggregate: &Aggregate,
     advice: &mut Advice,
     kinds: &mut NoticeKinds,
-) -> Result<Vec<String>, String> {
+) -> io::Result<Vec<String>> {
     let greatest = |runs: &Vec<Option<f64>>| runs.iter().flatten().copied().fold(0.0, f64::max);
-    let shares = aggregate.some_columns(&RESOURCES, |row, (metric, _)| row.number(metric))?;
-    let shares: Vec<Vec<f64>> = shares.iter().map(|settings| settings.iter().map(greatest).collect()).collect();
+    let mut shares: Vec<Vec<f64>> = Vec::new();
+    aggregate
+        .of_metrics(&RESOURCES.map(|(metric, _)| metric), |_, all| shares.push(all.iter().map(greatest).collect()))?;
     warn_of_busy_choice(advice, &shares);
     let kind = if advice.chosen().is_empty() { NoticeKind::Saturated } else { NoticeKind::OfOtherSettings };
     let notice = |(shares, (_, what)): (Vec<f64>, (Metric, &str))| {
@@ -76,9 +79,11 @@ fn warn_of_busy_choice(Advice { answer, contenders, .. }: &mut Advice, shares: &
     answer.warnings.splice(..0, warnings);
 }
 
-fn incomplete_changes(aggregate: &Aggregate) -> Result<Option<String>, String> {
-    let times = aggregate.some_columns(&[Metric::MovementTime], |row, metric| row.number(metric))?;
-    let runs = times.iter().flatten().flatten().filter(|time| **time == Some(f64::INFINITY)).count();
+fn incomplete_changes(aggregate: &Aggregate) -> io::Result<Option<String>> {
+    let mut runs = 0;
+    aggregate.of_metrics(&[Metric::MovementTime], |_, times| {
+        runs = times.iter().flatten().filter(|time| **time == Some(f64::INFINITY)).count();
+    })?;
     Ok((runs > 0).then(|| {
         format!(
             "a join, leave or replace was not complete at the end of {runs} of {} runs (`movement.time` is inf)",

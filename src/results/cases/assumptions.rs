@@ -2,6 +2,8 @@
 
 #![allow(missing_docs, reason = "a field whose name says it has no comment")]
 
+use std::io;
+
 use super::greatest;
 use crate::campaign::aggregate::Aggregate;
 use crate::encoding::record;
@@ -28,7 +30,7 @@ record! {
 
 impl CaseAssumptions {
     /// Collects the assumptions behind the cases of one candidate configuration.
-    pub(super) fn of(cases: &[&Setting], aggregate: &Aggregate) -> Result<CaseAssumptions, String> {
+    pub(super) fn of(cases: &[&Setting], aggregate: &Aggregate) -> io::Result<CaseAssumptions> {
         let spec = &cases[0].spec;
         let mut keys: Vec<String> = spec.clients.iter().map(keys).collect();
         keys.dedup();

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use dynamo_sim_data::packed::{Packer, Unpacker};
 use dynamo_sim_data::packed_run::{
     Column, is_count, pack_freshness, pack_latency, split, unpack_answers, unpack_freshness, unpack_latency,
-    unpack_values,
+    unpack_values, with_json,
 };
 use serde_json::{Map, Value as Json, json};
 
@@ -194,14 +194,19 @@ impl Codec {
 
     /// The run in a line of a journal with this layout.
     pub(super) fn decode(&mut self, text: &[u8], layout: &Layout) -> Option<Record> {
-        let json: Json = serde_json::from_slice(text).ok()?;
+        let mut record = None;
+        with_json(text, &mut |json| record = self.record_of(json, layout));
+        record
+    }
+
+    fn record_of(&mut self, json: &Json, layout: &Layout) -> Option<Record> {
         let setting = u32::try_from(json["setting"].as_u64()?).ok()?;
         let seed = json["seed"].as_u64().filter(|seed| (self.seeds.0..=self.seeds.1).contains(seed))?;
-        let StoredRow { row, unknown, unknown_in_windows } = row_of(&json, layout)?;
+        let StoredRow { row, unknown, unknown_in_windows } = row_of(json, layout)?;
         let text = |field: &str| json[field].as_str().unwrap_or_default();
-        let mut distributions = latencies_of(&json, layout, &row)?;
+        let mut distributions = latencies_of(json, layout, &row)?;
         let (answers, broken_step) = match layout.schema.format {
-            Format::One => (format1::answers(&json)?, format1::broken_step(&json)),
+            Format::One => (format1::answers(json)?, format1::broken_step(json)),
             _ => {
                 distributions.freshness = unpack_freshness(text("fresh"))?;
                 (unpack_answers(text("answers"))?, json["broken_step"].as_str().map(String::from))

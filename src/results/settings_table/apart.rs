@@ -1,6 +1,7 @@
 //! The columns for the window, group or region in which settings are furthest apart. Totals would hide it.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::io;
 
 use super::{APART, Average, Cell, Column, column, spread, without_all};
 use crate::campaign::Results;
@@ -50,7 +51,7 @@ impl Place {
 
 /// P50 and P99 of gets or of puts where settings are furthest apart, the more telling first. None if the window of the
 /// other columns shows nearly as much.
-pub(super) fn latencies(results: &Results) -> Result<Vec<Column>, String> {
+pub(super) fn latencies(results: &Results) -> io::Result<Vec<Column>> {
     let settings = || (0..results.advice.contenders.len() as u32).map(|setting| results.folded.distributions(setting));
     let of = |place: &Place, op, stat| {
         let metric = Metric::LatencyOk(op, stat);
@@ -95,26 +96,29 @@ fn spread_of_values(mut column: Column) -> f64 {
     spread(&column.cells, 0.0)
 }
 
-fn only_step(results: &Results) -> Result<Option<String>, String> {
+fn only_step(results: &Results) -> io::Result<Option<String>> {
     let names = results.folded.windows(0).into_iter().map(|(name, _)| name);
     let [step] = Vec::from_iter(names.filter(|name| !PHASES.contains(name)))[..] else {
         return Ok(None);
     };
     let count = Metric::Count(MetricOp::Ops);
-    let counts = results.folded.some_columns(&[step, DURING], |row, window| row.number_in(window, &count))?;
-    Ok((counts[0] == counts[1]).then(|| step.into()))
+    let [own, during] = [step, DURING].map(|window| results.folded.column(|row| row.number_in(window, &count)));
+    Ok((own? == during?).then(|| step.into()))
 }
 
 /// The failures in the window in which a setting had the greatest share of them, unless whole runs show nearly as much.
-pub(super) fn outage(results: &Results) -> Result<Option<Column>, String> {
+pub(super) fn outage(results: &Results) -> io::Result<Option<Column>> {
     let windows = BTreeSet::from_iter(
         (0..results.advice.contenders.len() as u32).flat_map(|at| results.folded.windows(at)).map(|(name, _)| name),
     );
+    if windows.is_empty() {
+        return Ok(None);
+    }
     // Of equal windows the last is taken, and the name of a step says most.
     let steps = windows.into_iter().filter(|name| !PHASES.contains(name));
     let names = Vec::from_iter([DURING].into_iter().chain(steps));
     let mut sums = vec![vec![Events::default(); results.advice.contenders.len()]; names.len()];
-    results.folded.each(|run, row| {
+    results.folded.visit(|run, row| {
         for (name, sums) in names.iter().zip(&mut sums) {
             let [count, success] =
                 [Metric::Count, Metric::Success].map(|of| row.number_in(name, &of(MetricOp::Ops)).unwrap_or(0.0));
@@ -140,10 +144,13 @@ pub(super) fn outage(results: &Results) -> Result<Option<Column>, String> {
 }
 
 /// The failures, or else the stale reads, of the two groups of clients that fare most differently in one setting.
-pub(super) fn groups(results: &Results) -> Result<Vec<Column>, String> {
+pub(super) fn groups(results: &Results) -> io::Result<Vec<Column>> {
+    if !results.folded.has_groups {
+        return Ok(Vec::new());
+    }
     let settings = results.advice.contenders.len();
     let mut all: BTreeMap<Place, Vec<[Events; 2]>> = BTreeMap::new();
-    results.folded.each(|run, row| {
+    results.folded.visit(|run, row| {
         for group in &row.groups {
             let own = all.entry(Place::new(group.window.as_deref(), Some(&group.name)));
             let sums = &mut own.or_insert_with(|| vec![Default::default(); settings])[run.setting as usize];

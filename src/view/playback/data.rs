@@ -18,7 +18,7 @@ use crate::protocol::node_event::AppliedBy;
 use crate::protocol::operation::Outcome;
 use crate::trace::names::Names;
 use crate::trace::recording::{FindKind, Hint, HintEnd, Message, MessageEnd, Operation, Recording, Role, Stored, What};
-use crate::version::{Scheme, Version};
+use crate::version::Scheme;
 use dynamo_sim_data::page_columns::Form::{Plain, Rising, Signed, Walking};
 use dynamo_sim_data::page_columns::{VersionNumbers, lists, table, texts};
 

@@ -1,0 +1,76 @@
+//! Turns the rows of a sweep's runs into columns.
+
+use crate::measure::Metric;
+use crate::packed_run::Values;
+
+/// A number of every run, by number of the setting, then by seed: as many for each setting as any of them has.
+pub type Numbers = Vec<Vec<Option<f64>>>;
+
+pub fn number(values: &Values, metric: &Metric) -> Option<f64> {
+    let found = values.binary_search_by(|(known, _)| known.cmp(metric));
+    found.ok().and_then(|place| values[place].1.number())
+}
+
+/// It is quickest if the metrics are in the order of the vocabulary.
+pub fn numbers(values: &Values, metrics: &[Metric]) -> Vec<Option<f64>> {
+    let mut next = 0;
+    let found = metrics.iter().map(|metric| {
+        if values.get(next).is_none_or(|(known, _)| known != metric) {
+            next = values.binary_search_by(|(known, _)| known.cmp(metric)).ok()?;
+        }
+        next += 1;
+        values[next - 1].1.number()
+    });
+    found.collect()
+}
+
+/// Adds the metrics of these values.
+pub fn add_metrics(known: &mut Vec<Metric>, values: &Values) {
+    // Runs of one scenario mostly have the same, or some fewer.
+    let mut rest = known.iter();
+    if !values.iter().all(|(metric, _)| rest.any(|known| known == metric)) {
+        known.extend(values.iter().map(|(metric, _)| metric.clone()));
+        known.sort_unstable();
+        known.dedup();
+    }
+}
+
+/// The numbers that there are.
+pub fn present(numbers: &[Option<f64>]) -> Vec<f64> {
+    numbers.iter().copied().flatten().collect()
+}
+
+/// Some columns with a number for each run.
+#[derive(Clone, Debug)]
+pub struct Columns {
+    /// NaN stands for none, which halves the size.
+    columns: Vec<Vec<f64>>,
+    /// The setting of each run, and the place of its seed.
+    runs: Vec<(u32, u32)>,
+    seeds: Vec<u64>,
+}
+
+impl Columns {
+    /// `seeds` are those of all runs, in ascending order.
+    pub fn new(count: usize, runs: usize, seeds: Vec<u64>) -> Columns {
+        Columns {
+            columns: (0..count).map(|_| Vec::with_capacity(runs)).collect(),
+            runs: Vec::with_capacity(runs),
+            seeds,
+        }
+    }
+
+    pub fn push(&mut self, setting: u32, seed: u64, row: Vec<Option<f64>>) {
+        self.runs.push((setting, self.seeds.partition_point(|one| *one < seed) as u32));
+        self.columns.iter_mut().zip(row).for_each(|(column, number)| column.push(number.unwrap_or(f64::NAN)));
+    }
+
+    /// The column at a place. Without a place no run has a number.
+    pub fn get(&self, place: Option<usize>, settings: usize) -> Numbers {
+        let mut numbers = vec![vec![None; self.seeds.len()]; settings];
+        for ((setting, seed), number) in self.runs.iter().zip(place.map_or(&[][..], |place| &self.columns[place])) {
+            numbers[*setting as usize][*seed as usize] = Some(*number).filter(|number| !number.is_nan());
+        }
+        numbers
+    }
+}

@@ -191,11 +191,15 @@ fn ten_kilobytes_are_read_at_once() {
 
 #[test]
 fn properties_are_those_of_the_reference() {
-    let page = include_str!("../../docs/reference/properties.md");
-    let rows = page.lines().skip_while(|line| !line.starts_with("| `")).take_while(|line| line.starts_with("| `"));
-    let documented: Vec<&str> = rows.filter_map(|row| row.split('`').nth(1)).collect();
-    let known: Vec<&str> = dynamo_sim::check::Property::ALL.iter().map(|property| property.name()).collect();
-    assert_eq!(known, documented);
+    fn documented(page: &str) -> Vec<&str> {
+        let rows = page.lines().skip_while(|line| !line.starts_with("| `")).take_while(|line| line.starts_with("| `"));
+        rows.filter_map(|row| row.split('`').nth(1)).collect()
+    }
+    let for_users = documented(include_str!("../../docs/reference/properties.md"));
+    let self_checks = documented(include_str!("../../docs/methods/self-checks.md"));
+    let names = dynamo_sim::check::Property::ALL.iter().map(|property| property.name());
+    let known: (Vec<&str>, Vec<&str>) = names.partition(|name| for_users.contains(name));
+    assert_eq!(known, (for_users, self_checks));
 }
 
 #[test]

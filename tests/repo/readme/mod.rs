@@ -177,7 +177,8 @@ fn vocabulary(schema: &serde_json::Value, words: &mut std::collections::BTreeSet
 
 #[test]
 fn the_reference_has_every_field_and_every_word_of_the_format() {
-    let reference = reference();
+    // An expectation may name a check of the simulator too.
+    let reference = reference() + &page("docs/methods/self-checks.md");
     let mut words = std::collections::BTreeSet::new();
     vocabulary(&dynamo_sim::scenario::schema(), &mut words);
     assert!(words.len() > 200, "the schema has a vocabulary: {}", words.len());

@@ -24,13 +24,14 @@ fn page(name: &str) -> String {
     std::fs::read_to_string(root().join(name)).expect("the page is there")
 }
 
+fn pages_in(folder: &str) -> Vec<String> {
+    let entries = std::fs::read_dir(root().join(folder)).expect("the pages are there");
+    let names = entries.map(|entry| format!("{folder}{}", entry.expect("an entry").file_name().display()));
+    names.filter(|name| name.ends_with(".md")).collect()
+}
+
 fn pages() -> Vec<String> {
-    let listed = |folder: &str| {
-        let entries = std::fs::read_dir(root().join(folder)).expect("the pages are there");
-        let names = entries.map(|entry| format!("{folder}{}", entry.expect("an entry").file_name().display()));
-        names.filter(|name| name.ends_with(".md")).collect::<Vec<String>>()
-    };
-    let mut pages = [listed(""), listed("docs/"), listed("docs/methods/"), listed("docs/reference/")].concat();
+    let mut pages = ["", "docs/", "docs/methods/", "docs/reference/"].map(pages_in).concat();
     pages.sort();
     assert!(pages.len() > 10, "{pages:?}");
     pages
@@ -42,10 +43,13 @@ fn reference() -> String {
 }
 
 #[test]
-fn the_index_links_to_every_page_of_the_reference() {
-    let index = page("docs/scenarios.md");
-    for name in pages().iter().filter_map(|name| name.strip_prefix("docs/reference/")) {
-        assert!(index.contains(&format!("](reference/{name})")), "docs/scenarios.md links to {name}");
+fn the_index_lists_every_page_once() {
+    let index = page("docs/README.md");
+    let mut names = [pages(), pages_in("results/reference/")].concat();
+    names.retain(|name| !name.ends_with("README.md"));
+    for name in names {
+        let path = name.strip_prefix("docs/").map_or_else(|| format!("../{name}"), String::from);
+        assert_eq!(index.matches(&format!("]({path})")).count(), 1, "links of docs/README.md to {name}");
     }
 }
 

@@ -8,9 +8,6 @@ mod encoding;
 pub mod history;
 mod import;
 
-#[cfg(feature = "cli")]
-use measure::wording;
-
 // The layers of `docs/architecture.md`, and the paths of released versions.
 #[doc(hidden)]
 pub mod campaign;

@@ -4,8 +4,8 @@ use super::host::{Display, Terminal};
 use super::out::{Stop, print_data, say};
 use super::suite::Suite;
 use super::{CheckArguments, VerdictFormat, load};
-use crate::wording::{counted, duration};
 use crate::{Check, CheckOptions, Listing, Scenario, ScenarioReport};
+use crate::{counted, duration};
 
 /// Checks scenarios, or the built-in profile.
 pub(super) fn check(arguments: &CheckArguments) -> Result<u8, Stop> {

@@ -7,7 +7,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use super::out::{is_heard_by_a_person, write_line, write_line_again};
-use crate::wording::duration;
+use crate::duration;
 
 const TICK: Duration = Duration::from_millis(100);
 /// The silence after which a terminal, and a log, get the line.

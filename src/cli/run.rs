@@ -7,7 +7,7 @@ use super::out::{Stop, print_data, print_file, print_results, refuse, say, termi
 use super::suite::Suite;
 use super::sweep::{self, How};
 use super::{Common, Format, HELD, RunArguments, VerdictFormat, load};
-use crate::wording::counted;
+use crate::counted;
 use crate::{Plan, Results, Run, Scenario, ScenarioReport, Sweep};
 
 /// Checks a scenario without simulating it.

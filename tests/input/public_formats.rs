@@ -7,7 +7,7 @@ use crate::common::{folder, root};
 
 fn number(scenario: &str, data: &str, metric: &str) -> f64 {
     let folder = folder(&[("data", data), ("x.json", scenario)]);
-    Scenario::load(folder.join("x.json")).unwrap().run().unwrap().number(metric).unwrap()
+    Scenario::load(folder.join("x.json")).unwrap().run().unwrap().metric(metric).unwrap()
 }
 
 fn spread(is_on: bool) -> String {

@@ -28,7 +28,7 @@ const PURPOSES: &[(&str, &[File])] = by_purpose! {
         "ce-8-truncated-clock";
     "Other exact scripts":
         "hint-exercise" "hints-for-the-dead" "ring-example" "tombstone-forgotten" "tombstone-grace" "clock-divergence"
-        "quorum-choice" "clock-set-back" "equal-stamps" "buffer-lost";
+        "quorum-choice" "clock-set-back" "equal-stamps" "buffer-lost" "figure-3";
     "Settings compared":
         "presets" "ablations" "slowest-replica" "table-2" "e1-set-under-partition" "e4-sibling-explosion";
     "The switches of one mechanism":

@@ -121,7 +121,8 @@ fn of_several_settings_one_is_chosen() {
 
 #[test]
 fn where_nothing_happens_it_is_said() {
-    let (status, out, said) = run_in_root(&["trace", "scenarios/ring-example.json", "--setting", "0"]);
+    let (status, out, said) =
+        run_in_root(&["trace", "scenarios/ring-example.json", "--setting", "0", "--set", "script.write=null"]);
     assert_eq!((status, out.as_str()), (0, ""));
     assert!(said.contains("nothing to animate"), "{said}");
     let (status, out, said) = run_in_root(&["trace", CE3, "--kind", "repair"]);

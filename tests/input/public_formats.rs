@@ -89,17 +89,18 @@ fn rows_that_wait_for_their_client_get_a_notice_and_may_overlap() {
         format!("at_ms,op,key,client\n{rows}")
     };
     // A get takes over 10 ms. Each of 2 clients has a row every 2 ms, each of 50 every 50 ms.
-    let sequential = TRACE.replace(r#""cluster""#, r#""network": { "client": "5ms" }, "cluster""#);
+    let sequential =
+        TRACE.replace(r#""cluster""#, r#""network": { "client": "5ms", "within_region": "1ms" }, "cluster""#);
     let overlapping = sequential.replace(r#""arrival""#, r#""trace_overlaps": true, "arrival""#);
     for (scenario, clients, waits) in [(&sequential, 2, true), (&sequential, 50, false), (&overlapping, 2, false)] {
         let folder = folder(&[("data", &trace(clients)), ("x.json", scenario)]);
         let text = Scenario::load(folder.join("x.json")).unwrap().run().unwrap().text(120);
         assert_eq!(text.contains("trace_overlaps"), waits, "{text}");
     }
-    assert_eq!(number(&overlapping, &trace(2), "get.latency.max"), number(&sequential, &trace(50), "get.latency.max"));
+    assert_eq!(number(&overlapping, &trace(2), "get.latency.max"), 2.0 * (5.0 + 1.0));
     // Each put knows the one before it, so it replaces it.
     let puts = "at_ms,op,key,client\n0,put,a,c\n100,put,a,c\n200,put,a,c\n300,get,a,c\n";
-    assert_eq!(run_of(&overlapping, puts), run_of(&sequential, puts));
+    assert_eq!(["siblings.max", "lost.writes"].map(|metric| number(&overlapping, puts, metric)), [1.0, 0.0]);
 }
 
 #[test]

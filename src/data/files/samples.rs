@@ -261,7 +261,7 @@ mod tests {
             ("time_s,latency\n1,2\n", ":2: latency: \"2\" has no unit"),
             ("latency_m\n1\n", ":1: the unit of \"latency_m\" is ambiguous"),
             ("latency_ms,count\n1,70\n", ":1: with the column \"count\", rows are not single samples"),
-            ("get_ms,put_ms\n1,2\n", "`tag` must be one of its columns: \"get_ms\", \"put_ms\""),
+            ("get_ms,put_ms\n1,2\n", ": `tag` must be one of its columns: \"get_ms\", \"put_ms\""),
             ("op,latency_ms\nget,0,5\n", ":2: 3 cells, but line 1 has 2; a cell with a comma needs quotes"),
             ("ms\n1\n#DIV/0!\n", ":3: value: not a number"),
             ("host,latency_us\na,inf\nb,5\n", ":2: latency_us: not a number"),

@@ -211,3 +211,9 @@ fn the_histogram_of_ycsb_has_the_floors_of_its_buckets() {
     assert_eq!(points(&fast), points("quantile,get_ms\n0.95,0.6\n0.99,2.2\n"));
     assert!(shown(&(text + "[READ], Return=ERROR, 70\n")).contains("the errors in line 11"));
 }
+
+#[test]
+fn a_column_of_operations_counts_under_any_heading() {
+    let text = format!("label,latency_ms\n{}", "get,1\nput,2\n".repeat(20));
+    assert_eq!(points(&text), points("quantile,get_ms,put_ms\n0.5,1,2\n"));
+}

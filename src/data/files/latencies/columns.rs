@@ -136,6 +136,13 @@ fn is_success(cell: &str) -> bool {
     matches!(cell.parse(), Ok(200..300_u16)) || is_among(cell, "ok success successful succeeded true yes")
 }
 
+/// Whether most of a column's first cells are operations. Left out, it would mix reads with writes, whatever its heading.
+fn names_operations(sheet: &Sheet<'_>, column: usize) -> bool {
+    let rows = || sheet.rows().take(100);
+    sheet.headings[column].name != "client"
+        && 2 * rows().filter(|row| kind(row.cell(column)).is_some()).count() > rows().count()
+}
+
 impl Columns {
     fn of(sheet: &mut Sheet<'_>, wanted: Option<OpKind>, unit: Option<Span>) -> Result<Option<Columns>, FileErrors> {
         let Some(first) = sheet.rows().find(|row| row.cells.iter().any(|cell| is_numeric(cell))) else {
@@ -191,7 +198,8 @@ impl Columns {
             op: called("op operation")
                 .or(having("type op_type optype command kind request request_type method name", &|cell| {
                     kind(cell).is_some()
-                })),
+                }))
+                .or_else(|| (0..headings.len()).find(|at| names_operations(sheet, *at))),
             client: called("client"),
             level: having("level consistency consistency_level cl", &is_level),
             outcome: called("outcome status result return success ok")

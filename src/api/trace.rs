@@ -32,7 +32,7 @@ pub enum TraceFormat {
     Text,
     /// A JSON object for each event.
     Json,
-    /// A sequence diagram of at most 40 messages.
+    /// A sequence diagram of at most 60 messages.
     Svg,
     /// The sequence diagram as a PNG image.
     #[cfg(not(target_family = "wasm"))]

@@ -50,7 +50,7 @@ enum Form {
     Json,
     /// A playback page that animates the run, written to a file
     Html,
-    /// A sequence diagram of at most 40 messages
+    /// A sequence diagram of at most 60 messages
     Svg,
     /// The sequence diagram as a PNG image
     Png,

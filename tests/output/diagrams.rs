@@ -142,3 +142,27 @@ fn a_violation_follows_its_operation_although_its_time_is_rounded() {
     let diagram = traced("ce-3-sloppy-stale-after-ack", "mermaid", &[&late[..], &["--op", "g1"]].concat());
     assert_in_order(&diagram, &["STALE", "VIOLATED regular: bob read K and missed 1 acknowledged write, 31 min old"]);
 }
+
+#[test]
+fn figure_3_is_drawn_whole_or_as_its_clients_see_it() {
+    assert_in_order(&traced("figure-3", "mermaid", &[]), &["D1 {Sx: 1}", "keeps", "D5 {Sx: 3, Sy: 1, Sz: 1}"]);
+    let clients = traced("figure-3", "mermaid", &["--kind", "operations"]);
+    assert_eq!(clients.matches("->>").count(), 2 * 7, "five puts and two gets: {clients}");
+    assert_in_order(&clients, &["= D1", "cut", "D3 {Sx: 2, Sy: 1} | D4 {Sx: 2, Sz: 1}", "ok {Sx: 3, Sy: 1, Sz: 1}"]);
+    assert!(!clients.contains("keeps"), "{clients}");
+}
+
+#[test]
+fn a_client_that_coordinates_is_drawn_with_its_requests_to_the_replicas() {
+    let clients = r#"clients=[{ "name": "u", "count": 1, "routing": "client_driven", "mix": { "get": 1 },
+        "arrival": { "open": { "rate": "4/s" } }, "keys": { "uniform": { "count": 1 } } }]"#;
+    let more = ["--set", clients, "--set", "duration=1s", "--kind", "operations", "--op", "u/1#1"];
+    assert_in_order(&traced("figure-3", "mermaid", &more), &["as u/1", ": read", ": read", ": read"]);
+}
+
+#[test]
+fn a_merkle_exchange_is_drawn_from_the_roots_to_the_key() {
+    let filter = ["--setting", "0", "--from", "600ms", "--to", "700ms", "--kind", "background"];
+    let story = ["roots of", "p1-->>p0", "level 0", "p0->>p1", "level 1", "hash of K", "K {A: 1, B: 1}", "done"];
+    assert_in_order(&traced("hint-exercise", "mermaid", &filter), &story);
+}

@@ -85,13 +85,13 @@ fn mermaid_gets_what_its_grammar_has() {
 }
 
 #[test]
-fn a_diagram_has_room_for_forty_messages() {
+fn a_diagram_has_room_for_sixty_messages() {
     let command =
         "trace quickstart --to 1s --format svg --set duration=6s --set settle=0s --set script=[] --set expect=[]";
     let (status, out, said) = run_in_root(&command.split(' ').collect::<Vec<_>>());
     assert_eq!((status, &*out), (2, ""), "{said}");
     assert!(
-        said.contains("a diagram has room for 40: narrow it with --op") && said.contains("like --op shoppers/"),
+        said.contains("a diagram has room for 60: narrow it with --op") && said.contains("like --op shoppers/"),
         "{said}"
     );
     let folder = folder(&[]);

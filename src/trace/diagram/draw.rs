@@ -64,7 +64,9 @@ impl Diagram {
         // The sentence of a violation is wrapped instead.
         let rows = self.rows.iter().filter(|row| !matches!(row, Row::Violation(None, _)));
         let longest = rows.map(|row| plot::width(&row.text(), SMALL)).fold(0.0, f64::max);
-        (self.participants.len() as f64 * 130.0).max(longest + 40.0).clamp(360.0, 960.0)
+        // A dialogue has room for its labels between the two columns.
+        let apart = if self.participants.len() == 2 { longest + 30.0 } else { 130.0 };
+        (self.participants.len() as f64 * apart).max(longest + 40.0).clamp(360.0, 960.0)
     }
 }
 

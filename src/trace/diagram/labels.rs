@@ -29,6 +29,11 @@ fn loss(message: &Message) -> Option<&'static str> {
 pub fn is_answer(recording: &Recording, message: &Message) -> bool {
     match message.leg {
         Leg::ClientResponse | Leg::WriteAck | Leg::ReadResponse => true,
+        // Each message of an exchange causes the next. Those to the node that began it count as the answers.
+        Leg::AntiEntropy => {
+            let causes = std::iter::successors(Some(message), |one| Some(&recording.messages[one.cause? as usize]));
+            causes.take_while(|one| one.leg == Leg::AntiEntropy).last().is_some_and(|first| first.from == message.to)
+        }
         leg => message.cause.is_some_and(|cause| {
             let cause = &recording.messages[cause as usize];
             cause.leg == leg && cause.from == message.to
@@ -48,7 +53,10 @@ pub fn message(recording: &Recording, names: Names<'_>, message: &Message, keys:
         Leg::ReadRequest => "read".into(),
         Leg::ReadResponse | Leg::WriteRequest => carries(),
         Leg::Hint | Leg::AntiEntropy | Leg::Transfer if message.key.is_some() => batch(names, message, keys),
-        _ if is_answer(recording, message) && message.leg != Leg::AntiEntropy => "ack".into(),
+        Leg::AntiEntropy => {
+            message.summary.as_ref().map_or("anti-entropy".into(), |says| format!("anti-entropy: {says}"))
+        }
+        _ if is_answer(recording, message) => "ack".into(),
         Leg::Hint => "hinted handoff".into(),
         leg if message.carries.is_empty() => leg.name().replace('_', " "),
         leg => format!("{} {}", leg.name().replace('_', " "), carries()),

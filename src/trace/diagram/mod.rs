@@ -227,6 +227,12 @@ impl<'a> Draft<'a> {
             let made = &self.recording.versions[index as usize];
             let Some(maker) = self.maker(made).filter(|maker| self.takes_part(*maker)) else { continue };
             let (version, unseen) = (labels::version(self.names, &made.version), self.unseen_by(index));
+            if let Some(lost) = made.lost {
+                self.add(lost, VIOLATIONS, Item::Violation(None, format!("{version} is LOST")));
+            }
+            if self.scope.is_client_view {
+                continue;
+            }
             let clause = unseen.map_or(String::new(), |(earlier, _)| {
                 let earlier = &self.recording.versions[earlier as usize].version;
                 format!(", has not seen {}", self.names.identity(earlier))
@@ -234,9 +240,6 @@ impl<'a> Draft<'a> {
             let slot = self.add(made.at, NOTES, Item::Note(maker, format!("{version}{clause}")));
             self.brackets.extend(unseen.map(|(_, earlier)| (earlier, slot, Why::Concurrent)));
             self.made.insert(index, slot);
-            if let Some(lost) = made.lost {
-                self.add(lost, VIOLATIONS, Item::Violation(None, format!("{version} is LOST")));
-            }
         }
     }
 
@@ -293,6 +296,9 @@ impl<'a> Draft<'a> {
     fn add_incidents(&mut self, incidents: Vec<Incident>) {
         let mut down: BTreeMap<NodeId, Slot> = BTreeMap::new();
         for Incident { at, node, text, kind } in incidents {
+            if kind == IncidentKind::Deletion && self.scope.is_client_view {
+                continue;
+            }
             let Some(node) = node else {
                 self.add(at, RULES, Item::Rule(text));
                 continue;

@@ -16,7 +16,7 @@ use crate::trace::recording::{Made, Message, Recording};
 use crate::trace::{Kind, TraceFilter};
 
 /// Messages that a reader can follow; with more, a figure is a wall.
-const MESSAGES_MAX: usize = 40;
+const MESSAGES_MAX: usize = 60;
 
 /// Background messages are added to those. Nobody asked for them, so too many of them are no error.
 const BACKGROUND_MAX: usize = 20;
@@ -38,6 +38,8 @@ pub(super) struct Scope {
     pub to: SimTime,
     /// Whether no key, operation or node was selected. Then every fault is shown.
     pub is_unfiltered: bool,
+    /// Whether only what clients see and the faults were selected. Then nothing that replicas store is shown.
+    pub is_client_view: bool,
     pub violations: Vec<Violation>,
 }
 
@@ -59,7 +61,7 @@ impl Scope {
     ) -> Result<Scope, InputError> {
         let names = Names { config };
         let message = |index: &u32| &recording.messages[*index as usize];
-        let selected = asked.messages(recording, config)?.into_iter();
+        let selected = asked.messages(recording, config)?.into_iter().chain(client_messages(recording, config, asked)?);
         let messages: BTreeSet<u32> = selected.filter(|index| message(index).from != message(index).to).collect();
         let operations: BTreeSet<u32> = messages.iter().filter_map(|index| message(index).operation).collect();
         if messages.len() > MESSAGES_MAX {
@@ -78,6 +80,8 @@ impl Scope {
             from: asked.from.unwrap_or(SimTime::ZERO),
             to: asked.to.unwrap_or(recording.end),
             is_unfiltered: asked.keys.is_empty() && asked.ops.is_empty() && asked.nodes.is_empty(),
+            is_client_view: !asked.kinds.is_empty()
+                && asked.kinds.iter().all(|kind| matches!(kind, Kind::Operations | Kind::Faults)),
             violations: violations(recording, config, run),
         };
         if !asked.ops.is_empty() {
@@ -195,6 +199,18 @@ impl Scope {
         }
         Ok(())
     }
+}
+
+/// The requests and responses that stand for operations in a diagram, if that kind is asked for.
+fn client_messages(recording: &Recording, config: &RunConfig, asked: &TraceFilter) -> Result<Vec<u32>, InputError> {
+    if !asked.kinds.contains(&Kind::Operations) {
+        return Ok(Vec::new());
+    }
+    let mut messages = TraceFilter { kinds: vec![Kind::Messages], ..asked.clone() }.messages(recording, config)?;
+    // Not by leg: a client that coordinates by itself sends its requests to the replicas.
+    let has_client = |message: &Message| message.from.as_client().or(message.to.as_client()).is_some();
+    messages.retain(|index| has_client(&recording.messages[*index as usize]));
+    Ok(messages)
 }
 
 /// What to ask for instead.

@@ -11,6 +11,7 @@ mod overwrites;
 mod recorder;
 #[cfg(test)]
 mod tests;
+mod tokens;
 
 use std::collections::BTreeSet;
 
@@ -60,6 +61,8 @@ pub struct Recording {
     pub spans: Vec<Stretch>,
     /// Preference lists of keys, each from its time on.
     pub lists: Vec<PreferenceList>,
+    /// `None` if keys are not placed on a circle.
+    pub tokens: Option<tokens::Tokens>,
     /// When a task of storage began that had to wait, where, and how long it had waited.
     pub waits: Vec<(SimTime, NodeId, Span)>,
     /// Steps of the script as they begin, with their index in the configuration.
@@ -140,6 +143,8 @@ pub struct Message {
     pub further: Option<Batch>,
     /// The keys that it names without carrying versions of them.
     pub listing: Option<Box<Listing>>,
+    /// What a message of anti-entropy says, if it names no key.
+    pub summary: Option<Box<str>>,
     /// The owner, if it asks a stand-in to keep a hint or hands one over.
     pub hint_for: Option<NodeId>,
     /// What its leg does not say.

@@ -6,6 +6,7 @@ use std::rc::Rc;
 use smallvec::SmallVec;
 
 use super::overwrites::Overwrites;
+use super::tokens::Tokens;
 use super::{
     Batch, Hint, HintEnd, Listing, Made, Message, MessageEnd, Operation, PreferenceList, Purpose, Recording, Role,
     Stored, Stretch, What,
@@ -25,7 +26,7 @@ use crate::ring::Placement;
 use crate::staleness::ReadVerdict;
 use crate::store::HintKey;
 use crate::trace::messages::keys_of;
-use crate::trace::names::whole;
+use crate::trace::names::{Names, whole};
 use crate::version::{Siblings, Version};
 use crate::workload::OpKind;
 
@@ -67,7 +68,7 @@ impl<'a> Recorder<'a> {
     pub fn new(config: &'a RunConfig) -> Recorder<'a> {
         Recorder {
             config,
-            recording: Recording::default(),
+            recording: Recording { tokens: Tokens::new(config), ..Recording::default() },
             operations: Map::default(),
             next_step: Map::default(),
             held: BTreeMap::new(),
@@ -241,11 +242,14 @@ impl<'a> Recorder<'a> {
     /// Looks up whether the lists of keys have changed, from this key on.
     fn poll_lists(&mut self, now: SimTime, first: usize, nodes: Inspector<'_>) {
         let Some(placement) = &self.placement else { return };
-        let owners = placement.ring.replicas();
+        if let Some(Tokens { keys, .. }) = &mut self.recording.tokens {
+            keys.extend((keys.len() as u32..nodes.keys.len()).map(|key| nodes.keys.position(KeyId(key))));
+        }
         for key in (first as u32..nodes.keys.len()).map(KeyId) {
             let list = placement.ring.list(nodes.keys.segment(key));
-            let known = self.lists.get(key.index()).map(|last| &self.recording.lists[*last as usize].nodes[..]);
-            if known == Some(list) {
+            let owners = placement.ring.replicas_of(nodes.keys.segment(key), placement.ring.replicas()).len() as u8;
+            let known = self.lists.get(key.index()).map(|last| &self.recording.lists[*last as usize]);
+            if known.is_some_and(|known| known.nodes[..] == *list && known.owners == owners) {
                 continue;
             }
             let index = self.recording.lists.len() as u32;
@@ -254,7 +258,7 @@ impl<'a> Recorder<'a> {
                 None => self.lists.push(index),
             }
             let nodes = SmallVec::from_slice(list);
-            self.recording.lists.push(PreferenceList { at: now, key, nodes, owners: owners as u8 });
+            self.recording.lists.push(PreferenceList { at: now, key, nodes, owners });
         }
     }
 
@@ -263,6 +267,9 @@ impl<'a> Recorder<'a> {
         let is_first = self.placement.is_none();
         if self.placement.as_ref().is_some_and(|known| rank(placement) <= rank(known)) {
             return;
+        }
+        if let Some(tokens) = &mut self.recording.tokens {
+            tokens.on_ring(now, &placement.ring);
         }
         self.placement = Some(Rc::clone(placement));
         self.poll_lists(now, 0, nodes);
@@ -393,6 +400,10 @@ impl<'a> Recorder<'a> {
             carries,
             further,
             listing: purpose(message).map(|purpose| Box::new(Listing { purpose, keys: keys.to_vec() })),
+            summary: match message {
+                Sent::Exchange(step) if key.is_none() => Some(Names { config: self.config }.exchange(step).into()),
+                _ => None,
+            },
             hint_for: self.hint_for(header, message),
             role: role(message),
             cause: self.cause(header, cause),

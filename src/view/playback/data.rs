@@ -85,7 +85,8 @@ impl<'a> Numbers<'a> {
         to.map_or(0, |to| self.at(to) - self.at(from) + 1)
     }
 
-    fn node(&self, node: Option<NodeId>) -> i64 {
+    /// The lane of a node, and 1; 0 for none.
+    pub fn node(&self, node: Option<NodeId>) -> i64 {
         node.map_or(0, |node| self.lanes.node(node) + 1)
     }
 
@@ -114,7 +115,7 @@ impl<'a> Numbers<'a> {
             "messages": self.messages(&kept.messages), "operations": self.operations(),
             "versions": self.versions_made(), "stored": self.stored(), "hints": self.hints(), "lists": self.lists(),
             "finds": self.finds(), "suspicions": self.suspicions(), "spans": self.spans(),
-            "overview": overview(self.recording),
+            "overview": overview(self.recording), "tokens": self.tokens(),
         })
     }
 

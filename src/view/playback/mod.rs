@@ -9,6 +9,7 @@ mod opening;
 mod overview;
 mod runs;
 mod thin;
+mod tokens;
 mod versions;
 mod visibility;
 
@@ -31,7 +32,7 @@ pub(crate) use visibility::Visibility;
 const BODY: &str = include_str!("body.html");
 const STYLE: &str = include_str!("playback.css");
 /// In the order in which they need each other.
-const SCRIPTS: [&str; 15] = [
+const SCRIPTS: [&str; 16] = [
     include_str!("decode.js"),
     include_str!("model.js"),
     include_str!("words.js"),
@@ -41,6 +42,7 @@ const SCRIPTS: [&str; 15] = [
     include_str!("lanes.js"),
     include_str!("space.js"),
     include_str!("strip.js"),
+    include_str!("tokens.js"),
     include_str!("ring.js"),
     include_str!("versions.js"),
     include_str!("moment.js"),

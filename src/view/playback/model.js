@@ -13,7 +13,7 @@ function startsOf(keys, count) {
 
 class Run {
   static async open(data) {
-    const names = ["messages", "operations", "versions", "stored", "hints", "lists", "finds", "suspicions"];
+    const names = ["messages", "operations", "versions", "stored", "hints", "lists", "finds", "suspicions", "tokens"];
     const tables = await Promise.all(names.map((name) => table(data[name])));
     const run = Object.assign(new Run(), data, Object.fromEntries(names.map((name, at) => [name, tables[at]])), { hidden: new Set() });
     run.keys = await lines(data.keys);

@@ -1,6 +1,6 @@
-// Who holds the key: nodes on the ring, versions as colours, hints for others, suspicions, sides of a cut.
+// Who holds the key: nodes inside the circle of tokens, versions as colours, hints for others, suspicions, sides of a cut.
 
-const RING = { width: 320, height: 300, radius: 112 };
+const RING = { width: 340, height: 340, radius: 90 };
 const SUSPICIONS_DRAWN = 3;
 const FLIGHTS = 40;
 
@@ -17,16 +17,19 @@ class Ring {
     this.root = svg("svg", { class: "ring", role: "img" });
     this.note = el("p", { class: "hint" });
     this.title = el("h2", {});
-    this.element = el("section", { class: "who", "aria-label": "Who holds the key" }, this.title, this.root, this.note);
+    this.circle = new TokenCircle(run.tokens, words);
+    this.element = el("section", { class: "who", "aria-label": "Who holds the key" }, this.title, this.root, this.circle.list, this.note);
     this.nodes = run.lanes.map((lane, at) => ({ ...lane, at })).filter((lane) => lane.node !== undefined).sort((a, b) => a.node - b.node);
     const count = this.nodes.length;
-    this.size = Math.min(27, Math.max((RING.radius * Math.PI * 0.88) / count, 2));
+    // With a token each, the discs follow the order of the tokens.
+    const order = run.tokens.angle?.length <= count ? [...run.tokens.owner] : [];
+    this.nodes.sort((a, b) => order.indexOf(a.at + 1) - order.indexOf(b.at + 1));
+    this.size = Math.min(22, Math.max((RING.radius * Math.PI * 0.88) / count, 2));
     this.places = new Map(this.nodes.map(({ at }, place) => {
-      const turn = (place / count) * 2 * Math.PI;
+      const turn = ((place + 1) / count) * 2 * Math.PI;
       return [at, [RING.width / 2 + RING.radius * Math.sin(turn), RING.height / 2 - RING.radius * Math.cos(turn)]];
     }));
-    const lowest = Math.max(...[...this.places.values()].map(([, y]) => y + this.size + 16), RING.height / 2 + RING.radius + 6);
-    fill(this.root, { viewBox: `0 0 ${RING.width} ${lowest}` }, []);
+    fill(this.root, { viewBox: `0 0 ${RING.width} ${RING.height}` }, []);
   }
 
   /** What each node stores of the key now. */
@@ -49,21 +52,20 @@ class Ring {
     const siblings = (held.get(owners[0]) || []).length;
     const state = texts.every((text) => text === texts[0]) ? (siblings > 1 ? `agree, ${siblings} siblings` : siblings ? "copies agree" : words.key(player.key) && "not stored") : "copies differ";
     refill(this.title, ...(words.key(player.key) ? ["Who holds ", el("b", {}, words.key(player.key))] : ["Nodes"]));
-    const [x, y] = [RING.width / 2, RING.height / 2];
+    this.circle.draw(player.key, owners, at);
     refill(this.root,
       svg("defs", {}, svg("marker", { id: "arrowhead", viewBox: "0 0 8 8", refX: 7, refY: 4, markerWidth: 7, markerHeight: 7, orient: "auto" }, svg("path", { d: "M0 0L8 4L0 8Z", class: "head" }))),
-      svg("circle", { class: "track", cx: x, cy: y, r: RING.radius }),
+      this.circle.root,
       areFew && suspicions.map(([who, whom]) => this.line(who, whom, { class: "suspects", "marker-end": "url(#arrowhead)" })),
       hints.slice(0, 12).map((hint) => this.line(hint.holder, hint.owner, { class: "owed" })),
       this.flights(at),
       this.nodes.map((node) => this.node(node, { versions: held.get(node.at) || [], cut, spans, doubts: areFew ? 0 : suspicions.filter(([, whom]) => whom === node.at).length })),
       owners.map((owner, place) => this.badge(owner, place + 1)),
       this.pills(hints),
-      svg("text", { class: "centre", x, y: y - 4 }, words.key(player.key)),
-      svg("text", { class: state === "copies differ" ? "state differ" : "state", x, y: y + 13 }, state));
+      svg("text", { class: state === "copies differ" ? "state differ" : "state", x: 0, y: 11 }, state));
     const said = owners.map((owner) => `${words.lane(owner)} has ${words.versions(held.get(owner) || [])}`).join("; ");
     this.root.setAttribute("aria-label", `${words.key(player.key)}, ${state}: ${said}`);
-    this.note.textContent = ["Numbers: position in the preference list", "colours: versions", cut && "coloured outlines: sides of the cut (network partition)", suspicions.length > 0 && (areFew ? "dotted: who suspects whom" : "?2: suspected by 2 others"), hints.length > 0 && "pill: a stand-in (fallback node) stores a hint for that node"].filter(Boolean).join(" · ");
+    this.note.textContent = [this.circle.note, "discs: nodes, evenly spaced", "numbers: position in the preference list", "colours: versions", cut && "coloured outlines: sides of the cut (network partition)", suspicions.length > 0 && (areFew ? "dotted: who suspects whom" : "?2: suspected by 2 others"), hints.length > 0 && "pill: a stand-in (fallback node) stores a hint for that node"].filter(Boolean).join(" · ");
   }
 
   /** A line between the edges of two nodes. */

@@ -1,7 +1,8 @@
 // The versions of the key by who had seen whom, where each of them is now, and how their clocks compare.
 
-const CARD = { width: 200, height: 62, across: 56, down: 24 };
+const CARD = { width: 200, height: 62, across: 32, down: 24 };
 const SHOWN = 9;
+const SCALE_MIN = 0.75; // A graph shrinks to fit its panel. Below this its text would be too small, so it scrolls.
 
 class Versions {
   constructor(run, words, player) {
@@ -64,13 +65,14 @@ class Versions {
     for (const [version, spot] of spots) spot[1] += ((most - rows[columns.get(version)]) * (CARD.height + CARD.down)) / 2;
     const [width, height] = [Math.max(rows.length, 1) * (CARD.width + CARD.across) - CARD.across + 4, most * (CARD.height + CARD.down) - CARD.down + 4];
     fill(this.root, { viewBox: `0 0 ${width} ${height}`, width, height }, []);
+    this.root.style.minWidth = `${width * SCALE_MIN}px`;
     const pair = this.pair(places, at, shown);
     refill(this.root, ...shown.flatMap((version) => run.parents(version).filter((parent) => spots.has(parent)).map((parent) => this.edge(spots.get(parent), spots.get(version), run.versions.at[version] > at))),
       ...this.siblings(shown, spots, places), ...shown.map((version) => this.card(version, spots.get(version), places.get(version), at, pair)));
     this.compare(pair);
     const first = Math.min(...[...places.keys()].filter((version) => spots.has(version)).map((version) => spots.get(version)[0]));
     // What is somewhere now is in view; what became of it is to the right.
-    if (String(shown) !== this.shown && Number.isFinite(first)) this.scroller.scrollLeft = first - 20;
+    if (String(shown) !== this.shown && Number.isFinite(first)) this.scroller.scrollLeft = first * SCALE_MIN - 20;
     this.shown = String(shown);
   }
 

@@ -300,3 +300,52 @@ fn what_does_not_go_with_a_page_is_refused() {
     refused(&["--format", "html", "--from", "1000s"], "is after the end of the run");
     refused(&["--setting", "0", "--out", "x.html"], "--out does not apply to text and json");
 }
+
+#[test]
+#[ignore = "needs Chromium"]
+fn the_ring_shows_the_walk_from_the_key_to_its_owners() {
+    let script = r#"(await playback).draw(performance.now() + 1000);
+      return [document.querySelectorAll(".token").length, [...document.querySelectorAll(".walk li")].map((step) => step.textContent).join(", ")];"#;
+    let pages = [("0", "30deg"), ("0", "340deg"), ("1", "340deg")]
+        .map(|(setting, at)| page(&["ring-example", "--setting", setting, "--set", &format!("keys.k95.at={at}")]));
+    let walks = [
+        "◆ key 30°, A 40° owner 1, B 80° owner 2, A 120° skipped, C 160° owner 3",
+        "◆ key 340°, B 340° owner 1, C 20° owner 2, A 40° owner 3",
+        "◆ key 340°, C 20° owner 1, A 40° owner 2, B 80° owner 3",
+    ];
+    assert_eq!(all_seen(&pages, script), walks.map(|walk| json!([9, walk])));
+}
+
+#[test]
+#[ignore = "needs Chromium"]
+fn the_walk_meets_the_owners_in_order_after_a_join_and_a_leave() {
+    let scenario = r#"{ "version": 1, "duration": "12s", "settle": "1s", "cluster": { "nodes": 6, "spares": 2 },
+      "clients": [{ "name": "u", "count": 1, "arrival": { "open": { "rate": "5/s" } }, "keys": { "uniform": { "count": 60 } }, "mix": { "put": 1 } }],
+      "script": [{ "at": "1s", "join": { "node": "n7" } }, { "at": "7s", "leave": { "node": "n2" } }] }"#;
+    let script = r#"const { run, ring: { circle } } = await playback;
+      return [...new Set(run.tokens.at)].map((at) => {
+        const agrees = (_, key) => {
+          const { owners } = run.preference(key, at);
+          const met = circle.walk(points, run.tokens.keyFirst[key], owners).map(({ lane }) => lane);
+          return String([...new Set(met)]) === String(owners);
+        };
+        const points = circle.pointsAfter(run.tokens.at.lastIndexOf(at) + 1);
+        return run.keys.every(agrees) && points.length;
+      });"#;
+    let folder = folder(&[("ring.json", scenario)]);
+    let pages = ["random_tokens", "random_tokens_over_partitions", "equal_partitions"]
+        .map(|kind| page(&[&folder.join("ring.json").to_string_lossy(), "--set", &format!("cluster.ring={kind}")]));
+    let counts = [[6 * 128, 7 * 128, 6 * 128], [6 * 64, 7 * 64, 6 * 64], [6 * 32; 3]];
+    assert_eq!(json!(all_seen(&pages, script)), json!(counts));
+}
+
+#[test]
+#[ignore = "needs Chromium"]
+fn the_versions_of_the_teaching_examples_fit_their_panel() {
+    let script = r#"const player = await playback;
+      player.draw(performance.now() + 1000);
+      const { scrollWidth, clientWidth, textContent } = player.versions.scroller;
+      return [scrollWidth - clientWidth, textContent.includes("…")];"#;
+    let pages = ["figure-3", "cart-split-brain", "clock-divergence"].map(|name| page(&[name]));
+    assert_eq!(all_seen(&pages, script), vec![json!([0, false]); 3]);
+}

@@ -1,0 +1,79 @@
+//! The tokens of the ring during a run, and the keys among them. An equal partition counts as a token at its end.
+
+use std::collections::BTreeSet;
+
+use crate::cluster::config::RunConfig;
+use crate::kernel::ids::{NodeId, SegmentId};
+use crate::kernel::time::SimTime;
+use crate::ring::{Boundary, Config, Layout, Ring, RingKind};
+
+#[derive(Debug)]
+pub struct Tokens {
+    /// Each of its segments ends at a token, and numbers it.
+    layout: Layout,
+    /// The partitions of Dynamo's strategy 2, which do not end at tokens.
+    partitions: Option<Layout>,
+    owners: Vec<Option<NodeId>>,
+    pub changes: Vec<TokenChange>,
+    /// The position of each key.
+    pub keys: Vec<u128>,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub struct TokenChange {
+    pub at: SimTime,
+    pub token: SegmentId,
+    /// `None` if no member has the token. No token has an owner while the preference lists do not tell them all.
+    pub owner: Option<NodeId>,
+}
+
+impl Tokens {
+    /// Returns `None` for placement by modulo, which has no circle.
+    pub fn new(config: &RunConfig) -> Option<Tokens> {
+        let (layout, partitions) = match config.ring.kind {
+            RingKind::Modulo => return None,
+            // Strategy 1 draws the same tokens.
+            RingKind::RandomTokensOverPartitions { per_node, .. } => {
+                let (kind, boundary) = (RingKind::RandomTokens { per_node }, Boundary::AtOrAfter);
+                let layout = Layout::new(Config { kind, boundary, ..config.ring.clone() });
+                (layout.with_copies_per_region(&config.node.per_region), Some(config.layout()))
+            }
+            _ => (config.layout(), None),
+        };
+        let owners = vec![None; layout.segments() as usize];
+        Some(Tokens { layout, partitions, owners, changes: Vec::new(), keys: Vec::new() })
+    }
+
+    /// The positions of the tokens of all nodes, members or not.
+    pub fn positions(&self) -> impl Iterator<Item = u128> {
+        (0..self.layout.segments()).map(|token| self.layout.segment_bounds(SegmentId(token)).end)
+    }
+
+    /// The token at which the walk for a key at this position begins.
+    pub fn first_for(&self, position: u128) -> SegmentId {
+        let end = |partitions: &Layout| partitions.segment_bounds(partitions.segment_of(position)).end;
+        self.layout.segment_of(self.partitions.as_ref().map_or(position, end))
+    }
+
+    pub(super) fn on_ring(&mut self, at: SimTime, ring: &Ring) {
+        let owners = self.owners_in(ring).unwrap_or_else(|| vec![None; self.owners.len()]);
+        let changed = (0..).map(SegmentId).zip(&owners).filter(|(token, owner)| self.owners[token.index()] != **owner);
+        self.changes.extend(changed.map(|(token, &owner)| TokenChange { at, token, owner }));
+        self.owners = owners;
+    }
+
+    fn owners_in(&self, ring: &Ring) -> Option<Vec<Option<NodeId>>> {
+        let Some(partitions) = &self.partitions else { return primaries(ring) };
+        // A replacement takes over the tokens of another node, so the members' own tokens give other lists.
+        let rebuilt = self.layout.initial_ring(ring.members());
+        let agrees = |segment| ring.list(segment) == rebuilt.list(self.first_for(partitions.middle_of(segment)));
+        primaries(&rebuilt).filter(|_| (0..ring.segments()).map(SegmentId).all(agrees))
+    }
+}
+
+/// The owner of a token is first in the list of its range, unless its region keeps no replicas: then it is first in none.
+fn primaries(ring: &Ring) -> Option<Vec<Option<NodeId>>> {
+    let mut owners = vec![None; ring.segments() as usize];
+    ring.range_ends().iter().for_each(|&end| owners[end.index()] = Some(ring.primary(end)));
+    (owners.iter().flatten().collect::<BTreeSet<_>>().len() == ring.holders().len()).then_some(owners)
+}

@@ -1,0 +1,34 @@
+//! The tokens of the ring and the positions of the keys, as the page gets them.
+
+use serde_json::{Value as Json, json};
+
+use super::data::Numbers;
+use crate::ring::RingKind;
+use dynamo_sim_data::page_columns::Form::{Plain, Rising, Walking};
+use dynamo_sim_data::page_columns::table;
+
+impl Numbers<'_> {
+    pub(super) fn tokens(&self) -> Json {
+        let Some(tokens) = &self.recording.tokens else { return json!({ "kind": "modulo" }) };
+        let changes = tokens.changes.iter().map(|one| [self.at(one.at), i64::from(one.token.0), self.node(one.owner)]);
+        let mut json = table([("at", Rising), ("token", Walking), ("owner", Plain)], changes);
+        json["angle"] = table([("angle", Walking)], tokens.positions().map(|at| [angle(at)]))["angle"].take();
+        let keys = self.keys.keys().map_while(|key| tokens.keys.get(key.index()));
+        let keys = keys.map(|&at| [angle(at), i64::from(tokens.first_for(at).0)]);
+        let mut keys = table([("angle", Plain), ("first", Plain)], keys);
+        json["keyAngle"] = keys["angle"].take();
+        json["keyFirst"] = keys["first"].take();
+        json["kind"] = json!(match self.config.ring.kind {
+            _ if self.config.ring.has_vnodes() && self.config.node.per_region.is_empty() => "vnodes",
+            RingKind::EqualPartitions { .. } | RingKind::Owners(_) => "partitions",
+            RingKind::RandomTokensOverPartitions { .. } => "tokensOverPartitions",
+            _ => "tokens",
+        });
+        json
+    }
+}
+
+/// A position to the nearest hundredth of a degree. The walk follows the numbers of tokens, so rounding cannot change it.
+fn angle(position: u128) -> i64 {
+    (((position >> 64) * 36_000 + (1 << 63)) >> 64) as i64
+}

@@ -17,7 +17,7 @@ class Lanes {
     const width = Math.floor(this.element.clientWidth);
     const count = this.run.lanes.length;
     const isNarrow = width < NARROW;
-    const heights = isNarrow ? [[7, 48], [24, 26]] : [[7, 62], [9, 46], [24, 32]];
+    const heights = isNarrow ? [[7, 48], [24, 26]] : [[7, innerHeight > 740 ? 62 : 46], [9, 46], [24, 32]];
     const [, height] = heights.find(([most]) => count <= most) || [0, Math.max(Math.floor(MOST_HIGH / count), 4)];
     this.lane = height;
     this.band = Math.max(Math.min(16, this.lane * 0.5), 6);

@@ -97,3 +97,12 @@ fn quiet_commands_say_nothing_and_a_dry_drill_writes_nothing() {
     folder.exits("drill quickstart node-down --dry-run", 0, &["node-down", "CPU time"]);
     assert!(!folder.join("results").exists());
 }
+
+#[test]
+fn a_scenario_that_expects_nothing_has_not_passed() {
+    let tested = scenario(&json!([{ "metric": "get.count", "equals": 1 }])).to_string();
+    let place = folder(&[("a.json", &tested), ("b.json", &scenario(&json!([])).to_string())]);
+    for format in ["text", "markdown"] {
+        place.exits(&format!("run a.json b.json --format {format}"), 0, &["1 passed, 1 without expectations", "– b"]);
+    }
+}

@@ -20,6 +20,8 @@ pub(crate) struct ScenarioReport {
     /// `Failed` for any error.
     status: Status,
     exit_status: u8,
+    /// Whether it has passed only because it expects nothing.
+    is_untested: bool,
     verdict: String,
     /// Named by the file, since scenarios may have the same name.
     junit: Suite,
@@ -37,7 +39,12 @@ impl ScenarioReport {
         let verdict = report.verdict(&cases) + &first.map_or(String::new(), |case| format!(": {}", case.name));
         let verdict = verdict + &report.caveats().voiding.first().map_or(String::new(), |text| format!("; but {text}"));
         let directory = directory.map(|path| path.display().to_string());
-        ScenarioReport { directory, ..Self::new(file, report.status, &verdict, report.suite(), report.markdown()) }
+        let is_untested = report.status == Status::Passed && cases.is_empty();
+        ScenarioReport {
+            directory,
+            is_untested,
+            ..Self::new(file, report.status, &verdict, report.suite(), report.markdown())
+        }
     }
 
     pub fn of_check(file: &str, report: &crate::view::check::Report<'_>) -> ScenarioReport {
@@ -53,6 +60,10 @@ impl ScenarioReport {
         ScenarioReport { exit_status, ..Self::new(file, Status::Failed, verdict, suite, markdown) }
     }
 
+    fn marked<M: ToString>(&self, mark: fn(Status) -> M) -> String {
+        if self.is_untested { "–".into() } else { mark(self.status).to_string() }
+    }
+
     fn new(file: &str, status: Status, verdict: &str, suite: Suite, markdown: String) -> ScenarioReport {
         // A scenario that passes may still lose writes.
         let is_seen = |harm: &&str| suite.cases.iter().any(|case| case.name.starts_with(&Case::harm(harm, "").name));
@@ -63,7 +74,7 @@ impl ScenarioReport {
         };
         let (junit, exit_status) = (Suite { name: file.into(), ..suite }, status.exit_code());
         let (directory, json, details) = Default::default();
-        ScenarioReport { status, exit_status, verdict, junit, markdown, directory, json, details }
+        ScenarioReport { status, exit_status, is_untested: false, verdict, junit, markdown, directory, json, details }
     }
 }
 
@@ -81,13 +92,15 @@ impl SuiteReport {
     }
 
     fn verdict(&self) -> String {
-        let part = |status: Status| match self.0.iter().filter(|one| one.status == status).count() {
+        let part = |status: Status| match self.0.iter().filter(|one| one.status == status && !one.is_untested).count() {
             0 => None,
             count if status == Status::Failed => Some(format!("{count} ended with an error")),
             count => Some(format!("{count} {status}")),
         };
         let parts = [Status::Failed, Status::Violated, Status::Inconclusive, Status::Passed].into_iter();
-        format!("{}: {}.", counted(self.0.len(), "scenario"), Vec::from_iter(parts.filter_map(part)).join(", "))
+        let untested = self.0.iter().filter(|one| one.is_untested).count();
+        let parts = parts.filter_map(part).chain((untested > 0).then(|| format!("{untested} without expectations")));
+        format!("{}: {}.", counted(self.0.len(), "scenario"), Vec::from_iter(parts).join(", "))
     }
 
     pub fn text(&self, has_details: bool) -> String {
@@ -96,7 +109,7 @@ impl SuiteReport {
         let mut text = format!("{} {}\n", mark(self.status()), self.verdict());
         for one in &self.0 {
             let place = one.directory.as_ref().map_or(String::new(), |path| format!(" → {path}"));
-            text += &printable(&format!("  {} {:width$}  {}{place}", mark(one.status), one.junit.name, one.verdict));
+            text += &printable(&format!("  {} {:width$}  {}{place}", one.marked(mark), one.junit.name, one.verdict));
             text.push('\n');
         }
         for one in self.0.iter().filter(|one| has_details && !one.details.is_empty()) {
@@ -124,7 +137,7 @@ impl SuiteReport {
         let mut all = Vec::from_iter(&self.0);
         all.sort_by_key(|one| std::cmp::Reverse(one.status));
         let mut page = Markdown::new(self.status(), &self.verdict());
-        let rows = all.iter().map(|one| [format!("{} {}", sign(one.status), one.junit.name), one.verdict.clone()]);
+        let rows = all.iter().map(|one| [format!("{} {}", one.marked(sign), one.junit.name), one.verdict.clone()]);
         page.table(["scenario", "verdict"], rows);
         let mut text = page.finish();
         for one in all.iter().filter(|one| one.status != Status::Passed) {

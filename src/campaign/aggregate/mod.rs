@@ -12,7 +12,7 @@ mod record;
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 use std::{fmt, io};
 
 use super::auxiliary_queries::{is_auxiliary, plain};
@@ -99,7 +99,8 @@ pub struct Aggregate {
     windows: BTreeMap<(u32, String), Window>,
     unknown: BTreeSet<String>,
     /// The numbers of `columns`, once they were read and if they fit.
-    whole_runs: OnceLock<Columns>,
+    #[expect(clippy::disallowed_types, reason = "a cache of this value, and no global state")]
+    whole_runs: std::sync::OnceLock<Columns>,
     /// Whether any row has groups or notices. If none has, nobody need read the rows for them.
     pub(crate) has_groups: bool,
     pub(crate) has_notices: bool,

@@ -3,6 +3,8 @@
 //! [`Dist`] is a released type that owns its samples, and a run has a hundred copies of a delay. So the list in a
 //! [`Dist::Samples`] may instead be a reference: a marker above any value, and the number of the shared samples.
 
+#![expect(clippy::disallowed_types, reason = "the table only finds constant samples, and its order reaches no result")]
+
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 
 use super::dist::{Dist, VALUE_MAX, mean_of};

@@ -1,5 +1,7 @@
 //! What files were parsed to. `check`, `shrink` and `replay` load one scenario many times.
 
+#![expect(clippy::disallowed_types, reason = "threads share the cache, and a hit gives what a miss would")]
+
 use std::any::{Any, TypeId};
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};

@@ -1,5 +1,7 @@
 //! Measured values: a column of a table, or the histograms of a load generator's log.
 
+#![expect(clippy::disallowed_types, reason = "the sorted samples are a function of the others")]
+
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
 

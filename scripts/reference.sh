@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Plays what the pages and figures in results/reference/ are made of and writes them anew. With --check: fails where they
-# would differ. Usage: scripts/reference.sh [--check] [pbs] [ledger] [figure] [scorecard] [cart] [fan_out] [intervals] [fit] [nines] [error-rates] [scale] [machines]
+# would differ. Usage: scripts/reference.sh [--check] [pbs] [ledger] [figure] [scorecard] [cart] [course] [fan_out] [intervals] [fit] [nines] [error-rates] [scale] [machines]
 # Without names the ledger and the figures. The others take many minutes and have a short form in `cargo test`.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -9,7 +9,7 @@ if [ "${1:-}" = --check ]; then
   unset UPDATE_GOLDEN
   shift
 fi
-[ $# -gt 0 ] || set -- ledger figure scorecard cart
+[ $# -gt 0 ] || set -- ledger figure scorecard cart course
 
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
@@ -49,6 +49,21 @@ cart() {
   keep "$work/cart.svg"
 }
 
+# The pictures of docs/course.md.
+course() {
+  sim() { cargo run --release --quiet -- "$@" >/dev/null; }
+  local diagram=(--format svg --no-title --out) chart=(--width 170mm --font-size 10pt --no-title --format svg --out) name
+  sim trace figure-3 --kind operations --width 900px --font-size 9pt "${diagram[@]}" "$work/figure-3.svg"
+  sim trace one-write "${diagram[@]}" "$work/hinted-handoff.svg"
+  sim trace hint-exercise --setting 0 --from 600ms --to 700ms --kind background --node A "${diagram[@]}" "$work/merkle-exchange.svg"
+  sim sweep gossip-rounds --seeds 20 --quiet --out "$work/gossip"
+  sim plot "$work/gossip" --y gossip.convergence.rounds --x nodes --by mode "${chart[@]}" "$work/gossip-rounds"
+  sim sweep slowest-replica --seeds 1 --quiet --out "$work/tail"
+  sim plot "$work/tail" --figure latency-get "${chart[@]}" "$work/slow-replica"
+  for name in gossip-rounds slow-replica; do mv "$work/$name"/*.svg "$work/$name.svg"; done
+  for name in figure-3 hinted-handoff merkle-exchange gossip-rounds slow-replica; do keep "$work/$name.svg"; done
+}
+
 # The tail of a page against its number of keys, for the cookbook.
 fan_out() {
   cargo run --release --quiet -- sweep fan-out --quiet --out "$work/fan-out"
@@ -75,7 +90,7 @@ for page in "$@"; do
     pbs | intervals) cargo test --profile bench --test suite "$page::" -- --ignored ;;
     error-rates) cargo test --test suite error_rates:: -- --ignored ;;
     fit) cargo test --test suite fit::reference -- --ignored ;;
-    figure | scorecard | cart | fan_out | nines) "$page" ;;
+    figure | scorecard | cart | course | fan_out | nines) "$page" ;;
     # With the Python package of scripts/python.sh. Numbers of a machine are not compared.
     scale)
       cargo build --release --quiet

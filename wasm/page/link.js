@@ -22,7 +22,7 @@ export async function fromLink(hash) {
   try {
     const bytes = await through(new DecompressionStream("deflate-raw"), from64(packed.replaceAll("-", "+").replaceAll("_", "/")));
     const shared = JSON.parse(new TextDecoder().decode(bytes));
-    const [first, last] = shared.seeds.map(BigInt);
+    const [first, last] = (shared.seeds ?? [0, 0]).map(BigInt);
     return first <= last && [shared.text, shared.name].every((text) => typeof text === "string") ? shared : undefined;
   } catch {
     return undefined;

@@ -144,7 +144,9 @@ const shared = await fromLink(location.hash);
 if (shared) {
   name = shared.name;
   typed.text = shared.text;
-  await play(shared.seeds, shared);
+  $("example").value = name;
+  // A link of the manual has no digest, and may leave the seeds to its scenario.
+  await play(shared.seeds ?? undefined, shared.digest && shared);
 } else {
   await open(FIRST[0]);
 }

@@ -1,0 +1,94 @@
+// Uses the site as a reader would, in Chromium and below a path. Usage: node site.mjs SITE PICTURES [quick]
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { readFileSync, readdirSync } from "node:fs";
+import { createServer } from "node:http";
+import { extname, join } from "node:path";
+import { chromium } from "playwright-core";
+
+const [, , site, pictures, extent] = process.argv;
+const tried = (all) => (extent === "quick" ? all.slice(0, 1) : all);
+const PATH = "/some/path/";
+const TYPES = { ".html": "text/html", ".css": "text/css", ".js": "text/javascript", ".svg": "image/svg+xml" };
+const files = new Map(readdirSync(site, { recursive: true }).filter(extname).map((file) => [PATH + file, join(site, file)]));
+const server = createServer((request, response) => {
+  const file = files.get(request.url.split("?")[0]);
+  if (!file) return response.writeHead(404).end();
+  return response.writeHead(200, { "content-type": TYPES[extname(file)] ?? "text/plain" }).end(readFileSync(file));
+});
+await new Promise((listening) => server.listen(0, "127.0.0.1", listening));
+const origin = `http://127.0.0.1:${server.address().port}`;
+const base = origin + PATH;
+
+const browser = await chromium.launch({ executablePath: execFileSync("sh", ["-c", "command -v chromium"], { encoding: "utf8" }).trim() });
+const page = await browser.newPage();
+const wrong = [];
+page.on("pageerror", (error) => wrong.push(error.stack));
+page.on("response", (response) => response.ok() || wrong.push(`${response.url()} is missing`));
+await page.route((url) => url.origin !== origin, (route) => {
+  wrong.push(`${route.request().url()} is loaded from elsewhere`);
+  return route.abort();
+});
+
+/** Runs in the browser: the anchors of a page, what it links to and what it loads. */
+async function references(address) {
+  const parsed = new DOMParser().parseFromString(await (await fetch(address)).text(), "text/html");
+  const all = (selector) => [...parsed.querySelectorAll(selector)];
+  const target = (one) => new URL(one.getAttribute("href") ?? one.getAttribute("src"), address).href;
+  return { ids: all("[id]").map((one) => one.id), links: all("a[href]").map(target), loads: all("link[href], [src]").map(target) };
+}
+
+const tests = {
+  async "no link or anchor is broken, and nothing is loaded from elsewhere"() {
+    await page.goto(`${base}index.html`);
+    const pages = new Map();
+    for (const path of files.keys()) if (path.endsWith(".html")) pages.set(path, await page.evaluate(references, origin + path));
+    assert.ok(pages.size > 70);
+    for (const [path, { links, loads }] of pages) {
+      for (const link of [...links.filter((one) => one.startsWith(origin)), ...loads.filter((one) => !one.startsWith("data:"))]) {
+        const { pathname, hash } = new URL(link);
+        const hasAnchor = !hash || hash.startsWith("#run=") || pages.get(pathname)?.ids.includes(decodeURIComponent(hash.slice(1)));
+        if (!link.startsWith(base) || !files.has(pathname) || !hasAnchor) wrong.push(`${path} refers to ${link}`);
+      }
+    }
+  },
+
+  async "a search finds the pages on hinted handoff"() {
+    await page.goto(`${base}index.html?search=hinted+handoff`);
+    for (const name of ["course", "mechanisms", "glossary"]) await page.locator(`#mdbook-searchresults a[href*="${name}.html"]`).first().waitFor();
+    await page.screenshot({ path: `${pictures}/search.png` });
+  },
+
+  async "pages fit a telephone and a desk"() {
+    for (const width of tried([400, 1280])) {
+      await page.setViewportSize({ width, height: 1400 });
+      for (const name of tried(["docs/course", "index", "gallery", "docs/scenarios"])) {
+        await page.goto(`${base}${name}.html`);
+        assert.ok(await page.$eval("main", (main) => main.scrollWidth <= main.clientWidth), `${name} at ${width}`);
+        await page.screenshot({ path: `${pictures}/${name.replace("/", "-")}-${width}.png` });
+      }
+    }
+  },
+
+  async "each experiment of the course runs from its link"() {
+    await page.goto(`${base}docs/course.html`);
+    const links = await page.$$eval("main > p > a[href*='#run=']", (all) => all.map((one) => [one.firstElementChild.textContent, one.href]));
+    assert.equal(links.length, 7);
+    for (const [name, link] of tried(links)) {
+      await page.goto("about:blank");
+      await page.goto(link);
+      await page.frameLocator("#results iframe").locator("h1", { hasText: name }).waitFor({ state: "attached", timeout: 300_000 });
+      await page.locator("#stop:disabled").waitFor({ timeout: 300_000 });
+      assert.match(await page.textContent("#state"), /^(passed|recorded) .* s$/, name);
+      await page.screenshot({ path: `${pictures}/${name}.png` });
+    }
+  },
+};
+
+for (const [name, test] of Object.entries(tests)) {
+  await test();
+  assert.deepEqual(wrong, []);
+  console.log(`ok: ${name}`);
+}
+await browser.close();
+server.close();

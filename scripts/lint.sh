@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Lints Python (ruff, and mypy except for tests), JavaScript (eslint) and shell scripts (shellcheck): every file that
+# Lints Python (ruff, and mypy except for tests), JavaScript (eslint), shell scripts (shellcheck) and workflows (actionlint): every file that
 # scripts/lint/exempt.txt does not list. Needs Python and Node.js. The linters are installed below target/lint and
 # scripts/lint/node_modules. Without micromamba, the shellcheck in PATH is used in place of the pinned one.
 set -euo pipefail
@@ -51,6 +51,18 @@ if [ ! -x "$tools/shellcheck-$version/bin/shellcheck" ] && command -v micromamba
 fi
 PATH=$tools/shellcheck-$version/bin:$PATH
 lint shellcheck ${#shell[@]} shellcheck "${shell[@]}"
+
+version=1.7.12
+if [ ! -x "$tools/actionlint-$version/bin/actionlint" ] && command -v micromamba >/dev/null; then
+  micromamba create --quiet --yes --prefix "$tools/actionlint-$version" --channel conda-forge "actionlint=$version"
+fi
+PATH=$PATH:$tools/actionlint-$version/bin
+workflows=(.github/workflows/*.yml)
+if command -v actionlint >/dev/null; then
+  lint actionlint ${#workflows[@]} actionlint "${workflows[@]}"
+else
+  echo "SKIPPED: the workflows: no actionlint"
+fi
 
 if [ ${#failed[@]} -gt 0 ]; then
   echo "failed: ${failed[*]}" >&2

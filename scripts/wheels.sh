@@ -6,13 +6,16 @@ cd "$(dirname "$0")/.."
 folder=${1:-target/wheels}
 tools=$PWD/target/wheel-tools
 python3 -m venv "$tools"
+bin=$tools/bin
+[ -d "$bin" ] || bin=$tools/Scripts
 # Zig links for other machines, and for older C libraries than that of this one.
-"$tools/bin/pip" install --quiet --disable-pip-version-check 'maturin>=1.9,<2' ziglang
+"$bin/pip" install --quiet --disable-pip-version-check 'maturin>=1.9,<2' ziglang
 # As the program that is given away, if that was built before.
 if [ -f target/dist/profile ]; then export CARGO_ENCODED_RUSTFLAGS="-Cprofile-use=$PWD/target/dist/profile"; fi
 for target in "$(rustc -vV | sed -n 's/^host: //p')" aarch64-unknown-linux-gnu; do
   if rustup target list --installed | grep -qx "$target"; then
-    PATH=$tools/bin:$PATH maturin build --profile dist --manifest-path python/Cargo.toml --target "$target" --zig --out "$folder"
+    [[ $target == *linux* ]] && zig=--zig || zig=
+    PATH=$bin:$PATH maturin build --profile dist --manifest-path python/Cargo.toml --target "$target" $zig --out "$folder"
   fi
 done
 ls "$folder"

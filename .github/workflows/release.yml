@@ -1,0 +1,57 @@
+name: Release
+
+on:
+  push:
+    tags: ["v*"]
+
+permissions:
+  contents: read
+
+defaults:
+  run:
+    shell: bash
+
+env:
+  RELEASE_TAG: ${{ github.ref_name }}
+
+jobs:
+  build:
+    strategy:
+      matrix:
+        # A program needs at least the C library that it was built with, so Linux is an old one.
+        os: [ubuntu-22.04, macos-latest, windows-latest]
+    runs-on: ${{ matrix.os }}
+    steps:
+      # The program embeds examples and pages, which must have the same bytes everywhere.
+      - run: git config --global core.autocrlf false && git config --global core.symlinks true
+      - uses: actions/checkout@v4
+      - uses: actions/setup-python@v5
+        with:
+          python-version: "3.12"
+      - run: rustup default 1.95.0 && rustup component add llvm-tools
+      - if: runner.os == 'Linux'
+        run: scripts/dist.sh && scripts/pack.sh target/dist/dynamo-sim
+      - if: runner.os != 'Linux'
+        run: scripts/pack.sh
+      - run: scripts/wheels.sh target/packed
+      - uses: actions/upload-artifact@v4
+        with:
+          name: ${{ matrix.os }}
+          path: target/packed
+          if-no-files-found: error
+
+  publish:
+    needs: build
+    runs-on: ubuntu-latest
+    permissions:
+      contents: write
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/download-artifact@v4
+        with:
+          path: target/packed
+          merge-multiple: true
+      - run: scripts/checksums.sh
+      - run: gh release create "$RELEASE_TAG" target/packed/* --draft --verify-tag --notes "See CHANGELOG.md."
+        env:
+          GH_TOKEN: ${{ github.token }}

@@ -1,0 +1,33 @@
+#!/usr/bin/env bash
+# Packs the program with its licences into target/packed, unpacks it in an empty folder, and checks that it gives the README's digest
+# with nothing on the path. Usage: scripts/pack.sh [PROGRAM]; without one it builds the profile `dist`.
+# RELEASE_TAG, if it is set, must be `v` and the version.
+set -euo pipefail
+cd "$(dirname "$0")/.."
+version=$(sed -n 's/^version = "\(.*\)".*/\1/p' Cargo.toml)
+if [ "${RELEASE_TAG:-v$version}" != "v$version" ]; then
+  echo "the tag is $RELEASE_TAG, but Cargo.toml has the version $version" >&2
+  exit 1
+fi
+host=$(rustc -vV | sed -n 's/^host: //p')
+program=dynamo-sim
+[[ $host != *windows* ]] || program+=.exe
+[ $# -gt 0 ] || cargo build --locked --profile dist
+
+name=dynamo-sim-$version-$host
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+mkdir -p target/packed "$work/$name" "$work/empty"
+cp "${1:-target/dist/$program}" "$work/$name/$program"
+cp README.md CHANGELOG.md LICENSE-* src/plot/DejaVuSans-LICENSE.txt "$work/$name/"
+tar -C "$work" -czf "$work/$name.tar.gz" "$name"
+
+tar -C "$work/empty" -xzf "$work/$name.tar.gz"
+expected=$(grep -Eo '^digest [0-9a-f]{32}' README.md)
+found=$( (cd "$work/empty" && env PATH= "./$name/$program" run quickstart) | grep -Eo '^digest [0-9a-f]{32}')
+if [ "$found" != "$expected" ]; then
+  echo "the packed program gives $found, but the README has $expected" >&2
+  exit 1
+fi
+mv "$work/$name.tar.gz" target/packed/
+echo "target/packed/$name.tar.gz: $found"

@@ -16,9 +16,9 @@ SIMULATING = {"run", "sweep", "trace"}
 OTHERS = {"check", "choose", "drill", "nines", "predict", "shrink"}
 
 
-def fragment(name: str, text: str, seeds: list[str] | None = None) -> str:
+def fragment(name: str, text: str, seeds: list[str] | None = None, tab: str | None = None) -> str:
     """The end of a link, as wasm/page/link.js reads it."""
-    shared = {"name": name, "text": text, "seeds": seeds}
+    shared = {"name": name, "text": text, "seeds": seeds, "tab": tab}
     packer = zlib.compressobj(wbits=-zlib.MAX_WBITS)
     packed = packer.compress(json.dumps(shared).encode()) + packer.flush()
     return "#run=" + base64.urlsafe_b64encode(packed).decode().rstrip("=")
@@ -60,7 +60,8 @@ class Scenarios:
             overrides = [f"--set={value}" for option, value in options if option == "--set"]
             text = self.with_overrides(self.texts[name], overrides) if overrides else self.texts[name]
             if text is not None:
-                found[name] = fragment(name, text, seed_range(dict(options), text) if verb in SIMULATING else None)
+                seeds = seed_range(dict(options), text) if verb in SIMULATING else None
+                found[name] = fragment(name, text, seeds, None if verb == "trace" else "results")
         return found
 
     def with_overrides(self, text: str, overrides: list[str]) -> str | None:

@@ -88,7 +88,7 @@ async function show(wanted) {
 }
 
 /** Plays the scenario with these seeds, or with its own. Whoever has shared a digest expects it. */
-async function play(wanted, expected) {
+async function play(wanted, expected, tab) {
   seeds = wanted;
   const answer = await asked({ do: "run" }, "running");
   if (!answer) return;
@@ -107,7 +107,7 @@ async function play(wanted, expected) {
     say(`${line} · the link says digest ${expected.digest}${by}`, "bad");
   }
   // A script of a few operations is best seen as it goes.
-  await show(answer.hasClients ? "results" : "playback");
+  await show(answer.hasClients || tab === "results" ? "results" : "playback");
 }
 
 function open(example) {
@@ -146,7 +146,7 @@ if (shared) {
   typed.text = shared.text;
   $("example").value = name;
   // A link of the manual has no digest, and may leave the seeds to its scenario.
-  await play(shared.seeds ?? undefined, shared.digest && shared);
+  await play(shared.seeds ?? undefined, shared.digest && shared, shared.tab);
 } else {
   await open(FIRST[0]);
 }

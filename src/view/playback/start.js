@@ -54,7 +54,7 @@ class Stage {
     this.mark();
     const said = run.values.filter(([axis]) => !this.axes.includes(axis)).map(([axis, value]) => `${axis} = ${value}`);
     const operations = run.operations.part.filter((part) => !part).length;
-    const counted = this.visibility ? `${DATA.settings.length} settings (configurations), ${DATA.seeds.length} seeds each` : `${plain(run.total)} messages, ${plain(operations)} operations`;
+    const counted = this.visibility ? `${DATA.settings.length} settings (configurations), ${DATA.seeds.length} seeds each` : `${plain(run.total)} message${run.total === 1 ? "" : "s"}, ${plain(operations)} operation${operations === 1 ? "" : "s"}`;
     this.meta.textContent = [...said, `seed ${DATA.seeds[seed]}`, counted].join(" · ");
     this.player = new Player(run, this.player);
     this.visibility?.show(this.player);

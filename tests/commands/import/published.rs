@@ -54,7 +54,7 @@ fn shipped_configurations_have_the_known_defaults() {
         "cassandra-3.11.yaml",
         &[&both[..], &[("tokens", "256 for each node"), ("snitch badness", "0.1")]].concat(),
     );
-    assert!(text_of(old.not_simulated(), "cross_node_timeout").starts_with("false"));
+    assert_eq!(tree(&old)["cluster"]["coordination"]["propagates_deadline"], json!(false));
     assert_eq!(tree(&old)["cluster"]["reads"], json!({ "order": { "latency": { "badness": 0.1 } } }));
 }
 

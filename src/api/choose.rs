@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde_json::{Value as Json, json};
 
 use super::{Error, Plan, Scenario, Sweep};
-use crate::campaign::advice::axes::{CANDIDATES, FITS, QUORUM_PATHS, Role, is_of_fits, own_quorums};
+use crate::campaign::advice::axes::{CANDIDATES, FITS, QUORUM_PATHS, Role, is_of_fits};
 use crate::campaign::advice::estimate::SEEDS_MIN;
 use crate::campaign::advice::precision::FIRST_ANALYSIS;
 use crate::campaign::advice::promise::{candidates, level_of, levels};
@@ -14,6 +14,7 @@ use crate::campaign::advice::sampling::Sampling;
 use crate::campaign::{Campaign, MAX_RUNS, Replication};
 use crate::measure::wording::list;
 use crate::scenario::decode::Decode;
+use crate::scenario::effects::own_quorums;
 use crate::scenario::errors::nearest;
 use crate::scenario::levels::written;
 use crate::scenario::show::parts::PHASES;

@@ -35,6 +35,7 @@ pub(crate) mod requirement;
 pub(crate) mod rewrite;
 pub mod rules;
 pub mod scalars;
+mod shapes;
 pub(crate) mod show;
 pub mod source;
 pub mod spec;

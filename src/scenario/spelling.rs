@@ -7,13 +7,7 @@ use serde_json::Value as Json;
 
 use super::json::{Entry, Node, Origin, Value};
 use super::quantity::{self, Context};
-
-/// The schemas that may describe a value: several where there is a choice.
-#[derive(Clone)]
-struct Shapes<'a> {
-    root: &'a Json,
-    all: Vec<&'a Json>,
-}
+use super::shapes::Shapes;
 
 /// Respells a whole scenario.
 pub(super) fn respell(tree: &mut Node, schema: &Json) {
@@ -62,71 +56,7 @@ fn members(node: Option<&mut Node>) -> &mut [Node] {
     }
 }
 
-impl<'a> Shapes<'a> {
-    fn new(root: &'a Json, schemas: impl IntoIterator<Item = &'a Json>) -> Shapes<'a> {
-        let mut shapes = Shapes { root, all: Vec::new() };
-        schemas.into_iter().for_each(|schema| shapes.add(schema));
-        shapes
-    }
-
-    fn add(&mut self, schema: &'a Json) {
-        let Json::Object(keywords) = schema else { return };
-        if self.all.iter().any(|known| std::ptr::eq(*known, schema)) {
-            return;
-        }
-        self.all.push(schema);
-        for (keyword, inner) in keywords {
-            match (keyword.as_str(), inner) {
-                ("$ref", Json::String(target)) => self.add(&self.root["$defs"][target.trim_start_matches("#/$defs/")]),
-                ("oneOf" | "anyOf", Json::Array(cases)) => cases.iter().for_each(|case| self.add(case)),
-                _ => {}
-            }
-        }
-    }
-
-    fn with(&self, keyword: &'static str) -> impl Iterator<Item = &'a Json> {
-        self.all.iter().filter_map(move |shape| shape.get(keyword))
-    }
-
-    fn fields(&self) -> impl Iterator<Item = (&'a String, &'a Json)> {
-        self.with("properties").filter_map(Json::as_object).flatten()
-    }
-
-    /// The field that a name means, unless names are free here.
-    fn field_name(&self, name: &str) -> Option<&'a str> {
-        let known = self.fields().map(|(known, _)| known.as_str()).find(|known| known.eq_ignore_ascii_case(name))?;
-        (!self.with("additionalProperties").any(Json::is_object)).then_some(known)
-    }
-
-    fn field(&self, name: &str) -> Shapes<'a> {
-        let declared = self.with("properties").filter_map(|fields| fields.get(name));
-        Shapes::new(self.root, declared.chain(self.with("additionalProperties")))
-    }
-
-    fn item(&self, number: usize) -> Shapes<'a> {
-        let of_tuples = self.with("prefixItems").filter_map(|items| items.get(number));
-        Shapes::new(self.root, self.with("items").chain(of_tuples))
-    }
-
-    fn allowed_words(&self) -> impl Iterator<Item = &'a str> {
-        let listed = self.with("enum").filter_map(Json::as_array).flatten();
-        listed.chain(self.with("const")).filter_map(Json::as_str)
-    }
-
-    fn has_type(&self, name: &str) -> bool {
-        self.with("type").any(|kind| kind == name || kind[0] == name)
-    }
-
-    /// Whether a text may be a name that the user has chosen.
-    fn takes_names(&self) -> bool {
-        let is_free = |shape: &&Json| {
-            let is_listed = shape.get("enum").is_some() || shape.get("anyOf").is_some();
-            let begins_with_letter = shape["pattern"].as_str().is_none_or(|pattern| pattern.starts_with("^[A-Za-z]"));
-            shape["type"] == "string" && !is_listed && begins_with_letter
-        };
-        self.all.iter().any(is_free)
-    }
-
+impl Shapes<'_> {
     fn respell(&self, node: &mut Node) {
         if self.all.is_empty() {
             return;

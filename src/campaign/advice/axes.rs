@@ -2,10 +2,11 @@
 
 use super::load_limit::{LoadPoint, load_axis};
 use super::promise::Promise;
-use crate::campaign::replication::{ClientLevels, Replication, reads_and_writes};
+use crate::campaign::replication::{ClientLevels, Replication};
 use crate::cluster::config::RunConfig;
+use crate::scenario::effects::own_quorums;
 use crate::scenario::input_error::InputError;
-use crate::scenario::spec::{Axis, ClientGroup, Spec};
+use crate::scenario::spec::{Axis, Spec};
 use crate::scenario::sweep::written_name;
 use crate::scenario::{Loaded, build};
 
@@ -23,27 +24,6 @@ pub(crate) fn is_of_fits(axis: &Axis) -> bool {
 
 /// The fields that [`CANDIDATES`] sets.
 pub const QUORUM_PATHS: [&str; 3] = ["cluster.replication.n", "cluster.replication.r", "cluster.replication.w"];
-
-/// For each of N, R and W: the client groups that override the value, and whether no group uses the cluster's value.
-pub(crate) fn own_quorums(spec: &Spec) -> [(Vec<&str>, bool); 3] {
-    let has_own = |group: &ClientGroup| {
-        [
-            group.n.is_some(),
-            group.r.is_some() || group.read_level.is_some() || group.levels.iter().any(|listed| listed.r.is_some()),
-            group.w.is_some() || group.write_level.is_some() || group.levels.iter().any(|listed| listed.w.is_some()),
-        ]
-    };
-    let uses = |group: &ClientGroup| {
-        let [reads, writes] = reads_and_writes(group);
-        [true, reads, writes]
-    };
-    std::array::from_fn(|at| {
-        let users = || spec.clients.iter().filter(|group| uses(group)[at]);
-        let names: Vec<&str> = users().filter(|group| has_own(group)[at]).map(|group| &*group.name).collect();
-        let is_unused = !names.is_empty() && names.len() == users().count();
-        (names, is_unused)
-    })
-}
 
 /// What an axis varies.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

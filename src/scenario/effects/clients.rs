@@ -149,3 +149,21 @@ pub(super) fn bounds(dist: &DistSpec<Span>) -> [u64; 2] {
         _ => [0, u64::MAX],
     }
 }
+
+/// For each of N, R and W: the client groups that override the value, and whether no group uses the cluster's value.
+pub(crate) fn own_quorums(spec: &Spec) -> [(Vec<&str>, bool); 3] {
+    let has_own = |group: &ClientGroup| {
+        [
+            group.n.is_some(),
+            group.r.is_some() || group.read_level.is_some() || group.levels.iter().any(|listed| listed.r.is_some()),
+            group.w.is_some() || group.write_level.is_some() || group.levels.iter().any(|listed| listed.w.is_some()),
+        ]
+    };
+    let uses = |group: &ClientGroup| [true, group.reads(), group.writes()];
+    std::array::from_fn(|at| {
+        let users = || spec.clients.iter().filter(|group| uses(group)[at]);
+        let names: Vec<&str> = users().filter(|group| has_own(group)[at]).map(|group| &*group.name).collect();
+        let is_unused = !names.is_empty() && names.len() == users().count();
+        (names, is_unused)
+    })
+}

@@ -9,5 +9,6 @@ mod fingerprint;
 pub(super) mod key_sharing;
 mod timeline;
 
+pub(crate) use clients::own_quorums;
 pub(crate) use fingerprint::Fingerprint;
 pub(crate) use timeline::Timeline;

@@ -9,7 +9,7 @@ impl Campaign {
     pub fn evaluate(&self, kept: &RunSummaries) -> Vec<Judgement> {
         let mut judgements = self.risks.evaluate(&self.expectations, kept);
         bound_rule::apply(&self.loaded, &self.expectations, kept, &mut judgements);
-        untested::qualify(&self.expectations, kept, &mut judgements);
+        untested::qualify(&self.loaded, &self.expectations, kept, &mut judgements);
         sample::verdicts::skip_sampled_cases(&self.loaded, &self.expectations, &mut judgements);
         for judgement in judgements.iter_mut().filter(|judgement| judgement.verdict != Verdict::Held) {
             if let [run] = kept.of(judgement.setting)

@@ -1,7 +1,7 @@
 //! A property that an expectation names has not passed if no run could have violated it.
 //!
-//! If failures took the opportunity away, the verdict is inconclusive. If the workload never offers one, the verdict
-//! stays, since more seeds would not change it, and its reason says that nothing was tested.
+//! If failures took the opportunity away, the verdict is inconclusive. If the workload never offers one, the field
+//! `untested` decides, and the reason says that nothing was tested.
 
 use super::auxiliary_queries::auxiliary;
 use crate::check::expectation::{Expectation, Narrow, Query, Subject};
@@ -9,6 +9,8 @@ use crate::check::judge::Violations;
 use crate::check::opportunities::Opportunities;
 use crate::check::{Judgement, Property, Runs, Verdict};
 use crate::measure::{Metric, MetricValue};
+use crate::scenario::Loaded;
+use crate::scenario::spec::UntestedVerdict;
 
 /// The prefix of the reason of such a verdict. Results store it.
 const NOT_TESTED: &str = "not tested: ";
@@ -44,16 +46,21 @@ pub(crate) fn is_untested(verdict: Verdict, because: &str) -> bool {
 }
 
 /// Marks passed judgements as untested if no run could have violated their property.
-pub(super) fn qualify(expectations: &[Expectation], runs: &dyn Runs, judgements: &mut [Judgement]) {
+pub(super) fn qualify(loaded: &Loaded, expectations: &[Expectation], runs: &dyn Runs, judgements: &mut [Judgement]) {
     let asked = query();
     let of_setting = |setting: u32| {
         (0..runs.seeds(setting)).fold(0, |all, seed| all | bits(Some(runs.value(setting, seed, &asked))))
     };
-    qualify_by(expectations, &of_setting, judgements);
+    qualify_by(loaded, expectations, &of_setting, judgements);
 }
 
 /// Like `qualify`, where `of_setting` gives the union of the opportunity bits of a setting's runs.
-pub(super) fn qualify_by(expectations: &[Expectation], of_setting: &dyn Fn(u32) -> u32, judgements: &mut [Judgement]) {
+pub(super) fn qualify_by(
+    loaded: &Loaded,
+    expectations: &[Expectation],
+    of_setting: &dyn Fn(u32) -> u32,
+    judgements: &mut [Judgement],
+) {
     for judgement in judgements.iter_mut().filter(|judgement| judgement.verdict == Verdict::Held) {
         let property =
             expectations.get(judgement.expectation as usize).and_then(|it| property_in(it, judgement.setting));
@@ -63,6 +70,8 @@ pub(super) fn qualify_by(expectations: &[Expectation], of_setting: &dyn Fn(u32) 
         if untested.is_due_to_failures {
             judgement.verdict = Verdict::NotJudged;
             judgement.because += ", since the operations failed";
+        } else if loaded.settings[judgement.setting as usize].spec.untested == UntestedVerdict::Inconclusive {
+            judgement.verdict = Verdict::NotJudged;
         }
     }
 }

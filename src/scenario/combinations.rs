@@ -3,7 +3,7 @@
 use super::errors::Errors;
 use super::spec::Spec;
 use super::sweep::{self, AxisValue};
-use super::{Draft, command_value, json, stores};
+use super::{Draft, command_value, decode_with_defaults, json};
 
 /// The label of a setting on each axis. Unlike the setting's number, it does not depend on which others are valid.
 pub(crate) fn labels(values: &[AxisValue]) -> Vec<String> {
@@ -13,7 +13,7 @@ pub(crate) fn labels(values: &[AxisValue]) -> Vec<String> {
 impl<'a> Draft<'a> {
     /// Each combination of the axes with its [`labels`], as a scenario without axes and expectations.
     pub(crate) fn combinations(&self) -> impl Iterator<Item = (Vec<String>, Draft<'a>)> {
-        let base = self.with_store_defaults();
+        let base = self.base();
         (0..base.as_ref().map_or(0, |base| sweep::size(&base.sweep))).filter_map(move |number| {
             let axes = &base.as_ref()?.sweep;
             let mut combination = sweep::combination(number, axes, &self.tree, &self.schema, &mut Errors::default())?;
@@ -24,14 +24,16 @@ impl<'a> Draft<'a> {
         })
     }
 
-    /// Decodes the scenario with the defaults of its store, without reading data files; `None` if it has errors.
-    pub(crate) fn with_store_defaults(&self) -> Option<Spec> {
-        stores::expanded(&self.tree).map_or_else(|| self.base(), |tree| Draft { tree, ..self.clone() }.base())
+    /// Decodes the scenario with all defaults, and reads no more files than those need; `None` if it has errors.
+    pub(crate) fn with_defaults(&self) -> Option<Spec> {
+        let (mut spec, tree) = decode_with_defaults(&self.tree, &mut Errors::default())?;
+        spec.check_and_derive_peer_timeout(&tree, self.source);
+        Some(spec)
     }
 
-    /// As [`Draft::with_store_defaults`], with the contents of those traces that can be read.
+    /// As [`Draft::with_defaults`], with the contents of those traces that can be read.
     pub(crate) fn with_traces(&self, files: &mut super::Files) -> Option<Spec> {
-        let mut spec = self.with_store_defaults()?;
+        let mut spec = self.with_defaults()?;
         files.read_traces(&mut spec, &self.tree, self.source, &mut Errors::default());
         Some(spec)
     }

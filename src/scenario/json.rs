@@ -128,6 +128,33 @@ impl Node {
         }
     }
 
+    pub(super) fn get_mut(&mut self, name: &str) -> Option<&mut Node> {
+        let Value::Map(entries) = &mut self.value else { return None };
+        entries.iter_mut().find(|entry| entry.name == name).map(|entry| &mut entry.node)
+    }
+
+    /// The field of an object, unless it is `null`.
+    pub(super) fn given(&self, name: &str) -> Option<&Node> {
+        self.get(name).filter(|node| node.value != Value::Null)
+    }
+
+    /// Gives an object a field, unless it has one of that name that is not `null`.
+    pub(super) fn set_if_absent(&mut self, name: &str, node: Node) {
+        let Value::Map(entries) = &mut self.value else { return };
+        match entries.iter_mut().find(|entry| entry.name == name) {
+            Some(entry) if entry.node.value == Value::Null => entry.node = node,
+            Some(_) => {}
+            None => entries.push(Entry { name: name.into(), origin: node.origin.clone(), node }),
+        }
+    }
+
+    /// An object with this value as its only field, at the value's source location.
+    pub(super) fn under(self, name: &str) -> Node {
+        let mut object = Node::empty_map(self.origin.clone());
+        object.set_if_absent(name, self);
+        object
+    }
+
     /// The text, if it is one.
     pub fn as_text(&self) -> Option<&str> {
         match &self.value {

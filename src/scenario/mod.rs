@@ -28,6 +28,7 @@ pub mod names;
 mod nullable;
 pub mod numbers;
 pub mod paths;
+pub(crate) mod peer_timeout;
 pub(crate) mod policies;
 pub mod properties;
 pub(crate) mod quantity;
@@ -44,6 +45,7 @@ mod store_words;
 pub(crate) mod stores;
 pub mod swarm;
 pub mod sweep;
+mod version;
 pub mod visit;
 
 use std::collections::BTreeSet;
@@ -182,7 +184,7 @@ impl<'a> Draft<'a> {
             return Ok(draft);
         }
         // Decoding collects the other errors, so that all are reported together.
-        let _ = Spec::decode(&draft.tree, &mut cx);
+        let _ = decode_with_defaults(&draft.tree, &mut cx);
         Err(cx)
     }
 
@@ -253,8 +255,7 @@ impl<'a> Draft<'a> {
 
     /// Decodes the scenario without applying its axes or reading its files; `None` if it has errors.
     pub(crate) fn base(&self) -> Option<Spec> {
-        let mut cx = Errors::new(self.source.name(), self.source.text());
-        Spec::decode(&self.tree, &mut cx).filter(|_| cx.is_empty())
+        decode_with_defaults(&self.tree, &mut Errors::default()).map(|(spec, _)| spec)
     }
 
     /// Decodes and checks the scenario, and reads its data files.
@@ -275,7 +276,7 @@ impl<'a> Draft<'a> {
 
     fn understand_into(&self, cx: &mut Errors) -> Option<Loaded> {
         let Draft { source, tree, schema, overrides } = self;
-        let mut base = Spec::decode(stores::expanded(tree).as_ref().unwrap_or(tree), cx).filter(|_| cx.is_empty())?;
+        let (mut base, with_defaults) = decode_with_defaults(tree, cx)?;
         sweep::check_axes(&base, tree, cx);
         if !cx.is_empty() {
             return None;
@@ -284,6 +285,11 @@ impl<'a> Draft<'a> {
         source.notice().into_iter().for_each(|notice| cx.notice(notice));
         let mut files = Files::default();
         let (mut settings, mut skipped) = expand(&base, tree, schema, *source, &mut files, cx)?;
+        match base.sweep.axes[..] {
+            [] => base.cluster.coordination.peer_timeout = settings[0].spec.cluster.coordination.peer_timeout,
+            _ => base.check_and_derive_peer_timeout(&with_defaults, *source),
+        }
+        peer_timeout::add_notice(&settings, cx);
         sweep::rename_clashing_axes(&mut base, &mut settings, &mut skipped, cx);
         let shown = self.shown(&base, &settings, cx);
         let name = base.name.as_ref().map_or_else(|| source.stem().to_string(), |name| name.to_string());
@@ -346,6 +352,14 @@ impl<'a> Draft<'a> {
     }
 }
 
+/// Decodes a scenario with the defaults of its store and version. Also returns the tree that has these defaults.
+fn decode_with_defaults(tree: &Node, cx: &mut Errors) -> Option<(Spec, Node)> {
+    let with_defaults = version::with_defaults(tree);
+    let mut spec = Spec::decode(&with_defaults, cx).filter(|_| cx.is_empty())?;
+    spec.derives_peer_timeout = version::is_second(tree) && peer_timeout::is_omitted(&with_defaults);
+    Some((spec, with_defaults))
+}
+
 /// Parses a command-line value as JSON, or else takes it as a string.
 fn command_value(text: &str, origin: &Origin) -> Node {
     let mut nothing = Errors::default();
@@ -371,8 +385,8 @@ fn expand(
     for number in 0..sweep::size(&base.sweep) {
         let Some(mut combination) = sweep::combination(number, &base.sweep, tree, schema, cx) else { continue };
         let store = stores::Store::from_tree(&combination.tree);
-        combination.tree = stores::expanded(&combination.tree).unwrap_or(combination.tree);
-        let Some(mut spec) = Spec::decode(&combination.tree, cx).filter(|_| cx.is_empty()) else { continue };
+        let Some((mut spec, with_defaults)) = decode_with_defaults(&combination.tree, cx) else { continue };
+        combination.tree = with_defaults;
         let mut rules = Errors::new(source.name(), source.text());
         rules::check(&spec, &combination.tree, &mut rules);
         if rules.is_empty() {
@@ -382,6 +396,9 @@ fn expand(
                 spec.measure.bucket = memory_estimate::bucket(&spec);
             }
             files.read(&mut spec, &combination.tree, source, cx);
+            if cx.is_empty() {
+                spec.derive_peer_timeout(files);
+            }
             store
                 .iter()
                 .flat_map(|store| store.gaps_of_scenario(&spec))

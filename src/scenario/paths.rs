@@ -13,6 +13,7 @@ use super::json::{Entry, Node, Origin, Value, child, member};
 use super::spec::forget_origins;
 use super::spelling::respell_at;
 use super::stores::Store;
+use super::version;
 #[doc(hidden)]
 pub use crate::released::paths::*;
 
@@ -68,6 +69,8 @@ pub(super) fn set_as_spelled(tree: &mut Node, path: &str, value: Node, schema: &
             .allowed("field names with dots, like cluster.replication.r"));
     }
     let of_store = Store::from_tree(tree).map(Store::defaults).unwrap_or_default();
+    // In version 1, `*` stands for the schema's default form even where a store has another.
+    let with_defaults = (steps.contains(&"*") && version::is_second(tree)).then(|| version::with_defaults(tree));
     let mut node = tree;
     for (at, step) in steps.iter().enumerate() {
         let above = steps[..at].join(".");
@@ -78,6 +81,12 @@ pub(super) fn set_as_spelled(tree: &mut Node, path: &str, value: Node, schema: &
             && steps[..at].iter().fold(&of_store, |json, step| &json[step]).is_object()
         {
             *node = Node::empty_map(origin.clone());
+        }
+        if node.value == Value::Null
+            && *step == "*"
+            && let Some(default) = with_defaults.as_ref().and_then(|tree| get(tree, &above))
+        {
+            *node = default.clone();
         }
         expand_shorthand(node, step, &above, &origin, schema, &steps[..at])?;
         let last = at + 1 == steps.len();
@@ -145,6 +154,7 @@ fn expand_shorthand(
     let origin = node.origin.clone();
     let fields = Node::empty_map(origin.clone());
     let is_node = steps.len() == 3 && steps[..2] == ["cluster", "nodes"];
+    let is_form = |name: &&str| is_field(schema, &format!("{above}.{name}"));
     node.value = match text.as_str() {
         "off" => return Err(InputError::new(format!("`{above}` is \"off\" – set it to \"on\" or to an object first"))),
         "on" => Value::Map(Vec::new()),
@@ -153,6 +163,8 @@ fn expand_shorthand(
             Value::Map(vec![Entry { name: "name".into(), origin, node: name }])
         }
         form if step == "*" || step == form => Value::Map(vec![Entry { name: text, origin, node: fields }]),
+        // A file may write out a default form. One from an axis stays, since the point's label would be false.
+        form if matches!(origin, Origin::File { .. }) && [form, step].iter().all(is_form) => Value::Map(Vec::new()),
         form => return Err(InputError::new(format!("`{above}` is {form:?}, which has no field {step:?}"))),
     };
     Ok(())
@@ -247,7 +259,8 @@ mod tests {
         assert_eq!(ring(r#""random_tokens""#, "cluster.ring.*.per_node"), expected);
         assert_eq!(ring(r#"{"random_tokens":{}}"#, "cluster.ring.*.per_node"), expected);
         assert_eq!(ring(r#""random_tokens""#, "cluster.ring.random_tokens.per_node"), expected);
-        assert!(ring(r#""modulo""#, "cluster.ring.random_tokens.per_node").is_err());
+        assert_eq!(ring(r#""modulo""#, "cluster.ring.random_tokens.per_node"), expected);
+        assert!(ring(r#""modulo""#, "cluster.ring.per_node").is_err());
         let set = after("{}", "cluster.ring.*.per_node", "8");
         assert_eq!(set.as_deref(), Ok(r#"{"cluster":{"ring":{"equal_partitions":{"per_node":8}}}}"#));
         let set = after(r#"{"cluster":{"hints":"on"}}"#, "cluster.hints.ttl", "\"1s\"");

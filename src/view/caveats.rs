@@ -24,6 +24,8 @@ pub(super) struct Caveats {
     #[cfg_attr(not(feature = "cli"), expect(dead_code, reason = "a page names all assumed delays"))]
     pub assumed: Vec<String>,
     pub informing: Vec<String>,
+    /// Those of `informing` that even a short screen has.
+    pub derived_defaults: Vec<String>,
 }
 
 impl Caveats {
@@ -53,6 +55,7 @@ impl Caveats {
         let (gaps, others): (Vec<&String>, Vec<&String>) = notices.partition(|text| kinds.of(text) == NoticeKind::Gap);
         let mut caveats = Caveats::default();
         for notice in others.into_iter().chain(gaps) {
+            caveats.derived_defaults.extend((kinds.of(notice) == NoticeKind::DerivedDefault).then(|| notice.clone()));
             match kinds.of(notice).weight() {
                 Weight::Voids => caveats.voiding.push(notice.clone()),
                 Weight::Informs => caveats.informing.push(notice.clone()),

@@ -161,7 +161,7 @@ impl Seeds {
         let mut judgements = evaluate(&over_seeds, self);
         crate::campaign::bound_rule::apply(&campaign.loaded, &over_seeds, self, &mut judgements);
         let of_setting = |setting: u32| self.opportunities.get(&setting).copied().unwrap_or(u32::MAX);
-        untested::qualify_by(&over_seeds, &of_setting, &mut judgements);
+        untested::qualify_by(&campaign.loaded, &over_seeds, &of_setting, &mut judgements);
         // Violations were already reported run by run, so only report here that no run put a property to the test.
         let named = Vec::from_iter(
             expectations.iter().filter(|item| !is_over_seeds(item) && untested::names_a_property(item)).cloned(),
@@ -172,7 +172,7 @@ impl Seeds {
             let expectation = &named[judgement.expectation as usize];
             judgement.text = untested::property_in(expectation, judgement.setting).map_or("", Property::name).into();
         }
-        untested::qualify_by(&named, &of_setting, &mut of_named);
+        untested::qualify_by(&campaign.loaded, &named, &of_setting, &mut of_named);
         judgements
             .extend(of_named.into_iter().filter(|item| item.verdict != Verdict::Broken && !item.because.is_empty()));
         let missing: Vec<CoveragePoint> =

@@ -203,6 +203,7 @@ impl<'a> Problem<'a> {
     fn with_delays(&self, spec: &Spec, delays: &[DistSpec<Span>]) -> Spec {
         let mut spec = spec.clone();
         self.free.iter().zip(delays).for_each(|((delay, _), value)| delay.set(&mut spec, value.clone()));
+        spec.derive_peer_timeout(self.files);
         spec
     }
 

@@ -3,7 +3,7 @@
 pub(crate) use crate::cluster::notice::{NoticeKind, NoticeKinds, Weight};
 use crate::encoding::{Encoded, Json, Mismatch, Named};
 
-const KEYS: [(NoticeKind, &str); 11] = [
+const KEYS: [(NoticeKind, &str); 12] = [
     (NoticeKind::Unrecovered, "unrecovered"),
     (NoticeKind::Saturated, "saturated"),
     (NoticeKind::IneffectiveFaults, "ineffective_faults"),
@@ -15,6 +15,7 @@ const KEYS: [(NoticeKind, &str); 11] = [
     (NoticeKind::Gap, "gap"),
     (NoticeKind::OfOtherSettings, "of_other_settings"),
     (NoticeKind::Remark, "remark"),
+    (NoticeKind::DerivedDefault, "derived_default"),
 ];
 
 /// The notices of each kind. A kind that only a later version knows is read as [`NoticeKind::Other`].

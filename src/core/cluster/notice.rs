@@ -30,6 +30,8 @@ pub enum NoticeKind {
     OfOtherSettings,
     /// It says how the scenario was understood.
     Remark,
+    /// It gives the value of a default that depends on other fields.
+    DerivedDefault,
 }
 
 /// What a notice does to the answer, which decides where it stands.
@@ -51,7 +53,7 @@ impl NoticeKind {
         match self {
             Untested | IneffectiveFaults => Weight::Voids,
             Unrecovered | Saturated | RoughRecovery | FewIneffectiveFaults | Gap | Other => Weight::Weakens,
-            Skipped | PartialQuorum | OfOtherSettings | Remark => Weight::Informs,
+            Skipped | PartialQuorum | OfOtherSettings | Remark | DerivedDefault => Weight::Informs,
         }
     }
 }

@@ -7,7 +7,7 @@
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BinaryHeap};
+use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
 
 use petgraph::Direction::Incoming;
 use petgraph::graph::{Graph, NodeIndex};
@@ -132,6 +132,34 @@ impl Topology {
     pub fn mean_ns(&self, from: u32, to: u32) -> u64 {
         let wires = self.route(from, to).windows(2).map(|pair| self.wire(pair[0], pair[1]));
         wires.filter_map(|wire| Some(self.means[wire.delay?])).sum()
+    }
+
+    /// The greatest quantile of the one-way delays between nodes, in nanoseconds. For a route over several wires it is
+    /// the sum of their quantiles.
+    pub fn slowest_between_nodes(&self, config: &Config, quantile: f64) -> f64 {
+        let of = |delay: &Delay| {
+            let legs = Leg::ALL.into_iter().filter(|leg| !matches!(leg, Leg::ClientRequest | Leg::ClientResponse));
+            let mut dists = Vec::from_iter(legs.map(|leg| &delay.legs[leg.index()]));
+            dists.dedup();
+            dists.into_iter().map(|dist| dist.quantile(quantile)).fold(0.0, f64::max)
+        };
+        let quantiles = Vec::from_iter(self.delays.iter().map(of));
+        let regions = BTreeSet::from_iter(config.nodes.iter().map(|place| place.region));
+        let racks = BTreeSet::from_iter(config.nodes.iter().map(|place| (place.region, place.rack)));
+        let mut all = Vec::new();
+        all.extend((racks.len() > regions.len()).then_some(quantiles[WITHIN_REGION]));
+        all.extend((config.nodes.len() > racks.len()).then_some(quantiles[WITHIN_RACK]));
+        for &from in &regions {
+            all.extend(self.wire(from, from).delay.map(|delay| quantiles[delay]));
+            for &to in &regions {
+                let wires = self.route(from, to).windows(2).filter_map(|pair| self.wire(pair[0], pair[1]).delay);
+                all.push(wires.map(|delay| quantiles[delay]).sum());
+            }
+        }
+        let has_nodes =
+            |end: &EndpointSet| !end.nodes.is_empty() || end.regions.iter().any(|one| regions.contains(one));
+        let links = config.links.iter().filter(|link| !is_wire(link) && has_nodes(&link.from) && has_nodes(&link.to));
+        links.filter_map(|link| link.delay.as_ref()).map(of).chain(all).fold(0.0, f64::max)
     }
 
     /// Links between regions that take longer than the way over a third region: from, that region, to.

@@ -229,6 +229,9 @@ impl Changes {
         for mut setting_pair in compared {
             let (name, number) = (setting_pair.name().to_string(), setting_pair.settings[1].number);
             setting_pair.conditions.mark_confounded(&mut setting_pair.rows);
+            if let [Some(old), Some(new)] = setting_pair.settings.map(|setting| setting.spec.as_ref()) {
+                setting_pair.notes.splice(..0, crate::scenario::peer_timeout::change([old, new]));
+            }
             for (position, text) in setting_pair.notes.into_iter().enumerate() {
                 notes.entry(text).or_insert((position, BTreeSet::new())).1.insert(name.clone());
             }

@@ -75,8 +75,7 @@ impl<'a> Side<'a> {
     /// The settings that have runs.
     pub(super) fn settings(&self, reads_traces: bool) -> Vec<StoredSetting> {
         let (draft, mut data) = (Draft::read(self.source, self.files.manifest().overrides()).ok(), Files::default());
-        let mut spec =
-            |own: Draft<'_>| if reads_traces { own.with_traces(&mut data) } else { own.with_store_defaults() };
+        let mut spec = |own: Draft<'_>| if reads_traces { own.with_traces(&mut data) } else { own.with_defaults() };
         let specs = draft.iter().flat_map(Draft::combinations).map(|(labels, own)| (labels, spec(own)));
         let mut specs = BTreeMap::from_iter(specs);
         let mut setting = |number, values: &[(String, String)], stored: &[PropertyGuarantee], notices: &[String]| {

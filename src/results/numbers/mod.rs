@@ -59,7 +59,7 @@ impl<'a> Numbers<'a> {
         let (source, mut parts, mut written_series) =
             (Memory::new("scenario.jsonc", text), Parts::default(), Vec::new());
         let draft = Draft::read(&source, files.manifest().overrides());
-        for spec in draft.iter().flat_map(Draft::combinations).filter_map(|(_, own)| own.with_store_defaults()) {
+        for spec in draft.iter().flat_map(Draft::combinations).filter_map(|(_, own)| own.base()) {
             parts.add(&spec);
             written_series = spec.series;
         }

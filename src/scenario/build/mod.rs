@@ -24,6 +24,7 @@ use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 pub(crate) use distributions::{of_leg, typical};
+pub(super) use network::slowest_delay;
 pub(crate) use operations::TIMEOUT;
 
 use super::files::Files;

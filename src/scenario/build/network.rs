@@ -7,8 +7,19 @@ use super::cluster::throughput;
 use crate::kernel::dist::Dist;
 use crate::kernel::time::Span;
 use crate::network::{Config, Delay, EndpointSet, LONGEST, LinkRule, Place, Site, Topology};
+use crate::scenario::files::Files;
 use crate::scenario::scalars::duration_text;
-use crate::scenario::spec::{ClientGroup, Location};
+use crate::scenario::spec::{ClientGroup, Location, Spec};
+
+/// A quantile of the slowest one-way delay between two nodes, in nanoseconds; `None` if the network is invalid.
+pub(in crate::scenario) fn slowest_delay(spec: &Spec, files: &Files, quantile: f64) -> Option<f64> {
+    // A seed decides which nodes a link has, but not its delay.
+    let mut builder = Builder::new(spec, 1, files);
+    let mut network = builder.network();
+    network.links.extend(builder.links());
+    (builder.wrong.is_empty() && crate::network::check(&network).is_empty())
+        .then(|| Topology::new(&network).slowest_between_nodes(&network, quantile))
+}
 
 impl Builder<'_> {
     /// The locations and delays; [`Builder::links`] adds the links of the file.

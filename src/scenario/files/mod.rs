@@ -79,6 +79,12 @@ impl Files {
     pub fn read(&mut self, spec: &mut Spec, tree: &Node, source: &dyn Source, cx: &mut Errors) {
         self.policies = source.policies();
         self.policies.check(spec, tree, &mut self.hashes, cx);
+        self.read_distributions(spec, tree, source, cx);
+        self.read_traces(spec, tree, source, cx);
+        self.read_round_trips(spec, tree, source, cx);
+    }
+
+    pub(super) fn read_distributions(&mut self, spec: &Spec, tree: &Node, source: &dyn Source, cx: &mut Errors) {
         let steps: Vec<String> = (0..spec.script.len()).map(|number| format!("script.{number}")).collect();
         let mut reader = Reader { tree, source, hashes: &mut self.hashes, copies: &mut self.copies, cx };
         for (path, dist) in distributions(spec, &steps) {
@@ -87,7 +93,9 @@ impl Files {
                 DistAt::Size(dist) => reader.dist(&path, dist, Dimension::Size, &mut self.sizes),
             }
         }
-        self.read_traces(spec, tree, source, cx);
+    }
+
+    pub(super) fn read_round_trips(&mut self, spec: &Spec, tree: &Node, source: &dyn Source, cx: &mut Errors) {
         let mut reader = Reader { tree, source, hashes: &mut self.hashes, copies: &mut self.copies, cx };
         if let Some(FileRef { file }) = &spec.network.round_trips {
             const PATH: &str = "network.round_trips";

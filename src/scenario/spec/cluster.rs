@@ -38,7 +38,7 @@ object! {
         replication: Replication = {},
         /// Which replicas a read asks, and for what.
         reads: Reads as WrittenReads and order_policy: Option<NamedPolicy> = {},
-        /// How versions of a key are ordered.
+        /// How versions of a key are ordered. In version 2 the default is `"dotted"`.
         versioning: Versioning = "vector_clock",
         /// Which node coordinates, and its timeouts.
         coordination: Coordination = {},

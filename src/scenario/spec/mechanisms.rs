@@ -28,7 +28,7 @@ object! {
         write_coordinator: WriteCoordinator = "any_of_list",
         /// Time until the request fails; `{"get": "5s", "put": "2s"}` has one for each.
         timeout: OrNever as WrittenTimeouts and put_timeout: Option<OrNever> = "1s",
-        /// Time until the next node of the preference list is tried.
+        /// Time until the next node of the preference list is tried. In version 2 the default grows with the delays.
         peer_timeout: OrNever = "100ms",
         /// Whether a write that conflicts with the stored versions is kept or refused.
         conflicts: Conflicts = "kept",

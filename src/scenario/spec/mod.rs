@@ -61,8 +61,8 @@ object! {
     pub struct Spec {
         /// The JSON Schema, for editors; ignored.
         schema "$schema": Option<String>,
-        /// The version of this format; files stay valid until it changes.
-        version: Version,
+        /// The version of this format, which decides the defaults of `versioning`, `peer_timeout` and `untested`.
+        version: Version as WrittenVersion and derives_peer_timeout: bool,
         /// Results go to `results/<name>/`. Default: the file's stem.
         name: Option<Name>,
         /// A one-line description, shown by `list`.
@@ -109,6 +109,8 @@ object! {
         show: Option<show::Show>,
         /// Expectations (assertions).
         expect: Vec<Expectation> = [],
+        /// The verdict on a named property that the workload cannot test. In version 2 the default is `"inconclusive"`.
+        untested: UntestedVerdict = "passes",
         /// Seeds, and fields that take several values.
         sweep: Sweep = {},
         /// Written by `import`, for people: the address of the machine that each node stands for.
@@ -132,7 +134,7 @@ impl Spec {
     }
 }
 
-/// The version of the format: always 1.
+/// The version of a decoded scenario: always 1, since loading writes out the defaults of version 2.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Version;
 
@@ -140,7 +142,8 @@ impl Decode for Version {
     fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
         match &node.value {
             Value::Number(text) if text == "1" => Some(Version),
-            _ => cx.refuse(&node.origin, format!("scenario version {}, this build supports 1", node.brief())),
+            Value::Number(text) if text == "2" => cx.refuse(&node.origin, "version 2 needs `scenario::load`"),
+            _ => cx.refuse(&node.origin, format!("scenario version {}, this build supports 1 and 2", node.brief())),
         }
     }
     fn encode(&self) -> serde_json::Value {
@@ -150,6 +153,34 @@ impl Decode for Version {
         serde_json::json!({ "const": 1 })
     }
 }
+
+/// The version that a file names, and whether its peer timeout follows the delays. No file sets the latter.
+#[derive(Clone, Copy, Debug, PartialEq)]
+struct WrittenVersion(Version, bool);
+
+impl Decode for WrittenVersion {
+    fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
+        Version::decode(node, cx).map(|version| WrittenVersion(version, false))
+    }
+    fn encode(&self) -> serde_json::Value {
+        self.0.encode()
+    }
+    fn schema(defs: &mut Definitions) -> serde_json::Value {
+        serde_json::json!({ "oneOf": [{ "const": 2 }, Version::schema(defs)] })
+    }
+}
+
+/// The verdict on a named property that the workload cannot test.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum UntestedVerdict {
+    /// The exit status stays 0.
+    Passes,
+    /// The exit status is 3.
+    Inconclusive,
+}
+
+words! { UntestedVerdict { Passes = "passes", Inconclusive = "inconclusive" } }
 
 /// The digest of a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -26,6 +26,8 @@ pub(super) fn write_weakening(out: &mut String, caveats: &Caveats, lines: usize,
 pub(super) fn write_informing(out: &mut String, caveats: &Caveats, verbosity: Verbosity, width: usize) {
     if verbosity == Verbosity::Details || caveats.affecting_answer().chain(&caveats.informing).count() == 1 {
         notices(out, "\n", caveats.informing.iter(), width);
+    } else {
+        notices(out, "\n", caveats.derived_defaults.iter(), width);
     }
 }
 
@@ -48,7 +50,7 @@ pub(super) fn of_sweep(sweep: &SummaryOfSweep, grids: Option<&Grids<'_>>, verbos
     } else {
         // Only remarks are kept, since the output already shows stale reads of partial quorums and the verdicts on
         // settings.
-        caveats.informing.retain(|text| kinds.of(text) == NoticeKind::Remark);
+        caveats.informing.retain(|text| matches!(kinds.of(text), NoticeKind::Remark | NoticeKind::DerivedDefault));
         caveats.weakening.splice(..0, skipped(sweep, grids));
     }
     caveats

@@ -1,12 +1,14 @@
-//! Narrows a sweep to some points of its axes. It does so by overrides, which results record, so that their runs can be
-//! resumed and replayed like any others.
+//! Narrows a sweep to some points of its axes, or gives it others. It does so by overrides, which results record, so that
+//! their runs can be resumed and replayed like any others.
 
-use serde_json::Value as Json;
+use serde_json::{Value as Json, json};
 
 use super::selection::spelled_as_in;
 use super::{Error, Scenario};
 use crate::measure::wording::counted;
+use crate::scenario::decode::Decode;
 use crate::scenario::quantity::label_meant;
+use crate::scenario::short_forms::{axis_name, long_path};
 use crate::scenario::spec::{Axis, Scalar};
 use crate::scenario::sweep::{points_of, written_name};
 use crate::scenario::{Draft, Setting};
@@ -31,8 +33,9 @@ impl Scenario {
             let (name, all) = (written_name(&axis.name.0), points_of(axis));
             let is_chosen =
                 |point: &Scalar| only.iter().any(|(on, at)| written_name(on) == name && *at == point.label());
-            let points = Points { axis: name, are_kept: all.iter().map(is_chosen).collect(), all };
-            if points.are_kept.contains(&true) {
+            let kept = (0..all.len()).filter(|at| is_chosen(&all[*at])).map(Some).collect();
+            let points = Points { axis: name, kept, all };
+            if !points.kept.is_empty() {
                 settings.retain(|setting| is_chosen(&setting.values[number].value));
                 let field = if axis.values.is_some() { "values" } else { "points" };
                 let kept = points.kept_of(&file["sweep"]["axes"][number][field]);
@@ -44,14 +47,74 @@ impl Scenario {
         let is_met =
             |condition: &Json| settings.iter().any(|setting| meets(setting, condition, &loaded.base.sweep.axes));
         expectations.retain(|one| !one.is_null() && is_met(&one["where"]) && is_met(&one["versus"]["where"]));
-        let left_out = written.len() - expectations.len();
+        let note = self.left_out(&written, &expectations, "--where");
         if expectations != written {
             self.set.push(("expect".into(), Json::Array(expectations).to_string()));
         }
-        let (file, what) = (self.argument(), counted(left_out, "expectation"));
-        let note = (left_out > 0).then(|| format!("{file}: note: --where leaves out {what} about other settings"));
         Ok((self, note))
     }
+
+    /// Adds an axis for each path and its values, or gives these values to the axis that the path has. Also returns a
+    /// note if expectations about other values were dropped.
+    pub(crate) fn with_axes(mut self, given: &[(String, String)]) -> Result<(Scenario, Option<String>), Error> {
+        if given.is_empty() {
+            return Ok((self, None));
+        }
+        let draft = Draft::read(self.sharing_source(), &self.set)?;
+        let own = draft.base().map_or_else(|| draft.understand().map(|loaded| loaded.base), Ok)?.sweep.axes;
+        let written = draft.to_json()["expect"].as_array().cloned().unwrap_or_default();
+        let (mut axes, mut expectations) = (Vec::from_iter(own.iter().map(Decode::encode)), written.clone());
+        for (number, (path, values)) in given.iter().enumerate() {
+            let refuse = |reason: &str| self.error(format!("--axis {path}: {reason}"));
+            let values =
+                axis_values(values).ok_or_else(|| refuse("needs numbers or words between commas, like r=1,2,3"))?;
+            let is_it = |other: &str| draft.is_same_path(path, other);
+            if given[..number].iter().any(|(earlier, _)| is_it(earlier)) {
+                return Err(refuse("is given twice"));
+            }
+            let sets_it = |axis: &&Axis| axis.points.iter().flatten().any(|point| point.set.names().any(is_it));
+            if let Some(axis) = own.iter().find(sets_it) {
+                let name = &axis.name;
+                return Err(refuse(&format!(
+                    "the axis `{name}` sets this field too; `--set sweep.axes.{name}=null` removes it"
+                )));
+            }
+            let by_name = || own.iter().position(|axis| axis.path.is_some() && axis.name.0 == *path);
+            let Some(at) = own.iter().position(|axis| axis.path.as_deref().is_some_and(is_it)).or_else(by_name) else {
+                axes.push(json!({ "name": axis_name(path), "path": long_path(path), "values": values }));
+                continue;
+            };
+            let all = points_of(&own[at]);
+            let kept = values.iter().map(|value| all.iter().position(|point| matches_point(value, point, &all)));
+            let points = Points { axis: &own[at].name, kept: kept.collect(), all };
+            expectations.iter_mut().for_each(|one| *one = points.narrow(one.take()).unwrap_or_default());
+            axes[at]["values"] = values.into();
+        }
+        self.set.push(("sweep.axes".into(), Json::Array(axes).to_string()));
+        // One by one, since `--require` would add its bounds to an override of the whole list.
+        let changed = expectations.iter().enumerate().filter(|(number, one)| written[*number] != **one);
+        self.set.extend(changed.map(|(number, one)| (format!("expect.{number}"), one.to_string())));
+        let note = self.left_out(&written, &expectations, "--axis");
+        Ok((self, note))
+    }
+
+    /// A note if `option` has left fewer expectations than were written.
+    fn left_out(&self, written: &[Json], left: &[Json], option: &str) -> Option<String> {
+        let [written, left] = [written, left].map(|all| all.iter().filter(|one| !one.is_null()).count());
+        let (file, what) = (self.argument(), counted(written - left, "expectation"));
+        (left < written).then(|| format!("{file}: note: {option} leaves out {what} about other settings"))
+    }
+}
+
+/// The values of `A,B,C`, with or without brackets around them. Each is JSON, or else a text.
+fn axis_values(text: &str) -> Option<Vec<Json>> {
+    let text = text.trim();
+    let values = text.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')).unwrap_or(text).split(',');
+    let value = |text: &str| {
+        let is_scalar = !text.is_empty() && text != "null" && !text.contains(['{', '[']);
+        is_scalar.then(|| serde_json::from_str(text).unwrap_or_else(|_| text.into()))
+    };
+    values.map(str::trim).map(value).collect()
 }
 
 fn meets(setting: &Setting, condition: &Json, axes: &[Axis]) -> bool {
@@ -74,18 +137,18 @@ fn matches_point(wanted: &Json, point: &Scalar, points: &[Scalar]) -> bool {
 struct Points<'a> {
     axis: &'a str,
     all: Vec<Scalar>,
-    are_kept: Vec<bool>,
+    /// For each point that the axis will have, its index in `all`; `None` for a new point.
+    kept: Vec<Option<usize>>,
 }
 
 impl Points<'_> {
     /// Filters a list that has one member for each point down to the members of the kept points.
     fn kept_of(&self, list: &Json) -> Json {
-        let members = list.as_array().into_iter().flatten().zip(&self.are_kept);
-        members.filter(|(_, is_kept)| **is_kept).map(|(member, _)| member.clone()).collect()
+        self.kept.iter().map(|at| at.map_or(Json::Null, |at| list[at].clone())).collect()
     }
 
     fn keeps(&self, value: &Json) -> bool {
-        self.all.iter().zip(&self.are_kept).any(|(point, is_kept)| *is_kept && matches_point(value, point, &self.all))
+        self.kept.iter().flatten().any(|at| matches_point(value, &self.all[*at], &self.all))
     }
 
     /// Narrows an expectation to the kept points. Returns `None` if it needs a point that is not kept.
@@ -100,6 +163,7 @@ impl Points<'_> {
         if expectation["along"] == self.axis {
             for bound in ["at_least", "above", "at_most", "below", "equals", "close_to"] {
                 if let Some(list) = expectation.get_mut(bound).filter(|bound| bound.is_array()) {
+                    self.kept.iter().flatten().next()?;
                     *list = self.kept_of(list);
                 }
             }

@@ -14,6 +14,7 @@ use crate::campaign::Campaign;
 use crate::check::expectation::Query;
 use crate::results::command::{assignments, quoted};
 use crate::scenario::json::MAX_BYTES;
+use crate::scenario::short_forms::long_path;
 use crate::scenario::source::{CachingSource, Disk};
 use crate::scenario::text::read_stream;
 use crate::scenario::{self, Draft, Loaded, memory_estimate, swarm};
@@ -135,7 +136,7 @@ impl Scenario {
 
     /// Overrides several fields, whose problems are reported later with all others.
     pub fn overrides(mut self, overrides: impl IntoIterator<Item = (String, String)>) -> Scenario {
-        self.set.extend(overrides);
+        self.set.extend(overrides.into_iter().map(|(path, value)| (long_path(&path), value)));
         self
     }
 

@@ -57,7 +57,7 @@ fn suite(arguments: &CheckArguments) -> Result<u8, Stop> {
 }
 
 fn checked(arguments: &CheckArguments, file: &str, display: Display) -> Result<Check, Stop> {
-    let scenario = arguments.only.apply(load::open(file, &arguments.set, arguments.seeds)?)?;
+    let scenario = arguments.only.apply(arguments.axes.apply(load::open(file, &arguments.set, arguments.seeds)?)?)?;
     let options =
         CheckOptions { as_is: arguments.as_is, fail_fast: arguments.fail_fast.map(u64::from), defers_notices: true };
     Terminal::new(arguments.jobs.count, display).with(scenario, |scenario| scenario.check_with(&options))

@@ -8,6 +8,8 @@ use crate::{Drills, Plan};
 
 #[derive(Debug, clap::Args)]
 #[command(mut_arg("out", |arg| arg.help("Output directory, instead of results/NAME-drills/sweep")))]
+// Drills replace the axes, and refuse the option with that reason.
+#[command(mut_arg("axis", |arg| arg.hide(true)))]
 pub(super) struct DrillArguments {
     /// Scenario file or name of an example; `-` is standard input
     file: String,

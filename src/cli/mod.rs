@@ -210,6 +210,8 @@ struct CheckArguments {
     #[arg(long, value_name = "PATH=VALUE", value_parser = assignment)]
     set: Vec<(String, String)>,
     #[command(flatten)]
+    axes: options::Axes,
+    #[command(flatten)]
     only: Where,
     /// Run the scenario as it is, without random faults and settings
     #[arg(long, requires = "file")]
@@ -274,7 +276,8 @@ struct Common {
 impl Common {
     /// Opens a scenario with these options.
     fn scenario(&self, file: &str) -> Result<Scenario, Stop> {
-        load::open(file, &self.results.set, self.seed.map(|seed| Seeds::Range(seed, seed)).or(self.seeds))
+        let seeds = self.seed.map(|seed| Seeds::Range(seed, seed)).or(self.seeds);
+        self.results.axes.apply(load::open(file, &self.results.set, seeds)?)
     }
 
     /// The output directory; by default the one of this name among the results of the plan.

@@ -48,6 +48,7 @@ pub(super) struct NinesArguments {
 pub(super) fn nines(arguments: &NinesArguments) -> Result<u8, Stop> {
     let NinesArguments { precision, budget, seed, jobs, format, ref results, .. } = *arguments;
     let scenario = load::open(&arguments.file, &results.set, seed.map(|seed| Seeds::Range(seed, seed)))?;
+    let scenario = results.axes.apply(scenario)?;
     let scenario = budget.into_iter().fold(precision.into_iter().fold(scenario, Scenario::precision), Scenario::budget);
     let host = Terminal::new(jobs.count, Display::Progress);
     let (nines, path) =

@@ -24,6 +24,8 @@ pub(super) struct ResultOptions {
     /// Override a field; may be repeated
     #[arg(long, value_name = "PATH=VALUE", value_parser = assignment)]
     pub set: Vec<(String, String)>,
+    #[command(flatten)]
+    pub axes: Axes,
     /// Overwrite existing results
     #[arg(long)]
     pub force: bool,
@@ -35,6 +37,21 @@ pub(super) struct ResultOptions {
 impl ResultOptions {
     pub fn existing(&self) -> Existing {
         if self.force { Existing::Overwrite } else { Existing::Refuse }
+    }
+}
+
+#[derive(Clone, Debug, Default, clap::Args)]
+pub(super) struct Axes {
+    /// Try each of these values of a field, like r=1,2,3; may be repeated
+    #[arg(long, value_name = "PATH=A,B,C", value_parser = assignment)]
+    axis: Vec<(String, String)>,
+}
+
+impl Axes {
+    pub fn apply(&self, scenario: Scenario) -> Result<Scenario, Stop> {
+        let (scenario, note) = scenario.with_axes(&self.axis)?;
+        note.inspect(|note| say(note));
+        Ok(scenario)
     }
 }
 

@@ -37,6 +37,7 @@ pub(crate) mod rewrite;
 pub mod rules;
 pub mod scalars;
 mod shapes;
+pub(crate) mod short_forms;
 pub(crate) mod show;
 pub mod source;
 pub mod spec;
@@ -197,6 +198,13 @@ impl<'a> Draft<'a> {
     /// Whether the scenario sets a value at this path.
     pub fn says(&self, path: &str) -> bool {
         paths::get(&self.tree, path).is_some_and(|node| node.value != json::Value::Null)
+    }
+
+    /// Whether two paths lead to the same field, however they are spelled.
+    #[cfg(feature = "cli")]
+    pub(crate) fn is_same_path(&self, one: &str, other: &str) -> bool {
+        let [one, other] = [one, other].map(|path| spelling::respell_path(path, &self.schema));
+        paths::canonical(&self.tree, &one) == paths::canonical(&self.tree, &other)
     }
 
     /// The store that the scenario names.

@@ -7,6 +7,7 @@ use serde_json::{Map, Value as Json, json};
 /// The schema for editors.
 pub(crate) fn published_schema() -> Json {
     let mut schema = super::schema();
+    super::short_forms::add_to_schema(&mut schema["$defs"]);
     for (name, definition) in schema["$defs"].as_object_mut().into_iter().flatten() {
         // A list of selectors is one value, not a list of values.
         if name != "Selector" {

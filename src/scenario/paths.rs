@@ -10,6 +10,7 @@ use super::containers::member_name;
 use super::errors::suggestion;
 use super::input_error::InputError;
 use super::json::{Entry, Node, Origin, Value, child, member};
+use super::short_forms::name_only_group;
 use super::spec::forget_origins;
 use super::spelling::respell_at;
 use super::stores::Store;
@@ -71,7 +72,7 @@ pub(super) fn set_as_spelled(tree: &mut Node, path: &str, value: Node, schema: &
     let of_store = Store::from_tree(tree).map(Store::defaults).unwrap_or_default();
     // In version 1, `*` stands for the schema's default form even where a store has another.
     let with_defaults = (steps.contains(&"*") && version::is_second(tree)).then(|| version::with_defaults(tree));
-    let mut node = tree;
+    let mut node = &mut *tree;
     for (at, step) in steps.iter().enumerate() {
         let above = steps[..at].join(".");
         let origin = value.origin.clone();
@@ -118,6 +119,7 @@ pub(super) fn set_as_spelled(tree: &mut Node, path: &str, value: Node, schema: &
         };
     }
     *node = value;
+    name_only_group(tree);
     Ok(())
 }
 

@@ -110,7 +110,7 @@ mod tests {
             ("get.latency.p999", "in quotes"),
             ("get.latency.p999<", "needs the form"),
             ("1ms<get.latency.p999<2ms", "needs the form"),
-            ("get.latency.p99.9<20ms", "did you mean `get.latency.p999`"),
+            ("get.p99.9<20ms", "did you mean `get.latency.p999`"),
             ("get.latency.p999<20", "a duration"),
             ("ops.success>99.9", "did you mean 99.9%"),
             ("stale.fraction<nan", "not a share"),

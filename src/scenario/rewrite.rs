@@ -1,4 +1,4 @@
-//! The text of a scenario with some fields changed. Everything else stays as its author said it, except for comments.
+//! The text of a scenario with some fields changed. It loses its comments, and short forms become long ones.
 
 use std::path::Path;
 
@@ -6,7 +6,7 @@ use super::edit::rename_files;
 use super::errors::Errors;
 use super::json::{self, Origin};
 use super::source::Source;
-use super::{command_value, layout, paths, schema};
+use super::{command_value, layout, paths, schema, spelling};
 
 /// Applies overrides to a scenario's text. With `folder`, the data files that it names are looked for there.
 ///
@@ -16,6 +16,7 @@ pub fn rewritten(source: &dyn Source, overrides: &[(String, String)], folder: Op
     let mut errors = Errors::new(source.name(), source.text());
     let Some(mut tree) = json::parse(source.text(), source.comments(), &mut errors) else { return Err(errors) };
     let schema = schema();
+    spelling::respell(&mut tree, &schema);
     for (path, value) in overrides {
         let origin = Origin::Command(format!("{path}={value}").into());
         if let Err(message) = paths::set(&mut tree, path, command_value(value, &origin), &schema) {

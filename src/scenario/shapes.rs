@@ -7,11 +7,13 @@ use serde_json::Value as Json;
 pub(super) struct Shapes<'a> {
     root: &'a Json,
     pub all: Vec<&'a Json>,
+    /// The names of the declared types among them.
+    pub types: Vec<&'a str>,
 }
 
 impl<'a> Shapes<'a> {
     pub fn new(root: &'a Json, schemas: impl IntoIterator<Item = &'a Json>) -> Shapes<'a> {
-        let mut shapes = Shapes { root, all: Vec::new() };
+        let mut shapes = Shapes { root, all: Vec::new(), types: Vec::new() };
         schemas.into_iter().for_each(|schema| shapes.add(schema));
         shapes
     }
@@ -24,7 +26,11 @@ impl<'a> Shapes<'a> {
         self.all.push(schema);
         for (keyword, inner) in keywords {
             match (keyword.as_str(), inner) {
-                ("$ref", Json::String(target)) => self.add(&self.root["$defs"][target.trim_start_matches("#/$defs/")]),
+                ("$ref", Json::String(target)) => {
+                    let name = target.trim_start_matches("#/$defs/");
+                    self.types.push(name);
+                    self.add(&self.root["$defs"][name]);
+                }
                 ("oneOf" | "anyOf", Json::Array(cases)) => cases.iter().for_each(|case| self.add(case)),
                 _ => {}
             }
@@ -53,6 +59,16 @@ impl<'a> Shapes<'a> {
     pub fn item(&self, number: usize) -> Shapes<'a> {
         let of_tuples = self.with("prefixItems").filter_map(|items| items.get(number));
         Shapes::new(self.root, self.with("items").chain(of_tuples))
+    }
+
+    /// What one step of a path leads to: a field, a member of a list, or with `*` any form.
+    pub fn step(&self, step: &str) -> Shapes<'a> {
+        let inner = self.field(step).all.into_iter().chain(self.item(0).all);
+        Shapes::new(self.root, inner.chain(self.fields().filter(|_| step == "*").map(|(_, field)| field)))
+    }
+
+    pub fn is(&self, declared_type: &str) -> bool {
+        self.types.contains(&declared_type)
     }
 
     pub fn allowed_words(&self) -> impl Iterator<Item = &'a str> {

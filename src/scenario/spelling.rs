@@ -1,52 +1,51 @@
 //! Brings a tree to the spelling of the schema before it is decoded, so that no other code needs to know of variants.
 //!
 //! Fields and fixed words may have any letter case, and `false` and `true` stand for `"off"` and `"on"`. Names that users
-//! choose keep their case.
+//! choose keep their case. Short forms become long ones.
 
 use serde_json::Value as Json;
 
 use super::json::{Entry, Node, Origin, Value};
 use super::quantity::{self, Context};
 use super::shapes::Shapes;
+use super::short_forms;
 
 /// Respells a whole scenario.
 pub(super) fn respell(tree: &mut Node, schema: &Json) {
     Shapes::new(schema, [schema]).respell(tree);
+    short_forms::name_only_group(tree);
 }
 
 /// Respells a value that is to be set at a path, and returns the respelled path.
 pub(super) fn respell_at(path: &str, value: &mut Node, schema: &Json) -> String {
     let mut shapes = Shapes::new(schema, [schema]);
-    let mut steps = Vec::new();
+    let (path, mut steps) = (short_forms::long_path(path), Vec::new());
     for step in path.split('.') {
         let step = shapes.field_name(step).unwrap_or(step);
-        let inner = shapes.field(step).all.into_iter().chain(shapes.item(0).all);
-        let of_any_form = shapes.fields().filter(|_| step == "*").map(|(_, field)| field);
-        shapes = Shapes::new(schema, inner.chain(of_any_form));
+        shapes = shapes.step(step);
         steps.push(step);
     }
     shapes.respell(value);
     steps.join(".")
 }
 
+pub(super) fn respell_path(path: &str, schema: &Json) -> String {
+    respell_at(path, &mut Node::new(Value::Null, Origin::Nowhere), schema)
+}
+
 /// Respells the paths in the axes of a sweep. Values stay as they are, since they are also labels.
 pub(super) fn respell_axes(tree: &mut Node, schema: &Json) {
-    let respell = |path: &mut String| *path = respell_at(path, &mut Node::new(Value::Null, Origin::Nowhere), schema);
-    for axis in members(field(tree, "sweep").and_then(|sweep| field(sweep, "axes"))) {
-        if let Some(Node { value: Value::Text(path), .. }) = field(axis, "path") {
+    let respell = |path: &mut String| *path = respell_path(path, schema);
+    for axis in members(tree.get_mut("sweep").and_then(|sweep| sweep.get_mut("axes"))) {
+        if let Some(Node { value: Value::Text(path), .. }) = axis.get_mut("path") {
             respell(path);
         }
-        for point in members(field(axis, "points")) {
-            if let Some(Node { value: Value::Map(entries), .. }) = field(point, "set") {
+        for point in members(axis.get_mut("points")) {
+            if let Some(Node { value: Value::Map(entries), .. }) = point.get_mut("set") {
                 entries.iter_mut().for_each(|entry| respell(&mut entry.name));
             }
         }
     }
-}
-
-fn field<'a>(node: &'a mut Node, name: &str) -> Option<&'a mut Node> {
-    let Value::Map(entries) = &mut node.value else { return None };
-    entries.iter_mut().find(|entry| entry.name == name).map(|entry| &mut entry.node)
 }
 
 fn members(node: Option<&mut Node>) -> &mut [Node] {
@@ -61,6 +60,7 @@ impl Shapes<'_> {
         if self.all.is_empty() {
             return;
         }
+        short_forms::expand(self, node);
         let respelled = match &mut node.value {
             Value::Map(entries) => return entries.iter_mut().for_each(|entry| self.respell_entry(entry)),
             Value::List(list) => return (0..).zip(list).for_each(|(number, item)| self.item(number).respell(item)),

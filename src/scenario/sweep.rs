@@ -7,6 +7,7 @@ use serde_json::Value as Json;
 use super::errors::Errors;
 use super::json::{Node, Origin, Value};
 use super::paths;
+use super::short_forms::long_path;
 use super::spec::{Axis, Expectation, Scalar, Spec, Sweep};
 use super::text::printable;
 use super::{Setting, Skipped};
@@ -17,6 +18,8 @@ pub const MAX_SETTINGS: u64 = 10_000;
 const MAX_AXES: usize = 256;
 /// The most JSON values in all settings together. Each setting is a copy of the scenario.
 const MAX_VALUES_OF_SETTINGS: u64 = 1 << 25;
+
+const NAMED_AXES: &str = r#"in a list, each has its own: `"axes": [ { "name": …, "path": …, "values": […] } ]`"#;
 
 /// The value or label of one axis in a setting.
 #[derive(Clone, Debug, PartialEq)]
@@ -136,7 +139,7 @@ pub fn check_axes(spec: &Spec, tree: &Node, cx: &mut Errors) {
     for (number, axis) in axes.iter().enumerate() {
         let path = format!("sweep.axes.{}", axis.name);
         if axes[..number].iter().any(|earlier| earlier.name == axis.name) {
-            cx.error_in(tree, &path, format!("two axes have the name {:?}", axis.name.0));
+            cx.error_in(tree, &path, format!("two axes have the name {:?}; {NAMED_AXES}", axis.name.0));
         }
         let points = points_of(axis);
         for (at, point) in points.iter().enumerate() {
@@ -198,7 +201,7 @@ pub fn combination(number: u64, sweep: &Sweep, tree: &Node, schema: &Json, cx: &
 fn overridden_by_axis(axis: &Axis, path: &str, tree: &Node) -> Option<Origin> {
     let given = &paths::get(tree, path)?.origin;
     let Origin::Command(text) = given else { return None };
-    let is_this = text.split_once('=').is_some_and(|(set, _)| set.eq_ignore_ascii_case(path));
+    let is_this = text.split_once('=').is_some_and(|(set, _)| long_path(set).eq_ignore_ascii_case(path));
     let in_all = axis.points.iter().flatten().all(|point| point.set.iter().any(|(set, _)| set == path));
     (is_this && in_all).then(|| given.clone())
 }

@@ -4,8 +4,11 @@ use super::Rules;
 use crate::measure::wording::counted;
 use crate::protocol::config::{HintHolder, KeptFrom, Quorum, WriteCoordinator};
 use crate::protocol::level::{Count, Scope};
+use crate::scenario::effects::own_quorums;
 use crate::scenario::errors::suggestion;
+use crate::scenario::json::Origin;
 use crate::scenario::levels::{Demands, QuorumOverride, Replicas, max_answers};
+use crate::scenario::paths;
 use crate::scenario::spec::*;
 
 pub(super) fn check(rules: &mut Rules<'_>) {
@@ -20,6 +23,7 @@ pub(super) fn check(rules: &mut Rules<'_>) {
         ..QuorumOverride::default()
     };
     levels(rules, "cluster.replication", own);
+    overridden_in_vain(rules);
     for group in &spec.clients {
         levels(rules, &format!("clients.{}", group.name), QuorumOverride::of_group(group));
         listed(rules, group);
@@ -279,5 +283,21 @@ fn hedge(rules: &mut Rules<'_>, path: &str, hedge: Hedge) {
     rules.nonzero(format!("{path}.half_life"), half_life);
     if let Some(at_most) = at_most.filter(|at_most| *at_most < at_least) {
         rules.fail(format!("{path}.at_most"), format!("{at_most} is less than `at_least` {at_least}"));
+    }
+}
+
+/// Adds a notice if an override or an axis sets an N, R or W of the cluster that no group of clients uses.
+fn overridden_in_vain(rules: &mut Rules<'_>) {
+    for ((groups, is_unused), field) in own_quorums(rules.spec).into_iter().zip(["n", "r", "w"]) {
+        let path = format!("cluster.replication.{field}");
+        let is_axis = rules.spec.sweep.axes.iter().any(|axis| axis.path.as_ref() == Some(&path));
+        let is_set = || paths::get(rules.tree, &path).is_some_and(|node| matches!(node.origin, Origin::Command(_)));
+        if is_unused && (is_axis || is_set()) {
+            let own = format!("clients.{}.{field}", groups[0]);
+            rules.notice(
+                &path,
+                format!("every group of clients has its own `{field}`, and keeps it; set {own} instead"),
+            );
+        }
     }
 }

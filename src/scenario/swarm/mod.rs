@@ -11,6 +11,7 @@ mod profile;
 mod stores;
 mod variety;
 
+use super::short_forms::long_path;
 use crate::kernel::time::Span;
 use crate::scenario::decode::{Decode, defaults};
 use crate::scenario::errors::Errors;
@@ -134,7 +135,7 @@ impl<'a> Swarm<'a> {
             draft,
             additions,
             is_built_in: source.name() == BUILT_IN,
-            overrides: overrides.to_vec(),
+            overrides: overrides.iter().map(|(path, value)| (long_path(path), value.clone())).collect(),
             chaos,
             chaos_for: Span(to.0.saturating_sub(from.0)),
             chaos_from: from,

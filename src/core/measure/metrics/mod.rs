@@ -46,6 +46,9 @@ macro_rules! metrics {
         impl Metric {
             /// The metric of a path; `None` if the vocabulary has none.
             pub fn from_path(path: &str) -> Option<Metric> {
+                if let Some((before, nines @ ("9" | "99"))) = path.rsplit_once(".p99.") {
+                    return Metric::from_path(&format!("{before}.p99{nines}"));
+                }
                 $(
                     if let Some(parts) = match_pattern($pattern, path)
                         && let Some(metric) = metrics!(@parse parts, $variant $(($($part: $ty),+))?)

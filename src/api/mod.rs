@@ -115,6 +115,8 @@ pub use playback::{Playback, PlaybackOptions};
 #[cfg(not(target_family = "wasm"))]
 pub use plot::{ImageFormat, PlotOptions, Plots, plot_all};
 pub use predict::{Comparison, PredictOptions, PredictedSetting, Prediction};
+#[cfg(feature = "cli")]
+pub(crate) use program::field_meant;
 pub use program::{
     BUILD, coverage_points, field_paths, figure_names, metric_paths, program, results_schema, schema, write_file,
 };

@@ -69,3 +69,9 @@ pub fn plant_bug(id: &str) -> Option<String> {
     mutant::plant(Some(bug));
     Some(mutant::notice(bug))
 }
+
+/// The path of the field that a name such as `nodes` or `vnodes` may mean.
+#[cfg(feature = "cli")]
+pub(crate) fn field_meant(name: &str) -> Option<String> {
+    crate::scenario::mistakes::path_of_flag(name, &crate::scenario::schema())
+}

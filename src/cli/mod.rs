@@ -35,6 +35,7 @@ mod stop;
 mod suite;
 mod sweep;
 mod trace;
+mod unknown_flags;
 mod verify;
 
 use std::ffi::OsString;
@@ -371,7 +372,9 @@ pub fn main_with_interpreter(
     panics::install_hook();
     let option = clap::arg!(--policies <FILE> "Python file with the classes that the scenario names as policy:NAME");
     let option = option.global(true).hide(interpreter.is_none()).value_parser(clap::value_parser!(PathBuf));
-    let matches = help::grouped(Arguments::command().arg(option)).get_matches_from(arguments);
+    let mut program = help::grouped(Arguments::command().arg(option));
+    let matches = program.try_get_matches_from_mut(&arguments);
+    let matches = matches.unwrap_or_else(|error| unknown_flags::with_tip(error, &program, &arguments).exit());
     let read = interpreter.unwrap_or(|_| {
         Err("--policies: this program cannot run Python. Install the Python package (`pip install ./python` in a clone), \
              and run `python -m dynamo_sim` with the same arguments"

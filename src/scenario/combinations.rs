@@ -26,7 +26,7 @@ impl<'a> Draft<'a> {
 
     /// Decodes the scenario with all defaults, and reads no more files than those need; `None` if it has errors.
     pub(crate) fn with_defaults(&self) -> Option<Spec> {
-        let (mut spec, tree) = decode_with_defaults(&self.tree, &mut Errors::default())?;
+        let (mut spec, tree) = decode_with_defaults(&self.tree)?;
         spec.check_and_derive_peer_timeout(&tree, self.source);
         Some(spec)
     }

@@ -12,7 +12,7 @@ use std::borrow::Cow;
 
 use serde_json::{Map as JsonMap, Value as Json, json};
 
-use super::errors::{Errors, nearest, suggestion};
+use super::errors::{Errors, MistakeKind, nearest, suggestion};
 use super::json::{Entry, Node, Origin, Value};
 use super::store_words::not_modelled;
 
@@ -78,7 +78,7 @@ pub fn wrong<T>(node: &Node, cx: &mut Errors, what: &str, allowed: &str) -> Opti
 
 #[inline(never)]
 fn complain(node: &Node, cx: &mut Errors, what: &str, allowed: &str) {
-    cx.error(&node.origin, format!("{what} (got {}, allowed {allowed})", node.brief()));
+    cx.mistake(MistakeKind::Shape, &node.origin, format!("{what} (got {}, allowed {allowed})", node.brief()));
 }
 
 /// Decodes a text by `parse`, or complains with `what` and `allowed`.
@@ -108,9 +108,10 @@ impl<'a> Fields<'a> {
             let Some(known) = names.iter().position(|name| *name == entry.name) else {
                 // Suggestions are skipped once errors are only counted, since a file may have millions of unknown
                 // fields.
-                let hint = if cx.is_full() { String::new() } else { suggestion(&entry.name, names.iter().copied()) };
+                let hint = if cx.is_full() { String::new() } else { nearest_or_all_fields(&entry.name, names) };
                 cx.within(&entry.name, |cx| {
-                    cx.unknown_field(
+                    cx.mistake(
+                        MistakeKind::UnknownField,
                         &entry.origin,
                         not_modelled(&entry.name).unwrap_or_else(|| format!("unknown field{hint}")),
                     )
@@ -150,7 +151,7 @@ impl<'a> Fields<'a> {
 
     #[inline(never)]
     fn misses(&self, name: &str, cx: &mut Errors) {
-        cx.error(self.origin, format!("field `{name}` is missing"));
+        cx.mistake(MistakeKind::MissingField(name.into()), self.origin, format!("field `{name}` is missing"));
     }
 
     /// Checks that at most one of `names` is given, or exactly one if `at_least_one` is set.
@@ -158,11 +159,23 @@ impl<'a> Fields<'a> {
         let given: Vec<&str> = names.iter().copied().filter(|name| self.find(name).is_some()).collect();
         let quoted = |names: &[&str]| names.iter().map(|name| format!("`{name}`")).collect::<Vec<_>>();
         match given.len() {
-            0 if at_least_one => cx.error(self.origin, format!("one of {} is missing", quoted(names).join(", "))),
+            0 if at_least_one => cx.mistake(
+                MistakeKind::MissingField(names[0].into()),
+                self.origin,
+                format!("one of {} is missing", quoted(names).join(", ")),
+            ),
             0 | 1 => return Some(()),
             _ => cx.error(self.origin, format!("only one of {} may be given", quoted(&given).join(" and "))),
         }
         None
+    }
+}
+
+/// Unlike a list of names that users have chosen, a list of fields is never cut short.
+fn nearest_or_all_fields(name: &str, fields: &[&str]) -> String {
+    match nearest(name, fields.iter().copied()) {
+        None if !fields.is_empty() => format!("; known: {}", fields.join(", ")),
+        _ => suggestion(name, fields.iter().copied()),
     }
 }
 
@@ -218,7 +231,8 @@ pub fn open_choice<'a>(node: &'a Node, forms: &[&str], cx: &mut Errors) -> Optio
             let names: Vec<&str> = entries.iter().map(|entry| entry.name.as_str()).collect();
             let (got, allowed) = (names.join(" and "), forms.join(", "));
             let message = format!("a choice is an object with one field (got {got}, allowed one of {allowed})");
-            return cx.refuse(&node.origin, message);
+            cx.mistake(MistakeKind::Shape, &node.origin, message);
+            return None;
         }
         _ => return wrong(node, cx, "not a choice", &format!("one of {}", forms.join(", "))),
     };
@@ -226,7 +240,9 @@ pub fn open_choice<'a>(node: &'a Node, forms: &[&str], cx: &mut Errors) -> Optio
         return Some((name, fields));
     }
     let hint = suggestion(name, forms.iter().copied());
-    cx.refuse(origin, not_modelled(name).unwrap_or_else(|| format!("unknown form {name:?}{hint}")))
+    let message = not_modelled(name).unwrap_or_else(|| format!("unknown form {name:?}{hint}"));
+    cx.mistake(MistakeKind::Shape, origin, message);
+    None
 }
 
 /// The schema of one field: the type, what it means, and its default.

@@ -33,6 +33,26 @@ pub struct Problem {
     pub message: String,
 }
 
+/// What decoding has found wrong with a value.
+#[derive(Clone, Debug, PartialEq)]
+pub(super) enum MistakeKind {
+    UnknownField,
+    /// The object lacks this field, or all of a group that begins with it.
+    MissingField(String),
+    /// It has the wrong JSON type, or is no form of its choice.
+    Shape,
+    Value,
+}
+
+/// A problem of decoding, with what is needed to mend it.
+#[derive(Clone, Debug, PartialEq)]
+pub(super) struct Mistake {
+    pub kind: MistakeKind,
+    /// The steps of its path. The problem's own path may be shortened, and a step may have a dot.
+    pub steps: Vec<String>,
+    pub problem: Problem,
+}
+
 /// Errors and notices of one scenario, and the path at which the reader currently is.
 #[derive(Clone, Debug, Default)]
 pub struct Errors {
@@ -47,7 +67,7 @@ pub struct Errors {
 /// The information that is collected besides the errors.
 #[derive(Clone, Debug, Default)]
 struct Remarks {
-    unknown_fields: BTreeSet<String>,
+    mistakes: Vec<Mistake>,
     /// The distinct notices, in the order in which they were recorded.
     notices: Vec<String>,
     known: BTreeSet<String>,
@@ -77,15 +97,32 @@ impl Errors {
 
     /// The paths of the fields that were given and do not exist.
     pub(crate) fn unknown_fields(&self) -> impl Iterator<Item = &str> {
-        self.remarks.unknown_fields.iter().map(String::as_str)
+        let unknown = self.remarks.mistakes.iter().filter(|mistake| mistake.kind == MistakeKind::UnknownField);
+        unknown.map(|mistake| mistake.problem.path.as_str())
     }
 
-    /// Records that there is no field at the current path.
-    pub(super) fn unknown_field(&mut self, origin: &Origin, message: String) {
-        if !self.is_full() {
-            self.remarks.unknown_fields.insert(self.path.join("."));
-        }
-        self.error(origin, message);
+    /// Records a mistake at the current path.
+    pub(super) fn mistake(&mut self, kind: MistakeKind, origin: &Origin, message: String) {
+        self.mistake_at(self.path.clone(), kind, origin, message);
+    }
+
+    pub(super) fn mistake_at(&mut self, steps: Vec<String>, kind: MistakeKind, origin: &Origin, message: String) {
+        let known = self.problems.len();
+        self.error_at(steps.join("."), origin, message);
+        self.remarks.mistakes.extend(self.problems.get(known).map(|new| Mistake { kind, steps, problem: new.clone() }));
+    }
+
+    /// All problems as mistakes. Those that were recorded with a path of their own are about a value.
+    pub(super) fn mistakes(&self) -> Vec<Mistake> {
+        let mut classified = self.remarks.mistakes.iter().peekable();
+        let mistake = |problem: &Problem| {
+            classified.next_if(|mistake| mistake.problem == *problem).cloned().unwrap_or_else(|| Mistake {
+                kind: MistakeKind::Value,
+                steps: vec![problem.path.clone()],
+                problem: problem.clone(),
+            })
+        };
+        self.problems.iter().map(mistake).collect()
     }
 
     /// The warnings that do not make the scenario invalid.
@@ -95,13 +132,13 @@ impl Errors {
 
     /// Takes the problems out, leaving none.
     pub fn take_problems(&mut self) -> Vec<Problem> {
+        self.remarks.mistakes.clear();
         std::mem::take(&mut self.problems)
     }
 
     /// Records that the value at the current path is wrong.
     pub fn error(&mut self, origin: &Origin, message: impl Into<String>) {
-        let path = self.path.join(".");
-        self.error_at(path, origin, message);
+        self.mistake(MistakeKind::Value, origin, message.into());
     }
 
     /// Records an error at the current path, and returns `None` for the caller to pass on.

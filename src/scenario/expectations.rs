@@ -4,13 +4,14 @@
 use super::Setting;
 use super::Skipped;
 use super::containers::OneOrMany;
-use super::errors::{Errors, suggestion};
+use super::errors::{Errors, nearest, suggestion};
 use super::input_error::InputError;
 use super::json::Node;
 use super::metrics;
 use super::quantity::same_label;
 use super::spec::*;
 use super::sweep::{AxisValue, describe, points_of};
+use super::synonyms::nearest_by_words;
 use crate::check::Property;
 use crate::check::assumptions::Guarantee;
 use crate::check::expectation::{BoundKind, Comparison, Over, Within};
@@ -199,8 +200,10 @@ pub fn check(base: &Spec, tree: &Node, settings: &[Setting], skipped: &[Skipped]
         if !all_judged {
             check_needs_no_judge(&mut checker, expectation);
         }
-        if let Err(wrong) = resolve(expectation) {
-            wrong.into_iter().for_each(|(field, message)| checker.fail(&field, message));
+        match resolve(expectation) {
+            Ok(Some(resolved)) if expectation.versus.is_none() => check_shares(&mut checker, &resolved),
+            Ok(_) => {}
+            Err(wrong) => wrong.into_iter().for_each(|(field, message)| checker.fail(&field, message)),
         }
         match &expectation.property {
             Some(name) => check_property(&mut checker, name, expectation, settings),
@@ -214,6 +217,19 @@ pub fn check(base: &Spec, tree: &Node, settings: &[Setting], skipped: &[Skipped]
         if known {
             check_settings(&mut checker, expectation, settings, skipped);
         }
+    }
+}
+
+/// Adds a notice about a bound above 1 on a share, which was probably meant in percent.
+fn check_shares(checker: &mut Checker<'_>, resolved: &Resolved) {
+    // Data can move several times, and a link can be given more than it carries.
+    let may_exceed_one = matches!(resolved.metric, Metric::MovementShare | Metric::NetworkUtilization);
+    for bound in resolved.bounds.iter().filter(|_| resolved.metric.unit() == Unit::Fraction && !may_exceed_one) {
+        let Some(value) = bound.values.as_slice().iter().flatten().find(|value| **value > 1.0) else { continue };
+        let outcome = if matches!(bound.kind, BoundKind::Below | BoundKind::AtMost) { "fail" } else { "pass" };
+        let path = format!("expect.{}.{}", checker.number, bound.kind.word());
+        let text = format!("{path}: a share is at most 1, so this bound cannot {outcome}; did you mean \"{value}%\"?");
+        checker.cx.notice_of_kind(crate::cluster::notice::NoticeKind::Untested, &text);
     }
 }
 
@@ -331,7 +347,11 @@ fn check_property(checker: &mut Checker<'_>, name: &str, expectation: &Expectati
         return;
     }
     let Some(property) = Property::from_name(name) else {
-        let hint = suggestion(name, Property::ALL.iter().map(|property| property.name()).chain(["all"]));
+        let known = || Property::ALL.iter().map(|property| property.name()).chain(["all"]);
+        let hint = match nearest_by_words(name, known()).or_else(|| nearest(name, known())) {
+Some(near) => format!("; did you mean `{near}`?"),
+None => "; docs/reference/properties.md lists all, such as no_lost_acknowledged_writes, read_your_writes, regular (no stale reads) and convergence".into(),
+};
         checker.fail("property", format!("unknown property {name:?}{hint}"));
         return;
     };

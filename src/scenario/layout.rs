@@ -31,7 +31,7 @@ pub(crate) fn text(tree: &Json) -> String {
 }
 
 /// A value on one line.
-fn inline(value: &Json) -> String {
+pub(super) fn inline(value: &Json) -> String {
     match value {
         Json::Array(list) => format!("[{}]", list.iter().map(inline).collect::<Vec<_>>().join(", ")),
         Json::Object(fields) if fields.is_empty() => "{}".into(),

@@ -7,6 +7,7 @@ use super::input_error::InputError;
 use super::numbers::parse_number;
 use super::scalars::{self, duration_text};
 use super::spec::{Expectation, OneOrMany, Scalar};
+use super::synonyms::nearest_by_words;
 use crate::check::expectation::Query;
 use crate::check::query::QueryError;
 use crate::kernel::time::Span;
@@ -32,9 +33,12 @@ pub fn parse(path: &str) -> Result<Metric, String> {
         return Err(format!("unknown coverage point {name:?}{hint}"));
     }
     let known = paths();
-    Err(match nearest(path, known.iter().map(String::as_str)) {
+    let known = || known.iter().map(String::as_str);
+    Err(match nearest_by_words(path, known()).or_else(|| nearest(path, known())) {
         Some(near) => format!("unknown metric {path:?}; did you mean `{near}`?"),
-        None => format!("unknown metric {path:?}; the reference lists them"),
+        None => format!(
+            "unknown metric {path:?}; docs/reference/metrics.md lists all, such as get.latency.p99, ops.success, stale.fraction and lost.writes"
+        ),
     })
 }
 

@@ -23,6 +23,7 @@ pub(crate) mod levels;
 mod lost_key_script;
 pub mod memory_estimate;
 pub mod metrics;
+pub(crate) mod mistakes;
 pub mod name_table;
 pub mod names;
 mod nullable;
@@ -46,6 +47,7 @@ mod store_words;
 pub(crate) mod stores;
 pub mod swarm;
 pub mod sweep;
+mod synonyms;
 mod version;
 pub mod visit;
 
@@ -185,7 +187,7 @@ impl<'a> Draft<'a> {
             return Ok(draft);
         }
         // Decoding collects the other errors, so that all are reported together.
-        let _ = decode_with_defaults(&draft.tree, &mut cx);
+        mistakes::explain(&draft.tree, &draft.schema, &mut cx);
         Err(cx)
     }
 
@@ -263,7 +265,7 @@ impl<'a> Draft<'a> {
 
     /// Decodes the scenario without applying its axes or reading its files; `None` if it has errors.
     pub(crate) fn base(&self) -> Option<Spec> {
-        decode_with_defaults(&self.tree, &mut Errors::default()).map(|(spec, _)| spec)
+        decode_with_defaults(&self.tree).map(|(spec, _)| spec)
     }
 
     /// Decodes and checks the scenario, and reads its data files.
@@ -284,7 +286,16 @@ impl<'a> Draft<'a> {
 
     fn understand_into(&self, cx: &mut Errors) -> Option<Loaded> {
         let Draft { source, tree, schema, overrides } = self;
-        let (mut base, with_defaults) = decode_with_defaults(tree, cx)?;
+        let Some((mut base, with_defaults)) = decode_with_defaults(tree) else {
+            // The rules between fields are checked in the same round, if it is clear what the file means.
+            let mut mended = Draft { tree: mistakes::explain(tree, schema, cx)?, ..self.clone() };
+            spelling::respell_axes(&mut mended.tree, schema);
+            mended.base()?;
+            for problem in mended.understand().err()?.take_problems() {
+                cx.error_at(problem.path, &problem.origin, problem.message);
+            }
+            return None;
+        };
         sweep::check_axes(&base, tree, cx);
         if !cx.is_empty() {
             return None;
@@ -361,8 +372,8 @@ impl<'a> Draft<'a> {
 }
 
 /// Decodes a scenario with the defaults of its store and version. Also returns the tree that has these defaults.
-fn decode_with_defaults(tree: &Node, cx: &mut Errors) -> Option<(Spec, Node)> {
-    let with_defaults = version::with_defaults(tree);
+fn decode_with_defaults(tree: &Node) -> Option<(Spec, Node)> {
+    let (with_defaults, cx) = (version::with_defaults(tree), &mut Errors::default());
     let mut spec = Spec::decode(&with_defaults, cx).filter(|_| cx.is_empty())?;
     spec.derives_peer_timeout = version::is_second(tree) && peer_timeout::is_omitted(&with_defaults);
     Some((spec, with_defaults))
@@ -390,10 +401,17 @@ fn expand(
     let mut skipped: Vec<Skipped> = Vec::new();
     let mut broken = Errors::new(source.name(), source.text());
     let mut common: Option<Vec<Problem>> = None;
+    let mut undecodable = mistakes::Combinations::default();
     for number in 0..sweep::size(&base.sweep) {
         let Some(mut combination) = sweep::combination(number, &base.sweep, tree, schema, cx) else { continue };
         let store = stores::Store::from_tree(&combination.tree);
-        let Some((mut spec, with_defaults)) = decode_with_defaults(&combination.tree, cx) else { continue };
+        let Some((mut spec, with_defaults)) = decode_with_defaults(&combination.tree) else {
+            undecodable.explain(&combination.tree, schema, cx);
+            continue;
+        };
+        if !cx.is_empty() {
+            continue;
+        }
         combination.tree = with_defaults;
         let mut rules = Errors::new(source.name(), source.text());
         rules::check(&spec, &combination.tree, &mut rules);
@@ -451,6 +469,9 @@ fn expand(
         for problem in reasons {
             cx.error_at(problem.path, &problem.origin, problem.message);
         }
+        return None;
+    }
+    if undecodable.has_any() {
         return None;
     }
     expectations::check(base, tree, &settings, &skipped, cx);

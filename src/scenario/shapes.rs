@@ -67,6 +67,15 @@ impl<'a> Shapes<'a> {
         Shapes::new(self.root, inner.chain(self.fields().filter(|_| step == "*").map(|(_, field)| field)))
     }
 
+    pub fn at(&self, steps: &[String]) -> Shapes<'a> {
+        steps.iter().fold(self.clone(), |shapes, step| shapes.step(step))
+    }
+
+    /// Whether its fields are forms, of which a value has one.
+    pub fn is_choice(&self) -> bool {
+        self.with("properties").count() > 1
+    }
+
     pub fn is(&self, declared_type: &str) -> bool {
         self.types.contains(&declared_type)
     }

@@ -1,5 +1,6 @@
 //! What tests share: running the program, temporary folders, reading files, and building runs from scenarios.
 
+mod dice;
 mod file_run;
 mod files;
 mod invocation;
@@ -7,6 +8,7 @@ mod process;
 mod program;
 mod scenarios;
 
+pub use dice::Dice;
 pub use file_run::*;
 pub use files::*;
 pub use invocation::*;

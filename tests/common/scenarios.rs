@@ -43,3 +43,9 @@ pub const SHOP: &str = r#"{ "version": 1, "duration": "2s",
   "clients": [ { "name": "users", "count": 10, "arrival": { "open": { "rate": "300/s" } },
     "keys": { "uniform": { "count": 50 } }, "mix": { "get": 0.8, "put": 0.2 } } ],
   "script": [ { "name": "down", "at": "1500ms", "for": "500ms", "crash": { "nodes": "n2" } } ] }"#;
+
+/// The digest of the run of a scenario's last setting.
+pub fn digest_of(file: &serde_json::Value, set: Set<'_>) -> u128 {
+    let loaded = load_text(&file.to_string(), set);
+    dynamo_sim::cluster::run(&config_of(&loaded, loaded.settings.len() - 1, 1), &mut []).digest
+}

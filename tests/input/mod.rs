@@ -9,12 +9,15 @@ mod fuzz;
 mod histories;
 mod limits;
 mod memory;
+mod mistakes;
 mod public_formats;
 mod scenario_format;
 mod scenario_fuzz;
 mod scenarios;
+mod short_forms;
 mod tables;
 mod text;
+mod version_2;
 
 use dynamo_sim::scenario::source::Memory;
 use dynamo_sim::scenario::{Loaded, load};

@@ -21,7 +21,10 @@ fn durations(rules: &mut Rules<'_>) {
     let Some(duration) = spec.duration else {
         if !spec.clients.is_empty() || spec.chaos.is_some() {
             let what = if spec.clients.is_empty() { "chaos" } else { "clients" };
-            rules.fail("", format!("field `duration` is missing: it is required with `{what}`"));
+            rules.fail(
+                "",
+                format!("field `duration` is missing: it is required with `{what}`; add `\"duration\": \"10s\"`"),
+            );
         }
         return;
     };

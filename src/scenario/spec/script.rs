@@ -271,7 +271,10 @@ fn check_step(step: &Step, node: &Node, cx: &mut Errors) {
         cx.within("plus", |cx| cx.error(origin("plus"), "requires `after`"));
     }
     if action.is_operation() && step.client.is_none() {
-        cx.error(&node.origin, format!("field `client` is missing: `{}` is an operation", action.name()));
+        cx.error(
+            &node.origin,
+            format!("field `client` is missing: `{}` is an operation; add `\"client\": \"ann\"`", action.name()),
+        );
     }
     if let Some(expect) = &step.expect {
         check_expect(expect, action, node, cx);

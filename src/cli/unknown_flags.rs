@@ -1,0 +1,39 @@
+//! Tips for an unknown flag that names a field of the scenario or a format.
+
+use std::ffi::OsString;
+
+use clap::error::{ContextKind, ContextValue, ErrorKind};
+
+/// Replaces the tips of clap, which knows only similar spellings, if the flag has a meaning here.
+pub(super) fn with_tip(mut error: clap::Error, program: &clap::Command, arguments: &[OsString]) -> clap::Error {
+    let arguments = Vec::from_iter(arguments.iter().skip(1).filter_map(|argument| argument.to_str()));
+    if let (ErrorKind::UnknownArgument, Some(ContextValue::String(flag))) =
+        (error.kind(), error.get(ContextKind::InvalidArg))
+        && let Some(command) = arguments.iter().find_map(|argument| program.find_subcommand(argument))
+        && let Some(option) = option_meant(flag, command, &arguments)
+    {
+        error.remove(ContextKind::SuggestedArg);
+        error.remove(ContextKind::Usage);
+        error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![format!("write '{option}'").into()]));
+    }
+    error
+}
+
+fn option_meant(flag: &str, command: &clap::Command, arguments: &[&str]) -> Option<String> {
+    let name = flag.strip_prefix('-')?.trim_start_matches('-');
+    let option = |long: &str| command.get_arguments().find(|own| own.get_long() == Some(long) && !own.is_hide_set());
+    if option("format").is_some_and(|format| format.get_possible_values().iter().any(|own| own.matches(name, false))) {
+        return Some(format!("--format {name}"));
+    }
+    // `--seed` for `--seeds` is a slip of the pen, although there is such a field.
+    let mut flags = command.get_arguments().filter_map(clap::Arg::get_long);
+    if flags.any(|own| strsim::damerau_levenshtein(own, name) <= usize::from(name.len() > 3)) {
+        return None;
+    }
+    let path = option("set").and_then(|_| crate::field_meant(&name.replace('-', "_")))?;
+    let joined = arguments.iter().find_map(|argument| argument.strip_prefix(flag)?.strip_prefix('='));
+    let next = arguments.iter().skip_while(|argument| **argument != flag).nth(1).filter(|next| !next.starts_with('-'));
+    let value = joined.or(next.copied()).unwrap_or("VALUE");
+    let is_list = value.contains(',') && !value.contains(['{', '[']) && option("axis").is_some();
+    Some(format!("--{} {path}={value}", if is_list { "axis" } else { "set" }))
+}

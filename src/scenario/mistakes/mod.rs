@@ -1,0 +1,262 @@
+//! Turns the errors of decoding into messages that show what to write.
+//!
+//! Mistakes are mended one after another in a copy of the tree, and each mend is tried with the decoder. So a message
+//! shows only what decodes, one mistake makes one error, and the inside of a misnamed section is checked as well. A
+//! mended tree is never run.
+
+mod examples;
+mod mend;
+mod places;
+mod reshape;
+
+use std::cell::Cell;
+use std::collections::BTreeSet;
+
+use serde_json::Value as Json;
+
+use super::decode::Decode;
+use super::errors::{Errors, Mistake, MistakeKind, SHOWN_AT_MOST};
+use super::json::{Node, Origin, Value};
+use super::shapes::Shapes;
+use super::spec::Spec;
+use super::store_words::not_modelled;
+use super::{requirement, spelling, version};
+use crate::kernel::sort;
+use mend::{Mend, fields_text, node_at};
+
+/// How many JSON values all trials of one scenario may decode, so that a large file is refused as quickly as a small one.
+const WORK_MAX: u64 = 300_000;
+
+/// What a trial costs beside its values: the defaults are decoded too.
+const WORK_OF_DEFAULTS: u64 = 500;
+
+/// Records the errors of a tree that does not decode. Returns the mended tree if it keeps all that the user wrote.
+pub(super) fn explain(tree: &Node, schema: &Json, cx: &mut Errors) -> Option<Node> {
+    let mistakes = (tree.value_count() < WORK_MAX / 10).then(|| mistakes_of(tree));
+    let Some(mistakes) = mistakes.filter(|all| all.len() <= 5 * SHOWN_AT_MOST) else {
+        Spec::decode(&version::with_defaults(tree), cx);
+        return None;
+    };
+    let mut mender =
+        Mender { schema, root: Shapes::new(schema, [schema]), tree: tree.clone(), mistakes, work: Cell::new(0) };
+    let (mut explained, mut unmended) = (Vec::new(), Vec::new());
+    // A field may only seem to be missing, because it has another name.
+    while let Some(mistake) = (mender.mistakes.iter().filter(|one| !unmended.contains(*one)))
+        .min_by_key(|one| matches!(one.kind, MistakeKind::MissingField(_)))
+        .cloned()
+    {
+        match mender.mend(&mistake) {
+            Some(trial) => {
+                explained.push((trial.mend.message(&mistake, &mender.tree), mistake));
+                (mender.tree, mender.mistakes) = (trial.tree, trial.mistakes);
+            }
+            None => unmended.push(mistake),
+        }
+    }
+    let left = mender.mistakes.iter().filter(|one| !mender.follows_from_another(one));
+    explained.extend(left.map(|one| (mender.with_example(one), one.clone())));
+    sort::by_key(&mut explained, |(_, mistake)| match mistake.problem.origin {
+        Origin::File { start, .. } => start,
+        _ => u32::MAX,
+    });
+    for (message, Mistake { kind, steps, problem }) in explained {
+        // All points of an axis have its path.
+        let is_repeated =
+            matches!(problem.origin, Origin::Point { .. }) && cx.unknown_fields().any(|path| path == problem.path);
+        if !is_repeated {
+            cx.mistake_at(steps, kind, &problem.origin, message);
+        }
+    }
+    (mender.mistakes.is_empty() && !examples::occur_in(&mender.tree)).then_some(mender.tree)
+}
+
+/// The mistakes in the combinations of a sweep, most of which many combinations have in common.
+#[derive(Default)]
+pub(super) struct Combinations(BTreeSet<(String, String)>);
+
+impl Combinations {
+    /// Records the errors of a combination that does not decode, unless earlier ones had them all.
+    pub fn explain(&mut self, tree: &Node, schema: &Json, cx: &mut Errors) {
+        let known = self.0.len();
+        self.0.extend(mistakes_of(tree).into_iter().map(|one| (one.problem.path, one.problem.message)));
+        match self.0.len() - known {
+            0 => {}
+            new if known >= SHOWN_AT_MOST => cx.count_more(new),
+            _ => _ = explain(tree, schema, cx),
+        }
+    }
+
+    pub fn has_any(&self) -> bool {
+        !self.0.is_empty()
+    }
+}
+
+fn mistakes_of(tree: &Node) -> Vec<Mistake> {
+    let mut cx = Errors::default();
+    Spec::decode(&version::with_defaults(tree), &mut cx);
+    cx.mistakes()
+}
+
+/// The `--set` that a flag such as `--nodes 7` may stand for, if the flag names a field.
+#[cfg(feature = "cli")]
+pub(crate) fn path_of_flag(name: &str, schema: &Json) -> Option<String> {
+    let root = Shapes::new(schema, [schema]);
+    let is_path = super::paths::is_field(schema, &super::short_forms::long_path(name));
+    let elsewhere = || Some(places::meant(&root, &[], name).first()?.join(".").replace(places::MEMBER, "0"));
+    is_path.then(|| name.into()).or_else(elsewhere).filter(|path| !path.starts_with("script."))
+}
+
+struct Mender<'a> {
+    schema: &'a Json,
+    root: Shapes<'a>,
+    /// The scenario with the mends so far, and the mistakes that it still has.
+    tree: Node,
+    mistakes: Vec<Mistake>,
+    work: Cell<u64>,
+}
+
+/// A mend that the decoder has accepted.
+struct Trial {
+    mend: Mend,
+    tree: Node,
+    mistakes: Vec<Mistake>,
+    /// Whether mistakes inside the value have come to light.
+    has_inner_mistakes: bool,
+}
+
+impl Mender<'_> {
+    fn mend(&self, mistake: &Mistake) -> Option<Trial> {
+        let steps = &mistake.steps[..];
+        let ((name, above), value) = steps.split_last().zip(node_at(&self.tree, steps))?;
+        match mistake.kind {
+            _ if self.work.get() > WORK_MAX || self.about_short_form(mistake).is_some() => None,
+            MistakeKind::UnknownField if not_modelled(name).is_some() => None,
+            MistakeKind::UnknownField => {
+                let (object, shapes) = (node_at(&self.tree, above)?, self.root.at(above));
+                let replace =
+                    |values: Vec<Node>| self.best(mistake, values.into_iter().map(|value| Mend::replace(above, value)));
+                replace(reshape::untagged(object, &shapes).into_iter().collect())
+                    .or_else(|| self.relocate(mistake, value))
+                    .or_else(|| replace(reshape::variants(object, &shapes)).filter(|trial| !trial.has_inner_mistakes))
+            }
+            MistakeKind::Shape | MistakeKind::Value => {
+                let variants = reshape::variants(value, &self.root.at(steps));
+                let mends = variants.into_iter().map(|value| Mend::replace(steps, value));
+                match self.best(mistake, reshape::regions_with_nodes(&self.tree, steps).into_iter().chain(mends)) {
+                    Some(trial) if !trial.has_inner_mistakes => Some(trial),
+                    // A section may have the name of another, as a script that is called `failures`.
+                    trial if mistake.kind == MistakeKind::Shape && above.is_empty() => {
+                        self.relocate(mistake, value).or(trial)
+                    }
+                    trial => trial,
+                }
+            }
+            MistakeKind::MissingField(_) => None,
+        }
+    }
+
+    /// Moves a field to the first place that its name may mean and its value fits.
+    fn relocate(&self, mistake: &Mistake, value: &Node) -> Option<Trial> {
+        let (name, above) = mistake.steps.split_last()?;
+        let (name, value) = reshape::with_unit_of_name(name, value);
+        let mut places = places::meant(&self.root, above, &name);
+        places.retain(|place| *place != mistake.steps);
+        let to = |place: &[String], value| Mend { from: mistake.steps.clone(), to: place.into(), value };
+        let as_axis = reshape::as_axis(&self.root, above, &name, &value);
+        let with_own_value = |place: &Vec<String>| {
+            let values = [value.clone()].into_iter().chain(reshape::variants(&value, &self.root.at(place)));
+            self.best(mistake, values.map(|value| to(place, value)))
+        };
+        let with_example = || {
+            let place = places.first().filter(|_| mistake.kind == MistakeKind::UnknownField)?;
+            self.best(mistake, [to(place, examples::of(&self.root.at(place), place.last()?))])
+        };
+        self.best(mistake, as_axis.map(|axis| to(&["sweep".into(), "axes".into()], axis)))
+            .or_else(|| places.iter().find_map(with_own_value))
+            .or_else(with_example)
+    }
+
+    /// The first mend that leaves its value without a mistake, or else the first that leaves only inner ones.
+    fn best(&self, mistake: &Mistake, mends: impl IntoIterator<Item = Mend>) -> Option<Trial> {
+        let mut first = None;
+        for trial in mends.into_iter().filter_map(|mend| self.try_mend(mistake, mend)) {
+            if !trial.has_inner_mistakes {
+                return Some(trial);
+            }
+            first.get_or_insert(trial);
+        }
+        first
+    }
+
+    fn try_mend(&self, mistake: &Mistake, mend: Mend) -> Option<Trial> {
+        self.work.set(self.work.get() + self.tree.value_count() + WORK_OF_DEFAULTS);
+        (self.work.get() <= WORK_MAX).then_some(())?;
+        let (old, depth) = (node_at(&self.tree, &mend.from)?, mend.to.len());
+        let mend = mend.nested(&self.tree, &self.root);
+        let mut tree = mend.applied_to(&self.tree, self.schema)?;
+        spelling::respell(&mut tree, self.schema);
+        let mistakes = mistakes_of(&tree);
+        let is_known = |new: &Mistake| {
+            let is_it = |old: &Mistake| {
+                (&old.problem.origin, &old.problem.message) == (&new.problem.origin, &new.problem.message)
+            };
+            !is_it(mistake) && self.mistakes.iter().any(is_it)
+        };
+        let has_inside = matches!(old.value, Value::Map(_) | Value::List(_));
+        let is_inner = |new: &Mistake| match new.kind {
+            MistakeKind::MissingField(_) => has_inside,
+            _ => {
+                has_inside
+                    && new.steps.len() > depth
+                    && new.problem.origin != old.origin
+                    && new.problem.origin != mistake.problem.origin
+            }
+        };
+        let new = Vec::from_iter(mistakes.iter().filter(|one| !is_known(one)));
+        let has_inner_mistakes = !new.is_empty();
+        new.into_iter().all(is_inner).then_some(Trial { mend, tree, mistakes, has_inner_mistakes })
+    }
+
+    /// Whether a field is missing from an object that has an unknown one, which was probably meant as that field.
+    fn follows_from_another(&self, mistake: &Mistake) -> bool {
+        let is_beside = |other: &Mistake| {
+            other.kind == MistakeKind::UnknownField
+                && other.steps.split_last().is_some_and(|(_, above)| above == mistake.steps)
+        };
+        matches!(mistake.kind, MistakeKind::MissingField(_))
+            && !mistake.steps.is_empty()
+            && self.mistakes.iter().any(is_beside)
+    }
+
+    /// Why a value that looks like a short form is none.
+    fn about_short_form(&self, mistake: &Mistake) -> Option<String> {
+        match &Vec::from_iter(mistake.steps.iter().map(String::as_str))[..] {
+            ["expect", _] => {
+                let error = requirement::parse(node_at(&self.tree, &mistake.steps)?.as_text()?).err()?;
+                Some(error.to_string())
+            }
+            ["clients", _, "rate"] => Some("only one of `rate` and `arrival` may be given".into()),
+            _ => None,
+        }
+    }
+
+    /// The message of a mistake that could not be mended.
+    fn with_example(&self, mistake: &Mistake) -> String {
+        let (message, shapes) = (&mistake.problem.message, self.root.at(&mistake.steps));
+        let example = match (&mistake.kind, mistake.steps.split_last()) {
+            (MistakeKind::MissingField(name), _) => {
+                let (name, value) = examples::of_missing(&shapes, name);
+                Some(format!("add, for example, `{}`", fields_text(&value.under(name))))
+            }
+            // The message of a number or a word already says what is allowed.
+            (MistakeKind::Shape, Some((name, _))) if shapes.has_type("object") || shapes.has_type("array") => {
+                let mend = Mend::replace(&mistake.steps, examples::of(&shapes, name));
+                Some(format!("for example, {}", mend.advice(&mistake.problem.origin, &self.tree)))
+            }
+            _ => None,
+        };
+        let whole =
+            example.map(|example| format!("{message}{} {example}", if message.ends_with('?') { " –" } else { ";" }));
+        self.about_short_form(mistake).or(whole).unwrap_or_else(|| message.clone())
+    }
+}

@@ -1,0 +1,56 @@
+//! The fields of the whole schema that an unknown name may stand for.
+
+use crate::scenario::errors::nearest;
+use crate::scenario::shapes::Shapes;
+use crate::scenario::synonyms::synonyms;
+
+/// The step of a path that stands for a new member of a list, or for the first group of clients.
+pub(super) const MEMBER: &str = "#";
+
+/// Sections whose fields have names in common with others, and another meaning. A search does not enter or leave them.
+const CLOSED: [&str; 5] = ["script", "chaos", "failures", "expect", "show"];
+
+/// The paths that `name` may mean in the object at `above`, the likeliest first: synonyms in that object, the name
+/// itself below it, synonyms and the name elsewhere, and last a similar spelling.
+pub(super) fn meant(root: &Shapes<'_>, above: &[String], name: &str) -> Vec<Vec<String>> {
+    let is_closed = above.first().is_some_and(|section| CLOSED.contains(&section.as_str()));
+    let (absolute, relative): (Vec<&str>, Vec<&str>) = synonyms(name).partition(|own| own.starts_with('/'));
+    let search = |start: &[String], names: &[&str], depth| {
+        let found = below(root.at(start), names, depth);
+        Vec::from_iter(found.into_iter().map(|rest| [start, &rest].concat()))
+    };
+    let mut places = search(above, &[&[name], &relative[..]].concat(), 1);
+    places.extend(absolute.iter().filter(|_| !is_closed).map(|path| path[1..].split('.').map(String::from).collect()));
+    places.extend(search(above, &[name], 5));
+    if let Some((_, outer)) = above.split_last() {
+        places.extend(search(above, &relative, 2));
+        places.extend(search(outer, &relative, usize::from(!outer.is_empty())));
+    }
+    for length in (usize::from(is_closed)..above.len()).rev() {
+        places.extend(search(&above[..length], &[name], if is_closed { 1 } else { 3 }));
+    }
+    let similar = nearest(name, root.at(above).fields().map(|(field, _)| field.as_str()));
+    places.extend(similar.map(|field| [above, &[field.into()]].concat()));
+    let mut seen = std::collections::BTreeSet::new();
+    places.retain(|place| seen.insert(place.clone()));
+    places
+}
+
+/// The relative paths of the fields with one of these names, down to `depth` steps, the shortest first.
+fn below(start: Shapes<'_>, names: &[&str], depth: usize) -> Vec<Vec<String>> {
+    let (mut level, mut found) = (vec![(Vec::<String>::new(), start)], Vec::new());
+    for _ in 0..depth {
+        let mut next = Vec::new();
+        for (path, shapes) in &level {
+            let to = |step: &str| [&path[..], &[step.into()]].concat();
+            found.extend(names.iter().filter_map(|name| shapes.field_name(name)).map(to));
+            for (field, _) in shapes.fields().filter(|(field, _)| !CLOSED.contains(&field.as_str())) {
+                next.push((to(field), shapes.field(field)));
+            }
+            next.extend(shapes.item(0).is("ClientGroup").then(|| (to(MEMBER), shapes.item(0))));
+        }
+        next.retain(|(_, shapes)| !shapes.types.iter().any(|name| name.starts_with("DistSpec")));
+        level = next;
+    }
+    found
+}

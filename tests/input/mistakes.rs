@@ -1,0 +1,93 @@
+//! One mistake in a scenario is one error, which shows what to write.
+
+use serde_json::{Value as Json, json};
+
+use crate::common::{copy_of, printed};
+
+#[test]
+fn guessed_files_get_one_error_for_each_mistake() {
+    let folder = copy_of(&["first"]);
+    let files: [(&str, &[&str]); 8] = [
+        (
+            "mixed",
+            &[
+                r#""replication": { "n": 3 }"#,
+                r#""r": 1"#,
+                r#""w": 1"#,
+                "`within_region`",
+                "`get`",
+                "`put`",
+                "`cut`",
+                r#""axes": { "r": [1, 2, 3] }"#,
+                r#""w": [1, 2, 3]"#,
+            ],
+        ),
+        ("faults", &["`script`", r#""nodes": "n1""#, r#""nodes": "n1""#]),
+        ("regions", &[r#""regions": ["us", "eu", "asia"], "nodes": 9"#, r#""location": "region:us""#]),
+        ("vnodes", &[r#""ring": { "random_tokens": { "per_node": 64 } }"#]),
+        ("lww", &[r#""versioning": "last_write_wins""#, r#""skew": { "by": "100ms""#]),
+        ("expectations", &["`expect`", "`at_most`", "`at_most`"]),
+        (
+            "store",
+            &[
+                r#""store": "cassandra-4.1"` at the top level"#,
+                r#""nodes": 6"#,
+                r#""n": { "per_region": { "dc1": 3, "dc2": 3 } }"#,
+                "region:dc1",
+            ],
+        ),
+        ("metrics", &["`measure`", "`bucket`", r#""series": ["get.latency.p99", "update.success"]` at the top level"#]),
+    ];
+    for (name, fragments) in files {
+        let said = printed(&folder.run(&format!("validate {name}.json")));
+        let errors = Vec::from_iter(said.lines().filter(|line| line.starts_with(name) || line.starts_with("error")));
+        assert!(
+            errors.len() == fragments.len() && errors.iter().zip(fragments).all(|(error, part)| error.contains(part)),
+            "{said}"
+        );
+    }
+}
+
+#[test]
+fn a_wrong_shape_or_place_gets_a_fragment_with_the_users_value() {
+    let mut wrong = Vec::new();
+    for (fields, says) in [
+        (json!({ "cluster": 7 }), r#""cluster": { "nodes": 7 }"#),
+        (json!({ "cluster": {} }), r#""nodes": 3"#),
+        (json!({ "version": null }), r#""version": 2"#),
+        (json!({ "colour": 1 }), "windows, measure, series, show, expect"),
+        (json!({ "seeds": 4 }), r#""sweep": { "seeds": 4 }"#),
+        (json!({ "clients": { "rate": "9/s" } }), r#""clients": [{ "rate": "9/s" }]"#),
+        (json!({ "clients": [{ "count": 3 }] }), r#""rate": "100/s""#),
+        (json!({ "clients": [{ "rate": 500 }] }), r#""rate": "500/s""#),
+        (json!({ "clients": [{ "rate": "5/s", "arrival": "closed" }] }), "only one of `rate` and `arrival`"),
+        (json!({ "clients": [{ "rate": "5/s", "timeoutMs": 50 }] }), r#""timeout": "50ms""#),
+        (json!({ "clients": [{ "rate": "5/s", "keys": { "zipf": 70 } }] }), r#""zipf": { "count": 70 }"#),
+        (json!({ "cluster": { "nodes": 5, "hints": { "enabled": false } } }), r#""hints": "off""#),
+        (json!({ "network": { "client": { "mean": "3ms" } } }), r#"{ "exponential": { "mean": "3ms" } }"#),
+        (json!({ "script": [{ "at": "1s", "nodes": "n2", "type": "crash" }] }), r#""crash": { "nodes": "n2" }"#),
+        (json!({ "script": [{ "at": "1s", "crash": "n2", "duration": "2s" }] }), "`for`"),
+        (json!({ "script": [{ "at": "1s", "explode": "n2" }] }), "replicate, load"),
+        (json!({ "script": [{ "at": "1s", "slow": "n2" }] }), r#"{ "nodes": "n2", "network": 10 }"#),
+        (json!({ "failures": [{ "at": "1s", "crash": "n2" }] }), r#""script": ["#),
+        (json!({ "expect": ["get.latency.p99 < 20"] }), "a duration"),
+        (json!({ "expect": ["no_lost_writes"] }), "`no_lost_acknowledged_writes`"),
+        (json!({ "sweep": { "axes": { "nodes": [3, 5, 7] } } }), "`cluster.nodes`"),
+    ] {
+        let mut file = json!({ "version": 2, "duration": "5s", "cluster": { "nodes": 5 } });
+        file.as_object_mut().unwrap().extend(fields.as_object().unwrap().clone());
+        let said = errors(&file);
+        wrong.extend((said.lines().count() != 1 || !said.contains(says)).then(|| format!("{fields}: {said}")));
+    }
+    assert!(wrong.is_empty(), "{}", wrong.concat());
+}
+
+#[test]
+fn the_rules_of_a_misnamed_section_are_checked_in_the_same_round() {
+    let said = errors(&json!({ "version": 2, "cluster": { "nodes": 3 }, "faults": [{ "at": "1s", "crash": "n7" }] }));
+    assert!(said.contains("`script`") && said.contains(r#"unknown node "n7""#), "{said}");
+}
+
+fn errors(file: &Json) -> String {
+    super::with_data(&file.to_string(), "").map(drop).expect_err("it has a mistake")
+}

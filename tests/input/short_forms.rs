@@ -1,0 +1,94 @@
+//! A short form means what its long form means.
+
+use serde_json::{Value as Json, json};
+
+use crate::common::{Dice, copy_of, digest_of, folder, load_text};
+
+/// One scenario in its short and in its long spelling.
+fn spellings(dice: &mut Dice) -> [Json; 2] {
+    let nodes = dice.pick(&[json!("n2"), json!(["n1", "n3"]), json!("rack:r1")]);
+    let mut actions =
+        Vec::from(["crash", "pause", "wipe", "repair", "cleanup"].map(|name| (name, "nodes", nodes.clone())));
+    actions.extend([
+        ("join", "node", json!("n6")),
+        ("leave", "node", json!("n2")),
+        ("cut", "between", json!([["n1"], ["n2", "n3"]])),
+    ]);
+    let (action, field, value) = dice.pick(&actions);
+    let (version, rate, keys) = (dice.between(1, 2), format!("{}/s", dice.between(50, 400)), dice.between(1, 99));
+    let (r, w, cluster) = (dice.between(1, 3), dice.between(1, 3), json!({ "nodes": 5, "spares": 1, "racks": 3 }));
+    [
+        json!({ "version": version, "duration": "1s", "cluster": cluster, "clients": [{ "rate": rate, "keys": keys }],
+            "script": [{ "at": "300ms", action: value }, { "at": "1ms", "crash": "n5" }, { "at": "90ms", "restart": "n5" }],
+            "expect": ["get.latency.p99.9 of users < 30ms", "all"],
+            "sweep": { "axes": { "w": [w], "cluster.replication.r": [r] } } }),
+        json!({ "version": version, "duration": "1s", "cluster": cluster,
+            "clients": [{ "name": "users", "arrival": { "open": { "rate": rate } }, "keys": { "uniform": { "count": keys } } }],
+            "script": [{ "at": "300ms", action: { field: value } }, { "at": "1ms", "crash": { "nodes": "n5" } },
+                { "at": "90ms", "restart": { "nodes": "n5" } }],
+            "expect": [{ "metric": "get.latency.p999", "client": "users", "below": "30ms" }, { "property": "all" }],
+            "sweep": { "axes": [{ "name": "r", "path": "cluster.replication.r", "values": [r] },
+                { "name": "w", "path": "cluster.replication.w", "values": [w] }] } }),
+    ]
+}
+
+#[test]
+fn both_spellings_of_drawn_scenarios_and_overrides_give_the_same_run() {
+    let overrides = [
+        [("seed", "1"); 2],
+        [("n", "4"), ("cluster.replication.n", "4")],
+        [("clients.users.rate", "77/s"), ("clients.users.arrival.open.rate", "77/s")],
+        [("clients.0.keys", "7"), ("clients.users.keys.uniform.count", "7")],
+        [("script.1.crash", r#"["n4","n5"]"#), ("script.1.crash.nodes", r#"["n4","n5"]"#)],
+        [("expect.1", "convergence"), ("expect.1.property", "convergence")],
+        [("clients.0", r#"{"RATE":"9/s"}"#), ("clients", r#"[{"name":"users","arrival":{"open":{"rate":"9/s"}}}]"#)],
+        [("sweep.axes.r.values", "[1]"); 2],
+    ];
+    for number in 0..48 {
+        let ([short, long], sets) = (spellings(&mut Dice::new(number)), overrides[number as usize % overrides.len()]);
+        let of = |file: &Json, set| (load_text(&file.to_string(), &[set]).base, digest_of(file, &[set]));
+        let wanted = of(&long, sets[1]);
+        for (file, set) in [(&short, sets[0]), (&short, sets[1]), (&long, sets[0])] {
+            assert!(of(file, set) == wanted, "{file} with {set:?}");
+        }
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_whole_experiment_in_short_forms_passes_and_plots_its_curves() {
+    let folder = copy_of(&["first"]);
+    folder.exits("sweep short.json --seeds 1 --set duration=16s", 0, &["2 of 2 expectations passed", "R=3"]);
+    folder.exits("plot results/short --format svg", 0, &["trade-off"]);
+}
+
+#[test]
+fn axes_on_the_command_line_make_a_grid() {
+    let (folder, sweep) = (folder(&[]), "sweep smallest --set duration=200ms");
+    folder.exits(&format!("{sweep} --axis r=1,2,3 --axis w=1,2,3 -o out"), 0, &["9 settings", "W=1 W=2 W=3", "R=3"]);
+    folder.exits("replay out --setting 4", 0, &["Reproduced"]);
+    folder.refused(&format!("{sweep} --axis r=1,2 --set r=1"), 2, "--set would have no effect");
+    folder.refused(&format!("{sweep} --axis r=1,,2"), 2, "between commas");
+    folder.refused(&format!("{sweep} --axis r=1 --axis cluster.replication.R=2"), 2, "given twice");
+    folder.refused(&format!("{sweep} --axis r=1 --axis clients.users.r=2"), 2, "two axes have the name");
+}
+
+#[test]
+fn an_axis_replaces_the_one_on_its_path_and_bounds_stay_with_their_points() {
+    let file = r#"{ "version": 2, "duration": "1s", "cluster": { "nodes": 3 },
+        "clients": [ { "arrival": "closed", "mix": { "get": 1 } } ],
+        "expect": [ { "metric": "get.count", "along": "length", "equals": [10, 20] },
+                    { "metric": "get.count", "where": { "length": 10 }, "equals": 10 } ],
+        "sweep": { "axes": [ { "name": "length", "path": "clients.users.operations", "values": [10, 20] } ] } }"#;
+    let folder = folder(&[("a.json", file)]);
+    folder.exits("sweep a.json --axis clients.0.operations=20,30 -o out", 0, &["leaves out 1 expectation", "1 of 1"]);
+    assert_eq!(Vec::from_iter(folder.table("out/runs.csv").iter().map(|row| &row["length"])), ["20", "30"]);
+    folder.exits("sweep a.json --axis length=20,30 --require get.count<100", 0, &["1 of 1"]);
+}
+
+#[test]
+fn an_r_that_no_group_uses_gets_a_notice() {
+    let (folder, run) = (folder(&[]), "run smallest --set duration=100ms --set r=1");
+    assert!(!folder.ok(run).contains("has its own"));
+    folder.exits(&format!("{run} --set clients.users.r=3"), 0, &["every group of clients has its own `r`"]);
+}

@@ -1,0 +1,162 @@
+//! Version 2 of the scenario is version 1 with three other defaults.
+
+use dynamo_sim::Scenario;
+use dynamo_sim::scenario::decode::Decode;
+use serde_json::{Value as Json, json};
+
+use crate::common::{Dice, Set, copy_of, digest_of, load_text};
+
+#[test]
+fn concurrent_writes_become_siblings_and_version_1_names_the_remedy() {
+    let folder = copy_of(&["first"]);
+    let run =
+        r#"run minimal.json --set duration=5s --set clients.users.count=50 --set clients.users.mix={"get":1,"put":1}"#;
+    folder.exits(run, 0, &["were lost", "cluster.versioning=dotted"]);
+    folder.exits(&format!("{run} --set version=2"), 0, &["No lost writes", "siblings", "per read"]);
+    folder.exits("sweep grid.json", 0, &["Lost writes in", "dotted"]);
+    folder.exits("sweep grid.json --set version=2", 0, &["No lost writes"]);
+}
+
+#[test]
+fn a_healthy_cluster_over_a_wan_has_no_stale_reads() {
+    let folder = copy_of(&["first"]);
+    folder.exits("run wan.json", 0, &["(1.46%) were stale"]);
+    folder.exits("run wan.json --set version=2", 0, &["failures or stale reads", "peer_timeout is 300ms"]);
+}
+
+#[test]
+fn a_sweep_and_a_comparison_say_that_the_default_timeout_changes() {
+    let (folder, sweep) = (copy_of(&["first"]), "sweep wan.json --set version=2 --set duration=1s --seeds 2");
+    folder.exits(&format!("{sweep} --axis network.between_regions=10ms,50ms"), 0, &["from 100ms to 200ms"]);
+    folder.exits(&format!("{sweep} -o old"), 0, &["peer_timeout is 300ms"]);
+    folder.ok(&format!("{sweep} -o new --set network.between_regions=50ms"));
+    let compared = crate::common::printed(&folder.run("compare old new"));
+    assert!(compared.contains("peer_timeout went from 300ms to 200ms"), "{compared}");
+}
+
+#[test]
+fn an_untested_property_is_inconclusive() {
+    let folder = copy_of(&["first"]);
+    for command in ["run", "check --seeds 2", "sweep --seeds 2"] {
+        for (options, status) in
+            [("version=1", 0), ("version=2", 3), ("untested=inconclusive", 3), ("version=2 --set untested=passes", 0)]
+        {
+            folder.exits(
+                &format!("{command} no-writes.json --set duration=1s --set {options}"),
+                status,
+                &["not tested"],
+            );
+        }
+    }
+}
+
+const REGIONS: &str = r#"{ "version": 2, "cluster": { "nodes": 6, "regions": ["a", "b", "c"] }, "network": { "between_regions": "1ms" } }"#;
+
+#[test]
+fn the_peer_timeout_is_four_times_the_slowest_p99_within_its_limits() {
+    let far = ("network.between_regions", "200ms");
+    let chain = r#"{ "links": [ { "between": ["region:a", "region:b"], "delay": "30ms" }, { "between": ["region:b", "region:c"], "delay": "40ms" } ] }"#;
+    let cases: [(Set<'_>, Option<f64>); 15] = [
+        (&[], Some(100.0)),
+        (&[("network.between_regions", "76ms")], Some(350.0)),
+        (&[("network.between_regions", r#"{"lognormal":{"median":"7ms","p99":"50ms"}}"#)], Some(200.0)),
+        // 4 × 20 ms × ln 100 = 368 ms.
+        (&[("network.within_region", r#"{"exponential":{"mean":"20ms"}}"#)], Some(400.0)),
+        (&[("network.client", "90ms")], Some(100.0)),
+        (&[("network", chain)], Some(300.0)),
+        (&[("network.links", r#"[{"from":"n1","to":"n4","delay":"60ms"}]"#)], Some(250.0)),
+        (&[("keys.K", "{}"), ("network.links", r#"[{"from":"replicas:K","to":"all","delay":"60ms"}]"#)], Some(250.0)),
+        (&[far], Some(500.0)),
+        (&[far, ("cluster.regions", "null")], Some(100.0)),
+        (&[far, ("cluster.coordination.timeout", r#"{"get":"5s","put":"700ms"}"#)], Some(350.0)),
+        (&[far, ("cluster.coordination.timeout", "50ms")], Some(100.0)),
+        (&[far, ("cluster.coordination.timeout", "never")], Some(800.0)),
+        (&[far, ("cluster.coordination.peer_timeout", "20ms")], Some(20.0)),
+        (&[far, ("store", "riak-3")], None),
+    ];
+    for (set, ms) in cases {
+        let loaded = load_text(REGIONS, set);
+        for spec in [&loaded.base, &loaded.settings[0].spec] {
+            assert_eq!(spec.cluster.coordination.peer_timeout.0.map(|span| span.as_ms()), ms, "{set:?}");
+        }
+    }
+    let trips = super::with_data(
+        &super::ROUND_TRIPS.replacen('1', "2", 1),
+        "ms,london,tokyo,sydney\nlondon,,200,240\ntokyo,200,,100\nsydney,240,100,\n",
+    );
+    assert_eq!(trips.unwrap().base.encode()["cluster"]["coordination"]["peer_timeout"], "500ms");
+}
+
+#[test]
+fn an_encoded_scenario_is_of_version_1_with_the_defaults_written_out() {
+    let encoded = |set: Set<'_>| load_text(REGIONS, set).base.encode();
+    let plain = encoded(&[]);
+    assert_eq!(
+        json!([plain["version"], plain["cluster"]["versioning"], plain["untested"]]),
+        json!([1, "dotted", "inconclusive"])
+    );
+    for (path, value, versioning) in [
+        ("cluster.versioning.vector_clock.max_entries", "2", json!({ "vector_clock": { "max_entries": 2 } })),
+        ("cluster.versioning.*.new_id_after_wipe", "false", json!({ "dotted": { "new_id_after_wipe": false } })),
+    ] {
+        assert_eq!(encoded(&[(path, value)])["cluster"]["versioning"], versioning);
+    }
+    assert!(encoded(&[("store", "cassandra-4.1")])["cluster"]["versioning"].to_string().contains("last_write_wins"));
+}
+
+/// A file that sets only nodes, regions, clients and delays, and the greatest P99 of its delays in milliseconds.
+fn healthy(number: u64) -> (Json, f64) {
+    let mut dice = Dice::new(number);
+    let regions = dice.between(1, 3);
+    let mut delay = || {
+        let most = dice.pick(&[3, 100]);
+        let p99 = dice.between(1, most) as f64 - 0.25;
+        let ms = |factor: f64| format!("{:.3}ms", p99 * factor);
+        let median = ms(dice.pick(&[0.1, 0.25, 0.5, 0.9]));
+        let forms = [
+            json!(ms(1.0)),
+            json!({ "lognormal": { "median": median, "p99": ms(1.0) } }),
+            json!({ "exponential": { "mean": ms(1.0 / 4.605_17) } }),
+            json!({ "uniform": { "min": "0ms", "max": ms(1.0 / 0.99) } }),
+        ];
+        (dice.pick(&forms), p99)
+    };
+    let ((within, near), (between, far)) = (delay(), delay());
+    let mix = dice.pick(&[json!(null), json!({ "get": 1, "put": 1 }), json!({ "get": 1, "update": 1 })]);
+    let file = json!({
+        "version": 2, "duration": "10s",
+        "cluster": { "nodes": dice.between(4, 15), "regions": (["a", "b", "c"][..regions as usize]) },
+        "network": { "within_region": within, "between_regions": between },
+        "clients": [{ "count": dice.between(1, 50), "rate": format!("{}/s", dice.between(100, 600)), "keys": dice.pick(&[30, 1000]), "mix": mix }],
+    });
+    (file, if regions > 1 { near.max(far) } else { near })
+}
+
+#[test]
+fn drawn_files_have_the_digests_of_version_1_with_the_defaults_written_out() {
+    for (mut second, p99) in (0..30).map(healthy) {
+        (second["duration"], second["script"]) = (json!("1s"), json!([{ "at": "100ms", "crash": "n1" }]));
+        let mut first = second.clone();
+        (first["version"], first["cluster"]["versioning"]) = (json!(1), json!("dotted"));
+        first["cluster"]["coordination"]["peer_timeout"] =
+            json!(format!("{}ms", (p99 * 4.0 / 50.0).ceil().max(2.0) * 50.0));
+        for set in [&[][..], &[("w", "3"), ("cluster.versioning.vector_clock.max_entries", "2")]] {
+            assert_eq!(digest_of(&first, set), digest_of(&second, set), "{second}");
+        }
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn drawn_healthy_clusters_lose_no_write_and_have_hardly_any_stale_reads() {
+    let (mut stale, mut reads) = (0.0, 0.0);
+    for (file, _) in (0..200).map(healthy) {
+        let run = Scenario::from_text(&file.to_string()).unwrap().run().unwrap();
+        let summary: Json = serde_json::from_slice(&run.file("summary.json").unwrap()).unwrap();
+        let of = |metric: &str| summary["metrics"][metric].as_f64();
+        assert_eq!((of("lost.writes"), of("masked.writes").unwrap_or(0.0)), (Some(0.0), 0.0), "{file}");
+        (stale, reads) = (stale + of("stale.reads").unwrap(), reads + of("get.count").unwrap());
+    }
+    println!("{stale} of {reads} reads were stale");
+    assert!(reads > 1e5 && stale <= reads * 1e-4);
+}

@@ -42,6 +42,12 @@ impl Scenario {
         example(name).map(Scenario::from_source)
     }
 
+    /// Whether an example names a data file.
+    #[cfg(feature = "cli")]
+    pub(crate) fn example_has_data(name: &str) -> bool {
+        find(name).is_some_and(|example| !example.files.is_empty())
+    }
+
     /// Opens the file `name`, or the built-in example of that name if there is no such file, as the command line does.
     pub fn open(name: &str) -> Result<Scenario, Error> {
         let path = Path::new(name);

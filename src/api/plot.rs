@@ -226,8 +226,16 @@ fn require_each_figure(choice: &FigureChoice, scope: &FigureScope, chosen: &Draw
 
 fn require_single_figure(file: &Path, chosen: &Drawings<'_>) -> Result<(), Error> {
     let names: Vec<&str> = chosen.iter().flat_map(|(_, figures)| figures).map(Figure::name).collect();
+    let with_figures = chosen.iter().filter(|(_, figures)| !figures.is_empty());
+    let directories =
+        Vec::from_iter(with_figures.filter_map(|(results, _)| Some(results.path()?.display().to_string())));
     let reason = match names.len() {
         1 => return Ok(()),
+        count if directories.len() > 1 => format!(
+            "a file holds one figure, but there are {count}, of the results in {}; plot one of these directories{}",
+            directories.join(" and "),
+            if count > directories.len() { " with --figure" } else { "" }
+        ),
         0 => "these results have no figure".into(),
         count => format!(
             "a file holds one figure, but there are {count} ({}); choose one with --figure, or give a directory",

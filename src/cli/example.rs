@@ -1,5 +1,6 @@
 //! `example`: lists the scenarios that are part of the program, or writes one.
 
+use std::io::IsTerminal;
 use std::path::PathBuf;
 
 use super::out::{Stop, print_data, print_paths, say};
@@ -12,7 +13,7 @@ pub(super) struct ExampleArguments {
     /// List all examples, by purpose
     #[arg(long, conflicts_with = "name")]
     all: bool,
-    /// Output file, instead of NAME.json; other files that the example needs are written beside it
+    /// Output file, instead of NAME.json; `-` is standard output. Other files that the example needs are written beside it
     #[arg(short, long, value_name = "FILE", requires = "name")]
     out: Option<PathBuf>,
     /// Overwrite existing files
@@ -24,7 +25,19 @@ pub(super) struct ExampleArguments {
 pub(super) fn example(arguments: &ExampleArguments) -> Result<u8, Stop> {
     let Some(name) = &arguments.name else { return list(arguments.all) };
     let path = arguments.out.clone().unwrap_or_else(|| PathBuf::from(format!("{name}.json")));
+    if path.as_os_str() == "-" {
+        let example = Scenario::example(name)?;
+        if Scenario::example_has_data(name) {
+            say("note: this example needs a data file, which `-o FILE` writes beside it");
+        }
+        return print_data(example.source().text().as_bytes());
+    }
     print_paths(Scenario::save_example(name, &path, arguments.force)?)?;
+    if arguments.out.is_none() && !std::io::stdout().is_terminal() {
+        say(
+            "note: standard output has only the name of the file; `-o FILE` chooses it, and `-o -` prints the scenario",
+        );
+    }
     say(&format!("run it: {}", Scenario::load(path)?.policies(super::load::policies()).command("run")));
     Ok(super::HELD)
 }

@@ -120,6 +120,7 @@ impl Report<'_> {
 
     fn headline(&self) -> Vec<String> {
         let mut lines = vec![self.signed_answer()];
+        lines.extend(self.no_disk_was_lost());
         let faulty = self.seeds.survey.as_ref().and_then(|survey| survey.faults.faulty_share());
         let faulty = faulty.map(|faulty| format!("Faults lasted for {} of the time.", share(faulty)));
         let all_had_no_effect = self.seeds.survey.as_ref().is_some_and(|survey| survey.faults.all_had_no_effect());

@@ -5,7 +5,7 @@ use crate::measure::Metric;
 use crate::measure::metrics::LossCause;
 use crate::measure::wording::share;
 
-/// The phrase that follows "lost", such as ` in a collision of vector clocks`, with the most frequent cause first. `of`
+/// The phrase that follows "lost", such as ` with an expired hint`, with the most frequent cause first. `of`
 /// returns the count of a metric.
 pub(super) fn loss_causes(of: impl Fn(&Metric) -> Option<f64>) -> String {
     let counted =
@@ -18,7 +18,7 @@ pub(super) fn loss_causes(of: impl Fn(&Metric) -> Option<f64>) -> String {
 fn lost_to(cause: LossCause) -> &'static str {
     match cause {
         LossCause::LastWriteWins => " under last write wins",
-        LossCause::ClockCollision => " in a collision of vector clocks",
+        LossCause::ClockCollision => " in a collision of vector clocks (`cluster.versioning=dotted` has none)",
         LossCause::Truncation => " with a truncated vector clock",
         LossCause::StandInCrash => " with the disk of a stand-in",
         LossCause::HintExpired => " with an expired hint",

@@ -11,6 +11,7 @@ mod compare;
 mod completions;
 mod drills;
 mod examples;
+mod first_steps;
 mod fit;
 mod harms;
 mod import;

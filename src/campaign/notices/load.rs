@@ -55,6 +55,7 @@ pub(crate) fn after(config: &RunConfig, measured: &Measured, kinds: &mut NoticeK
         .chain(link)
         .chain(full_coordinators(config, measured))
         .chain(stand_in_load(config, measured))
+        .chain(unrecovered_losses(config, measured))
         .chain(stalls)
         .chain(waits)
         .chain(idle)
@@ -118,6 +119,19 @@ fn idle_groups(config: &RunConfig, measured: &Measured) -> impl Iterator<Item = 
     let idle = config.groups.iter().zip(0..).filter(move |(group, id)| is_idle(*id) && !is_meant_for_warmup(group));
     idle.map(|(group, _)| {
         format!("clients {} began no operation in the measured time, so nothing is known of them", group.name)
+    })
+}
+
+/// Real stores use TCP, so a reader does not expect the loss of a packet to fail an operation.
+fn unrecovered_losses(config: &RunConfig, measured: &Measured) -> Option<String> {
+    let network = &config.network;
+    let is_lossy = network.loss > 0.0 || network.links.iter().any(|link| link.loss > Some(0.0));
+    let has_failures =
+        || measured.value(&Metric::Success(MetricOp::Ops), &Scope::default()).number().is_some_and(|share| share < 1.0);
+    (is_lossy && !network.recovers_losses() && has_failures()).then(|| {
+        "the network loses messages and nothing sends them again, which makes operations time out; \
+         --set 'network.connections={\"recovers_losses\":true}' retransmits them, as TCP does"
+            .into()
     })
 }
 

@@ -5,9 +5,10 @@ use std::collections::BTreeSet;
 use super::{Report, WIDTH, fix_line, has_passed, is_subsumed_by, paragraphs, wrapped_list};
 use crate::campaign::Status;
 use crate::campaign::check::{CheckHarm, CheckHarmKind, Failure, Violation};
-use crate::check::expectation::Subject;
+use crate::check::expectation::{Expectation, Subject};
 use crate::check::{Property, Verdict};
 use crate::measure::wording::{count, counted, list, share};
+use crate::scenario::swarm::FaultKind;
 use crate::view::check_wording::{coverage, inconclusive, judgement_line, last_line, short};
 
 /// The height of the screen, less the usual notes and the line of speed that the command line adds.
@@ -88,6 +89,20 @@ impl Report<'_> {
         )
     }
 
+    /// Qualifies a pass about lost writes: while all disks survive, even a single copy loses none.
+    pub(in crate::view) fn no_disk_was_lost(&self) -> Option<String> {
+        let is_about_losses = |one: &Expectation| match &one.subject {
+            Subject::Metric { query, .. } => CheckHarmKind::of_metric(&query.metric) == Some(CheckHarmKind::LostWrites),
+            Subject::Property { properties, must_break, .. } => {
+                !must_break && properties.iter().flatten().any(|one| *one == Property::NoLostAcknowledgedWrites)
+            }
+        };
+        let untried = self.untried.iter().find(|fault| fault.key == FaultKind::LostDisk.key())?;
+        let has_passed = self.outcome.verdict == Status::Passed && !self.is_untested() && !self.is_built_in;
+        (has_passed && self.expectations.iter().take(self.own_expectations).any(is_about_losses))
+            .then(|| format!("No disk was lost, so durability is not tested ({}).", super::remedy(&untried.remedy)))
+    }
+
     /// Each kind of harm in its worst setting.
     fn worst_harms(&self) -> impl Iterator<Item = &CheckHarm> {
         let by_kind = self.harms.chunk_by(|one, other| one.kind == other.kind);
@@ -109,6 +124,7 @@ impl Report<'_> {
 
     fn short_verdicts(&self) -> Vec<String> {
         let (mut lines, violations) = (wrapped("", &self.signed_answer()), self.violations());
+        lines.extend(self.no_disk_was_lost().iter().flat_map(|text| wrapped("  ! ", text)));
         for (number, (what, runs)) in violations.iter().take(VIOLATIONS_SHOWN).enumerate() {
             let (failure, harm) = (runs[0].0, self.harm_of_violation(what));
             if number > 0 {

@@ -28,6 +28,7 @@ pub mod name_table;
 pub mod names;
 mod nullable;
 pub mod numbers;
+mod path_lookup;
 pub mod paths;
 pub(crate) mod peer_timeout;
 pub(crate) mod policies;
@@ -206,7 +207,7 @@ impl<'a> Draft<'a> {
     #[cfg(feature = "cli")]
     pub(crate) fn is_same_path(&self, one: &str, other: &str) -> bool {
         let [one, other] = [one, other].map(|path| spelling::respell_path(path, &self.schema));
-        paths::canonical(&self.tree, &one) == paths::canonical(&self.tree, &other)
+        path_lookup::canonical(&self.tree, &one) == path_lookup::canonical(&self.tree, &other)
     }
 
     /// The store that the scenario names.

@@ -101,7 +101,7 @@ fn mistakes_of(tree: &Node) -> Vec<Mistake> {
 #[cfg(feature = "cli")]
 pub(crate) fn path_of_flag(name: &str, schema: &Json) -> Option<String> {
     let root = Shapes::new(schema, [schema]);
-    let is_path = super::paths::is_field(schema, &super::short_forms::long_path(name));
+    let is_path = super::path_lookup::is_field(schema, &super::short_forms::long_path(name));
     let elsewhere = || Some(places::meant(&root, &[], name).first()?.join(".").replace(places::MEMBER, "0"));
     is_path.then(|| name.into()).or_else(elsewhere).filter(|path| !path.starts_with("script."))
 }

@@ -3,7 +3,7 @@
 use super::super::decode::{Decode, words};
 use super::super::errors::{Errors, suggestion};
 use super::super::json::{Node, Value};
-use super::super::{paths, shared_schema};
+use super::super::{path_lookup, shared_schema};
 use super::{Map, Spec};
 
 words! {
@@ -45,7 +45,7 @@ impl Spec {
     /// Adds the delays that `tree` leaves at their defaults, if it describes a real cluster: one with a store or with
     /// origins. In any other scenario the defaults are part of a made-up experiment.
     pub(crate) fn assume_default_delays(&mut self, tree: &Node) {
-        let says = |path| paths::get(tree, path).is_some_and(|node| node.value != Value::Null);
+        let says = |path| path_lookup::get(tree, path).is_some_and(|node| node.value != Value::Null);
         if self.expanded_store.is_none() && !says("origins") {
             return;
         }
@@ -68,10 +68,10 @@ pub(crate) fn forget_origins(tree: &mut Node, path: &str) {
     else {
         return;
     };
-    let changed = paths::canonical(tree, path);
+    let changed = path_lookup::canonical(tree, path);
     let mut kept = entries.clone();
     kept.retain(|entry| {
-        let own = paths::canonical(tree, &entry.name);
+        let own = path_lookup::canonical(tree, &entry.name);
         // One given delay says nothing about the others of `network` or `cluster.storage`.
         let has_several_delays = DEFAULTED_DELAYS.iter().any(|delay| *delay != own && is_within(delay, &own));
         !(is_within(&own, &changed) || is_within(&changed, &own) && !has_several_delays)
@@ -88,8 +88,8 @@ pub(super) fn check_origins(origins: &Map<ValueOrigin>, tree: &Node, cx: &mut Er
     let Some(Value::Map(entries)) = tree.get("origins").map(|node| &node.value) else { return };
     let schema = shared_schema();
     for entry in entries.iter().filter(|entry| origins.get(&entry.name).is_some()) {
-        if paths::get(tree, &entry.name).is_none() && !paths::is_field(&schema, &entry.name) {
-            let hint = suggestion(&entry.name, paths::fields(&schema).iter().map(String::as_str));
+        if path_lookup::get(tree, &entry.name).is_none() && !path_lookup::is_field(&schema, &entry.name) {
+            let hint = suggestion(&entry.name, path_lookup::fields(&schema).iter().map(String::as_str));
             cx.error_at("origins".into(), &entry.origin, format!("no field has the path {:?}{hint}", entry.name));
         }
     }

@@ -1,6 +1,8 @@
 //! Narrows a sweep to some points of its axes, or gives it others. It does so by overrides, which results record, so that
 //! their runs can be resumed and replayed like any others.
 
+use std::collections::BTreeSet;
+
 use serde_json::{Value as Json, json};
 
 use super::selection::spelled_as_in;
@@ -68,6 +70,9 @@ impl Scenario {
             let refuse = |reason: &str| self.error(format!("--axis {path}: {reason}"));
             let values =
                 axis_values(values).ok_or_else(|| refuse("needs numbers or words between commas, like r=1,2,3"))?;
+            if BTreeSet::from_iter(values.iter().map(Json::to_string)).len() < values.len() {
+                return Err(refuse("has a value twice"));
+            }
             let is_it = |other: &str| draft.is_same_path(path, other);
             if given[..number].iter().any(|(earlier, _)| is_it(earlier)) {
                 return Err(refuse("is given twice"));
@@ -110,8 +115,9 @@ impl Scenario {
 fn axis_values(text: &str) -> Option<Vec<Json>> {
     let text = text.trim();
     let values = text.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')).unwrap_or(text).split(',');
+    let is_range = |text: &str| text.contains("..") && text.starts_with(char::is_numeric);
     let value = |text: &str| {
-        let is_scalar = !text.is_empty() && text != "null" && !text.contains(['{', '[']);
+        let is_scalar = !text.is_empty() && text != "null" && !text.contains(['{', '[']) && !is_range(text);
         is_scalar.then(|| serde_json::from_str(text).unwrap_or_else(|_| text.into()))
     };
     values.map(str::trim).map(value).collect()

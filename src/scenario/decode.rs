@@ -231,7 +231,8 @@ pub fn open_choice<'a>(node: &'a Node, forms: &[&str], cx: &mut Errors) -> Optio
             let names: Vec<&str> = entries.iter().map(|entry| entry.name.as_str()).collect();
             let (got, allowed) = (names.join(" and "), forms.join(", "));
             let message = format!("a choice is an object with one field (got {got}, allowed one of {allowed})");
-            cx.mistake(MistakeKind::Shape, &node.origin, message);
+            let added = entries.iter().map(|entry| &entry.origin).find(|own| matches!(own, Origin::Command(_)));
+            cx.mistake(MistakeKind::Shape, added.unwrap_or(&node.origin), message);
             return None;
         }
         _ => return wrong(node, cx, "not a choice", &format!("one of {}", forms.join(", "))),

@@ -32,6 +32,11 @@ pub fn parse(path: &str) -> Result<Metric, String> {
         let hint = suggestion(name, CoveragePoint::ALL.iter().map(|mark| mark.name()));
         return Err(format!("unknown coverage point {name:?}{hint}"));
     }
+    if let Some((before, rest)) = path.split_once('.').filter(|(_, rest)| Metric::from_path(rest).is_some()) {
+        return Err(format!(
+            "unknown metric {path:?}; did you mean `{rest}`, or `{rest} of {before}` for a group of clients?"
+        ));
+    }
     let known = paths();
     let known = || known.iter().map(String::as_str);
     Err(match nearest_by_words(path, known()).or_else(|| nearest(path, known())) {

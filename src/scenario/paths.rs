@@ -54,6 +54,11 @@ pub(super) fn set_as_spelled(tree: &mut Node, path: &str, value: Node, schema: &
     let of_store = Store::from_tree(tree).map(Store::defaults).unwrap_or_default();
     // In version 1, `*` stands for the schema's default form even where a store has another.
     let with_defaults = (steps.contains(&"*") && version::is_second(tree)).then(|| version::with_defaults(tree));
+    // A field that only the schema's default form has still chooses that form.
+    let has_rest = |form: &Node, at: usize| {
+        form.as_text()
+            .is_none_or(|form| is_field(schema, &[&steps[..at], &[form], &steps[at + 1..]].concat().join(".")))
+    };
     let mut node = &mut *tree;
     for (at, step) in steps.iter().enumerate() {
         let above = steps[..at].join(".");
@@ -68,6 +73,7 @@ pub(super) fn set_as_spelled(tree: &mut Node, path: &str, value: Node, schema: &
         if node.value == Value::Null
             && *step == "*"
             && let Some(default) = with_defaults.as_ref().and_then(|tree| get(tree, &above))
+            && has_rest(default, at)
         {
             *node = default.clone();
         }

@@ -141,6 +141,16 @@ pub fn check_axes(spec: &Spec, tree: &Node, cx: &mut Errors) {
         if axes[..number].iter().any(|earlier| earlier.name == axis.name) {
             cx.error_in(tree, &path, format!("two axes have the name {:?}; {NAMED_AXES}", axis.name.0));
         }
+        let of_points = axis.points.iter().flatten().flat_map(|point| point.set.names());
+        for field in of_points.chain(axis.path.as_deref()).filter_map(|path| path.split('.').next()) {
+            let instead = match field {
+                "seed" | "sweep" => "`sweep.seeds` or --seeds gives each setting several seeds",
+                "expect" => "`where` limits an expectation to some settings",
+                _ => continue,
+            };
+            let text = format!("{path}: an axis cannot vary `{field}`, which all settings have in common; {instead}");
+            cx.notice_of_kind(crate::cluster::notice::NoticeKind::Untested, &text);
+        }
         let points = points_of(axis);
         for (at, point) in points.iter().enumerate() {
             if points[..at].iter().any(|earlier| earlier.same_as(point)) {

@@ -15,7 +15,9 @@ const SYNONYMS: &[(&str, &str)] = &[
     ("time start when from", "at"),
     ("duration length lasts downtime", "for duration"),
     ("node target targets servers node_count num_nodes size count", "nodes node"),
-    ("nodes", "node"),
+    ("nodes name", "node"),
+    ("fsync sync commitlog_sync_period", "flush"),
+    ("rack_aware", "racks"),
     ("groups sides", "between"),
     ("factor slowdown by", "storage slower"),
     ("offset", "by"),
@@ -44,7 +46,7 @@ const SYNONYMS: &[(&str, &str)] = &[
     ("vclock vclocks", "vector_clock"),
     ("disk disks", "storage"),
     ("model preset system database", "/store"),
-    ("interval period frequency", "every gossip_every scan_every bucket"),
+    ("interval period frequency every", "every gossip_every scan_every bucket"),
     ("latency delay", "delay extra /network.within_region"),
     ("inter_region cross_region across_regions wan", "/network.between_regions"),
     ("packet_loss drop drop_rate loss_rate", "loss /network.loss"),
@@ -88,5 +90,5 @@ pub(crate) fn nearest_by_words<'a>(name: &str, known: impl IntoIterator<Item = &
         words.iter().all(|meanings| known.split(['.', '_']).any(|own| meanings.contains(&own)))
             || synonyms(&name).any(|own| own == *known)
     };
-    known.into_iter().filter(has_all).min_by_key(|known| known.split(['.', '_']).count())
+    known.into_iter().filter(has_all).min_by_key(|known| (known.split(['.', '_']).count(), !known.starts_with("ops.")))
 }

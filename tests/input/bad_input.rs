@@ -235,11 +235,11 @@ fn a_misspelt_field_gets_a_suggestion() {
     says(errors(&scenario(r#""nodes": 5, "nodes": 5"#, "")), "x.json:3:26: cluster.nodes: this field is given twice");
     says(
         errors(&scenario(r#""nodes": 5, "ring": "random_token""#, "")),
-        "x.json:3:34: cluster.ring: unknown form \"random_token\"; did you mean `random_tokens`?",
+        "x.json:3:34: cluster.ring: unknown form \"random_token\"; write `\"ring\": \"random_tokens\"`",
     );
     says(
         errors(&scenario(r#""nodes": 5, "hints": { "deliver": "recover" }"#, "")),
-        "x.json:3:48: cluster.hints.deliver: unknown value (got \"recover\", allowed {\"idle\": …}, \"scan\", \"recovery\", \"second_scan\"); did you mean \"recovery\"?",
+        "x.json:3:48: cluster.hints.deliver: unknown value (got \"recover\", allowed {\"idle\": …}, \"scan\", \"recovery\", \"second_scan\"); write `\"deliver\": \"recovery\"`",
     );
 }
 
@@ -247,11 +247,11 @@ fn a_misspelt_field_gets_a_suggestion() {
 fn a_wrong_type_is_refused_with_what_is_allowed() {
     says(
         errors(&scenario(r#""nodes": "5""#, "")),
-        "x.json:3:23: cluster.nodes: not nodes (got \"5\", allowed a count ≥ 1, or a list of names and objects)",
+        "x.json:3:23: cluster.nodes: not nodes (got \"5\", allowed a count ≥ 1, or a list of names and objects); write `\"nodes\": 5`",
     );
     says(
         errors(&scenario(r#""nodes": 5, "ring": []"#, "")),
-        "x.json:3:34: cluster.ring: not a choice (got [], allowed one of random_tokens, random_tokens_over_partitions, equal_partitions, tokens, owners, modulo)",
+        "x.json:3:34: cluster.ring: not a choice (got [], allowed one of random_tokens, random_tokens_over_partitions, equal_partitions, tokens, owners, modulo); for example, write `\"ring\": \"equal_partitions\"`",
     );
     says(
         errors(&scenario(r#""nodes": 5"#, r#""network": { "fifo": "yes" }"#)),
@@ -259,7 +259,7 @@ fn a_wrong_type_is_refused_with_what_is_allowed() {
     );
     says(
         errors(&scenario(r#""nodes": 5"#, r#""script": {}"#)),
-        "x.json:4:11: script: not a list (got {}, allowed a list in brackets)",
+        "x.json:4:11: script: not a list (got {}, allowed a list in brackets); write `\"script\": []`",
     );
     says(errors("[]"), "x.json:1:1: not an object (got [], allowed an object in braces)");
 }
@@ -368,10 +368,13 @@ fn seeds_are_whole_numbers_of_64_bits() {
 
 #[test]
 fn a_missing_or_unknown_version_is_refused() {
-    says(errors(r#"{ "cluster": { "nodes": 5 } }"#), "x.json:1:1: field `version` is missing");
+    says(
+        errors(r#"{ "cluster": { "nodes": 5 } }"#),
+        "x.json:1:1: field `version` is missing; add, for example, `\"version\": 2`",
+    );
     says(
         errors(r#"{ "version": 3, "cluster": { "nodes": 5 } }"#),
-        "x.json:1:14: version: scenario version 3, this build supports 1",
+        "x.json:1:14: version: scenario version 3, this build supports 1 and 2",
     );
 }
 

@@ -53,6 +53,15 @@ fn a_wrong_shape_or_place_gets_a_fragment_with_the_users_value() {
     let mut wrong = Vec::new();
     for (fields, says) in [
         (json!({ "cluster": 7 }), r#""cluster": { "nodes": 7 }"#),
+        (json!({ "cluster": { "nodes": 5, "membership": { "every": "2s" } } }), "`gossip_every`"),
+        (json!({ "cluster": { "nodes": 5, "speculative_retry": "99PERCENTILE" } }), r#""hedge": "99p""#),
+        (json!({ "clients": [{ "rate": "5/s", "routing": "sticky" }] }), r#"{ "pick": "sticky" }"#),
+        (json!({ "script": [{ "at": "1s", "join": "n6" }] }), r#""spares": 1"#),
+        (json!({ "script": [{ "at": "1s", "crash": "n1,n2" }] }), r#"["n1", "n2"]"#),
+        (json!({ "script": [{ "at": "1s", "rolling_restart": {} }] }), r#""in_turn": {}"#),
+        (json!({ "script": [{ "at": "1s", "isolate": "n1" }] }), "for example"),
+        (json!({ "cluster": { "nodes": 5, "detector": { "phi": 12 } } }), r#"{ "threshold": 12 }"#),
+        (json!({ "expect": ["availability > 99%"] }), "`ops.success`"),
         (json!({ "cluster": {} }), r#""nodes": 3"#),
         (json!({ "version": null }), r#""version": 2"#),
         (json!({ "colour": 1 }), "windows, measure, series, show, expect"),

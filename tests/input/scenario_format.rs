@@ -205,8 +205,8 @@ fn the_manual_lists_exactly_the_properties_of_the_program() {
 #[test]
 fn scenarios_round_trip_and_are_written_without_defaults() {
     for file in examples() {
-        let text = std::fs::read_to_string(&file).expect("it is readable");
-        let spec: Spec = decoded(&serde_json::from_str(&text).expect("it is JSON")).expect("it is a scenario");
+        let expanded = dynamo_sim::Scenario::load(&file).unwrap().set("version", 1).unwrap().expanded().unwrap();
+        let spec: Spec = decoded(&serde_json::from_str(&expanded).expect("it is JSON")).expect("it is a scenario");
         let written = spec.to_string();
         let again = decoded(&serde_json::from_str(&written).expect("it is JSON"));
         assert_eq!(again, Some(spec), "{}: {written}", file.display());

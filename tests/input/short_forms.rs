@@ -66,6 +66,7 @@ fn a_whole_experiment_in_short_forms_passes_and_plots_its_curves() {
 fn axes_on_the_command_line_make_a_grid() {
     let (folder, sweep) = (folder(&[]), "sweep smallest --set duration=200ms");
     folder.exits(&format!("{sweep} --axis r=1,2,3 --axis w=1,2,3 -o out"), 0, &["9 settings", "W=1 W=2 W=3", "R=3"]);
+    folder.exits(&format!("{sweep} --axis seed=1,2"), 0, &["cannot vary `seed`"]);
     folder.exits("replay out --setting 4", 0, &["Reproduced"]);
     folder.refused(&format!("{sweep} --axis r=1,2 --set r=1"), 2, "--set would have no effect");
     folder.refused(&format!("{sweep} --axis r=1,,2"), 2, "between commas");

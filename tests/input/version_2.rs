@@ -97,6 +97,7 @@ fn an_encoded_scenario_is_of_version_1_with_the_defaults_written_out() {
     );
     for (path, value, versioning) in [
         ("cluster.versioning.vector_clock.max_entries", "2", json!({ "vector_clock": { "max_entries": 2 } })),
+        ("cluster.versioning.*.max_entries", "2", json!({ "vector_clock": { "max_entries": 2 } })),
         ("cluster.versioning.*.new_id_after_wipe", "false", json!({ "dotted": { "new_id_after_wipe": false } })),
     ] {
         assert_eq!(encoded(&[(path, value)])["cluster"]["versioning"], versioning);

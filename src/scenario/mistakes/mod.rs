@@ -5,6 +5,7 @@
 //! mended tree is never run.
 
 mod examples;
+mod idioms;
 mod mend;
 mod places;
 mod reshape;
@@ -47,7 +48,14 @@ pub(super) fn explain(tree: &Node, schema: &Json, cx: &mut Errors) -> Option<Nod
     {
         match mender.mend(&mistake) {
             Some(trial) => {
-                explained.push((trial.mend.message(&mistake, &mender.tree), mistake));
+                let advice = trial.mend.advice(&mistake.problem.origin, &mender.tree);
+                let message = match trial.example_of {
+                    Some(field) => {
+                        format!("unknown field; did you mean {field}? It takes other values: for example, {advice}")
+                    }
+                    None => trial.mend.message(&mistake, &mender.tree),
+                };
+                explained.push((message, mistake));
                 (mender.tree, mender.mistakes) = (trial.tree, trial.mistakes);
             }
             None => unmended.push(mistake),
@@ -91,6 +99,12 @@ impl Combinations {
     }
 }
 
+/// The fields of an object in brackets, since an example shows only some.
+fn choices(shapes: &Shapes<'_>) -> String {
+    let fields = Vec::from_iter(shapes.fields().map(|(name, _)| name.as_str()));
+    if fields.len() < 2 || shapes.is_choice() { String::new() } else { format!(" (fields: {})", fields.join(", ")) }
+}
+
 fn mistakes_of(tree: &Node) -> Vec<Mistake> {
     let mut cx = Errors::default();
     Spec::decode(&version::with_defaults(tree), &mut cx);
@@ -122,6 +136,8 @@ struct Trial {
     mistakes: Vec<Mistake>,
     /// Whether mistakes inside the value have come to light.
     has_inner_mistakes: bool,
+    /// The field, if an example stands in the place of a value that did not fit it.
+    example_of: Option<String>,
 }
 
 impl Mender<'_> {
@@ -169,7 +185,9 @@ impl Mender<'_> {
         };
         let with_example = || {
             let place = places.first().filter(|_| mistake.kind == MistakeKind::UnknownField)?;
-            self.best(mistake, [to(place, examples::of(&self.root.at(place), place.last()?))])
+            let shapes = self.root.at(place);
+            let trial = self.best(mistake, [to(place, examples::of(&shapes, place.last()?))])?;
+            Some(Trial { example_of: Some(format!("`{}`{}", place.last()?, choices(&shapes))), ..trial })
         };
         self.best(mistake, as_axis.map(|axis| to(&["sweep".into(), "axes".into()], axis)))
             .or_else(|| places.iter().find_map(with_own_value))
@@ -214,7 +232,7 @@ impl Mender<'_> {
         };
         let new = Vec::from_iter(mistakes.iter().filter(|one| !is_known(one)));
         let has_inner_mistakes = !new.is_empty();
-        new.into_iter().all(is_inner).then_some(Trial { mend, tree, mistakes, has_inner_mistakes })
+        new.into_iter().all(is_inner).then_some(Trial { mend, tree, mistakes, has_inner_mistakes, example_of: None })
     }
 
     /// Whether a field is missing from an object that has an unknown one, which was probably meant as that field.
@@ -240,18 +258,35 @@ impl Mender<'_> {
         }
     }
 
+    /// Advice on an idiom that the name of an unknown field, or a value of the wrong shape, stands for.
+    fn idiom(&self, mistake: &Mistake) -> Option<String> {
+        let name = mistake.steps.last()?;
+        idioms::advice(match (&mistake.kind, &node_at(&self.tree, &mistake.steps)?.value) {
+            (MistakeKind::UnknownField, _) => name,
+            (MistakeKind::Shape, Value::Text(word)) => word,
+            (MistakeKind::Shape, Value::Map(entries)) if entries.len() == 1 => &entries[0].name,
+            (MistakeKind::Shape, Value::Map(_) | Value::List(_)) => name,
+            _ => return None,
+        })
+    }
+
     /// The message of a mistake that could not be mended.
     fn with_example(&self, mistake: &Mistake) -> String {
         let (message, shapes) = (&mistake.problem.message, self.root.at(&mistake.steps));
+        if let Some(advice) = self.idiom(mistake) {
+            return format!("{}; {advice}", message.split("; ").next().unwrap_or_default());
+        }
         let example = match (&mistake.kind, mistake.steps.split_last()) {
             (MistakeKind::MissingField(name), _) => {
                 let (name, value) = examples::of_missing(&shapes, name);
                 Some(format!("add, for example, `{}`", fields_text(&value.under(name))))
             }
             // The message of a number or a word already says what is allowed.
-            (MistakeKind::Shape, Some((name, _))) if shapes.has_type("object") || shapes.has_type("array") => {
+            (MistakeKind::Shape, Some((name, _)))
+                if (shapes.has_type("object") || shapes.has_type("array")) && !shapes.has_type("integer") =>
+            {
                 let mend = Mend::replace(&mistake.steps, examples::of(&shapes, name));
-                Some(format!("for example, {}", mend.advice(&mistake.problem.origin, &self.tree)))
+                Some(format!("for example, {}{}", mend.advice(&mistake.problem.origin, &self.tree), choices(&shapes)))
             }
             _ => None,
         };

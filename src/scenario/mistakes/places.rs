@@ -27,7 +27,10 @@ pub(super) fn meant(root: &Shapes<'_>, above: &[String], name: &str) -> Vec<Vec<
         places.extend(search(outer, &relative, usize::from(!outer.is_empty())));
     }
     for length in (usize::from(is_closed)..above.len()).rev() {
-        places.extend(search(&above[..length], &[name], if is_closed { 1 } else { 3 }));
+        let found = search(&above[..length], &[name], if is_closed { 1 } else { 3 });
+        // A name that many mechanisms have belongs to the one in which it stands.
+        let is_common = ["every", "mode", "window", "wait", "throttle", "count", "name"].contains(&name);
+        places.extend(found.into_iter().filter(|_| !is_common));
     }
     let similar = nearest(name, root.at(above).fields().map(|(field, _)| field.as_str()));
     places.extend(similar.map(|field| [above, &[field.into()]].concat()));

@@ -5,7 +5,7 @@ use serde_json::{Value as Json, json};
 use super::mend::Mend;
 use super::{examples, places};
 use crate::scenario::errors::nearest;
-use crate::scenario::json::{Entry, Node, Value};
+use crate::scenario::json::{Entry, Node, Origin, Value};
 use crate::scenario::shapes::Shapes;
 use crate::scenario::short_forms::long_path;
 use crate::scenario::synonyms::synonyms;
@@ -22,6 +22,14 @@ pub(super) fn variants(node: &Node, shapes: &Shapes<'_>) -> Vec<Node> {
         Value::Number(number) if shapes.is("Rate") => all.push(here(Value::Text(format!("{number}/s")))),
         Value::Number(number) if names_nodes => all.push(here(Value::Text(format!("n{number}")))),
         Value::Text(text) if text.parse::<f64>().is_ok() => all.push(here(Value::Number(text.clone()))),
+        Value::Text(text) if shapes.is("Selector") && text.contains(',') => {
+            all.push(here(Value::List(text.split(',').map(|name| here(Value::Text(name.trim().into()))).collect())));
+        }
+        Value::Text(text)
+            if shapes.is("Percentile") && text.contains(char::is_numeric) && text.contains(['p', 'P']) =>
+        {
+            all.push(here(Value::Text(format!("{}p", text.trim_matches(char::is_alphabetic)))));
+        }
         Value::Text(text) => {
             all.extend(words_meant(text, shapes.allowed_words()).map(|word| here(Value::Text(word.into()))));
             let is_location =
@@ -38,6 +46,7 @@ pub(super) fn variants(node: &Node, shapes: &Shapes<'_>) -> Vec<Node> {
         all.push(here(Value::List(vec![node.clone()])));
     }
     all.extend(as_required_field(node, shapes));
+    all.extend(as_optional_field(node, shapes));
     all
 }
 
@@ -48,6 +57,13 @@ fn of_object(node: &Node, entries: &[Entry], shapes: &Shapes<'_>) -> Vec<Node> {
         all.extend(["constant", "fixed", "count"].contains(&only.name.as_str()).then(|| only.node.clone()));
         let meant = words_meant(&only.name, forms()).chain(nearest(&only.name, forms()));
         all.extend(meant.map(|form| only.node.clone().under(form)));
+    }
+    // An override has added a second form to that of the file.
+    if let [first, last] = entries
+        && matches!(first.origin, Origin::File { .. })
+        && !matches!(last.origin, Origin::File { .. })
+    {
+        all.extend(shapes.is_choice().then(|| last.node.clone().under(&last.name)));
     }
     let has_all = |form: &&str| entries.iter().all(|entry| shapes.field(form).field_name(&entry.name).is_some());
     all.extend(forms().filter(has_all).map(|form| node.clone().under(form)));
@@ -76,6 +92,27 @@ fn as_required_field(node: &Node, shapes: &Shapes<'_>) -> Option<Node> {
     let mut object = inner.under(name);
     examples::complete(&mut object, shapes);
     Some(object).filter(|_| !matches!(name, "name" | "version" | "at"))
+}
+
+/// A word as the inner field that allows it, or a quantity as one of the first fields of its object.
+fn as_optional_field(node: &Node, shapes: &Shapes<'_>) -> Vec<Node> {
+    let names = || shapes.fields().map(|(name, _)| name.as_str());
+    match &node.value {
+        _ if ["integer", "string"].iter().any(|kind| shapes.has_type(kind)) => Vec::new(),
+        Value::Text(word) if word.starts_with(char::is_alphabetic) => {
+            let of_field = |name: &str| {
+                let field = shapes.field(name);
+                let meant = words_meant(word, field.allowed_words()).next();
+                let meant = meant.map(|word| Node::new(Value::Text(word.into()), node.origin.clone()));
+                Some(meant.or_else(|| shapes.is_choice().then(|| as_optional_field(node, &field).pop())?)?.under(name))
+            };
+            names().filter_map(of_field).collect()
+        }
+        Value::Text(_) | Value::Number(_) if !shapes.is_choice() && shapes.with("required").next().is_none() => {
+            names().take(2).map(|name| node.clone().under(name)).collect()
+        }
+        _ => Vec::new(),
+    }
 }
 
 /// The allowed words that are synonyms of `text`, or begin with it, as `cassandra-4.1` does with `cassandra`.

@@ -26,6 +26,7 @@ use super::name_table::{NameTable, step_numbers};
 use super::names::{Select, Selector};
 use super::spec::Spec;
 use crate::kernel::time::Span;
+use crate::measure::wording::list;
 
 /// Checks one setting: errors and notices go to `cx`.
 pub fn check(spec: &Spec, tree: &Node, cx: &mut Errors) {
@@ -103,7 +104,11 @@ impl Rules<'_> {
     fn node(&mut self, path: &str, name: &str) -> Option<usize> {
         let node = self.name_table.node(name);
         if node.is_none() {
-            let hint = suggestion(name, self.name_table.node_names());
+            let is_new = path.ends_with(".join.node") || path.ends_with(".replace.with");
+            let hint = match is_new {
+                true => format!("; {}", spare_advice(self.name_table)),
+                false => suggestion(name, self.name_table.node_names()),
+            };
             self.fail(path, format!("unknown node {name:?}{hint}"));
         }
         node
@@ -165,4 +170,12 @@ impl Rules<'_> {
             }
         }
     }
+}
+
+/// Says which nodes may become members, and how to get another.
+fn spare_advice(names: &NameTable) -> String {
+    let spares = Vec::from_iter(names.nodes.iter().filter(|node| !node.member).map(|node| node.name.as_str()));
+    let more = format!("`\"spares\": {}` in `cluster` adds one", spares.len() + 1);
+    let known = if spares.is_empty() { String::new() } else { format!(" ({})", list(spares, 4)) };
+    format!("a new member must be a spare node{known}, and {more}")
 }

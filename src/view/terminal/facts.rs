@@ -17,7 +17,7 @@ type Facts = Vec<(String, String)>;
 /// With more faults than this, the short output has one line for each kind of fault.
 const FAULTS_MAX: usize = 4;
 
-/// From this mean number of siblings per read on, the short output has it.
+/// From this mean number of siblings per read on, the short output of a healthy run has it.
 const MANY_SIBLINGS: f64 = 1.01;
 
 /// Writes the facts with their texts aligned.
@@ -132,8 +132,10 @@ fn mechanisms(facts: &mut Facts, run: &SummaryOfRun, overview: &RunOverview, ver
         add(name, (!parts.is_empty()).then(|| parts.join(", ")));
     }
     add("moved", overview.moved.as_ref().and_then(|moved| movement(moved, run.metric(&Metric::MovementTime))));
-    let is_shown =
-        |mean: f64| verbosity == Verbosity::Details || mean >= MANY_SIBLINGS && run.script.is_empty() && !run.has_show;
+    let is_shown = |mean: f64| {
+        verbosity == Verbosity::Details
+            || mean >= MANY_SIBLINGS && run.script.is_empty() && run.faults.is_empty() && !run.has_show
+    };
     let siblings = overview.siblings.as_ref().filter(|siblings| is_shown(siblings.mean)).map(|siblings| {
         let read = if siblings.some_not_found { "read that found its key" } else { "read" };
         format!("{} per {read}, at most {}", brief(siblings.mean), count(siblings.max))

@@ -102,12 +102,7 @@ fn verdict(status: Status, all: &[Verdict], untested: usize) -> Option<(Verdict,
 fn lines(out: &mut String, subject: &str, verdict: Option<(Verdict, String)>, finding: &str, width: usize) {
     let (begins, first) = match verdict.map(|(verdict, text)| (sign(verdict), text)) {
         Some(((color, mark), text)) => (format!("{color}{mark}{RESET} "), format!("{subject}: {text}.")),
-        None if finding.is_empty() => (
-            String::new(),
-            format!(
-                r#"{subject}: no operations and no expectations. For a load, add "clients": [ {{ "rate": "100/s" }} ]."#
-            ),
-        ),
+        None if finding.is_empty() => (String::new(), format!("{subject}: no operations and no expectations.")),
         None => (String::new(), format!("{subject}:")),
     };
     let whole = format!("{first} {finding}");

@@ -25,6 +25,13 @@ pub fn run(run: &SummaryOfRun, verbosity: Verbosity, width: usize) -> String {
     let caveats = Caveats::of_run(run);
     opening::of_run(&mut out, run, width);
     notes::write_voiding(&mut out, &caveats, verbosity, width);
+    if run.overview.as_ref().is_some_and(|it| it.sessions == 0)
+        && run.script.is_empty()
+        && run.expect.is_empty()
+        && !run.has_show
+    {
+        paragraph(&mut out, "  ", 2, r#"For a load, add "clients": [ { "rate": "100/s" } ]."#, width, "");
+    }
     opening::about(&mut out, &run.about, width);
     notes::write_weakening(&mut out, &caveats, verbosity.item_limit(notes::LINES_MAX), width);
     if is_detailed {

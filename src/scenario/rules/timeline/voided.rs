@@ -56,7 +56,7 @@ fn voided(cluster: &Cluster, action: &Action) -> Vec<(&'static str, &'static str
             vec![(
                 slow.storage != 1.0 && is_instant,
                 "slow.storage",
-                "has no effect while disk latency is not modelled",
+                "has no effect while disk latency is not modelled; `cluster.storage.read` and `write` set it",
             )]
         }
         _ => Vec::new(),

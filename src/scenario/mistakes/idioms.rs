@@ -1,0 +1,47 @@
+//! Ideas that other tools have one word for, and that this format says with several fields.
+
+/// The words, what they stand for, the object in which to write it, and its fields there.
+const IDIOMS: [(&str, &str, &str, &str); 7] = [
+    (
+        "rolling rolling_restart rolling_upgrade",
+        "a rolling restart",
+        "script.0",
+        r#""crash": "all", "for": "5s", "in_turn": {}"#,
+    ),
+    ("think think_time", "closed clients", "clients.0", r#""arrival": { "closed": { "think": "10ms" } }"#),
+    ("ramp spike burst surge", "a change of the load", "script.0", r#""for": "5s", "load": { "factor": 3 }"#),
+    ("crdt crdts or_set cart", "sets that merge", "clients.0", r#""data": { "set": { "merge": "or_set" } }"#),
+    ("increment counter", "a counter that each `update` adds to", "clients.0", r#""data": "counter""#),
+    ("power_loss power_failure", "a power failure", "script.0", r#""crash": { "nodes": "all", "disk": "tail_lost" }"#),
+    (
+        "between_regions",
+        "a delay for one pair of regions",
+        "network",
+        r#""links": [{ "between": ["region:us", "region:eu"], "delay": "40ms" }]"#,
+    ),
+];
+
+pub(super) fn advice(word: &str) -> Option<String> {
+    let (_, what, object, fields) = IDIOMS.iter().find(|(words, ..)| words.split(' ').any(|own| own == word))?;
+    let object = object.strip_suffix(".0").map_or(format!("`{object}`"), |list| format!("a member of `{list}`"));
+    Some(format!("for {what}, write `{fields}` in {object}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::scenario::load;
+    use crate::scenario::source::Memory;
+
+    #[test]
+    fn each_idiom_loads() {
+        let text = r#"{ "version": 2, "duration": "1min", "cluster": { "nodes": 4, "regions": ["us", "eu"] },
+            "network": { "between_regions": "1ms" }, "clients": [{ "rate": "1/s" }], "script": [null] }"#;
+        for (_, _, object, fields) in super::IDIOMS {
+            let fields: serde_json::Map<_, _> = serde_json::from_str(&format!("{{{fields}}}")).unwrap();
+            let mut set =
+                Vec::from_iter(fields.iter().map(|(name, value)| (format!("{object}.{name}"), value.to_string())));
+            set.extend((object == "script.0").then(|| ("script.0.at".into(), "1s".into())));
+            load(&Memory::new("a.json", text), &set).unwrap_or_else(|errors| panic!("{errors}"));
+        }
+    }
+}

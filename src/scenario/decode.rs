@@ -173,7 +173,8 @@ impl<'a> Fields<'a> {
 
 /// Unlike a list of names that users have chosen, a list of fields is never cut short.
 fn nearest_or_all_fields(name: &str, fields: &[&str]) -> String {
-    match nearest(name, fields.iter().copied()) {
+    // Any short word is near another: `set` is no misspelled `get`.
+    match nearest(name, fields.iter().copied()).filter(|_| name.len() > 3) {
         None if !fields.is_empty() => format!("; known: {}", fields.join(", ")),
         _ => suggestion(name, fields.iter().copied()),
     }

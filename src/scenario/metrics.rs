@@ -12,6 +12,7 @@ use crate::check::expectation::Query;
 use crate::check::query::QueryError;
 use crate::kernel::time::Span;
 use crate::measure::metrics::{Metric, RiskKind, Unit};
+use crate::measure::wording::list;
 use crate::protocol::coverage::CoveragePoint;
 
 /// The metrics of result files, and those of `nines`.
@@ -39,8 +40,18 @@ pub fn parse(path: &str) -> Result<Metric, String> {
     }
     let known = paths();
     let known = || known.iter().map(String::as_str);
+    // Its rarest word says most about what was meant.
+    let with_word = |word: &str| Vec::from_iter(known().filter(|known| word.len() > 3 && known.contains(word)));
+    let related = path
+        .split(['.', '_'])
+        .take(8)
+        .map(with_word)
+        .filter(|all| !all.is_empty())
+        .min_by_key(Vec::len)
+        .unwrap_or_default();
     Err(match nearest_by_words(path, known()).or_else(|| nearest(path, known())) {
         Some(near) => format!("unknown metric {path:?}; did you mean `{near}`?"),
+        None if !related.is_empty() => format!("unknown metric {path:?}; related: {}", list(related, 6)),
         None => format!(
             "unknown metric {path:?}; docs/reference/metrics.md lists all, such as get.latency.p99, ops.success, stale.fraction and lost.writes"
         ),

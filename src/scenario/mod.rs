@@ -418,31 +418,13 @@ fn expand(
         rules::check(&spec, &combination.tree, &mut rules);
         if rules.is_empty() {
             spec.expanded_store = store;
-            spec.assume_default_delays(&combination.tree);
-            if paths::get(&combination.tree, "measure.bucket").is_none() {
-                spec.measure.bucket = memory_estimate::bucket(&spec);
+            let needs = complete(&mut spec, &combination.tree, source, files, cx);
+            for gap in store.iter().flat_map(|store| store.gaps_of_scenario(&spec)) {
+                rules.notice_of_kind(crate::cluster::notice::NoticeKind::Gap, &gap);
             }
-            files.read(&mut spec, &combination.tree, source, cx);
-            if cx.is_empty() {
-                spec.derive_peer_timeout(files);
-            }
-            store
-                .iter()
-                .flat_map(|store| store.gaps_of_scenario(&spec))
-                .for_each(|gap| rules.notice_of_kind(crate::cluster::notice::NoticeKind::Gap, &gap));
-            // Traces bring clients of their own.
-            rules::check_sessions(&spec, &combination.tree, cx);
-            let (bytes, path, what) = memory_estimate::estimate_with(&build::sample::simulated(&spec, files), files);
-            let mut said = Errors::new(source.name(), source.text());
-            said.error_in(&combination.tree, &path, Needs::message(bytes, &what));
             cx.copy_notice_kinds(&rules);
-            settings.push(Setting {
-                needs: Needs { bytes, said: said.to_string() },
-                number: settings.len() as u32,
-                values: combination.values,
-                spec,
-                notices: rules.notices().to_vec(),
-            });
+            let (number, notices) = (settings.len() as u32, rules.notices().to_vec());
+            settings.push(Setting { needs, number, values: combination.values, spec, notices });
             continue;
         }
         let reason = &rules.problems()[0];
@@ -479,6 +461,24 @@ fn expand(
     cases::check(base, tree, &settings, &skipped, cx);
     lift_common_notices(&mut settings, cx);
     Some((settings, skipped))
+}
+
+/// Reads the files of a valid setting, and fills in the defaults that depend on other fields. Returns its memory needs.
+fn complete(spec: &mut Spec, tree: &Node, source: &dyn Source, files: &mut Files, cx: &mut Errors) -> Needs {
+    spec.assume_default_delays(tree);
+    if paths::get(tree, "measure.bucket").is_none() {
+        spec.measure.bucket = memory_estimate::bucket(spec);
+    }
+    files.read(spec, tree, source, cx);
+    // Traces bring clients of their own.
+    rules::check_sessions(spec, tree, cx);
+    if cx.is_empty() {
+        spec.derive_peer_timeout(files);
+    }
+    let (bytes, path, what) = memory_estimate::estimate_with(&build::sample::simulated(spec, files), files);
+    let mut said = Errors::new(source.name(), source.text());
+    said.error_in(tree, &path, Needs::message(bytes, &what));
+    Needs { bytes, said: said.to_string() }
 }
 
 /// Moves the notices that all settings share to the scenario, so that they are reported once.

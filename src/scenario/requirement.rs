@@ -12,6 +12,8 @@ use crate::measure::metrics::Unit;
 
 const FORM: &str = "needs the form METRIC<VALUE, like 'get.latency.p999<20ms' or 'ops.success in down>=99.9%'";
 
+pub(super) const SIGN_STARTS: [char; 5] = ['<', '>', '=', '≤', '≥'];
+
 /// The comparison operators. Each comes before any operator that is a prefix of it.
 const SIGNS: [(&str, BoundKind); 8] = [
     ("<=", BoundKind::AtMost),
@@ -33,8 +35,7 @@ pub fn parse(text: &str) -> Result<Json, InputError> {
     if Property::from_name(text).is_some() {
         return Ok(json!({ "property": text }));
     }
-    let at =
-        text.find(['<', '>', '=', '≤', '≥']).ok_or_else(|| InputError::new(format!("{FORM}, in quotes in a shell")))?;
+    let at = text.find(SIGN_STARTS).ok_or_else(|| InputError::new(format!("{FORM}, in quotes in a shell")))?;
     let (subject, rest) = text.split_at(at);
     let (kind, value) = SIGNS
         .iter()

@@ -56,6 +56,8 @@ const SYNONYMS: &[(&str, &str)] = &[
     ("qps rps throughput ops_per_second", "rate"),
     ("think_time", "think"),
     ("poisson", "open"),
+    ("token_aware", "ring_aware"),
+    ("streaming rebalance transfer join", "transfer movement"),
     ("zipfian", "zipf"),
     ("s theta alpha skew", "exponent"),
     ("keys n", "count"),

@@ -158,6 +158,5 @@ fn drawn_healthy_clusters_lose_no_write_and_have_hardly_any_stale_reads() {
         assert_eq!((of("lost.writes"), of("masked.writes").unwrap_or(0.0)), (Some(0.0), 0.0), "{file}");
         (stale, reads) = (stale + of("stale.reads").unwrap(), reads + of("get.count").unwrap());
     }
-    println!("{stale} of {reads} reads were stale");
-    assert!(reads > 1e5 && stale <= reads * 1e-4);
+    assert!(reads > 1e5 && stale <= reads * 1e-4, "{stale} of {reads} reads were stale");
 }

@@ -1,7 +1,7 @@
 //! Ideas that other tools have one word for, and that this format says with several fields.
 
 /// The words, what they stand for, the object in which to write it, and its fields there.
-const IDIOMS: [(&str, &str, &str, &str); 7] = [
+const IDIOMS: [(&str, &str, &str, &str); 9] = [
     (
         "rolling rolling_restart rolling_upgrade",
         "a rolling restart",
@@ -9,9 +9,16 @@ const IDIOMS: [(&str, &str, &str, &str); 7] = [
         r#""crash": "all", "for": "5s", "in_turn": {}"#,
     ),
     ("think think_time", "closed clients", "clients.0", r#""arrival": { "closed": { "think": "10ms" } }"#),
-    ("ramp spike burst surge", "a change of the load", "script.0", r#""for": "5s", "load": { "factor": 3 }"#),
+    (
+        "ramp spike burst surge sine diurnal",
+        "a change of the load",
+        "script.0",
+        r#""for": "5s", "load": { "factor": 3 }"#,
+    ),
     ("crdt crdts or_set cart", "sets that merge", "clients.0", r#""data": { "set": { "merge": "or_set" } }"#),
-    ("increment counter", "a counter that each `update` adds to", "clients.0", r#""data": "counter""#),
+    ("graceful drain", "a clean restart", "script.0", r#""for": "5s", "crash": { "nodes": "n1", "announced": true }"#),
+    ("backoff", "retries with a backoff", "clients.0", r#""retries": { "times": 3, "backoff": { "base": "10ms" } }"#),
+    ("increment counter", "a counter", "clients.0", r#""data": "counter", "mix": { "get": 1, "update": 1 }"#),
     ("power_loss power_failure", "a power failure", "script.0", r#""crash": { "nodes": "all", "disk": "tail_lost" }"#),
     (
         "between_regions",

@@ -31,6 +31,10 @@ const WORK_MAX: u64 = 300_000;
 /// What a trial costs beside its values: the defaults are decoded too.
 const WORK_OF_DEFAULTS: u64 = 500;
 
+const WINDOWS: &str = r#"a window is a named fault, or one of `"windows": { "late": { "from": "5s", "to": "9s" } }`"#;
+const POINTS: &str =
+    r#"objects and lists need `"axes": [{ "name": "a", "points": [{ "label": "b", "set": { PATH: VALUE } }] }]`"#;
+
 /// Records the errors of a tree that does not decode. Returns the mended tree if it keeps all that the user wrote.
 pub(super) fn explain(tree: &Node, schema: &Json, cx: &mut Errors) -> Option<Node> {
     let mistakes = (tree.value_count() < WORK_MAX / 10).then(|| mistakes_of(tree));
@@ -187,7 +191,10 @@ impl Mender<'_> {
             let place = places.first().filter(|_| mistake.kind == MistakeKind::UnknownField)?;
             let shapes = self.root.at(place);
             let trial = self.best(mistake, [to(place, examples::of(&shapes, place.last()?))])?;
-            Some(Trial { example_of: Some(format!("`{}`{}", place.last()?, choices(&shapes))), ..trial })
+            Some(Trial {
+                example_of: Some(format!("`{}`{}", place.join(".").replace(places::MEMBER, "0"), choices(&shapes))),
+                ..trial
+            })
         };
         self.best(mistake, as_axis.map(|axis| to(&["sweep".into(), "axes".into()], axis)))
             .or_else(|| places.iter().find_map(with_own_value))
@@ -250,9 +257,14 @@ impl Mender<'_> {
     fn about_short_form(&self, mistake: &Mistake) -> Option<String> {
         match &Vec::from_iter(mistake.steps.iter().map(String::as_str))[..] {
             ["expect", _] => {
-                let error = requirement::parse(node_at(&self.tree, &mistake.steps)?.as_text()?).err()?;
-                Some(error.to_string())
+                let text = node_at(&self.tree, &mistake.steps)?.as_text()?;
+                Some(match text.contains(requirement::SIGN_STARTS) {
+                    true => requirement::parse(text).err()?.to_string(),
+                    false => r#"neither a property nor a bound, like "convergence" or "convergence.time < 20s""#.into(),
+                })
             }
+            ["expect", _, "window"] => Some(format!("{}; {WINDOWS}", mistake.problem.message)),
+            ["sweep", "axes", _, "values", _] => Some(format!("{}; {POINTS}", mistake.problem.message)),
             ["clients", _, "rate"] => Some("only one of `rate` and `arrival` may be given".into()),
             _ => None,
         }

@@ -26,14 +26,16 @@ pub(super) fn meant(root: &Shapes<'_>, above: &[String], name: &str) -> Vec<Vec<
         places.extend(search(above, &relative, 2));
         places.extend(search(outer, &relative, usize::from(!outer.is_empty())));
     }
-    for length in (usize::from(is_closed)..above.len()).rev() {
+    // What is said of one node is not meant for all.
+    let is_of_a_node = above.len() > 2 && above[1] == "nodes";
+    for length in (usize::from(is_closed)..above.len()).rev().filter(|_| !is_of_a_node) {
         let found = search(&above[..length], &[name], if is_closed { 1 } else { 3 });
         // A name that many mechanisms have belongs to the one in which it stands.
         let is_common = ["every", "mode", "window", "wait", "throttle", "count", "name"].contains(&name);
         places.extend(found.into_iter().filter(|_| !is_common));
     }
     let similar = nearest(name, root.at(above).fields().map(|(field, _)| field.as_str()));
-    places.extend(similar.map(|field| [above, &[field.into()]].concat()));
+    places.extend(similar.filter(|_| name.len() > 3).map(|field| [above, &[field.into()]].concat()));
     let mut seen = std::collections::BTreeSet::new();
     places.retain(|place| seen.insert(place.clone()));
     places

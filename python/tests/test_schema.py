@@ -1,4 +1,4 @@
-"""Result files against their schema, by a validator that is not ours."""
+"""Scenarios and result files against their schemas, by a validator that is not ours."""
 
 import json
 import subprocess
@@ -12,6 +12,7 @@ import dynamo_sim as ds
 
 RELEASED = Path(__file__).parents[2] / "tests/released"
 SCENARIO = RELEASED / "c970450/stored.json"
+SHORT = RELEASED.parent / "data/first/short.json"
 
 
 @pytest.fixture(scope="module")
@@ -38,3 +39,30 @@ def test_a_summary_with_an_unknown_status_does_not_fit(validator):
     summary = json.loads((RELEASED / "c970450/sweep/summary.json").read_text())
     assert validator.is_valid(summary)
     assert not validator.is_valid({**summary, "status": "fine"})
+
+
+def test_the_schema_of_scenarios_takes_short_forms_and_refuses_near_misses():
+    validator = jsonschema.Draft202012Validator(ds.schema())
+    validator.check_schema(ds.schema())
+    short = json.loads(SHORT.read_text())
+    for file in [SHORT, *(RELEASED.parents[1] / "scenarios").glob("*.json")]:
+        validator.validate(json.loads(file.read_text()))
+    validator.validate({**short, "expect": [{"metric": "put.latency.p99.99", "below": "1s"}]})
+    for wrong in [
+        {"version": 3},
+        {"clients": [{"rate": "1/s"}, {"rate": "2/s"}]},
+        {"clients": [{"rate": "1/s", "arrival": "closed"}]},
+        {"clients": [{"count": 2}]},
+        {"script": [{"at": "1s", "crash": 2}]},
+        {"expect": ["no_such_property"]},
+        {"sweep": {"axes": {"r": 1}}},
+    ]:
+        assert not validator.is_valid({**short, **wrong}), wrong
+
+
+def test_short_overrides_give_the_run_of_long_ones():
+    short, long, neither = (
+        ds.run(SHORT, overrides={"sweep": None, "script": None, "duration": "1s", **more}).digest
+        for more in [{"r": 1}, {"cluster.replication.r": 1}, {}]
+    )
+    assert short == long != neither

@@ -11,7 +11,7 @@ use crate::scenario::policies::HASH_PREFIX;
 
 /// Marks what this source simulates and measures: a hash of the files in `tests/golden` that pin runs, metrics and stores,
 /// and of the names of the metrics. A test in `tests/compat/stored.rs` prints the new value when one changes.
-pub const BUILD: &str = "58af40a438a1";
+pub const BUILD: &str = "aa116a9bdd77";
 
 /// The releases of version 0.1.0 stored no mark. Their formats tell them apart, and their commits name them.
 pub(super) const FIRST_RELEASE: &str = "be0eea6";
@@ -77,7 +77,7 @@ impl Header {
             return Some(format!("it was written by {}, and this is {}", self.program, other.program));
         }
         if self.scenario_hash != other.scenario_hash {
-            return Some("it is from another scenario, or has other --set values or bounds".into());
+            return Some("it is from another scenario, or has other --set values, --axis values or bounds".into());
         }
         let seeds = |header: &Header| format!("{}..{}", header.seeds.0, header.seeds.1);
         (self.seeds != other.seeds).then(|| format!("it has the seeds {}, not {}", seeds(self), seeds(other)))

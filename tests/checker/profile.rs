@@ -22,6 +22,7 @@ const NOT_DRAWN: &[(&str, &[&str])] = &[
             "series",
             "show",
             "expect",
+            "untested",
             "sweep",
             "script.expect",
             "script.inspect",

@@ -540,7 +540,7 @@ fn bad_input_is_refused_before_anything_runs() {
             .replace("cluster.replication.w", "cluster.replicaton.w"),
     );
     place.refused("sweep typo.json", 2, "typo.json:");
-    place.refused("sweep typo.json --dry-run", 2, "did you mean");
+    place.refused("sweep typo.json --dry-run", 2, "`cluster.replication.w`");
     place.write("file", "");
     place.refused("sweep small.jsonc -o file", 4, "is a file");
     place.refused("merge small.jsonc nowhere", 2, "nowhere: holds no shard");

@@ -273,9 +273,9 @@ fn text_says_initial_value_while_json_and_csv_keep_first_value() {
     let lines = traced(&[&first_read[..], &["json"]].concat());
     let events = lines.lines().map(|line| serde_json::from_str::<Json>(line).expect("a line is JSON"));
     let read = events.into_iter().find(|event| event.get("values").is_some()).expect("the operation reads");
-    assert!(read["text"].as_str().is_some_and(|text| text.contains(": initial value {")), "{read}");
+    assert!(read["text"].as_str().is_some_and(|text| text.contains(": initial value ")), "{read}");
     assert_eq!(read["values"], serde_json::json!(["first value"]));
-    assert!(traced(&[&first_read[..], &["csv"]].concat()).contains("first value {"));
+    assert!(traced(&[&first_read[..], &["csv"]].concat()).contains("first value "));
 }
 
 #[test]

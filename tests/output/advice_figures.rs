@@ -123,7 +123,7 @@ fn small_quorum_example() -> Json {
     for (field, value) in [("warmup", "100ms"), ("duration", "1.5s"), ("settle", "1s")] {
         scenario[field] = json!(value);
     }
-    scenario["clients"][0]["arrival"]["open"]["rate"] = json!("800/s");
+    scenario["clients"][0]["rate"] = json!("800/s");
     scenario["clients"][0]["keys"] = json!({ "uniform": { "count": 6 } });
     scenario["cluster"]["nodes"] = json!(3);
     (scenario["script"][0]["at"], scenario["script"][0]["for"]) = (json!("1s"), json!("500ms"));

@@ -87,10 +87,8 @@ fn each_metric_in_the_claims_table_has_an_expectation_in_a_cited_scenario() {
     for row in ledger() {
         let paths = list(&row["by"]).iter().filter_map(Json::as_str).filter(|by| !by.contains("::"));
         let mut metrics = BTreeSet::new();
-        for expectation in paths.flat_map(|path| list(&read_json(path)["expect"]).to_vec()) {
-            metrics.extend(
-                [&expectation["metric"], &expectation["versus"]["metric"]].map(|m| m.as_str().map(String::from)),
-            );
+        for expectation in paths.flat_map(|path| crate::common::load_file(path, &[]).base.expect) {
+            metrics.extend([expectation.metric, expectation.versus.and_then(|versus| versus.metric)]);
         }
         for number in list(&row["numbers"]).iter().map(|number| number.as_str().expect("a metric is text")) {
             assert!(metrics.contains(&Some(number.to_string())), "{}: {number}", text(&row, "id"));

@@ -24,7 +24,9 @@ class Text {
   /** Whether a sweep gives this field values of its own. */
   isVaried(path) {
     const axes = this.get(["sweep", "axes"]) ?? [];
-    const varied = axes.flatMap((axis) => [axis.path, ...(axis.points ?? []).flatMap((point) => Object.keys(point.set ?? {}))]);
+    const pathsOf = (axis) => [axis?.path, ...(axis?.points ?? []).flatMap((point) => Object.keys(point.set ?? {}))];
+    const varied = (Array.isArray(axes) ? axes.flatMap(pathsOf) : Object.keys(axes))
+      .map((other) => (/^[nrw]$/i.test(other) ? [...REPLICATION, other.toLowerCase()].join(".") : other));
     const isWithin = (inner, outer) => `${inner}.`.startsWith(`${outer}.`);
     return varied.some((other) => other && (isWithin(path.join("."), other) || isWithin(other, path.join("."))));
   }
@@ -110,9 +112,9 @@ const CONTROLS = [
   fault("cut", "a network partition between the two halves of the cluster", (text) => {
     const names = nodes(text);
     const half = Math.ceil(names.length / 2);
-    return { cut: { between: [names.slice(0, half), names.slice(half)] } };
+    return { cut: [names.slice(0, half), names.slice(half)] };
   }),
-  fault("crash", "one node is down", (text) => ({ crash: { nodes: nodes(text)[0] } })),
+  fault("crash", "one node is down", (text) => ({ crash: nodes(text)[0] })),
 ];
 
 /** Shows the settings of a text. `change` gets the text that a choice makes. */

@@ -526,7 +526,7 @@ fn every_setting_is_reached_by_buttons_and_in_charts() {
     (scenario["script"], scenario["show"]) = (json!([]), json!(null));
     scenario["expect"] = json!([{ "metric": "messages.foreground", "above": 0 }]);
     scenario["sweep"]["seeds"] = json!(1);
-    scenario["clients"][0]["arrival"] = json!({ "open": { "rate": "100/s" } });
+    scenario["clients"][0]["rate"] = json!("100/s");
     let folder = results(&scenario.to_string());
     let seen = seen(&page(folder.path()).1, REACH, &[]);
     let settings: Vec<u64> = (0..9).collect();

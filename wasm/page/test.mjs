@@ -96,6 +96,18 @@ const tests = {
     await close();
   },
 
+  async "short forms run, and their axes lock the settings"() {
+    const { page, state, close } = await open();
+    await write(page, `{ "version": 2, "duration": "1s", "cluster": { "nodes": 5 }, "clients": [ { "rate": "100/s", "keys": 10 } ],
+      "script": [ { "at": "0.5s", "crash": "n2" } ], "expect": [ "get.count > 1000" ], "sweep": { "axes": { "r": [1, 2] } } }`);
+    await page.click("#run");
+    await state(/^violated/);
+    const setting = (name) => page.locator(".control", { hasText: name }).first().locator("select");
+    await setting("R").locator(":scope:disabled").waitFor();
+    assert.ok(await setting("W").isEnabled());
+    await close();
+  },
+
   async "a choice of R plays the protocol anew, and reads are no longer stale"() {
     const { page, state, picture, close } = await open();
     await page.selectOption("#example", "quorum-choice");

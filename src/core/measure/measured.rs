@@ -7,10 +7,9 @@ use std::cell::RefCell;
 use super::formulas::{At, Latencies, recovery};
 use super::judged::Judged;
 use super::load::{Loads, Members};
-use super::metrics::{Metric, OpClass};
+use super::metrics::{Feature, Metric, MetricOp, OpClass, Presence, Scaling};
 use super::recorder::Recorder;
 use super::regions::RegionBucket;
-use super::sample::Scaling;
 use super::series::BucketValue;
 use super::setup::Setup;
 use super::tally::Tally;
@@ -252,45 +251,37 @@ impl Measured {
 
     /// Files omit kinds of operations without any, shares that need a node, and mechanisms that are off.
     fn is_in_files(&self, metric: &Metric, scope: &Scope) -> bool {
-        let kind = match metric {
-            Metric::Count(op) | Metric::Rate(op) | Metric::Success(op) | Metric::SuccessWorst(op) => *op,
-            Metric::Failures(op, _) | Metric::Goodput(op) | Metric::Latency(op, _) | Metric::LatencySent(op, _) => *op,
-            Metric::Unfinished(op) | Metric::LatencyOk(op, _) | Metric::Throughput(op) => *op,
-            metric if metric.needs_node() => return scope.nodes.is_some(),
-            // Expectations may use metrics of a mechanism that is off; files omit them.
-            Metric::Hints(_) | Metric::HintsReplaced | Metric::HintsHeldMax | Metric::HintsBytesMax => {
-                return self.setup.has_hints;
-            }
-            Metric::Tries(op) if self.has_retries || self.has_hedges => *op,
-            Metric::Tries(_) => return false,
-            Metric::HedgesSent | Metric::HedgesWon => return self.has_hedges,
-            Metric::LevelShare(side, level) => return self.listed_levels[*side as usize].contains(level),
-            Metric::RetriesDenied => return self.has_budget,
-            Metric::MultiGetCount
-            | Metric::MultiGetSuccess
-            | Metric::MultiGetLatency(_)
-            | Metric::MultiGetUnfinished => {
-                return self.has_multi_gets;
-            }
-            Metric::RunSample => return !self.has_full_load(),
-            Metric::OverwrittenWrites => return self.has_overwrites,
-            Metric::ShadowedLost => return self.setup.has_timestamps,
-            Metric::QueueRefused => return self.queue.limit.is_some(),
-            Metric::QueueExpired => return self.requests_expire,
-            Metric::AdmissionWaited | Metric::AdmissionWaitMean | Metric::AdmissionRefused => {
-                return self.setup.admission_limit.is_some();
-            }
-            Metric::BytesAcrossRacks | Metric::BytesAcrossRegions => return self.has_racks,
-            Metric::ReadRepairWrites => return self.setup.has_read_repair,
-            Metric::AntiEntropy(_) | Metric::AntiEntropyBytes | Metric::AntiEntropyFullScan => {
-                return self.has_anti_entropy;
-            }
-            Metric::MovementKeys | Metric::MovementScanned | Metric::MovementDuplicates => return self.has_moves(),
-            Metric::MovementBytes | Metric::MovementNodesAffected => return self.has_moves(),
-            _ => return true,
+        let has_operations = |op: MetricOp| {
+            let tallies = [self.tally(0, None), self.tally(scope.window, scope.client)];
+            tallies.iter().any(|tally| tally.started_and_ok(op as usize)[0] > 0)
         };
-        let tallies = [self.tally(0, None), self.tally(scope.window, scope.client)];
-        tallies.iter().any(|tally| tally.started_and_ok(kind as usize)[0] > 0)
+        match metric.presence() {
+            Presence::Always => true,
+            Presence::With(feature) => self.has(feature),
+            Presence::WithOperations(op) => has_operations(op),
+            Presence::WithResends(op) => (self.has_retries || self.has_hedges) && has_operations(op),
+            Presence::WithLevel(side, level) => self.listed_levels[side as usize].contains(&level),
+            Presence::ForNodes => scope.nodes.is_some(),
+        }
+    }
+
+    fn has(&self, feature: Feature) -> bool {
+        match feature {
+            Feature::Hints => self.setup.has_hints,
+            Feature::ReadRepair => self.setup.has_read_repair,
+            Feature::AntiEntropy => self.has_anti_entropy,
+            Feature::Moves => self.has_moves(),
+            Feature::Hedges => self.has_hedges,
+            Feature::RetryBudget => self.has_budget,
+            Feature::MultiGets => self.has_multi_gets,
+            Feature::Sample => !self.has_full_load(),
+            Feature::Overwrites => self.has_overwrites,
+            Feature::Timestamps => self.setup.has_timestamps,
+            Feature::QueueLimit => self.queue.limit.is_some(),
+            Feature::Expiry => self.requests_expire,
+            Feature::Admission => self.setup.admission_limit.is_some(),
+            Feature::Racks => self.has_racks,
+        }
     }
 
     /// The sample counts of distributions such as `get.latency`.

@@ -18,7 +18,6 @@ pub mod number;
 mod outages;
 pub(crate) mod recorder;
 pub mod regions;
-mod sample;
 pub mod series;
 mod setup;
 pub mod share;

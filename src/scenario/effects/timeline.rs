@@ -218,11 +218,15 @@ impl<'a> Timeline<'a> {
             return Some([0, timeout.map_or(UNKNOWN, |timeout| timeout.0.saturating_mul(parts))]);
         }
         let each = match &step.action {
-            action if action.may_last() => step.for_?.0,
+            Action::Crash(_) | Action::Pause(_) | Action::Slow(_) | Action::DiskError(_) => step.for_?.0,
+            Action::Skew(_) | Action::Cut(_) | Action::Link(_) | Action::Load(_) => step.for_?.0,
             Action::Join(_) | Action::Leave(_) | Action::Replace(_) | Action::Repair(_) | Action::Run(_) => {
                 return Some([0, UNKNOWN]);
             }
-            _ => 0,
+            Action::Inspect(_) | Action::Restart(_) | Action::Wipe(_) | Action::Cleanup(_) | Action::Replicate(_) => 0,
+            Action::Get(_) | Action::Put(_) | Action::Delete(_) | Action::Update(_) => {
+                unreachable!("an operation has its timeout")
+            }
         };
         let Some(turns) = &step.in_turn else { return Some([each; 2]) };
         if let Some(last) = self.turns(at).and_then(|all| all.into_iter().map(|(_, delay)| delay).max()) {
@@ -272,6 +276,9 @@ fn nodes_of(action: &Action) -> Option<&Selector> {
         Action::Slow(slow) => Some(&slow.nodes),
         Action::DiskError(error) => Some(&error.nodes),
         Action::Wipe(wipe) => Some(&wipe.nodes),
-        _ => None,
+        Action::Get(_) | Action::Put(_) | Action::Delete(_) | Action::Update(_) | Action::Inspect(_) => None,
+        Action::Skew(_) | Action::Cut(_) | Action::Link(_) | Action::Load(_) => None,
+        Action::Join(_) | Action::Leave(_) | Action::Replace(_) => None,
+        Action::Run(_) | Action::Cleanup(_) | Action::Repair(_) | Action::Replicate(_) => None,
     }
 }

@@ -1,6 +1,6 @@
 //! Which change of a metric is for the worse. The table of metrics has no default, so a new one needs a decision.
 
-use super::{Metric, MetricOp, Narrowing};
+use super::{Metric, MetricOp, Narrowing, Preference};
 
 /// What a change of a metric means for clients and their data.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -17,7 +17,12 @@ pub enum Direction {
 impl Metric {
     /// Which change is for the worse. A maximum is descriptive, since one operation decides it.
     pub fn direction(&self) -> Direction {
-        if self.last_keyword() == Some("max") { Direction::Descriptive } else { self.declared_direction() }
+        match self.preference() {
+            _ if self.last_keyword() == Some("max") => Direction::Descriptive,
+            Preference::HigherIsWorse => Direction::HigherIsWorse,
+            Preference::LowerIsWorse => Direction::LowerIsWorse,
+            Preference::Descriptive | Preference::MoreIsBetter => Direction::Descriptive,
+        }
     }
 
     /// Whether `compare` judges it in each window, group and region: all that clients feel, but for near repetitions.

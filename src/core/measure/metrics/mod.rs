@@ -3,6 +3,7 @@
 //! Expectations, `summary.json`, CSV columns and plots use these paths. How a metric is measured is not known here.
 
 mod class;
+mod columns;
 mod direction;
 mod parts;
 mod slicing;
@@ -11,6 +12,9 @@ mod unit;
 use std::fmt;
 
 pub use class::OpClass;
+use columns::{Breakdown, Period, Preference};
+pub(super) use columns::{Feature, Presence, Scaling};
+pub use columns::{Kind, LevelStat};
 pub use direction::Direction;
 pub use parts::LossCause;
 pub use parts::{
@@ -37,11 +41,13 @@ pub enum Narrowing {
 
 macro_rules! metrics {
     ($( $(#[doc = $doc:literal])+ $variant:ident $(($($part:ident: $ty:ty),+))? = $pattern:literal as $label:literal,
-        $unit:ident, $scope:ident, $direction:ident $(, $judge:ident)?; )+) => {
+        $kind:expr, $unit:ident, $period:expr, $breakdown:ident, $preference:ident, $scaling:expr, $presence:expr,
+        $source:ident; )+) => {
         /// A metric: a path of the vocabulary.
         #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
         pub enum Metric { $( $(#[doc = $doc])+ $variant $(($($ty),+))?, )+ }
 
+        #[allow(unused_variables, reason = "few columns depend on the parts of a path")]
         impl Metric {
             /// The metric of a path; `None` if the vocabulary has none.
             pub fn from_path(path: &str) -> Option<Metric> {
@@ -72,18 +78,38 @@ macro_rules! metrics {
                 match self { $( Metric::$variant { .. } => Unit::$unit, )+ }
             }
 
-            /// What it can be narrowed to.
-            pub fn narrowing(&self) -> Narrowing {
-                match self { $( Metric::$variant { .. } => Narrowing::$scope, )+ }
+            /// How its values combine over time and over seeds.
+            pub fn kind(&self) -> Kind {
+                use {Kind::*, LevelStat::*};
+                match self { $( Metric::$variant $(($($part),+))? => $kind, )+ }
             }
 
-            pub(super) fn declared_direction(&self) -> Direction {
-                match self { $( Metric::$variant { .. } => Direction::$direction, )+ }
+            pub(super) fn period(&self) -> Period {
+                use Period::*;
+                match self { $( Metric::$variant $(($($part),+))? => $period, )+ }
+            }
+
+            pub(super) fn breakdown(&self) -> Breakdown {
+                match self { $( Metric::$variant { .. } => Breakdown::$breakdown, )+ }
+            }
+
+            pub(super) fn preference(&self) -> Preference {
+                match self { $( Metric::$variant { .. } => Preference::$preference, )+ }
+            }
+
+            pub(in crate::measure) fn scaling(&self) -> Scaling {
+                use Scaling::*;
+                match self { $( Metric::$variant $(($($part),+))? => $scaling, )+ }
+            }
+
+            pub(in crate::measure) fn presence(&self) -> Presence {
+                use {Feature::*, Presence::*};
+                match self { $( Metric::$variant $(($($part),+))? => $presence, )+ }
             }
 
             /// Whether only the judge computes it, from the whole history or all replicas.
             pub fn needs_judge(&self) -> bool {
-                match self { $( Metric::$variant { .. } => metrics!(@judged $($judge)?), )+ }
+                match self { $( Metric::$variant { .. } => metrics!(@judged $source), )+ }
             }
 
             /// The pattern of its path, and the parts that fill it.
@@ -112,7 +138,7 @@ macro_rules! metrics {
             }
         }
     };
-    (@judged) => { false };
+    (@judged Recorder) => { false };
     (@judged Judge) => { true };
     (@parse $parts:ident, $variant:ident) => { { let _ = $parts; Some(Metric::$variant) } };
     (@parse $parts:ident, $variant:ident($($part:ident: $ty:ty),+)) => { {
@@ -143,10 +169,7 @@ fn filled(pattern: &str, parts: &[impl AsRef<str>]) -> String {
 impl Metric {
     /// Whether a greater value is the better one, as for a success rate. For latencies and costs the smaller one is.
     pub fn is_more_better(&self) -> bool {
-        use Metric::*;
-        self.declared_direction() == Direction::LowerIsWorse
-            || matches!(self, Count(_) | Rate(_) | MultiGetCount | Efficiency(_) | LoadJain(_))
-            || matches!(self, CopiesAtAck(_) | CopiesMin | CopiesEndMin | GossipAgreementMin | GossipAgreementEnd)
+        matches!(self.preference(), Preference::LowerIsWorse | Preference::MoreIsBetter)
     }
 
     /// The name of its column in files: the path and its unit.
@@ -168,67 +191,18 @@ impl Metric {
 
     /// Whether its values are whole numbers: what is counted, but no mean and no quantile of counts.
     pub fn is_whole(&self) -> bool {
-        let is_mean = matches!(
-            self,
-            Metric::StaleVersions(_)
-                | Metric::Siblings(_)
-                | Metric::SiblingsBytes(_)
-                | Metric::ClockEntries(_)
-                | Metric::CopiesAtAck(_)
-                | Metric::SessionPerMillion(_)
-                | Metric::DivergentKeysMean
-                | Metric::BackgroundSlices
-        );
+        let is_mean = matches!(self.kind(), Kind::Share | Kind::Distribution | Kind::Level(LevelStat::Mean));
         matches!(self.unit(), Unit::Count | Unit::Bytes) && !is_mean
     }
 
     /// Whether it has a value only for one node.
     pub fn needs_node(&self) -> bool {
-        matches!(self, Metric::LoadShare(_))
+        self.presence() == Presence::ForNodes
     }
 
     /// Whether it covers the whole run, whatever the window.
     pub fn is_of_the_whole_run(&self) -> bool {
-        use LoadKind::{Primary, Ring, Stored};
-        match self {
-            Metric::Efficiency(load)
-            | Metric::MaxOverMean(load)
-            | Metric::LoadCv(load)
-            | Metric::LoadJain(load)
-            | Metric::LoadShare(load)
-            | Metric::LoadImbalanced(load) => matches!(load, Primary | Ring | Stored),
-            Metric::AtomicityWidening(_)
-            | Metric::SpreadViolations
-            | Metric::HintsHeldMax
-            | Metric::HintsBytesMax
-            | Metric::HintsAgeMax
-            | Metric::HintsDrainTime
-            | Metric::MovementNodesAffected
-            | Metric::MovementShare
-            | Metric::MovementRatio
-            | Metric::MovementTime
-            | Metric::GossipConvergenceRounds
-            | Metric::GossipConvergenceTime
-            | Metric::GossipAgreementMin
-            | Metric::GossipAgreementEnd
-            | Metric::GossipSplitRings
-            | Metric::DetectionLatency(_)
-            | Metric::DetectionMistake(_)
-            | Metric::DetectionFalsePositive
-            | Metric::DetectionFalseShare
-            | Metric::DetectionDisagreement
-            | Metric::QueueLengthMax
-            | Metric::FaultsHits
-            | Metric::FaultsFailures
-            | Metric::FaultsUnhit
-            | Metric::Marks(_)
-            | Metric::Nines(_)
-            | Metric::RecoveredAfter
-            | Metric::RunSample
-            | Metric::RunEvents => true,
-            // What the judge counts of clients it counts by window.
-            _ => self.needs_judge() && self.narrowing() != Narrowing::Client,
-        }
+        self.period() == Period::WholeRun
     }
 
     /// How many samples it needs: a quantile q needs 10/(1−q), everything else one.

@@ -1,26 +1,21 @@
 //! The parts of a run in which a metric is measured, and those for which results store it unasked.
 
-use super::{HintCount, MessageClass, Metric, MetricOp, Narrowing, Stat};
+use super::{Breakdown, HintCount, Kind, MessageClass, Metric, MetricOp, Period, Stat};
 
 impl Metric {
     /// Whether it has a value in each window, and so can be a series.
     pub fn has_windows(&self) -> bool {
-        !self.is_of_the_whole_run() && *self != Metric::RoutingRedirects
+        self.period() == Period::Windows
     }
 
     /// Whether it has a value for each group of clients.
     pub fn has_groups(&self) -> bool {
-        use Metric::*;
-        self.narrowing() == Narrowing::Client
-            && !matches!(self, RoutingExtraHops | RoutingMisrouted | RoutingRedirects | AtomicityWidening(_))
+        self.breakdown() == Breakdown::Client
     }
 
     /// Whether it has a value for some of the nodes.
     pub fn has_nodes(&self) -> bool {
-        use Metric::*;
-        self.narrowing() == Narrowing::Node
-            && !matches!(self, HintsDrainTime | DetectionLatency(_) | DetectionMistake(_))
-            && !matches!(self, DetectionFalsePositive | DetectionFalseShare | DetectionDisagreement)
+        self.breakdown() == Breakdown::Node
     }
 
     /// Whether it compares the loads of the nodes.
@@ -31,7 +26,7 @@ impl Metric {
 
     /// Whether it counts events, so that its values in consecutive windows add up.
     pub fn is_additive(&self) -> bool {
-        self.is_whole() && self.has_windows() && *self != Metric::Hints(HintCount::Pending)
+        self.kind() == Kind::Count && self.has_windows()
     }
 
     /// Whether results have it for each window: what clients feel, the latencies of successes, and all counts.

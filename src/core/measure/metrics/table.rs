@@ -1,305 +1,426 @@
 //! The table of metrics, in the order of results. A new metric goes to its end, so that existing columns keep their places.
+//!
+//! A row has the metric's meaning, path and label. Its second line has its [`Kind`], [`Unit`], [`Period`], [`Breakdown`],
+//! [`Preference`], [`Scaling`] and [`Presence`], and whether the recorder or the judge computes it. No column has a default.
 
 use super::*;
 
 metrics! {
     /// Operations started in the window.
-    Count(op: MetricOp) = "{}.count" as "number of {op}s", Count, Client, Descriptive;
+    Count(op: MetricOp) = "{}.count" as "number of {op}s",
+        Count, Count, Windows, Client, MoreIsBetter, Sampled, WithOperations(*op), Recorder;
     /// Operations started per second.
-    Rate(op: MetricOp) = "{}.rate" as "arrival rate of {op}s", PerSecond, Client, Descriptive;
+    Rate(op: MetricOp) = "{}.rate" as "arrival rate of {op}s",
+        Share, PerSecond, Windows, Client, MoreIsBetter, Sampled, WithOperations(*op), Recorder;
     /// Share of started operations that succeeded.
-    Success(op: MetricOp) = "{}.success" as "success rate of {op}s", Fraction, Client, LowerIsWorse;
+    Success(op: MetricOp) = "{}.success" as "success rate of {op}s",
+        Share, Fraction, Windows, Client, LowerIsWorse, Same, WithOperations(*op), Recorder;
     /// Share of operations that succeeded in the worst session.
     SuccessWorst(op: MetricOp) = "{}.success_worst" as "success rate of {op}s in the worst session",
-        Fraction, Client, LowerIsWorse;
+        PerRun, Fraction, Windows, Client, LowerIsWorse, Unknown, WithOperations(*op), Recorder;
     /// Operations that failed for this reason.
     Failures(op: MetricOp, reason: FailureReason) = "{}.failures.{}" as "failed {op}s: {reason}",
-        Count, Client, HigherIsWorse;
+        Count, Count, Windows, Client, HigherIsWorse, Sampled, WithOperations(*op), Recorder;
     /// Operations that succeeded in the window, per second, without stale reads.
-    Goodput(op: MetricOp) = "{}.goodput" as "goodput of {op}s", PerSecond, Client, LowerIsWorse;
+    Goodput(op: MetricOp) = "{}.goodput" as "goodput of {op}s",
+        Share, PerSecond, Windows, Client, LowerIsWorse, Sampled, WithOperations(*op), Recorder;
     /// From the intended start to the answer; a timeout counts as its length.
-    Latency(op: MetricOp, stat: Stat) = "{}.latency.{}" as "{stat} latency of {op}s", Ms, Client, HigherIsWorse;
+    Latency(op: MetricOp, stat: Stat) = "{}.latency.{}" as "{stat} latency of {op}s",
+        Distribution, Ms, Windows, Client, HigherIsWorse, Unknown, WithOperations(*op), Recorder;
     /// Latency from the moment the request was sent.
     LatencySent(op: MetricOp, stat: Stat) = "{}.latency_sent.{}" as "{stat} latency of {op}s from sending",
-        Ms, Client, HigherIsWorse;
+        Distribution, Ms, Windows, Client, HigherIsWorse, Unknown, WithOperations(*op), Recorder;
     /// Reads that miss a version acknowledged before they began.
-    StaleReads = "stale.reads" as "number of stale reads", Count, Client, HigherIsWorse;
+    StaleReads = "stale.reads" as "number of stale reads",
+        Count, Count, Windows, Client, HigherIsWorse, Sampled, Always, Recorder;
     /// Share of reads that are stale.
-    StaleFraction = "stale.fraction" as "stale reads", Fraction, Client, HigherIsWorse;
+    StaleFraction = "stale.fraction" as "stale reads",
+        Share, Fraction, Windows, Client, HigherIsWorse, Same, Always, Recorder;
     /// Acknowledged versions newer than the newest returned.
-    StaleVersions(stat: Stat) = "stale.versions.{}" as "{stat} versions behind", Count, Client, HigherIsWorse;
+    StaleVersions(stat: Stat) = "stale.versions.{}" as "{stat} versions behind",
+        Distribution, Count, Windows, Client, HigherIsWorse, Same, Always, Recorder;
     /// Age of the oldest acknowledged write that the read misses.
-    StaleAge(stat: Stat) = "stale.age.{}" as "{stat} age of stale reads", Ms, Client, HigherIsWorse;
+    StaleAge(stat: Stat) = "stale.age.{}" as "{stat} age of stale reads",
+        Distribution, Ms, Windows, Client, HigherIsWorse, Same, Always, Recorder;
     /// P(a read that begins T after the ack returns it or newer).
-    FreshAt(after: After) = "fresh_at({})" as "reads that see a write after {after}", Fraction, Client, LowerIsWorse;
+    FreshAt(after: After) = "fresh_at({})" as "reads that see a write after {after}",
+        Share, Fraction, Windows, Client, LowerIsWorse, Same, Always, Recorder;
     /// Smallest T with `fresh_at(T)` at least q.
     Visibility(quantile: VisibilityQuantile) = "visibility.{}" as "{quantile} time until visible",
-        Ms, Client, HigherIsWorse;
+        Distribution, Ms, Windows, Client, HigherIsWorse, Same, Always, Recorder;
     /// Share of reads that return a value at most K versions old.
     WithinVersions(versions: Versions) = "within_versions({})" as "reads at most {versions} versions old",
-        Fraction, Client, LowerIsWorse;
+        Share, Fraction, Windows, Client, LowerIsWorse, Same, Always, Recorder;
     /// Share of reads at most K versions old, counting only versions acknowledged at least T before the read.
     WithinVersionsAt(versions: Versions, after: After) = "within_versions({}@{})" as "reads at most {versions} versions old after {after}",
-        Fraction, Client, LowerIsWorse;
+        Share, Fraction, Windows, Client, LowerIsWorse, Same, Always, Recorder;
     /// Least widening of operations that makes the key's history atomic.
     AtomicityWidening(stat: Stat) = "atomicity.widening.{}" as "{stat} widening for atomicity",
-        Ms, Client, HigherIsWorse, Judge;
+        Distribution, Ms, WholeRun, AllClients, HigherIsWorse, Unknown, Always, Judge;
     /// Keys whose history is not linearizable.
     LinearizableViolations = "linearizable.violations" as "keys that are not linearizable",
-        Count, Run, HigherIsWorse, Judge;
+        Count, Count, WholeRun, Run, HigherIsWorse, Weighted, Always, Judge;
     /// Keys on which the checker gave up.
     LinearizableUndecided = "linearizable.undecided" as "keys with undecided linearizability",
-        Count, Run, Descriptive, Judge;
+        Count, Count, WholeRun, Run, Descriptive, Weighted, Always, Judge;
     /// Keys whose history is not regular.
-    RegularViolations = "regular.violations" as "keys that are not regular", Count, Run, HigherIsWorse, Judge;
+    RegularViolations = "regular.violations" as "keys that are not regular",
+        Count, Count, WholeRun, Run, HigherIsWorse, Weighted, Always, Judge;
     /// Violations of a session guarantee.
     SessionViolations(guarantee: SessionGuarantee) = "session.{}.violations" as "{guarantee} violations",
-        Count, Client, HigherIsWorse, Judge;
+        Count, Count, Windows, Client, HigherIsWorse, Sampled, Always, Judge;
     /// Violations per million opportunities.
     SessionPerMillion(guarantee: SessionGuarantee) = "session.{}.per_million" as "{guarantee} violations per million",
-        Count, Client, HigherIsWorse, Judge;
+        Share, Count, Windows, Client, HigherIsWorse, Same, Always, Judge;
     /// Acknowledged writes that no node holds at the end, nor a version that stands for them.
-    LostWrites = "lost.writes" as "lost acknowledged writes", Count, Run, HigherIsWorse, Judge;
+    LostWrites = "lost.writes" as "lost acknowledged writes",
+        Count, Count, WholeRun, Run, HigherIsWorse, Sampled, Always, Judge;
     /// Share of acknowledged writes that are lost.
-    LostFraction = "lost.fraction" as "lost acknowledged writes", Fraction, Run, HigherIsWorse, Judge;
+    LostFraction = "lost.fraction" as "lost acknowledged writes",
+        Share, Fraction, WholeRun, Run, HigherIsWorse, Same, Always, Judge;
     /// Lost writes with this cause.
-    Lost(cause: LossCause) = "lost.{}" as "lost writes: {cause}", Count, Run, HigherIsWorse, Judge;
+    Lost(cause: LossCause) = "lost.{}" as "lost writes: {cause}",
+        Count, Count, WholeRun, Run, HigherIsWorse, Sampled, Always, Judge;
     /// Failed writes that took effect.
-    PhantomWrites = "phantom.writes" as "failed writes that took effect", Count, Client, HigherIsWorse, Judge;
+    PhantomWrites = "phantom.writes" as "failed writes that took effect",
+        Count, Count, Windows, Client, HigherIsWorse, Sampled, Always, Judge;
     /// Deleted items that return.
-    ResurrectedItems = "resurrected.items" as "deleted items that returned", Count, Run, HigherIsWorse, Judge;
+    ResurrectedItems = "resurrected.items" as "deleted items that returned",
+        Count, Count, WholeRun, Run, HigherIsWorse, Sampled, Always, Judge;
     /// Siblings per read.
-    Siblings(stat: Stat) = "siblings.{}" as "{stat} siblings per read", Count, Client, HigherIsWorse;
+    Siblings(stat: Stat) = "siblings.{}" as "{stat} siblings per read",
+        Distribution, Count, Windows, Client, HigherIsWorse, Same, Always, Recorder;
     /// Reads with exactly K versions.
     SiblingsShare(versions: Versions) = "siblings.share({})" as "{versions}-version reads",
-        Fraction, Client, Descriptive;
+        Share, Fraction, Windows, Client, Descriptive, Same, Always, Recorder;
     /// Bytes of the versions of a read.
     SiblingsBytes(stat: Stat) = "siblings.bytes.{}" as "{stat} size of the siblings of a read",
-        Bytes, Client, Descriptive;
+        Distribution, Bytes, Windows, Client, Descriptive, Same, Always, Recorder;
     /// Returned versions that a sibling descends from.
-    SiblingsFalse = "siblings.false" as "false siblings", Count, Client, HigherIsWorse, Judge;
+    SiblingsFalse = "siblings.false" as "false siblings",
+        Count, Count, Windows, Client, HigherIsWorse, Sampled, Always, Judge;
     /// Concurrent versions that were dropped.
     SiblingsFalseDominance = "siblings.false_dominance" as "siblings wrongly dropped",
-        Count, Client, HigherIsWorse, Judge;
+        Count, Count, Windows, Client, HigherIsWorse, Sampled, Always, Judge;
     /// Clock entries per version written.
-    ClockEntries(stat: Stat) = "clock.entries.{}" as "{stat} entries per clock", Count, Run, Descriptive;
+    ClockEntries(stat: Stat) = "clock.entries.{}" as "{stat} entries per clock",
+        Distribution, Count, Windows, Run, Descriptive, Same, Always, Recorder;
     /// Clock entries evicted.
-    ClockTruncated = "clock.truncated" as "truncated clock entries", Count, Run, Descriptive;
+    ClockTruncated = "clock.truncated" as "truncated clock entries",
+        Count, Count, Windows, Run, Descriptive, Sampled, Always, Recorder;
     /// End of a fault until each write acknowledged before then has N durable copies.
-    RecoveryTime = "recovery.time" as "time until all copies are on disk", Ms, Step, HigherIsWorse, Judge;
+    RecoveryTime = "recovery.time" as "time until all copies are on disk",
+        PerRun, Ms, WholeRun, Step, HigherIsWorse, Same, Always, Judge;
     /// Last heal, acknowledged write or change of a view until all live replicas are equal.
-    ConvergenceTime = "convergence.time" as "time until all replicas agree", Ms, Run, HigherIsWorse, Judge;
+    ConvergenceTime = "convergence.time" as "time until all replicas agree",
+        PerRun, Ms, WholeRun, Run, HigherIsWorse, Same, Always, Judge;
     /// Maximum number of keys whose replicas differ.
-    DivergentKeysMax = "divergent_keys.max" as "maximum divergent keys", Count, Run, Descriptive, Judge;
+    DivergentKeysMax = "divergent_keys.max" as "maximum divergent keys",
+        Level(Max), Count, WholeRun, Run, Descriptive, Weighted, Always, Judge;
     /// Mean number of keys whose replicas differ.
-    DivergentKeysMean = "divergent_keys.mean" as "mean divergent keys", Count, Run, Descriptive, Judge;
+    DivergentKeysMean = "divergent_keys.mean" as "mean divergent keys",
+        Level(Mean), Count, WholeRun, Run, Descriptive, Weighted, Always, Judge;
     /// Keys whose replicas differ at the end.
-    DivergentKeysEnd = "divergent_keys.end" as "divergent keys at the end", Count, Run, HigherIsWorse, Judge;
+    DivergentKeysEnd = "divergent_keys.end" as "divergent keys at the end",
+        Level(End), Count, WholeRun, Run, HigherIsWorse, Weighted, Always, Judge;
     /// Replicas that hold an acknowledged write or something newer, at its ack.
-    CopiesAtAck(stat: Stat) = "copies.at_ack.{}" as "{stat} copies at the ack", Count, Run, Descriptive, Judge;
+    CopiesAtAck(stat: Stat) = "copies.at_ack.{}" as "{stat} copies at the ack",
+        Distribution, Count, WholeRun, Run, MoreIsBetter, Same, Always, Judge;
     /// The fewest replicas that held an acknowledged write or something newer, at any moment.
-    CopiesMin = "copies.min" as "fewest copies", Count, Run, Descriptive, Judge;
+    CopiesMin = "copies.min" as "fewest copies",
+        PerRun, Count, WholeRun, Run, MoreIsBetter, Same, Always, Judge;
     /// The fewest replicas that hold an acknowledged write or something newer, at the end.
-    CopiesEndMin = "copies.end_min" as "fewest copies at the end", Count, Run, Descriptive, Judge;
+    CopiesEndMin = "copies.end_min" as "fewest copies at the end",
+        PerRun, Count, WholeRun, Run, MoreIsBetter, Same, Always, Judge;
     /// Share of acknowledged writes with fewer than W copies at some moment.
-    CopiesBelowW = "copies.below_w" as "writes that fell below W copies", Fraction, Run, HigherIsWorse, Judge;
+    CopiesBelowW = "copies.below_w" as "writes that fell below W copies",
+        Share, Fraction, WholeRun, Run, HigherIsWorse, Same, Always, Judge;
     /// Share of acknowledged writes with fewer than N copies at the end.
-    CopiesBelowNEnd = "copies.below_n_end" as "writes below N copies at the end", Fraction, Run, HigherIsWorse, Judge;
+    CopiesBelowNEnd = "copies.below_n_end" as "writes below N copies at the end",
+        Share, Fraction, WholeRun, Run, HigherIsWorse, Same, Always, Judge;
     /// From ack until N durable copies.
-    Vulnerability(stat: Stat) = "vulnerability.{}" as "{stat} time until N copies", Ms, Run, HigherIsWorse, Judge;
+    Vulnerability(stat: Stat) = "vulnerability.{}" as "{stat} time until N copies",
+        Distribution, Ms, WholeRun, Run, HigherIsWorse, Unknown, Always, Judge;
     /// Mean over maximum of the nodes.
     Efficiency(load: LoadKind) = "{}.efficiency" as "{load} balance: mean load / maximum load",
-        Fraction, Node, Descriptive;
+        PerRun, Fraction, load.period(), Node, MoreIsBetter, Same, Always, Recorder;
     /// Maximum over mean of the nodes.
     MaxOverMean(load: LoadKind) = "{}.max_over_mean" as "{load} imbalance: maximum load / mean load",
-        Ratio, Node, Descriptive;
+        PerRun, Ratio, load.period(), Node, Descriptive, Same, Always, Recorder;
     /// Coefficient of variation over the nodes.
-    LoadCv(load: LoadKind) = "{}.cv" as "{load} imbalance: coefficient of variation", Ratio, Node, Descriptive;
+    LoadCv(load: LoadKind) = "{}.cv" as "{load} imbalance: coefficient of variation",
+        PerRun, Ratio, load.period(), Node, Descriptive, Same, Always, Recorder;
     /// Jain's index of fairness.
-    LoadJain(load: LoadKind) = "{}.jain" as "{load} balance: Jain's index", Ratio, Node, Descriptive;
+    LoadJain(load: LoadKind) = "{}.jain" as "{load} balance: Jain's index",
+        PerRun, Ratio, load.period(), Node, MoreIsBetter, Same, Always, Recorder;
     /// One node's share of the total; needs `node`.
-    LoadShare(load: LoadKind) = "{}.share" as "share of the {load} load", Ratio, Node, Descriptive;
+    LoadShare(load: LoadKind) = "{}.share" as "share of the {load} load",
+        PerRun, Ratio, load.period(), Node, Descriptive, Same, ForNodes, Recorder;
     /// Share of nodes 15 % or more from the mean, averaged over `load_window`s.
-    LoadImbalanced(load: LoadKind) = "{}.imbalanced" as "nodes out of {load} balance", Fraction, Node, Descriptive;
+    LoadImbalanced(load: LoadKind) = "{}.imbalanced" as "nodes out of {load} balance",
+        PerRun, Fraction, load.period(), Node, Descriptive, Same, Always, Recorder;
     /// Preference lists with too few failure domains.
     SpreadViolations = "ring.spread_violations" as "preference lists in too few failure domains",
-        Count, Run, Descriptive;
+        PerRun, Count, WholeRun, Run, Descriptive, Same, Always, Recorder;
     /// Hints by their result.
-    Hints(what: HintCount) = "hints.{}" as "hints {what}", Count, Node, Descriptive;
+    Hints(what: HintCount) = "hints.{}" as "hints {what}",
+        what.kind(), Count, Windows, Node, Descriptive, Weighted, With(Hints), Recorder;
     /// Maximum number of hints held.
-    HintsHeldMax = "hints.held_max" as "most hints held", Count, Node, Descriptive;
+    HintsHeldMax = "hints.held_max" as "most hints held",
+        Level(Max), Count, WholeRun, Node, Descriptive, Weighted, With(Hints), Recorder;
     /// Maximum bytes of hints held.
-    HintsBytesMax = "hints.bytes_max" as "maximum size of hints", Bytes, Node, Descriptive;
+    HintsBytesMax = "hints.bytes_max" as "maximum size of hints",
+        Level(Max), Bytes, WholeRun, Node, Descriptive, Weighted, With(Hints), Recorder;
     /// Age of the oldest hint.
-    HintsAgeMax = "hints.age_max" as "age of the oldest hint", Ms, Node, Descriptive;
+    HintsAgeMax = "hints.age_max" as "age of the oldest hint",
+        PerRun, Ms, WholeRun, Node, Descriptive, Same, Always, Recorder;
     /// Time from a node's recovery until no hint for it is left.
-    HintsDrainTime = "hints.drain_time" as "time until all hints are delivered", Ms, Node, Descriptive;
+    HintsDrainTime = "hints.drain_time" as "time until all hints are delivered",
+        PerRun, Ms, WholeRun, AllNodes, Descriptive, Same, Always, Recorder;
     /// Writes to stale replicas after reads.
-    ReadRepairWrites = "read_repair.writes" as "read repairs", Count, Run, Descriptive;
+    ReadRepairWrites = "read_repair.writes" as "read repairs",
+        Count, Count, Windows, Run, Descriptive, Sampled, With(ReadRepair), Recorder;
     /// Read repair writes per read.
-    ReadRepairWritesPerRead = "read_repair.writes_per_read" as "read repairs per read", Ratio, Run, Descriptive;
+    ReadRepairWritesPerRead = "read_repair.writes_per_read" as "read repairs per read",
+        Share, Ratio, Windows, Run, Descriptive, Same, Always, Recorder;
     /// What anti-entropy did.
-    AntiEntropy(what: AntiEntropyCount) = "anti_entropy.{}" as "anti-entropy {what}", Count, Run, Descriptive;
+    AntiEntropy(what: AntiEntropyCount) = "anti_entropy.{}" as "anti-entropy {what}",
+        Count, Count, Windows, Run, Descriptive, what.scaling(), With(AntiEntropy), Recorder;
     /// Bytes that anti-entropy sent.
-    AntiEntropyBytes = "anti_entropy.bytes" as "anti-entropy traffic", Bytes, Run, Descriptive;
+    AntiEntropyBytes = "anti_entropy.bytes" as "anti-entropy traffic",
+        Count, Bytes, Windows, Run, Descriptive, Unknown, With(AntiEntropy), Recorder;
     /// Bytes that a comparison key by key would send.
-    AntiEntropyFullScan = "anti_entropy.full_scan_bytes" as "traffic of a full scan", Bytes, Run, Descriptive;
+    AntiEntropyFullScan = "anti_entropy.full_scan_bytes" as "traffic of a full scan",
+        Count, Bytes, Windows, Run, Descriptive, Unknown, With(AntiEntropy), Recorder;
     /// Share of keys sent that were equal.
-    AntiEntropyWasted = "anti_entropy.wasted" as "keys sent needlessly", Fraction, Run, Descriptive;
+    AntiEntropyWasted = "anti_entropy.wasted" as "keys sent needlessly",
+        Share, Fraction, Windows, Run, Descriptive, Same, Always, Recorder;
     /// Bytes sent over bytes that differed.
-    AntiEntropyAmplification = "anti_entropy.amplification" as "anti-entropy amplification", Ratio, Run, Descriptive;
+    AntiEntropyAmplification = "anti_entropy.amplification" as "anti-entropy amplification",
+        Share, Ratio, Windows, Run, Descriptive, Unknown, Always, Recorder;
     /// Replicas moved by joins and leaves.
-    MovementKeys = "movement.keys" as "copies moved", Count, Run, Descriptive;
+    MovementKeys = "movement.keys" as "copies moved",
+        Count, Count, Windows, Run, Descriptive, Moved, With(Moves), Recorder;
     /// Keys read to find what moves.
-    MovementScanned = "movement.scanned" as "keys scanned for a move", Count, Run, Descriptive;
+    MovementScanned = "movement.scanned" as "keys scanned for a move",
+        Count, Count, Windows, Run, Descriptive, Moved, With(Moves), Recorder;
     /// Keys sent that the receiver already had.
-    MovementDuplicates = "movement.duplicates" as "copies moved twice", Count, Run, Descriptive;
+    MovementDuplicates = "movement.duplicates" as "copies moved twice",
+        Count, Count, Windows, Run, Descriptive, Moved, With(Moves), Recorder;
     /// Nodes that received or gave up a range, each once.
-    MovementNodesAffected = "movement.nodes_affected" as "nodes affected by moves", Count, Run, Descriptive;
+    MovementNodesAffected = "movement.nodes_affected" as "nodes affected by moves",
+        PerRun, Count, WholeRun, Run, Descriptive, Same, With(Moves), Recorder;
     /// Share of all replicas that moved.
-    MovementShare = "movement.share" as "share of copies moved", Fraction, Run, Descriptive;
+    MovementShare = "movement.share" as "share of copies moved",
+        PerRun, Fraction, WholeRun, Run, Descriptive, Same, Always, Recorder;
     /// Replicas moved, divided by those that had to move.
-    MovementRatio = "movement.ratio" as "copies moved / minimum", Ratio, Run, Descriptive;
+    MovementRatio = "movement.ratio" as "copies moved / minimum",
+        PerRun, Ratio, WholeRun, Run, Descriptive, Same, Always, Recorder;
     /// Bytes moved.
-    MovementBytes = "movement.bytes" as "data moved", Bytes, Run, Descriptive;
+    MovementBytes = "movement.bytes" as "data moved",
+        Count, Bytes, Windows, Run, Descriptive, Moved, With(Moves), Recorder;
     /// Time until all copies are in place.
-    MovementTime = "movement.time" as "time to move data", Ms, Run, HigherIsWorse;
+    MovementTime = "movement.time" as "time to move data",
+        PerRun, Ms, WholeRun, Run, HigherIsWorse, Same, Always, Recorder;
     /// Gossip messages.
-    GossipMessages = "gossip.messages" as "gossip messages", Count, Run, Descriptive;
+    GossipMessages = "gossip.messages" as "gossip messages",
+        Count, Count, Windows, Run, Descriptive, Same, Always, Recorder;
     /// Bytes of gossip.
-    GossipBytes = "gossip.bytes" as "gossip traffic", Bytes, Run, Descriptive;
+    GossipBytes = "gossip.bytes" as "gossip traffic",
+        Count, Bytes, Windows, Run, Descriptive, Same, Always, Recorder;
     /// Rounds from the last change until all views are equal.
     GossipConvergenceRounds = "gossip.convergence.rounds" as "gossip rounds until every node knows",
-        Count, Run, Descriptive;
+        PerRun, Count, WholeRun, Run, Descriptive, Same, Always, Recorder;
     /// Time from the last change until all views are equal.
-    GossipConvergenceTime = "gossip.convergence.time" as "time until every node knows", Ms, Run, Descriptive;
+    GossipConvergenceTime = "gossip.convergence.time" as "time until every node knows",
+        PerRun, Ms, WholeRun, Run, Descriptive, Same, Always, Recorder;
     /// Pairs of nodes with equal views, at the worst moment.
-    GossipAgreementMin = "gossip.agreement.min" as "lowest agreement of views", Fraction, Run, Descriptive;
+    GossipAgreementMin = "gossip.agreement.min" as "lowest agreement of views",
+        Level(Min), Fraction, WholeRun, Run, MoreIsBetter, Same, Always, Recorder;
     /// Pairs of nodes with equal views at the end.
-    GossipAgreementEnd = "gossip.agreement.end" as "agreement of views at the end", Fraction, Run, Descriptive;
+    GossipAgreementEnd = "gossip.agreement.end" as "agreement of views at the end",
+        Level(End), Fraction, WholeRun, Run, MoreIsBetter, Same, Always, Recorder;
     /// Groups of nodes with equal views at the end.
-    GossipSplitRings = "gossip.split_rings" as "rings at the end", Count, Run, HigherIsWorse;
+    GossipSplitRings = "gossip.split_rings" as "rings at the end",
+        Level(End), Count, WholeRun, Run, HigherIsWorse, Same, Always, Recorder;
     /// Time from a crash until the node is suspected.
-    DetectionLatency(stat: Stat) = "detection.latency.{}" as "{stat} time to detect a crash", Ms, Node, Descriptive;
+    DetectionLatency(stat: Stat) = "detection.latency.{}" as "{stat} time to detect a crash",
+        Distribution, Ms, WholeRun, AllNodes, Descriptive, Same, Always, Recorder;
     /// Length of false suspicions.
     DetectionMistake(stat: Stat) = "detection.mistake.{}" as "{stat} length of false suspicions",
-        Ms, Node, Descriptive;
+        Distribution, Ms, WholeRun, AllNodes, Descriptive, Same, Always, Recorder;
     /// Share of live node-time under false suspicion.
-    DetectionFalsePositive = "detection.false_positive" as "time under false suspicion", Fraction, Node, Descriptive;
+    DetectionFalsePositive = "detection.false_positive" as "time under false suspicion",
+        Level(Mean), Fraction, WholeRun, AllNodes, Descriptive, Same, Always, Recorder;
     /// Share of suspicions that are false.
-    DetectionFalseShare = "detection.false_share" as "suspicions that are false", Fraction, Node, Descriptive;
+    DetectionFalseShare = "detection.false_share" as "suspicions that are false",
+        Share, Fraction, WholeRun, AllNodes, Descriptive, Same, Always, Recorder;
     /// Share of pairs of nodes that disagree on who is up.
-    DetectionDisagreement = "detection.disagreement" as "disagreement on who is up", Fraction, Node, Descriptive;
+    DetectionDisagreement = "detection.disagreement" as "disagreement on who is up",
+        Level(Mean), Fraction, WholeRun, AllNodes, Descriptive, Same, Always, Recorder;
     /// Forwarded requests per operation.
-    RoutingExtraHops = "routing.extra_hops" as "extra hops", PerOp, Client, Descriptive;
+    RoutingExtraHops = "routing.extra_hops" as "extra hops",
+        Share, PerOp, Windows, AllClients, Descriptive, Same, Always, Recorder;
     /// Share of requests sent to a node that does not own the key.
-    RoutingMisrouted = "routing.misrouted" as "misrouted requests", Fraction, Client, Descriptive;
+    RoutingMisrouted = "routing.misrouted" as "misrouted requests",
+        Share, Fraction, Windows, AllClients, Descriptive, Same, Always, Recorder;
     /// Refreshes of a stale ring.
-    RoutingRedirects = "routing.redirects" as "refreshes of a stale ring", Count, Client, Descriptive;
+    RoutingRedirects = "routing.redirects" as "refreshes of a stale ring",
+        Count, Count, OnlyWholeRun, AllClients, Descriptive, Same, Always, Recorder;
     /// Messages of a class per client operation.
-    Messages(class: MessageClass) = "messages.{}" as "{class} messages", PerOp, Run, Descriptive;
+    Messages(class: MessageClass) = "messages.{}" as "{class} messages",
+        Share, PerOp, Windows, Run, Descriptive, Unknown, Always, Recorder;
     /// Bytes of a class per client operation.
-    Bytes(class: MessageClass) = "bytes.{}" as "{class} bytes", PerOp, Run, Descriptive;
+    Bytes(class: MessageClass) = "bytes.{}" as "{class} bytes",
+        Share, PerOp, Windows, Run, Descriptive, Unknown, Always, Recorder;
     /// Time spent in the nodes' storage queues.
-    QueueWait(stat: Stat) = "queue.wait.{}" as "{stat} wait for storage", Ms, Node, Descriptive;
+    QueueWait(stat: Stat) = "queue.wait.{}" as "{stat} wait for storage",
+        Distribution, Ms, Windows, Node, Descriptive, Unknown, Always, Recorder;
     /// Maximum length of a storage queue.
-    QueueLengthMax = "queue.length_max" as "longest storage queue", Count, Node, Descriptive;
+    QueueLengthMax = "queue.length_max" as "longest storage queue",
+        Level(Max), Count, WholeRun, Node, Descriptive, Unknown, Always, Recorder;
     /// Utilization of the storage of the busiest node: of its busiest workers, or of its throughput if that is higher.
-    StorageUtilization = "storage.utilization" as "utilization of the busiest disk", Fraction, Node, Descriptive;
+    StorageUtilization = "storage.utilization" as "utilization of the busiest disk",
+        Level(Mean), Fraction, Windows, Node, Descriptive, Unknown, Always, Recorder;
     /// Utilization of the busiest link that has a bandwidth.
-    NetworkUtilization = "network.utilization" as "utilization of the busiest link", Fraction, Run, Descriptive;
+    NetworkUtilization = "network.utilization" as "utilization of the busiest link",
+        Level(Mean), Fraction, Windows, Run, Descriptive, Unknown, Always, Recorder;
     /// Storage accesses by background tasks per second.
-    BackgroundRate = "background.rate" as "background accesses", PerSecond, Node, Descriptive;
+    BackgroundRate = "background.rate" as "background accesses",
+        Share, PerSecond, Windows, Node, Descriptive, Unknown, Always, Recorder;
     /// Mean slices granted.
-    BackgroundSlices = "background.slices" as "background slices", Count, Node, Descriptive;
+    BackgroundSlices = "background.slices" as "background slices",
+        Level(Mean), Count, Windows, Node, Descriptive, Unknown, Always, Recorder;
     /// How often faults took effect.
-    FaultsHits = "faults.hits" as "effects of faults", Count, Step, Descriptive;
+    FaultsHits = "faults.hits" as "effects of faults",
+        Count, Count, WholeRun, Step, Descriptive, Same, Always, Recorder;
     /// Failed operations that were in progress during a fault.
-    FaultsFailures = "faults.failures" as "failures in faults", Count, Step, HigherIsWorse;
+    FaultsFailures = "faults.failures" as "failures in faults",
+        Count, Count, WholeRun, Step, HigherIsWorse, Sampled, Always, Recorder;
     /// Faults without effect.
-    FaultsUnhit = "faults.unhit" as "faults without effect", Count, Run, Descriptive;
+    FaultsUnhit = "faults.unhit" as "faults without effect",
+        Count, Count, WholeRun, Run, Descriptive, Same, Always, Recorder;
     /// How often a coverage point was reached.
-    Marks(mark: CoveragePoint) = "marks.{}" as "coverage of {mark}", Count, Run, Descriptive;
+    Marks(mark: CoveragePoint) = "marks.{}" as "coverage of {mark}",
+        Count, Count, WholeRun, Run, Descriptive, Same, Always, Recorder;
     /// Events of the run.
-    RunEvents = "run.events" as "simulated events", Count, Run, Descriptive;
+    RunEvents = "run.events" as "simulated events",
+        Count, Count, WholeRun, Run, Descriptive, Same, Always, Recorder;
     /// Operations without a response or a timeout when the run ended.
-    Unfinished(op: MetricOp) = "{}.unfinished" as "unfinished {op}s", Count, Client, HigherIsWorse;
+    Unfinished(op: MetricOp) = "{}.unfinished" as "unfinished {op}s",
+        Count, Count, Windows, Client, HigherIsWorse, Sampled, WithOperations(*op), Recorder;
     /// Initial values that no node holds in the end, and that no write has replaced.
-    LostInitialValues = "lost.initial_values" as "lost initial values", Count, Run, HigherIsWorse, Judge;
+    LostInitialValues = "lost.initial_values" as "lost initial values",
+        Count, Count, WholeRun, Run, HigherIsWorse, Weighted, Always, Judge;
     /// Acknowledged writes that only crashed or paused nodes hold in the end.
-    UnreachableWrites = "unreachable.writes" as "unreachable writes", Count, Run, HigherIsWorse, Judge;
+    UnreachableWrites = "unreachable.writes" as "unreachable writes",
+        Count, Count, WholeRun, Run, HigherIsWorse, Sampled, Always, Judge;
     /// Hints that a newer write of the same key replaced before they were delivered.
-    HintsReplaced = "hints.replaced" as "hints replaced", Count, Node, Descriptive;
+    HintsReplaced = "hints.replaced" as "hints replaced",
+        Count, Count, Windows, Node, Descriptive, Weighted, With(Hints), Recorder;
     /// From the intended start to the response, for successful operations only.
     LatencyOk(op: MetricOp, stat: Stat) = "{}.latency_ok.{}" as "{stat} latency of successful {op}s",
-        Ms, Client, HigherIsWorse;
+        Distribution, Ms, Windows, Client, HigherIsWorse, Unknown, WithOperations(*op), Recorder;
     /// Acknowledged writes whose last copy a cleanup deleted.
-    LostByCleanup = "lost.cleanup" as "lost writes: cleanup", Count, Run, HigherIsWorse, Judge;
+    LostByCleanup = "lost.cleanup" as "lost writes: cleanup",
+        Count, Count, WholeRun, Run, HigherIsWorse, Sampled, Always, Judge;
     /// Writes that were acknowledged at the level `any` without a copy or a hint, and are lost.
-    LostNeverStored = "lost.never_stored" as "lost writes: never stored", Count, Run, HigherIsWorse, Judge;
+    LostNeverStored = "lost.never_stored" as "lost writes: never stored",
+        Count, Count, WholeRun, Run, HigherIsWorse, Sampled, Always, Judge;
     /// Share of coordinated reads that asked one replica more than they needed: speculative retries.
-    ReadsHedged = "reads.hedged" as "reads with a speculative retry", Fraction, Node, Descriptive;
+    ReadsHedged = "reads.hedged" as "reads with a speculative retry",
+        Share, Fraction, Windows, Node, Descriptive, Unknown, Always, Recorder;
     /// Share of coordinated reads that needed a second round because digests differed.
-    ReadsMismatched = "reads.digest_mismatches" as "reads with a digest mismatch", Fraction, Node, Descriptive;
+    ReadsMismatched = "reads.digest_mismatches" as "reads with a digest mismatch",
+        Share, Fraction, Windows, Node, Descriptive, Same, Always, Recorder;
     /// Hints that were not made because their owner had been down for longer than the window.
-    HintsPastWindow = "hints.past_window" as "hints past the window", Count, Node, Descriptive;
+    HintsPastWindow = "hints.past_window" as "hints past the window",
+        Count, Count, Windows, Node, Descriptive, Weighted, Always, Recorder;
     /// Tries per operation: one, plus its retries and hedges.
-    Tries(op: MetricOp) = "{}.tries" as "tries per {op}", Ratio, Client, Descriptive;
+    Tries(op: MetricOp) = "{}.tries" as "tries per {op}",
+        Share, Ratio, Windows, Client, Descriptive, Same, WithResends(*op), Recorder;
     /// Gets that clients sent to a second node.
-    HedgesSent = "hedges.sent" as "hedges sent", Count, Client, Descriptive;
+    HedgesSent = "hedges.sent" as "hedges sent",
+        Count, Count, Windows, Client, Descriptive, Unknown, With(Hedges), Recorder;
     /// Hedges whose response was the result of their get.
-    HedgesWon = "hedges.won" as "hedges that won", Count, Client, Descriptive;
+    HedgesWon = "hedges.won" as "hedges that won",
+        Count, Count, Windows, Client, Descriptive, Unknown, With(Hedges), Recorder;
     /// Retries and hedges that the budget denied.
-    RetriesDenied = "retries.denied" as "retries denied", Count, Client, Descriptive;
+    RetriesDenied = "retries.denied" as "retries denied",
+        Count, Count, Windows, Client, Descriptive, Unknown, With(RetryBudget), Recorder;
     /// Requests that a full storage queue refused.
-    QueueRefused = "queue.refused" as "requests refused by a queue", Count, Node, Descriptive;
+    QueueRefused = "queue.refused" as "requests refused by a queue",
+        Count, Count, Windows, Node, Descriptive, Unknown, With(QueueLimit), Recorder;
     /// Requests that expired in a storage queue, or reached a replica after their deadline.
-    QueueExpired = "queue.expired" as "requests expired in a queue", Count, Node, Descriptive;
+    QueueExpired = "queue.expired" as "requests expired in a queue",
+        Count, Count, Windows, Node, Descriptive, Unknown, With(Expiry), Recorder;
     /// Acknowledged writes that an overlapping put or delete has overwritten in the end. They are not lost.
-    OverwrittenWrites = "overwritten.writes" as "overwritten writes", Count, Run, Descriptive, Judge;
+    OverwrittenWrites = "overwritten.writes" as "overwritten writes",
+        Count, Count, WholeRun, Run, Descriptive, Sampled, With(Overwrites), Judge;
     /// Operations that succeeded in the window, per second, whenever they began.
-    Throughput(op: MetricOp) = "{}.throughput" as "throughput of {op}s", PerSecond, Client, LowerIsWorse;
+    Throughput(op: MetricOp) = "{}.throughput" as "throughput of {op}s",
+        Share, PerSecond, Windows, Client, LowerIsWorse, Sampled, WithOperations(*op), Recorder;
     /// Utilization of the CPU of the busiest node, where requests cost any.
-    CpuUtilization = "cpu.utilization" as "utilization of the busiest CPU", Fraction, Node, Descriptive;
+    CpuUtilization = "cpu.utilization" as "utilization of the busiest CPU",
+        Level(Mean), Fraction, Windows, Node, Descriptive, Unknown, Always, Recorder;
     /// Bytes between racks of one region per client operation, those of clients in a rack included.
-    BytesAcrossRacks = "bytes.across_racks" as "bytes between racks", PerOp, Run, Descriptive;
+    BytesAcrossRacks = "bytes.across_racks" as "bytes between racks",
+        Share, PerOp, Windows, Run, Descriptive, Unknown, With(Racks), Recorder;
     /// Bytes between regions per client operation, those of clients in a region included.
-    BytesAcrossRegions = "bytes.across_regions" as "bytes between regions", PerOp, Run, Descriptive;
+    BytesAcrossRegions = "bytes.across_regions" as "bytes between regions",
+        Share, PerOp, Windows, Run, Descriptive, Unknown, With(Racks), Recorder;
     /// What `nines` computes from the failure rates. It belongs to a setting, and no run measures it.
-    Nines(risk: RiskKind) = "{}" as "{risk}", Risk, Run, HigherIsWorse;
+    Nines(risk: RiskKind) = "{}" as "{risk}",
+        PerRun, Risk, WholeRun, Run, HigherIsWorse, Same, Always, Recorder;
     /// End of a fault or a change of the members until its nodes are trusted again and no hint for it is left.
-    RecoveredAfter = "recovered.after" as "time until the cluster has recovered", Ms, Step, HigherIsWorse;
+    RecoveredAfter = "recovered.after" as "time until the cluster has recovered",
+        PerRun, Ms, WholeRun, Step, HigherIsWorse, Same, Always, Recorder;
     /// The real keys and operations that a simulated one stands for.
-    RunSample = "run.sample" as "real operations per simulated one", Count, Run, Descriptive;
+    RunSample = "run.sample" as "real operations per simulated one",
+        PerRun, Count, WholeRun, Run, Descriptive, Same, With(Sample), Recorder;
     /// Share of a level among the choices of policies for reads or for writes.
     LevelShare(side: LevelSide, level: LevelName) = "levels.{}.{}" as "{side} at level {level}",
-        Fraction, Client, Descriptive;
+        Share, Fraction, Windows, Client, Descriptive, Same, WithLevel(*side, *level), Recorder;
     /// Reads of several keys that were started in the window.
-    MultiGetCount = "multi_get.count" as "number of multi-gets", Count, Client, Descriptive;
+    MultiGetCount = "multi_get.count" as "number of multi-gets",
+        Count, Count, Windows, Client, MoreIsBetter, Sampled, With(MultiGets), Recorder;
     /// Share of started multi-gets whose gets all succeeded.
-    MultiGetSuccess = "multi_get.success" as "success rate of multi-gets", Fraction, Client, LowerIsWorse;
+    MultiGetSuccess = "multi_get.success" as "success rate of multi-gets",
+        Share, Fraction, Windows, Client, LowerIsWorse, Same, With(MultiGets), Recorder;
     /// From the intended start of a multi-get to the end of its last get.
-    MultiGetLatency(stat: Stat) = "multi_get.latency.{}" as "{stat} latency of multi-gets", Ms, Client, HigherIsWorse;
+    MultiGetLatency(stat: Stat) = "multi_get.latency.{}" as "{stat} latency of multi-gets",
+        Distribution, Ms, Windows, Client, HigherIsWorse, Unknown, With(MultiGets), Recorder;
     /// Multi-gets with a get that had not ended when the run did.
-    MultiGetUnfinished = "multi_get.unfinished" as "unfinished multi-gets", Count, Client, HigherIsWorse;
+    MultiGetUnfinished = "multi_get.unfinished" as "unfinished multi-gets",
+        Count, Count, Windows, Client, HigherIsWorse, Sampled, With(MultiGets), Recorder;
     /// Items of sets and updates of counters that a client's merge dropped, although no write had removed them.
-    LostItems = "lost.items" as "items lost in merges", Count, Run, HigherIsWorse, Judge;
+    LostItems = "lost.items" as "items lost in merges",
+        Count, Count, WholeRun, Run, HigherIsWorse, Sampled, Always, Judge;
     /// Keys whose replicas differ at the end. It has no value if some do, and it is too early to tell.
-    DivergentKeysLasting = "divergent_keys.lasting" as "keys that stay divergent", Count, Run, HigherIsWorse, Judge;
+    DivergentKeysLasting = "divergent_keys.lasting" as "keys that stay divergent",
+        Count, Count, WholeRun, Run, HigherIsWorse, Weighted, Always, Judge;
     /// Requests that had to wait for admission at a coordinator.
-    AdmissionWaited = "admission.waited" as "requests that waited for admission", Count, Node, Descriptive;
+    AdmissionWaited = "admission.waited" as "requests that waited for admission",
+        Count, Count, Windows, Node, Descriptive, Unknown, With(Admission), Recorder;
     /// The mean wait of those requests.
-    AdmissionWaitMean = "admission.wait.mean" as "mean wait for admission", Ms, Node, Descriptive;
+    AdmissionWaitMean = "admission.wait.mean" as "mean wait for admission",
+        Share, Ms, Windows, Node, Descriptive, Unknown, With(Admission), Recorder;
     /// Requests that a coordinator refused, because its queue was full or their time had run out in it.
-    AdmissionRefused = "admission.refused" as "requests refused admission", Count, Node, Descriptive;
+    AdmissionRefused = "admission.refused" as "requests refused admission",
+        Count, Count, Windows, Node, Descriptive, Unknown, With(Admission), Recorder;
     /// The mean share of its places that the busiest coordinator had in use.
-    AdmissionUtilization = "admission.utilization" as "utilization of admission", Fraction, Node, Descriptive;
+    AdmissionUtilization = "admission.utilization" as "utilization of admission",
+        Level(Mean), Fraction, Windows, Node, Descriptive, Unknown, Always, Recorder;
     /// Acknowledged writes that lose to the timestamp of a write which was acknowledged before they began.
-    ShadowedWrites = "shadowed.writes" as "shadowed writes", Count, Client, HigherIsWorse, Judge;
+    ShadowedWrites = "shadowed.writes" as "shadowed writes",
+        Count, Count, Windows, Client, HigherIsWorse, Sampled, Always, Judge;
     /// Their share of the acknowledged writes.
-    ShadowedFraction = "shadowed.fraction" as "share of shadowed writes", Fraction, Client, HigherIsWorse, Judge;
+    ShadowedFraction = "shadowed.fraction" as "share of shadowed writes",
+        Share, Fraction, Windows, Client, HigherIsWorse, Same, Always, Judge;
     /// Shadowed writes that no later write stands for, so that they are also among the lost writes.
-    ShadowedLost = "shadowed.lost" as "shadowed writes among the lost ones", Count, Run, Descriptive, Judge;
+    ShadowedLost = "shadowed.lost" as "shadowed writes among the lost ones",
+        Count, Count, WholeRun, Run, Descriptive, Sampled, With(Timestamps), Judge;
     /// Other acknowledged writes that no node held when a later write began, which stands for them in the end.
-    MaskedWrites = "masked.writes" as "masked writes", Count, Run, HigherIsWorse, Judge;
+    MaskedWrites = "masked.writes" as "masked writes",
+        Count, Count, WholeRun, Run, HigherIsWorse, Sampled, Always, Judge;
 }

@@ -1,6 +1,11 @@
 //! The paths and names that released versions had. New code uses the items that these point to.
 //!
-//! Each module here is named after the module that re-exports its contents.
+//! Each public module here is named after the module that re-exports its contents. The private ones are the adapter:
+//! they convert between today's values and the released types, which cannot grow.
+
+mod facts;
+mod notices;
+mod verdicts;
 
 pub mod campaign {
     pub use self::play::{Kept, KeptRuns, Played, Wanted, play};

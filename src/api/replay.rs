@@ -5,6 +5,7 @@ use super::selection::Selection;
 use super::{Error, Scenario, Status};
 use crate::campaign::{Checks, RunResult, RunSummaries};
 use crate::check::Judgement;
+use crate::cluster::notice::{HasNotices, NoticeKind};
 use crate::measure::wording::list;
 use crate::protocol::plugin;
 #[cfg(feature = "cli")]
@@ -101,9 +102,8 @@ impl Replay {
         let verbosity = if has_details { terminal::Verbosity::Details } else { terminal::Verbosity::Answer };
         let Selection { campaign, notices, config, .. } = &self.selection;
         // The combinations that a sweep skipped are of no concern to this run.
-        let is_own =
-            |notice: &&String| campaign.loaded.notice_kinds.of(notice) != crate::cluster::notice::NoticeKind::Skipped;
-        let notices: Vec<String> = notices.iter().filter(is_own).cloned().collect();
+        let own = campaign.loaded.typed(notices).into_iter().filter(|notice| notice.kind != NoticeKind::Skipped);
+        let notices = Vec::from_iter(own.map(|notice| notice.text));
         let run = of_campaign(campaign, &notices, config, &self.run, &self.judgements);
         terminal::replayed(self.digest(), self.stored_digest, expected, self.caveats(), width)
             + &terminal::run(&run, verbosity, width)

@@ -3,30 +3,29 @@
 //! A queue that grows makes a run look the better the shorter it is. The utilisation of a whole run does not show one that
 //! began late, or one at a single partition of a node.
 
-use super::auxiliary_queries::auxiliary;
-use crate::check::expectation::{Narrow, Query};
 use crate::cluster::config::RunConfig;
 use crate::kernel::time::SimTime;
-use crate::measure::metrics::MetricOp;
-use crate::measure::{Measured, Metric, MetricValue};
+use crate::measure::Measured;
 use crate::protocol::config::Conflicts;
 use crate::protocol::operation::Outcome;
 use crate::workload::config::{Arrival, GroupConfig, OperationKind};
 use crate::workload::rate_at;
 
-/// The query that [`growth`] answers.
-pub(crate) fn growth_query() -> Query {
-    auxiliary(&Metric::Unfinished(MetricOp::Ops), &Narrow::default())
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub(crate) enum Backlog {
+    /// By so many gets and puts; negative if it shrank.
+    Grew(f64),
+    /// All clients wait for their responses, so nothing can pile up.
+    ClosedClients,
+    /// The steady time holds no whole bucket of the timeline, or the mix of operations is not known in advance.
+    Unknown,
 }
 
 /// The increase in the number of gets and puts in progress, over the last third of the time since the last fault or
 /// load change.
-///
-/// There is nothing to measure if all clients are closed-loop, since they wait for their responses. There are too few
-/// samples if that time holds no whole timeline bucket, or if the mix of operations is not known in advance.
-pub(super) fn growth(config: &RunConfig, measured: &Measured) -> MetricValue {
+pub(super) fn growth(config: &RunConfig, measured: &Measured) -> Backlog {
     if config.groups.iter().all(|group| matches!(group.arrival, Arrival::Closed { .. })) {
-        return MetricValue::NothingToMeasure;
+        return Backlog::ClosedClients;
     }
     let load_ends = measured.end().load_ended_at.unwrap_or(measured.end().ended_at);
     let steady = last_change(config, measured, load_ends);
@@ -35,12 +34,12 @@ pub(super) fn growth(config: &RunConfig, measured: &Measured) -> MetricValue {
     let rows = measured.timeline().iter().filter(|row| steady < row.at && row.to <= load_ends);
     let last = rows.clone().next_back().map(|row| row.at);
     let (Some(last), Some(requests)) = (last, requests_per_operation(config, steady)) else {
-        return MetricValue::TooFewSamples;
+        return Backlog::Unknown;
     };
     let rows = rows.filter(|row| row.at >= last_third.min(last));
     let (started, ended) =
         rows.fold((0, 0), |sum, row| (sum.0 + row.started, sum.1 + row.ended[0][0] + row.ended[1][0]));
-    MetricValue::Number(started as f64 * requests - ended as f64)
+    Backlog::Grew(started as f64 * requests - ended as f64)
 }
 
 /// When a fault, a change of the members or a rate of the clients last began or ended.

@@ -4,13 +4,13 @@
 //!   refuses every request at once would be the fastest.
 //! - In a scenario with cases, such as drills, a bound on what clients get holds for the clients of each region.
 //!
-//! The metrics of a run do not tell that, so each run answers some further queries, which are called auxiliary here.
+//! The metrics of a run do not tell that, so each run keeps some further [facts](super::facts).
 
-use super::auxiliary_queries::{auxiliary, plain};
+use super::facts::{Fact, Facts, JudgedRun};
 use super::names::{REGION, scope};
 use super::pooled_latencies::{Percentile, Pool, Times};
-use super::run_result::{Checks, RunSummary};
-use super::{backlog, late_writes, sample, untested};
+use super::run_result::Checks;
+use super::{late_writes, sample, untested};
 use crate::check::expectation::{BoundKind, Expectation, Narrow, Query, Subject};
 use crate::check::{self, Finding, Judgement, Property, Runs, Verdict};
 use crate::cluster::config::RunConfig;
@@ -95,43 +95,39 @@ pub(crate) fn counted_op(metric: &Metric) -> Option<OpClass> {
 /// The queries and properties that each run must evaluate for these expectations.
 pub(crate) fn checks(loaded: &Loaded, expectations: &[Expectation]) -> Checks {
     let mut checks = Checks::of(expectations);
-    checks.queries.extend(sample::verdicts::queries(loaded, &checks.queries));
+    checks.ask(sample::verdicts::facts(loaded, &checks.queries));
     if checks.queries.iter().any(|query| query.metric.narrowing() == Narrowing::Client) {
-        checks.queries.insert(backlog::growth_query());
+        checks.ask([Fact::Backlog]);
     }
-    checks.queries.extend(expectations.iter().any(late_writes::is_all).then(late_writes::query));
-    checks.queries.extend(expectations.iter().any(untested::names_a_property).then(untested::query));
+    checks.ask(expectations.iter().any(late_writes::is_all).then_some(Fact::LateWrite));
+    checks.ask(expectations.iter().any(untested::names_a_property).then_some(Fact::Opportunities));
     for expectation in expectations {
         let parts = parts(loaded, expectation);
         for Query { metric, narrow } in bounded(expectation).into_iter().chain(parts.iter().map(|part| &part.query)) {
             let counts = counted_op(metric).into_iter().flat_map(|op| [op.count(), op.success()]);
-            checks.queries.extend(counts.chain([metric.clone()]).map(|metric| auxiliary(&metric, narrow)));
+            checks.ask(
+                counts.chain([metric.clone()]).map(|metric| Fact::ForBound(Query { metric, narrow: narrow.clone() })),
+            );
         }
     }
     checks
 }
 
-/// What a run answers to an auxiliary query.
-pub(super) fn answer(config: &RunConfig, measured: &Measured, query: &Query) -> MetricValue {
-    if *query == backlog::growth_query() {
-        return backlog::growth(config, measured);
-    }
-    if let Some(answer) = sample::rough::answer(config, measured, query) {
-        return answer;
-    }
-    let Some(scope) = scope(config, &plain(query).narrow) else { return MetricValue::NothingToMeasure };
+/// A metric as a bound judges it; `None` if the run lacks its window or clients.
+pub(super) fn value(config: &RunConfig, measured: &Measured, query: &Query) -> Option<MetricValue> {
+    let scope = scope(config, &query.narrow)?;
     let value = measured.value(&query.metric, &scope);
-    let Some(percentile) = Percentile::from_query(query) else { return value };
+    let Some(percentile) = Percentile::from_query(query) else { return Some(value) };
     let pool = Pool::from_tally(measured.tally(scope.window, scope.client), &percentile.population);
     // A sample has no latencies, but it shows when failures alone reach the percentile.
     with_failures_last(&percentile, Times { ok: &pool.ok, failed: pool.failed })
         .filter(|ranked| measured.has_full_load() || *ranked == MetricValue::Never)
-        .unwrap_or(value)
+        .or(Some(value))
 }
 
 /// Computes a percentile with failed operations ranked slowest. `None` if no operation failed, in which case the plain
 /// metric applies.
-pub(super) fn with_failures_last(percentile: &Percentile, times: Times<'_>) -> Option<MetricValue> {
+pub(crate) fn with_failures_last(percentile: &Percentile, times: Times<'_>) -> Option<MetricValue> {
     let (times, needed) =
         (Some(percentile.among(times)).filter(|times| times.failed > 0)?, percentile.metric.samples_needed());
     // Whether the failures would reach the percentile even if all missing samples were fast.
@@ -141,11 +137,6 @@ pub(super) fn with_failures_last(percentile: &Percentile, times: Times<'_>) -> O
         Some(ns) => MetricValue::Number(ns as f64 * 1e-6),
         None => MetricValue::Never,
     })
-}
-
-/// A run's value for `query`, if the query is among `checks`.
-pub(crate) fn answered(checks: &Checks, run: &RunSummary, query: &Query) -> Option<MetricValue> {
-    checks.queries.iter().zip(&run.answers).find(|(asked, _)| *asked == query).map(|(_, value)| *value)
 }
 
 /// Judges the bounds among these expectations again, by this module's rule. The runs must have evaluated [`checks`].
@@ -204,10 +195,11 @@ impl Clients<'_> {
     }
 
     fn answer(&self, setting: u32, seed: u32, metric: &Metric) -> MetricValue {
-        match self.runs.value(setting, seed, &auxiliary(metric, &self.own.narrow)) {
-            MetricValue::NothingToMeasure => self.runs.value(setting, seed, &auxiliary(metric, &self.whole.narrow)),
-            value => value,
-        }
+        let run = JudgedRun { runs: self.runs, setting, seed };
+        let of = |clients: &Query| {
+            run.for_bound(metric, &clients.narrow).filter(|value| *value != MetricValue::NothingToMeasure)
+        };
+        of(self.own).or_else(|| of(self.whole)).unwrap_or(MetricValue::NothingToMeasure)
     }
 }
 

@@ -1,6 +1,6 @@
 //! Resolves a scenario's expectations into the form that is judged, replacing axis names with setting numbers.
 
-use super::late_writes;
+use super::facts::Facts;
 use super::names::REGION;
 use super::run_result::RunResult;
 use crate::check::assumptions::Guarantee;
@@ -72,12 +72,12 @@ pub(super) fn asserted_in<'a>(
     run: &RunResult,
     expectations: impl IntoIterator<Item = &'a Expectation>,
 ) -> Vec<Property> {
-    let (late, mut asserted) = (run.answers.get(&late_writes::query()).copied(), Vec::new());
+    let (late, mut asserted) = (run.late_write(), Vec::new());
     for expectation in expectations {
         if let Subject::Property { properties, must_break: false, is_all } = &expectation.subject
             && let Some(index) = expectation.settings.iter().position(|setting| *setting == run.setting)
         {
-            asserted.extend(properties[index].iter().filter(|one| !(*is_all && late_writes::excuse(late, **one))));
+            asserted.extend(properties[index].iter().filter(|one| !(*is_all && late.excuses(**one))));
         }
     }
     asserted

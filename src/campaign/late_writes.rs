@@ -3,41 +3,42 @@
 //! Nearly every write can time out, so these properties are not guaranteed. But most runs have no late write, and
 //! `"all"` still asserts the properties in those runs.
 
-use super::auxiliary_queries::auxiliary;
+use super::facts::{Facts, JudgedRun};
 use crate::check::assumptions::Threat;
-use crate::check::expectation::{Expectation, Narrow, Query, Subject};
+use crate::check::expectation::{Expectation, Query, Subject};
 use crate::check::judge::Violations;
 use crate::check::{self, Finding, Judgement, Property, Runs};
 use crate::cluster::config::RunConfig;
-use crate::measure::{Metric, MetricValue};
+use crate::measure::MetricValue;
 use crate::version::Scheme;
 
-/// The possible answers to `query`. Journals store these numbers.
-const NONE: MetricValue = MetricValue::Number(0.0);
-const LATE: MetricValue = MetricValue::Number(1.0);
-const LATE_WITH_VECTOR_CLOCKS: MetricValue = MetricValue::Number(2.0);
-
-/// Asks a run whether it had a late write.
-pub(crate) fn query() -> Query {
-    auxiliary(&Metric::PhantomWrites, &Narrow::default())
+/// Whether a run had a late write.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum LateWrite {
+    None,
+    Some,
+    /// Plain vector clocks let it do more harm.
+    WithVectorClocks,
 }
 
-pub(super) fn answer(config: &RunConfig, violations: Option<&Violations>) -> MetricValue {
-    match (violations.is_some_and(Violations::has_late_write), config.node.versioning.scheme) {
-        (false, _) => NONE,
-        (true, Scheme::VectorClock { .. }) => LATE_WITH_VECTOR_CLOCKS,
-        (true, Scheme::Dotted | Scheme::LastWriteWins) => LATE,
+impl LateWrite {
+    pub(super) fn in_run(config: &RunConfig, violations: Option<&Violations>) -> LateWrite {
+        match (violations.is_some_and(Violations::has_late_write), config.node.versioning.scheme) {
+            (false, _) => LateWrite::None,
+            (true, Scheme::VectorClock { .. }) => LateWrite::WithVectorClocks,
+            (true, Scheme::Dotted | Scheme::LastWriteWins) => LateWrite::Some,
+        }
     }
-}
 
-/// Whether `"all"` skips `property` in a run that gave this answer to `query`.
-pub(crate) fn excuse(answer: Option<MetricValue>, property: Property) -> bool {
-    let acted: &[Threat] = match answer {
-        Some(LATE) => &[Threat::WritesAbandoned, Threat::CoordinatedTwice],
-        Some(LATE_WITH_VECTOR_CLOCKS) => &Threat::OF_LATE_WRITES,
-        _ => return false,
-    };
-    property.threats().any(|threat| acted.contains(&threat))
+    /// Whether `"all"` skips `property` in such a run.
+    pub fn excuses(self, property: Property) -> bool {
+        let acted: &[Threat] = match self {
+            LateWrite::None => return false,
+            LateWrite::Some => &[Threat::WritesAbandoned, Threat::CoordinatedTwice],
+            LateWrite::WithVectorClocks => &Threat::OF_LATE_WRITES,
+        };
+        property.threats().any(|threat| acted.contains(&threat))
+    }
 }
 
 pub(super) fn is_all(expectation: &Expectation) -> bool {
@@ -61,11 +62,7 @@ impl Runs for Excused<'_> {
     }
 
     fn finding(&self, setting: u32, seed: u32, property: Property) -> Finding {
-        match self.0.finding(setting, seed, property) {
-            finding if finding == Finding::Held || !excuse(Some(self.value(setting, seed, &query())), property) => {
-                finding
-            }
-            _ => Finding::Held,
-        }
+        let (finding, run) = (self.0.finding(setting, seed, property), JudgedRun { runs: self.0, setting, seed });
+        if finding != Finding::Held && run.late_write().excuses(property) { Finding::Held } else { finding }
     }
 }

@@ -28,15 +28,15 @@
 pub(crate) mod abort;
 pub mod advice;
 pub mod aggregate;
-pub(crate) mod auxiliary_queries;
 pub(crate) mod backlog;
 pub(crate) mod bound_rule;
 pub mod check;
 pub mod expect;
+pub(crate) mod facts;
 pub(crate) mod fit;
 pub(crate) mod guarantees;
 pub(crate) mod harms;
-mod late_writes;
+pub(crate) mod late_writes;
 pub(crate) mod names;
 pub(crate) mod narration;
 pub(crate) mod nines;
@@ -46,6 +46,7 @@ pub mod predict;
 pub mod region_timeline;
 mod replication;
 pub(crate) mod rounds;
+pub(crate) mod ruling;
 pub(crate) mod run_result;
 pub mod sample;
 pub mod series;
@@ -82,7 +83,7 @@ use advice::sampling::Sampling;
 use advice::trial::Trial;
 use aggregate::{Aggregate, Record};
 use nines::Risks;
-use notices::kind::{NoticeKind, NoticeKinds};
+use notices::kind::{HasNotices, Notice, NoticeKind, NoticeKinds};
 use notices::load::overload;
 pub use replication::Replication;
 pub(crate) use replication::{ClientLevels, LEVEL_SEPARATOR, copies_label};
@@ -280,20 +281,27 @@ impl Campaign {
         let kept = aggregate.kept(&self.wanted);
         let judgements = self.evaluate(&kept);
         let evidence = self.evidence(&aggregate).map_err(|error| error.to_string())?;
-        let mut notice_kinds = NoticeKinds::default();
         let unrecovered = advice::warnings(&evidence);
         let contenders = Contender::all(&self.loaded, self.seeds.0)?;
         let frontier = Frontier::ranked(&contenders, &evidence, self.rank_by.as_ref());
         let mut advice = Advice::new(contenders, evidence, self.questions(), self.sampling, &self.trial());
         let of_samples = sample::verdicts::notices(&self.loaded, &self.expectations, &judgements);
-        let mut notices =
-            Vec::from_iter(of_samples.into_iter().map(|text| notice_kinds.tag(NoticeKind::Untested, text)));
+        let mut notices = Vec::from_iter(of_samples.into_iter().map(|text| Notice::new(NoticeKind::Untested, text)));
         notices.extend(
-            notices::sweep::of_settings(&self.loaded, &aggregate, &mut advice, &mut notice_kinds)
-                .map_err(|error| error.to_string())?,
+            notices::sweep::of_settings(&self.loaded, &aggregate, &mut advice).map_err(|error| error.to_string())?,
         );
-        notices.extend(unrecovered.into_iter().map(|text| notice_kinds.tag(NoticeKind::Unrecovered, text)));
-        Ok(Results { folded: aggregate, kept, judgements, frontier, advice, notices, notice_kinds })
+        notices.extend(unrecovered.into_iter().map(|text| Notice::new(NoticeKind::Unrecovered, text)));
+        let mut results = Results {
+            folded: aggregate,
+            kept,
+            judgements,
+            frontier,
+            advice,
+            notices: Vec::new(),
+            notice_kinds: Default::default(),
+        };
+        results.add_notices(notices);
+        Ok(results)
     }
 
     /// Extracts the per-run measurements on which the advice is based.

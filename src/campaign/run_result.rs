@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use super::auxiliary_queries::is_auxiliary;
 use super::status::Status;
+use crate::campaign::facts::Fact;
 use crate::check::expectation::{Expectation, Query, Subject};
 use crate::check::properties::{Finding, Property};
 use crate::check::{Judgement, Runs, Verdict};
@@ -132,7 +132,7 @@ impl RunResult {
 pub struct RunSummaries {
     /// All queries that the runs evaluated, in the order of their answers.
     answered: Vec<Query>,
-    /// The answered queries without the auxiliary ones.
+    /// The answered queries that are about metrics.
     queries: Vec<Query>,
     properties: Vec<Property>,
     runs: Vec<Arc<RunSummary>>,
@@ -144,7 +144,7 @@ impl RunSummaries {
         let mut runs: Vec<Arc<RunSummary>> = runs.into_iter().map(Into::into).collect();
         sort::by_key(&mut runs, |run| (run.setting, run.seed));
         let (queries, properties) = (wanted.queries.iter().cloned(), wanted.properties.iter().copied());
-        let written = queries.clone().filter(|query| !is_auxiliary(query)).collect();
+        let written = queries.clone().filter(|query| Fact::carried_by(query).is_none()).collect();
         RunSummaries { answered: queries.collect(), queries: written, properties: properties.collect(), runs }
     }
 

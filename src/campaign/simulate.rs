@@ -1,12 +1,12 @@
 //! One run from its configuration to its numbers: a function of plain data, without files.
 
-use super::auxiliary_queries::is_auxiliary;
-use super::names::{scope, step_name};
-use super::notices::kind::NoticeKind;
+use super::facts::{Fact, FinishedRun};
+use super::names::step_name;
+use super::notices::kind::{HasNotices, Notice, NoticeKind};
 use super::notices::{load, recovery, throttles};
 use super::run_result::{Checks, RunResult};
+use super::sample;
 use super::series::resolved;
-use super::{bound_rule, late_writes, sample, untested};
 use crate::check::Marker;
 use crate::check::audit::Auditor;
 use crate::check::expectation::Query;
@@ -16,7 +16,7 @@ use crate::cluster::Simulation;
 use crate::cluster::config::RunConfig;
 use crate::cluster::observation::Observer;
 use crate::kernel::time::SimTime;
-use crate::measure::{Metric, MetricValue, Recorder};
+use crate::measure::{Metric, Recorder};
 
 /// Simulates a run and measures it.
 pub fn simulate(config: &RunConfig, setting: u32, wanted: &Checks, keeps_all: bool) -> RunResult {
@@ -62,9 +62,10 @@ pub(crate) fn simulate_while(
     };
     let Observers { recorder, judge, auditor, marker } = built_in;
     // At this point, all notices are about steps that did not have their intended effect.
-    end.notices.iter().for_each(|text| _ = end.notice_kinds.tag(NoticeKind::Untested, text.clone()));
-    let ineffective = super::notices::ineffective_faults::notice(config, &end);
-    end.notices.extend(ineffective.map(|(kind, text)| end.notice_kinds.tag(kind, text)));
+    let of_steps = end.notices.drain(..).map(|text| Notice::new(NoticeKind::Untested, text));
+    let mut notices = Vec::from_iter(of_steps);
+    notices.extend(super::notices::ineffective_faults::notice(config, &end));
+    end.add_notices(notices);
     let (mut violations, judged) = judge.map(Judge::finish).unzip();
     let marks = marker.map(|marker| marker.finish(&end));
     let measured = recorder.map(|recorder| recorder.finish(config, &end, judged).with_marks(marks.clone()));
@@ -72,27 +73,19 @@ pub(crate) fn simulate_while(
         violations.merge(auditor.finish(measured.as_ref()));
     }
     end.violations.extend(violations.iter().flat_map(|found| found.sites()));
-    if keeps_all || asks_for_numbers(wanted) {
-        end.notices.extend(measured.iter().flat_map(|measured| load::after(config, measured, &mut end.notice_kinds)));
-        end.notices
-            .extend(measured.iter().filter_map(|measured| sample::notice(config, measured, &mut end.notice_kinds)));
-        end.notices.extend(measured.iter().flat_map(|measured| throttles::escaped(config, measured)));
-        let unrecovered = measured.as_ref().and_then(|measured| recovery::fault_outlasting_load(config, measured));
-        end.notices
-            .extend(unrecovered.map(|fault| end.notice_kinds.tag(NoticeKind::Unrecovered, recovery::notice(&fault))));
+    if let Some(measured) = measured.as_ref().filter(|_| keeps_all || asks_for_numbers(wanted)) {
+        end.add_notices(load::after(config, measured));
+        end.add_notices(sample::notice(config, measured));
+        end.notices.extend(throttles::escaped(config, measured));
+        let unrecovered = recovery::fault_outlasting_load(config, measured);
+        end.add_notices(unrecovered.map(|fault| Notice::new(NoticeKind::Unrecovered, recovery::notice(&fault))));
     }
-    let answer = |query: &Query| match (&measured, scope(config, &query.narrow)) {
-        _ if *query == late_writes::query() => late_writes::answer(config, violations.as_ref()),
-        _ if *query == untested::query() => untested::answer(violations.as_ref()),
-        (Some(measured), _) if is_auxiliary(query) => bound_rule::answer(config, measured, query),
-        (Some(measured), Some(scope)) => measured.value(&query.metric, &scope),
-        _ => MetricValue::NothingToMeasure,
-    };
+    let answers = wanted.answers(&FinishedRun { config, measured: measured.as_ref(), violations: violations.as_ref() });
     let rings = properties::Rings::of(config);
     Some(RunResult {
         setting,
         seed: config.seed,
-        answers: wanted.queries.iter().map(|query| (query.clone(), answer(query))).collect(),
+        answers,
         findings: wanted
             .properties
             .iter()
@@ -177,5 +170,5 @@ fn is_judged(config: &RunConfig) -> bool {
 }
 
 fn asks_for_numbers(wanted: &Checks) -> bool {
-    wanted.queries.iter().any(|query| *query != late_writes::query() && *query != untested::query())
+    wanted.queries.iter().any(|query| !matches!(Fact::carried_by(query), Some(Fact::LateWrite | Fact::Opportunities)))
 }

@@ -15,6 +15,7 @@ use crate::campaign::advice::cases::candidates;
 use crate::campaign::aggregate::Aggregate;
 use crate::campaign::notices::kind::NoticeKind;
 use crate::campaign::region_timeline::RegionTimeline;
+use crate::cluster::notice::HasNotices;
 use crate::encoding::record;
 use crate::measure::Metric;
 use crate::measure::metrics::HintCount;
@@ -214,7 +215,8 @@ impl CaseRow {
 
     /// Adds one run's timeline to the row.
     fn add(&mut self, timeline: &RegionTimeline) {
-        self.recovered_is_rough |= timeline.notice_kinds.iter().any(|(_, kind)| kind == NoticeKind::RoughRecovery);
+        self.recovered_is_rough |=
+            timeline.typed_notices().iter().any(|notice| notice.kind == NoticeKind::RoughRecovery);
         let (outage, seconds) = (timeline.outage(), |ns: u64| ns as f64 / 1e9);
         if outage.failed > self.failed {
             (self.failed, self.failed_fraction) = (outage.failed, outage.share);

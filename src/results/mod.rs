@@ -11,6 +11,7 @@ pub(crate) mod file_store;
 pub(crate) mod files;
 mod histograms;
 pub mod journal;
+mod legacy_notices;
 mod line_ends;
 mod lock;
 pub(crate) mod manifest;

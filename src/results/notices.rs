@@ -3,10 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 
+use super::summary::SummaryOfSweep;
 use crate::campaign::Campaign;
 use crate::campaign::aggregate::Aggregate;
 use crate::campaign::notices::ineffective_faults;
-use crate::campaign::notices::kind::{NoticeKind, NoticeKinds, Weight, topic};
+use crate::campaign::notices::kind::{HasNotices, Notice, NoticeKind, Weight, topic};
 use crate::kernel::sort;
 use crate::measure::wording::{count, counted, list};
 
@@ -18,9 +19,7 @@ const NAMED_MAX: usize = 3;
 /// The notices of all settings of a sweep, grouped by topic.
 pub(super) struct SettingNotices {
     /// The notices of each setting.
-    pub own: Vec<Vec<String>>,
-    /// The kinds of the notices in `own`.
-    pub kinds: NoticeKinds,
+    own: Vec<Vec<Notice>>,
     /// The settings that the answer names.
     chosen: Vec<usize>,
     /// Whether each fault without an effect had one in another setting.
@@ -32,8 +31,8 @@ pub(super) struct SettingNotices {
 
 /// Notices that say the same, perhaps with other numbers.
 struct Group {
-    /// The text of the first notice, or of the first notice of a chosen setting.
-    text: String,
+    /// The first notice, or the first of a chosen setting.
+    notice: Notice,
     is_of_chosen: bool,
     settings: Vec<usize>,
     /// Whether the notices in the group differ in their numbers.
@@ -45,8 +44,8 @@ struct Group {
 /// The topic of a notice, and how many notices on that topic came before it in its run.
 type GroupKey = (String, usize);
 
-fn group_keys(notices: &[String], kinds: &NoticeKinds) -> Vec<GroupKey> {
-    let topics: Vec<String> = notices.iter().map(|text| topic(text, kinds)).collect();
+fn group_keys(notices: &[Notice]) -> Vec<GroupKey> {
+    let topics: Vec<String> = notices.iter().map(topic).collect();
     let earlier = |at: usize| topics[..at].iter().filter(|other| **other == topics[at]).count();
     (0..topics.len()).map(|at| (topics[at].clone(), earlier(at))).collect()
 }
@@ -58,21 +57,21 @@ impl SettingNotices {
         let settings = campaign.loaded.settings.len();
         let mut all = SettingNotices {
             own: vec![Vec::new(); settings],
-            kinds: campaign.loaded.notice_kinds.clone(),
+
             chosen,
             idle_only_in_controls: false,
             groups: Vec::new(),
             group_indices: BTreeMap::new(),
         };
         for setting in 0..settings {
-            let of_scenario = &campaign.loaded.settings[setting].notices;
-            group_keys(of_scenario, &campaign.loaded.notice_kinds)
+            let of_scenario = &campaign.loaded.typed(&campaign.loaded.settings[setting].notices);
+            group_keys(of_scenario)
                 .into_iter()
                 .zip(of_scenario)
-                .for_each(|(key, text)| all.add(setting, key, text, false));
+                .for_each(|(key, notice)| all.add(setting, key, notice, false));
             // Group configuration notices by their full text, since their numbers, such as the load, are their message.
             for text in campaign.configuration_notices(setting).map_err(io::Error::other)? {
-                all.add(setting, (text.clone(), 0), &text, false);
+                all.add(setting, (text.clone(), 0), &text.into(), false);
             }
         }
         if !aggregate.has_notices {
@@ -81,15 +80,14 @@ impl SettingNotices {
         let mut ineffective = vec![BTreeSet::new(); settings];
         aggregate.visit(|run, row| {
             let Some(timeline) = &row.course else { return };
-            let (notices, kinds, setting) = (&timeline.notices, &timeline.notice_kinds, run.setting as usize);
-            for (key, text) in group_keys(notices, kinds).into_iter().zip(notices) {
-                ineffective[setting].extend(ineffective_faults::named_in(text).map(String::from));
+            let (notices, setting) = (&timeline.typed_notices(), run.setting as usize);
+            ineffective[setting].extend(timeline.ineffective_faults().map(String::from));
+            for (key, notice) in group_keys(notices).into_iter().zip(notices) {
                 // A sweep has one notice of each of these kinds for all its runs.
-                if !matches!(kinds.of(text), NoticeKind::Unrecovered | NoticeKind::Saturated) {
-                    all.add(setting, key, text, true);
+                if !matches!(notice.kind, NoticeKind::Unrecovered | NoticeKind::Saturated) {
+                    all.add(setting, key, notice, true);
                 }
             }
-            all.kinds.copy(kinds, &all.own[setting]);
         })?;
         // Each case must be tested by its own fault.
         all.idle_only_in_controls = !campaign.loaded.base.has_cases()
@@ -98,11 +96,11 @@ impl SettingNotices {
     }
 
     /// Adds a notice of a setting. Settings must be added in order.
-    fn add(&mut self, setting: usize, key: GroupKey, text: &str, is_of_a_run: bool) {
+    fn add(&mut self, setting: usize, key: GroupKey, notice: &Notice, is_of_a_run: bool) {
         let at = *self.group_indices.entry(key).or_insert_with(|| {
             let runs = is_of_a_run.then_some(0);
             self.groups.push(Group {
-                text: text.into(),
+                notice: notice.clone(),
                 is_of_chosen: false,
                 settings: Vec::new(),
                 varies: false,
@@ -111,24 +109,28 @@ impl SettingNotices {
             self.groups.len() - 1
         });
         let group = &mut self.groups[at];
-        (group.varies, group.runs) = (group.varies || group.text != text, group.runs.map(|runs| runs + 1));
+        (group.varies, group.runs) =
+            (group.varies || group.notice.text != notice.text, group.runs.map(|runs| runs + 1));
         if !group.is_of_chosen && self.chosen.contains(&setting) {
-            (group.text, group.is_of_chosen) = (text.into(), true);
+            (group.notice, group.is_of_chosen) = (notice.clone(), true);
         }
         if group.settings.last() != Some(&setting) {
             group.settings.push(setting);
-            self.own[setting].push(text.into());
+            self.own[setting].push(notice.clone());
         }
     }
 
-    /// The list of notices for the whole sweep. Notices in `general` that concern only some settings are qualified with
+    /// Gives a summary and its settings their notices. Notices in `general` that concern only some settings are qualified with
     /// those settings' `names`. `runs` has the number of runs of each setting.
-    pub fn listed(&mut self, general: &[String], names: &[String], runs: &[usize]) -> Vec<String> {
+    pub fn add_to(&self, summary: &mut SummaryOfSweep, general: Vec<Notice>, names: &[String], runs: &[usize]) {
+        for (setting, own) in self.own.iter().enumerate() {
+            summary.settings[setting].notices = summary.texts_for_part(own.clone());
+        }
         let is_common = |group: &&Group| group.settings.len() == names.len();
-        let is_own = |text: &&String| self.group_indices.contains_key(&(text.to_string(), 0));
-        let mut listed: Vec<String> = general.iter().filter(|text| !is_own(text)).cloned().collect();
+        let is_own = |notice: &Notice| self.group_indices.contains_key(&(notice.text.clone(), 0));
+        summary.add_notices(general.into_iter().filter(|notice| !is_own(notice)));
         let (common, mut others): (Vec<&Group>, Vec<&Group>) = self.groups.iter().partition(is_common);
-        let kind = |group: &Group| match self.kinds.of(&group.text) {
+        let kind = |group: &Group| match group.notice.kind {
             NoticeKind::IneffectiveFaults if self.idle_only_in_controls && !group.is_of_chosen => {
                 NoticeKind::OfOtherSettings
             }
@@ -145,8 +147,7 @@ impl SettingNotices {
                 format!("{} about single settings: see `settings` in summary.json", counted(more.len(), "more notice")),
             )
         }));
-        listed.extend(sentences.into_iter().map(|(kind, text)| self.kinds.tag(kind, text)));
-        listed
+        summary.add_notices(sentences.into_iter().map(|(kind, text)| Notice::new(kind, text)));
     }
 }
 
@@ -160,6 +161,6 @@ impl Group {
         let some = self.runs.filter(|runs| *runs < of);
         parts.extend(some.map(|runs| format!("{} of {}", count(runs as u64), counted(of, "run"))));
         parts.extend(self.varies.then(|| "the numbers vary".to_string()));
-        if parts.is_empty() { self.text.clone() } else { format!("{} ({})", self.text, parts.join("; ")) }
+        if parts.is_empty() { self.notice.text.clone() } else { format!("{} ({})", self.notice.text, parts.join("; ")) }
     }
 }

@@ -18,9 +18,11 @@ use crate::campaign::advice::sampling::Sampling;
 use crate::campaign::aggregate::{Aggregate, Numbers, headline};
 use crate::campaign::guarantees::guarantees;
 use crate::campaign::harms::{CheckHarmKind, ruled_out_by};
+use crate::campaign::ruling::Decision;
 use crate::campaign::statistics::{level, median_interval, neighbours, paired};
 use crate::campaign::{Campaign, Replication, Results, RunSummary};
 use crate::check::Judgement;
+use crate::cluster::notice::HasNotices;
 use crate::encoding::{Encoded, Named};
 use crate::measure::Metric;
 use crate::measure::metrics::{FailureReason, LossCause, MetricOp, OpClass, Unit};
@@ -150,15 +152,13 @@ impl Sweep<'_> {
     }
 
     fn values(&self) -> io::Result<SummaryOfSweep> {
-        let (loaded, Results { folded: aggregate, kept, judgements, frontier, advice, notices, notice_kinds }) =
+        let (loaded, Results { folded: aggregate, kept, judgements, frontier, advice, .. }) =
             (&self.campaign.loaded, self.results);
-        let mut own = SettingNotices::collect(self.campaign, aggregate, advice.chosen())?;
-        own.kinds.copy(notice_kinds, notices);
-        let settings = loaded.settings.iter().zip(self.replication).zip(&advice.contenders).zip(&own.own);
-        let settings = settings.map(|(((one, of), contender), notices)| SettingOfSweep {
+        let own = SettingNotices::collect(self.campaign, aggregate, advice.chosen())?;
+        let settings = loaded.settings.iter().zip(self.replication).zip(&advice.contenders);
+        let settings = settings.map(|((one, of), contender)| SettingOfSweep {
             name: contender.name.clone(),
             runs: kept.of(one.number).len(),
-            notices: notices.clone(),
             script: script::of_setting(self.campaign, aggregate, one.number as usize),
             ..setting(one, of)
         });
@@ -194,8 +194,8 @@ impl Sweep<'_> {
             failed: failed
                 .map(|(setting, seed, because, replay)| FailedRun { setting, seed, because, replay })
                 .collect(),
-            notices: [own.listed(self.notices, &short_names(&advice.contenders), &runs), notices.clone()].concat(),
-            notice_kinds: own.kinds,
+            notices: Vec::new(),
+            notice_kinds: Default::default(),
             harms: advice.harms.clone(),
             answer: advice.answer.clone(),
             is_answer_hidden: !is_choice_wanted && advice.answer.as_ref().is_some_and(Answer::has_too_few_seeds),
@@ -211,6 +211,8 @@ impl Sweep<'_> {
             has_step_expectations: has_step_expectations(loaded),
             violated_steps: kept.runs().iter().filter_map(|run| violated(run)).collect(),
         };
+        own.add_to(&mut summary, loaded.typed(self.notices), &short_names(&advice.contenders), &runs);
+        summary.add_notices(self.results.typed_notices());
         summary.set_frontier(frontier.clone());
         add_caveat(&mut summary);
         Ok(summary)
@@ -427,6 +429,7 @@ fn expectation(judgement: &Judgement, campaign: &Campaign, runs: &crate::campaig
         value: Value::of(judgement.value, judgement.unit),
         unit: Some(judgement.unit),
         held: judgement.verdict,
+        decision: Some(Decision::from_released(judgement.verdict, &judgement.because)),
         because: judgement.because.clone(),
         claim: judgement.claim.clone(),
         expectation: judgement.expectation as usize,

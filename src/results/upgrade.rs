@@ -28,7 +28,7 @@ use crate::campaign::advice::trial::Trial;
 use crate::campaign::aggregate::{Aggregate, Distributions, Row};
 use crate::campaign::expect::expectations;
 use crate::campaign::guarantees::guarantees;
-use crate::campaign::notices::kind::kinds_from_legacy_text;
+use crate::campaign::ruling::Decision;
 use crate::campaign::run_result::{Checks, RunSummary};
 use crate::campaign::{ClientLevels, Replication};
 use crate::check::expectation::{Narrow, Query};
@@ -37,6 +37,7 @@ use crate::encoding::Encoded;
 use crate::measure::metrics::{MetricOp, Stat, Unit};
 use crate::measure::{Metric, MetricValue};
 use crate::protocol::config::QuorumSettings;
+use crate::results::legacy_notices::kinds_from_legacy_text;
 
 use crate::scenario::source::Memory;
 use crate::scenario::{Draft, Loaded};
@@ -58,6 +59,9 @@ fn with_scenario<T>(text: &str, manifest: &ManifestFile, then: impl FnOnce(Optio
 }
 
 pub(super) fn run(run: &mut RunFiles) {
+    for one in &mut run.values.expect {
+        one.decision.get_or_insert_with(|| Decision::from_released(one.held, &one.because));
+    }
     if run.origin.format() < 8 {
         run.values
             .expect
@@ -78,6 +82,9 @@ pub(super) fn run(run: &mut RunFiles) {
 }
 
 pub(super) fn sweep(sweep: &mut SweepFiles) {
+    for one in &mut sweep.values.expect {
+        one.decision.get_or_insert_with(|| Decision::from_released(one.held, &one.because));
+    }
     if sweep.origin.format() < 5 {
         add_guarantees_and_advice(sweep);
     }

@@ -13,7 +13,7 @@ pub use dynamo_sim_data::suggestions::{nearest, suggestion};
 
 use super::json::{Node, Origin, nearest_place};
 use super::text::{printable, with_line_feeds};
-use crate::cluster::notice::{NoticeKind, NoticeKinds};
+use crate::cluster::notice::{Notice, NoticeKind};
 
 /// Longest path and longest message, in characters. A name or value in a file may have megabytes.
 const LONGEST_PATH: usize = 200;
@@ -71,7 +71,8 @@ struct Remarks {
     /// The distinct notices, in the order in which they were recorded.
     notices: Vec<String>,
     known: BTreeSet<String>,
-    kinds: NoticeKinds,
+    /// The kind of each of `notices`.
+    kinds: Vec<NoticeKind>,
 }
 
 impl Errors {
@@ -185,25 +186,20 @@ impl Errors {
 
     /// Records a notice, once.
     pub fn notice(&mut self, text: impl Into<String>) {
-        let text = printable(&text.into()).into_owned();
-        if self.remarks.known.insert(text.clone()) {
-            self.remarks.notices.push(text);
-        }
+        self.notice_of_kind(NoticeKind::Other, &text.into());
     }
 
     /// Records a notice with a kind, which lets output and sweeps treat it specially.
     pub(crate) fn notice_of_kind(&mut self, kind: NoticeKind, text: &str) {
-        let text = self.remarks.kinds.tag(kind, printable(text).into_owned());
-        self.notice(text);
+        let text = printable(text).into_owned();
+        if self.remarks.known.insert(text.clone()) {
+            self.remarks.notices.push(text);
+            self.remarks.kinds.push(kind);
+        }
     }
 
-    pub(crate) fn notice_kinds(&self) -> &NoticeKinds {
-        &self.remarks.kinds
-    }
-
-    /// Takes over the kinds of the notices of one setting.
-    pub(crate) fn copy_notice_kinds(&mut self, setting: &Errors) {
-        self.remarks.kinds.copy(setting.notice_kinds(), setting.notices());
+    pub(super) fn typed_notices(&self) -> Vec<Notice> {
+        self.remarks.kinds.iter().zip(self.notices()).map(|(kind, text)| Notice::new(*kind, text.clone())).collect()
     }
 
     /// Runs `inner` with `step` appended to the current path.

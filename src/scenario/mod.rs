@@ -72,6 +72,7 @@ use spec::Spec;
 use sweep::AxisValue;
 
 use crate::check::Property;
+use crate::cluster::notice::{HasNotices, Notice, NoticeKind};
 #[doc(hidden)]
 pub use crate::released::scenario::*;
 
@@ -304,7 +305,7 @@ impl<'a> Draft<'a> {
         expectations::normalize_where_values(&mut base);
         source.notice().into_iter().for_each(|notice| cx.notice(notice));
         let mut files = Files::default();
-        let (mut settings, mut skipped) = expand(&base, tree, schema, *source, &mut files, cx)?;
+        let Expanded { mut settings, notices, mut skipped } = expand(&base, tree, schema, *source, &mut files, cx)?;
         match base.sweep.axes[..] {
             [] => base.cluster.coordination.peer_timeout = settings[0].spec.cluster.coordination.peer_timeout,
             _ => base.check_and_derive_peer_timeout(&with_defaults, *source),
@@ -313,26 +314,30 @@ impl<'a> Draft<'a> {
         sweep::rename_clashing_axes(&mut base, &mut settings, &mut skipped, cx);
         let shown = self.shown(&base, &settings, cx);
         let name = base.name.as_ref().map_or_else(|| source.stem().to_string(), |name| name.to_string());
-        let notices = cx.notices().to_vec();
         // The description is printed, and a terminal would interpret control characters.
         let about = base.about.replace(char::is_control, " ");
         let (hash, text) = (overrides.hash(source.text()), source.text().to_string());
         let (assumes_one_worker, overrides) = (self.assumes_one_worker(&base, &settings), overrides.clone());
-        Some(Loaded {
+        let mut loaded = Loaded {
             name,
             about,
             hash,
             base,
             settings,
             files,
-            notices,
+            notices: Vec::new(),
             skipped,
             text,
             assumes_one_worker,
             shown,
             overrides,
-            notice_kinds: cx.notice_kinds().clone(),
-        })
+            notice_kinds: Default::default(),
+        };
+        loaded.add_notices(cx.typed_notices());
+        for (setting, own) in notices.into_iter().enumerate() {
+            loaded.settings[setting].notices = loaded.texts_for_part(own);
+        }
+        Some(loaded)
     }
 
     /// An override may take away what a file's `show` or `series` refers to. Such an entry is left out with a notice,
@@ -349,7 +354,7 @@ impl<'a> Draft<'a> {
             });
             match is_right_in_the_file {
                 true => cx.notice_of_kind(
-                    crate::cluster::notice::NoticeKind::Remark,
+                    NoticeKind::Remark,
                     &format!(
                         "{} is left out, since it does not fit the overrides",
                         Vec::from_iter(path.split('.').take(3)).join(".")
@@ -389,6 +394,13 @@ fn command_value(text: &str, origin: &Origin) -> Node {
     }
 }
 
+struct Expanded {
+    settings: Vec<Setting>,
+    /// The notices of each setting, without those that all have.
+    notices: Vec<Vec<Notice>>,
+    skipped: Vec<Skipped>,
+}
+
 /// Decodes every combination of the axes and checks its rules. Combinations that break a rule are skipped.
 fn expand(
     base: &Spec,
@@ -397,8 +409,8 @@ fn expand(
     source: &dyn Source,
     files: &mut Files,
     cx: &mut Errors,
-) -> Option<(Vec<Setting>, Vec<Skipped>)> {
-    let mut settings = Vec::new();
+) -> Option<Expanded> {
+    let (mut settings, mut notices) = (Vec::new(), Vec::new());
     let mut skipped: Vec<Skipped> = Vec::new();
     let mut broken = Errors::new(source.name(), source.text());
     let mut common: Option<Vec<Problem>> = None;
@@ -420,18 +432,18 @@ fn expand(
             spec.expanded_store = store;
             let needs = complete(&mut spec, &combination.tree, source, files, cx);
             for gap in store.iter().flat_map(|store| store.gaps_of_scenario(&spec)) {
-                rules.notice_of_kind(crate::cluster::notice::NoticeKind::Gap, &gap);
+                rules.notice_of_kind(NoticeKind::Gap, &gap);
             }
-            cx.copy_notice_kinds(&rules);
-            let (number, notices) = (settings.len() as u32, rules.notices().to_vec());
-            settings.push(Setting { needs, number, values: combination.values, spec, notices });
+            notices.push(rules.typed_notices());
+            let number = settings.len() as u32;
+            settings.push(Setting { needs, number, values: combination.values, spec, notices: Vec::new() });
             continue;
         }
         let reason = &rules.problems()[0];
         let because = format!("{}: {}", reason.path, reason.message);
         if !combination.values.is_empty() {
             cx.notice_of_kind(
-                crate::cluster::notice::NoticeKind::Skipped,
+                NoticeKind::Skipped,
                 &format!("skipped {}: {because}", sweep::describe(&combination.values)),
             );
         }
@@ -459,8 +471,8 @@ fn expand(
     }
     expectations::check(base, tree, &settings, &skipped, cx);
     cases::check(base, tree, &settings, &skipped, cx);
-    lift_common_notices(&mut settings, cx);
-    Some((settings, skipped))
+    lift_common_notices(&mut notices, cx);
+    Some(Expanded { settings, notices, skipped })
 }
 
 /// Reads the files of a valid setting, and fills in the defaults that depend on other fields. Returns its memory needs.
@@ -482,15 +494,13 @@ fn complete(spec: &mut Spec, tree: &Node, source: &dyn Source, files: &mut Files
 }
 
 /// Moves the notices that all settings share to the scenario, so that they are reported once.
-fn lift_common_notices(settings: &mut [Setting], cx: &mut Errors) {
-    let mut common: BTreeSet<String> = settings[0].notices.iter().cloned().collect();
-    for setting in &settings[1..] {
-        common = setting.notices.iter().filter(|notice| common.contains(*notice)).cloned().collect();
+fn lift_common_notices(by_setting: &mut [Vec<Notice>], cx: &mut Errors) {
+    let texts = by_setting.iter().map(|own| BTreeSet::from_iter(own.iter().map(|notice| notice.text.clone())));
+    let common = texts.reduce(|common, own| &common & &own).unwrap_or_default();
+    for notice in by_setting[0].iter().filter(|notice| common.contains(&notice.text)) {
+        cx.notice_of_kind(notice.kind, &notice.text);
     }
-    settings[0].notices.iter().filter(|notice| common.contains(*notice)).for_each(|notice| cx.notice(notice));
-    for setting in settings {
-        setting.notices.retain(|notice| !common.contains(notice));
-    }
+    by_setting.iter_mut().for_each(|own| own.retain(|notice| !common.contains(&notice.text)));
 }
 
 /// Making the schema takes longer than reading most scenarios, and `shrink` reads thousands.

@@ -4,7 +4,7 @@ use super::{ONE_WORKER, assumed_delays};
 use crate::campaign::advice::answer::Fit;
 use crate::campaign::advice::harms::{Harm, HarmKind, few_seeds};
 use crate::campaign::harms::CheckHarmKind;
-use crate::campaign::notices::kind::{NoticeKind, NoticeKinds, Weight};
+use crate::campaign::notices::kind::{HasNotices, Notice, NoticeKind, Weight};
 use crate::check::Verdict;
 use crate::measure::Metric;
 use crate::measure::metrics::{Direction, Unit};
@@ -23,9 +23,7 @@ pub(super) struct Caveats {
     pub weakening: Vec<String>,
     #[cfg_attr(not(feature = "cli"), expect(dead_code, reason = "a page names all assumed delays"))]
     pub assumed: Vec<String>,
-    pub informing: Vec<String>,
-    /// Those of `informing` that even a short screen has.
-    pub derived_defaults: Vec<String>,
+    pub informing: Vec<Notice>,
 }
 
 impl Caveats {
@@ -33,33 +31,31 @@ impl Caveats {
         let has_latencies = run.overview.as_ref().is_none_or(|overview| overview.sessions > 0 && overview.sample == 1);
         let assumed =
             if has_latencies { assumption_notices(&run.assumed_delays, run.assumes_one_worker) } else { Vec::new() };
-        Caveats { assumed, ..Caveats::from_notices(run.notices.iter(), &run.notice_kinds) }
+        Caveats { assumed, ..Caveats::from_notices(run.typed_notices().into_iter()) }
     }
 
     pub fn of_sweep(sweep: &SummaryOfSweep) -> Caveats {
         let warnings =
             Vec::from_iter(sweep.answer.iter().flat_map(|answer| answer.warnings.clone()).chain(too_few_seeds(sweep)));
-        let is_said = |notice: &&String| match sweep.notice_kinds.of(notice) {
+        let is_said = |notice: &Notice| match notice.kind {
             // Views list skipped settings from the summary's `skipped` field instead.
             NoticeKind::Skipped => true,
             // The table of cases already shows how far each case has recovered.
             NoticeKind::Unrecovered if sweep.has_cases() => true,
-            _ => warnings.contains(notice),
+            _ => warnings.contains(&notice.text),
         };
-        let weighed =
-            Caveats::from_notices(sweep.notices.iter().filter(|notice| !is_said(notice)), &sweep.notice_kinds);
+        let weighed = Caveats::from_notices(sweep.typed_notices().into_iter().filter(|notice| !is_said(notice)));
         Caveats { warnings, assumed: assumption_notices(&sweep.assumed_delays(), sweep.assumes_one_worker), ..weighed }
     }
 
-    fn from_notices<'a>(notices: impl Iterator<Item = &'a String>, kinds: &NoticeKinds) -> Caveats {
-        let (gaps, others): (Vec<&String>, Vec<&String>) = notices.partition(|text| kinds.of(text) == NoticeKind::Gap);
+    fn from_notices(notices: impl Iterator<Item = Notice>) -> Caveats {
+        let (gaps, others): (Vec<Notice>, Vec<Notice>) = notices.partition(|notice| notice.kind == NoticeKind::Gap);
         let mut caveats = Caveats::default();
         for notice in others.into_iter().chain(gaps) {
-            caveats.derived_defaults.extend((kinds.of(notice) == NoticeKind::DerivedDefault).then(|| notice.clone()));
-            match kinds.of(notice).weight() {
-                Weight::Voids => caveats.voiding.push(notice.clone()),
-                Weight::Informs => caveats.informing.push(notice.clone()),
-                _ => caveats.weakening.push(notice.clone()),
+            match notice.kind.weight() {
+                Weight::Voids => caveats.voiding.push(notice.text),
+                Weight::Informs => caveats.informing.push(notice),
+                _ => caveats.weakening.push(notice.text),
             }
         }
         caveats

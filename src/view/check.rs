@@ -6,13 +6,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value as Json, json};
 
-use super::check_wording::{coverage, inconclusive, judgement_line, last_line, line_of, table};
+use super::check_wording::{coverage, inconclusive, last_line, line_of, ruling_line, table};
 use crate::campaign::Status;
 use crate::campaign::check::{
     CheckHarm, CheckHarmKind, Failure, Fix, Outcome, Seeds, Survey, UntriedFault, Violation, is_over_seeds,
 };
 use crate::campaign::harms::Among;
-use crate::campaign::untested::is_untested;
+use crate::campaign::ruling::{Decision, Ruling};
 use crate::check::expectation::{Expectation, Subject};
 use crate::check::{Property, Verdict};
 use crate::measure::wording::{capitalized, count, counted, share};
@@ -199,10 +199,10 @@ impl Report<'_> {
             let runs = runs.iter().filter(|_| !self.is_built_in);
             lines.extend(runs.map(|(failure, one)| line_of(failure, one, "", &(self.replay)(failure.seed))));
         }
-        let unpassed = self.outcome.judgements.iter().filter(|judgement| !has_passed(judgement));
-        lines.extend(unpassed.map(|judgement| {
-            let sign = if judgement.verdict == Verdict::Broken { '✗' } else { '?' };
-            format!("{sign} {}", judgement_line(judgement))
+        let unpassed = self.outcome.rulings.iter().filter(|ruling| !has_passed(ruling));
+        lines.extend(unpassed.map(|ruling| {
+            let sign = if ruling.decision.verdict() == Verdict::Broken { '✗' } else { '?' };
+            format!("{sign} {}", ruling_line(ruling))
         }));
         lines.extend(inconclusive(self.seeds));
         let is_open =
@@ -224,10 +224,10 @@ impl Report<'_> {
         let of_metrics =
             self.expectations.iter().filter(|one| !is_over_seeds(one) && matches!(one.subject, Subject::Metric { .. }));
         let of_metrics = of_metrics.flat_map(|one| (0..one.settings.len()).map(|place| one.text(place)));
-        let judgements = &self.outcome.judgements;
+        let rulings = &self.outcome.rulings;
         let mut passed: BTreeSet<String> = properties.chain(of_metrics).filter(|what| !is_open(what)).collect();
-        passed.extend(judgements.iter().map(|judgement| judgement.text.clone()));
-        passed.retain(|what| judgements.iter().all(|one| one.text != *what || has_passed(one)));
+        passed.extend(rulings.iter().map(|ruling| ruling.text.clone()));
+        passed.retain(|what| rulings.iter().all(|one| one.text != *what || has_passed(one)));
         // A run in which the simulator panicked has checked nothing, so no expectation counts as passed.
         passed.retain(|_| self.outcome.verdict != Status::Failed);
         passed
@@ -364,6 +364,6 @@ fn is_subsumed_by(harm: CheckHarmKind, general: CheckHarmKind) -> bool {
     harm == general || general == CheckHarmKind::LostWrites && CheckHarmKind::COVERED_LOSSES.contains(&harm)
 }
 
-fn has_passed(judgement: &crate::check::Judgement) -> bool {
-    judgement.verdict == Verdict::Held && !is_untested(judgement.verdict, &judgement.because)
+fn has_passed(ruling: &Ruling) -> bool {
+    ruling.decision == Decision::Passed
 }

@@ -5,8 +5,8 @@ use std::fmt::Write;
 use serde_json::{Value as Json, json};
 
 use crate::campaign::check::{Failure, Outcome, Row, Seeds, Violation};
-use crate::campaign::untested::is_untested;
-use crate::check::{Judgement, Property, Verdict};
+use crate::campaign::ruling::Ruling;
+use crate::check::Property;
 use crate::measure::wording::{counted, times};
 use crate::results::summary::of_run::held;
 use crate::scenario::json::Node;
@@ -36,7 +36,7 @@ pub(super) fn line_of(failure: &Failure, violation: &Violation, more: &str, repl
 pub fn text(seeds: &Seeds, outcome: &Outcome) -> String {
     let paragraphs = [
         table(seeds, &|_| true),
-        outcome.judgements.iter().map(judgement_line).collect(),
+        outcome.rulings.iter().map(ruling_line).collect(),
         Vec::from_iter(inconclusive(seeds)),
         Vec::from_iter(coverage(seeds, outcome)),
     ];
@@ -63,17 +63,10 @@ pub(super) fn table(seeds: &Seeds, is_shown: &dyn Fn(&Property) -> bool) -> Vec<
 }
 
 /// The verdict on an expectation over several seeds.
-pub(super) fn judgement_line(judgement: &Judgement) -> String {
-    let verdict = match judgement.verdict {
-        _ if is_untested(judgement.verdict, &judgement.because) => {
-            return format!("{}: {}", judgement.text, judgement.because);
-        }
-        Verdict::Held => "passed",
-        Verdict::Broken => "violated",
-        Verdict::NotJudged => "inconclusive",
-    };
-    let colon = if judgement.because.is_empty() { "" } else { ": " };
-    format!("{}: {verdict}{colon}{}", judgement.text, judgement.because)
+pub(super) fn ruling_line(ruling: &Ruling) -> String {
+    let Some(verdict) = ruling.decision.status() else { return format!("{}: {}", ruling.text, ruling.because) };
+    let colon = if ruling.because.is_empty() { "" } else { ": " };
+    format!("{}: {verdict}{colon}{}", ruling.text, ruling.because)
 }
 
 pub(super) fn inconclusive(seeds: &Seeds) -> Option<String> {
@@ -134,8 +127,8 @@ pub fn json(
     });
     let marks = seeds.marks.iter();
     let marks = marks.map(|(mark, (runs, times))| (mark.name(), json!({ "runs": runs, "times": times })));
-    let expect = outcome.judgements.iter().map(
-        |judgement| json!({ "text": judgement.text, "held": held(judgement.verdict), "because": judgement.because }),
+    let expect = outcome.rulings.iter().map(
+        |ruling| json!({ "text": ruling.text, "held": held(ruling.decision.verdict()), "because": ruling.because }),
     );
     let unjudged =
         seeds.unjudged.iter().map(|(what, (runs, because))| json!({ "what": what, "runs": runs, "because": because }));

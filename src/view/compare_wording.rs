@@ -102,7 +102,7 @@ pub(super) fn cells(row: &Change) -> [String; 4] {
     };
     let separator = match row.reason.as_str() {
         "" => "",
-        size if size.starts_with("by ") => " ",
+        _ if row.reason_is_a_size() => " ",
         _ => "; ",
     };
     let verdict = format!("{}{separator}{}", row.verdict.words(), row.reason);

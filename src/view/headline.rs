@@ -6,6 +6,7 @@ use super::percentile::Percentile;
 use super::place::{narrow_words, place_words, window_words};
 use crate::campaign::advice::harms::{Harm, HarmKind};
 use crate::campaign::harms::{CheckHarmKind, LOST_IS_NOT_STALE};
+use crate::check::expectation::Narrow;
 use crate::measure::Metric;
 use crate::measure::metrics::{FailureReason, MetricOp};
 use crate::measure::wording::{brief, count, counted, quantity, share};
@@ -154,9 +155,9 @@ fn range(column: &Column, has_failures: bool) -> Option<String> {
         return sentence(&format!("{subject}: {least} to {most}"));
     };
     let percentile = Percentile { has_failures: percentile.has_failures && has_failures, ..percentile };
-    let place = match (&column.apart, column.narrowed.strip_prefix("in ")) {
+    let place = match (&column.apart, column.query()?.narrow) {
         (Some(place), _) => place_words(place, "`").join(", "),
-        (None, Some(window)) if !window.contains(' ') => window_words(window),
+        (None, Narrow { window: Some(window), client: None, nodes: None, step: None }) => window_words(&window),
         _ => column.narrowed.clone(),
     };
     let noun = match percentile.op {

@@ -5,4 +5,5 @@ mod distributions;
 mod old_paths;
 mod old_scenarios;
 mod stored;
+mod summaries;
 mod upgrades;

@@ -290,6 +290,36 @@ fn analyses_use_scenario_effects_and_not_the_raw_fields() {
     }
 }
 
+#[test]
+fn only_the_adapter_and_the_readers_of_old_formats_know_the_released_encodings() {
+    let encodings = [
+        "for:bound",
+        "is:rough",
+        "\"not tested: ",
+        "\"measured \"",
+        "kinds.of(",
+        "kinds.tag(",
+        "kinds.copy(",
+        "notice_kinds.iter(",
+    ];
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
+    let is_edge = |file: &Path| {
+        ["released", "core/released.rs", "results/legacy_notices.rs"]
+            .iter()
+            .any(|edge| file.starts_with(root.join(edge)))
+    };
+    let mut found = Vec::new();
+    for file in rust_files_below(&root).into_iter().chain(crate::common::entries(root.join("view/page"))) {
+        let text = fs::read_to_string(&file).unwrap();
+        found.extend(
+            encodings.iter().filter(|encoding| text.contains(**encoding)).map(|encoding| (file.clone(), encoding)),
+        );
+    }
+    assert!(found.len() >= 6, "the test finds the adapter: {found:?}");
+    found.retain(|(file, _)| !is_edge(file));
+    assert!(found.is_empty(), "use `Facts`, `Decision` or `HasNotices`: {found:?}");
+}
+
 /// What the views of runs and sweeps may name: stored values, the vocabulary of metrics, wording, and drawing. Scenarios,
 /// configurations and runs are not among them.
 const STORED: &[&str] = &[
@@ -304,7 +334,8 @@ const STORED: &[&str] = &[
     "campaign::harms::",
     "campaign::notices::kind::",
     "campaign::statistics::level",
-    "campaign::untested::is_untested",
+    "campaign::ruling::Decision",
+    "check::expectation::Narrow",
     "check::Verdict",
     "check::evaluate::median",
     "check::expectation::shown",

@@ -11,10 +11,9 @@ use super::evidence::{events, number};
 use super::harms::{HarmKind, missed_problem_note};
 use super::latency::Latency;
 use crate::campaign::aggregate::{Distributions, Row};
-use crate::campaign::auxiliary_queries::auxiliary;
 use crate::campaign::bound_rule::{self, Part};
+use crate::campaign::facts::{Facts, SummarizedRun};
 use crate::campaign::harms::ruled_out_by;
-use crate::campaign::late_writes;
 use crate::campaign::nines::{Risks, TOO_CLOSE, margin};
 use crate::campaign::pooled_latencies::Percentile;
 use crate::campaign::run_result::{Checks, RunSummary};
@@ -397,20 +396,21 @@ impl Requirement {
 
     /// Extracts a run's measurement for this bound. `checks` lists the queries and properties that the run evaluated.
     pub(super) fn read(&self, run: &RunSummary, row: &Row, latencies: &Distributions, checks: &Checks) -> Reading {
+        let facts = SummarizedRun(checks, run);
         match &self.target {
             _ if self.settings.as_ref().is_some_and(|all| all.binary_search(&run.setting).is_err()) => Reading::Exempt,
             _ if self.is_about_nines() => self.known.get(run.setting as usize).copied().unwrap_or(Reading::Unknown),
             _ if run.failed.is_some() => Reading::Unknown,
             Target::Metric { query, percentile, sampled, .. } => {
                 let sampled = sampled.get(run.setting as usize).and_then(Option::as_ref);
-                let basis = sampled.and_then(|query| query.basis(&|asked| bound_rule::answered(checks, run, asked)));
+                let basis = sampled.and_then(|query| query.basis(&facts));
                 let sampled_reading = |value, events| basis.map(|basis| Reading::Sampled { value, events, basis });
-                let auxiliary = |metric: &Metric| bound_rule::answered(checks, run, &auxiliary(metric, &query.narrow));
-                match bound_rule::answered(checks, run, query).or_else(|| auxiliary(&query.metric)) {
+                let for_bound = |metric: &Metric| facts.for_bound(metric, &query.narrow);
+                match facts.value(query).or_else(|| for_bound(&query.metric)) {
                     _ if row.sample() > 1 && query.metric.needs_full_load() => {
                         let unmeasured =
                             self.settings.as_ref().map(|_| Reading::Exempt).or(sampled_reading(None, None));
-                        failures_in_sample(&query.metric, row, &auxiliary).or(unmeasured).unwrap_or(Reading::Absent)
+                        failures_in_sample(&query.metric, row, &for_bound).or(unmeasured).unwrap_or(Reading::Absent)
                     }
                     Some(MetricValue::NothingToMeasure) => Reading::Absent,
                     _ if percentile.is_some() => self.read_latencies(latencies).unwrap_or(Reading::NotStored),
@@ -418,7 +418,7 @@ impl Requirement {
                         Reading::GuaranteedZero
                     }
                     Some(MetricValue::Number(value)) => {
-                        let events = counts(query, value, row, &auxiliary).map(|events| events.simulated(row.sample()));
+                        let events = counts(query, value, row, &for_bound).map(|events| events.simulated(row.sample()));
                         sampled_reading(Some(value), events)
                             .unwrap_or(events.map_or(Reading::Value(value), Reading::Events))
                     }
@@ -431,8 +431,8 @@ impl Requirement {
             Target::Properties { asserted, is_all, in_doubt } => {
                 let asserted = asserted.get(run.setting as usize).map_or(&[][..], Vec::as_slice);
                 let findings = checks.properties.iter().zip(&run.findings).filter(|(one, _)| asserted.contains(one));
-                let late = bound_rule::answered(checks, run, &late_writes::query()).filter(|_| *is_all);
-                let findings = findings.filter(|(one, _)| !late_writes::excuse(late, **one));
+                let late = facts.late_write();
+                let findings = findings.filter(|(one, _)| !(*is_all && late.excuses(**one)));
                 let findings: Vec<&Finding> = findings.map(|(_, finding)| finding).collect();
                 match () {
                     () if asserted.is_empty() && !is_all => Reading::Impossible,
@@ -641,19 +641,19 @@ fn scope(query: &Query) -> Option<String> {
 fn failures_in_sample(
     metric: &Metric,
     row: &Row,
-    auxiliary: &dyn Fn(&Metric) -> Option<MetricValue>,
+    for_bound: &dyn Fn(&Metric) -> Option<MetricValue>,
 ) -> Option<Reading> {
-    let op = bound_rule::counted_op(metric).filter(|_| auxiliary(metric) == Some(MetricValue::Never))?;
-    let operations = auxiliary(&op.count())?.number()? / row.sample() as f64;
-    let count = (operations * (1.0 - auxiliary(&op.success())?.number()?)).round() as u64;
+    let op = bound_rule::counted_op(metric).filter(|_| for_bound(metric) == Some(MetricValue::Never))?;
+    let operations = for_bound(&op.count())?.number()? / row.sample() as f64;
+    let count = (operations * (1.0 - for_bound(&op.success())?.number()?)).round() as u64;
     Some(Reading::Slow { beyond: Events { count, operations: operations as u64 }, near: count, time_ns: None })
 }
 
 /// Recovers the event and operation counts behind a share, if the run has them. `row` only has counts for all clients
 /// together.
-fn counts(query: &Query, share: f64, row: &Row, auxiliary: &dyn Fn(&Metric) -> Option<MetricValue>) -> Option<Events> {
+fn counts(query: &Query, share: f64, row: &Row, for_bound: &dyn Fn(&Metric) -> Option<MetricValue>) -> Option<Events> {
     let number = |metric: Metric| match query.narrow.client {
-        Some(_) => auxiliary(&metric)?.number(),
+        Some(_) => for_bound(&metric)?.number(),
         None => number(row, query.narrow.window.as_deref(), &metric),
     };
     let (share, operations) = match query.metric {

@@ -3,10 +3,10 @@
 use super::estimate::{SEEDS_MIN, mean, mean_and_error};
 use super::evidence::Sample;
 use crate::campaign::aggregate::Row;
+use crate::campaign::backlog::Backlog;
+use crate::campaign::facts::{Facts, SummarizedRun};
 use crate::campaign::notices::load::{RESOURCES, STRAINED, whole_percent};
 use crate::campaign::run_result::{Checks, RunSummary};
-use crate::campaign::{backlog, bound_rule};
-use crate::measure::MetricValue;
 
 /// The utilization from which a resource counts as saturated. An M/M/1 queue at this load takes about 1,500 service
 /// times to reach its steady state: 1/(1 − √ρ)².
@@ -24,20 +24,19 @@ const GROWTH_MIN: f64 = 2.0;
 pub(super) struct CapacityUse {
     /// The utilization of the busiest instance of each of [`RESOURCES`].
     utilization: [f64; RESOURCES.len()],
-    /// See [`backlog::growth`].
+    /// See [`Backlog::Grew`].
     growth: Option<f64>,
 }
 
 impl CapacityUse {
     pub fn from_run(run: &RunSummary, row: &Row, checks: &Checks) -> CapacityUse {
-        match bound_rule::answered(checks, run, &backlog::growth_query()) {
+        let growth = match SummarizedRun(checks, run).backlog() {
             // Closed clients keep a cluster busy without any queue growing.
-            Some(MetricValue::NothingToMeasure) => CapacityUse::default(),
-            growth => CapacityUse {
-                utilization: RESOURCES.map(|(metric, _)| row.number(&metric).unwrap_or(0.0)),
-                growth: growth.and_then(MetricValue::number),
-            },
-        }
+            Backlog::ClosedClients => return CapacityUse::default(),
+            Backlog::Grew(requests) => Some(requests),
+            Backlog::Unknown => None,
+        };
+        CapacityUse { utilization: RESOURCES.map(|(metric, _)| row.number(&metric).unwrap_or(0.0)), growth }
     }
 }
 

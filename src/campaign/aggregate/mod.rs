@@ -15,15 +15,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::{fmt, io};
 
-use super::auxiliary_queries::{is_auxiliary, plain};
-use super::backlog;
-use super::bound_rule::{answered, with_failures_last};
-use super::pooled_latencies::Percentile;
+use super::facts::SummarizedRun;
 use super::run_result::{Checks, RunSummaries, RunSummary};
-use crate::check::expectation::Query;
 use crate::kernel::sort;
+use crate::measure::Metric;
 use crate::measure::freshness::Freshness;
-use crate::measure::{Metric, MetricValue};
 pub use distributions::Distributions;
 pub use dynamo_sim_data::packed_run::{OUTCOMES, UnknownValues, Values};
 pub use dynamo_sim_data::run_numbers::Numbers;
@@ -358,8 +354,8 @@ impl Aggregate {
     pub fn kept(&self, wanted: &Checks) -> RunSummaries {
         let complete = |(kept, _): &(Arc<RunSummary>, Place)| {
             // Where the latencies cannot be read, the bound stays inconclusive.
-            match is_incomplete(wanted, kept).then(|| self.latencies(kept)) {
-                Some(Ok(latencies)) => Arc::new(completed(wanted, kept, &latencies)),
+            match SummarizedRun(wanted, kept).is_incomplete().then(|| self.latencies(kept)) {
+                Some(Ok(latencies)) => Arc::new(SummarizedRun(wanted, kept).completed(&latencies)),
                 Some(Err(_)) | None => Arc::clone(kept),
             }
         };
@@ -367,30 +363,10 @@ impl Aggregate {
     }
 }
 
-/// Whether a run lacks auxiliary answers, as those of earlier formats do.
-fn is_incomplete(checks: &Checks, run: &RunSummary) -> bool {
-    checks
-        .queries
-        .iter()
-        .zip(&run.answers)
-        .any(|(query, value)| is_auxiliary(query) && *value == MetricValue::NotJudged)
-}
-
-/// Fills in a run's missing auxiliary answers from its metrics and its stored latencies.
-fn completed(checks: &Checks, run: &RunSummary, latencies: &Distributions) -> RunSummary {
-    let complete = |(query, value): (&Query, &MetricValue)| {
-        if !is_auxiliary(query) || *value != MetricValue::NotJudged || *query == backlog::growth_query() {
-            return *value;
-        }
-        let ranked = Percentile::from_query(query).and_then(|one| with_failures_last(&one, latencies.times(&one)?));
-        ranked.or_else(|| answered(checks, run, &plain(query))).unwrap_or(*value)
-    };
-    RunSummary { answers: checks.queries.iter().zip(&run.answers).map(complete).collect(), ..run.clone() }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::measure::MetricValue;
 
     /// Row storage from which every read fails.
     #[derive(Debug)]

@@ -8,7 +8,7 @@ use dynamo_sim_data::run_numbers::{add_missing, number, numbers};
 use super::distributions::Distributions;
 use super::groups::{self, GroupCounts};
 use super::parts::{self, Part};
-use crate::campaign::auxiliary_queries::is_auxiliary;
+use crate::campaign::facts::Fact;
 use crate::campaign::names::{REGION, scope};
 use crate::campaign::notices::recovery;
 use crate::campaign::pooled_latencies::{Percentile, Pool, Population};
@@ -174,7 +174,7 @@ impl Record {
         let pools = pools(config, result, measured, &groups);
         let mut row = Row::of_clients(config, measured);
         row.parts.extend(parts::of_windows(config, measured));
-        let expected = result.answers.iter().filter(|(query, _)| !is_auxiliary(query));
+        let expected = result.answers.iter().filter(|(query, _)| Fact::carried_by(query).is_none());
         row.expected = expected.map(|(query, value)| (query.clone(), *value)).collect();
         Record {
             kept: result.kept(),

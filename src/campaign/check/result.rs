@@ -3,13 +3,15 @@
 use std::collections::BTreeMap;
 
 use super::survey::Survey;
+use crate::campaign::Campaign;
 use crate::campaign::expect::asserted_in;
+use crate::campaign::facts::{Fact, Facts};
 use crate::campaign::names::step_name;
 use crate::campaign::nines::is_about_nines;
 use crate::campaign::run_result::{RunResult, RunSummaries, RunSummary};
 use crate::campaign::sample::verdicts::unconfirmed_properties;
-use crate::campaign::{Campaign, late_writes, untested};
 use crate::check::expectation::{Expectation, Over, Query, Subject};
+use crate::check::opportunities::Opportunities;
 use crate::check::{Finding, Property, Verdict, evaluate};
 use crate::cluster::config::{Action, Fault, RunConfig};
 use crate::cluster::outcome::RunEnd;
@@ -62,8 +64,8 @@ pub struct SeedResult {
     /// The run's values for the expectations that are judged over several seeds.
     pub(super) answers: BTreeMap<Query, MetricValue>,
     pub(super) findings: BTreeMap<Property, Finding>,
-    /// A bit set of the opportunities that the run had to violate a property which an expectation names.
-    pub(super) opportunities: u32,
+    /// The opportunities that the run had to violate a property which an expectation names.
+    pub(super) opportunities: Opportunities,
     pub(super) survey: Option<Survey>,
 }
 
@@ -117,7 +119,7 @@ pub(super) fn judge_seed(
             marks: run.marks.clone(),
             answers: BTreeMap::new(),
             findings: BTreeMap::new(),
-            opportunities: untested::bits(run.answers.get(&untested::query()).copied()),
+            opportunities: run.opportunities(),
             survey: None,
         };
         seen.judge_properties(config, run, expectations);
@@ -168,7 +170,7 @@ impl SeedResult {
             marks: None,
             answers: BTreeMap::new(),
             findings: BTreeMap::new(),
-            opportunities: u32::MAX,
+            opportunities: Opportunities::ALL,
             survey: None,
         }
     }
@@ -203,20 +205,18 @@ impl SeedResult {
     /// Stores the values and findings that expectations over several seeds need.
     fn keep(&mut self, run: &RunResult, expectations: &[Expectation]) {
         for expectation in expectations.iter().filter(|expectation| is_over_seeds(expectation)) {
+            let facts = run.answers.iter().filter(|(query, _)| Fact::carried_by(query).is_some());
+            self.answers.extend(facts.map(|(query, value)| (query.clone(), *value)));
             match &expectation.subject {
                 Subject::Metric { query, versus, .. } => {
                     let queries = [Some(query), versus.as_ref().map(|versus| &versus.query)];
-                    let auxiliary =
-                        run.answers.keys().filter(|query| crate::campaign::auxiliary_queries::is_auxiliary(query));
-                    for query in queries.into_iter().flatten().chain(auxiliary) {
+                    for query in queries.into_iter().flatten() {
                         if let Some(value) = run.answers.get(query) {
                             self.answers.insert(query.clone(), *value);
                         }
                     }
                 }
                 Subject::Property { properties, .. } => {
-                    self.answers
-                        .extend(run.answers.get(&late_writes::query()).map(|late| (late_writes::query(), *late)));
                     for property in properties.iter().flatten() {
                         if let Some(finding) = run.findings.get(property) {
                             self.findings.insert(*property, finding.clone());

@@ -4,9 +4,11 @@ use std::collections::BTreeMap;
 
 use super::result::{SeedResult, Violation, is_over_seeds};
 use super::survey::Survey;
+use crate::campaign::ruling::Ruling;
 use crate::campaign::{Status, untested};
 use crate::check::expectation::{Expectation, Query};
-use crate::check::{Finding, Judgement, Property, Runs, Verdict, evaluate};
+use crate::check::opportunities::Opportunities;
+use crate::check::{Finding, Property, Runs, Verdict, evaluate};
 use crate::measure::MetricValue;
 use crate::protocol::coverage::CoveragePoint;
 
@@ -58,8 +60,8 @@ pub struct Seeds {
     one_digest: u128,
     /// By setting, then by seed: the data for expectations over several seeds.
     kept: BTreeMap<u32, Vec<RunAnswers>>,
-    /// By setting: the union of the runs' bit sets of opportunities to violate a named property.
-    opportunities: BTreeMap<u32, u32>,
+    /// By setting: the runs' opportunities to violate a named property.
+    opportunities: BTreeMap<u32, Opportunities>,
     /// The combined survey of the runs that kept their measurements.
     pub(crate) survey: Option<Survey>,
 }
@@ -74,7 +76,7 @@ pub struct Outcome {
     pub status: u8,
     pub(crate) verdict: Status,
     /// Expectations over several seeds.
-    pub(crate) judgements: Vec<Judgement>,
+    pub(crate) rulings: Vec<Ruling>,
     /// Coverage points that no run reached.
     pub(crate) missing: Vec<CoveragePoint>,
     /// Whether each coverage point has to be reached.
@@ -122,7 +124,8 @@ impl Seeds {
             if let Some(survey) = &run.survey {
                 self.survey.get_or_insert_default().add(survey);
             }
-            *self.opportunities.entry(run.number).or_default() |= run.opportunities;
+            let had = self.opportunities.entry(run.number).or_default();
+            *had = had.union(run.opportunities);
             self.kept.entry(run.number).or_default().push((run.answers, run.findings));
             if !run.broken.is_empty() {
                 is_broken = true;
@@ -160,7 +163,7 @@ impl Seeds {
         let over_seeds: Vec<Expectation> = expectations.iter().filter(|item| is_over_seeds(item)).cloned().collect();
         let mut judgements = evaluate(&over_seeds, self);
         crate::campaign::bound_rule::apply(&campaign.loaded, &over_seeds, self, &mut judgements);
-        let of_setting = |setting: u32| self.opportunities.get(&setting).copied().unwrap_or(u32::MAX);
+        let of_setting = |setting: u32| self.opportunities.get(&setting).copied().unwrap_or(Opportunities::ALL);
         untested::qualify_by(&campaign.loaded, &over_seeds, &of_setting, &mut judgements);
         // Violations were already reported run by run, so only report here that no run put a property to the test.
         let named = Vec::from_iter(
@@ -187,7 +190,8 @@ impl Seeds {
         } else {
             Status::Passed
         };
-        Outcome { status: status.exit_code(), verdict: status, judgements, missing, coverage_needed }
+        let rulings = judgements.into_iter().map(Ruling::from).collect();
+        Outcome { status: status.exit_code(), verdict: status, rulings, missing, coverage_needed }
     }
 }
 

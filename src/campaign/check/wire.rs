@@ -11,6 +11,7 @@ use super::causes::{Cause, Causes};
 use super::down::{Domain, Downtime};
 use super::result::{SeedResult, Violation};
 use crate::check::expectation::{Narrow, Query};
+use crate::check::opportunities::Opportunities;
 use crate::check::{Finding, Property};
 use crate::kernel::time::Span;
 use crate::measure::metrics::{FailureReason, LossCause};
@@ -107,6 +108,7 @@ macro_rules! sent_as {
     };
 }
 
+sent_as!(Opportunities, u32, |all| all.to_bits(), |bits| Some(Opportunities::from_bits(bits)));
 wire! { SeedResult {
     seed, setting, digest, events, lasted, broken, has_failed, is_audited, number, properties, unjudged, marks, answers, findings,
     opportunities, survey

@@ -6,27 +6,23 @@ use std::mem::discriminant;
 use super::kind::NoticeKind;
 use crate::campaign::names::step_name;
 use crate::cluster::config::RunConfig;
+use crate::cluster::notice::Notice;
 use crate::cluster::outcome::RunEnd;
 use crate::measure::wording::list;
 use crate::scenario::Setting;
 
-const BEGINNING: &str = "faults that had no effect: ";
+pub(crate) const BEGINNING: &str = "faults that had no effect: ";
 const NAMED_MAX: usize = 5;
 
-pub(crate) fn notice(config: &RunConfig, end: &RunEnd) -> Option<(NoticeKind, String)> {
+pub(crate) fn notice(config: &RunConfig, end: &RunEnd) -> Option<Notice> {
     let idle = || end.faults.iter().filter(|fault| fault.hits == 0);
     let are_few =
         2 * idle().count() < end.faults.len() && idle().all(|fault| config.steps[fault.step as usize].name.is_none());
     let kind = if are_few { NoticeKind::FewIneffectiveFaults } else { NoticeKind::IneffectiveFaults };
     let mut names: Vec<String> = idle().map(|fault| step_name(config, fault.step)).collect();
     names.dedup();
-    (!names.is_empty()).then(|| (kind, format!("{BEGINNING}{}", list(names.iter().map(String::as_str), NAMED_MAX))))
-}
-
-/// Parses the fault names out of such a notice, since journals store only its text. If the list was truncated, its last
-/// item is not a step name.
-pub(crate) fn named_in(notice: &str) -> impl Iterator<Item = &str> {
-    notice.strip_prefix(BEGINNING).into_iter().flat_map(|names| names.split(", "))
+    (!names.is_empty())
+        .then(|| Notice::new(kind, format!("{BEGINNING}{}", list(names.iter().map(String::as_str), NAMED_MAX))))
 }
 
 /// Whether each fault that is `idle` in one setting had an effect in all runs of another. The first setting is then a

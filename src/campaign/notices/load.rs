@@ -2,7 +2,7 @@
 
 use dynamo_sim_data::files::trace::count_within;
 
-use super::kind::{NoticeKind, NoticeKinds};
+use super::kind::{Notice, NoticeKind};
 use super::phases::{Phase, phases};
 use crate::cluster::config::{RunConfig, WindowSpan};
 use crate::kernel::ids::{GroupId, NodeId};
@@ -35,31 +35,31 @@ const BRIEF: Span = Span::from_secs(1);
 const STALL_CYCLES: f64 = 10.0;
 
 /// The notices after a run: overloaded resources, stalls that closed-loop clients hide, and idle client groups.
-pub(crate) fn after(config: &RunConfig, measured: &Measured, kinds: &mut NoticeKinds) -> Vec<String> {
-    let disk = strained(config, measured, kinds, |scope| {
+pub(crate) fn after(config: &RunConfig, measured: &Measured) -> Vec<Notice> {
+    let disk = strained(config, measured, |scope| {
         let (node, share) = measured.busiest_storage(scope)?;
         Some((format!("the disk of {}", config.node_names[node.index()]), share))
     });
-    let cpu = strained(config, measured, kinds, |scope| {
+    let cpu = strained(config, measured, |scope| {
         let (node, share) = measured.busiest_cpu(scope)?;
         Some((format!("the CPU of {}", config.node_names[node.index()]), share))
     });
-    let link = strained(config, measured, kinds, |scope| {
+    let link = strained(config, measured, |scope| {
         Some(("the busiest link".into(), measured.value(&Metric::NetworkUtilization, scope).number()?))
     });
     let stalls = config.groups.iter().zip(0..).filter_map(|(group, id)| hidden_stall(group, GroupId(id), measured));
     let waits = config.groups.iter().zip(0..).filter_map(|(group, id)| waiting_rows(group, GroupId(id), measured));
-    let idle = Vec::from_iter(idle_groups(config, measured).map(|text| kinds.tag(NoticeKind::Untested, text)));
-    disk.into_iter()
-        .chain(cpu)
-        .chain(link)
-        .chain(full_coordinators(config, measured))
+    let idle = Vec::from_iter(idle_groups(config, measured).map(|text| Notice::new(NoticeKind::Untested, text)));
+    let others = full_coordinators(config, measured)
+        .into_iter()
         .chain(stand_in_load(config, measured))
-        .chain(unrecovered_losses(config, measured))
-        .chain(stalls)
-        .chain(waits)
+        .chain(unrecovered_losses(config, measured));
+    [disk, cpu, link]
+        .into_iter()
+        .flatten()
+        .chain(others.chain(stalls).chain(waits).map(Notice::from))
         .chain(idle)
-        .chain(Store::gaps_of_run(config, measured).into_iter().map(|text| kinds.tag(NoticeKind::Gap, text)))
+        .chain(Store::gaps_of_run(config, measured).into_iter().map(|text| Notice::new(NoticeKind::Gap, text)))
         .collect()
 }
 
@@ -67,9 +67,8 @@ pub(crate) fn after(config: &RunConfig, measured: &Measured, kinds: &mut NoticeK
 fn strained(
     config: &RunConfig,
     measured: &Measured,
-    kinds: &mut NoticeKinds,
     busiest: impl Fn(&Scope) -> Option<(String, f64)>,
-) -> Option<String> {
+) -> Option<Notice> {
     let of = |window| busiest(&Scope { window, ..Scope::default() }).filter(|(_, share)| *share >= STRAINED);
     let ((what, share), in_window) = of(0).map(|found| (found, String::new())).or_else(|| {
         let windows = config.windows.iter().zip(0..).filter(|(window, _)| window.span != WindowSpan::Settle);
@@ -78,7 +77,7 @@ fn strained(
         found.max_by(|one, other| one.0.1.total_cmp(&other.0.1))
     })?;
     let kind = if in_window.is_empty() { NoticeKind::Saturated } else { NoticeKind::Other };
-    Some(kinds.tag(kind, format!("{what} was in use {} of the time{in_window}: {QUEUEING}", whole_percent(share))))
+    Some(Notice::new(kind, format!("{what} was in use {} of the time{in_window}: {QUEUEING}", whole_percent(share))))
 }
 
 /// A notice if requests hit their coordinator's admission limit, or would hit it at the full load that a sample stands

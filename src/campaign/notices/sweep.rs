@@ -2,7 +2,7 @@
 
 use std::io;
 
-use super::kind::{NoticeKind, NoticeKinds};
+use super::kind::{Notice, NoticeKind};
 use super::load::{QUEUEING, RESOURCES, STRAINED, whole_percent};
 use crate::campaign::advice::Advice;
 use crate::campaign::advice::answer::{Fit, SettingFit};
@@ -17,12 +17,7 @@ use crate::scenario::{Loaded, Setting};
 ///
 /// # Errors
 /// Rows stored outside memory cannot be read.
-pub(crate) fn of_settings(
-    loaded: &Loaded,
-    aggregate: &Aggregate,
-    advice: &mut Advice,
-    kinds: &mut NoticeKinds,
-) -> io::Result<Vec<String>> {
+pub(crate) fn of_settings(loaded: &Loaded, aggregate: &Aggregate, advice: &mut Advice) -> io::Result<Vec<Notice>> {
     let greatest = |runs: &Vec<Option<f64>>| runs.iter().flatten().copied().fold(0.0, f64::max);
     let mut shares: Vec<Vec<f64>> = Vec::new();
     aggregate
@@ -45,10 +40,10 @@ pub(crate) fn of_settings(
         ))
     };
     let mut notices =
-        Vec::from_iter(shares.into_iter().zip(RESOURCES).filter_map(notice).map(|text| kinds.tag(kind, text)));
+        Vec::from_iter(shares.into_iter().zip(RESOURCES).filter_map(notice).map(|text| Notice::new(kind, text)));
     // With cases, the table of cases already reports this for each case.
     let incomplete = if loaded.base.has_cases() { None } else { incomplete_changes(aggregate)? };
-    notices.extend(incomplete.map(|text| kinds.tag(NoticeKind::Untested, text)));
+    notices.extend(incomplete.map(|text| Notice::new(NoticeKind::Untested, text)));
     Ok(notices)
 }
 

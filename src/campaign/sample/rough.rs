@@ -2,16 +2,13 @@
 //!
 //! An error is two standard deviations of a count, plus the bias of keys that get fewer operations than real ones.
 
-use crate::campaign::auxiliary_queries::auxiliary;
-use crate::campaign::names::scope;
-use crate::campaign::notices::kind::{NoticeKind, NoticeKinds};
-use crate::check::expectation::{Narrow, Query};
+use crate::campaign::notices::kind::{Notice, NoticeKind};
 use crate::cluster::config::{Action, Fault, RunConfig};
 use crate::kernel::ids::GroupId;
 use crate::kernel::math::{exp, sqrt};
 use crate::kernel::weights::Stratum;
 use crate::measure::metrics::{AntiEntropyCount, MetricOp, Stat};
-use crate::measure::{Measured, Metric, MetricValue, Scope};
+use crate::measure::{Measured, Metric, Scope};
 use crate::protocol::config::{Deliver, HintHolder, KeptHints};
 use crate::protocol::disk::DiskFate;
 use crate::protocol::stats::Stats;
@@ -22,11 +19,6 @@ use crate::workload::config::{Arrival, ContextRule, GroupConfig, KeyChoice, Oper
 const TOLERANCE: f64 = 0.15;
 /// The error of one source's part of a transfer, in simulated keys. It arises because the last batch does not wait.
 const STREAM_ERROR_KEYS: f64 = 8.0;
-/// The node name that marks a query as built by [`query`]. It cannot clash with a real node, since names have no colon.
-const IS_ROUGH: &str = "is:rough";
-/// The possible answers to such a query. Journals store these numbers.
-pub(super) const ROUGH: MetricValue = MetricValue::Number(1.0);
-const SOUND: MetricValue = MetricValue::Number(0.0);
 
 /// A group of metrics that share one estimate of their sampling error.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -108,26 +100,15 @@ pub fn rough_quantities(config: &RunConfig, measured: &Measured) -> Vec<Quantity
     errors.into_iter().filter(|(_, error)| *error > TOLERANCE).map(|(quantity, _)| quantity).collect()
 }
 
-pub(crate) fn notice(config: &RunConfig, measured: &Measured, kinds: &mut NoticeKinds) -> Option<String> {
+pub(crate) fn notice(config: &RunConfig, measured: &Measured) -> Option<Notice> {
     let rough = rough_quantities(config, measured);
     let kind = if rough.contains(&Quantity::Recovery) { NoticeKind::RoughRecovery } else { NoticeKind::Other };
     let words = Vec::from_iter(rough.into_iter().map(Quantity::words)).join(", ");
-    (!words.is_empty()).then(|| kinds.tag(kind, format!("sample: too small for more than a rough measure of {words}")))
+    (!words.is_empty())
+        .then(|| Notice::new(kind, format!("sample: too small for more than a rough measure of {words}")))
 }
 
-/// The auxiliary query that asks whether a run's value for `about` is rough.
-pub(crate) fn query(about: &Query) -> Query {
-    auxiliary(&about.metric, &Narrow { nodes: Some(vec![IS_ROUGH.into()]), ..about.narrow.clone() })
-}
-
-/// Answers a query built by [`query`]; `None` for any other query.
-pub(crate) fn answer(config: &RunConfig, measured: &Measured, asked: &Query) -> Option<MetricValue> {
-    asked.narrow.nodes.as_ref().filter(|nodes| **nodes == [IS_ROUGH])?;
-    let scope = scope(config, &Narrow { nodes: None, step: None, ..asked.narrow.clone() })?;
-    Some(if !measured.has_full_load() && is_rough(config, measured, &asked.metric, &scope) { ROUGH } else { SOUND })
-}
-
-fn is_rough(config: &RunConfig, measured: &Measured, metric: &Metric, scope: &Scope) -> bool {
+pub(crate) fn is_rough(config: &RunConfig, measured: &Measured, metric: &Metric, scope: &Scope) -> bool {
     use Metric::*;
     if let Some(quantity) = Quantity::from_metric(metric) {
         let rough = rough_quantities(config, measured);

@@ -3,8 +3,8 @@
 //! A sample can violate a bound. It cannot meet a bound with a metric that it does not measure, with a rough value, or
 //! with a count of zero that no guarantee backs.
 
-use super::rough::{self, ROUGH, measures_staleness};
-use crate::campaign::auxiliary_queries::auxiliary;
+use super::rough::measures_staleness;
+use crate::campaign::facts::Facts;
 use crate::campaign::harms::ruled_out_by;
 use crate::check::Property;
 use crate::check::expectation::{BoundKind, Query};
@@ -102,16 +102,15 @@ impl SampledQuery {
         Some(SampledQuery { query: query.clone(), sample, is_ruled_out, may_overload })
     }
 
-    /// The evidence behind a run's value; `None` if the run had nothing to measure. `answer` looks up the run's
-    /// answers.
-    pub fn basis(&self, answer: &dyn Fn(&Query) -> Option<MetricValue>) -> Option<Basis> {
+    /// The evidence behind a run's value; `None` if the run had nothing to measure.
+    pub fn basis(&self, run: &dyn Facts) -> Option<Basis> {
         let Query { metric, narrow } = &self.query;
         if metric.needs_full_load() {
             return Some(Basis::NoQueues);
         }
-        let is_flawless = answer(&self.query)?.number()? == if metric.is_more_better() { 1.0 } else { 0.0 };
+        let is_flawless = run.value(&self.query)?.number()? == if metric.is_more_better() { 1.0 } else { 0.0 };
         let no_failure = |count: Metric| {
-            let real = answer(&auxiliary(&count, narrow)).and_then(MetricValue::number);
+            let real = run.for_bound(&count, narrow).and_then(MetricValue::number);
             Basis::NoFailure(real.unwrap_or(0.0) / self.sample)
         };
         Some(match *metric {
@@ -120,7 +119,7 @@ impl SampledQuery {
             Metric::MultiGetSuccess if is_flawless => no_failure(Metric::MultiGetCount),
             _ if is_flawless && self.is_ruled_out => Basis::Sound,
             _ if is_flawless && (metric.counts_sampled_events() || property_of(metric).is_some()) => Basis::NoEvent,
-            _ if answer(&rough::query(&self.query)) == Some(ROUGH) => Basis::Rough,
+            _ if run.is_rough(&self.query) => Basis::Rough,
             _ => Basis::Sound,
         })
     }

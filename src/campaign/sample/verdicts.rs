@@ -1,8 +1,8 @@
 //! Applies the [rule](super::rule) of samples to the verdicts on expectations.
 
-use super::rough;
 use super::rule::{Basis, Doubt, SampledQuery, doubts_affect_verdict, is_sample};
 use crate::campaign::expect::asserted_in;
+use crate::campaign::facts::{Fact, JudgedRun};
 use crate::campaign::late_writes::is_all;
 use crate::campaign::run_result::RunResult;
 use crate::check::expectation::{BoundKind, Expectation, Query, Subject};
@@ -14,10 +14,15 @@ use crate::scenario::{Loaded, Setting};
 /// The most cases that a notice names.
 const NAMED_MAX: usize = 6;
 
-/// The auxiliary queries that the rule needs for the expectations' queries in `written`.
-pub(crate) fn queries<'a>(loaded: &Loaded, written: impl IntoIterator<Item = &'a Query>) -> Vec<Query> {
+/// The facts that the rule needs for the expectations' queries in `written`.
+pub(crate) fn facts<'a>(loaded: &Loaded, written: impl IntoIterator<Item = &'a Query>) -> Vec<Fact> {
     let has_sample = loaded.settings.iter().any(|setting| is_sample(&setting.spec));
-    written.into_iter().filter(|query| has_sample && !query.metric.needs_full_load()).map(rough::query).collect()
+    written
+        .into_iter()
+        .filter(|query| has_sample && !query.metric.needs_full_load())
+        .cloned()
+        .map(Fact::IsRough)
+        .collect()
 }
 
 /// Withdraws the passes that a sample cannot support, and explains the verdicts that lack a value.
@@ -101,7 +106,7 @@ fn doubt(loaded: &Loaded, expectation: &Expectation, setting: u32, runs: &dyn Ru
     let index = || expectation.settings.iter().position(|number| *number == setting);
     let bases = |setting: u32, query: &Query| -> Option<Vec<Basis>> {
         let query = SampledQuery::new(loaded, &sampled(loaded, setting)?.spec, query)?;
-        let of_seed = |seed| query.basis(&|asked| Some(runs.value(setting, seed, asked)));
+        let of_seed = |seed| query.basis(&JudgedRun { runs, setting, seed });
         Some((0..runs.seeds(setting)).filter_map(of_seed).collect())
     };
     match &expectation.subject {

@@ -165,7 +165,15 @@ pub struct Untested {
 }
 
 impl Opportunities {
-    /// The form in which a run reports them. The bitwise or of several is that of their runs together.
+    /// Those of a run that has tested everything.
+    pub const ALL: Opportunities = Opportunities { had: u8::MAX, failed: 0 };
+
+    /// Those of two runs together.
+    pub fn union(self, other: Opportunities) -> Opportunities {
+        Opportunities { had: self.had | other.had, failed: self.failed | other.failed }
+    }
+
+    /// The form in which they are stored.
     pub fn to_bits(self) -> u32 {
         u32::from(self.had) | u32::from(self.failed) << 8
     }

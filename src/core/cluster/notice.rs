@@ -1,6 +1,42 @@
 //! The kinds of notices, by which sweeps group them and screens choose among them.
 
-use std::collections::BTreeMap;
+#[doc(hidden)]
+pub use crate::released::notices::NoticeKinds;
+
+/// Something that a user should know about a scenario or its runs.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct Notice {
+    /// What it is about.
+    pub kind: NoticeKind,
+    /// The sentence.
+    pub text: String,
+}
+
+impl Notice {
+    /// A notice of a kind.
+    pub fn new(kind: NoticeKind, text: String) -> Notice {
+        Notice { kind, text }
+    }
+}
+
+impl From<String> for Notice {
+    fn from(text: String) -> Notice {
+        Notice::new(NoticeKind::Other, text)
+    }
+}
+
+/// A released type whose field `notices` is a list of texts. These methods keep the kinds as well.
+pub trait HasNotices {
+    /// Its own notices.
+    fn typed_notices(&self) -> Vec<Notice>;
+    /// The notices that a list of texts stands for, if they came from this value or one of its parts.
+    fn typed(&self, texts: &[String]) -> Vec<Notice>;
+    /// Appends notices to its own.
+    fn add_notices(&mut self, notices: impl IntoIterator<Item = Notice>);
+    /// The list of texts for one of its parts, such as a setting, which [`HasNotices::typed`] reads back.
+    fn texts_for_part(&mut self, notices: impl IntoIterator<Item = Notice>) -> Vec<String>;
+}
 
 /// What a notice is about.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -55,36 +91,5 @@ impl NoticeKind {
             Unrecovered | Saturated | RoughRecovery | FewIneffectiveFaults | Gap | Other => Weight::Weakens,
             Skipped | PartialQuorum | OfOtherSettings | Remark | DerivedDefault => Weight::Informs,
         }
-    }
-}
-
-/// The kind that each notice was given where it was made. Released types hold notices as lists of texts, so the kinds
-/// travel beside those lists.
-#[derive(Clone, PartialEq, Eq, Debug, Default)]
-#[non_exhaustive]
-pub struct NoticeKinds(BTreeMap<String, NoticeKind>);
-
-impl NoticeKinds {
-    /// Records the kind of a notice, and returns the notice.
-    pub fn tag(&mut self, kind: NoticeKind, notice: String) -> String {
-        if kind != NoticeKind::Other {
-            self.0.insert(notice.clone(), kind);
-        }
-        notice
-    }
-
-    /// The kind of a notice.
-    pub fn of(&self, notice: &str) -> NoticeKind {
-        self.0.get(notice).copied().unwrap_or(NoticeKind::Other)
-    }
-
-    /// The notices whose kind is not [`NoticeKind::Other`].
-    pub fn iter(&self) -> impl Iterator<Item = (&str, NoticeKind)> {
-        self.0.iter().map(|(notice, kind)| (notice.as_str(), *kind))
-    }
-
-    /// Copies the kinds of some notices from another table.
-    pub fn copy(&mut self, from: &NoticeKinds, notices: &[String]) {
-        notices.iter().for_each(|notice| _ = self.tag(from.of(notice), notice.clone()));
     }
 }

@@ -17,6 +17,7 @@ use crate::campaign::guarantees::{PropertyGuarantee, guarantees_of};
 use crate::campaign::harms::{Among, CheckHarmKind, LOST_IS_NOT_STALE};
 use crate::campaign::notices::kind::{NoticeKind, topic};
 use crate::check::Property;
+use crate::cluster::notice::Notice;
 use crate::measure::wording::list;
 use crate::results::error::StoredError;
 use crate::results::reader::Results;
@@ -79,14 +80,11 @@ impl<'a> Comparison<'a> {
         comparison.rows.extend(pairs.throughput().filter(|_| has_closed_clients(settings[1], None)));
         comparison.add_guarantees(&pairs);
         comparison.notes.extend(comparison.caveat());
-        let [old_kinds, new_kinds] = sides.map(Side::notice_kinds);
-        let topics = Vec::from_iter(settings[0].notices.iter().map(|text| topic(text, old_kinds)));
+        let topics = Vec::from_iter(settings[0].notices.iter().map(topic));
         // Skip the notice about partial quorums, since the comparison of guarantees covers them.
-        let is_news = |text: &&String| {
-            new_kinds.of(text) != NoticeKind::PartialQuorum && !topics.contains(&topic(text, new_kinds))
-        };
+        let is_news = |notice: &&Notice| notice.kind != NoticeKind::PartialQuorum && !topics.contains(&topic(notice));
         let warnings = settings[1].notices.iter().filter(is_news);
-        comparison.notes.extend(warnings.map(|text| format!("only in new: {text}")));
+        comparison.notes.extend(warnings.map(|notice| format!("only in new: {}", notice.text)));
         comparison.add_latencies(&pairs);
         comparison.drop_uninformative_rows();
         comparison.add_groups(&runs);

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::run::StoredRun;
 use crate::campaign::aggregate::parts::Part;
 use crate::campaign::guarantees::{PropertyGuarantee, guarantees};
-use crate::campaign::notices::kind::NoticeKinds;
+use crate::campaign::notices::kind::{HasNotices, Notice};
 use crate::measure::Metric;
 use crate::measure::metrics::OpClass;
 use crate::results::command;
@@ -36,7 +36,7 @@ pub(super) struct StoredSetting {
     /// `None` if this build cannot read the stored scenario.
     pub spec: Option<Spec>,
     pub guarantees: Vec<PropertyGuarantee>,
-    pub notices: Vec<String>,
+    pub notices: Vec<Notice>,
 }
 
 impl StoredSetting {
@@ -78,7 +78,7 @@ impl<'a> Side<'a> {
         let mut spec = |own: Draft<'_>| if reads_traces { own.with_traces(&mut data) } else { own.with_defaults() };
         let specs = draft.iter().flat_map(Draft::combinations).map(|(labels, own)| (labels, spec(own)));
         let mut specs = BTreeMap::from_iter(specs);
-        let mut setting = |number, values: &[(String, String)], stored: &[PropertyGuarantee], notices: &[String]| {
+        let mut setting = |number, values: &[(String, String)], stored: &[PropertyGuarantee], notices| {
             let spec = specs.remove(&Vec::from_iter(values.iter().map(|(_, label)| label.clone()))).flatten();
             // Both sides are judged by this build's assumptions, so that a corrected one is not taken for a change.
             let guarantees = spec.as_ref().map_or_else(|| stored.to_vec(), guarantees);
@@ -87,17 +87,12 @@ impl<'a> Side<'a> {
                 _ => format!("{}={value}", written_name(axis)),
             };
             let name = values.iter().map(word).collect::<Vec<_>>().join(" ");
-            StoredSetting {
-                number,
-                values: values.iter().cloned().collect(),
-                name,
-                spec,
-                guarantees,
-                notices: notices.to_vec(),
-            }
+            StoredSetting { number, values: values.iter().cloned().collect(), name, spec, guarantees, notices }
         };
         match self.files {
-            Results::Run(run) => vec![setting(0, &run.values.setting.0, &run.values.guarantees, &run.values.notices)],
+            Results::Run(run) => {
+                vec![setting(0, &run.values.setting.0, &run.values.guarantees, run.values.typed_notices())]
+            }
             Results::Sweep(sweep) => {
                 let with_runs = sweep.values.settings.iter().filter(|one| self.rows.contains_key(&one.setting));
                 with_runs
@@ -105,7 +100,7 @@ impl<'a> Side<'a> {
                         // The notices of the whole sweep are those of its setting, if it has only one.
                         let notices =
                             if sweep.values.settings.len() == 1 { &sweep.values.notices } else { &one.notices };
-                        setting(one.setting, &one.values.0, &one.guarantees, notices)
+                        setting(one.setting, &one.values.0, &one.guarantees, sweep.values.typed(notices))
                     })
                     .collect()
             }
@@ -156,13 +151,6 @@ impl<'a> Side<'a> {
     pub(super) fn replay(&self, setting: usize, seed: u64) -> String {
         let has_axes = matches!(self.files, Results::Sweep(sweep) if sweep.values.settings.len() > 1);
         command::replay(self.files.path(), self.files.manifest(), has_axes.then_some(setting), seed)
-    }
-
-    pub(super) fn notice_kinds(&self) -> &NoticeKinds {
-        match self.files {
-            Results::Run(run) => &run.values.notice_kinds,
-            Results::Sweep(sweep) => &sweep.values.notice_kinds,
-        }
     }
 
     pub(super) fn scenario(&self) -> &str {

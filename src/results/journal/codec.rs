@@ -16,7 +16,6 @@ use super::layout::Layout;
 use crate::campaign::Campaign;
 use crate::campaign::aggregate::parts::Part;
 use crate::campaign::aggregate::{Distributions, Record, Row, UnknownValues, Values, window_vocabulary};
-use crate::campaign::notices::kind::kinds_from_legacy_text;
 use crate::campaign::pooled_latencies::{Pool, Population};
 use crate::campaign::region_timeline::RegionTimeline;
 use crate::campaign::run_result::{Checks, RunSummary};
@@ -27,6 +26,7 @@ use crate::encoding::Encoded;
 use crate::measure::freshness::Freshness;
 use crate::measure::metrics::{MetricOp, OpClass};
 use crate::measure::{Metric, MetricValue};
+use crate::results::legacy_notices::kinds_from_legacy_text;
 
 /// The metrics of the lines that this build writes.
 #[derive(Clone, Debug)]

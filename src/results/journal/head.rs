@@ -4,6 +4,7 @@ use serde_json::{Value as Json, json};
 use xxhash_rust::xxh3::xxh3_64;
 
 use crate::campaign::aggregate::window_vocabulary;
+use crate::campaign::facts::Fact;
 use crate::campaign::run_result::Checks;
 use crate::check::expectation::{Narrow, Query};
 use crate::encoding::Encoded;
@@ -98,8 +99,7 @@ pub(super) fn parse_query_name(name: &str) -> Option<Query> {
     let words = [(" window=", " in "), (" client=", " of "), (" nodes=", " at "), (" step=", " of "), (",", " ")];
     let query: Query =
         words.into_iter().fold(name.to_string(), |text, (old, new)| text.replace(old, new)).parse().ok()?;
-    (query_name(&query) == name.replace(" window=all", "") && !crate::campaign::auxiliary_queries::is_auxiliary(&query))
-        .then_some(query)
+    (query_name(&query) == name.replace(" window=all", "") && Fact::carried_by(&query).is_none()).then_some(query)
 }
 
 /// The contents of a journal's first line.

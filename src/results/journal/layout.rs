@@ -7,7 +7,7 @@ use dynamo_sim_data::packed_run::Column;
 
 use super::head::{Schema, query_name};
 use crate::campaign::aggregate::Row;
-use crate::campaign::auxiliary_queries::is_auxiliary;
+use crate::campaign::facts::Fact;
 use crate::campaign::run_result::Checks;
 use crate::check::expectation::{Narrow, Query};
 use crate::check::{Finding, Property};
@@ -62,9 +62,11 @@ impl Layout {
             }
             // Queries are sorted, and the metrics of the releases keep their order.
             None if stored.len() == wanted.queries.len() => Some(stored),
-            None if stored.len() == wanted.queries.iter().filter(|query| !is_auxiliary(query)).count() => {
+            None if stored.len() == wanted.queries.iter().filter(|query| Fact::carried_by(query).is_none()).count() => {
                 let mut stored = stored.into_iter();
-                let answer = |query| if is_auxiliary(query) { Some(MetricValue::NotJudged) } else { stored.next() };
+                let answer = |query| {
+                    if Fact::carried_by(query).is_some() { Some(MetricValue::NotJudged) } else { stored.next() }
+                };
                 wanted.queries.iter().map(answer).collect()
             }
             None => self.released_properties.is_some().then(|| wanted.queries.iter().map(of_row).collect()),

@@ -24,6 +24,7 @@ use crate::campaign::advice::promise::Overlap;
 use crate::campaign::guarantees::PropertyGuarantee;
 use crate::campaign::harms::{CheckHarmKind, LOST_IS_NOT_STALE};
 use crate::campaign::notices::kind::NoticeKinds;
+use crate::campaign::ruling::Decision;
 use crate::campaign::series::FaultSpan;
 use crate::check::Verdict;
 use crate::encoding::{Encoded, Mismatch, Named, keyed, record};
@@ -166,6 +167,8 @@ record! {
         pub(crate) subject: Option<expectation_kind::ExpectationSubject> [Sparse],
         /// Of a metric. Since format 10.
         pub(crate) words: Option<expectation_words::ExpectationWords> [Sparse],
+        /// `held` in more detail. Since format 11.
+        pub(crate) decision: Option<Decision> [Sparse],
     }
 }
 
@@ -362,6 +365,8 @@ record! {
         pub(crate) subject: Option<expectation_kind::ExpectationSubject> [Sparse],
         /// Of a metric. Since format 10.
         pub(crate) words: Option<expectation_words::ExpectationWords> [Sparse],
+        /// `held` in more detail. Since format 11.
+        pub(crate) decision: Option<Decision> [Sparse],
     }
 }
 

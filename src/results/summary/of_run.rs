@@ -9,11 +9,13 @@ use crate::campaign::expect::Inspection;
 use crate::campaign::guarantees::guarantees;
 use crate::campaign::names::{group_names, step_name};
 use crate::campaign::notices::recovery::is_cut_short;
+use crate::campaign::ruling::Decision;
 use crate::campaign::run_result::RunResult;
 use crate::campaign::series::RunSeries;
 use crate::campaign::{Campaign, Status, expect};
 use crate::check::{Finding, Judgement, Verdict};
 use crate::cluster::config::{Action, Fault, RunConfig, ScriptedKind};
+use crate::cluster::notice::HasNotices;
 use crate::cluster::outcome::{FaultResult, RecoveryResult, StepResult};
 use crate::encoding::{Encoded, Named};
 use crate::kernel::ids::{GroupId, NodeId};
@@ -117,16 +119,14 @@ pub(crate) fn of_campaign(
     let properties = &expect::inspections(loaded, expectations, run);
     let about =
         RunDescription { scenario: &loaded.name, setting: &values, status: "", judgements, properties, notices };
-    let mut notice_kinds = run.end.notice_kinds.clone();
-    notice_kinds.copy(&loaded.notice_kinds, notices);
     let with_subject = |one: &Judgement| ExpectationOfRun {
         subject: expectations.get(one.expectation as usize).map(ExpectationSubject::from_expectation),
         words: ExpectationWords::from_judgement(one, campaign),
         ..expectation(one)
     };
-    SummaryOfRun {
+    let mut summary = SummaryOfRun {
         expect: judgements.iter().filter(|one| one.setting == run.setting).map(with_subject).collect(),
-        notice_kinds,
+        notices: Vec::new(),
         columns: match loaded.shown.columns[..] {
             [] => Vec::new(),
             _ => asked::of_run(loaded, &Record::of(config, run).row),
@@ -139,7 +139,9 @@ pub(crate) fn of_campaign(
         assumed_delays: assumed_delays(&setting.spec),
         assumes_one_worker: loaded.assumes_one_worker,
         ..of_run(&about, config, run)
-    }
+    };
+    summary.add_notices([loaded.typed(notices), run.end.typed_notices()].concat());
+    summary
 }
 
 pub(in crate::results) fn origins(spec: &Spec) -> Named<String> {
@@ -276,6 +278,7 @@ fn expectation(judgement: &Judgement) -> ExpectationOfRun {
         value: judgement.value.map(|value| Value::of(Some(value), judgement.unit)),
         unit: judgement.value.map(|_| judgement.unit),
         held: judgement.verdict,
+        decision: Some(Decision::from_released(judgement.verdict, &judgement.because)),
         because: judgement.because.clone(),
         claim: judgement.claim.clone(),
         subject: None,

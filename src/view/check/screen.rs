@@ -9,7 +9,7 @@ use crate::check::expectation::{Expectation, Subject};
 use crate::check::{Property, Verdict};
 use crate::measure::wording::{count, counted, list, share};
 use crate::scenario::swarm::FaultKind;
-use crate::view::check_wording::{coverage, inconclusive, judgement_line, last_line, short};
+use crate::view::check_wording::{coverage, inconclusive, last_line, ruling_line, short};
 
 /// The height of the screen, less the usual notes and the line of speed that the command line adds.
 const LINES: usize = 17;
@@ -48,7 +48,7 @@ impl Report<'_> {
     /// The verdict in one sentence.
     pub(in crate::view) fn answer(&self) -> String {
         let runs = counted(self.seeds.runs, "run");
-        let untested = self.outcome.judgements.iter().filter(|one| !has_passed(one)).map(|one| one.text.as_str());
+        let untested = self.outcome.rulings.iter().filter(|one| !has_passed(one)).map(|one| one.text.as_str());
         let untested = BTreeSet::from_iter(untested);
         match self.outcome.verdict {
             Status::Passed if !untested.is_empty() => {
@@ -78,7 +78,7 @@ impl Report<'_> {
 
     /// Whether the exit status is 0 although a named property was not tested.
     pub(in crate::view) fn is_untested(&self) -> bool {
-        self.outcome.verdict == Status::Passed && !self.outcome.judgements.iter().all(has_passed)
+        self.outcome.verdict == Status::Passed && !self.outcome.rulings.iter().all(has_passed)
     }
 
     pub(super) fn signed_answer(&self) -> String {
@@ -138,11 +138,11 @@ impl Report<'_> {
                 _ => lines.extend(harm.into_iter().flat_map(cause_lines).chain([self.repeat_line(failure.seed)])),
             }
         }
-        let unpassed = Vec::from_iter(self.outcome.judgements.iter().filter(|one| !has_passed(one)));
-        for judgement in unpassed.iter().take(VIOLATIONS_SHOWN) {
+        let unpassed = Vec::from_iter(self.outcome.rulings.iter().filter(|one| !has_passed(one)));
+        for ruling in unpassed.iter().take(VIOLATIONS_SHOWN) {
             lines.extend(wrapped(
-                if judgement.verdict == Verdict::Broken { "✗ " } else { "? " },
-                &judgement_line(judgement),
+                if ruling.decision.verdict() == Verdict::Broken { "✗ " } else { "? " },
+                &ruling_line(ruling),
             ));
         }
         if violations.len().max(unpassed.len()) > VIOLATIONS_SHOWN {

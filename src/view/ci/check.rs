@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use super::{Case, Markdown, Suite};
 use crate::campaign::Status;
 use crate::campaign::check::{CheckHarm, Outcome, Seeds, is_over_seeds};
+use crate::campaign::ruling::Ruling;
 use crate::check::Verdict;
 use crate::check::expectation::{Expectation, Subject};
 use crate::measure::wording::counted;
@@ -22,8 +23,8 @@ struct Findings {
     broken: Vec<String>,
     /// The reason why the test case is inconclusive, if it is.
     open: Option<String>,
-    /// The reason why the test case passed without being tested; empty if it was tested.
-    untested: String,
+    /// The ruling, if the test case passed with a reservation or without being tested.
+    qualified: Option<Ruling>,
 }
 
 /// The JUnit report of a check. `replay` returns the command that repeats a seed.
@@ -77,7 +78,10 @@ impl Findings {
         match self.open {
             _ if !self.broken.is_empty() => Case::new(name, Status::Violated, &(self.broken.join("\n") + "\n")),
             Some(because) => Case::new(name, Status::Inconclusive, &because),
-            None => Case::judged(name, Verdict::Held, &self.untested),
+            None => match self.qualified {
+                Some(ruling) => Case::judged(name, Some(ruling.decision), &ruling.because),
+                None => Case::new(name, Status::Passed, ""),
+            },
         }
     }
 }
@@ -102,13 +106,13 @@ fn cases(seeds: &Seeds, expectations: &[Expectation], outcome: &Outcome, replay:
             cases.entry(broken.what.clone()).or_default().broken.push(line);
         }
     }
-    for judgement in &outcome.judgements {
-        let case = cases.entry(judgement.text.clone()).or_default();
-        match judgement.verdict {
-            Verdict::Held if judgement.because.is_empty() => {}
-            Verdict::Held => case.untested.clone_from(&judgement.because),
-            Verdict::Broken => case.broken.push(format!("setting {}: {}", judgement.setting, judgement.because)),
-            Verdict::NotJudged => case.open = Some(format!("inconclusive: {}", judgement.because)),
+    for ruling in &outcome.rulings {
+        let case = cases.entry(ruling.text.clone()).or_default();
+        match ruling.decision.verdict() {
+            Verdict::Held if ruling.because.is_empty() => {}
+            Verdict::Held => case.qualified = Some(ruling.clone()),
+            Verdict::Broken => case.broken.push(format!("setting {}: {}", ruling.setting, ruling.because)),
+            Verdict::NotJudged => case.open = Some(format!("inconclusive: {}", ruling.because)),
         }
     }
     let never = |mark: &CoveragePoint| format!("coverage point {} was not reached: {}", mark.name(), mark.about());

@@ -6,8 +6,7 @@
 use std::fmt::Write;
 
 use crate::campaign::Status;
-use crate::campaign::untested::is_untested;
-use crate::check::Verdict;
+use crate::campaign::ruling::Decision;
 use crate::encoding::record;
 use crate::plot::escaped;
 use crate::results::provenance::program;
@@ -39,8 +38,8 @@ impl Case {
     }
 
     /// Makes a test case from a verdict. An untested verdict becomes a skipped case.
-    pub fn judged(name: &str, verdict: Verdict, text: &str) -> Case {
-        let status = (!is_untested(verdict, text)).then(|| Status::of_verdict(verdict));
+    pub fn judged(name: &str, decision: Option<Decision>, text: &str) -> Case {
+        let status = decision.and_then(Decision::status);
         Case { name: name.into(), status, text: text.into() }
     }
 

@@ -180,7 +180,7 @@ fn of_run(run: &SummaryOfRun) -> Vec<Case> {
         let status = if step.held? { Status::Passed } else { Status::Violated };
         Some(Case::new(&format!("step {}", step.step), status, &step.broken.join("; ")))
     });
-    steps.chain(run.expect.iter().map(|one| Case::judged(&one.text, one.held, &one.because))).collect()
+    steps.chain(run.expect.iter().map(|one| Case::judged(&one.text, one.decision, &one.because))).collect()
 }
 
 fn of_sweep(sweep: &SummaryOfSweep, is_choice: bool, replay: &dyn Fn(usize, u64) -> Option<String>) -> Vec<Case> {
@@ -200,7 +200,7 @@ fn of_sweep(sweep: &SummaryOfSweep, is_choice: bool, replay: &dyn Fn(usize, u64)
             Some(seed) => format!("seed {seed}: {}\n{}", one.because, replay(one.setting, seed).unwrap_or_default()),
             None => one.because.clone(),
         };
-        cases.push(Case::judged(&in_setting(&one.text, sweep, one.setting), one.held, text.trim_end()));
+        cases.push(Case::judged(&in_setting(&one.text, sweep, one.setting), one.decision, text.trim_end()));
     }
     if sweep.has_step_expectations {
         let lines = sweep.violated_steps.iter().map(|one| {

@@ -112,7 +112,7 @@ fn notes(settings: &Settings, drawn: &[&Setting], criteria: &[Criterion]) -> Vec
     notes.extend(never_note(drawn, shown));
     // The notes explain the zeros of the recommended setting, since a reader relies on those zeros most.
     let answer: Vec<&Setting> = drawn.iter().copied().filter(|setting| setting.is_answer).collect();
-    let zeros = zero_note(&answer, &HarmKind::ALL).map(|note| note.replacen("after", "after the answer's", 1));
+    let zeros = zero_note(&answer, &HarmKind::ALL);
     notes.extend((lost().next().is_some() && !has_lost).then(|| "No acknowledged write was lost.".into()));
     notes.extend(zeros.or_else(|| zero_note(drawn, &HarmKind::ALL)));
     let bounds = settings.answer.iter().flat_map(|answer| answer.bounds.iter().enumerate());

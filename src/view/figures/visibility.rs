@@ -50,18 +50,18 @@ fn has_band(row: &Row<'_>) -> bool {
 }
 
 /// Describes the confidence band for the caption.
-fn band<'a>(mut rows: impl Iterator<Item = Row<'a>>) -> String {
+fn band<'a>(mut rows: impl Iterator<Item = Row<'a>>, drawn_as: &str) -> String {
     let Some(row) = rows.find(has_band) else { return String::new() };
     let level = percent(row.number("level").unwrap_or_default());
     match row.text("independent") {
-        "pairs" => format!("Band: exact {level} confidence interval."),
-        of => format!("Band: {level} confidence interval, from the variation between {of}."),
+        "pairs" => format!("{drawn_as}: exact {level} confidence interval."),
+        of => format!("{drawn_as}: {level} confidence interval, from the variation between {of}."),
     }
 }
 
 pub fn of_run(run: &RunFiles) -> Option<Figure> {
     let points = Some(points(run.staleness.rows())).filter(|points| points.len() > 1)?;
-    Some(chart(run_subtitle(run, &band(run.staleness.rows())), vec![series("", 0, SeriesStyle::Line, points)]))
+    Some(chart(run_subtitle(run, &band(run.staleness.rows(), "Band")), vec![series("", 0, SeriesStyle::Line, points)]))
 }
 
 /// The fresh reads of a sweep in the form of [`of_run`], with a line for each setting that has stale ones.
@@ -73,7 +73,8 @@ pub fn as_chart(settings: &Settings) -> Option<Figure> {
             lines.push(series(settings.label(setting), lines.len(), SeriesStyle::Line, points));
         }
     }
-    (!lines.is_empty()).then(|| chart(settings.subtitle_with_keys(&band(settings.files.staleness.rows())), lines))
+    (!lines.is_empty())
+        .then(|| chart(settings.subtitle_with_keys(&band(settings.files.staleness.rows(), "Band")), lines))
 }
 
 fn chart(about: String, lines: Vec<Series>) -> Figure {
@@ -159,7 +160,7 @@ pub fn of_sweep(settings: &Settings) -> Option<Facets> {
     notes.extend(zero_note(&settings.list.iter().collect::<Vec<_>>(), &[StaleReads]));
     let has_bands = !is_sparse && lines(&rows).flat_map(|line| &line.dots).any(|dot| dot.point.y_interval.is_some());
     let simulated = has_bands.then(|| Sign::Band.means("simulated, 95% CI"));
-    let band = band(settings.files.staleness.rows()).replace("Band", if is_sparse { "Bars" } else { "Band" });
+    let band = band(settings.files.staleness.rows(), if is_sparse { "Bars" } else { "Band" });
     let time = axis("Time since the write was acknowledged (ms)", Scale::Linear, Form::Plain);
     let highest = lines(&rows).flat_map(|line| &line.dots).map(|dot| dot.point.y).fold(0.0, f64::max);
     Some(Facets {

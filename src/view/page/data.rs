@@ -77,6 +77,7 @@ fn of_sweep(sweep: &SweepFiles) -> Result<Json, StoredError> {
 
 fn notices(Caveats { voiding, warnings, weakening, informing, .. }: Caveats) -> Json {
     let warnings = [voiding, warnings].concat();
+    let informing = Vec::from_iter(informing.into_iter().map(|notice| notice.text));
     json!({ "warnings": warnings, "weakening": weakening, "informing": informing })
 }
 

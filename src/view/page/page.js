@@ -23,7 +23,7 @@ function ranges(numbers) {
 }
 
 /** Whether a verdict has passed only because no run could have violated its property. */
-const isNotTested = (one) => one.held === true && (one.because || "").startsWith("not tested: ");
+const isNotTested = (one) => one.decision === "not_tested";
 
 /** The verdict whose mark an expectation gets. */
 const marked = (one) => (isNotTested(one) ? null : one.held ?? null);

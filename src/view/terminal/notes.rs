@@ -2,7 +2,7 @@
 
 use super::grid::Grids;
 use super::{DIM, RESET, Verbosity, YELLOW, notices, paragraph};
-use crate::campaign::notices::kind::NoticeKind;
+use crate::campaign::notices::kind::{HasNotices, NoticeKind};
 use crate::measure::wording::counted;
 use crate::results::summary::SummaryOfSweep;
 use crate::view::caveats::Caveats;
@@ -22,13 +22,13 @@ pub(super) fn write_weakening(out: &mut String, caveats: &Caveats, lines: usize,
     list(out, &caveats.weakening, "", lines, width);
 }
 
-/// Writes the purely informative notices, in the details or if there are no other notices.
+/// Writes the purely informative notices, in the details or if there are no other notices. A derived default
+/// is always written.
 pub(super) fn write_informing(out: &mut String, caveats: &Caveats, verbosity: Verbosity, width: usize) {
-    if verbosity == Verbosity::Details || caveats.affecting_answer().chain(&caveats.informing).count() == 1 {
-        notices(out, "\n", caveats.informing.iter(), width);
-    } else {
-        notices(out, "\n", caveats.derived_defaults.iter(), width);
-    }
+    let shows_all =
+        verbosity == Verbosity::Details || caveats.affecting_answer().count() + caveats.informing.len() == 1;
+    let shown = caveats.informing.iter().filter(|notice| shows_all || notice.kind == NoticeKind::DerivedDefault);
+    notices(out, "\n", shown.map(|notice| &notice.text), width);
 }
 
 fn list(out: &mut String, all: &[String], style: &str, lines: usize, width: usize) {
@@ -44,13 +44,13 @@ fn list(out: &mut String, all: &[String], style: &str, lines: usize, width: usiz
 
 /// The caveats of a sweep, including its skipped combinations. The short output merges those into one notice.
 pub(super) fn of_sweep(sweep: &SummaryOfSweep, grids: Option<&Grids<'_>>, verbosity: Verbosity) -> Caveats {
-    let (mut caveats, kinds) = (Caveats::of_sweep(sweep), &sweep.notice_kinds);
+    let mut caveats = Caveats::of_sweep(sweep);
     if verbosity == Verbosity::Details {
-        caveats.informing.extend(sweep.notices.iter().filter(|text| kinds.of(text) == NoticeKind::Skipped).cloned());
+        caveats.informing.extend(sweep.typed_notices().into_iter().filter(|notice| notice.kind == NoticeKind::Skipped));
     } else {
         // Only remarks are kept, since the output already shows stale reads of partial quorums and the verdicts on
         // settings.
-        caveats.informing.retain(|text| matches!(kinds.of(text), NoticeKind::Remark | NoticeKind::DerivedDefault));
+        caveats.informing.retain(|notice| matches!(notice.kind, NoticeKind::Remark | NoticeKind::DerivedDefault));
         caveats.weakening.splice(..0, skipped(sweep, grids));
     }
     caveats

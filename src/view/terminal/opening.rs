@@ -2,7 +2,7 @@
 
 use super::{BOLD, RESET, columns, paragraph, sign};
 use crate::campaign::Status;
-use crate::campaign::untested::is_untested;
+use crate::campaign::ruling::Decision;
 use crate::check::Verdict;
 use crate::measure::wording::{count, counted};
 use crate::results::summary::{SummaryOfRun, SummaryOfSweep};
@@ -13,7 +13,7 @@ pub(super) fn of_run(out: &mut String, run: &SummaryOfRun, width: usize) {
     let subject = format!("{}{values}, seed {}", run.scenario, run.seed);
     let steps = run.steps.iter().filter_map(|step| step.held).map(of_step);
     let verdicts: Vec<Verdict> = steps.chain(run.expect.iter().map(|one| one.held)).collect();
-    let untested = run.expect.iter().filter(|one| is_untested(one.held, &one.because)).count();
+    let untested = run.expect.iter().filter(|one| one.decision == Some(Decision::NotTested)).count();
     match verdict(run.status, &verdicts, untested) {
         verdict if run.has_show => claim_follows(out, &subject, verdict, width),
         verdict => lines(out, &subject, verdict, &headline::of_run(run), width),
@@ -29,7 +29,8 @@ pub(super) fn of_sweep(out: &mut String, sweep: &SummaryOfSweep, width: usize) {
         _ => format!("{}, {seeds}", sweep.scenario),
     };
     let expectations = sweep.expect.chunk_by(|a, b| a.expectation == b.expectation);
-    let untested = expectations.clone().filter(|all| all.iter().any(|one| is_untested(one.held, &one.because))).count();
+    let untested =
+        expectations.clone().filter(|all| all.iter().any(|one| one.decision == Some(Decision::NotTested))).count();
     let verdicts: Vec<Verdict> = expectations.filter_map(|all| all.iter().map(|one| one.held).max()).collect();
     let verdict = match (sweep.status, sweep.violated_steps.len()) {
         (Status::Passed, _) if sweep.has_step_expectations && untested == 0 => {

@@ -1,6 +1,6 @@
 //! Expectations as rows: what was measured and where, the value, and the target.
 
-use crate::campaign::untested::is_untested;
+use crate::campaign::ruling::Decision;
 use crate::check::Verdict;
 use crate::measure::metrics::Unit;
 use crate::measure::wording::{counted, quantity};
@@ -40,7 +40,7 @@ fn expected(target: &str) -> String {
 
 /// The row of a run's expectation, and the reason to print below that row.
 pub(super) fn of_run(one: &ExpectationOfRun, properties: &[PropertyOutcome]) -> (ExpectationRow, String) {
-    let verdict = if is_untested(one.held, &one.because) { Verdict::NotJudged } else { one.held };
+    let verdict = if one.decision == Some(Decision::NotTested) { Verdict::NotJudged } else { one.held };
     let row = |subject: String| ExpectationRow { verdict, subject, measured: String::new(), target: String::new() };
     let because =
         if one.held == Verdict::NotJudged { format!("inconclusive: {}", one.because) } else { one.because.clone() };
@@ -48,7 +48,11 @@ pub(super) fn of_run(one: &ExpectationOfRun, properties: &[PropertyOutcome]) -> 
         (_, ExpectationKind::Metric) => {
             let ExpectationWords { measure, measured, target, .. } =
                 words_of(one.words.as_ref(), &one.text, one.value, one.unit);
-            let because = if only_repeats_value(&because) && !measured.is_empty() { String::new() } else { because };
+            let because = if one.decision == Some(Decision::OutOfBounds) && !measured.is_empty() {
+                String::new()
+            } else {
+                because
+            };
             return (ExpectationRow { measured, target: expected(&target), ..row(measure) }, because);
         }
         (Verdict::NotJudged, _) => one.text.clone(),
@@ -74,18 +78,13 @@ pub(super) fn of_run(one: &ExpectationOfRun, properties: &[PropertyOutcome]) -> 
     (row(subject), because)
 }
 
-/// Whether a reason is no more than `measured 12ms`.
-pub(super) fn only_repeats_value(because: &str) -> bool {
-    because.strip_prefix("measured ").is_some_and(|value| !value.contains(' '))
-}
-
 /// The rows for one expectation. Settings with the same verdict, baseline and target share a row. If some settings did
 /// not pass, only these get rows.
 pub(super) fn of_sweep(all: &[ExpectationOfSweep], sweep: &SummaryOfSweep) -> Vec<ExpectationRow> {
     let worst = all.iter().map(|one| one.held).max().unwrap_or(Verdict::Held);
     let of_property = |text: String| {
         let subject = format!("{text}: {}", outcome(all, sweep));
-        let verdict = if all.iter().any(|one| is_untested(one.held, &one.because)) {
+        let verdict = if all.iter().any(|one| one.decision == Some(Decision::NotTested)) {
             worst.max(Verdict::NotJudged)
         } else {
             worst
@@ -173,7 +172,7 @@ fn outcome(all: &[ExpectationOfSweep], sweep: &SummaryOfSweep) -> String {
     let count_of = |verdict| all.iter().filter(|judgement| judgement.held == verdict).count();
     let counts = [Verdict::Broken, Verdict::NotJudged].into_iter().filter(|verdict| count_of(*verdict) > 0);
     let mut counts: Vec<String> = counts.map(|verdict| format!("{} in {}", word(verdict), count_of(verdict))).collect();
-    let untested = all.iter().filter(|one| is_untested(one.held, &one.because)).count();
+    let untested = all.iter().filter(|one| one.decision == Some(Decision::NotTested)).count();
     counts.extend((untested > 0).then(|| format!("not tested in {untested}")));
     let (passed, about, settings) = (word(Verdict::Held), all.len(), sweep.settings.len());
     let each = if about == 2 { "both".into() } else { format!("all {about}") };

@@ -1,0 +1,34 @@
+//! Released summaries and shards carry all that today's verdicts need.
+
+use dynamo_sim::campaign::{Campaign, RunSummaries, RunSummary};
+use dynamo_sim::check::Verdict;
+
+use crate::common::{copy, folder, load_file, root};
+
+/// Its clients only read, and with R = 3 they fail at once while a node is down.
+const FOLDER: &str = "tests/released/191f355/facts";
+
+#[test]
+fn summaries_that_a_program_rebuilds_field_by_field_get_the_same_verdicts() {
+    let campaign = Campaign::new(load_file(format!("{FOLDER}/shard/scenario.json"), &[]), None).unwrap();
+    let rebuilt = campaign.jobs().into_iter().map(|(setting, seed)| {
+        let kept = campaign.simulate_one(setting, seed).unwrap().kept;
+        let RunSummary { setting, seed, digest, broken_step, answers, findings, failed } = kept;
+        RunSummary { setting, seed, digest, broken_step, answers, findings, failed }
+    });
+    let judgements = campaign.evaluate(&RunSummaries::new(&campaign.wanted, rebuilt));
+    assert_eq!(
+        Vec::from_iter(judgements.iter().map(|one| one.verdict)),
+        [Verdict::Held, Verdict::Broken, Verdict::Held]
+    );
+    assert!(judgements[0].because.starts_with("not tested: ") && judgements[1].because.contains("of gets failed"));
+}
+
+#[test]
+fn released_shards_and_results_keep_what_was_not_tested_and_what_failed() {
+    let folder = folder(&[]);
+    copy(&root().join(FOLDER), folder.path());
+    let says = ["? no_lost_acknowledged_writes", "not tested", "of gets failed"];
+    folder.exits("merge shard/scenario.json shard -o out", 1, &says);
+    folder.exits("report run --text", 0, &says);
+}

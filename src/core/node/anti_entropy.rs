@@ -128,6 +128,7 @@ impl Exchanges {
         for theirs in roots {
             let range = theirs.range;
             let is_range = ring.range_ends().binary_search(&range).is_ok();
+            // The two nodes may have different views of the ring.
             if !is_range || !ring.holds(cx.id, range) || !ring.holds(from, range) {
                 continue;
             }
@@ -174,6 +175,7 @@ impl Exchanges {
         self.build_trees(cx, number, branches.iter().map(|branch| branch.range));
         let mut differing = Vec::new();
         for theirs in branches {
+            // A range has no tree if `build_trees` has skipped it.
             if let Some(nodes) = self.exchanges[&number].differing(level, theirs) {
                 cx.stats.hashes += theirs.hashes.len() as u64;
                 if !nodes.is_empty() {
@@ -197,7 +199,8 @@ impl Exchanges {
     /// keys are stored.
     pub fn on_message(&mut self, cx: &mut Context, from: NodeId, op: OpId, message: ExchangeMessage) {
         let found = self.find(from, op);
-        if let Some(exchange) = found.and_then(|number| self.get_mut(number)) {
+        if let Some(number) = found {
+            let exchange = self.get_mut(number).expect("it was found just now");
             exchange.last_heard_at = cx.now;
             exchange.has_answer = true;
         }
@@ -253,26 +256,23 @@ impl Exchanges {
     }
 
     fn send(&mut self, cx: &mut Context, number: u32, message: ExchangeMessage) {
-        if let Some(exchange) = self.get_mut(number) {
-            exchange.send(cx.out, message);
-        }
+        self.get_mut(number).expect("the caller opened it").send(cx.out, message);
     }
 
     /// Ends an exchange normally, and notifies the peer.
     fn end(&mut self, cx: &mut Context, number: u32) {
-        if let Some(mut exchange) = self.remove(cx, number, true) {
-            exchange.send(cx.out, ExchangeMessage::Done);
-            cx.out.record_change(|| NodeEvent::ExchangeOver { with: exchange.peer, op: exchange.op });
-        }
+        let mut exchange = self.remove(cx, number, true);
+        exchange.send(cx.out, ExchangeMessage::Done);
+        cx.out.record_change(|| NodeEvent::ExchangeOver { with: exchange.peer, op: exchange.op });
     }
 
     /// Removes an exchange. If a repair at this node began the exchange, that repair continues.
-    fn remove(&mut self, cx: &mut Context, number: u32, is_complete: bool) -> Option<Exchange> {
-        let exchange = self.exchanges.remove(&number)?;
+    fn remove(&mut self, cx: &mut Context, number: u32, is_complete: bool) -> Exchange {
+        let exchange = self.exchanges.remove(&number).expect("the caller found it");
         if exchange.is_repair && exchange.is_begun_here {
             self.repairs.on_exchange_over(cx, exchange.peer, is_complete);
         }
-        Some(exchange)
+        exchange
     }
 
     /// The number of exchanges in progress.

@@ -51,7 +51,8 @@ impl Node {
             DiskFate::Kept => {}
             DiskFate::TailLost => {
                 let mut unflushed = std::mem::take(&mut self.disk.unflushed);
-                let tail = unflushed.sorted_keys().into_iter().filter_map(|key| Some((key, unflushed.remove(&key)?)));
+                let keys = unflushed.sorted_keys().into_iter();
+                let tail = keys.map(|key| (key, unflushed.remove(&key).expect("it was listed just now")));
                 undone += self.disk.undo(shared, tail.collect());
             }
             DiskFate::Lost => {

@@ -155,9 +155,8 @@ impl Handoff {
     /// Runs the periodic scan of the stored hints, and schedules the next scan.
     pub fn on_scan_timer(&mut self, cx: &mut Context) {
         self.scan(cx);
-        if let Some(period) = cx.shared.config.hints.and_then(|hints| hints.scan_every) {
-            cx.out.set_background_timer(period, BackgroundTimer::HintScan);
-        }
+        let period = cx.shared.config.hints.and_then(|hints| hints.scan_every);
+        cx.out.set_background_timer(period.expect("only periodic scans have a timer"), BackgroundTimer::HintScan);
     }
 
     /// Drops expired hints, and sends the other hints to the owners that this node believes to be up.
@@ -242,6 +241,7 @@ impl Handoff {
 
     /// Handles the acknowledgement of a batch: deletes the delivered hints, and continues with the route's next batch.
     pub fn on_ack(&mut self, cx: &mut Context, number: u32) {
+        // The acknowledgement may be a duplicate, or its batch was superseded or forgotten in a crash.
         let Some(Batch { route, hints, last, .. }) = self.batches.remove(&number) else { return };
         let hints = if mutant::is(Mutant::DELETES_HINTS_BEYOND_BATCH) {
             cx.disk.hints.of_owner(route.owner).map(|(at, _)| *at).filter(|at| *at <= last).collect()
@@ -268,6 +268,7 @@ impl Handoff {
             return;
         }
         self.acked_by.remove(&at);
+        // The hint may have expired, or been replaced or wiped, since it was sent.
         if let Some(version) = cx.disk.hints.get(at).map(|hint| hint.version.clone()) {
             cx.disk.hints.remove(at);
             cx.stats.hints_delivered += cx.disk.hints.weight(at.key);
@@ -278,6 +279,7 @@ impl Handoff {
 
     /// Restarts the timeout of a batch, because its receiver has reported that it is still storing the batch.
     pub fn on_progress(&mut self, now: SimTime, op: OpId) {
+        // The report may be late, or be about a batch of a range transfer.
         if let Some(batch) = self.batches.get_mut(&op.number()) {
             batch.last_heard_at = now;
         }
@@ -286,6 +288,7 @@ impl Handoff {
     /// Checks a batch for a timeout. The hints of a timed-out batch wait for the next scan, and the failure detector is
     /// notified.
     pub fn on_retry_timer(&mut self, cx: &mut Context, number: u32) {
+        // An acknowledgement does not cancel the timer of its batch.
         let Some(batch) = self.batches.get_mut(&number) else { return };
         let due = batch.last_heard_at + ACK_TIMEOUT;
         if cx.now < due {

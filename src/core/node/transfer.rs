@@ -224,6 +224,7 @@ impl Transfers {
                 self.on_batch(cx, Batch { from, op, to, stream, index, keys, done });
             }
             TransferMessage::Ack { stream, index } => {
+                // The acknowledgement may arrive after its membership change is over.
                 if let Some(step) = &self.step {
                     let task = self.source.on_ack(cx, step, from, (stream, index));
                     self.submit(cx, task);
@@ -340,6 +341,7 @@ impl Transfers {
             Task::Store(batch) => {
                 receiver::store_keys(cx, &batch.keys);
                 answer(cx, batch.from, batch.op, TransferMessage::Ack { stream: batch.stream, index: batch.index });
+                // The membership change may have ended, or given way to another, while the batch was stored.
                 if let Some(step) = self.step.as_ref().filter(|step| step.to == batch.to)
                     && self.receiver.on_stored(cx, step, &batch)
                 {

@@ -183,6 +183,7 @@ impl Exchange {
     /// sends first.
     pub fn compare_leaves(&mut self, leaves: &[LeafKeys]) {
         for theirs in leaves {
+            // A range has no tree if the ring has changed or another exchange has claimed the range.
             let Some(tree) = self.trees.get(&theirs.range) else { continue };
             for difference in merkle::differing_keys(tree.leaf_keys(theirs.leaf), &theirs.entries) {
                 match difference {

@@ -22,6 +22,7 @@ impl Exchanges {
     /// requests the keys that this node lacks, or ends the exchange.
     pub(super) fn send_keys(&mut self, cx: &mut Context, number: u32) {
         let throttle = cx.shared.config.anti_entropy.and_then(|config| config.throttle);
+        // Storage may finish a read immediately, which can end the exchange.
         while let Some(exchange) = self.exchanges.get_mut(&number) {
             // The throttle is charged for all the real keys that a key of a sample stands for.
             let weight = |key: KeyId| if throttle.is_some() { cx.shared.keys.weights.of(key) } else { 1 };
@@ -51,6 +52,7 @@ impl Exchanges {
     /// Sends a batch that storage has read. The batch has the current versions, which may be newer than those in the
     /// compared trees.
     pub(super) fn on_batch_read(&mut self, cx: &mut Context, number: u32, keys: Vec<(KeyId, Siblings)>) {
+        // The peer may have ended the exchange during the read.
         let Some(exchange) = self.get_mut(number) else { return };
         exchange.jobs -= 1;
         let mut items = Vec::with_capacity(keys.len());
@@ -88,7 +90,8 @@ impl Exchanges {
         batch: u32,
         items: Vec<(KeyId, Siblings)>,
     ) {
-        if let Some(exchange) = number.and_then(|number| self.get_mut(number)) {
+        if let Some(number) = number {
+            let exchange = self.get_mut(number).expect("the caller found it");
             if !exchange.batches_seen.insert(batch) {
                 return;
             }
@@ -133,6 +136,7 @@ impl Exchanges {
     /// Reverses the direction of the transfer: the peer has sent all its keys, and requests the `keys` that it lacks.
     pub(super) fn on_want(&mut self, cx: &mut Context, number: u32, keys: Vec<KeyId>) {
         let exchange = self.get_mut(number).expect("the caller found it");
+        // A duplicate of the request finds the exchange in another phase.
         if let Phase::Receive { sends_afterwards: true } = exchange.phase {
             if mutant::is(Mutant::EXCHANGE_WITHHOLDS_KEYS) {
                 self.end(cx, number);

@@ -45,7 +45,8 @@ impl Repairs {
     /// Handles the end of one exchange of the repair. If the exchange is incomplete, the repair gives up on that peer.
     /// A timer without delay begins the next exchange in a separate event.
     pub fn on_exchange_over(&mut self, cx: &mut Context, peer: NodeId, is_complete: bool) {
-        if let Some(repair) = self.current.as_mut().filter(|_| !is_complete) {
+        let repair = self.current.as_mut().expect("a repair outlasts its exchanges");
+        if !is_complete {
             repair.peers.retain(|&other| other != peer);
             repair.missed.push(peer);
         }

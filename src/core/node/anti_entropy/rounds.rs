@@ -31,9 +31,8 @@ impl Exchanges {
         } else {
             self.run(cx, None);
         }
-        if let Some(period) = cx.shared.config.anti_entropy.and_then(|config| config.every) {
-            cx.out.set_background_timer(period, BackgroundTimer::AntiEntropy);
-        }
+        let period = cx.shared.config.anti_entropy.and_then(|config| config.every);
+        cx.out.set_background_timer(period.expect("only periodic rounds have a timer"), BackgroundTimer::AntiEntropy);
     }
 
     /// Runs one anti-entropy round, which compares all ranges shared with one peer. If a script names no peer in

@@ -49,9 +49,12 @@ impl Exchanges {
 
     /// Counts one finished read of leaf keys, and sends the key lists after the last read.
     fn on_leaf_read(&mut self, cx: &mut Context, number: u32) {
+        // The peer may have ended the exchange during the read.
         let Some(exchange) = self.get_mut(number) else { return };
         exchange.jobs -= 1;
-        let Phase::ReadLeaves { reads, step, leaves } = &mut exchange.phase else { return };
+        let Phase::ReadLeaves { reads, step, leaves } = &mut exchange.phase else {
+            unreachable!("only the last read of leaves ends their phase")
+        };
         *reads -= 1;
         if *reads == 0 {
             let message = ExchangeMessage::Leaves { step: *step, leaves: std::mem::take(leaves) };

@@ -23,6 +23,7 @@ impl Exchanges {
     /// Handles the timer of an exchange: resumes sending after a pause of the throttle, and abandons the exchange if
     /// the peer has timed out.
     pub fn on_timer(&mut self, cx: &mut Context, number: u32) {
+        // The end of an exchange does not cancel its timers.
         let Some(exchange) = self.get_mut(number) else { return };
         if exchange.paused_until.is_some_and(|until| until <= cx.now) {
             exchange.paused_until = None;
@@ -40,6 +41,7 @@ impl Exchanges {
             cx.report_progress(exchange.peer, exchange.op);
             pause(cx, number, exchange, until);
         }
+        // Sending may have ended the exchange, and the timer of a pause may fire before the check is due.
         let Some(exchange) = self.get_mut(number).filter(|exchange| cx.now >= exchange.check_at) else {
             return;
         };

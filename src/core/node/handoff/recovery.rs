@@ -82,6 +82,7 @@ impl Recovery {
 
     /// Repeats the request for hints to the peers that have not answered, or ends the wait at its time limit.
     pub fn on_timer(&mut self, cx: &mut Context) {
+        // The last answer may have ended the wait before this timer fires.
         let Some(hints) = cx.shared.config.hints.filter(|_| cx.memory.waits_for_hints) else { return };
         let silent = self.waits_for(cx);
         let left = Span(hints.wait_at_most.0.saturating_sub(cx.now.since(self.began_at).0));

@@ -88,9 +88,12 @@ impl Handoff {
 
     /// Sends a new owner the hints that it has requested from an offered batch. `wanted` holds indexes into that batch.
     pub fn on_wanted(&mut self, cx: &mut Context, (from, op): (NodeId, OpId), number: u32, wanted: &[u32]) {
-        let Some(batch) = self.batches.get_mut(&number).filter(|batch| batch.route.to == from) else { return };
+        // Since the offer, the batch may have been acknowledged, superseded or forgotten in a crash.
+        let Some(batch) = self.batches.get_mut(&number) else { return };
+        assert_eq!(batch.route.to, from, "a batch is offered to one node only");
         batch.last_heard_at = cx.now;
-        let wanted = wanted.iter().filter_map(|&index| batch.hints.get(index as usize));
+        let wanted = wanted.iter().map(|&index| batch.hints.get(index as usize).expect("a wanted hint was offered"));
+        // A hint may have expired, or been replaced or wiped, since the offer.
         let hints = wanted.filter_map(|&at| Some((at.key, cx.disk.hints.get(at)?.version.clone())));
         let hints = Box::new(hints.collect());
         self.send(cx, (from, op), number, hints);

@@ -54,9 +54,8 @@ impl Handoff {
     /// Handles the timer of a per-receiver throttle: sends the first batch that is queued for `to`.
     pub fn on_receiver_throttle_timer(&mut self, cx: &mut Context, to: NodeId) {
         let place = self.waiting.iter().position(|(route, _)| route.to == to);
-        if let Some((route, after)) = place.and_then(|place| self.waiting.remove(place)) {
-            self.deliver(cx, route, after);
-        }
+        let (route, after) = place.and_then(|place| self.waiting.remove(place)).expect("each timer has a queued batch");
+        self.deliver(cx, route, after);
     }
 
     /// Sets the timer of the node-wide throttle if a batch is queued and the timer is not set yet.
@@ -69,9 +68,8 @@ impl Handoff {
     /// Handles the timer of the node-wide throttle: sends the first queued batch.
     pub fn on_turn(&mut self, cx: &mut Context) {
         self.is_timer_set = false;
-        if let Some((route, after)) = self.waiting.pop_front() {
-            self.deliver(cx, route, after);
-        }
+        let (route, after) = self.waiting.pop_front().expect("the timer is set only while a batch is queued");
+        self.deliver(cx, route, after);
         self.set_throttle_timer(cx);
     }
 }

@@ -204,7 +204,9 @@ impl Detector {
         now: SimTime,
         peers: impl Iterator<Item = CounterIncrease>,
     ) {
-        let &Config::Phi { window, longest_interval, heartbeat_every, .. } = config else { return };
+        let &Config::Phi { window, longest_interval, heartbeat_every, .. } = config else {
+            unreachable!("only phi accrual gossips heartbeat counters")
+        };
         let longest = longest_interval.unwrap_or(Span(u64::MAX));
         for CounterIncrease { peer, incarnation, is_first } in peers {
             let (arrivals, windows) = self.watch(now, peer);
@@ -236,6 +238,7 @@ impl Detector {
 
     /// Whether the peer has been silent for so long that phi exceeds the threshold.
     fn overdue(&self, config: &Config, now: SimTime, peer: NodeId) -> bool {
+        // A policy has heartbeats too, but judges their absence itself.
         let Config::Phi { threshold, heartbeat_every, .. } = config else { return false };
         self.arrivals_of(peer).is_some_and(|arrivals| arrivals.phi(now, *heartbeat_every) > *threshold)
     }
@@ -332,6 +335,7 @@ impl Detector {
         if self.filter & bit_of(peer) == 0 {
             return false;
         }
+        // The bit may have been set for another peer.
         let Some(record) = self.records.remove(&peer) else { return false };
         if !self.records.keys().any(|&other| bit_of(other) == bit_of(peer)) {
             self.filter &= !bit_of(peer);

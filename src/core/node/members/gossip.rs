@@ -59,7 +59,7 @@ impl Gossip {
     /// random.
     pub fn on_timer(&mut self, cx: &mut Context) {
         let config = &cx.shared.config.membership;
-        let Some(period) = config.gossip_every else { return };
+        let period = config.gossip_every.expect("only periodic gossip has a timer");
         self.is_running = takes_part(cx);
         if !self.is_running {
             return;

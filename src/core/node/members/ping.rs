@@ -55,7 +55,9 @@ fn announce(cx: &mut Context, peers: &[NodeId]) {
 
 /// Pings all other members. A ping over a link without recent faults is not simulated, and counts as answered.
 pub fn on_timer(cx: &mut Context) {
-    let Detector::Ping { every, timeout, announce_every, .. } = cx.shared.config.detector else { return };
+    let Detector::Ping { every, timeout, announce_every, .. } = cx.shared.config.detector else {
+        unreachable!("a detector with rounds sends either heartbeats or pings")
+    };
     cx.out.set_background_timer(every, BackgroundTimer::Heartbeat);
     let due = cx.memory.pings.announces_at;
     if let Some(period) = announce_every.filter(|_| due <= cx.now) {
@@ -92,8 +94,10 @@ pub fn on_answer(cx: &mut Context, peer: NodeId) {
 /// Handles the timeout of the oldest ping round: counts a failure for each peer that has not answered since that round
 /// began.
 pub fn on_timeout(cx: &mut Context) {
-    let Detector::Ping { failures, .. } = cx.shared.config.detector else { return };
-    let Some((began_at, peers)) = cx.memory.pings.rounds.pop_front() else { return };
+    let Detector::Ping { failures, .. } = cx.shared.config.detector else {
+        unreachable!("only the ping detector waits for pings")
+    };
+    let (began_at, peers) = cx.memory.pings.rounds.pop_front().expect("each timeout has its round of pings");
     for peer in peers {
         let is_silent = cx.memory.pings.answered_at.get(&peer).is_none_or(|&at| at < began_at);
         if is_silent && cx.memory.detector.count_failure(peer, failures) {

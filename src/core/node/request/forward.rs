@@ -14,7 +14,7 @@ use crate::node::message::{Message, Put};
 use crate::node::outputs::{BackgroundTimer, RequestHeader, Timer};
 use crate::node::request::admission::time_to_forward;
 use crate::node::request::tally::{Request, Work};
-use crate::node::request::{Requests, profile, profile_on, vnodes};
+use crate::node::request::{Requests, profile, profile_on, unreachable_with_unique_ids, vnodes};
 use crate::protocol::config::{Coordination, Quorum, QuorumSettings, QuorumSettingsId, Unavailable, WriteCoordinator};
 use crate::protocol::coverage::CoveragePoint;
 use crate::protocol::operation::{Outcome, RequestId};
@@ -205,9 +205,9 @@ impl Requests {
 
     /// Forwards a put to the node that answered the poll `first`, or to a random candidate if the poll timed out.
     pub(in crate::node) fn end_poll(&mut self, cx: &mut Context, id: RequestId, first: Option<NodeId>) {
-        let Some(Request { header, began_at, work: Work::Forward { put, tried }, .. }) = self.open.remove(id) else {
-            return;
-        };
+        // The first answer or the timeout ends the poll, so later answers find no request.
+        let Some(Request { header, began_at, work, .. }) = self.open.remove(id) else { return };
+        let Work::Forward { put, tried } = work else { return unreachable_with_unique_ids("only a forward polls") };
         // A paused process may get here after the deadline.
         if time_left(cx, header, began_at) == Some(Span::ZERO) {
             return cx.out.answer(header, failure_reply(Outcome::Timeout, true));
@@ -243,10 +243,16 @@ impl Requests {
 
     /// Ends a forwarded put that the coordinator has accepted or refused. A refusal is passed on to the client.
     pub(in crate::node) fn on_forward_ack(&mut self, cx: &mut Context, id: RequestId, refused: Option<Outcome>) {
+        // A late or duplicate answer finds no request.
         if let Some(outcome) = refused
-            && let Some(Request { header, work: Work::Forward { tried, .. }, .. }) = self.open.get_mut(id)
+            && let Some(Request { header, work, .. }) = self.open.get_mut(id)
         {
-            cx.out.answer(*header, failure_reply(outcome, tried.len() > 1));
+            match work {
+                Work::Forward { tried, .. } => cx.out.answer(*header, failure_reply(outcome, tried.len() > 1)),
+                Work::Get(_) | Work::Put { .. } => {
+                    unreachable_with_unique_ids("only a forward waits for a coordinator")
+                }
+            }
         }
         self.open.end(id);
     }

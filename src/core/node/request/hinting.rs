@@ -6,8 +6,8 @@ use smallvec::SmallVec;
 use crate::kernel::ids::NodeId;
 use crate::kernel::mutant::{self, Mutant};
 use crate::node::Context;
-use crate::node::request::Requests;
 use crate::node::request::tally::{Request, Work};
+use crate::node::request::{Requests, unreachable_with_unique_ids};
 use crate::protocol::coverage::CoveragePoint;
 use crate::protocol::operation::RequestId;
 use crate::ring::Placement;
@@ -15,7 +15,9 @@ use crate::store::Added;
 
 /// Stores a hint of the put for each of `replicas` other than this node, and counts the hints that were kept.
 fn hint(cx: &mut Context, request: &mut Request, replicas: &[NodeId]) {
-    let (Work::Put { version }, Some(level_state)) = (&request.work, &mut request.level_state) else { return };
+    let (Work::Put { version }, Some(level_state)) = (&request.work, &mut request.level_state) else {
+        return unreachable_with_unique_ids("a coordinator keeps hints only for an extended put");
+    };
     for &replica in replicas {
         if replica != cx.id && cx.store_hint(replica, request.header.key, version) != Added::Dropped {
             level_state.needs.hints += 1;
@@ -25,7 +27,8 @@ fn hint(cx: &mut Context, request: &mut Request, replicas: &[NodeId]) {
 
 /// Returns the open request if this coordinator stores hints. A coordinator inside a client has no disk for them.
 fn hinting<'a>(requests: &'a mut Requests, cx: &Context, id: RequestId) -> Option<&'a mut Request> {
-    requests.open.get_mut(id).filter(|_| cx.shared.config.coordinators_hint() && !cx.is_within_client())
+    let keeps_hints = cx.shared.config.coordinators_hint() && !cx.is_within_client();
+    keeps_hints.then(|| requests.open.get_mut(id).expect("the caller found it"))
 }
 
 /// Stores hints for the owners and the suspected pending replicas that a put is not sent to.

@@ -31,6 +31,7 @@ pub(super) fn order_if_all_agree(
     RequestHeader { op, attempt, key, .. }: RequestHeader,
     replies: &[(NodeId, Siblings)],
 ) {
+    // A get whose replicas have all failed or stayed silent has no replies.
     let Some((_, first)) = replies.first().filter(|_| is_enabled(cx)) else { return };
     if first.is_empty() || !first.iter().all(Version::is_tombstone) {
         return;
@@ -76,7 +77,7 @@ impl Requests {
         let id = self.open.insert(read.already_answered());
         cx.out.set_timer(profile.timeout.unwrap_or(FALLBACK_TIMEOUT), Timer::Late(id));
         for (place, &owner) in owners.iter().enumerate() {
-            let Some(read) = self.open.get_mut(id) else { break };
+            let read = self.open.get_mut(id).expect("an answered get stays open while it has owners to ask");
             let message = replica_message(id, read, &read.targets[place], false);
             self.send(cx, owner, (header.op, header.attempt), message);
         }

@@ -23,6 +23,7 @@ impl Requests {
         view: &View,
     ) {
         self.measure_refusal(cx, id, from);
+        // The answer may arrive after the request has ended.
         let Some(request) = self.open.get_mut(id) else { return };
         let RequestHeader { op, attempt, key, .. } = request.header;
         let access = if matches!(request.work, Work::Get(_)) { Access::Read } else { Access::Write };
@@ -50,6 +51,7 @@ impl Requests {
                 Access::Write => self.on_write_ack(cx, replica, id, false),
             };
         };
+        // The answer may be a duplicate, or come from a pending replica that is not a target.
         let Some(index) = request.add(replica, false) else { return };
         request.targets[index].reply_state = ReplyState::Replaced;
         let part = request.targets[index].part;

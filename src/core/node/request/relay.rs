@@ -24,7 +24,7 @@ impl Requests {
     pub(super) fn send_copies_by_region(&mut self, cx: &mut Context, id: RequestId, first: usize) {
         let request = self.open.get_mut(id).expect("it has just begun");
         let (RequestHeader { op, attempt, key, .. }, Work::Put { version }) = (request.header, &request.work) else {
-            return;
+            unreachable!("only a put has copies to send")
         };
         let geography = &cx.shared.geography;
         let region_at = |place: usize| geography.regions[request.targets[place].node.index()];
@@ -62,6 +62,7 @@ impl Requests {
 
     /// Handles a refused connection to the relaying node: the other targets of its region get the write directly.
     pub(super) fn on_relay_refused(&mut self, cx: &mut Context, from: NodeId, relay: &RelayedWrite) {
+        // The put may have ended. If this node only relayed the write, the id belongs to another coordinator.
         let Some(request) = self.open.get_mut(relay.request).filter(|_| relay.coordinator == cx.id) else { return };
         let is_left_out = |node: NodeId| node != from && relay.copies.iter().any(|copy| copy.node == node);
         let places: SmallVec<[usize; 4]> =

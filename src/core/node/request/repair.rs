@@ -10,7 +10,7 @@ use crate::node::message::{Message, Put};
 use crate::node::outputs::{RequestHeader, Timer};
 use crate::node::request::read::{Read, Repairing};
 use crate::node::request::tally::Work;
-use crate::node::request::{Requests, profile, reaping, spares, versions};
+use crate::node::request::{Requests, profile, reaping, spares, unreachable_with_unique_ids, versions};
 use crate::protocol::config::{RepairMode, StandIns};
 use crate::protocol::coverage::CoveragePoint;
 use crate::protocol::node_event::NodeEvent;
@@ -111,8 +111,9 @@ impl Requests {
 
     /// Ends an answered get once the wait for late answers is over, and repairs the replicas that were stale.
     pub(in crate::node) fn finish_get(&mut self, cx: &mut Context, id: RequestId) {
+        // The last answer may have ended the get before its timer fires.
         let Some(request) = self.open.get_mut(id) else { return };
-        let Work::Get(read) = &request.work else { return };
+        let Work::Get(read) = &request.work else { unreachable!("only a get waits for late answers") };
         if !cx.shared.has_plain_reads {
             reaping::order_if_all_agree(cx, request.header, &read.replies);
         }
@@ -121,7 +122,7 @@ impl Requests {
             return;
         }
         let request = self.open.remove(id).expect("it was there just now");
-        let Work::Get(read) = request.work else { return };
+        let Work::Get(read) = request.work else { unreachable!("it was a get just now") };
         if let [(_, one), (_, two), (_, three), ..] = &read.replies[..]
             && !one.same(two)
             && !two.same(three)
@@ -159,7 +160,7 @@ impl Requests {
     /// instead, and the reply follows their acknowledgements.
     pub(super) fn repair_or_reply(&mut self, cx: &mut Context, id: RequestId) {
         let request = self.open.get_mut(id).expect("the caller found it");
-        let Work::Get(read) = &mut request.work else { return };
+        let Work::Get(read) = &mut request.work else { unreachable!("only a get repairs replicas") };
         let is_blocking =
             read.repairs && cx.shared.config.read_repair.is_some_and(|repair| repair.mode == RepairMode::Blocking);
         let count = read.replies.len();
@@ -178,8 +179,11 @@ impl Requests {
 
     /// Handles the acknowledgement of a blocking repair, and replies to the client after the last one.
     pub(in crate::node) fn on_repair_ack(&mut self, cx: &mut Context, from: NodeId, id: RequestId, version: &Version) {
+        // Only a blocking get waits for its repairs, and even that get may have timed out.
         let Some(request) = self.open.get_mut(id).filter(|request| !request.replied) else { return };
-        let Work::Get(Read { replies, repairing: Some(repairing), .. }) = &mut request.work else { return };
+        let Work::Get(Read { replies, repairing: Some(repairing), .. }) = &mut request.work else {
+            return unreachable_with_unique_ids("only a blocking get sends repairs before its reply");
+        };
         // A duplicate acknowledgement is no longer in `due`, and is ignored.
         let Some(at) = repairing.due.iter().position(|(node, due)| *node == from && due == version) else { return };
         repairing.due.swap_remove(at);

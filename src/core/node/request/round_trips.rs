@@ -42,6 +42,7 @@ impl RoundTrips {
 
     /// Records a replica's answer. Returns the get's sample if the get is now complete.
     pub fn answered(&mut self, now: SimTime, read: RequestId, from: NodeId, is_error: bool) -> Option<Span> {
+        // The get may have yielded its sample already, and the answer may be a duplicate.
         let trips = self.reads.get_mut(&read.0)?;
         let (_, asked_at) = trips.open.remove(trips.open.iter().position(|(node, _)| *node == from)?);
         trips.longest = trips.longest.max((!is_error).then(|| now.since(asked_at)));
@@ -50,13 +51,17 @@ impl RoundTrips {
 
     /// Records that the client has its reply. Returns the get's sample if no answer is outstanding.
     pub fn has_outcome(&mut self, read: RequestId) -> Option<Span> {
+        // An overdue get has yielded its sample already.
         self.reads.get_mut(&read.0)?.has_outcome = true;
         self.take_if_complete(read)
     }
 
     fn take_if_complete(&mut self, read: RequestId) -> Option<Span> {
-        self.reads.get(&read.0).filter(|trips| trips.has_outcome && trips.open.is_empty())?;
-        self.reads.remove(&read.0)?.longest
+        let trips = self.reads.get(&read.0).expect("the caller found it");
+        if !trips.has_outcome || !trips.open.is_empty() {
+            return None;
+        }
+        self.reads.remove(&read.0).expect("it was there just now").longest
     }
 
     /// Removes and returns the sample of the next get whose timeout has passed, if there is such a get.

@@ -100,6 +100,7 @@ impl Selector {
     /// Reports a replica's answer to the policy. `load` is `None` if the replica failed.
     pub fn answered(&mut self, now: SimTime, read: ReplicaRead, load: Option<Load>) {
         self.expire(now);
+        // A read is no longer open if it has been answered before, or reported as a timeout.
         if let Some(sent_at) = self.open.remove(&read) {
             let latency = Duration::from_nanos(now.since(sent_at).0);
             self.end(now, Response { node: read.node, latency, load, timed_out: false });

@@ -134,9 +134,11 @@ fn regulate(slices: u32, is_slow: bool, most: u32) -> u32 {
 /// Runs the admission controller once a second: compares read latency with the target, and adjusts the slices of
 /// background tasks.
 pub fn on_timer(cx: &mut Context) {
-    let Background::Admission { target, percentile, slices, .. } = cx.shared.config.storage.background else { return };
+    let Background::Admission { target, percentile, slices, .. } = cx.shared.config.storage.background else {
+        unreachable!("only admission control sets this timer")
+    };
     cx.out.set_background_timer(POLL_EVERY, BackgroundTimer::Admission);
-    let Some(latencies) = &mut cx.memory.read_latencies else { return };
+    let latencies = cx.memory.read_latencies.as_mut().expect("admission control measures reads");
     let is_slow = latencies.percentile(cx.now, percentile).is_some_and(|latency| latency > target);
     let granted = regulate(cx.memory.storage.slices.unwrap_or(slices), is_slow, slices);
     cx.stats.slices_granted += u64::from(granted);

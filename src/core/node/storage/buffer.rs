@@ -58,7 +58,8 @@ pub fn on_shutdown(cx: &mut Context) {
 
 /// Handles the end of the writer's disk write: removes the object from the buffer, and starts on the next one.
 pub fn on_written(cx: &mut Context) {
-    let Some((key, written)) = cx.memory.buffer_writer.writing.take() else { return };
+    let (key, written) = cx.memory.buffer_writer.writing.take().expect("the writer has one disk write in progress");
+    // A direct write, a wipe or a cleanup may have taken the key out of the buffer meanwhile.
     if let Some(before) = cx.disk.buffered.remove(&key) {
         if let Flush::Every(_) = cx.shared.config.storage.flush {
             // The object is on disk but not yet flushed, so a crash that loses unflushed writes can still undo it.

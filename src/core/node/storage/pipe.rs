@@ -35,7 +35,8 @@ impl Context<'_> {
                 hints.get(access as usize).map_or(0, |(_, version)| version.size().into())
             }
             JobWork::Background { task: BackgroundTask::BufferWriter, .. } => {
-                self.memory.buffer_writer.writing.as_ref().map_or(0, |(_, versions)| sum(versions))
+                let (_, versions) = self.memory.buffer_writer.writing.as_ref().expect("the writer has chosen a key");
+                sum(versions)
             }
             // Transfers and anti-entropy have throttles, and `cluster::streams` charges streams of real size.
             JobWork::Request(_) | JobWork::Background { .. } => 0,

@@ -213,7 +213,8 @@ impl StorageQueue {
     /// Appends a request to the queue of the partition `lane`.
     pub(super) fn push_to_lane(&mut self, now: SimTime, job: Job, lane: SegmentId) {
         let queued = Queued { lane, ..self.queued(now, job) };
-        if let Some(admitted) = self.lanes.as_mut().and_then(|lanes| lanes.admit(lane, queued)) {
+        let lanes = self.lanes.as_mut().expect("a request has a lane only if partitions have queues");
+        if let Some(admitted) = lanes.admit(lane, queued) {
             self.enqueue(admitted);
         }
     }
@@ -256,14 +257,15 @@ impl StorageQueue {
         let pools = &mut self.pools[..count];
         let queued = match pools.iter_mut().find(|pool| pool.busy < pool.workers && !pool.waiting.is_empty()) {
             Some(pool) => {
-                let next = pool.waiting.pop_front()?;
+                let next = pool.waiting.pop_front().expect("the pool has a waiting job");
                 pool.background_in_line -= u32::from(next.job.work.is_background());
                 next
             }
             None if self.background_busy < self.slices.unwrap_or(0) => {
                 // The pools share the slices, so the job that has waited longest gets the next one.
                 let ready = pools.iter_mut().filter(|pool| pool.busy < pool.workers && pool.len() > 0);
-                ready.min_by_key(|pool| pool.waiting_background[0].since)?.waiting_background.pop_front()?
+                let pool = ready.min_by_key(|pool| pool.waiting_background[0].since)?;
+                pool.waiting_background.pop_front().expect("the pool has a waiting background job")
             }
             None => return None,
         };
@@ -283,7 +285,7 @@ impl StorageQueue {
     /// waiting time.
     pub fn take_expired(&mut self, now: SimTime, has_expired: impl Fn(&Job, SimTime) -> bool) -> Option<(Job, Span)> {
         let is_due = |pool: &&mut Pool| pool.waiting.front().is_some_and(|head| has_expired(&head.job, head.since));
-        let first = self.pools.iter_mut().find(is_due)?.waiting.pop_front()?;
+        let first = self.pools.iter_mut().find(is_due)?.waiting.pop_front().expect("the pool has an expired job");
         self.waiting -= 1;
         self.leave_lane(&first);
         Some((first.job, now.since(first.since)))

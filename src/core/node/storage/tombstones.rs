@@ -65,10 +65,11 @@ impl Context<'_> {
 
 /// Schedules the removal of `tombstones`, which a read has found at all owners of `key` (Riak).
 pub fn on_order(cx: &mut Context, key: KeyId, tombstones: Siblings) {
-    if let Deletes::Tombstone { keep: Some(keep), .. } = cx.shared.config.deletes {
-        cx.memory.reaping.push_back((cx.now + keep, key, tombstones));
-        cx.out.set_background_timer(keep, BackgroundTimer::Reap);
-    }
+    let Deletes::Tombstone { keep: Some(keep), .. } = cx.shared.config.deletes else {
+        unreachable!("reaping is ordered only if tombstones expire")
+    };
+    cx.memory.reaping.push_back((cx.now + keep, key, tombstones));
+    cx.out.set_background_timer(keep, BackgroundTimer::Reap);
 }
 
 /// Removes all expired tombstones. Called when the expiry timer fires, or when the node's clock has been set.

@@ -161,6 +161,7 @@ impl Source {
         let placement = cx.placement();
         let keeps = placement.ring.holds(cx.id, segment) || may_gain(cx, &placement, segment);
         let leftovers = &mut cx.memory.ranges.leftovers.segments;
+        // A late reply may be about an earlier round, or about a segment that is no longer a leftover.
         let Some(leftover) = leftovers.get_mut(&segment).filter(|leftover| leftover.round == round) else { return };
         if !leftover.confirmed_by.contains(&owner) {
             leftover.confirmed_by.push(owner);

@@ -188,6 +188,7 @@ impl Receiver {
     /// Records that a batch for `step` has been stored. Returns whether the batch completed the last missing segment.
     pub fn on_stored(&mut self, cx: &mut Context, step: &Step, batch: &Batch) -> bool {
         for (key, held) in &batch.keys {
+            // A node that had announced its readiness before a restart tracks no incoming segments.
             if let Some(incoming) = self.incoming.get_mut(&cx.shared.keys.segment(*key)) {
                 incoming.keys += 1;
                 incoming.bytes += siblings_bytes(held);
@@ -196,6 +197,7 @@ impl Receiver {
         let before = self.missing;
         for &segment in &batch.done {
             let wanted = self.wanted_sources(cx, step, segment);
+            // Another source may have completed the segment first.
             let Some(incoming) = self.waiting_for(segment) else { continue };
             incoming.sent_by.push(batch.from);
             if wanted.iter().any(|node| !incoming.sent_by.contains(node)) {
@@ -263,6 +265,7 @@ impl Receiver {
     /// are silent and being removed. If such a node comes back, it hands over its keys as leftovers. Returns whether
     /// this ended the wait for the last missing segment.
     pub fn give_up_on_silent(&mut self, cx: &Context, step: &Step) -> bool {
+        // The first members of a ring have no sources to wait for.
         let Some(before) = &step.before else { return false };
         let is_gone =
             |&node: &NodeId| self.is_silent(cx.now, node) && cx.shared.changes.is_removed(&cx.disk.view, node);
@@ -294,9 +297,8 @@ impl Receiver {
                 cx.out.reach(CoveragePoint::DonorGivenUp);
             }
             incoming.offers.retain(|(node, _)| Some(*node) != given_up);
-            if !config.confirm
-                && let Some(before) = &step.before
-            {
+            if !config.confirm {
+                let before = step.before.as_ref().expect("an incoming segment has previous owners");
                 // Sources stream unasked in this mode, but the stream was lost. From now on this node requests the
                 // segment from its previous owners, round robin.
                 let owners = before.replicas_of(segment, before.replicas());

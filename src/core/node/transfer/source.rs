@@ -246,6 +246,7 @@ impl Source {
         (receiver, request): (NodeId, u32),
         mut segments: Vec<SegmentId>,
     ) -> Option<Task> {
+        // Without a ring before the step, this node has owned nothing that it could send.
         let before = step.before.as_ref()?;
         if self.streams.values().any(|stream| stream.receiver == receiver && stream.request == request) {
             return None;
@@ -276,6 +277,7 @@ impl Source {
     /// Returns the storage task that reads the next batch of stream `number`. Returns `None` if the stream is busy, or
     /// must wait for the throttle, in which case a timer is set.
     pub fn resume(&mut self, cx: &mut Context, number: u32) -> Option<Task> {
+        // The stream may have been dropped while it waited for the throttle.
         let stream = self.streams.get_mut(&number)?;
         if stream.reading.is_some() || stream.flight.is_some() {
             return None;
@@ -318,6 +320,7 @@ impl Source {
     /// changed since the keys were chosen.
     pub fn on_read(&mut self, cx: &mut Context, number: u32, plan: BatchPlan) {
         let op = cx.next_background_op();
+        // A new request or another membership change may have dropped the stream during the read.
         let Some(stream) = self.streams.get_mut(&number) else { return };
         let table = &cx.disk.table;
         let held = plan.keys.into_iter().map(|key| (key, Siblings::from(table.get(key))));
@@ -329,8 +332,9 @@ impl Source {
     }
 
     fn send_batch(&mut self, cx: &mut Context, number: u32) {
+        // The late streams of `resend` include those that it has just abandoned.
         let Some(stream) = self.streams.get_mut(&number) else { return };
-        let Some(flight) = &mut stream.flight else { return };
+        let flight = stream.flight.as_mut().expect("the batch has been read and is not acknowledged");
         if flight.sends > 0 {
             cx.out.reach(CoveragePoint::BatchRetried);
         }
@@ -368,6 +372,7 @@ impl Source {
     /// Handles a receiver's acknowledgement of a batch, and records its keys as handed over. Returns the storage task
     /// that reads the next batch, if one may start.
     pub fn on_ack(&mut self, cx: &mut Context, step: &Step, from: NodeId, (number, index): (u32, u32)) -> Option<Task> {
+        // A late or duplicate acknowledgement finds its stream gone, or its batch no longer in flight.
         let stream = self.streams.get_mut(&number).filter(|stream| stream.receiver == from)?;
         let flight = stream.on_ack(cx.now, index)?;
         let is_over = stream.segments.is_empty();

@@ -53,7 +53,7 @@ impl Requests {
         places: &[usize],
         sets_timer: bool,
     ) {
-        let Some(request) = self.open.get_mut(id) else { return };
+        let request = self.open.get_mut(id).expect("the caller found it");
         request.asked_later.extend(places.iter().map(|&place| (request.targets[place].replica(), cx.now)));
         if sets_timer {
             set_later_timer(cx, id, request);
@@ -66,7 +66,9 @@ impl Requests {
     #[cold]
     pub(super) fn ask_again(&mut self, cx: &mut Context, id: RequestId) {
         let request = self.open.get_mut(id).expect("the caller found it");
-        let (Work::Get(read), RequestHeader { op, key, .. }) = (&mut request.work, request.header) else { return };
+        let (Work::Get(read), RequestHeader { op, key, .. }) = (&mut request.work, request.header) else {
+            unreachable!("only a get has a second round")
+        };
         cx.stats.digest_mismatches += 1;
         cx.out.reach(CoveragePoint::DigestsDiffer);
         cx.out.report(|| NodeEvent::DigestsDiffer { op, key });

@@ -21,7 +21,7 @@ impl Requests {
     pub(in crate::node::request) fn measure_sent(&mut self, cx: &Context, id: RequestId, node: NodeId, part: ReadPart) {
         if let Some(scores) = &mut self.scores {
             let from_start = matches!(cx.shared.config.reads.order, ReadOrder::Latency { from_start: true, .. });
-            let request = if from_start { self.open.get_mut(id) } else { None };
+            let request = from_start.then(|| self.open.get_mut(id).expect("only an open get sends reads"));
             scores.sent(cx.now, id, node, request.map_or(Span::ZERO, |request| cx.now.since(request.began_at)));
         }
         if let Some(trips) = &mut self.round_trips {

@@ -49,10 +49,8 @@ impl Requests {
     fn hold_other_copies(&mut self, cx: &Context, id: RequestId) {
         let request = self.open.get_mut(id).expect("it has just begun");
         let is_first = cx.shared.config.coordination.own_copy == OwnCopy::First && !cx.stores_at_once();
-        if is_first
-            && request.has_tried(cx.id)
-            && let Some(level_state) = &mut request.level_state
-        {
+        if is_first && request.has_tried(cx.id) {
+            let level_state = request.level_state.as_mut().expect("an extended put has a level");
             (request.targets, level_state.spares) =
                 request.targets.iter().copied().partition(|target| target.node == cx.id);
         }
@@ -61,6 +59,7 @@ impl Requests {
     /// Sends the copies that were held back, once the coordinator's own copy is stored, has failed or has timed out.
     #[inline(never)]
     pub(in crate::node::request) fn send_held_copies(&mut self, cx: &mut Context, id: RequestId) {
+        // Storage may answer after the request has ended. The spares of a get are not copies to send.
         let Some(request) = self.open.get_mut(id).filter(|request| matches!(request.work, Work::Put { .. })) else {
             return;
         };
@@ -77,6 +76,7 @@ impl Requests {
 
     /// Acknowledges a put at level ANY if the hints that the coordinator has stored satisfy that level.
     pub(super) fn answer_put_if_met(&mut self, cx: &mut Context, id: RequestId) {
+        // The coordinator's own copy may have been stored immediately, which can end the request.
         if let Some(request) = self.open.get_mut(id).filter(|request| !request.replied && is_level_any(request))
             && request.enough()
         {

@@ -68,7 +68,10 @@ impl Requests {
         placement: &Placement,
         segment: SegmentId,
     ) -> Recipients {
-        let request = self.open.get_mut(id).filter(|_| cx.shared.config.pending == Pending::Ignore)?;
+        if cx.shared.config.pending != Pending::Ignore {
+            return None;
+        }
+        let request = self.open.get_mut(id).expect("it has just begun");
         Some(cx.pending_replicas(placement, segment).into_iter().filter(|&node| !request.has_tried(node)).collect())
     }
 }

@@ -5,6 +5,7 @@ use super::selection::Selection;
 use super::{Error, Scenario, Status};
 use crate::campaign::{Checks, RunResult, RunSummaries};
 use crate::check::Judgement;
+#[cfg(feature = "cli")]
 use crate::cluster::notice::{HasNotices, NoticeKind};
 use crate::measure::wording::list;
 use crate::protocol::plugin;

@@ -10,23 +10,21 @@ pub(crate) enum Decision {
     /// No run could have violated the property, and the scenario lets that pass.
     NotTested,
     Inconclusive,
-    /// The measured value is beyond its bound, and there is no more to say.
-    OutOfBounds,
+
     Violated,
 }
 
 keyed!(Decision, Decision::ALL, Decision::key);
 
 impl Decision {
-    const ALL: [Decision; 5] =
-        [Decision::Passed, Decision::NotTested, Decision::Inconclusive, Decision::OutOfBounds, Decision::Violated];
+    const ALL: [Decision; 4] = [Decision::Passed, Decision::NotTested, Decision::Inconclusive, Decision::Violated];
 
     fn key(self) -> &'static str {
         match self {
             Decision::Passed => "passed",
             Decision::NotTested => "not_tested",
             Decision::Inconclusive => "inconclusive",
-            Decision::OutOfBounds => "out_of_bounds",
+
             Decision::Violated => "violated",
         }
     }
@@ -36,7 +34,7 @@ impl Decision {
         match self {
             Decision::Passed | Decision::NotTested => Verdict::Held,
             Decision::Inconclusive => Verdict::NotJudged,
-            Decision::OutOfBounds | Decision::Violated => Verdict::Broken,
+            Decision::Violated => Verdict::Broken,
         }
     }
 

@@ -210,7 +210,7 @@ mod tests {
         assert_eq!(
             summary["expect"][0],
             json!({ "text": "stale.reads equals 0", "value": 0, "unit": "count", "held": true, "subject": { "metric": "stale.reads" },
-                "words": { "measure": "stale.reads", "measured": "0", "target": "0" } })
+                "words": { "measure": "stale.reads", "measured": "0", "target": "0" }, "decision": "passed" })
         );
         assert_eq!(summary["clients"]["bob"]["get.count"], json!(1));
         // A second run gives the same bytes.

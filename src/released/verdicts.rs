@@ -5,7 +5,6 @@ use crate::check::{Judgement, Verdict};
 use crate::results::compare::Change;
 
 const NOT_TESTED: &str = "not tested: ";
-const MEASURED: &str = "measured ";
 
 impl Decision {
     pub(crate) fn from_released(verdict: Verdict, because: &str) -> Decision {
@@ -13,11 +12,14 @@ impl Decision {
             Verdict::Held if because.starts_with(NOT_TESTED) => Decision::NotTested,
             Verdict::Held => Decision::Passed,
             Verdict::NotJudged => Decision::Inconclusive,
-            Verdict::Broken if because.strip_prefix(MEASURED).is_some_and(|value| !value.contains(' ')) => {
-                Decision::OutOfBounds
-            }
             Verdict::Broken => Decision::Violated,
         }
+    }
+
+    /// Whether the reason for this decision only repeats the measured value.
+    #[cfg(feature = "cli")]
+    pub(crate) fn follows_from_the_value(self, because: &str) -> bool {
+        self == Decision::Violated && because.strip_prefix("measured ").is_some_and(|value| !value.contains(' '))
     }
 
     /// Gives this decision to the judgement of a property that was not tested for this reason.

@@ -7,7 +7,6 @@ use std::fmt::Write;
 
 use super::{DIM, RESET, Verbosity, columns, paragraph, sign};
 use crate::campaign::advice::answer::{Answer, Fit};
-use crate::campaign::ruling::Decision;
 use crate::check::Verdict;
 use crate::measure::wording::counted;
 use crate::results::summary::{ExpectationOfSweep, SummaryOfRun, SummaryOfSweep};
@@ -88,7 +87,7 @@ fn write(out: &mut String, all: &[(ExpectationRow, String)], width: usize) {
 fn reasons(out: &mut String, all: &[ExpectationOfSweep], sweep: &SummaryOfSweep, verbosity: Verbosity, width: usize) {
     // A reason that all settings share is printed once.
     if all.iter().all(|one| one.held != Verdict::Held && one.because == all[0].because) {
-        if all[0].decision != Some(Decision::OutOfBounds) {
+        if !all[0].decision.is_some_and(|decision| decision.follows_from_the_value(&all[0].because)) {
             paragraph(out, &" ".repeat(6), 6, &all[0].because, width, DIM);
         }
         return;

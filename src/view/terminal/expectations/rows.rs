@@ -48,11 +48,8 @@ pub(super) fn of_run(one: &ExpectationOfRun, properties: &[PropertyOutcome]) -> 
         (_, ExpectationKind::Metric) => {
             let ExpectationWords { measure, measured, target, .. } =
                 words_of(one.words.as_ref(), &one.text, one.value, one.unit);
-            let because = if one.decision == Some(Decision::OutOfBounds) && !measured.is_empty() {
-                String::new()
-            } else {
-                because
-            };
+            let is_plain = one.decision.is_some_and(|decision| decision.follows_from_the_value(&one.because));
+            let because = if is_plain && !measured.is_empty() { String::new() } else { because };
             return (ExpectationRow { measured, target: expected(&target), ..row(measure) }, because);
         }
         (Verdict::NotJudged, _) => one.text.clone(),

@@ -101,7 +101,7 @@ class Result:
     def figures(self) -> dict[str, Figure]:
         """All figures by name: the drawings of `dynamo-sim plot`."""
         with self._saved() as directory:
-            return self._figures(_native.drawings(str(directory), None, [], None, None))
+            return self._figures(_native.drawings(str(directory), None, [], None, None, False))
 
     def _figures(self, drawings: list[_native.Drawing]) -> Figures:
         return Figures({drawing.name(): Figure._of(drawing) for drawing in drawings})
@@ -116,17 +116,18 @@ class Result:
         where: Where | None = None,
         percentile: float | str | None = None,
         window: str | None = None,
+        medians: bool = False,
     ) -> Figure:
         """One figure by its name, or `y` against `x`; over time, `y` may be a list. The options are those of `dynamo-sim plot`."""
         if name is not None and (y, x, by) == (None, None, None):
-            return self._figure(name, where, percentile, window)
+            return self._figure(name, where, percentile, window, medians)
         if name is None and y is not None and x is not None:
-            return self._figure(([y] if isinstance(y, str) else list(y), x, by), where, percentile, window)
+            return self._figure(([y] if isinstance(y, str) else list(y), x, by), where, percentile, window, medians)
         raise ValueError("give either the name of a figure, or `y` and `x`")
 
-    def _figure(self, choice: _Choice, where: Where | None, percentile: float | str | None, window: str | None) -> Figure:
-        if where or percentile is not None:
-            raise ValueError("`where` and `percentile` need a figure of a sweep")
+    def _figure(self, choice: _Choice, where: Where | None, percentile: float | str | None, window: str | None, medians: bool) -> Figure:
+        if where or percentile is not None or medians:
+            raise ValueError("`medians`, `where` and `percentile` need a figure of a sweep")
         with self._saved() as directory:
             return Figure._of(_Request(self.files, directory, choice, window=window).draw())
 
@@ -244,6 +245,7 @@ class _Request(NamedTuple):
     where: Where | None = None
     percentile: float | str | None = None
     window: str | None = None
+    medians: bool = False
 
     def draw(self, where: Where | None = None, percentile: float | str | None = None) -> _native.Drawing:
         only = pairs({**(self.where or {}), **(where or {})})
@@ -251,7 +253,7 @@ class _Request(NamedTuple):
         if percentile is not None and not isinstance(self.choice, str):
             raise ValueError("`percentile` does not go with `y`, which names its own")
         digits = None if percentile is None else str(percentile)
-        found = _native.drawings(str(self.directory), self.choice, only, digits, self.window)
+        found = _native.drawings(str(self.directory), self.choice, only, digits, self.window, self.medians)
         if not found:
             raise KeyError(f"these settings have no figure {self.choice}")
         if len(found) > 1:
@@ -282,8 +284,8 @@ class Sweep(Result):
         figures._by_name = lambda name: request(name).figure()
         return figures
 
-    def _figure(self, choice: _Choice, where: Where | None, percentile: float | str | None, window: str | None) -> Figure:
-        return _Request(self.files, self.directory, choice, where, percentile, window).figure()
+    def _figure(self, choice: _Choice, where: Where | None, percentile: float | str | None, window: str | None, medians: bool) -> Figure:
+        return _Request(self.files, self.directory, choice, where, percentile, window, medians).figure()
 
     @cached_property
     def runs(self) -> Table:

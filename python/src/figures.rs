@@ -88,6 +88,7 @@ pub fn drawings(
     only: Vec<(String, String)>,
     percentile: Option<String>,
     window: Option<String>,
+    medians: bool,
 ) -> PyResult<Vec<Drawing>> {
     let choice = match choice {
         None => FigureChoice::All,
@@ -95,6 +96,6 @@ pub fn drawings(
         Some(Choice::Metric(y, x, by)) => FigureChoice::Metrics { y, x: Some(x), by },
     };
     let mut scope = FigureScope::default();
-    (scope.only, scope.percentile, scope.window) = (only, percentile, window);
+    (scope.only, scope.percentile, scope.window, scope.medians) = (only, percentile, window, medians);
     detached(py, || Ok(Results::open(directory)?.figures_with(&choice, &scope)?.into_iter().map(Drawing).collect()))
 }

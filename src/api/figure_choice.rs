@@ -3,7 +3,6 @@
 use std::sync::Arc;
 
 use super::{Error, Figure, FigureChoice, FigureEdits, FigureScope, Results};
-use crate::check::expectation::Narrow;
 use crate::plot::Drawing;
 use crate::results::reader;
 use crate::results::summary::{SettingOfSweep, Summary};
@@ -18,8 +17,10 @@ pub(super) struct ChosenFigures {
     pub figures: Vec<Figure>,
     /// The number of figures at the front of the list that come from `show`.
     pub leading: usize,
-    /// Notes for the user about missing data and figures that were left out.
+    /// Notes for the user about missing data.
     pub notes: Vec<String>,
+    /// The figures of `show` that could not be drawn, each with its reason.
+    pub left_out: Vec<String>,
 }
 
 impl Results {
@@ -37,9 +38,14 @@ impl Results {
         scope: &FigureScope,
         includes_sparse: bool,
     ) -> Result<ChosenFigures, Error> {
-        let FigureScope { only, percentile, window } = scope.clone();
-        let options =
-            FigureOptions { only, percentile, window: window.filter(|name| name != "all"), ..FigureOptions::default() };
+        let FigureScope { only, percentile, window, medians } = scope.clone();
+        let options = FigureOptions {
+            only,
+            percentile,
+            medians,
+            window: window.filter(|name| name != "all"),
+            ..FigureOptions::default()
+        };
         let mut chosen = ChosenFigures::default();
         let (y, x, by) = match choice.clone() {
             FigureChoice::All => return self.named_figures(None, &options, includes_sparse),
@@ -76,12 +82,13 @@ impl Results {
             options.only.retain(|(axis, _)| scope.only.iter().all(|(other, _)| other != axis));
             options.only.extend(scope.only.clone());
             options.percentile = scope.percentile.clone().or(options.percentile);
+            options.medians |= scope.medians;
             options.name.extend(scope.window.iter().map(|window| format!("-in-{window}")));
             options.window = scope.window.clone().or(options.window);
             match self.figures_of_show(&options, &mut chosen.notes) {
                 Ok(figures) => chosen.figures.extend(figures),
                 Err(error) if names.is_some() => return Err(error),
-                Err(error) => chosen.notes.push(format!("`{}` of `show` is not drawn: {error}", shown.name)),
+                Err(error) => chosen.left_out.push(format!("`{}` of `show` is not drawn: {error}", shown.name)),
             }
         }
         built_in.retain(|drawing| chosen.figures.iter().all(|own| own.name() != drawing.caption().name));
@@ -143,34 +150,10 @@ impl Results {
         Ok(drawings)
     }
 
-    /// Builds a custom figure. A sweep's summary tables suffice for one column against an axis or another column. All
-    /// other figures need the stored runs, as do figures of `show`, whose numbers must match the terminal's.
     fn custom(&self, options: &FigureOptions, notes: &mut Vec<String>) -> Result<Drawing, Error> {
         let request = self.request(options, true)?;
-        let mut refusal = None;
-        if let (reader::Results::Sweep(sweep), [y], None) = (self.tables()?, &options.y[..], &options.window)
-            && options.name.is_empty()
-            && let Some(x) = options.x.clone().or_else(|| figures::longest_axis(sweep, &request, options.by.as_deref()))
-        {
-            let is_sliced = |name: &&String| {
-                ["time", "region", "client", "window"].contains(&name.as_str())
-                    || crate::scenario::metrics::written_query(name)
-                        .is_ok_and(|one| !sweep.settings.has(&one.metric.column()))
-                    || !Narrow::split(name).is_ok_and(|(_, narrow)| narrow == Narrow::default())
-            };
-            match figures::custom(sweep, &request, y, &x, options.by.as_deref()) {
-                Ok(mut drawing) => {
-                    drawing.notes_mut().extend(figures::settle_share_note(&self.numbers()?, y));
-                    return Ok(drawing);
-                }
-                Err(error) => {
-                    refusal = [y, &x].into_iter().chain(&options.by).find(is_sliced).is_none().then_some(error)
-                }
-            }
-        }
-        refusal.map_or(Ok(()), |error| Err(self.refused(error)))?;
         let (drawing, warnings) =
-            figures::sliced(&self.numbers()?, &request, options).map_err(|error| self.unanswered(error))?;
+            figures::sliced(self.tables()?, &request, options).map_err(|error| self.unanswered(error))?;
         notes.extend(warnings);
         Ok(drawing)
     }
@@ -178,7 +161,7 @@ impl Results {
     fn request(&self, options: &FigureOptions, includes_sparse: bool) -> Result<Request, Error> {
         let percentile =
             options.percentile.as_deref().map(percentile).transpose().map_err(|error| error.field("--percentile"))?;
-        let mut request = Request { only: options.only.clone(), percentile, includes_sparse };
+        let mut request = Request { only: options.only.clone(), percentile, includes_sparse, medians: options.medians };
         if let Summary::Sweep(sweep) = &self.summary {
             request.resolve(sweep).map_err(|error| self.refused(error))?;
         }

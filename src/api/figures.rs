@@ -27,6 +27,9 @@ pub struct FigureScope {
     pub percentile: Option<String>,
     /// Only what was measured in this window. Built-in figures that cannot be narrowed are left out.
     pub window: Option<String>,
+    /// Whether numbers are medians of the runs, whatever the kind of their metric. Harms and percentiles in the standard
+    /// figures stay pooled.
+    pub medians: bool,
 }
 
 /// Which figures to draw.
@@ -208,6 +211,6 @@ impl Results {
         let mut leading = Vec::from_iter(chosen.figures.into_iter().map(|figure| figure.drawing));
         let mut others = leading.split_off(chosen.leading);
         others.retain(|drawing| !figures::HALVES.contains(&drawing.caption().name));
-        Ok(page_of(self.tables()?, &leading, &others, playback)?)
+        Ok(page_of(self.tables()?, &leading, &others, &chosen.left_out, playback)?)
     }
 }

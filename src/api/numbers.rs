@@ -4,6 +4,7 @@ use std::fmt::Display;
 
 use super::scenario::cannot_show;
 use super::{Error, Query, Results, SeriesPoint};
+use crate::measure::MetricValue;
 use crate::results::numbers::write::TidyTable;
 use crate::results::numbers::{Numbers, Unanswered};
 use crate::results::settings_table::Column;
@@ -32,7 +33,10 @@ impl Results {
         let slice = numbers.slices(&[query(&name.to_string())?]).map_err(|error| self.unanswered(error))?.remove(0);
         let mut values = Vec::new();
         for (setting, own) in slice.settings.iter().enumerate() {
-            values.extend(own.runs.iter().map(|&(seed, value)| RunValue { setting, seed, value: value.number() }));
+            let runs = own.runs.iter().filter(|run| {
+                slice.is_in_some_runs && (!slice.is_missing_in_some_runs || run.value != MetricValue::NothingToMeasure)
+            });
+            values.extend(runs.map(|run| RunValue { setting, seed: run.seed, value: run.value.number() }));
         }
         match values.is_empty() && slice.is_stored() {
             true => Err(self.unanswered(numbers.not_stored_error(&format!("`{name}` of single runs"), "").into())),
@@ -78,7 +82,7 @@ impl Results {
     }
 
     pub(super) fn numbers(&self) -> Result<Numbers<'_>, Error> {
-        Ok(Numbers::new(&self.store, self.tables()?))
+        Ok(Numbers::new(self.tables()?.into()))
     }
 
     pub(super) fn unanswered(&self, error: Unanswered) -> Error {

@@ -79,7 +79,8 @@ impl Plan {
     /// Whether the plan's runs store numbers beyond the default ones.
     #[cfg(feature = "cli")]
     pub(crate) fn stores_more(&self) -> bool {
-        !self.campaign.loaded.shown.numbers.is_empty()
+        let shown = &self.campaign.loaded.shown;
+        !shown.numbers.is_empty() || !shown.pooled.is_empty()
     }
 
     /// The hash of the scenario and its overrides.

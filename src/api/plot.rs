@@ -116,7 +116,7 @@ pub fn plot_all<'a>(results: impl IntoIterator<Item = &'a Results>, options: &Pl
         // Scripts rely on the files, so even a figure of little data is written.
         match results.chosen_figures(choice, scope, true) {
             Ok(own) => {
-                notes.extend(own.notes);
+                notes.extend([own.notes, own.left_out].concat());
                 chosen.push((results, own.figures));
             }
             // A single run beside a sweep may lack the sweep's figures, so its error is deferred.
@@ -135,8 +135,10 @@ pub fn plot_all<'a>(results: impl IntoIterator<Item = &'a Results>, options: &Pl
             "--window: no built-in figure of these results can be narrowed to it; --y draws any number",
         ));
     }
-    if (!scope.only.is_empty() || scope.percentile.is_some()) && !chosen.iter().any(|(results, _)| results.is_sweep()) {
-        return Err(Error::input("--where and --percentile need results of a sweep, not of a single run"));
+    if (!scope.only.is_empty() || scope.percentile.is_some() || scope.medians)
+        && !chosen.iter().any(|(results, _)| results.is_sweep())
+    {
+        return Err(Error::input("--medians, --where and --percentile need results of a sweep, not of a single run"));
     }
     require_each_figure(choice, scope, &chosen)?;
     notes.extend(edits.apply(chosen.iter_mut().flat_map(|(_, figures)| figures))?);

@@ -71,7 +71,7 @@ impl Plan {
         let hashes: Vec<_> = files.iter().map(|(name, bytes)| (name.clone(), xxh3_128(bytes))).collect();
         let text = manifest.text(&Provenance::of(&self.campaign, None), &hashes);
         files.insert(MANIFEST.into(), text.into_bytes());
-        Results::of_store(Store::Memory(files))
+        Results::of_store(Store::Memory(files.into()))
     }
 
     /// Whether a directory holds an interrupted sweep of exactly these runs.

@@ -43,6 +43,7 @@ pub(crate) mod nines;
 pub(crate) mod notices;
 pub(crate) mod pooled_latencies;
 pub mod predict;
+pub(crate) mod reduction;
 pub mod region_timeline;
 mod replication;
 pub(crate) mod rounds;
@@ -230,8 +231,8 @@ impl Campaign {
         built.notices.extend(mutant::planted().map(mutant::notice));
         built.config.precomputed = Arc::clone(&self.precomputed);
         let (config, shown) = (&mut built.config, &self.loaded.shown);
-        [config.series, config.numbers] =
-            [&shown.series, &shown.numbers].map(|all| all.iter().map(ToString::to_string).collect());
+        [config.series, config.numbers] = [&shown.series, &[&shown.numbers[..], &shown.pooled].concat()]
+            .map(|all| all.iter().map(ToString::to_string).collect());
         config.region_totals =
             aggregate::parts::has_regions(config) || shown.numbers.iter().any(|query| query.narrow.region().is_some());
         Ok((built.config, built.notices))

@@ -6,7 +6,8 @@ use crate::check::expectation::{Narrow, Query};
 use crate::measure::Metric;
 use crate::measure::buckets::Buckets;
 pub(crate) use crate::measure::buckets::Times;
-use crate::measure::metrics::{MetricOp, OpClass, Stat};
+use crate::measure::metrics::Distribution;
+use crate::measure::metrics::{MetricOp, OpClass};
 use crate::measure::tally::Tally;
 
 /// A set of operations whose latencies are pooled, and the instant from which their latency is measured.
@@ -82,20 +83,9 @@ pub struct Percentile {
 impl Percentile {
     /// The percentile that a query asks for; `None` if the query is not about a latency percentile.
     pub fn from_query(query: &Query) -> Option<Percentile> {
-        let (op, stat) = match query.metric {
-            Metric::LatencyOk(op, stat) | Metric::LatencySent(op, stat) => (op.into(), stat),
-            _ => OpClass::of_latency(&query.metric)?,
-        };
-        let q = match stat {
-            Stat::Mean => return None,
-            Stat::P50 => 0.5,
-            Stat::P90 => 0.9,
-            Stat::P99 => 0.99,
-            Stat::P999 => 0.999,
-            Stat::P9999 => 0.9999,
-            Stat::Max => 1.0,
-        };
-        let (client, from_sent) = (query.narrow.client.clone(), matches!(query.metric, Metric::LatencySent(..)));
+        let (distribution, q) = (query.metric.distribution()?, query.metric.quantile()?);
+        let (op, from_sent) = (distribution.operations()?, matches!(distribution, Distribution::LatencySent(_)));
+        let client = query.narrow.client.clone();
         let population =
             Population { client, from_sent, ..Population::for_all_clients(op, query.narrow.window.as_deref()) };
         Some(Percentile { population, metric: query.metric.clone(), q })
@@ -103,7 +93,11 @@ impl Percentile {
 
     /// Restricts `times` to the operations that this percentile covers. `latency_ok` leaves out failures.
     pub(crate) fn among<'a>(&self, times: Times<'a>) -> Times<'a> {
-        if matches!(self.metric, Metric::LatencyOk(..)) { Times { failed: 0, ..times } } else { times }
+        if matches!(self.metric.distribution(), Some(Distribution::LatencyOk(_))) {
+            Times { failed: 0, ..times }
+        } else {
+            times
+        }
     }
 }
 

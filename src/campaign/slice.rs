@@ -1,43 +1,37 @@
-//! The values of one metric in all runs of a sweep, and their summary for each setting.
+//! Collects what the runs of a sweep have stored of one number.
 
-use super::advice::estimate::{Events, TAIL};
+use dynamo_sim_data::packed_run::{pack_samples, unpack_samples};
+
+use super::advice::estimate::Events;
 use super::advice::harms::{Harm, HarmKind};
-use super::advice::latency::{Estimator, Latency};
 use super::aggregate::{Distributions, Row};
 use super::pooled_latencies::{Percentile, Population};
-use super::statistics::median_interval;
+use super::reduction::{Gap, Reduced, Rule, RunPart, Statistic, reduce};
 use crate::check::expectation::{Narrow, Query};
-use crate::measure::metrics::MetricOp;
+use crate::measure::metrics::{Distribution, MetricOp};
+use crate::measure::samples::Samples;
 use crate::measure::{Metric, MetricValue};
 use crate::scenario::show::parts::Parts;
-
-/// A value with its interval, if it has one.
-pub(crate) type Estimate = (f64, Option<(f64, f64)>);
 
 #[derive(Clone, Debug)]
 pub(crate) struct Slice {
     pub query: Query,
     /// The query under which the runs store the metric.
     pub stored: Query,
-    percentile: Option<Percentile>,
     /// Whether the query's window lies within the window `during`.
     is_of_a_fault: bool,
+    /// Whether some run has an entry for the number, and whether some run has none.
+    pub is_in_some_runs: bool,
+    pub is_missing_in_some_runs: bool,
     pub settings: Vec<SliceOfSetting>,
 }
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct SliceOfSetting {
-    /// The seed and the value of each run that has the number.
-    pub runs: Vec<(u64, MetricValue)>,
+    pub runs: Vec<RunPart>,
     /// The median from `windows.csv`, for results that lack the values of single runs.
-    pub stored_median: Option<Estimate>,
-    /// For each run: the stale reads if the metric is `stale.fraction`, or else the failures among the metric's
-    /// operations.
-    events: Vec<Events>,
+    pub stored_median: Option<Reduced>,
     sample: u64,
-    /// For each run, the latencies of the percentile's population only.
-    latencies: Vec<Distributions>,
-    lacks_latencies: bool,
     /// The number of events, summed over the runs, that the count omits because they fall into the window `settle`.
     in_settle: f64,
 }
@@ -47,97 +41,126 @@ impl Slice {
         let stored = parts.stored_name(query);
         Slice {
             query: query.clone(),
-            percentile: Percentile::from_query(&stored).filter(|_| stored.metric.is_pooled_percentile()),
             is_of_a_fault: stored.narrow.window.as_ref().is_some_and(|window| parts.lasting_faults.contains(window)),
             stored,
+            is_in_some_runs: false,
+            is_missing_in_some_runs: false,
             settings: vec![SliceOfSetting::default(); settings],
         }
     }
 
     pub fn add(&mut self, setting: usize, seed: u64, row: &Row, latencies: &Distributions) {
-        let Some(own) = self.settings.get_mut(setting) else { return };
+        // A run in which the simulator failed has no numbers, and is reported as such.
+        if row.columns.is_empty() || setting >= self.settings.len() {
+            return;
+        }
         let Query { metric, narrow } = &self.stored;
-        // Runs store more of `during` than of a fault's own window, which often has the same operations.
-        let count = |window: &str| row.number_in(window, &Metric::Count(MetricOp::Ops));
-        let is_during = self.is_of_a_fault
-            && narrow.window.as_deref().and_then(count).is_some_and(|ops| count("during") == Some(ops));
-        let value = row.value(metric, narrow);
-        own.runs.extend(value.map(|value| (seed, value)));
-        own.events.extend(events(metric, &|metric| row.value(&metric, narrow)?.number()));
+        let (value, samples) = (row.value(metric, narrow), self.samples(row, latencies));
+        let is_there = value.is_some() || samples.is_some() && metric.quantile().is_some();
+        (self.is_in_some_runs, self.is_missing_in_some_runs) =
+            (self.is_in_some_runs || is_there, self.is_missing_in_some_runs || !is_there);
+        let number = |metric: Metric| row.value(&metric, narrow)?.number();
+        let failures = metric.distribution().and_then(Distribution::operations).and_then(|class| match &samples {
+            Some(Samples::Histogram(ok, failed)) => Some(Events { count: *failed, operations: ok.count + failed }),
+            _ => Some(events(1.0 - number(class.success())?, number(class.count())?)),
+        });
+        let sign = metric.sign_of_mechanism().filter(|sign| row.sample() == 1 || !sign.needs_full_load());
+        let mut run = RunPart {
+            weight: weight_from_counts(row, &self.stored).or_else(|| row.weight(metric, narrow)),
+            is_off: sign.is_some_and(|sign| row.number(&sign).is_none()),
+            failures,
+            samples,
+            ..RunPart::new(seed, value.unwrap_or(MetricValue::NothingToMeasure))
+        };
+        // Results omit the rate of a kind of operation that a run never drew.
+        if let (None, &(Metric::Rate(op) | Metric::Goodput(op) | Metric::Throughput(op))) = (value, metric)
+            && number(Metric::Count(op)).is_none()
+        {
+            run.weight = row.weight(&Metric::Throughput(MetricOp::Ops), narrow);
+            run.value = run.weight.map_or(run.value, |_| MetricValue::Number(0.0));
+        }
+        let own = &mut self.settings[setting];
+        own.runs.push(run);
         own.sample = row.sample();
         if metric.is_additive() && narrow.window.is_none() {
             let settle = Narrow { window: Some("settle".into()), ..narrow.clone() };
             own.in_settle += row.value(metric, &settle).and_then(MetricValue::number).unwrap_or(0.0);
         }
-        if let Some(Percentile { population, .. }) = &self.percentile {
-            let during = Population { window: Some("during".into()), ..population.clone() };
-            let found = latencies.only(if is_during { &during } else { population }, population);
-            own.lacks_latencies |= found.is_none() && value.is_some();
-            own.latencies.extend(found);
+    }
+
+    fn samples(&self, row: &Row, latencies: &Distributions) -> Option<Samples> {
+        let (distribution, narrow) = (self.stored.metric.pooled_from()?, &self.stored.narrow);
+        if let Some(packed) = row.samples_of(distribution, narrow) {
+            return unpack_samples(packed);
         }
+        if distribution == Distribution::Visibility && *narrow == Narrow::default() && latencies.freshness.reads() > 0 {
+            // Packing rounds, and a run must count the same before and after it is stored.
+            return unpack_samples(&pack_samples(&Samples::Freshness(Box::new(latencies.freshness.clone()))));
+        }
+        let own = Percentile::from_query(&Query { metric: distribution.p99(), narrow: narrow.clone() })?;
+        let times = latencies.times(&own).or_else(|| {
+            // Runs store the latencies of `during` unasked, and a fault's window often has the same operations.
+            let count = |window: &str| row.number_in(window, &Metric::Count(MetricOp::Ops));
+            (self.is_of_a_fault && count(narrow.window.as_deref()?)? == count("during")?).then_some(())?;
+            latencies.times(&Percentile {
+                population: Population { window: Some("during".into()), ..own.population },
+                ..own
+            })
+        })?;
+        Some(Samples::Histogram(times.ok.clone(), times.failed))
     }
 
     /// Whether the results have any data for this metric.
     pub fn is_stored(&self) -> bool {
-        self.settings.iter().any(|own| !own.runs.is_empty() || !own.latencies.is_empty() || own.stored_median.is_some())
+        self.is_in_some_runs || self.settings.iter().any(|own| own.stored_median.is_some())
     }
 
-    /// The percentile of all runs of a setting together, if they have stored enough of its latencies.
-    pub fn pooled(&self, setting: usize) -> Option<Latency> {
-        let own = self.settings.get(setting).filter(|own| !own.lacks_latencies)?;
-        let mut all = Distributions::default();
-        own.latencies.iter().for_each(|run| all.add(run, 0));
-        let mut estimator = Estimator::new(vec![self.percentile.clone()?], &all);
-        own.latencies.iter().for_each(|run| estimator.add(run));
-        estimator.finish(TAIL).pop().filter(Latency::has_samples)
+    /// The number of each setting. If some setting lacks the parts to pool, all have medians, and so stay comparable.
+    pub fn reduced(&self, rule: Rule) -> Vec<Reduced> {
+        let of =
+            |own: &SliceOfSetting| own.stored_median.unwrap_or_else(|| reduce(&self.query.metric, &own.runs, rule));
+        let all = Vec::from_iter(self.settings.iter().map(of));
+        let has_medians = all.iter().any(|one| one.statistic == Statistic::Median && one.value != Err(Gap::NoData));
+        let has_others = all.iter().any(|one| one.statistic != Statistic::Median);
+        let has_seeds = self.settings.iter().any(|own| own.runs.len() > 1);
+        if has_medians && has_others && has_seeds { self.reduced(Rule { medians: true, ..rule }) } else { all }
     }
 
-    /// The stale reads of `stale.fraction`, or the failures behind a success rate or a latency.
+    /// The stale reads of `stale.fraction`, or the failures behind a success rate.
     pub fn harm(&self, setting: usize) -> Option<Harm> {
-        let kind =
-            if self.query.metric == Metric::StaleFraction { HarmKind::StaleReads } else { HarmKind::FailedOperations };
-        Harm::of_runs(setting, kind, &self.settings.get(setting)?.events, self.settings[setting].sample)
+        let (own, is_stale) = (self.settings.get(setting)?, self.query.metric == Metric::StaleFraction);
+        let runs = own.runs.iter().filter_map(|run| {
+            let share = run.value.number()?;
+            Some(events(if is_stale { share } else { 1.0 - share }, run.weight? * own.sample as f64))
+        });
+        let kind = if is_stale { HarmKind::StaleReads } else { HarmKind::FailedOperations };
+        Harm::of_runs(setting, kind, &Vec::from_iter(runs), own.sample)
     }
 
     /// The largest mean count that a setting omits because it falls into `settle`, among the settings where that
     /// exceeds a quarter of the reported count.
     pub fn in_settle(&self) -> Option<f64> {
-        let large = self.settings.iter().filter(|own| own.in_settle > 0.25 * own.numbers().iter().sum::<f64>());
+        let total = |own: &SliceOfSetting| own.runs.iter().filter_map(|run| run.value.number()).sum::<f64>();
+        let large = self.settings.iter().filter(|own| own.in_settle > 0.25 * total(own));
         large.map(|own| own.in_settle / own.runs.len().max(1) as f64).reduce(f64::max)
     }
 }
 
-impl SliceOfSetting {
-    /// The values of the runs. A latency that unfinished operations decide ranks last.
-    pub fn numbers(&self) -> Vec<f64> {
-        let number =
-            |value: MetricValue| if let MetricValue::AtLeast(_) = value { Some(f64::INFINITY) } else { value.number() };
-        self.runs.iter().filter_map(|(_, value)| number(*value)).collect()
-    }
-
-    /// The mean over the runs, with the minimum and the maximum as its interval.
-    pub fn mean(&self) -> Option<Estimate> {
-        let all = self.numbers();
-        let [least, most] = [f64::min, f64::max].map(|end| all.iter().copied().reduce(end));
-        Some((all.iter().sum::<f64>() / all.len() as f64, (all.len() > 1).then_some((least?, most?))))
-    }
-
-    pub fn median(&self) -> Option<Estimate> {
-        let found = median_interval(&self.numbers());
-        found.map(|one| (one.median, (one.seeds > 1).then_some((one.low, one.high)))).or(self.stored_median)
-    }
+fn events(share: f64, operations: f64) -> Events {
+    Events { count: (share * operations).round() as u64, operations: operations.round() as u64 }
 }
 
-fn events(metric: &Metric, number: &dyn Fn(Metric) -> Option<f64>) -> Option<Events> {
-    let (share, operations) = match *metric {
-        Metric::StaleFraction => (
-            number(Metric::StaleFraction)?,
-            number(Metric::Count(MetricOp::Get))? * number(Metric::Success(MetricOp::Get))?,
-        ),
-        Metric::Success(op) | Metric::Latency(op, _) | Metric::LatencyOk(op, _) => {
-            (1.0 - number(Metric::Success(op))?, number(Metric::Count(op))?)
+/// The weights that follow from counts, which results of all formats have. They count simulated operations.
+fn weight_from_counts(row: &Row, Query { metric, narrow }: &Query) -> Option<f64> {
+    let number = |metric: Metric| row.value(&metric, narrow)?.number();
+    let real = match metric.counted_among() {
+        Some((class, false)) => number(class.count())?,
+        Some((class, true)) => number(class.count())? * number(class.success())?,
+        // As the harm counts them.
+        None if *metric == Metric::LostFraction => {
+            super::advice::evidence::events(row, HarmKind::LostWrites)?.operations as f64
         }
-        _ => return None,
+        None => return None,
     };
-    Some(Events { count: (share * operations).round() as u64, operations: operations.round() as u64 })
+    Some((real / row.sample() as f64).round())
 }

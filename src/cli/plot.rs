@@ -37,6 +37,9 @@ pub(super) struct PlotArguments {
     /// Percentile of latencies: 50, 99 or 99.9 [default: the highest that is measured well]
     #[arg(long, value_name = "P", conflicts_with = "y")]
     percentile: Option<String>,
+    /// Draw the median of the runs, in place of a pooled value or a mean
+    #[arg(long)]
+    medians: bool,
     /// Replace a label; may be repeated
     #[arg(long, value_name = "OLD=NEW")]
     rename: Vec<String>,
@@ -92,6 +95,7 @@ pub(super) fn plot(arguments: &PlotArguments) -> Result<u8, Stop> {
         only: arguments.only.clone(),
         percentile: arguments.percentile.clone(),
         window: arguments.window.clone(),
+        medians: arguments.medians,
     };
     let edits = FigureEdits {
         rename: arguments.rename.clone(),

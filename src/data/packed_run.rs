@@ -13,6 +13,7 @@ use crate::measure::metrics::OpClass;
 use crate::measure::series::BucketValue;
 use crate::measure::{Metric, MetricValue};
 use crate::packed::{Packer, Unpacker};
+use dynamo_sim_core::measure::samples::Samples;
 
 /// The number of outcomes of an operation: success and failure.
 pub const OUTCOMES: usize = 2;
@@ -159,14 +160,55 @@ pub fn unpack_freshness(text: &str) -> Option<Freshness> {
     Some(freshness)
 }
 
+/// Samples as text, in which form they stay until a number needs them. The first character tells their kind.
+pub fn pack_samples(samples: &Samples) -> String {
+    let mut to = Packer::default();
+    if let Samples::Freshness(freshness) = samples {
+        pack_freshness(&mut to, freshness);
+        return freshness_as_samples(&to.text());
+    }
+    if let Samples::Histogram(ok, failed) = samples {
+        pack_latency(&mut to, (&(0, 0), ok));
+        return format!("h{failed}.{}", to.text());
+    }
+    unreachable!("there are two kinds of samples")
+}
+
+/// The text of [`pack_freshness`] as that of [`pack_samples`].
+pub fn freshness_as_samples(packed: &str) -> String {
+    format!("f{packed}")
+}
+
+pub fn unpack_samples(text: &str) -> Option<Samples> {
+    if let Some(packed) = text.strip_prefix('f') {
+        return Some(Samples::Freshness(Box::new(unpack_freshness(packed)?)));
+    }
+    let (failed, packed) = text.strip_prefix('h')?.split_once('.')?;
+    Some(Samples::Histogram(unpack_latency(packed)?.pop_first()?.1, failed.parse::<u32>().ok()?.into()))
+}
+
 pub fn pack_series(to: &mut Packer, values: &[BucketValue]) {
     for one in values {
         to.value(one.value);
         to.whole(one.samples);
+        to.value(MetricValue::Number(one.weight));
+        to.whole(one.failed);
+        if one.failed > 0 {
+            to.value(one.with_failures_last.map_or(MetricValue::NothingToMeasure, MetricValue::Number));
+        }
     }
 }
 
-pub fn unpack_series(text: &str) -> Option<Vec<BucketValue>> {
+/// Journals before format 13 have no weights and no failures.
+pub fn unpack_series(text: &str, has_weights: bool) -> Option<Vec<BucketValue>> {
     let mut from = Unpacker::new(text);
-    std::iter::from_fn(|| (!from.is_over()).then(|| Some(BucketValue::new(from.value()?, from.whole()?)))).collect()
+    let bucket = |from: &mut Unpacker| {
+        let mut one = BucketValue::new(from.value()?, from.whole()?);
+        if has_weights {
+            (one.weight, one.failed) = (from.value()?.number()?, from.whole()?);
+            one.with_failures_last = if one.failed > 0 { from.value()?.number() } else { None };
+        }
+        Some(one)
+    };
+    std::iter::from_fn(|| (!from.is_over()).then(|| bucket(&mut from))).collect()
 }

@@ -13,8 +13,21 @@ use crate::files::cells::unguarded;
 
 /// The columns after those of the setting.
 pub const SLICES: [&str; 9] = ["seed", "window", "client", "region", "node", "step", "metric", "unit", "value"];
-pub const SERIES: [&str; 10] =
-    ["seed", "client", "region", "node", "metric", "unit", "at_ms", "to_ms", "value", "samples"];
+pub const SERIES: [&str; 13] = [
+    "seed",
+    "client",
+    "region",
+    "node",
+    "metric",
+    "unit",
+    "at_ms",
+    "to_ms",
+    "value",
+    "samples",
+    "weight",
+    "failed",
+    "with_failures_last",
+];
 
 /// Writes a table with one row per value. Many rows share their leading cells, so those are quoted only once.
 pub struct Tidy<'a> {
@@ -82,8 +95,11 @@ impl<'a> Tidy<'a> {
         let time = |bucket: u64| decimal(bucket.saturating_mul(bucket_ns).min(until_ns) as f64 / 1e6);
         for (bucket, one) in (0..).zip(values) {
             rows.extend_from_slice(&start);
-            let samples = if one.samples > 0 { one.samples.to_string() } else { String::new() };
-            writeln!(rows, ",{},{},{},{samples}", time(bucket), time(bucket + 1), cell(one.value))?;
+            let [samples, failed] =
+                [one.samples, one.failed].map(|count| if count > 0 { count.to_string() } else { String::new() });
+            let weight = if one.weight > 0.0 { decimal(one.weight) } else { String::new() };
+            let (value, last) = (cell(one.value), one.with_failures_last.map(decimal).unwrap_or_default());
+            writeln!(rows, ",{},{},{value},{samples},{weight},{failed},{last}", time(bucket), time(bucket + 1))?;
         }
         self.out.write_all(&rows)
     }

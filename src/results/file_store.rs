@@ -10,10 +10,12 @@ use super::error::{Cause, StoredError, system};
 use super::run_dir::{MANIFEST, StoredResults};
 use super::{line_ends, untrusted};
 use crate::encoding::Encoded;
+use std::sync::Arc;
 
 /// The files of a run or a sweep. Files from a directory are verified against the hashes in its manifest.
+#[derive(Clone, PartialEq, Debug)]
 pub(crate) enum Store {
-    Memory(BTreeMap<String, Vec<u8>>),
+    Memory(Arc<BTreeMap<String, Vec<u8>>>),
     Directory(Box<StoredResults>),
 }
 
@@ -32,6 +34,13 @@ impl Store {
     /// The path by which error messages name a file.
     pub fn path_of(&self, name: &str) -> PathBuf {
         self.path().unwrap_or(Path::new("")).join(name)
+    }
+
+    pub fn has(&self, name: &str) -> bool {
+        match self {
+            Store::Memory(files) => files.contains_key(name),
+            Store::Directory(stored) => stored.declared.files.get(name).is_some() && self.path_of(name).exists(),
+        }
     }
 
     pub fn reader(&self, name: &str) -> Result<Box<dyn Read + '_>, StoredError> {

@@ -70,6 +70,11 @@ pub(crate) fn join(
     let mut provenance = Provenance::of(campaign, None);
     let build = common_build(&parts)?;
     (provenance.header.program, provenance.mark) = (build.program, build.mark);
+    // Without its histogram a number still has the median of the runs.
+    let optional = campaign.loaded.shown.histograms();
+    provenance
+        .recorded
+        .retain(|name| !optional.contains(name) || parts.iter().all(|part| part.provenance.recorded.contains(name)));
     check_compatible(&parts, &provenance)?;
     if coverage == Coverage::Complete {
         check_all_shards_present(&parts)?;

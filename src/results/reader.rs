@@ -64,6 +64,16 @@ impl Table {
         self.rows.iter().map(|cells| Row { table: self, cells })
     }
 
+    /// The numbers of a table of settings: the columns that have an interval, and the totals of all runs.
+    pub(crate) fn metrics(&self) -> Vec<String> {
+        let pairs = self.header.windows(2).filter(|pair| pair[1].strip_suffix(".low") == Some(&pair[0]));
+        let is_total = |name: &&String| {
+            name.starts_with("harms.") && !name.ends_with(".low") && !name.ends_with(".high")
+                || name.ends_with(".failed.fraction")
+        };
+        pairs.map(|pair| &pair[0]).chain(self.header.iter().filter(is_total)).cloned().collect()
+    }
+
     /// Whether it has a column.
     pub fn has(&self, column: &str) -> bool {
         self.header.iter().any(|name| name == column)
@@ -118,6 +128,7 @@ pub struct RunFiles {
     /// The decoded manifest. `values` is the decoded summary.
     pub origin: ManifestFile,
     pub values: SummaryOfRun,
+    pub(crate) store: Store,
 }
 
 /// A sweep: `results/<name>/sweep`.
@@ -150,6 +161,7 @@ pub struct SweepFiles {
     pub values: SummaryOfSweep,
     /// The window that `windows` and the harms were narrowed to, for figures.
     pub window: Option<String>,
+    pub(crate) store: Store,
 }
 
 /// Columns that hold texts, besides those of axes.
@@ -226,7 +238,7 @@ impl Results {
     pub fn in_memory(manifest: &Manifest<'_>, files: &[(&'static str, Vec<u8>)]) -> Result<Results, String> {
         let files: BTreeMap<_, _> = files.iter().map(|(name, bytes)| (name.to_string(), bytes.clone())).collect();
         let is_sweep = files.contains_key("runs.csv");
-        Ok(Results::made(&Store::Memory(files), manifest.declared(), is_sweep)?)
+        Ok(Results::made(&Store::Memory(files.into()), manifest.declared(), is_sweep)?)
     }
 
     pub(crate) fn made(store: &Store, origin: ManifestFile, is_sweep: bool) -> Result<Results, StoredError> {
@@ -236,21 +248,18 @@ impl Results {
         };
         let (path, manifest, summary) =
             (store.path().unwrap_or(Path::new("")).into(), origin.encode(), store.json(SUMMARY)?);
-        let has = |name: &str| match store {
-            Store::Memory(files) => files.contains_key(name),
-            Store::Directory(_) => origin.files.get(name).is_some() && store.path_of(name).exists(),
-        };
         if !is_sweep {
             let mut run = RunFiles {
                 values: store.decoded(SUMMARY, &summary)?,
                 timeline: table("timeline.csv", &[])?,
                 latency: table("latency.csv", &[])?,
-                histograms: match has(histograms::OF_RUN) {
+                histograms: match store.has(histograms::OF_RUN) {
                     true => histograms::of_run(store)?,
                     false => Table::default(),
                 },
                 staleness: table("staleness.csv", &[])?,
                 scenario: store.text("scenario.json")?,
+                store: store.clone(),
                 path,
                 manifest,
                 summary,
@@ -267,7 +276,11 @@ impl Results {
             settings: table("summary.csv", &axes)?,
             windows: table("windows.csv", &axes)?,
             latency: table("latency.csv", &axes)?,
-            histograms: if has(histograms::OF_SWEEP) { table(histograms::OF_SWEEP, &[])? } else { Table::default() },
+            histograms: if store.has(histograms::OF_SWEEP) {
+                table(histograms::OF_SWEEP, &[])?
+            } else {
+                Table::default()
+            },
             staleness: table("staleness.csv", &axes)?,
             differences: table("differences.csv", &axes)?,
             timelines: if has_cases {
@@ -276,6 +289,7 @@ impl Results {
                 Table::default()
             },
             scenario: store.text("scenario.json")?,
+            store: store.clone(),
             path,
             manifest,
             summary,

@@ -29,7 +29,7 @@ impl EarlierRuns {
     pub fn open(path: &Path, campaign: &Campaign) -> Option<EarlierRuns> {
         let stored = StoredResults::read(path).ok().filter(|_| mutant::planted().is_none())?;
         let wanted = Provenance::of(campaign, None);
-        wanted.recorded.iter().all(|name| stored.declared.recorded.contains(name)).then_some(())?;
+        let has_all = wanted.recorded.iter().all(|name| stored.declared.recorded.contains(name));
         let earlier = Provenance {
             aliases: wanted.aliases.clone(),
             recorded: wanted.recorded.clone(),
@@ -54,6 +54,8 @@ impl EarlierRuns {
             (path.join(journal::FINISHED), Codec::new(campaign), BTreeMap::new());
         let note = |record: Record, at| offsets.insert((record.kept.setting, record.kept.seed), at).is_none();
         journal::read(&journal_path, |_| Ok(()), &mut codec, note).ok()?;
+        // Runs that lack a number which is now asked for are simulated again.
+        offsets.retain(|_, _| has_all);
         Some(EarlierRuns { shelf: Shelf::open(&journal_path, &codec, true).ok()?, offsets })
     }
 

@@ -258,7 +258,7 @@ fn is_sealed(text: &str) -> bool {
 
 /// A directory of results that is read back. Its manifest says what was written there, so that a file which was damaged
 /// or edited since is refused and no number of it is shown.
-#[derive(Clone, Debug)]
+#[derive(Clone, PartialEq, Debug)]
 pub struct StoredResults {
     path: PathBuf,
     /// What the manifest says.

@@ -1,5 +1,4 @@
-//! The table that compares the settings of a sweep: which columns it has, and how a setting's runs are reduced to one
-//! value.
+//! The table that compares the settings of a sweep: which columns it has.
 //!
 //! A column uses the same window and kind of average as the sentences around the table, so that their numbers agree.
 
@@ -15,23 +14,26 @@ use std::io;
 use crate::campaign::Results;
 use crate::campaign::advice::answer::BoundFit;
 use crate::campaign::advice::axes::is_of_fits;
-use crate::campaign::advice::estimate::mean_and_error;
 use crate::campaign::advice::evidence::{ALL, STATS, pooled_in};
 use crate::campaign::advice::harms::HarmKind;
-use crate::campaign::advice::latency::Latency;
 use crate::campaign::advice::precision::LatencyEstimate;
 use crate::campaign::aggregate::Numbers;
-use crate::check::Runs;
-use crate::check::evaluate::median;
+use crate::campaign::facts::Fact;
+use crate::campaign::pooled_latencies::Percentile;
+use crate::campaign::reduction::{Gap, Reduced, Rule, RunPart, Statistic, reduce};
 use crate::check::expectation::{Narrow, Query};
 use crate::encoding::{keyed, record};
 use crate::kernel::sort;
 use crate::measure::Metric;
+use crate::measure::MetricValue;
+use crate::measure::metrics::Distribution;
 use crate::measure::metrics::{MetricOp, Stat, Unit};
 use crate::scenario::Loaded;
 
 /// A metric distinguishes settings if its greatest value is at least this multiple of its least.
 const DISTINCT_RATIO: f64 = 1.25;
+/// A smaller share of failures is not mentioned beside a latency.
+pub(crate) const FAILED_MIN: f64 = 0.01;
 /// The maximum number of columns added to distinguish settings, in total and per family such as `bytes`.
 const ADDED_MAX: usize = 5;
 const ADDED_OF_A_FAMILY_MAX: usize = 3;
@@ -73,6 +75,15 @@ record! {
         pub failed: Option<f64> [Sparse, Rounded],
         /// With `precise`, how far the 95 % interval reaches, as a share of the value; missing if it has no end.
         pub reach: Option<f64> [Sparse, Rounded],
+        /// Whether the mechanism that it measures is off. This and the fields below exist since format 11.
+        pub off: bool [Sparse],
+        /// If seeds lie far from a pooled value: the lowest and the highest. The latter is missing if failures reach it.
+        pub lowest_seed: Option<f64> [Sparse],
+        pub highest_seed: Option<f64> [Sparse],
+        /// The share of failed operations, if the value counts them with the time that they took.
+        pub includes_failed: Option<f64> [Sparse, Rounded],
+        /// The runs that the value omits because they had no such event.
+        pub runs_without: Option<usize> [Sparse],
     }
 }
 
@@ -102,16 +113,6 @@ impl Average {
             Average::Pooled => "pooled",
         }
     }
-
-    /// The average that suits a metric. Counts and shares use the mean, since a median would hide events that few runs
-    /// have.
-    pub(crate) fn of_runs(metric: &Metric) -> Average {
-        if matches!(metric.unit(), Unit::Count | Unit::Fraction) || metric.is_whole() {
-            Average::Mean
-        } else {
-            Average::Median
-        }
-    }
 }
 
 impl Column {
@@ -122,10 +123,26 @@ impl Column {
 }
 
 impl Cell {
-    fn of_pooled(latency: &Latency) -> Cell {
-        match latency.value.is_finite() {
-            true => Cell::from_value(Some(latency.value)),
-            false => Cell { failed: Some(latency.failed.fraction()), ..Cell::default() },
+    pub(crate) fn from_reduced(metric: &Metric, reduced: &Reduced) -> Cell {
+        let Ok(value) = reduced.value else {
+            let is = |gap| reduced.value == Err(gap);
+            return Cell {
+                never: is(Gap::Never),
+                off: is(Gap::Off),
+                failed: is(Gap::Failures).then_some(reduced.failed),
+                ..Cell::default()
+            };
+        };
+        let (lowest_seed, highest) = reduced.range.filter(|_| reduced.are_seeds_apart).unzip();
+        let ranks_failures_last = metric.quantile().is_some() && reduced.statistic == Statistic::Pooled;
+        let includes_failed = metric.distribution().is_some_and(Distribution::has_failures) && !ranks_failures_last;
+        Cell {
+            value: Some(value),
+            lowest_seed,
+            highest_seed: highest.filter(|value| value.is_finite()),
+            includes_failed: Some(reduced.failed).filter(|share| includes_failed && *share >= FAILED_MIN),
+            runs_without: Some(reduced.runs_without).filter(|runs| *runs > 0),
+            ..Cell::default()
         }
     }
 
@@ -141,6 +158,7 @@ impl Cell {
 
 /// A builder for the table's columns, which avoids duplicates.
 struct Columns<'a> {
+    loaded: &'a Loaded,
     results: &'a Results,
     columns: Vec<Column>,
     shown: Vec<Query>,
@@ -152,23 +170,13 @@ struct Columns<'a> {
 /// # Errors
 /// The numbers of the runs cannot be read.
 pub(super) fn columns(loaded: &Loaded, results: &Results, ranked: Option<&Query>) -> io::Result<Vec<Column>> {
-    let mut all = Columns { results, columns: Vec::new(), shown: Vec::new(), hidden: Vec::new() };
+    let mut all = Columns { loaded, results, columns: Vec::new(), shown: Vec::new(), hidden: Vec::new() };
     let latencies = &results.advice.latencies;
     all.precise();
     all.bounded();
-    if let Some(query) = ranked {
-        for column in asked::of_sweep(loaded, &[without_all(query)], &results.folded)? {
-            all.add(query, column.average, column.cells);
-        }
-    }
+    all.numbers(ranked.cloned())?;
     let essential = all.columns.len();
-    for query in results.kept.queries() {
-        let value = |setting: u32, seed| results.kept.value(setting, seed, query).number();
-        let settings = 0..results.advice.contenders.len() as u32;
-        let numbers =
-            settings.map(|setting| (0..results.kept.seeds(setting)).map(|seed| value(setting, seed)).collect());
-        all.add(query, Average::of_runs(&query.metric), all.averaged(&query.metric, &numbers.collect()));
-    }
+    all.numbers(results.kept.queries().iter().filter(|query| Fact::carried_by(query).is_none()).cloned())?;
     asked::note_settle(loaded, &mut all.columns, &results.folded)?;
     all.harms();
     if !loaded.base.has_cases() {
@@ -215,15 +223,22 @@ pub(super) fn columns(loaded: &Loaded, results: &Results, ranked: Option<&Query>
 ///
 /// # Errors
 /// The numbers of the runs cannot be read.
-pub(super) fn tail_latencies(results: &Results) -> io::Result<Vec<Column>> {
+pub(super) fn tail_latencies(loaded: &Loaded, results: &Results) -> io::Result<Vec<Column>> {
     let window = results.advice.latencies.window;
     let is_known = |metric: &Metric| results.advice.pooled.iter().all(|own| pooled_in(own, window, metric).is_some());
     let highest = |op| STATS.into_iter().map(|stat| Metric::Latency(op, stat)).find(is_known);
-    let mut tails = Columns { results, columns: Vec::new(), shown: Vec::new(), hidden: Vec::new() };
+    let mut tails = Columns { loaded, results, columns: Vec::new(), shown: Vec::new(), hidden: Vec::new() };
     let metrics = Vec::from_iter([MetricOp::Get, MetricOp::Put].into_iter().filter_map(highest));
     tails.of_rows(&metrics, window)?;
     tails.of_rows(&Vec::from_iter(metrics.iter().map(of_successes)), window)?;
     Ok(tails.columns)
+}
+
+/// Whether a number is a harm of whole runs, which has a column of its own.
+fn is_harm(Query { metric, narrow }: &Query) -> bool {
+    use Metric::*;
+    *narrow == Narrow::default()
+        && matches!(metric, LostWrites | LostFraction | StaleReads | StaleFraction | Success(MetricOp::Ops))
 }
 
 fn of_successes(metric: &Metric) -> Metric {
@@ -247,17 +262,7 @@ impl Columns<'_> {
     /// Adds a column, unless it is there already or has no data. Returns it if it is new.
     fn add(&mut self, query: &Query, average: Average, cells: Vec<Cell>) -> Option<&mut Column> {
         let query = without_all(query);
-        // A harm over whole runs has its own pooled column, so do not add a median of it.
-        let is_harm = query.narrow == Narrow::default()
-            && matches!(
-                query.metric,
-                Metric::LostWrites
-                    | Metric::LostFraction
-                    | Metric::StaleReads
-                    | Metric::StaleFraction
-                    | Metric::Success(MetricOp::Ops)
-            );
-        let is_covered = is_harm && (average != Average::Verdict || query.metric.unit() == Unit::Count);
+        let is_covered = is_harm(&query) && (average != Average::Verdict || query.metric.unit() == Unit::Count);
         if is_covered || self.shown.contains(&query) || cells.iter().all(|cell| cell.size().is_none()) {
             return None;
         }
@@ -322,41 +327,61 @@ impl Columns<'_> {
     }
 
     fn of_rows(&mut self, metrics: &[Metric], window: &str) -> io::Result<()> {
-        for metric in metrics {
-            let (average, cells) = self.cells(metric, window)?;
-            self.add(&in_window(metric, window), average, cells);
+        self.numbers(metrics.iter().map(|metric| in_window(metric, window)))
+    }
+
+    fn numbers(&mut self, queries: impl IntoIterator<Item = Query>) -> io::Result<()> {
+        let mut queries = Vec::from_iter(queries.into_iter().map(|query| without_all(&query)));
+        queries.retain(|query| !is_harm(query) && !self.shown.contains(query));
+        for (query, column) in queries.iter().zip(self.columns_of(&queries)?) {
+            self.add(query, column.average, column.cells);
         }
         Ok(())
     }
 
     /// Adds percentiles of the successful operations, or with failures where the runs have no others.
     fn latencies(&mut self, metrics: &[Metric], window: &str) -> io::Result<()> {
-        for metric in metrics {
+        let measured = self.results.folded.metrics();
+        for metric in metrics.iter().filter(|metric| measured.contains(metric)) {
             let plain = of_successes(metric);
             let is_known = self.results.advice.pooled.iter().any(|own| pooled_in(own, window, &plain).is_some());
             let query = without_all(&in_window(metric, window));
             if !self.shown.contains(&query) {
+                let count = self.columns.len();
                 self.of_rows(&[if is_known { plain } else { metric.clone() }], window)?;
+                // Failures have a column of their own.
+                if self.columns.get(count).is_some_and(|new| new.cells.iter().all(|cell| cell.value.is_none())) {
+                    self.columns.pop();
+                }
             }
             if is_known {
-                let (average, cells) = self.cells(metric, window)?;
-                self.hidden.push(Column { is_hidden: true, ..column(&query, average, cells) });
+                let column = self.columns_of(&[query])?.remove(0);
+                self.hidden.push(Column { is_hidden: true, asked: false, ..column });
             }
         }
         Ok(())
     }
 
-    /// The cells of a metric's column: pooled if the runs stored enough latencies, and otherwise averaged.
-    fn cells(&self, metric: &Metric, window: &str) -> io::Result<(Average, Vec<Cell>)> {
-        let pooled = self.results.advice.pooled.iter().map(|latencies| pooled_in(latencies, window, metric));
-        if pooled.clone().any(|latency| latency.is_some()) {
-            return Ok((
-                Average::Pooled,
-                pooled.map(|latency| latency.map(Cell::of_pooled).unwrap_or_default()).collect(),
-            ));
-        }
-        let numbers = self.results.folded.column(|row| row.number_about(window, metric))?;
-        Ok((Average::of_runs(metric), self.averaged(metric, &numbers)))
+    /// A column for each query. The runs are read only for what the advice has not pooled already.
+    fn columns_of(&self, queries: &[Query]) -> io::Result<Vec<Column>> {
+        let pooled = |query: &Query| {
+            let wanted = Percentile::from_query(query)?;
+            let all = self.results.advice.pooled.iter().map(|own| own.iter().find(|one| one.percentile == wanted));
+            let all = all.map(|one| {
+                one.map(|one| {
+                    if one.has_samples() {
+                        one.reduced
+                    } else {
+                        Reduced::gap(Gap::TooFewSamples, Statistic::Pooled)
+                            .with_failures(&query.metric, one.reduced.failed)
+                    }
+                })
+            });
+            Some(Column::from_reduced(query, &all.collect::<Option<Vec<_>>>()?))
+        };
+        let others = Vec::from_iter(queries.iter().filter(|query| pooled(query).is_none()).cloned());
+        let mut others = asked::of_sweep(self.loaded, &others, &self.results.folded)?.into_iter();
+        Ok(queries.iter().filter_map(|query| pooled(query).or_else(|| others.next())).collect())
     }
 
     /// Adds the metrics that differ most between the settings, and more than between the seeds of one.
@@ -370,7 +395,7 @@ impl Columns<'_> {
                 numbers.iter().filter_map(move |seeds| seeds.iter().copied().flatten().reduce(end))
             };
             let are_separate = ends(f64::max).reduce(f64::min) < ends(f64::min).reduce(f64::max);
-            let cells = self.averaged(metric, &numbers);
+            let cells = if are_separate { rough_cells(metric, &numbers) } else { Vec::new() };
             let spread = spread(&cells, if metric.unit() == Unit::Count { 10.0 } else { 0.0 });
             // With no column at all the table would show nothing, so then accept any difference.
             if are_separate && (spread >= DISTINCT_RATIO || self.columns.is_empty()) {
@@ -378,31 +403,25 @@ impl Columns<'_> {
             }
         })?;
         sort::by(&mut found, |a, b| b.0.total_cmp(&a.0));
-        let family = |path: &str| path.split('.').next().map(String::from);
-        let first = self.columns.len();
-        for (_, metric, cells) in found {
-            let (added, own) = (&self.columns[first..], family(&metric.to_string()));
-            let has_room = added.len() < ADDED_MAX
-                && added.iter().filter(|column| family(&column.of) == own).count() < ADDED_OF_A_FAMILY_MAX;
-            if has_room && added.iter().all(|column| column.cells != cells) {
-                self.add(&in_window(&metric, ALL), Average::of_runs(&metric), cells);
+        let family = |metric: &Metric| metric.to_string().split('.').next().map(String::from);
+        let mut added: Vec<(Metric, Vec<Cell>)> = Vec::new();
+        for (_, metric, cells) in
+            found.into_iter().filter(|(_, metric, _)| !is_harm(&without_all(&in_window(metric, ALL))))
+        {
+            let of_family = added.iter().filter(|(other, _)| family(other) == family(&metric)).count();
+            if added.len() < ADDED_MAX && of_family < ADDED_OF_A_FAMILY_MAX && added.iter().all(|it| it.1 != cells) {
+                added.push((metric, cells));
             }
         }
-        Ok(())
+        self.numbers(added.iter().map(|(metric, _)| in_window(metric, ALL)))
     }
+}
 
-    fn averaged(&self, metric: &Metric, numbers: &Numbers) -> Vec<Cell> {
-        let cell = |seeds: &Vec<Option<f64>>| {
-            let values = Some(seeds.iter().copied().flatten().collect::<Vec<f64>>()).filter(|all| !all.is_empty());
-            Cell::from_value(values.map(|values| match Average::of_runs(metric) {
-                Average::Mean => mean_and_error(&values).0,
-                _ => median(&values),
-            }))
-        };
-        let mut cells: Vec<Cell> = numbers.iter().map(cell).collect();
-        cells.resize(self.results.advice.contenders.len(), Cell::default());
-        cells
-    }
+/// Cells from the runs' values alone, which suffice to choose a column.
+fn rough_cells(metric: &Metric, numbers: &Numbers) -> Vec<Cell> {
+    let run = |number: &Option<f64>| RunPart::new(0, number.map_or(MetricValue::NothingToMeasure, MetricValue::Number));
+    let reduced = numbers.iter().map(|seeds| reduce(metric, &Vec::from_iter(seeds.iter().map(run)), Rule::default()));
+    reduced.map(|one| Cell::from_reduced(metric, &one)).collect()
 }
 
 fn column(query: &Query, average: Average, cells: Vec<Cell>) -> Column {

@@ -76,6 +76,7 @@ impl<'a> SingleRun<'a> {
         let row = Row::of_clients(self.config, measured);
         let table = |kind: TidyTable| kind.of_run(&self.campaign.loaded, self.run.setting, self.run.seed, &row);
         files.extend((!row.parts.is_empty() || !row.asked.is_empty()).then(|| table(TidyTable::Slices)));
+        files.push(super::numbers::distributions::file(self.config, measured, &row));
         files.extend(row.series.is_some().then(|| table(TidyTable::Series)));
         files
     }

@@ -9,6 +9,7 @@ use serde_json::{Map, json};
 use super::notices::SettingNotices;
 use super::numbers::write::{TidyTable, add_faults};
 use super::summary::expectation_words::ExpectationWords;
+use super::summary::expectation_words::SeedValue;
 use super::summary::script;
 use super::{cases, settings_table};
 use crate::campaign::ClientLevels;
@@ -203,7 +204,7 @@ impl Sweep<'_> {
             columns: settings_table::columns(loaded, self.results, ranked)?,
             figures: loaded.shown.figures.clone(),
             has_show: loaded.shown.is_declared(),
-            tail_latencies: settings_table::tail_latencies(self.results)?,
+            tail_latencies: settings_table::tail_latencies(&self.campaign.loaded, self.results)?,
             assumes_one_worker: loaded.assumes_one_worker,
             is_sampled: aggregate.metrics().contains(&Metric::RunSample),
             cases: cases::tables(loaded, &advice.contenders, aggregate)?,
@@ -435,6 +436,7 @@ fn expectation(judgement: &Judgement, campaign: &Campaign, runs: &crate::campaig
         expectation: judgement.expectation as usize,
         subject: campaign.expectations.get(judgement.expectation as usize).map(ExpectationSubject::from_expectation),
         words: ExpectationWords::from_judgement(judgement, campaign),
+        seeds_range: SeedValue::range(judgement, campaign, runs),
         seed: judgement.broken_by.and_then(|at| Some(runs.of(judgement.setting).get(at as usize)?.seed)),
     }
 }

@@ -143,9 +143,10 @@ fn sentence(words: &str) -> Option<String> {
     words.split_at_checked(1).map(|(initial, rest)| format!("{}{rest}.", initial.to_uppercase()))
 }
 
-/// The least and the greatest value of a column, if they differ and each setting has one.
+/// The least and the greatest value of a column, if they differ and each setting has one that its seeds agree on.
 fn range(column: &Column, has_failures: bool) -> Option<String> {
-    let values: Vec<f64> = column.cells.iter().map(|cell| cell.value).collect::<Option<_>>()?;
+    let values: Vec<f64> =
+        column.cells.iter().map(|cell| cell.value.filter(|_| cell.lowest_seed.is_none())).collect::<Option<_>>()?;
     let unit = Metric::from_path(&column.of)?.unit();
     let end = |pick: fn(f64, f64) -> f64| Some(quantity(values.iter().copied().reduce(pick)?, unit));
     let (least, most) = end(f64::min).zip(end(f64::max)).filter(|(least, most)| least != most)?;

@@ -336,6 +336,7 @@ const STORED: &[&str] = &[
     "campaign::statistics::level",
     "campaign::ruling::Decision",
     "check::expectation::Narrow",
+    "check::expectation::Query",
     "check::Verdict",
     "check::evaluate::median",
     "check::expectation::shown",

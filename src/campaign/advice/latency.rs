@@ -8,8 +8,13 @@ use super::estimate::{Events, TAIL, exact, independent};
 use super::evidence::{OPS, STATS};
 use crate::campaign::aggregate::{Aggregate, Distributions};
 use crate::campaign::pooled_latencies::{Percentile, Times};
+use crate::campaign::reduction::{Reduced, Statistic};
 use crate::check::expectation::Query;
 use crate::measure::Metric;
+use crate::measure::metrics::Distribution;
+
+/// A run whose quantile is this many times the pooled one would be hidden by it.
+const FAR_FACTOR: u64 = 3;
 
 /// A pooled latency percentile in milliseconds. A value or interval end that falls among failed operations is infinite.
 #[derive(Clone, PartialEq, Debug)]
@@ -24,6 +29,8 @@ pub struct Latency {
     pub interval: Option<(f64, f64)>,
     /// The wider interval at the confidence level that verdicts use.
     pub joint_interval: Option<(f64, f64)>,
+    /// The estimate as tables show it.
+    pub(crate) reduced: Reduced,
 }
 
 fn milliseconds(times: Times<'_>, q: f64) -> f64 {
@@ -44,60 +51,107 @@ impl Latency {
 
 /// Estimates percentiles from the merged histograms of several runs, and their intervals from the individual runs.
 pub struct Estimator<'a> {
-    parts: Vec<Pooled<'a>>,
+    parts: Vec<(Percentile, PooledQuantile<'a>)>,
 }
 
-/// One percentile with all its operations.
-struct Pooled<'a> {
-    percentile: Percentile,
+/// One quantile with the samples of all runs.
+pub(crate) struct PooledQuantile<'a> {
+    of: Distribution,
+    q: f64,
+    samples_needed: u64,
     times: Times<'a>,
-    /// The estimated percentile in nanoseconds; `None` if it falls among failed operations.
+    /// `None` if it falls among failed operations.
     estimate: Option<u64>,
     /// Per run, the operations slower than the estimate. `near` also counts those that are nearly as slow.
     above: Vec<Events>,
     near: Vec<Events>,
+    /// The lowest and the highest quantile of a run; `u64::MAX` among failures.
+    range: (u64, u64),
+    are_seeds_apart: bool,
+}
+
+impl<'a> PooledQuantile<'a> {
+    /// `None` if the metric is no quantile.
+    pub fn new(metric: &Metric, times: Times<'a>) -> Option<PooledQuantile<'a>> {
+        let (of, q, samples_needed) = (metric.distribution()?, metric.quantile()?, metric.samples_needed());
+        let (estimate, above, near) = (times.quantile(q), Vec::new(), Vec::new());
+        Some(PooledQuantile {
+            of,
+            q,
+            samples_needed,
+            times,
+            estimate,
+            above,
+            near,
+            range: (u64::MAX, 0),
+            are_seeds_apart: false,
+        })
+    }
+
+    /// Takes in one of the runs.
+    pub fn add(&mut self, run: Times<'_>) {
+        let operations @ 1.. = run.operations() else { return };
+        let events = |count: Option<u64>| Events { count: count.unwrap_or(run.failed), operations };
+        self.above.push(events(self.estimate.map(|ns| run.count_from(ns + 1, true))));
+        self.near.push(events(self.estimate.map(|ns| run.count_near(ns + 1))));
+        let own = run.quantile(self.q).unwrap_or(u64::MAX);
+        self.range = (self.range.0.min(own), self.range.1.max(own));
+        if let Some(far) = self.estimate.map(|ns| FAR_FACTOR.saturating_mul(ns.max(1))).filter(|far| own >= *far) {
+            // The tail of a few samples is noise, unless most of them are that slow.
+            self.are_seeds_apart |= operations >= self.samples_needed || run.quantile(0.5).is_none_or(|ns| ns >= far);
+        }
+    }
+
+    fn value(&self, q: f64) -> f64 {
+        self.times.quantile(q).map_or(f64::INFINITY, |sample| self.of.in_unit(sample))
+    }
+
+    fn interval(&self, runs: &[Events], tail: f64) -> Option<(f64, f64)> {
+        let (least, most) = exact(1.0 - self.q, independent(runs, tail)?, tail);
+        (self.q < 1.0).then(|| (self.value(1.0 - most), self.value(1.0 - least)))
+    }
+
+    pub fn reduced(&self) -> Reduced {
+        let end = |sample| if sample == u64::MAX { f64::INFINITY } else { self.of.in_unit(sample) };
+        Reduced {
+            range: (self.above.len() > 1).then(|| (end(self.range.0), end(self.range.1))),
+            are_seeds_apart: self.are_seeds_apart,
+            ..Reduced::new((self.value(self.q), self.interval(&self.above, TAIL)), Statistic::Pooled)
+        }
+    }
 }
 
 impl<'a> Estimator<'a> {
     /// Starts estimating the percentiles for which the merged histograms in `all` have operations.
     pub fn new(percentiles: Vec<Percentile>, all: &'a Distributions) -> Estimator<'a> {
-        let part = |percentile: Percentile| {
-            let times = all.times(&percentile)?;
-            let estimate = times.quantile(percentile.q);
-            Some(Pooled { percentile, times, estimate, above: Vec::new(), near: Vec::new() })
-        };
+        let part = |one: Percentile| PooledQuantile::new(&one.metric, all.times(&one)?).map(|pooled| (one, pooled));
         Estimator { parts: percentiles.into_iter().filter_map(part).collect() }
     }
 
     /// Takes in one of the runs.
     pub fn add(&mut self, run: &Distributions) {
-        for Pooled { percentile, estimate, above, near, .. } in &mut self.parts {
-            let Some(times) = run.times(percentile) else { continue };
-            let events =
-                |count: Option<u64>| Events { count: count.unwrap_or(times.failed), operations: times.operations() };
-            above.push(events(estimate.map(|ns| times.count_from(ns + 1, true))));
-            near.push(events(estimate.map(|ns| times.count_near(ns + 1))));
+        for (percentile, pooled) in &mut self.parts {
+            if let Some(times) = run.times(percentile) {
+                pooled.add(times);
+            }
         }
     }
 
     /// Computes the estimates and intervals. `tail` is the one-sided error probability of a verdict.
     pub fn finish(self, tail: f64) -> Vec<Latency> {
-        let latency = |Pooled { percentile, times, above, near, .. }: Pooled<'_>| {
-            let interval = |tail: f64| {
-                let (least, most) = exact(1.0 - percentile.q, independent(&above, tail)?, tail);
-                (percentile.q < 1.0).then(|| (milliseconds(times, 1.0 - most), milliseconds(times, 1.0 - least)))
-            };
+        let latency = |(percentile, pooled): (Percentile, PooledQuantile<'_>)| {
             // A verdict allows for bursts that the runs have missed, which would put the estimate too low.
             let with_bursts = |(low, high): (f64, f64)| {
-                let effective_size =
-                    independent(&near, tail).map(|effective_size| exact(1.0 - percentile.q, effective_size, tail));
-                (low, effective_size.map_or(high, |(least, _)| high.max(milliseconds(times, 1.0 - least))))
+                (low, pooled.interval(&pooled.near, tail).map_or(high, |(_, end)| high.max(end)))
             };
+            let (reduced, failed) =
+                (pooled.reduced(), Events { count: pooled.times.failed, operations: pooled.times.operations() });
             Latency {
-                value: milliseconds(times, percentile.q),
-                failed: Events { count: times.failed, operations: times.operations() },
-                interval: interval(TAIL),
-                joint_interval: interval(tail).map(with_bursts),
+                value: reduced.value.unwrap_or(f64::INFINITY),
+                failed,
+                interval: reduced.interval,
+                joint_interval: pooled.interval(&pooled.above, tail).map(with_bursts),
+                reduced: reduced.with_failures(&percentile.metric, failed.fraction()),
                 percentile,
             }
         };

@@ -40,19 +40,6 @@ impl Distributions {
         self.freshness.add_run(&other.freshness, seed);
     }
 
-    /// Extracts the latencies of the population `stored` and files them under `name`; `None` if they were not stored.
-    pub(crate) fn only(&self, stored: &Population, name: &Population) -> Option<Distributions> {
-        let Distributions { unfinished, unfinished_multi_gets, .. } = *self;
-        let mut only = Distributions { unfinished, unfinished_multi_gets, ..Distributions::default() };
-        if stored.is_whole() {
-            let own = self.latency.iter().filter(|((kind, _), _)| *kind == stored.class().index());
-            only.latency.extend(own.map(|(key, cells)| (*key, cells.clone())));
-            return (!only.latency.is_empty()).then_some(only);
-        }
-        only.pools.insert(name.clone(), self.pools.get(stored)?.clone());
-        Some(only)
-    }
-
     /// The populations whose latencies may be there.
     pub(crate) fn populations(&self) -> impl Iterator<Item = Population> {
         OpClass::ALL.iter().map(|op| Population::for_all_clients(*op, None)).chain(self.pools.keys().cloned())

@@ -1,5 +1,6 @@
 //! The numbers of each window, group and region of a run, by which stored results are sliced.
 
+use super::Row;
 use super::Values;
 use crate::campaign::names::{REGION, clients_in};
 use crate::cluster::config::{RunConfig, WindowSpan};
@@ -29,37 +30,36 @@ pub(crate) fn stored_clients(config: &RunConfig) -> Vec<(String, GroupId)> {
     groups.map(|(group, id)| (group.name.clone(), GroupId(id))).chain(regions).collect()
 }
 
-/// For each window, the metrics that a row's `windows` lack.
-pub(super) fn of_windows(config: &RunConfig, measured: &Measured) -> Vec<(Part, Values)> {
-    let mut lacking = None;
-    let open = config.windows.iter().zip(0..).skip(1).filter(|(_, number)| measured.was_open(*number));
-    let all = open.filter_map(|(window, number)| {
-        let scope = Scope { window: number, ..Scope::default() };
-        let values = match window.span {
-            WindowSpan::Settle if config.settle.0 == 0 => return None,
-            WindowSpan::Settle => measured.values_where(&scope, Metric::is_sliced),
-            _ => measured
-                .values_among(lacking.get_or_insert_with(|| Metric::all_where(Metric::is_in_window_parts)), &scope),
-        };
-        Some((Part { window: Some(window.name.clone()), clients: None }, values))
-    });
-    all.collect()
+fn add(row: &mut Row, part: Part, [values, weights]: [Values; 2]) {
+    row.weights.extend((!weights.is_empty()).then(|| (part.clone(), weights)));
+    row.parts.push((part, values));
 }
 
-/// The metrics of each group and region, in each window in which clients run.
-pub(super) fn of_clients(config: &RunConfig, measured: &Measured) -> Vec<(Part, Values)> {
-    let (mut all, mut metrics) = (Vec::new(), None);
+/// Adds, for each window, the metrics that a row's `windows` lack.
+pub(super) fn add_windows(row: &mut Row, config: &RunConfig, measured: &Measured) {
+    let mut lacking = None;
+    for (window, number) in config.windows.iter().zip(0..).skip(1).filter(|(_, number)| measured.was_open(*number)) {
+        let metrics = match window.span {
+            WindowSpan::Settle if config.settle.0 == 0 => continue,
+            WindowSpan::Settle => &Metric::all_where(Metric::is_sliced),
+            _ => &*lacking.get_or_insert_with(|| Metric::all_where(Metric::is_in_window_parts)),
+        };
+        let part = Part { window: Some(window.name.clone()), clients: None };
+        add(row, part, measured.values_and_weights(metrics, &Scope { window: number, ..Scope::default() }));
+    }
+}
+
+/// Adds the metrics of each group and region, in each window in which clients run.
+pub(super) fn add_clients(row: &mut Row, config: &RunConfig, measured: &Measured) {
+    let mut metrics = None;
     for (name, id) in stored_clients(config) {
         let metrics = metrics.get_or_insert_with(|| Metric::all_where(Metric::is_sliced_by_clients));
         for (window, number) in config.windows.iter().zip(0..) {
             if window.span != WindowSpan::Settle && measured.was_open(number) {
                 let part = Part { window: (number > 0).then(|| window.name.clone()), clients: Some(name.clone()) };
-                all.push((
-                    part,
-                    measured.values_among(metrics, &Scope { window: number, client: Some(id), ..Scope::default() }),
-                ));
+                let scope = Scope { window: number, client: Some(id), ..Scope::default() };
+                add(row, part, measured.values_and_weights(metrics, &scope));
             }
         }
     }
-    all
 }

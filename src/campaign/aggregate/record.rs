@@ -18,8 +18,10 @@ use crate::campaign::series::{RunSeries, resolved};
 use crate::check::expectation::{Narrow, Query};
 use crate::cluster::config::{Action, RunConfig, WindowSpan};
 use crate::measure::buckets::Buckets;
+use crate::measure::metrics::{Distribution, Kind};
 use crate::measure::metrics::{MetricOp, OpClass};
 use crate::measure::{Measured, Metric, MetricValue, Scope};
+use dynamo_sim_data::packed_run::pack_samples;
 
 /// The numbers of a run.
 #[derive(Clone, PartialEq, Debug, Default)]
@@ -45,19 +47,61 @@ pub struct Row {
     pub expected: Vec<(Query, MetricValue)>,
     /// The run's time series, if any were requested. Since journal format 12.
     pub series: Option<Box<RunSeries>>,
+    /// The denominators of the shares, rates and means in `columns` and `parts`. Since journal format 13.
+    pub weights: Vec<(Part, Values)>,
+    /// The denominators of those in `asked` and `expected`. Since journal format 13.
+    pub single_weights: Vec<(Query, MetricValue)>,
+    /// Packed samples, each under the name of its distribution's P99. Since journal format 13.
+    pub samples: Vec<(Query, String)>,
 }
 
 impl Row {
     /// The numbers of a run's groups and regions, and those that it was asked to record.
     pub(crate) fn of_clients(config: &RunConfig, measured: &Measured) -> Row {
-        let asked = resolved(config, &config.numbers)
-            .map(|(query, scope)| (query.clone(), measured.value(&query.metric, &scope)));
-        Row {
-            parts: parts::of_clients(config, measured),
-            asked: asked.collect(),
-            series: RunSeries::from_run(config, measured).map(Box::new),
-            ..Row::default()
+        let mut row = Row { series: RunSeries::from_run(config, measured).map(Box::new), ..Row::default() };
+        parts::add_clients(&mut row, config, measured);
+        for (query, scope) in resolved(config, &config.numbers) {
+            let value = row.add_what_pools(&query, &scope, measured);
+            row.asked.push((query, value));
         }
+        row
+    }
+
+    /// Stores the weight and the samples of a number, and returns its value.
+    fn add_what_pools(&mut self, query: &Query, scope: &Scope, measured: &Measured) -> MetricValue {
+        let own = measured.weighted(&query.metric, scope);
+        self.single_weights.extend((own.weight > 0.0).then(|| (query.clone(), MetricValue::Number(own.weight))));
+        if let Some(of) = query.metric.pooled_from().filter(|of| self.samples_of(*of, &query.narrow).is_none()) {
+            let name = Query { metric: of.p99(), narrow: query.narrow.clone() };
+            self.samples.extend(measured.samples_of(of, scope).map(|samples| (name, pack_samples(&samples))));
+        }
+        own.value
+    }
+
+    fn add_expected(&mut self, config: &RunConfig, result: &RunResult, measured: &Measured) {
+        for (query, value) in result.answers.iter().filter(|(query, _)| Fact::carried_by(query).is_none()) {
+            self.expected.push((query.clone(), *value));
+            // The run's distributions have the latencies of expectations, and the freshness of the whole run.
+            let is_there = Percentile::from_query(query).is_some()
+                || query.metric.pooled_from() == Some(Distribution::Visibility) && query.narrow == Narrow::default();
+            let pools =
+                matches!(query.metric.kind(), Kind::Share | Kind::Distribution) && *value != MetricValue::NotJudged;
+            if pools
+                && !is_there
+                && let Some(scope) = scope(config, &query.narrow)
+            {
+                self.add_what_pools(query, &scope, measured);
+            }
+        }
+    }
+
+    pub(crate) fn weight(&self, metric: &Metric, narrow: &Narrow) -> Option<f64> {
+        let lists = self.weights.iter().map(|(part, values)| (part.window.as_ref(), part.clients.as_ref(), values));
+        listed(lists, metric, narrow).or_else(|| named(&self.single_weights, metric, narrow).copied())?.number()
+    }
+
+    pub(crate) fn samples_of(&self, distribution: Distribution, narrow: &Narrow) -> Option<&String> {
+        named(&self.samples, &distribution.p99(), narrow)
     }
 
     /// Its lists of values, each with its window and its clients.
@@ -74,13 +118,7 @@ impl Row {
 
     /// Looks up a metric for a window, clients, nodes or step among all numbers of the row.
     pub(crate) fn value(&self, metric: &Metric, narrow: &Narrow) -> Option<MetricValue> {
-        let slice = (narrow.window.as_ref().filter(|name| *name != "all"), narrow.client.as_ref());
-        let mut lists = self.lists().filter(|(window, clients, _)| {
-            (*window, *clients) == slice && narrow.nodes.is_none() && narrow.step.is_none()
-        });
-        let listed =
-            lists.find_map(|(.., values)| Some(values[values.binary_search_by(|it| it.0.cmp(metric)).ok()?].1));
-        listed.or_else(|| Some(self.single().find(|(own, _)| own.metric == *metric && own.narrow == *narrow)?.1))
+        listed(self.lists(), metric, narrow).or_else(|| named(self.single(), metric, narrow).copied())
     }
 
     /// All its numbers by part, each once.
@@ -125,6 +163,31 @@ impl Row {
     pub fn number_about(&self, window: &str, metric: &Metric) -> Option<f64> {
         number(self.window(window).unwrap_or(&self.columns), metric)
     }
+}
+
+fn window_of(narrow: &Narrow) -> Option<&String> {
+    narrow.window.as_ref().filter(|name| *name != "all")
+}
+
+/// Looks a number up in lists of values, each with its window and its clients.
+fn listed<'a>(
+    lists: impl Iterator<Item = (Option<&'a String>, Option<&'a String>, &'a Values)>,
+    metric: &Metric,
+    narrow: &Narrow,
+) -> Option<MetricValue> {
+    let part =
+        (narrow.nodes.is_none() && narrow.step.is_none()).then_some((window_of(narrow), narrow.client.as_ref()))?;
+    let mut lists = lists.filter(|(window, clients, _)| (*window, *clients) == part);
+    lists.find_map(|(.., values)| Some(values[values.binary_search_by(|it| it.0.cmp(metric)).ok()?].1))
+}
+
+/// Looks up the entry for a number, in whichever order its name lists nodes.
+fn named<'a, T: 'a>(all: impl IntoIterator<Item = &'a (Query, T)>, metric: &Metric, narrow: &Narrow) -> Option<&'a T> {
+    let is_it = |own: &Narrow| {
+        (window_of(own), &own.client, &own.step) == (window_of(narrow), &narrow.client, &narrow.step)
+            && own.nodes.as_ref().map(BTreeSet::from_iter) == narrow.nodes.as_ref().map(BTreeSet::from_iter)
+    };
+    all.into_iter().find(|(own, _)| own.metric == *metric && is_it(&own.narrow)).map(|(_, entry)| entry)
 }
 
 /// A run that has just finished.
@@ -173,13 +236,14 @@ impl Record {
         let groups = groups::counts(config, measured);
         let pools = pools(config, result, measured, &groups);
         let mut row = Row::of_clients(config, measured);
-        row.parts.extend(parts::of_windows(config, measured));
-        let expected = result.answers.iter().filter(|(query, _)| Fact::carried_by(query).is_none());
-        row.expected = expected.map(|(query, value)| (query.clone(), *value)).collect();
+        parts::add_windows(&mut row, config, measured);
+        row.add_expected(config, result, measured);
+        let [columns, weights] = measured.values_and_weights(&Metric::all(), &Scope::default());
+        row.weights.push((Part::default(), weights));
         Record {
             kept: result.kept(),
             row: Row {
-                columns: measured.values_among(&Metric::all(), &Scope::default()),
+                columns,
                 windows,
                 unavailability: unavailability(config, measured),
                 unrecovered: recovery::fault_outlasting_load(config, measured),

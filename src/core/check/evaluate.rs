@@ -45,7 +45,7 @@ pub struct Judgement {
     pub setting: u32,
     /// The expectation in words.
     pub text: String,
-    /// The value of the seed that broke the expectation; else the median over seeds, as tables have it, or the mean if
+    /// The value of the seed that broke the expectation; else the median over seeds, or the mean if
     /// that is what is expected.
     pub value: Option<f64>,
     pub unit: Unit,
@@ -69,6 +69,16 @@ pub fn evaluate(expectations: &[Expectation], runs: &dyn Runs) -> Vec<Judgement>
         }
     }
     judgements
+}
+
+/// The lowest and the highest value of a seed, if an expectation on a metric has judged several seeds one by one.
+pub fn range_of_seeds(expectation: &Expectation, setting: u32, runs: &dyn Runs) -> Option<[f64; 2]> {
+    let is_by_seed = matches!(expectation.subject, Subject::Metric { .. })
+        && !matches!(expectation.over, Some(Over::Mean | Over::Median));
+    let place = expectation.settings.binary_search(&setting).ok().filter(|_| is_by_seed && runs.seeds(setting) > 1)?;
+    let one = Evaluation { expectation, number: 0, place, runs };
+    let known = Vec::from_iter((0..runs.seeds(setting)).filter_map(|seed| one.number(seed).ok()));
+    Some([known.iter().copied().reduce(f64::min)?, known.iter().copied().reduce(f64::max)?])
 }
 
 /// The exit status: 0 if everything held, 1 if an expectation or the expectation of a step was broken, 3 if none was

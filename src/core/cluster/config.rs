@@ -335,6 +335,14 @@ pub struct Turn {
 pub(crate) struct ClientPlace(Location);
 
 impl ClientPlace {
+    pub fn is_in(self, wanted: u32) -> bool {
+        match self.0 {
+            Location::At { region, .. } => region == wanted,
+            Location::Spread { regions } => wanted < regions,
+            Location::Nowhere => false,
+        }
+    }
+
     pub fn region_of(self, session: SessionId) -> Option<u32> {
         self.0.of(session).map(|(region, _)| region)
     }

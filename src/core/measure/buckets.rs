@@ -24,6 +24,19 @@ impl Buckets {
         Buckets { cells, count: spread.count(), min, max: spread.max() }
     }
 
+    /// The cells of a histogram of any precision. The values of a coarser cell are spread evenly over its finer ones.
+    pub(super) fn refined<const B: u32, const MOST: u64>(spread: &DurationStats<B, MOST>) -> Buckets {
+        let mut cells = Vec::new();
+        for (least, greatest, count) in spread.histogram().cells() {
+            let [first, last] = [least, greatest.min(LARGEST)].map(Histogram::<11>::cell);
+            let parts = (last + 1 - first) as u64;
+            let before = |cell: usize| ((cell - first) as u64 * count + parts / 2) / parts;
+            cells.extend((first..=last).map(|cell| (cell, before(cell + 1) - before(cell))).filter(|it| it.1 > 0));
+        }
+        let min = spread.histogram().range().map_or(0, |(least, _)| least);
+        Buckets { cells, count: spread.count(), min, max: spread.max() }
+    }
+
     /// The value at or below which this share of all lies, in nanoseconds; 0 of nothing.
     pub fn quantile(&self, q: f64) -> u64 {
         let least = Histogram::<11>::least;

@@ -7,9 +7,8 @@ use super::freshness::Freshness;
 use super::judged::{Converged, Judged, JudgedTally, Recovery};
 use super::load::Loads;
 use super::measured::{Measured, MetricValue, Scope};
-use super::metrics::{
-    AntiEntropyCount, HintCount, LoadKind, LossCause, MessageClass, Metric, MetricOp, Stat, VisibilityQuantile,
-};
+use super::metrics::{AntiEntropyCount, HintCount, LoadKind, LossCause, MessageClass, Metric, MetricOp, Stat};
+use super::samples::Weighted;
 use super::setup::Setup;
 use super::tally::{DurationStats, KINDS, MULTI_GET, Tally};
 use super::window::{WindowTotals, imbalance};
@@ -79,7 +78,7 @@ impl<'a> At<'a> {
         self.run.expect("a metric that needs the end of the run is not asked for before it")
     }
 
-    fn stats(&self) -> Cow<'a, Stats> {
+    pub fn stats(&self) -> Cow<'a, Stats> {
         self.stats.map_or_else(|| Cow::Owned(self.window.stats(self.scope.nodes.as_deref())), Cow::Borrowed)
     }
 
@@ -95,7 +94,7 @@ impl<'a> At<'a> {
         })
     }
 
-    pub fn rate(&self, metric: &Metric, events: u64) -> MetricValue {
+    pub fn rate(&self, metric: &Metric, events: u64) -> Weighted {
         let is_offered = matches!(metric, Metric::Rate(_));
         ratio(events as f64, self.active_seconds(if is_offered { |it| it.offered_to } else { |it| it.to }))
     }
@@ -117,7 +116,7 @@ impl<'a> At<'a> {
     }
 
     #[expect(clippy::too_many_lines, reason = "a table with a row for each metric")]
-    pub fn value(&self, metric: &Metric) -> MetricValue {
+    pub fn value(&self, metric: &Metric) -> Weighted {
         let &At { setup, tally, all, window, scope, .. } = self;
         let (run, end, detection) = (|| self.run(), || &self.run().end, || &self.run().recorder.detection);
         let seconds = window.length.as_secs();
@@ -142,7 +141,10 @@ impl<'a> At<'a> {
                 let started = tally.started_and_ok(op as usize)[0];
                 ratio((started + tally.resends.further[op as usize]) as f64, started as f64)
             }
-            Metric::LevelShare(side, level) => option(tally.levels.share(side, level)),
+            Metric::LevelShare(side, level) => {
+                let [chosen, all] = tally.levels.chosen_and_all(side, level);
+                ratio(chosen as f64, all as f64)
+            }
             Metric::HedgesSent => count(tally.resends.hedges),
             Metric::HedgesWon => count(tally.resends.hedges_won),
             Metric::RetriesDenied => count(tally.resends.denied),
@@ -180,14 +182,14 @@ impl<'a> At<'a> {
                 let [fresh, reads] = tally.freshness.around(after.0);
                 ratio(fresh as f64, reads as f64)
             }
-            Metric::Visibility(quantile) => visibility(&tally.freshness, quantile),
+            Metric::Visibility(_) => visibility(&tally.freshness, metric.quantile().expect("it is one"), needed),
             Metric::WithinVersions(versions) => {
                 ratio((tally.missed.count() - tally.missed.count_from(u64::from(versions.0) + 1)) as f64, reads)
             }
             Metric::WithinVersionsAt(versions, after) => match tally.missed_age.get(versions.0 as usize) {
                 // The read misses more than K if the one after the K oldest had been acknowledged long enough.
                 Some(ages) => ratio(reads - ages.count_from(after.0.0) as f64, reads),
-                None => MetricValue::NotJudged,
+                None => NOT_JUDGED,
             },
             Metric::Siblings(stat) => of_spread(&tally.siblings, stat, needed, 1.0),
             Metric::SiblingsShare(versions) => {
@@ -201,7 +203,7 @@ impl<'a> At<'a> {
             Metric::MaxOverMean(kind) => self.balance(kind, ring::max_over_mean),
             Metric::LoadCv(kind) => self.balance(kind, ring::cv),
             Metric::LoadJain(kind) => self.balance(kind, ring::jain),
-            Metric::LoadShare(_) if scope.nodes.is_none() => MetricValue::NothingToMeasure,
+            Metric::LoadShare(_) if scope.nodes.is_none() => NOTHING,
             Metric::LoadShare(kind) => {
                 let (chosen, total) = self.loads(kind);
                 ratio(chosen.iter().sum(), total)
@@ -218,7 +220,7 @@ impl<'a> At<'a> {
             Metric::HintsBytesMax => count(stats().hints_bytes_max),
             Metric::HintsAgeMax => {
                 let age = stats().hints_age_max;
-                when(setup.has_hints && age > 0, MetricValue::Number(age as f64 / 1e6))
+                when(setup.has_hints && age > 0, number(age as f64 / 1e6))
             }
             Metric::HintsDrainTime => option(run().recorder.draining.longest.map(Span::as_ms)),
             Metric::ReadRepairWrites => count(stats().repairs_sent),
@@ -245,11 +247,11 @@ impl<'a> At<'a> {
             Metric::MovementBytes => count(stats().moved_bytes),
             Metric::GossipMessages => when(setup.has_gossip, count(traffic(TrafficClass::Gossip)[0])),
             Metric::GossipBytes => when(setup.has_gossip, count(traffic(TrafficClass::Gossip)[1])),
-            Metric::RoutingExtraHops | Metric::RoutingMisrouted if scope.client.is_some() => MetricValue::NotJudged,
+            Metric::RoutingExtraHops | Metric::RoutingMisrouted if scope.client.is_some() => NOT_JUDGED,
             Metric::RoutingExtraHops => ratio(stats().forwarded as f64, ops),
             Metric::RoutingMisrouted => ratio(stats().misrouted as f64, ops),
             // Clients do not say when they asked anew, and which.
-            Metric::RoutingRedirects if scope.window > 0 || scope.client.is_some() => MetricValue::NotJudged,
+            Metric::RoutingRedirects if scope.window > 0 || scope.client.is_some() => NOT_JUDGED,
             Metric::RoutingRedirects => count(end().redirects),
             Metric::Messages(class) => ratio(per_class(window, class, 0) as f64, ops),
             Metric::Bytes(class) => ratio(per_class(window, class, 1) as f64, ops),
@@ -279,20 +281,20 @@ impl<'a> At<'a> {
             }
 
             Metric::SpreadViolations => count(run().members.at_the_end.spread_violations),
-            Metric::MovementNodesAffected => MetricValue::Number(moves(|m| m.nodes_affected)),
+            Metric::MovementNodesAffected => number(moves(|m| m.nodes_affected)),
             // Each change moves copies of its own; all of them together are measured by all copies once.
             Metric::MovementShare => ratio(moved(), end().moves.iter().map(|m| m.copies).max().unwrap_or(0) as f64),
             Metric::MovementRatio => ratio(moved(), moves(|m| m.had_to_move)),
-            Metric::MovementTime if end().moves.iter().any(|m| m.to.is_none()) => MetricValue::Never,
+            Metric::MovementTime if end().moves.iter().any(|m| m.to.is_none()) => NEVER,
             Metric::MovementTime => {
                 let took = end().moves.iter().filter_map(|m| m.to.map(|to| to.since(m.from).as_ms()));
                 option(took.reduce(f64::max))
             }
             Metric::GossipConvergenceRounds => option(end().gossip_convergence.map(|(rounds, _)| rounds as f64)),
             Metric::GossipConvergenceTime => option(end().gossip_convergence.map(|(_, took)| took.as_ms())),
-            Metric::GossipAgreementMin => when(run().has_views(), MetricValue::Number(run().recorder.agreement_min)),
-            Metric::GossipAgreementEnd => when(run().has_views(), MetricValue::Number(end().agreement_end)),
-            Metric::GossipSplitRings => when(run().has_views(), MetricValue::Number(end().split_rings as f64)),
+            Metric::GossipAgreementMin => when(run().has_views(), number(run().recorder.agreement_min)),
+            Metric::GossipAgreementEnd => when(run().has_views(), number(end().agreement_end)),
+            Metric::GossipSplitRings => when(run().has_views(), number(end().split_rings as f64)),
             // What was detected is known of all nodes together.
             Metric::DetectionLatency(_)
             | Metric::DetectionMistake(_)
@@ -301,29 +303,29 @@ impl<'a> At<'a> {
             | Metric::DetectionDisagreement
                 if scope.nodes.is_some() =>
             {
-                MetricValue::NotJudged
+                NOT_JUDGED
             }
             Metric::DetectionLatency(stat) => of_spread(&detection().latency, stat, needed, 1e-6),
             Metric::DetectionMistake(stat) => of_spread(&detection().mistake, stat, needed, 1e-6),
             Metric::DetectionFalsePositive => option(detection().false_positive()),
-            Metric::DetectionFalseShare => option(detection().false_share()),
+            Metric::DetectionFalseShare => {
+                Weighted { weight: detection().suspicions[0] as f64, ..option(detection().false_share()) }
+            }
             Metric::DetectionDisagreement => option(detection().disagreement()),
             Metric::FaultsHits => {
                 let faults = end().faults.iter().filter(|fault| self.covers(fault.step));
                 option(faults.map(|fault| fault.hits).reduce(|sum, hits| sum + hits).map(|hits| hits as f64))
             }
             Metric::FaultsFailures => option(self.failures_during_faults().map(|failed| failed as f64)),
-            Metric::RecoveredAfter => self.recovered_after(),
+            Metric::RecoveredAfter => self.recovered_after().into(),
             Metric::FaultsUnhit => {
                 let unhit = end().faults.iter().filter(|fault| fault.hits == 0).count();
                 when(!end().faults.is_empty(), count(unhit as u64))
             }
-            Metric::Marks(mark) => {
-                run().marks.as_ref().map_or(MetricValue::NotJudged, |marks| count(marks.count(mark)))
-            }
+            Metric::Marks(mark) => run().marks.as_ref().map_or(NOT_JUDGED, |marks| count(marks.count(mark))),
             Metric::RunSample => count(run().sample()),
             Metric::RunEvents => count(end().events),
-            Metric::Nines(_) => MetricValue::NothingToMeasure,
+            Metric::Nines(_) => NOTHING,
 
             Metric::SessionViolations(guarantee) => self.judged(|judged| {
                 let [opportunities, violations] = self.of_sessions(judged).guarantees[guarantee as usize];
@@ -337,14 +339,15 @@ impl<'a> At<'a> {
             Metric::SiblingsFalseDominance => self.judged(|judged| count(self.of_sessions(judged).false_dominance)),
             Metric::PhantomWrites => self.judged(|judged| count(self.of_sessions(judged).phantoms)),
             Metric::RegularViolations => self.judged(|judged| count(judged.irregular_keys)),
-            Metric::LinearizableViolations => self.judged(|judged| {
-                judged.linearizable.map_or(MetricValue::NotJudged, |[violations, _]| count(violations))
-            }),
-            Metric::LinearizableUndecided => self
-                .judged(|judged| judged.linearizable.map_or(MetricValue::NotJudged, |[_, undecided]| count(undecided))),
+            Metric::LinearizableViolations => {
+                self.judged(|judged| judged.linearizable.map_or(NOT_JUDGED, |[violations, _]| count(violations)))
+            }
+            Metric::LinearizableUndecided => {
+                self.judged(|judged| judged.linearizable.map_or(NOT_JUDGED, |[_, undecided]| count(undecided)))
+            }
             Metric::AtomicityWidening(stat) => self.judged(|judged| match &judged.widening {
                 Some(widening) => of_spread(widening, stat, needed, 1e-6),
-                None => MetricValue::NotJudged,
+                None => NOT_JUDGED,
             }),
             Metric::LostWrites => self.judged(|judged| when(judged.acked > 0, count(judged.lost.iter().sum()))),
             Metric::LostFraction => {
@@ -366,15 +369,15 @@ impl<'a> At<'a> {
             Metric::ResurrectedItems => self.judged(|judged| count(judged.resurrected)),
             Metric::RecoveryTime => self.judged(|judged| {
                 let all = judged.recoveries.iter().filter(|one| self.covers(one.step));
-                all.map(|one| recovery(*one)).reduce(longer).unwrap_or(MetricValue::NothingToMeasure)
+                all.map(|one| recovery(*one)).reduce(longer).map_or(NOTHING, Weighted::from)
             }),
             Metric::ConvergenceTime => self.judged(|judged| match judged.converged {
-                Converged::Nothing => MetricValue::NothingToMeasure,
-                Converged::After(span) => MetricValue::Number(span.as_ms()),
-                Converged::Never => MetricValue::Never,
+                Converged::Nothing => NOTHING,
+                Converged::After(span) => number(span.as_ms()),
+                Converged::Never => NEVER,
             }),
             Metric::DivergentKeysMax => self.judged(|judged| count(judged.divergent_max)),
-            Metric::DivergentKeysMean => self.judged(|judged| MetricValue::Number(judged.divergent_mean)),
+            Metric::DivergentKeysMean => self.judged(|judged| number(judged.divergent_mean)),
             Metric::DivergentKeysEnd => self.judged(|judged| count(judged.divergent_end)),
             Metric::DivergentKeysLasting => self.judged(|judged| {
                 when(judged.divergent_end == 0 || !judged.may_still_converge, count(judged.divergent_end))
@@ -395,9 +398,8 @@ impl<'a> At<'a> {
     /// their rates are zero and scripted clients have some.
     fn active_seconds(&self, end: fn(&Activity) -> SimTime) -> f64 {
         let (all, window) = (&self.run().end.activities[..], self.window);
-        let group = self.scope.client.filter(|_| !self.run().is_region(self.scope.client));
-        let chosen = group.map_or(all, |group| all.get(group.index()..=group.index()).unwrap_or_default());
-        let active = window.length_during(chosen.iter().map(|it| it.from..end(it)).collect());
+        let chosen = all.iter().enumerate().filter(|(group, _)| self.setup.has_group(self.scope.client, *group));
+        let active = window.length_during(chosen.map(|(_, it)| it.from..end(it)).collect());
         // After the load, the last few answers would give a rate of a few milliseconds.
         let is_idle = self.run().end.load_ended_at.is_some_and(|end| window.opened_at() >= Some(end));
         if active > Span::ZERO && !is_idle { active } else { window.length }.as_secs()
@@ -438,12 +440,12 @@ impl<'a> At<'a> {
     }
 
     /// What only the judge of consistency can say, if the run had one.
-    fn lost_by(&self, cause: LossCause) -> MetricValue {
+    fn lost_by(&self, cause: LossCause) -> Weighted {
         self.judged(|judged| when(judged.acked > 0, count(judged.lost[cause as usize])))
     }
 
-    fn judged(&self, value: impl FnOnce(&Judged) -> MetricValue) -> MetricValue {
-        self.run().judged().filter(|_| !self.run().is_region(self.scope.client)).map_or(MetricValue::NotJudged, value)
+    fn judged(&self, value: impl FnOnce(&Judged) -> Weighted) -> Weighted {
+        self.run().judged().filter(|_| !self.run().is_region(self.scope.client)).map_or(NOT_JUDGED, value)
     }
 
     fn shadowed(&self, judged: &Judged) -> u64 {
@@ -454,7 +456,7 @@ impl<'a> At<'a> {
         [MetricOp::Put, MetricOp::Delete].iter().map(|op| self.tally.started_and_ok(*op as usize)[1]).sum()
     }
 
-    pub fn shadowed_share(&self, acked: u64) -> MetricValue {
+    pub fn shadowed_share(&self, acked: u64) -> Weighted {
         self.judged(|judged| ratio(self.shadowed(judged) as f64, acked as f64))
     }
 
@@ -477,10 +479,10 @@ impl<'a> At<'a> {
     }
 
     /// How balanced the loads of the nodes in question are.
-    fn balance(&self, kind: LoadKind, number: impl FnOnce(&[f64]) -> f64) -> MetricValue {
+    fn balance(&self, kind: LoadKind, formula: impl FnOnce(&[f64]) -> f64) -> Weighted {
         match self.loads(kind) {
-            (chosen, total) if total == 0.0 || chosen.is_empty() => MetricValue::NothingToMeasure,
-            (chosen, _) => MetricValue::Number(number(&chosen)),
+            (chosen, total) if total == 0.0 || chosen.is_empty() => NOTHING,
+            (chosen, _) => number(formula(&chosen)),
         }
     }
 
@@ -497,26 +499,19 @@ impl<'a> At<'a> {
     }
 
     /// Tasks that began at once have waited 0 and are counted only.
-    fn queue_wait(&self, stats: &Stats, stat: Stat, needed: u64) -> MetricValue {
+    fn queue_wait(&self, stats: &Stats, stat: Stat, needed: u64) -> Weighted {
         let tasks = stats.queue_tasks;
-        let waits = || {
-            let mut all: DurationStats<9> = DurationStats::default();
-            match &self.scope.nodes {
-                None => self.waits.iter().for_each(|waits| all.add(waits)),
-                Some(nodes) => nodes.iter().for_each(|node| all.add(&self.waits[node.index()])),
-            }
-            all
-        };
+        let waits = || self.waits_in_scope();
         match (stat, quantile(stat)) {
             (Stat::Mean, _) => ratio(stats.queue_wait as f64 / 1e6, tasks as f64),
-            (_, None) => when(tasks > 0, MetricValue::Number(waits().max() as f64 / 1e6)),
-            (_, Some(_)) if tasks == 0 => MetricValue::NothingToMeasure,
-            (_, Some(_)) if tasks < needed => MetricValue::TooFewSamples,
+            (_, None) => when(tasks > 0, number(waits().max() as f64 / 1e6)),
+            (_, Some(_)) if tasks == 0 => NOTHING,
+            (_, Some(_)) if tasks < needed => TOO_FEW,
             (_, Some(q)) => {
                 let waits = waits();
                 let above = q * tasks as f64 - tasks.saturating_sub(waits.count()) as f64;
                 let waited = if above <= 0.0 { 0 } else { waits.quantile(above / waits.count() as f64) };
-                MetricValue::Number(waited as f64 / 1e6)
+                number(waited as f64 / 1e6)
             }
         }
     }
@@ -542,32 +537,34 @@ fn hints(stats: &Stats, what: HintCount) -> u64 {
     }
 }
 
-fn count(number: u64) -> MetricValue {
-    MetricValue::Number(number as f64)
+const NOTHING: Weighted = Weighted { value: MetricValue::NothingToMeasure, weight: 0.0 };
+const NOT_JUDGED: Weighted = Weighted { value: MetricValue::NotJudged, ..NOTHING };
+const NEVER: Weighted = Weighted { value: MetricValue::Never, ..NOTHING };
+const TOO_FEW: Weighted = Weighted { value: MetricValue::TooFewSamples, ..NOTHING };
+
+fn number(value: f64) -> Weighted {
+    MetricValue::Number(value).into()
 }
 
-fn when(is_so: bool, value: MetricValue) -> MetricValue {
-    if is_so { value } else { MetricValue::NothingToMeasure }
+fn count(events: u64) -> Weighted {
+    number(events as f64)
 }
 
-fn option(value: Option<f64>) -> MetricValue {
-    value.map_or(MetricValue::NothingToMeasure, MetricValue::Number)
+fn when(is_so: bool, value: Weighted) -> Weighted {
+    if is_so { value } else { NOTHING }
 }
 
-fn ratio(part: f64, whole: f64) -> MetricValue {
-    if whole > 0.0 { MetricValue::Number(part / whole) } else { MetricValue::NothingToMeasure }
+fn option(value: Option<f64>) -> Weighted {
+    value.map_or(NOTHING, number)
+}
+
+fn ratio(part: f64, whole: f64) -> Weighted {
+    if whole > 0.0 { Weighted { weight: whole, ..number(part / whole) } } else { NOTHING }
 }
 
 /// The share that a statistic is the quantile of; none for mean and maximum.
 fn quantile(stat: Stat) -> Option<f64> {
-    match stat {
-        Stat::Mean | Stat::Max => None,
-        Stat::P50 => Some(0.5),
-        Stat::P90 => Some(0.9),
-        Stat::P99 => Some(0.99),
-        Stat::P999 => Some(0.999),
-        Stat::P9999 => Some(0.9999),
-    }
+    stat.quantile().filter(|q| *q < 1.0)
 }
 
 fn of_spread<const B: u32, const MOST: u64>(
@@ -575,28 +572,28 @@ fn of_spread<const B: u32, const MOST: u64>(
     stat: Stat,
     needed: u64,
     scale: f64,
-) -> MetricValue {
+) -> Weighted {
     if spread.count() == 0 {
-        return MetricValue::NothingToMeasure;
+        return NOTHING;
     }
     match (stat, quantile(stat)) {
-        (_, Some(_)) if spread.count() < needed => MetricValue::TooFewSamples,
-        (_, Some(q)) => MetricValue::Number(spread.quantile(q) as f64 * scale),
-        (Stat::Mean, None) => MetricValue::Number(spread.mean() * scale),
-        (_, None) => MetricValue::Number(spread.max() as f64 * scale),
+        (_, Some(_)) if spread.count() < needed => TOO_FEW,
+        (_, Some(q)) => number(spread.quantile(q) as f64 * scale),
+        (Stat::Mean, None) => Weighted { weight: spread.count() as f64, ..number(spread.mean() * scale) },
+        (_, None) => number(spread.max() as f64 * scale),
     }
 }
 
 /// A statistic of latencies in which unfinished operations rank last. It is known if it falls among those that ended.
-fn of_latencies(ended: &DurationStats, unfinished: u64, stat: Stat, needed: u64) -> MetricValue {
+fn of_latencies(ended: &DurationStats, unfinished: u64, stat: Stat, needed: u64) -> Weighted {
     if unfinished == 0 {
         return of_spread(ended, stat, needed, 1e-6);
     }
     let all = ended.count() + unfinished;
     match quantile(stat).map(|q| q * all as f64 / ended.count() as f64) {
-        Some(_) if all < needed => MetricValue::TooFewSamples,
-        Some(among_ended) if among_ended <= 1.0 => MetricValue::Number(ended.quantile(among_ended) as f64 * 1e-6),
-        _ => MetricValue::AtLeast(of_spread(ended, stat, 1, 1e-6).number().unwrap_or(0.0)),
+        Some(_) if all < needed => TOO_FEW,
+        Some(among_ended) if among_ended <= 1.0 => number(ended.quantile(among_ended) as f64 * 1e-6),
+        _ => MetricValue::AtLeast(of_spread(ended, stat, 1, 1e-6).value.number().unwrap_or(0.0)).into(),
     }
 }
 
@@ -609,15 +606,10 @@ fn longer(one: MetricValue, other: MetricValue) -> MetricValue {
     if one.number() >= other.number() { one } else { other }
 }
 
-fn visibility(freshness: &Freshness, quantile: VisibilityQuantile) -> MetricValue {
-    let (chance, needed) = match quantile {
-        VisibilityQuantile::P90 => (0.9, 100),
-        VisibilityQuantile::P99 => (0.99, 1_000),
-        VisibilityQuantile::P999 => (0.999, 10_000),
-    };
+fn visibility(freshness: &Freshness, chance: f64, needed: u64) -> Weighted {
     match freshness.reads() {
-        0 => MetricValue::NothingToMeasure,
-        reads if reads < needed => MetricValue::TooFewSamples,
-        _ => freshness.visibility(chance).map_or(MetricValue::Never, |ns| MetricValue::Number(ns / 1e6)),
+        0 => NOTHING,
+        reads if reads < needed => TOO_FEW,
+        _ => freshness.visibility(chance).map_or(NEVER, |ns| number(ns / 1e6)),
     }
 }

@@ -7,9 +7,11 @@ use std::cell::RefCell;
 use super::formulas::{At, Latencies, recovery};
 use super::judged::Judged;
 use super::load::{Loads, Members};
+use super::metrics::Distribution;
 use super::metrics::{Feature, Metric, MetricOp, OpClass, Presence, Scaling};
 use super::recorder::Recorder;
 use super::regions::RegionBucket;
+use super::samples::{Samples, Weighted};
 use super::series::BucketValue;
 use super::setup::Setup;
 use super::tally::Tally;
@@ -235,12 +237,33 @@ impl Measured {
 
     /// Those of some metrics with a value that files contain.
     pub fn values_among(&self, metrics: &[Metric], scope: &Scope) -> Vec<(Metric, MetricValue)> {
+        let [values, _] = self.values_and_weights(metrics, scope);
+        values
+    }
+
+    /// As [`Measured::values_among`], and then the weights that follow neither from counts nor from freshness.
+    pub fn values_and_weights(&self, metrics: &[Metric], scope: &Scope) -> [Vec<(Metric, MetricValue)>; 2] {
         let latencies = RefCell::default();
         let (at, stats) = (self.at(scope, &latencies), scope.client.is_none().then(|| self.stats(scope)));
         let at = At { stats: stats.as_ref(), ..at };
-        let all = metrics.iter().filter(|metric| self.is_in_files(metric, scope));
-        let values = all.map(|metric| (metric.clone(), self.scaled(metric, self.value_at(metric, &at))));
-        values.filter(|(_, value)| !matches!(value, MetricValue::NothingToMeasure | MetricValue::NotJudged)).collect()
+        let (mut values, mut weights) = (Vec::new(), Vec::new());
+        for metric in metrics.iter().filter(|metric| self.is_in_files(metric, scope)) {
+            let Weighted { value, weight } = self.value_at(metric, &at);
+            let value = self.scaled(metric, value);
+            if !matches!(value, MetricValue::NothingToMeasure | MetricValue::NotJudged) {
+                values.push((metric.clone(), value));
+                let counted =
+                    |(class, only_ok): (OpClass, bool)| at.tally.started_and_ok(class.index())[usize::from(only_ok)];
+                debug_assert!(
+                    weight == 0.0 || metric.counted_among().is_none_or(|it| counted(it) as f64 == weight),
+                    "{metric}"
+                );
+                let is_needed =
+                    weight > 0.0 && metric.counted_among().is_none() && !matches!(metric, Metric::FreshAt(_));
+                weights.extend(is_needed.then(|| (metric.clone(), MetricValue::Number(weight))));
+            }
+        }
+        [values, weights]
     }
 
     /// As [`Measured::values`]. It is not generic, so it is optimised with this crate whoever calls it.
@@ -270,6 +293,7 @@ impl Measured {
             Feature::Hints => self.setup.has_hints,
             Feature::ReadRepair => self.setup.has_read_repair,
             Feature::AntiEntropy => self.has_anti_entropy,
+            Feature::Gossip => self.setup.has_gossip,
             Feature::Moves => self.has_moves(),
             Feature::Hedges => self.has_hedges,
             Feature::RetryBudget => self.has_budget,
@@ -303,7 +327,20 @@ impl Measured {
     /// # Panics
     /// If the scope names a window or group that the run does not have.
     pub fn value(&self, metric: &Metric, scope: &Scope) -> MetricValue {
-        self.scaled(metric, self.value_at(metric, &self.at(scope, &RefCell::default())))
+        self.weighted(metric, scope).value
+    }
+
+    /// As [`Measured::value`], with its weight.
+    pub fn weighted(&self, metric: &Metric, scope: &Scope) -> Weighted {
+        let own = self.value_at(metric, &self.at(scope, &RefCell::default()));
+        Weighted { value: self.scaled(metric, own.value), ..own }
+    }
+
+    /// The samples of a distribution; `None` if the run has none, or has not measured it.
+    pub fn samples_of(&self, distribution: Distribution, scope: &Scope) -> Option<Samples> {
+        let is_known = self.has_full_load() || !distribution.p99().needs_full_load();
+        (is_known && self.was_open(scope.window)).then_some(())?;
+        self.at(scope, &RefCell::default()).samples_of(distribution).filter(|all| all.count(distribution) > 0)
     }
 
     fn at<'a>(&'a self, scope: &'a Scope, latencies: &'a Latencies<'a>) -> At<'a> {
@@ -334,12 +371,12 @@ impl Measured {
     pub(crate) fn values_of(&self, metrics: impl Iterator<Item = Metric>, scope: &Scope) -> Vec<MetricValue> {
         let latencies = RefCell::default();
         let at = self.at(scope, &latencies);
-        metrics.map(|metric| self.value_at(&metric, &at)).collect()
+        metrics.map(|metric| self.value_at(&metric, &at).value).collect()
     }
 
-    fn value_at(&self, metric: &Metric, at: &At<'_>) -> MetricValue {
+    fn value_at(&self, metric: &Metric, at: &At<'_>) -> Weighted {
         if !self.was_open(at.scope.window) && at.scope.window > 0 {
-            return MetricValue::NothingToMeasure;
+            return MetricValue::NothingToMeasure.into();
         }
         at.value(metric)
     }

@@ -9,6 +9,7 @@ use super::load::loads;
 use super::measured::{Measured, Scope};
 use super::metrics::{LoadKind, Metric};
 use super::outages::Outages;
+use super::refusals::{Refusal, Refusals};
 use super::regions::Regions;
 use super::series::SeriesRecorder;
 use super::slots::Slots;
@@ -52,6 +53,7 @@ pub struct Recorder {
     pub(super) detection: Detection,
     pub(super) draining: Draining,
     pub(super) outages: Outages,
+    pub(super) refusals: Refusals,
     /// Least share of pairs of views that agreed.
     pub(super) agreement_min: f64,
     last_traffic: Traffic,
@@ -83,6 +85,7 @@ impl Recorder {
             detection: Detection::new(nodes),
             draining: Draining::new(nodes),
             outages: Outages::default(),
+            refusals: Refusals::default(),
             agreement_min: 1.0,
             last_traffic: Traffic::default(),
             last_links: Vec::new(),
@@ -111,6 +114,7 @@ impl Recorder {
         for window in &mut self.windows {
             window.closes(end.ended_at, &end.nodes, &self.last_traffic, &self.last_links);
         }
+        self.refusals.correct(&mut self.windows, config.sample.into());
         self.detection.finish(end.ended_at);
         if let Some(trials) = self.trials.take() {
             trials.finish().for_each(|decided| self.on_decided(&decided));
@@ -160,10 +164,12 @@ impl Recorder {
     fn on_decided(&mut self, decided: &Decided) {
         let windows = self.series.as_mut().map_or(decided.windows, |series| {
             let (windows, bucket) = series.cohorts.windows_and_bucket(decided.windows);
-            series.on_decided(bucket, decided.group, decided.threshold);
+            series.on_decided(bucket, decided);
             windows
         });
-        self.each_open(windows, decided.group, |tally| tally.freshness.tried(decided.threshold, 1));
+        self.each_of(windows, GroupId(decided.group as u16), decided.session, |tally| {
+            tally.freshness.tried(decided.threshold, 1)
+        });
     }
 
     fn on_finished(&mut self, finished: &Finished<'_>) {
@@ -231,14 +237,8 @@ impl Recorder {
         }
     }
 
-    fn on_node_event(&mut self, now: SimTime, node: NodeId, node_event: &NodeEvent) {
-        if let (Some(trials), NodeEvent::Gathered { op, key, from }) = (&mut self.trials, node_event) {
-            trials.gathered(*op, *key, from);
-        }
-        // Hidden coordinators of clients do not count as nodes.
-        if node.index() >= self.nodes {
-            return;
-        }
+    #[inline(always)]
+    fn follow_trials(&mut self, now: SimTime, node: NodeId, node_event: &NodeEvent) {
         if let Some(trials) = &mut self.trials {
             let decided = match node_event {
                 NodeEvent::Applied { key, .. } => trials.stored(now, node, *key),
@@ -254,15 +254,32 @@ impl Recorder {
             };
             decided.iter().for_each(|decided| self.on_decided(decided));
         }
+    }
+
+    fn on_node_event(&mut self, now: SimTime, node: NodeId, node_event: &NodeEvent) {
+        if let (Some(trials), NodeEvent::Gathered { op, key, from }) = (&mut self.trials, node_event) {
+            trials.gathered(*op, *key, from);
+        }
+        // Hidden coordinators of clients do not count as nodes.
+        if node.index() >= self.nodes {
+            return;
+        }
+        self.follow_trials(now, node, node_event);
         match node_event {
             NodeEvent::Suspected { peer } => self.detection.suspects(now, node, *peer),
             NodeEvent::Trusted { peer } => self.detection.trusts(now, node, *peer),
-            NodeEvent::HintStored { owner, replaced, .. } => self.draining.stored(*owner, *replaced),
+            NodeEvent::HintStored { owner, replaced, version, .. } => {
+                self.draining.stored(*owner, *replaced);
+                self.refusals.on_asked((version.write(), *owner));
+            }
             NodeEvent::HintDelivered { owner, .. } | NodeEvent::HintDropped { owner, expired: true, .. } => {
                 self.draining.gone(now, *owner);
             }
             // The store was full, so the hint was never stored.
-            NodeEvent::HintDropped { expired: false, .. } => {}
+            NodeEvent::HintDropped { owner, version, expired: false, .. } => {
+                let bucket = self.series.as_ref().and_then(|series| series.open_bucket());
+                self.refusals.on_refused(now, (version.write(), *owner), Refusal { node, windows: self.open, bucket });
+            }
             NodeEvent::Waited { waited } => {
                 let open = self.windows.iter().enumerate().filter(|(_, window)| window.is_open());
                 for (window, _) in open {

@@ -7,13 +7,16 @@ use std::collections::BTreeMap;
 
 use super::cohorts::Cohorts;
 use super::formulas::At;
-use super::freshness::{Freshness, Threshold};
+use super::freshness::Freshness;
 use super::measured::{Measured, MetricValue, Scope};
 use super::metrics::Metric;
+use super::metrics::{Distribution, HintCount};
+use super::samples::Weighted;
 use super::setup::Setup;
 use super::tally::{DurationStats, Tally};
+use super::trials::Decided;
 use super::window::{WindowTotals, traffic};
-use crate::cluster::config::{ClientPlace, RunConfig};
+use crate::cluster::config::RunConfig;
 use crate::cluster::observation::{Finished, Observation, Totals};
 use crate::cluster::outcome::RunEnd;
 use crate::kernel::ids::{GroupId, SessionId};
@@ -29,12 +32,34 @@ pub struct BucketValue {
     pub value: MetricValue,
     /// The size of the distribution, if the metric is one of its statistics; otherwise 0.
     pub samples: u64,
+    /// The denominator of a share, a rate or a mean; otherwise 0.
+    pub weight: f64,
+    /// Of a latency: the operations that failed or never ended.
+    pub failed: u64,
+    /// Of a percentile that includes failures: its value if they rank last, and not by the time that they took.
+    pub with_failures_last: Option<f64>,
 }
 
 impl BucketValue {
     /// A value that was stored.
     pub fn new(value: MetricValue, samples: u64) -> BucketValue {
-        BucketValue { value, samples }
+        BucketValue { value, samples, weight: 0.0, failed: 0, with_failures_last: None }
+    }
+
+    fn measured(metric: &Metric, at: &At<'_>) -> BucketValue {
+        let (own, distribution) = (at.value(metric), metric.distribution());
+        let failed = distribution.and_then(Distribution::operations).map_or(0, |class| at.failed(class));
+        let ranked =
+            distribution.filter(|it| it.has_failures() && failed > 0 && own.value != MetricValue::TooFewSamples);
+        let with_failures_last =
+            ranked.zip(metric.quantile()).and_then(|(of, q)| Some(at.samples_of(of)?.quantile(of, q)));
+        BucketValue { samples: at.samples(metric), failed, with_failures_last, ..own.into() }
+    }
+}
+
+impl From<Weighted> for BucketValue {
+    fn from(Weighted { value, weight }: Weighted) -> BucketValue {
+        BucketValue { weight, ..BucketValue::new(value, 0) }
     }
 }
 
@@ -48,6 +73,8 @@ enum Remainder {
     Freshness(Box<Freshness>),
     /// The denominator of the share of shadowed writes, which the judge counts.
     AckedWrites(u64),
+    /// Hints that found no room. A later stand-in may still take them.
+    RefusedHints(u64),
     /// It needs the judge's counts or the final members.
     AtTheEnd,
 }
@@ -66,8 +93,7 @@ pub(super) struct SeriesRecorder {
     wanted: Vec<(Metric, Scope)>,
     /// The distinct clients of `wanted`.
     clients: Vec<Option<GroupId>>,
-    /// By group.
-    places: Vec<ClientPlace>,
+
     setup: Setup,
     until: SimTime,
     has_trials: bool,
@@ -88,7 +114,6 @@ impl SeriesRecorder {
             until: config.series_until()?,
             wanted,
             clients,
-            places: (0..config.groups.len() + config.scripted.len()).map(|group| config.place_of(group)).collect(),
             setup: Setup::of(config),
             has_trials,
             cohorts: Cohorts::new(config.measure.bucket),
@@ -131,16 +156,15 @@ impl SeriesRecorder {
         self.totals.last_mut().filter(|totals| totals.is_open())
     }
 
-    fn open_bucket(&self) -> Option<u32> {
+    pub fn open_bucket(&self) -> Option<u32> {
         self.totals.last().is_some_and(WindowTotals::is_open).then(|| self.totals.len() as u32 - 1)
     }
 
     /// Visits the tallies of a bucket in which a session counts.
     fn each(&mut self, bucket: u32, group: GroupId, session: SessionId, mut visit: impl FnMut(&mut Tally)) {
         let Some(live) = self.live.get_mut(&bucket) else { return };
-        let region = self.places[group.index()].region_of(session).map(|region| self.places.len() + region as usize);
         for (clients, tally) in self.clients.iter().zip(&mut live.tallies) {
-            if clients.is_none_or(|clients| clients == group || Some(clients.index()) == region) {
+            if self.setup.has_session(*clients, group, session) {
                 visit(tally);
             }
         }
@@ -155,9 +179,9 @@ impl SeriesRecorder {
         }
     }
 
-    /// A pair of a write and a read is decided. As in windows, it counts for its group and for no region.
-    pub fn on_decided(&mut self, bucket: u32, group: usize, threshold: Threshold) {
-        let counts = |clients: Option<GroupId>| clients.is_none_or(|clients| clients.index() == group);
+    /// A pair of a write and a read is decided.
+    pub fn on_decided(&mut self, bucket: u32, &Decided { group, session, threshold, .. }: &Decided) {
+        let counts = |clients| self.setup.has_session(clients, GroupId(group as u16), session);
         let tallies = self.live.get_mut(&bucket).into_iter().flat_map(|live| &mut live.tallies);
         for (tally, _) in tallies.zip(&self.clients).filter(|(_, clients)| counts(**clients)) {
             tally.freshness.tried(threshold, 1);
@@ -198,9 +222,10 @@ impl SeriesRecorder {
                 (Metric::FreshAt(_) | Metric::Visibility(_), _) if self.has_trials => {
                     Remainder::Freshness(Box::new(tally.freshness.clone()))
                 }
+                (Metric::Hints(HintCount::Dropped), _) => Remainder::RefusedHints(at.stats().hints_dropped),
                 (Metric::ShadowedFraction, _) => Remainder::AckedWrites(at.acked_writes()),
                 _ if metric.needs_judge() || metric.is_of_balance() => Remainder::AtTheEnd,
-                _ => Remainder::Value(BucketValue { value: at.value(metric), samples: at.samples(metric) }),
+                _ => Remainder::Value(BucketValue::measured(metric, &at)),
             }
         };
         self.remainders[bucket as usize] = self.wanted.iter().map(remainder).collect();
@@ -232,13 +257,18 @@ impl SeriesRecorder {
                 let latencies = RefCell::default();
                 let at = At::new(&self.setup, &tally, window, scope, &latencies);
                 let at = At { run: Some(run), bucket: Some(bucket), loads: &loads, ..at };
-                let (value, samples) = match remainder {
-                    Remainder::Value(known) => (known.value, known.samples),
-                    Remainder::Events(events) => (at.rate(metric, events), 0),
-                    Remainder::AckedWrites(acked) => (at.shadowed_share(acked), 0),
-                    Remainder::Freshness(_) | Remainder::AtTheEnd => (at.value(metric), at.samples(metric)),
+                let own = match remainder {
+                    Remainder::Value(known) => known,
+                    Remainder::Events(events) => at.rate(metric, events).into(),
+                    Remainder::AckedWrites(acked) => at.shadowed_share(acked).into(),
+                    Remainder::RefusedHints(refused) => {
+                        let passed_on = run.recorder.refusals.passed_on(bucket, scope.nodes.as_deref()) * run.sample();
+                        BucketValue::new(MetricValue::Number(refused.saturating_sub(passed_on) as f64), 0)
+                    }
+                    Remainder::Freshness(_) | Remainder::AtTheEnd => BucketValue::measured(metric, &at),
                 };
-                values.push(BucketValue { value: run.scaled(metric, value), samples });
+                let with_failures_last = own.with_failures_last.filter(|_| run.has_full_load());
+                values.push(BucketValue { value: run.scaled(metric, own.value), with_failures_last, ..own });
             }
         }
         all

@@ -4,8 +4,10 @@ use std::cmp::Reverse;
 
 use super::measured::Scope;
 use super::window::WindowTotals;
+use crate::cluster::config::ClientPlace;
 use crate::cluster::config::RunConfig;
 use crate::kernel::ids::NodeId;
+use crate::kernel::ids::{GroupId, SessionId};
 use crate::kernel::time::Span;
 use crate::protocol::stats::Stats;
 use crate::version::Scheme;
@@ -24,6 +26,8 @@ pub(super) struct Setup {
     pub has_hints: bool,
     pub has_read_repair: bool,
     pub has_gossip: bool,
+    /// By group, scripted clients included.
+    pub places: Vec<ClientPlace>,
 }
 
 type BusyTime = fn(&Stats) -> u64;
@@ -49,11 +53,28 @@ impl Setup {
             has_cpu: config.node.cpu > Span::ZERO,
             admission_limit: config.node.coordination.admission.limit,
             sample: config.sample,
+            places: (0..config.groups.len() + config.scripted.len()).map(|group| config.place_of(group)).collect(),
             has_timestamps: config.node.versioning.scheme == Scheme::LastWriteWins,
             has_hints: config.node.hints.is_some(),
             has_read_repair: config.node.read_repair.is_some(),
             has_gossip: config.node.membership.gossip_every.is_some(),
         }
+    }
+
+    /// Whether the clients of a scope include sessions of a group.
+    pub fn has_group(&self, clients: Option<GroupId>, group: usize) -> bool {
+        match clients.map(GroupId::index) {
+            Some(region) if region >= self.places.len() => {
+                self.places[group].is_in((region - self.places.len()) as u32)
+            }
+            own => own.is_none_or(|own| own == group),
+        }
+    }
+
+    /// Whether the clients of a scope include a session.
+    pub fn has_session(&self, clients: Option<GroupId>, group: GroupId, session: SessionId) -> bool {
+        let region = || Some(self.places.len() + self.places[group.index()].region_of(session)? as usize);
+        clients.is_none_or(|clients| clients == group || Some(clients.index()) == region())
     }
 
     pub fn busiest_storage(&self, window: &WindowTotals, scope: &Scope) -> Busiest {

@@ -15,6 +15,7 @@ use smallvec::SmallVec;
 use super::freshness::Threshold;
 use crate::cluster::config::RunConfig;
 use crate::cluster::observation::Finished;
+use crate::kernel::ids::SessionId;
 use crate::kernel::ids::{KeyId, NodeId, OpId};
 use crate::kernel::time::{SimTime, Span};
 use crate::protocol::config::Config;
@@ -85,6 +86,7 @@ pub struct Decided {
     /// Windows that were open when the read began.
     pub windows: u64,
     pub threshold: Threshold,
+    pub session: SessionId,
 }
 
 /// The pairs of all groups that write new keys and read them back.
@@ -217,7 +219,7 @@ impl Trials {
 
 fn decided(trial: &Trial) -> Option<Decided> {
     let threshold = trial.threshold()?;
-    Some(Decided { group: usize::from(trial.group), windows: trial.windows, threshold })
+    Some(Decided { group: usize::from(trial.group), windows: trial.windows, threshold, session: trial.write.session() })
 }
 
 #[cfg(test)]
@@ -268,7 +270,7 @@ mod tests {
         trials.open.insert(KEY, pair([Some(40), None]));
         assert_eq!(trials.stored(ms(80), NodeId(2), KEY), None, "its answer did not count");
         let decided = trials.stored(ms(90), NodeId(1), KEY).expect("all who count have it");
-        assert_eq!(decided, Decided { group: 0, windows: 1, threshold: Threshold::From(Span::from_ms(27)) });
+        assert_eq!((decided.group, decided.windows, decided.threshold), (0, 1, Threshold::From(Span::from_ms(27))));
         assert!(trials.open.is_empty());
         trials.open.insert(KEY, pair([None, None]));
         assert_eq!(trials.finish().map(|one| one.threshold).collect::<Vec<_>>(), [Threshold::Never]);

@@ -20,13 +20,16 @@ use crate::campaign::pooled_latencies::{Pool, Population};
 use crate::campaign::region_timeline::RegionTimeline;
 use crate::campaign::run_result::{Checks, RunSummary};
 use crate::campaign::series::RunSeries;
+use crate::check::expectation::Query;
 use crate::check::expectation::Subject;
 use crate::check::{Finding, Property};
 use crate::encoding::Encoded;
 use crate::measure::freshness::Freshness;
+use crate::measure::metrics::Distribution;
 use crate::measure::metrics::{MetricOp, OpClass};
 use crate::measure::{Metric, MetricValue};
 use crate::results::legacy_notices::kinds_from_legacy_text;
+use dynamo_sim_data::packed_run::freshness_as_samples;
 
 /// The metrics of the lines that this build writes.
 #[derive(Clone, Debug)]
@@ -183,10 +186,14 @@ impl Codec {
             json!([part.window, part.clients, packed(&|to| to.values(&self.vocabulary.all, values))])
         };
         put("parts", row.parts.iter().map(part).collect());
-        put(
-            "asked",
-            row.asked.iter().map(|(query, value)| json!([query.to_string(), packed(&|to| to.value(*value))])).collect(),
-        );
+        put("weights", row.weights.iter().map(part).collect());
+        for (name, all) in [("asked", &row.asked), ("single_weights", &row.single_weights)] {
+            put(
+                name,
+                all.iter().map(|(query, value)| json!([query.to_string(), packed(&|to| to.value(*value))])).collect(),
+            );
+        }
+        put("samples", row.samples.iter().map(|(query, packed)| json!([query.to_string(), packed])).collect());
         if let Some(RunSeries { bucket_ns, until_ns, faults, values }) = row.series.as_deref() {
             let values =
                 values.iter().map(|(query, all)| json!([query.to_string(), packed(&|to| pack_series(to, all))]));
@@ -301,20 +308,25 @@ pub(super) fn whole_row_of(json: &Json, layout: &Layout) -> Option<Row> {
     };
     row.parts = json["parts"].as_array().into_iter().flatten().map(part).collect::<Option<_>>()?;
     row.asked = named(&json["asked"], |text| Unpacker::new(text).value())?;
+    row.weights = json["weights"].as_array().into_iter().flatten().map(part).collect::<Option<_>>()?;
+    row.single_weights = named(&json["single_weights"], |text| Unpacker::new(text).value())?;
+    row.samples = named(&json["samples"], |text| Some(text.into()))?;
+    let visibility = Query { metric: Distribution::Visibility.p99(), narrow: Default::default() };
+    row.samples.extend(json["fresh"].as_str().map(|packed| (visibility, freshness_as_samples(packed))));
     let answers = json["answers"].as_str().and_then(unpack_answers).unwrap_or_default();
     row.expected =
         layout.answered.iter().zip(answers).filter_map(|(query, value)| Some((query.clone()?, value))).collect();
     if let series @ Json::Array(_) = &json["series"] {
         let (bucket_ns, until_ns, faults) =
             (series[0].as_u64()?, series[1].as_u64()?, Encoded::decode(&series[2]).ok()?);
-        row.series =
-            Some(Box::new(RunSeries { bucket_ns, until_ns, faults, values: named(&series[3], unpack_series)? }));
+        let values = named(&series[3], |text| unpack_series(text, layout.schema.format != Format::Twelve))?;
+        row.series = Some(Box::new(RunSeries { bucket_ns, until_ns, faults, values }));
     }
     Some(row)
 }
 
 /// Reads pairs of a name and packed values. It skips the names that this build does not know.
-fn named<T>(pairs: &Json, unpack: impl Fn(&str) -> Option<T>) -> Option<Vec<(crate::check::expectation::Query, T)>> {
+fn named<T>(pairs: &Json, unpack: impl Fn(&str) -> Option<T>) -> Option<Vec<(Query, T)>> {
     let known =
         pairs.as_array().into_iter().flatten().filter_map(|pair| Some((pair[0].as_str()?.parse().ok()?, &pair[1])));
     known.map(|(query, packed)| Some((query, unpack(packed.as_str()?)?))).collect()

@@ -35,6 +35,8 @@ pub(super) enum Format {
     Eleven = 11,
     /// Lines also have counts and more windows for each group and region, explicitly requested numbers, and series.
     Twelve = 12,
+    /// Lines also have what pools their numbers over runs: weights, requested histograms, and the failures in series.
+    Thirteen = 13,
 }
 
 /// The names of the values in the lines of a journal, in the order in which they are stored.
@@ -53,7 +55,7 @@ impl Schema {
     /// The schema that this build writes. Names the answers and findings if `wanted` is given.
     pub fn current(wanted: Option<&Checks>) -> Schema {
         Schema {
-            format: Format::Twelve,
+            format: Format::Thirteen,
             columns: Metric::all().iter().map(Metric::column).collect(),
             window_columns: window_vocabulary().iter().map(Metric::column).collect(),
             answers: wanted.map(|wanted| wanted.queries.iter().map(query_name).collect()),
@@ -150,7 +152,7 @@ impl Head {
                 }
                 (schema, SECOND_RELEASE)
             }
-            format @ 6..=12 => {
+            format @ 6..=13 => {
                 let schema = named(
                     json,
                     [
@@ -161,6 +163,7 @@ impl Head {
                         Format::Ten,
                         Format::Eleven,
                         Format::Twelve,
+                        Format::Thirteen,
                     ][format as usize - 6],
                 );
                 schema.zip(json["build"].as_str()).ok_or(Cause::NoJournal)?

@@ -1,5 +1,6 @@
 //! Looks up any metric in stored results by name. For a metric that the results lack, the error says how to record it.
 
+pub(super) mod distributions;
 mod runs;
 pub(crate) mod series;
 mod window;
@@ -8,14 +9,23 @@ pub(crate) mod write;
 use super::command::{assignments, quoted};
 use super::error::{StoredError, system};
 use super::file_store::Store;
+use super::journal::FINISHED;
+use super::manifest::ManifestFile;
 use super::reader::Results;
+use super::reader::{RunFiles, SweepFiles};
+use crate::campaign::harms::CheckHarmKind;
+pub(crate) use crate::campaign::reduction::{Estimate, Gap, Reduced, Rule, Statistic};
 pub(crate) use crate::campaign::series::FaultSpan;
-pub(crate) use crate::campaign::slice::{Estimate, Slice};
+pub(crate) use crate::campaign::slice::Slice;
 use crate::check::expectation::{Narrow, Query};
+use crate::measure::Metric;
 use crate::scenario::Draft;
 use crate::scenario::input_error::InputError;
+use crate::scenario::show::custom::POOLED;
 use crate::scenario::show::parts::Parts;
 use crate::scenario::source::Memory;
+use std::cell::RefCell;
+use std::collections::BTreeMap;
 use write::TidyTable;
 
 /// Why stored results give no answer.
@@ -38,9 +48,34 @@ impl From<StoredError> for Unanswered {
     }
 }
 
+#[derive(Clone, Copy)]
+pub(crate) enum Files<'a> {
+    Run(&'a RunFiles),
+    Sweep(&'a SweepFiles),
+}
+
+impl Files<'_> {
+    pub fn has_failures(self) -> bool {
+        match self {
+            Files::Run(run) => run.values.harm(CheckHarmKind::FailedOperations).is_some(),
+            Files::Sweep(sweep) => sweep.values.has_failures(),
+        }
+    }
+}
+
+impl<'a> From<&'a Results> for Files<'a> {
+    fn from(results: &'a Results) -> Files<'a> {
+        match results {
+            Results::Run(run) => Files::Run(run),
+            Results::Sweep(sweep) => Files::Sweep(sweep),
+        }
+    }
+}
+
 pub(crate) struct Numbers<'a> {
+    manifest: &'a ManifestFile,
     store: &'a Store,
-    pub files: &'a Results,
+    pub files: Files<'a>,
     pub parts: Parts,
     /// The field `series` of the stored scenario.
     written_series: Vec<String>,
@@ -48,51 +83,74 @@ pub(crate) struct Numbers<'a> {
     /// file must not have.
     is_self_contained: bool,
     has_chaos: bool,
+    pub rule: Rule,
+    /// The numbers that [`Numbers::prepare`] has reduced, by setting.
+    prepared: RefCell<BTreeMap<Query, Vec<Reduced>>>,
 }
 
 impl<'a> Numbers<'a> {
-    pub fn new(store: &'a Store, files: &'a Results) -> Numbers<'a> {
-        let text = match files {
-            Results::Run(run) => &run.scenario,
-            Results::Sweep(sweep) => &sweep.scenario,
+    pub fn new(files: Files<'a>) -> Numbers<'a> {
+        let (text, manifest, store) = match files {
+            Files::Run(run) => (&run.scenario, &run.origin, &run.store),
+            Files::Sweep(sweep) => (&sweep.scenario, &sweep.origin, &sweep.store),
         };
         let (source, mut parts, mut written_series) =
             (Memory::new("scenario.jsonc", text), Parts::default(), Vec::new());
-        let draft = Draft::read(&source, files.manifest().overrides());
+        let draft = Draft::read(&source, manifest.overrides());
         for spec in draft.iter().flat_map(Draft::combinations).filter_map(|(_, own)| own.base()) {
             parts.add(&spec);
             written_series = spec.series;
         }
         // The manifest does not name `--chaos`, but its hash covers what was drawn.
-        let hash = u128::from_str_radix(&files.manifest().scenario_hash, 16).unwrap_or_default();
-        let has_chaos = matches!(files, Results::Run(_)) && draft.is_ok_and(|draft| !draft.has_hash(hash));
+        let hash = u128::from_str_radix(&manifest.scenario_hash, 16).unwrap_or_default();
+        let has_chaos = matches!(files, Files::Run(_)) && draft.is_ok_and(|draft| !draft.has_hash(hash));
         parts.is_disturbed |= has_chaos;
-        let is_self_contained =
-            files.manifest().data.is_none() && serde_json::from_str::<serde_json::Value>(text).is_ok();
-        Numbers { store, files, parts, written_series, is_self_contained, has_chaos }
+        let is_self_contained = manifest.data.is_none() && serde_json::from_str::<serde_json::Value>(text).is_ok();
+        if let Files::Sweep(sweep) = files {
+            if parts.nodes.is_empty() {
+                parts.add_windows(sweep.windows.rows().map(|row| row.text("window")));
+            }
+            let is_other = |name: &String| Metric::from_column(name.strip_prefix(POOLED).unwrap_or(name)).is_none();
+            parts.other_columns =
+                sweep.settings.metrics().into_iter().chain(sweep.windows.metrics()).filter(is_other).collect();
+        }
+        Numbers {
+            manifest,
+            store,
+            files,
+            parts,
+            written_series,
+            is_self_contained,
+            has_chaos,
+            rule: Rule::default(),
+            prepared: RefCell::default(),
+        }
     }
 
     /// The name of each axis and the value on it, by setting.
     pub fn settings(&self) -> Vec<&'a [(String, String)]> {
         match self.files {
-            Results::Run(run) => vec![&run.values.setting.0],
-            Results::Sweep(sweep) => sweep.values.settings.iter().map(|setting| &setting.values.0[..]).collect(),
+            Files::Run(run) => vec![&run.values.setting.0],
+            Files::Sweep(sweep) => sweep.values.settings.iter().map(|setting| &setting.values.0[..]).collect(),
         }
     }
 
     fn has(&self, file: &str) -> bool {
-        self.files.manifest().files.get(file).is_some()
+        self.manifest.files.get(file).is_some() || self.store.has(file)
     }
 
     /// The values of each query in all runs. A query without data gives an empty slice, and one that was not stored is
     /// an error.
     pub fn slices(&self, queries: &[Query]) -> Result<Vec<Slice>, Unanswered> {
         queries.iter().try_for_each(|query| self.parts.check(query))?;
-        let (slices, manifest) = (self.gather(queries)?, self.files.manifest());
-        let is_current = manifest.format() >= 10 && manifest.merged_by.is_none();
+        let (slices, manifest) = (self.gather(queries)?, self.manifest);
+        let is_current = manifest.format() >= 10
+            && manifest.merged_by.is_none()
+            && (matches!(self.files, Files::Run(_)) || self.store.has(FINISHED));
         let was_measured = |slice: &Slice| {
-            slice.is_stored()
-                || is_current && self.parts.stores(&slice.query)
+            // Shards, and the runs that a sweep takes over, may differ in what they were asked to record.
+            slice.is_in_some_runs && !slice.is_missing_in_some_runs
+                || self.parts.stores(&slice.query) && (is_current || slice.is_stored())
                 || manifest.recorded.contains(&slice.stored.to_string())
         };
         let lacking =
@@ -102,43 +160,81 @@ impl<'a> Numbers<'a> {
         Err(self.not_stored_error(&format!("`{first}`"), &options).into())
     }
 
-    fn gather(&self, queries: &[Query]) -> Result<Vec<Slice>, StoredError> {
+    /// Reduces numbers for [`Numbers::reduced`] in one pass over the runs. If those cannot be read, the tables of medians
+    /// still serve the standard figures.
+    pub fn prepare(&self, queries: impl IntoIterator<Item = Query>) {
+        let mut prepared = self.prepared.borrow_mut();
+        let queries = Vec::from_iter(queries.into_iter().filter(|query| !prepared.contains_key(query)));
+        let slices = self.gather(&queries).unwrap_or_else(|_| self.with_stored_medians(self.empty_slices(&queries)));
+        prepared.extend(slices.iter().map(|slice| (slice.query.clone(), slice.reduced(self.rule))));
+    }
+
+    /// A number that runs store unasked, in one setting.
+    pub fn reduced(&self, query: &Query, setting: usize) -> Reduced {
+        if !self.prepared.borrow().contains_key(query) {
+            self.prepare([query.clone()]);
+        }
+        self.prepared.borrow()[query].get(setting).copied().unwrap_or(Reduced::gap(Gap::NoData, Statistic::Median))
+    }
+
+    fn empty_slices(&self, queries: &[Query]) -> Vec<Slice> {
         let count = self.settings().len();
-        let mut slices = Vec::from_iter(queries.iter().map(|query| Slice::new(query, &self.parts, count)));
-        self.each_run(&mut |setting, seed, row, latencies| {
-            slices.iter_mut().for_each(|slice| slice.add(setting, seed, row, latencies));
-        })?;
-        let Results::Sweep(sweep) = self.files else { return Ok(slices) };
-        for slice in slices.iter_mut().filter(|slice| slice.settings.iter().all(|own| own.runs.is_empty())) {
+        queries.iter().map(|query| Slice::new(query, &self.parts, count)).collect()
+    }
+
+    fn gather(&self, queries: &[Query]) -> Result<Vec<Slice>, StoredError> {
+        let mut slices = self.empty_slices(queries);
+        if !slices.is_empty() {
+            self.each_run(&mut |setting, seed, row, latencies| {
+                slices.iter_mut().for_each(|slice| slice.add(setting, seed, row, latencies))
+            })?;
+        }
+        Ok(self.with_stored_medians(slices))
+    }
+
+    /// Gives a number that no run has its medians from `summary.csv` or `windows.csv`.
+    fn with_stored_medians(&self, mut slices: Vec<Slice>) -> Vec<Slice> {
+        let Files::Sweep(sweep) = self.files else { return slices };
+        for slice in slices.iter_mut().filter(|slice| !slice.is_in_some_runs) {
             let Query { metric, narrow } = &slice.stored;
-            for row in sweep.windows.rows() {
-                let is_it = *narrow == Narrow { window: Some(row.text("window").into()), ..Narrow::default() };
+            let (table, column) =
+                (if narrow.window.is_some() { &sweep.windows } else { &sweep.settings }, metric.column());
+            for row in table.rows().take_while(|_| table.has(&column)) {
+                let is_it = *narrow
+                    == Narrow {
+                        window: narrow.window.as_ref().map(|_| row.text("window").into()),
+                        ..Narrow::default()
+                    };
                 let own = row.number("setting").and_then(|setting| slice.settings.get_mut(setting as usize));
-                if let Some(own) = own.filter(|_| is_it) {
-                    let [median, low, high] = ["", ".low", ".high"].map(|end| row.number(&(metric.column() + end)));
-                    own.stored_median = median.map(|median| (median, low.zip(high)));
-                }
+                let Some((own, median)) = own.filter(|_| is_it).zip(row.number(&column)) else { continue };
+                let [low, high] = [".low", ".high"].map(|end| row.number(&format!("{column}{end}")));
+                let reduced = Reduced::new(
+                    (median, low.zip(high).filter(|_| row.number("seeds") > Some(1.0))),
+                    Statistic::Median,
+                );
+                let success = || row.number(&metric.distribution()?.operations()?.success().column());
+                own.stored_median = Some(reduced.with_failures(metric, 1.0 - success().unwrap_or(1.0)));
             }
         }
-        Ok(slices)
+        slices
     }
 
     /// An error that says `what` was not stored, with the command that would store it using the additional `options`.
     pub fn not_stored_error(&self, what: &str, options: &str) -> InputError {
-        let which = match self.files.manifest().has_current_format() {
+        let which = match self.manifest.has_current_format() {
             true => "these results".into(),
-            false => format!("results of {}", self.files.build()),
+            false => format!("results of {}", self.manifest.build()),
         };
         InputError::new(format!("{which} lack {what}")).hint(format!("to store it: {}", self.command(options)))
     }
 
     /// The command that simulates the same runs with further options. It leaves these results as they are.
     fn command(&self, options: &str) -> String {
-        let manifest = self.files.manifest();
+        let manifest = self.manifest;
         let (first, last) = manifest.seeds_run().unwrap_or_default();
         let (verb, name) = match self.files {
-            Results::Run(run) => ("run", &run.values.scenario),
-            Results::Sweep(sweep) => ("sweep", &sweep.values.scenario),
+            Files::Run(run) => ("run", &run.values.scenario),
+            Files::Sweep(sweep) => ("sweep", &sweep.values.scenario),
         };
         let directory =
             self.store.path().map(|path| path.to_string_lossy().trim_end_matches(std::path::is_separator).to_string());

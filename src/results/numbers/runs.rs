@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::io::BufReader;
 
+use super::Files;
 use super::Numbers;
 use super::write::TidyTable;
 use crate::campaign::aggregate::parts::Part;
@@ -14,7 +15,7 @@ use crate::measure::metrics::MetricOp;
 use crate::measure::{Metric, MetricValue};
 use crate::results::error::{Cause, StoredError};
 use crate::results::journal::{FINISHED, finished};
-use crate::results::reader::{Results, SweepFiles};
+use crate::results::reader::SweepFiles;
 use crate::results::summary::{SummaryOfRun, Value};
 
 /// A callback that receives the setting, the seed, the numbers and the latencies of a run.
@@ -24,7 +25,7 @@ impl Numbers<'_> {
     pub(super) fn each_run(&self, visit: &mut Visitor<'_>) -> Result<(), StoredError> {
         let columns = BTreeMap::from_iter(Metric::all().into_iter().map(|metric| (metric.column(), metric)));
         let mut rows = match self.files {
-            Results::Sweep(_) if self.has(FINISHED) => {
+            Files::Sweep(_) if self.store.has(FINISHED) => {
                 let lines = BufReader::new(self.store.reader(FINISHED)?);
                 return finished::each_run(
                     &self.store.path_of(FINISHED),
@@ -35,11 +36,14 @@ impl Numbers<'_> {
                 );
             }
 
-            Results::Sweep(sweep) => of_table(sweep, &columns),
-            Results::Run(run) => [((0, run.values.seed), of_summary(&run.values, &columns))].into(),
+            Files::Sweep(sweep) => of_table(sweep, &columns),
+            Files::Run(run) => {
+                [((0, run.values.seed), Row { samples: self.samples_of_run()?, ..of_summary(&run.values, &columns) })]
+                    .into()
+            }
         };
         let first = 1 + self.settings().first().map_or(0, |axes| axes.len());
-        self.each_line(TidyTable::Slices, &mut |cells| {
+        self.each_line(TidyTable::Slices.file(), &mut |cells| {
             let &[seed, window, group, region, nodes, step, metric, _, value] = cells.get(first..)? else {
                 return None;
             };
@@ -55,16 +59,12 @@ impl Numbers<'_> {
     }
 
     /// Passes the cells of each row of a table, if it was stored. `read` returns `None` for a row that makes no sense.
-    pub(super) fn each_line(
-        &self,
-        table: TidyTable,
-        read: &mut dyn FnMut(&[&str]) -> Option<()>,
-    ) -> Result<(), StoredError> {
-        if !self.has(table.file()) {
+    pub(super) fn each_line(&self, file: &str, read: &mut dyn FnMut(&[&str]) -> Option<()>) -> Result<(), StoredError> {
+        if !self.has(file) {
             return Ok(());
         }
-        dynamo_sim_data::tidy::read(&mut self.store.reader(table.file())?, read)
-            .map_err(|line| Cause::DamagedLine.at_line(self.store.path_of(table.file()), line))
+        dynamo_sim_data::tidy::read(&mut self.store.reader(file)?, read)
+            .map_err(|line| Cause::DamagedLine.at_line(self.store.path_of(file), line))
     }
 }
 
@@ -89,9 +89,13 @@ fn sorted(values: impl Iterator<Item = (Metric, MetricValue)>) -> Values {
 }
 
 fn of_table(sweep: &SweepFiles, columns: &BTreeMap<String, Metric>) -> BTreeMap<(usize, u64), Row> {
+    let columns = Vec::from_iter(columns.iter().filter(|(column, _)| sweep.runs.has(column)));
     let runs = sweep.runs.rows().filter_map(|cells| {
-        let values =
-            columns.iter().filter_map(|(column, metric)| Some((metric.clone(), of_number(cells.number(column)?))));
+        let values = columns.iter().filter_map(|(column, metric)| {
+            // The file does not tell too few samples from none.
+            let too_few = || metric.quantile().filter(|q| *q < 1.0).map(|_| MetricValue::TooFewSamples);
+            Some(((*metric).clone(), cells.number(column).map(of_number).or_else(too_few)?))
+        });
         let row = Row { columns: sorted(values), ..Row::default() };
         Some(((cells.text("setting").parse().ok()?, cells.text("seed").parse().ok()?), row))
     });

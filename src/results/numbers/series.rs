@@ -5,11 +5,16 @@ use std::collections::BTreeMap;
 use super::runs::query_of;
 use super::write::TidyTable;
 use super::{Numbers, Unanswered};
+use crate::campaign::advice::estimate::Events;
+use crate::campaign::reduction::{Reduced, Rule, RunPart, reduce};
 use crate::check::expectation::Query;
 use crate::kernel::time::Span;
+use crate::measure::metrics::Distribution;
+use crate::measure::{Metric, MetricValue};
 use crate::results::command::assignments;
 use crate::scenario::scalars::duration_text;
 use crate::scenario::show::custom::check_series;
+use std::collections::BTreeSet;
 
 /// A series in one bucket of one run.
 #[derive(Clone, Copy, PartialEq, Debug)]
@@ -27,25 +32,62 @@ pub struct SeriesPoint {
     pub value: Option<f64>,
     /// The size of the distribution, if the metric is one of its statistics; otherwise 0.
     pub samples: u64,
+    weight: Option<f64>,
+    failed: u64,
+    with_failures_last: Option<f64>,
+}
+
+impl SeriesPoint {
+    /// The operations whose latency it is, failures included.
+    pub(crate) fn operations(&self, metric: &Metric) -> u64 {
+        self.samples + if metric.distribution().is_some_and(Distribution::has_failures) { 0 } else { self.failed }
+    }
+
+    /// Reduces one bucket of the runs of a setting.
+    pub(crate) fn reduced(runs: &[SeriesPoint], metric: &Metric, rule: Rule) -> Reduced {
+        let part = |run: &SeriesPoint| {
+            let none = if run.samples > 0 { MetricValue::TooFewSamples } else { MetricValue::NothingToMeasure };
+            RunPart {
+                weight: run.weight,
+                failures: Some(Events { count: run.failed, operations: run.operations(metric) }),
+                ..RunPart::new(run.seed, run.with_failures_last.or(run.value).map_or(none, MetricValue::Number))
+            }
+        };
+        reduce(metric, &Vec::from_iter(runs.iter().map(part)), Rule { skips_intervals: true, ..rule })
+    }
 }
 
 /// The points of each series, by setting, seed and time.
 pub(crate) type AllSeries = BTreeMap<Query, Vec<SeriesPoint>>;
 
 impl Numbers<'_> {
+    fn series_name(&self, query: &Query) -> Query {
+        let mut query = self.parts.stored_name(query);
+        query.narrow.nodes = query.narrow.nodes.map(|nodes| BTreeSet::from_iter(nodes).into_iter().collect());
+        query
+    }
+
+    /// Whether the series of latencies know where operations failed.
+    pub fn series_have_failures(&self) -> bool {
+        self.manifest.format() >= 11 && self.manifest.merged_by.is_none()
+    }
+
     /// Reads the series for these queries. Fails if any of them was not recorded.
     pub fn series(&self, queries: &[Query]) -> Result<AllSeries, Unanswered> {
         queries.iter().try_for_each(|query| self.parts.check(query).and_then(|()| check_series(query)))?;
-        let mut all = AllSeries::from_iter(queries.iter().map(|query| (self.parts.stored_name(query), Vec::new())));
+        let mut all = AllSeries::from_iter(queries.iter().map(|query| (self.series_name(query), Vec::new())));
         let first = 1 + self.settings().first().map_or(0, |axes| axes.len());
-        let mut current = None;
-        self.each_line(TidyTable::Series, &mut |cells| {
-            let &[seed, group, region, nodes, metric, _, at, to, value, samples] = cells.get(first..)? else {
+        let (mut current, mut runs) = (None, BTreeSet::new());
+        self.each_line(TidyTable::Series.file(), &mut |cells| {
+            let &[seed, group, region, nodes, metric, _, at, to, value, samples, ref later @ ..] =
+                cells.get(first..)?
+            else {
                 return None;
             };
             let (setting, seed, at_ms) = (cells[0].parse().ok()?, seed.parse().ok()?, at.parse().ok()?);
             if at_ms == 0.0 {
-                current = query_of(metric, ["", group, region, nodes, ""]).map(|query| self.parts.stored_name(&query));
+                runs.insert((setting, seed));
+                current = query_of(metric, ["", group, region, nodes, ""]).map(|query| self.series_name(&query));
                 // A run may have recorded one series under two names.
                 current.take_if(|query| {
                     all.get(query)
@@ -54,19 +96,42 @@ impl Numbers<'_> {
             }
             if let Some(points) = current.as_ref().and_then(|query| all.get_mut(query)) {
                 let (to_ms, value, samples) = (to.parse().ok()?, value.parse().ok(), samples.parse().unwrap_or(0));
-                points.push(SeriesPoint { setting, seed, at_ms, to_ms, value, samples });
+                let [weight, failed, with_failures_last] = [0, 1, 2].map(|at| later.get(at)?.parse::<f64>().ok());
+                let failed = failed.unwrap_or(0.0) as u64;
+                points.push(SeriesPoint {
+                    setting,
+                    seed,
+                    at_ms,
+                    to_ms,
+                    value,
+                    samples,
+                    weight,
+                    failed,
+                    with_failures_last,
+                });
             }
             Some(())
         })?;
-        let lacking =
-            Vec::from_iter(all.iter().filter(|(_, points)| points.is_empty()).map(|(query, _)| query.to_string()));
+        // In format 10, runs that a sweep took over may have series that the others lack.
+        let is_partial = |points: &[SeriesPoint]| {
+            let mut settings = points.chunk_by(|one, next| one.setting == next.setting);
+            settings.any(|own| {
+                own.iter().filter(|it| it.at_ms == 0.0).count()
+                    < runs.range((own[0].setting, 0)..=(own[0].setting, u64::MAX)).count()
+            })
+        };
+        let lacking = Vec::from_iter(
+            all.iter()
+                .filter(|(_, points)| points.is_empty() || is_partial(points))
+                .map(|(query, _)| query.to_string()),
+        );
         if let Some(first) = lacking.first() {
             let series = serde_json::json!([&self.written_series[..], &lacking].concat()).to_string();
             return Err(self
                 .not_stored_error(&format!("`{first}` over time"), &assignments(&[("series".into(), series)]))
                 .into());
         }
-        Ok(queries.iter().map(|query| (query.clone(), all[&self.parts.stored_name(query)].clone())).collect())
+        Ok(queries.iter().map(|query| (query.clone(), all[&self.series_name(query)].clone())).collect())
     }
 }
 

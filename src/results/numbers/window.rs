@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use super::{Estimate, Numbers, Slice, Unanswered};
+use super::{Estimate, Numbers, Unanswered};
+use super::{Gap, Reduced, Rule, Statistic};
 use crate::check::expectation::{Narrow, Query};
 use crate::measure::Metric;
 use crate::measure::metrics::{MetricOp, OpClass, Stat};
@@ -22,7 +23,7 @@ fn metrics() -> Vec<Metric> {
 }
 
 /// The cells of a setting, under the names that `windows.csv` has for them.
-fn cells(slices: &[Slice], setting: usize) -> BTreeMap<String, String> {
+fn cells(numbers: &[(&Metric, Vec<Reduced>)], setting: usize) -> BTreeMap<String, String> {
     let mut cells = BTreeMap::new();
     let mut put = |column: String, estimate: Option<Estimate>| {
         let (low, high) = estimate.and_then(|(_, interval)| interval).unzip();
@@ -31,12 +32,14 @@ fn cells(slices: &[Slice], setting: usize) -> BTreeMap<String, String> {
             number.inspect(|number| *cell = number.to_string());
         }
     };
-    for slice in slices {
-        let (column, pooled) = (slice.query.metric.column(), slice.pooled(setting));
-        put(format!("{POOLED}{column}"), pooled.as_ref().map(|one| (one.value, one.interval)));
-        put(column, slice.settings[setting].median());
-        if let Some((op, _)) = OpClass::of_latency(&slice.query.metric) {
-            put(format!("{POOLED}{}.failed.fraction", op.word()), pooled.map(|one| (one.failed.fraction(), None)));
+    for (metric, settings) in numbers {
+        let own = &settings[setting];
+        let is_pooled = own.statistic == Statistic::Pooled && metric.quantile().is_some();
+        let estimate = own.estimate().or((own.value == Err(Gap::Failures)).then_some((f64::INFINITY, None)));
+        put(format!("{POOLED}{}", metric.column()), estimate.filter(|_| is_pooled));
+        put(metric.column(), estimate.filter(|_| !is_pooled));
+        if let Some((op, _)) = OpClass::of_latency(metric) {
+            put(format!("{POOLED}{}.failed.fraction", op.word()), estimate.and(Some((own.failed, None))));
         }
     }
     cells
@@ -59,8 +62,9 @@ impl Numbers<'_> {
             return Err(self.not_stored_error(&format!("the counts of operations in `{window}`"), "").into());
         }
         (values.answer, values.frontier, values.columns) = (None, None, Vec::new());
+        let numbers = Vec::from_iter(slices.iter().map(|slice| (&slice.query.metric, slice.reduced(Rule::default()))));
         for setting in settings {
-            let mut cells = cells(&slices, setting);
+            let mut cells = cells(&numbers, setting);
             cells.extend([("setting".into(), setting.to_string()), ("window".into(), window.into())]);
             rows.extend(rows.is_empty().then(|| cells.keys().cloned().collect()));
             rows.push(cells.into_values().collect());

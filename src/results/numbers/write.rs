@@ -49,7 +49,10 @@ impl TidyTable {
         let mut table = self.begin(out, &axes(loaded))?;
         aggregate.runs().try_for_each(|run| {
             let setting = of_setting(&loaded.settings[run.setting as usize]);
-            self.add(&mut table, setting, run.seed, &*aggregate.whole_row(run)?)
+            let mut row = aggregate.whole_row(run)?.into_owned();
+            // A run of an earlier sweep may have recorded more than the others.
+            row.series.iter_mut().for_each(|all| all.values.retain(|(query, _)| loaded.shown.series.contains(query)));
+            self.add(&mut table, setting, run.seed, &row)
         })
     }
 

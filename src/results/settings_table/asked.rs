@@ -3,7 +3,9 @@
 use std::io;
 
 use super::{Average, Cell, Column, column};
-use crate::campaign::aggregate::{Aggregate, Distributions, Row};
+use crate::campaign::aggregate::Aggregate;
+use crate::campaign::aggregate::Record;
+use crate::campaign::reduction::{Reduced, Rule, Statistic};
 use crate::campaign::slice::Slice;
 use crate::check::expectation::Query;
 use crate::scenario::Loaded;
@@ -11,18 +13,20 @@ use crate::scenario::Loaded;
 impl Column {
     /// Builds the column for a requested metric, even if it has no data.
     pub(crate) fn of_slice(slice: &Slice) -> Column {
-        let pooled = Vec::from_iter((0..slice.settings.len()).map(|setting| slice.pooled(setting)));
-        let average = match Average::of_runs(&slice.query.metric) {
-            _ if pooled.iter().any(Option::is_some) => Average::Pooled,
-            _ if slice.settings.iter().any(|own| own.stored_median.is_some()) => Average::Median,
-            average => average,
+        Column {
+            asked: true,
+            in_settle: slice.in_settle(),
+            ..Column::from_reduced(&slice.query, &slice.reduced(Rule::default()))
+        }
+    }
+
+    pub(crate) fn from_reduced(query: &Query, settings: &[Reduced]) -> Column {
+        let average = match settings.iter().map(|one| one.statistic).max() {
+            Some(Statistic::Pooled) => Average::Pooled,
+            Some(Statistic::Mean) => Average::Mean,
+            Some(Statistic::Median) | None => Average::Median,
         };
-        let cells = slice.settings.iter().zip(&pooled).map(|(own, pooled)| match average {
-            Average::Pooled => pooled.as_ref().map(Cell::of_pooled).unwrap_or_default(),
-            Average::Mean => Cell::from_value(own.mean().map(|(mean, _)| mean)),
-            _ => Cell::from_value(own.median().map(|(median, _)| median)),
-        });
-        Column { asked: true, in_settle: slice.in_settle(), ..column(&slice.query, average, cells.collect()) }
+        column(query, average, settings.iter().map(|one| Cell::from_reduced(&query.metric, one)).collect())
     }
 
     /// Appends this column to a table, merging it with an existing column for the same query.
@@ -48,8 +52,10 @@ pub(super) fn of_sweep(loaded: &Loaded, queries: &[Query], aggregate: &Aggregate
         return Ok(Vec::new());
     }
     let mut slices = empty_slices(loaded, queries, loaded.settings.len());
+    let needs_samples = queries.iter().any(|query| query.metric.pooled_from().is_some());
     for run in aggregate.runs() {
-        let (row, latencies) = (aggregate.whole_row(run)?, aggregate.latencies(run)?);
+        let (row, latencies) =
+            (aggregate.whole_row(run)?, if needs_samples { aggregate.latencies(run)? } else { Default::default() });
         slices.iter_mut().for_each(|slice| slice.add(run.setting as usize, run.seed, &row, &latencies));
     }
     Ok(slices.iter().map(Column::of_slice).collect())
@@ -72,8 +78,8 @@ pub(super) fn note_settle(loaded: &Loaded, columns: &mut [Column], aggregate: &A
     Ok(())
 }
 
-pub(in crate::results) fn of_run(loaded: &Loaded, row: &Row) -> Vec<Column> {
+pub(in crate::results) fn of_run(loaded: &Loaded, run: &Record) -> Vec<Column> {
     let mut slices = empty_slices(loaded, &loaded.shown.columns, 1);
-    slices.iter_mut().for_each(|slice| slice.add(0, 0, row, &Distributions::default()));
+    slices.iter_mut().for_each(|slice| slice.add(0, 0, &run.row, &run.distributions));
     slices.iter().map(Column::of_slice).collect()
 }

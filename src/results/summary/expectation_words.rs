@@ -3,6 +3,7 @@
 use crate::campaign::Campaign;
 use crate::campaign::advice::bounds::COMPARISONS;
 use crate::check::Judgement;
+use crate::check::evaluate::{Runs, range_of_seeds};
 use crate::check::expectation::{BoundKind, Comparison, Over, Query, Subject, Within};
 use crate::encoding::record;
 use crate::measure::metrics::Unit;
@@ -22,6 +23,35 @@ record! {
         pub measured: String [Sparse],
         /// `≤ 20 ms`.
         pub target: String,
+    }
+}
+
+record! {
+    /// What an expectation measured in one seed.
+    #[derive(Clone, PartialEq, Debug)]
+    pub(crate) struct SeedValue {
+        /// Null for a time that was never reached.
+        pub value: Option<f64>,
+        pub words: String,
+    }
+}
+
+impl SeedValue {
+    /// The lowest and the highest. Empty if the judgement shows what it judged: a mean, a median, or the seed that violated it.
+    pub fn range(judgement: &Judgement, campaign: &Campaign, runs: &dyn Runs) -> Vec<SeedValue> {
+        let expectation =
+            campaign.expectations.get(judgement.expectation as usize).filter(|_| judgement.broken_by.is_none());
+        let end = |value: f64| {
+            let words =
+                ExpectationWords::from_judgement(&Judgement { value: Some(value), ..judgement.clone() }, campaign)?;
+            Some(SeedValue { value: value.is_finite().then_some(value), words: words.measured })
+        };
+        expectation
+            .and_then(|one| range_of_seeds(one, judgement.setting, runs))
+            .into_iter()
+            .flatten()
+            .filter_map(end)
+            .collect()
     }
 }
 

@@ -367,6 +367,8 @@ record! {
         pub(crate) words: Option<expectation_words::ExpectationWords> [Sparse],
         /// `held` in more detail. Since format 11.
         pub(crate) decision: Option<Decision> [Sparse],
+        /// The lowest and the highest value, if seeds were judged one by one and none is named. Since format 11.
+        pub(crate) seeds_range: Vec<expectation_words::SeedValue> [Sparse],
     }
 }
 

@@ -129,7 +129,7 @@ pub(crate) fn of_campaign(
         notices: Vec::new(),
         columns: match loaded.shown.columns[..] {
             [] => Vec::new(),
-            _ => asked::of_run(loaded, &Record::of(config, run).row),
+            _ => asked::of_run(loaded, &Record::of(config, run)),
         },
         figures: loaded.shown.figures.clone(),
         has_show: loaded.shown.is_declared(),

@@ -2,8 +2,10 @@
 
 use super::options::FigureOptions;
 use super::parts::Parts;
+use crate::check::expectation::Narrow;
 use crate::check::expectation::Query;
 use crate::check::query::REGION;
+use crate::measure::metrics::{Kind, Metric, MetricOp, OpClass};
 use crate::scenario::input_error::InputError;
 use crate::scenario::metrics::query;
 use crate::scenario::sweep::{axis_called, written_name};
@@ -23,9 +25,19 @@ pub(crate) enum Dimension {
 /// A number on an axis of a figure.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Plotted {
-    pub query: Query,
-    /// Whether the percentile of all runs together was asked for.
-    pub is_pooled: bool,
+    pub source: Source,
+    pub narrow: Narrow,
+    /// Its name in `summary.csv`, which may lack it.
+    pub column: String,
+}
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) enum Source {
+    Metric(Metric),
+    /// The share of these operations that fail.
+    Failures(OpClass),
+    /// A column that names no metric: a total of all runs, or a number of another build.
+    Column,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -72,20 +84,74 @@ impl Dimension {
 }
 
 impl Plotted {
-    fn parse(text: &str, window: Option<&str>, parts: &Parts) -> Result<Plotted, InputError> {
-        let pooled = text.trim().strip_prefix(POOLED);
-        let mut query = crate::scenario::metrics::written_query(pooled.unwrap_or(text))?;
-        query.narrow.window = query.narrow.window.or(window.map(String::from));
-        let query = query.checked().map_err(|error| InputError::new(error.to_string()))?;
-        parts.check(&query)?;
-        if pooled.is_some() && !query.metric.is_pooled_percentile() {
-            return Err(InputError::new("only P50, P99 and P99.9 of latencies are pooled"));
-        }
-        Ok(Plotted { query, is_pooled: pooled.is_some() })
+    pub fn new(source: Source, narrow: Narrow) -> Plotted {
+        let column = match &source {
+            Source::Metric(metric) => metric.column(),
+            Source::Failures(class) => format!("{POOLED}{}.failed.fraction", class.word()),
+            Source::Column => String::new(),
+        };
+        Plotted { source, narrow, column }
     }
 
-    pub fn within(&self, split: &Split) -> Query {
-        let mut query = self.query.clone();
+    /// Reads the name of a number, or that of a column of `summary.csv`.
+    pub fn named(text: &str, other_columns: &[String]) -> Result<Plotted, InputError> {
+        let (name, narrow) = Narrow::split(text).unwrap_or_default();
+        let failing = OpClass::ALL.iter().find(|class| name == format!("{POOLED}{}.failed.fraction", class.word()));
+        let other = other_columns
+            .iter()
+            .find(|column| ["", "_ms", "_bytes", "_per_s"].iter().any(|unit| column.strip_suffix(unit) == Some(name)));
+        let source = match (name, failing, other) {
+            ("harms.lost_writes.fraction", ..) => Source::Metric(Metric::LostFraction),
+            ("harms.stale_reads.fraction", ..) => Source::Metric(Metric::StaleFraction),
+            ("harms.failed_operations.fraction", ..) => Source::Failures(MetricOp::Ops.into()),
+            (_, Some(class), _) => Source::Failures(*class),
+            (.., Some(column)) => return Ok(Plotted { source: Source::Column, narrow, column: column.clone() }),
+            _ => {
+                let pooled = text.trim().strip_prefix(POOLED);
+                let Query { metric, narrow } = crate::scenario::metrics::written_query(pooled.unwrap_or(text))?;
+                if pooled.is_some() && !matches!(metric.kind(), Kind::Share | Kind::Distribution) {
+                    return Err(InputError::new("only shares, rates and distributions are pooled"));
+                }
+                let column = pooled.map_or("", |_| POOLED).to_string() + &metric.column();
+                return Ok(Plotted { source: Source::Metric(metric), narrow, column });
+            }
+        };
+        Ok(Plotted { source, narrow, column: name.into() })
+    }
+
+    fn parse(text: &str, window: Option<&str>, parts: &Parts) -> Result<Plotted, InputError> {
+        let mut own = Plotted::named(text, &parts.other_columns)?;
+        own.narrow.window = own.narrow.window.or(window.map(String::from)).filter(|name| name != "all");
+        match own.within(&Split::new()) {
+            Some(query) => parts.check(&query.checked().map_err(|error| InputError::new(error.to_string()))?)?,
+            None if (Narrow { window: None, ..own.narrow.clone() }) != Narrow::default() => {
+                return Err(own.no_parts_error());
+            }
+            None => {}
+        }
+        Ok(own)
+    }
+
+    fn no_parts_error(&self) -> InputError {
+        InputError::new(format!(
+            "`{}` is a column of summary.csv, and has only one value for each setting",
+            self.column
+        ))
+    }
+
+    pub fn metric(&self) -> Option<&Metric> {
+        if let Source::Metric(metric) = &self.source { Some(metric) } else { None }
+    }
+
+    /// Whether its name insists on the value of all runs together.
+    pub fn is_pooled(&self) -> bool {
+        self.metric().is_some() && self.column.starts_with(POOLED)
+    }
+
+    /// What runs must have measured; `None` for a column.
+    pub fn within(&self, split: &Split) -> Option<Query> {
+        let metric = if let Source::Failures(class) = self.source { class.success() } else { self.metric()?.clone() };
+        let mut query = Query { metric, narrow: self.narrow.clone() };
         for (dimension, value) in split {
             match dimension {
                 Dimension::Region => query.narrow.client = Some(format!("{REGION}{value}")),
@@ -94,7 +160,17 @@ impl Plotted {
                 Dimension::Axis(_) => {}
             }
         }
-        query
+        Some(query)
+    }
+}
+
+/// Its name without a unit.
+impl std::fmt::Display for Plotted {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let name = self
+            .metric()
+            .map_or(self.column.clone(), |metric| self.column.replace(&metric.column(), &metric.to_string()));
+        write!(f, "{name}{}", self.narrow)
     }
 }
 
@@ -129,7 +205,13 @@ impl CustomFigure {
                     InputError::new("no axis is left to draw against")
                         .hint("give `time`, `region`, `client` or `window`")
                 };
-                Abscissa::Dimension(longest.map(|(axis, _)| axis).or_else(|| by.take()).ok_or_else(|| ("x", none()))?)
+                Abscissa::Dimension(
+                    longest
+                        .map(|(axis, _)| axis)
+                        .or_else(|| by.take())
+                        .or_else(|| Some(Dimension::Axis(names.first()?.to_string())))
+                        .ok_or_else(|| ("x", none()))?,
+                )
             }
         };
         let mut figure = CustomFigure { y, x, by: by.clone(), splits: vec![Vec::new()] };
@@ -138,8 +220,12 @@ impl CustomFigure {
             figure.split(&dimension, parts).map_err(|error| ("x", error))?;
         }
         figure.by.clone().iter().try_for_each(|by| figure.split(by, parts)).map_err(|error| ("by", error))?;
+        let has_parts = figure.x == Abscissa::Time || !figure.splits[0].is_empty();
+        if let Some(column) = figure.numbers().find(|one| has_parts && one.source == Source::Column) {
+            return Err(("y", column.no_parts_error()));
+        }
         if figure.x == Abscissa::Time {
-            if figure.y.iter().any(|y| y.is_pooled) {
+            if figure.y.iter().any(|y| y.is_pooled()) {
                 return Err(("y", InputError::new("a series is not pooled over runs").hint("leave out `pooled.`")));
             }
             figure.queries().iter().try_for_each(check_series).map_err(|error| ("y", error))?;
@@ -168,10 +254,14 @@ impl CustomFigure {
         self.queries().iter().try_for_each(|one| query(&one.to_string()).map(drop))
     }
 
+    /// The numbers of `y`, and then that of `x`.
+    pub fn numbers(&self) -> impl Iterator<Item = &Plotted> {
+        self.y.iter().chain(if let Abscissa::Number(x) = &self.x { Some(x) } else { None })
+    }
+
     /// The queries of all numbers that the figure draws.
     pub fn queries(&self) -> Vec<Query> {
-        let x = if let Abscissa::Number(x) = &self.x { Some(x) } else { None };
-        self.y.iter().chain(x).flat_map(|one| self.splits.iter().map(|split| one.within(split))).collect()
+        self.numbers().flat_map(|one| self.splits.iter().filter_map(|split| one.within(split))).collect()
     }
 }
 

@@ -29,6 +29,8 @@ pub(crate) struct Shown {
     pub series: Vec<Query>,
     /// What runs must store besides the usual numbers.
     pub numbers: Vec<Query>,
+    /// Usual numbers whose histograms runs must store too, each as the P99 of its distribution.
+    pub pooled: Vec<Query>,
 }
 
 /// The path of a field that is wrong, and why.
@@ -84,6 +86,10 @@ impl Shown {
     pub fn store(&mut self, query: &Query, parts: &Parts) {
         if !parts.stores(query) {
             add(&mut self.numbers, parts.stored_name(query));
+        } else if let Some(of) = query.metric.pooled_from().filter(|_| query.metric.quantile().is_some_and(|q| q < 1.0))
+            && !parts.stores_samples(query)
+        {
+            add(&mut self.pooled, Query { metric: of.p99(), ..parts.stored_name(query) });
         }
     }
 
@@ -142,7 +148,12 @@ impl Shown {
     /// The names of all that runs record on demand.
     pub fn recorded(&self) -> Vec<String> {
         let series = self.series.iter().map(|query| format!("{query} over time"));
-        series.chain(self.numbers.iter().map(Query::to_string)).collect()
+        series.chain(self.numbers.iter().map(Query::to_string)).chain(self.histograms()).collect()
+    }
+
+    /// The names of the histograms among those.
+    pub fn histograms(&self) -> Vec<String> {
+        self.pooled.iter().map(|query| format!("the histogram of {query}").replacen(".p99", "", 1)).collect()
     }
 }
 

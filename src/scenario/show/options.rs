@@ -44,6 +44,7 @@ record! {
         pub(crate) rename: Vec<String> [Sparse],
         pub(crate) x_axis: Option<String> [Sparse],
         pub(crate) y_axis: Option<String> [Sparse],
+        pub(crate) medians: bool [Sparse],
     }
 }
 
@@ -66,6 +67,7 @@ impl FigureOptions {
             rename: list(&figure.rename),
             x_axis: figure.x_axis.clone(),
             y_axis: figure.y_axis.clone(),
+            medians: figure.medians == Some(true),
         };
         options.name = match (&figure.name, &options.figure, &options.window) {
             (Some(name), ..) => name.to_string(),

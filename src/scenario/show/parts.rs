@@ -3,9 +3,11 @@
 use crate::check::expectation::Query;
 use crate::kernel::time::Span;
 use crate::measure::Metric;
+use crate::measure::metrics::{Distribution, MetricOp};
 use crate::scenario::input_error::InputError;
 use crate::scenario::name_table::NameTable;
 use crate::scenario::rules::lasts;
+use crate::scenario::spec::Arrival;
 use crate::scenario::spec::Spec;
 
 /// Runs with more regions than this store no per-region metrics by default, since each region adds histograms to every
@@ -28,6 +30,9 @@ pub(crate) struct Parts {
     other_windows: Vec<String>,
     pub is_disturbed: bool,
     pub has_settle: bool,
+    pub has_closed_clients: bool,
+    /// The columns of a stored `summary.csv` or `windows.csv` that name no metric.
+    pub other_columns: Vec<String>,
     /// The longest `duration`.
     pub duration: Span,
     pub durations_differ: bool,
@@ -64,10 +69,16 @@ impl Parts {
         let duration = spec.duration.unwrap_or_default();
         self.durations_differ |= ![Span::ZERO, duration].contains(&self.duration);
         self.duration = self.duration.max(duration);
+        self.has_closed_clients |= spec.clients.iter().any(|group| matches!(group.arrival, Arrival::Closed { .. }));
         self.has_settle |= spec.settle > Span::ZERO;
         self.lacks_stored_groups |= names.groups.len() < 2;
         self.lacks_stored_regions |= !(2..=REGIONS_MAX).contains(&names.regions.len());
         self.lacks_judge |= !spec.measure.judge;
+    }
+
+    /// Adds the windows that results have, for a scenario that this build cannot read.
+    pub fn add_windows<'a>(&mut self, names: impl Iterator<Item = &'a str>) {
+        names.for_each(|name| join(&mut self.other_windows, [name]));
     }
 
     /// The windows that a figure sets side by side.
@@ -115,6 +126,19 @@ impl Parts {
         let mut query = query.clone();
         query.narrow.client.take_if(|name| self.scripted.is_empty() && self.groups == [name.as_str()]);
         query
+    }
+
+    /// Whether each run of a sweep stores the samples of the number without being asked.
+    pub fn stores_samples(&self, query: &Query) -> bool {
+        let Query { metric, narrow } = self.stored_name(query);
+        narrow.client.is_none()
+            && match (metric.pooled_from(), narrow.window.as_deref()) {
+                (Some(Distribution::Latency(_) | Distribution::Visibility), None) => true,
+                (Some(Distribution::Latency(class)), Some("before" | "during" | "after")) => {
+                    !matches!(class.single(), Some(MetricOp::Delete | MetricOp::Ops))
+                }
+                _ => false,
+            }
     }
 
     /// Whether this build stores the number without being asked.

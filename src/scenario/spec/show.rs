@@ -40,5 +40,7 @@ object! {
         x_axis: Option<String>,
         /// The scale or limits of the vertical axis, like `"log"`.
         y_axis: Option<String>,
+        /// Whether marks are medians of the runs, whatever the kind of their metric.
+        medians: Option<bool>,
     }
 }

@@ -1,9 +1,12 @@
 //! How many operations succeed during the worst fault.
 
-use super::common::{OPERATIONS, axis, distinct, finite, plural, series, window_words, with_interval};
+use super::common::{OPERATIONS, axis, distinct, plural, series, window_words};
+use super::settings::in_window;
 use super::settings::{Setting, Settings};
 use crate::campaign::advice::harms::HarmKind;
+use crate::measure::metrics::{Metric, OpClass};
 use crate::plot::figure::{Axis, Figure, Form, Panel, Point, Scale, Series, SeriesStyle};
+use crate::results::numbers::{Reduced, Statistic};
 use crate::results::reader::Row;
 
 /// The names of the windows that do not belong to a single fault.
@@ -20,11 +23,20 @@ fn fault_windows<'a>(setting: &Setting<'a>) -> impl Iterator<Item = Row<'a>> {
     setting.windows.iter().copied().filter(move |row| is_taken(row.text("window")))
 }
 
-/// The fault window in which the value of `column` is lowest.
-fn worst_window<'a>(setting: &Setting<'a>, column: &str) -> Option<Row<'a>> {
-    let rows = fault_windows(setting);
-    let with_value = rows.filter_map(|row| Some((finite(&row, column)?, row)));
-    with_value.min_by(|a, b| a.0.total_cmp(&b.0)).map(|(_, row)| row)
+/// Reduces the success rates in all windows of faults, in one pass over the runs.
+pub(super) fn prepare(settings: &Settings) {
+    let windows = distinct(settings.list.iter().flat_map(fault_windows).map(|row| row.text("window")));
+    let rates =
+        OpClass::ALL.iter().map(|class| class.success()).filter(|rate| settings.files.windows.has(&rate.column()));
+    settings.numbers.prepare(rates.flat_map(|rate| windows.iter().map(move |window| in_window(rate.clone(), window))));
+}
+
+/// The fault window in which a success rate is lowest, and that rate.
+fn worst_window<'a>(setting: &Setting<'a>, column: &str) -> Option<(&'a str, Reduced)> {
+    let (metric, rows) =
+        (Metric::from_path(column)?, fault_windows(setting).filter(|row| row.number(column).is_some()));
+    let all = rows.map(|row| (row.text("window"), setting.reduced(metric.clone(), row.text("window"))));
+    all.filter_map(|one| Some((one.1.value.ok()?, one))).min_by(|a, b| a.0.total_cmp(&b.0)).map(|(_, one)| one)
 }
 
 /// The operations that fail during one fault.
@@ -36,19 +48,11 @@ pub struct Failures<'a> {
     pub is_pooled: bool,
 }
 
-/// The failures during the worst fault. Results store a pooled share only if it has a bound. The scorecard then shows
-/// the pooled share, so other figures use it too.
+/// The failures during the worst fault.
 pub fn worst_failures<'a>(setting: &Setting<'a>) -> Option<Failures<'a>> {
-    let row = worst_window(setting, "ops.success")?;
-    let window = row.text("window");
-    let pooled = setting.bounds.iter().zip(setting.fit.iter().flat_map(|fit| &fit.bounds)).find_map(|(bound, fit)| {
-        let is_of_success = bound.metric.as_deref() == Some("ops.success") && !bound.is_upper;
-        (is_of_success && bound.window.as_deref() == Some(window) && bound.scope.is_none()).then_some(())?;
-        Some((fit.value?, fit.low.zip(fit.high)))
-    });
-    let (success, interval) = pooled.or_else(|| with_interval(&row, "ops.success"))?;
-    let interval = interval.map(|(low, high)| (1.0 - high, 1.0 - low));
-    Some(Failures { window, share: 1.0 - success, interval, is_pooled: pooled.is_some() })
+    let (window, success) = worst_window(setting, "ops.success")?;
+    let (share, interval) = success.complement().estimate()?;
+    Some(Failures { window, share, interval, is_pooled: success.statistic == Statistic::Pooled })
 }
 
 /// A phrase that says when the [`worst_failures`] of these settings happen.
@@ -66,16 +70,16 @@ pub fn availability(settings: &Settings) -> Option<Figure> {
     let windows = distinct(settings.list.iter().flat_map(fault_windows).map(|row| row.text("window")));
     let faults: Vec<&String> = windows.iter().filter(|window| *window != RECOVERY).collect();
     let only_fault = if let [one] = faults[..] { Some(one.as_str()) } else { None };
-    let mut has_recovery = false;
+    let (mut has_recovery, mut rates) = (false, Vec::new());
     let mut drawn: Vec<Series> = Vec::new();
     for (color, op) in OPERATIONS.iter().enumerate() {
         let column = format!("{op}.success");
         let mut points = Vec::new();
         for (at, setting) in settings.list.iter().enumerate() {
-            let Some(row) = worst_window(setting, &column) else { continue };
-            let Some((x, x_interval)) = with_interval(&row, &column) else { continue };
+            let Some((window, rate)) = worst_window(setting, &column) else { continue };
+            let Some((x, x_interval)) = rate.estimate() else { continue };
+            rates.push(rate);
             let place = (x, at as f64);
-            let window = row.text("window");
             has_recovery |= window == RECOVERY && x < 1.0;
             // A dot is labelled with its window only if a noticeable share of operations failed.
             let is_worth_it = only_fault != Some(window)
@@ -107,14 +111,15 @@ pub fn availability(settings: &Settings) -> Option<Figure> {
     const RARE: &str = "Over whole runs, some settings fail in fewer than half of the seeds, which a median hides; \
                         see the figure `failures`.";
     let failures = settings.list.iter().filter_map(|setting| setting.harm(HarmKind::FailedOperations));
-    let rare = failures.into_iter().any(|harm| harm.total > 0 && 2 * harm.runs_with <= harm.runs);
+    let rare = rates.iter().any(|rate| rate.statistic == Statistic::Median)
+        && failures.into_iter().any(|harm| harm.total > 0 && 2 * harm.runs_with <= harm.runs);
     let shared = only_fault.is_none().then(|| take_shared_label(&mut drawn)).flatten();
     let shared = shared.map(|window| format!("All marks below 99.9% are of the time {}.", window_words(&window)));
     let x = axis("Success rate", Scale::Linear, Form::Percent);
     Some(Figure {
         name: "availability".into(),
         title,
-        about: settings.subtitle_with_keys(&settings.median_description()),
+        about: settings.subtitle_with_keys(&settings.description(&rates)),
         x: Axis { most: Some(1.0), ..x },
         panels: vec![Panel { title: String::new(), y, series: drawn }],
         shades: Vec::new(),

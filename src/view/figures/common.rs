@@ -8,6 +8,7 @@ use crate::measure::metrics::Unit;
 use crate::measure::number::plain;
 use crate::measure::wording::share;
 use crate::plot::figure::{Axis, Form, Point, Scale, Series, SeriesStyle};
+pub(crate) use crate::results::numbers::Estimate;
 use crate::results::reader::{Row, RunFiles};
 use crate::results::tables::POOLED;
 use crate::scenario::sweep::written_name;
@@ -59,9 +60,6 @@ pub fn run_subtitle(run: &RunFiles, points: &str) -> String {
 pub fn finite(row: &Row<'_>, column: &str) -> Option<f64> {
     row.number(column).filter(|value| value.is_finite())
 }
-
-/// A value with its interval, if it has one.
-pub type Estimate = (f64, Option<(f64, f64)>);
 
 /// A median and its confidence interval. The upper end is infinite if some runs never reached the event. A single seed
 /// gives no interval.
@@ -154,6 +152,15 @@ fn metric_form(column: &str) -> Form {
 
 /// The label of a column, with its unit.
 pub fn metric_label(column: &str) -> String {
+    with_unit(metric_name(column))
+}
+
+pub fn with_unit((words, unit): (String, &str)) -> String {
+    if unit.is_empty() { words } else { format!("{words} ({unit})") }
+}
+
+/// What a column measures, and its unit.
+pub fn metric_name(column: &str) -> (String, &'static str) {
     let (name, unit) = split_unit(column.strip_prefix(POOLED).unwrap_or(column));
     let ops = |word: &str| match word {
         "ops" => "all operations".to_string(),
@@ -161,26 +168,22 @@ pub fn metric_label(column: &str) -> String {
         other => other.to_string(),
     };
     if let Some(percentile) = Percentile::in_file(column).filter(|_| unit == "ms") {
-        return format!("{} (ms)", percentile.label(&format!(" of {}", ops(percentile.op))));
+        return (percentile.label(&format!(" of {}", ops(percentile.op))), unit);
     }
     let metric = metric_of(column);
     let unit = if metric.as_ref().is_some_and(|metric| metric.unit() == Unit::PerOp) { "per operation" } else { unit };
     let words = match name.split('.').collect::<Vec<_>>()[..] {
         ["ops", "success"] => "success rate of all operations".into(),
         ["ops", rate @ ("throughput" | "goodput")] => format!("{rate} of successful operations"),
-        ["harms", kind, "fraction"] => kind.replace('_', " "),
-        [op, "failed", "fraction"] => format!("failed {}", ops(op)),
         _ => metric.map_or(name.into(), |metric| metric.label()),
     };
     // An unknown column, as a later version may write, keeps its raw name.
-    let words = if words == name { words } else { capital(&words) };
-    if unit.is_empty() { words } else { format!("{words} ({unit})") }
+    (if words == name { words } else { capital(&words) }, unit)
 }
 
 /// The name of a metric for use within a sentence, without its unit.
 pub fn metric_words(column: &str) -> String {
-    let label = metric_label(column);
-    lower(label.split(" (").next().unwrap_or(&label))
+    lower(&metric_name(column).0)
 }
 
 /// Lowercases the first letter for use within a sentence, except in names such as `P99`.
@@ -223,11 +226,6 @@ pub fn not_drawn_note(all: &[String], most: usize) -> Option<String> {
 }
 
 pub const NOT_REACHED: &str = "Not reached by the end of the run";
-
-/// A note that names the settings in which the measured event never happened.
-pub fn never_reached_note(settings: &[String]) -> Option<String> {
-    (!settings.is_empty()).then(|| format!("{NOT_REACHED}: {}.", listed(settings)))
-}
 
 /// The distinct values, in the order of their first occurrence.
 pub fn distinct<'a>(values: impl IntoIterator<Item = &'a str>) -> Vec<String> {

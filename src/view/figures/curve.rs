@@ -10,8 +10,10 @@ use crate::campaign::advice::answer::Bound;
 use crate::campaign::advice::estimate::SEEDS_MIN;
 use crate::kernel::sort;
 use crate::measure::metrics::Unit;
+use crate::measure::metrics::{Metric, MetricOp};
 use crate::measure::wording::{limit, share};
 use crate::plot::figure::{Axis, Figure, Form, Panel, Point, Scale, Series, SeriesStyle, Shade};
+use crate::results::numbers::Statistic;
 use crate::results::tables::POOLED;
 use crate::scenario::quantity::AxisUnit;
 
@@ -75,7 +77,10 @@ pub fn curve(settings: &Settings) -> Option<Figure> {
         has_bands: settings.seeds.0 >= SEEDS_MIN as u64,
     };
     let Latencies { mut panels, failures, are_pooled } = latencies(settings, &lines);
+    let is_median =
+        |one: &Setting| one.reduced(Metric::Throughput(MetricOp::Ops), "all").statistic == Statistic::Median;
     let values = match are_pooled {
+        true if !settings.list.iter().any(is_median) => "Pooled over the seeds",
         true => "Percentiles are pooled, throughput is the median",
         false => "Medians over the seeds",
     };
@@ -134,7 +139,7 @@ fn throughput(settings: &Settings, lines: &Lines<'_>) -> (Panel, Option<String>)
     let is_stored = settings.list.iter().any(|setting| with_interval(&setting.summary, METRIC).is_some());
     let metric = if is_stored { METRIC } else { "ops.goodput_per_s" };
     let y = Axis { least: Some(0.0), ..metric_axis(metric, Scale::Linear) };
-    let series = lines.series(|setting| with_interval(&setting.summary, metric));
+    let series = lines.series(|setting| setting.reduced(Metric::from_column(metric)?, "all").estimate());
     let doubt = "These results count operations where they began, so goodput is too high beyond saturation.";
     let of_gets =
         settings.files.settings.has("multi_get.count").then_some("Throughput counts each get of a multi-get.");

@@ -38,9 +38,8 @@ pub use charts::all;
 pub use metric::against;
 #[cfg(not(target_family = "wasm"))]
 pub(crate) use metric::custom_figure_hint;
-pub(crate) use metric::{custom, longest_axis};
-pub(crate) use quantity::settle_share_note;
 pub(crate) use request::{Request, value_on};
+pub(super) use settings::in_window;
 pub(crate) use sliced::sliced;
 pub(crate) use units::unit_size_on_axis;
 pub(crate) use visibility::add_predictions;
@@ -129,6 +128,7 @@ pub(crate) fn requested(results: &Results, request: &Request) -> Vec<Drawing> {
         Results::Run(run) => OF_RUNS.iter().filter_map(|(_, make)| make(run)).map(Drawing::Chart).collect(),
         Results::Sweep(sweep) => {
             let settings = Settings::new(sweep, request);
+            availability::prepare(&settings);
             let mut makers = of_sweep(sweep).to_vec();
             // Named consistency levels have no natural order, so their grid is easier to read than their curves.
             let are_named = levels::has_named_levels(&settings.list.iter().collect::<Vec<_>>());

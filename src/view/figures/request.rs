@@ -16,6 +16,8 @@ pub struct Request {
     pub percentile: Option<&'static str>,
     /// Whether figures are drawn even from little data.
     pub includes_sparse: bool,
+    /// Whether numbers are medians of the runs, whatever their kind.
+    pub medians: bool,
 }
 
 /// A setting's value on an axis. N, R and W have a value even if the sweep has no axis of that name.

@@ -3,19 +3,22 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::Request;
-use super::common::{NAMES_MAX, SERIES_MAX, axis, capital, distinct, shortened, value_label};
-use crate::campaign::advice::answer::{Answer, Bound, SettingFit};
+use super::common::{NAMES_MAX, axis, capital, distinct, shortened, value_label};
+use crate::campaign::advice::answer::{Answer, SettingFit};
 use crate::campaign::advice::axes::CANDIDATES;
 use crate::campaign::advice::frontier::Frontier;
 use crate::campaign::advice::harms::{Harm, HarmKind};
 use crate::campaign::statistics::level;
+use crate::check::expectation::{Narrow, Query};
+use crate::measure::Metric;
 use crate::measure::share::percent;
 use crate::plot::apart;
 use crate::plot::figure::{Axis, Form, Point, Scale};
+use crate::results::numbers::{Files, Numbers, Reduced, Statistic};
 use crate::results::reader::{Row, SweepFiles, Table};
 use crate::results::summary::{Levels, SettingOfSweep};
-use crate::results::tables::POOLED;
 use crate::scenario::sweep::written_name;
+use std::rc::Rc;
 
 /// The axes that are N, R and W.
 const QUORUM_AXES: [&str; 3] = ["n", "r", "w"];
@@ -37,8 +40,7 @@ pub struct Setting<'a> {
     pub histograms: Vec<Row<'a>>,
     pub staleness: Vec<Row<'a>>,
     pub harms: Vec<Harm>,
-    /// The bounds of the sweep. `fit` has this setting's verdict on each.
-    pub bounds: &'a [Bound],
+    /// The setting's verdict on each bound of the sweep.
     pub fit: Option<SettingFit>,
     /// The setting's rank in the answer. Settings that meet all bounds come first.
     pub rank: usize,
@@ -46,6 +48,7 @@ pub struct Setting<'a> {
     pub is_answer: bool,
     /// The number of a setting that Pareto-dominates this setting.
     pub dominated_by: Option<usize>,
+    pub(super) numbers: Rc<Numbers<'a>>,
 }
 
 impl<'a> Setting<'a> {
@@ -71,6 +74,10 @@ impl<'a> Setting<'a> {
         guarantee(self.stored, kind)
     }
 
+    pub(super) fn reduced(&self, metric: Metric, window: &str) -> Reduced {
+        self.numbers.reduced(&in_window(metric, window), self.number)
+    }
+
     /// The setting's medians in a window. The window `all` is the whole run.
     pub fn medians(&self, window: &str) -> Option<&Row<'a>> {
         match window {
@@ -78,6 +85,10 @@ impl<'a> Setting<'a> {
             _ => self.windows.iter().find(|row| row.text("window") == window),
         }
     }
+}
+
+pub(crate) fn in_window(metric: Metric, window: &str) -> Query {
+    Query { metric, narrow: Narrow { window: (window != "all").then(|| window.into()), ..Narrow::default() } }
 }
 
 /// Whether every read has a replica in common with every write.
@@ -99,7 +110,7 @@ pub struct Settings<'a> {
     pub request: &'a Request,
     /// The settings that the request selects, in the order of the result files.
     pub list: Vec<Setting<'a>>,
-    pub all_axes: Vec<String>,
+
     /// Axes with more than one value.
     pub axes: Vec<String>,
     /// Whether only N, R and W vary, in which case labels have the form `3/1/2`.
@@ -108,6 +119,7 @@ pub struct Settings<'a> {
     pub seeds: (u64, u64),
     pub answer: Option<&'a Answer>,
     pub frontier: Option<&'a Frontier>,
+    pub(super) numbers: Rc<Numbers<'a>>,
 }
 
 /// The rows of a table by setting. Searching the table for each setting would take quadratic time.
@@ -130,6 +142,9 @@ impl<'a> Settings<'a> {
     pub fn new(files: &'a SweepFiles, request: &'a Request) -> Settings<'a> {
         let answer = files.values.answer.as_ref().filter(|_| !files.values.is_answer_hidden);
         let all_axes: Vec<String> = files.values.axes.iter().map(|axis| axis.name.clone()).collect();
+        let mut numbers = Numbers::new(Files::Sweep(files));
+        numbers.rule.medians = request.medians;
+        let numbers = Rc::new(numbers);
         let mut tables = [&files.windows, &files.latency, &files.histograms, &files.staleness].map(by_setting);
         let setting = |(about, summary): (&'a SettingOfSweep, Row<'a>)| {
             let number = summary.text("setting");
@@ -150,11 +165,12 @@ impl<'a> Settings<'a> {
                 latency,
                 staleness,
                 harms: Vec::new(),
-                bounds: answer.map_or(&[], |answer| &answer.bounds),
+
                 fit: None,
                 rank: 0,
                 is_answer: false,
                 dominated_by: None,
+                numbers: Rc::clone(&numbers),
             }
         };
         let all = files.values.settings.iter().zip(files.settings.rows()).map(setting);
@@ -169,7 +185,7 @@ impl<'a> Settings<'a> {
         let seeds = || list.iter().filter_map(|setting| setting.summary.number("seeds")).map(|seeds| seeds as u64);
         let seeds = (seeds().min().unwrap_or(0), seeds().max().unwrap_or(0));
         let frontier = files.values.frontier.as_ref();
-        let mut settings = Settings { files, request, list, all_axes, axes, are_quorums, seeds, answer, frontier };
+        let mut settings = Settings { files, request, list, axes, are_quorums, seeds, answer, frontier, numbers };
         settings.add_advice();
         settings
     }
@@ -233,11 +249,6 @@ impl<'a> Settings<'a> {
     /// The values on an axis, in the order of their first occurrence.
     pub fn values(&self, axis: &str) -> Vec<String> {
         distinct(self.list.iter().map(|setting| setting.value(axis)))
-    }
-
-    /// Whether the values on an axis can be told apart by colours.
-    pub fn has_colors_for(&self, axis: &str) -> bool {
-        self.values(axis).len() <= SERIES_MAX
     }
 
     /// An axis with the name of each setting; `None` for a single setting or for too many.
@@ -326,11 +337,14 @@ impl<'a> Settings<'a> {
         }
     }
 
-    /// Describes the statistic behind the points and intervals of a column.
-    pub fn of_column(&self, column: &str) -> String {
-        match column.starts_with(POOLED) && self.seeds.1 > 1 {
-            true => "Pooled percentiles, with 95 % confidence intervals.".into(),
-            false => self.median_description(),
+    /// Describes the points and intervals of some numbers of one metric.
+    pub(super) fn description<'r>(&self, numbers: impl IntoIterator<Item = &'r Reduced>) -> String {
+        let known = numbers.into_iter().filter(|one| one.value.is_ok() && self.seeds.1 > 1);
+        match known.map(|one| (one.statistic, one.interval.is_some())).max() {
+            Some((Statistic::Pooled, true)) => "Pooled, with 95 % confidence intervals.".into(),
+            Some((Statistic::Pooled, false)) => "Pooled over the seeds.".into(),
+            Some((Statistic::Mean, _)) => "Means, with the range of the seeds.".into(),
+            Some((Statistic::Median, _)) | None => self.median_description(),
         }
     }
 

@@ -14,6 +14,8 @@ type Strip = (Axis, &'static [(&'static str, &'static str)]);
 /// All panels share a legend, so each name has a colour of its own, and lines without a name have another.
 const LEGEND: [&str; 3] = ["get", "put", "all operations"];
 
+/// The columns that hold the state at the end of a bucket.
+const STATES: [&str; 2] = ["hints.pending", "divergent_keys"];
 const P99_OF_SUCCESSES: [(&str, &str); 2] = [("get.latency_ok.p99_ms", "get"), ("put.latency_ok.p99_ms", "put")];
 /// The latency columns of earlier result formats, which have no others.
 const P99_OF_ALL: [(&str, &str); 2] = [("get.latency.p99_ms", "get"), ("put.latency.p99_ms", "put")];
@@ -76,7 +78,8 @@ pub fn timeline(run: &RunFiles) -> Option<Figure> {
         if drawn.is_empty() {
             notes.push(format!("{}: no data.", y.label));
         } else if is_count && all_zero {
-            notes.push(format!("{}: always 0.", y.label));
+            let when = if STATES.contains(&columns[0].0) { "at the end of" } else { "in" };
+            notes.push(format!("{}: 0 {when} each bucket.", y.label));
         } else {
             panels.push(Panel { title: String::new(), y, series: drawn });
         }
@@ -121,7 +124,7 @@ fn bucket_count_without_idle_tail(rows: &[Row<'_>]) -> Option<usize> {
     let is_final = |row: &Row<'_>, column: &&str| row.text(column) == last.text(column);
     let is_idle = |row: &Row<'_>| {
         row.number("ops.rate_per_s").is_none_or(|rate| rate == 0.0)
-            && ["hints.pending", "divergent_keys", "faults"].iter().all(|column| is_final(row, column))
+            && STATES.iter().chain(&["faults"]).all(|column| is_final(row, column))
     };
     let busy = rows.iter().rposition(|row| !is_idle(row))? + 1;
     let shown = busy + 1 + busy / 30;

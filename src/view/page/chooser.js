@@ -54,9 +54,9 @@ class Sweep {
 
   /** What numbers and their intervals are. */
   inBrackets(where) {
-    return DATA.summary.seeds.length < 2 ? "One seed, so there are no intervals" : this.isPooled
-      ? `Percentiles of latency are pooled, with 95 % confidence intervals, and of successful operations unless they say “with failures”, which rank last; other numbers are medians over the seeds, with the ${this.spread}`
-      : `Medians over the seeds; ${where}: ${this.spread}`;
+    const percentiles = this.isPooled ? ". Percentiles are of successful operations unless they say “with failures”, which rank last" : "";
+    return DATA.summary.seeds.length < 2 ? "One seed, so there are no intervals"
+      : `Numbers are pooled over the seeds unless marked; ${where}: the 95 % confidence interval, the range around a mean, or the ${this.spread}${percentiles}`;
   }
 
   get(number) {
@@ -71,10 +71,16 @@ class Sweep {
     return values.length ? values.join(" ") : "the only setting";
   }
 
-  /** Median over the seeds with its interval; latencies are those that the page shows. */
+  /** What a label must add to a number that is not pooled. */
+  statistic(metric, window) {
+    const average = metric in POOLED || DATA.summary.seeds.length < 2 ? "pooled" : numberOf(metric, window)?.average ?? "median";
+    return average === "pooled" ? "" : `, ${average} of runs`;
+  }
+
+  /** A number of all seeds with its interval; latencies are those that the page shows. */
   metric(setting, metric) {
     if (metric in POOLED && this.harm(setting, POOLED[metric])) return this.share(setting, POOLED[metric]);
-    if (!SWITCHED.test(metric)) return ranged(setting.row, metric);
+    if (!SWITCHED.test(metric)) return reduced(metric, "all", setting.setting) ?? ranged(setting.row, metric);
     const row = this.latencyRow(setting);
     const found = ranged(row, this.percentile(metric).column);
     const failed = toNumber(row[`pooled.${metric.split(".")[0]}.failed.fraction`]);
@@ -130,7 +136,7 @@ class Sweep {
     const own = this.windowsOf(setting).filter((row) => !["before", "after"].includes(row.window));
     // `during` is all faults together; each by itself says more.
     const single = own.filter((row) => row.window !== "during");
-    const all = (single.length ? single : own).map((row) => ({ ...ranged(row, `${operation}.success`), note: `in ${row.window}` }));
+    const all = (single.length ? single : own).map((row) => ({ ...(reduced(`${operation}.success`, row.window, setting.setting) ?? { value: null }), note: `in ${row.window}${this.statistic(`${operation}.success`, row.window)}` }));
     return all.filter((one) => one.value !== null).reduce((worst, one) => (worst.value === null || one.value < worst.value ? one : worst), { value: null });
   }
 
@@ -386,7 +392,7 @@ class Chooser {
       }
     }
     const extra = sweep.frontier ? sweep.frontier.of.filter((name) => !rows.some((row) => row.metric === name)) : [];
-    for (const name of extra) metric(name, dotted(name), "Other criteria of the frontier");
+    for (const name of extra) metric(name, [dotted(name), sweep.statistic(name)], "Other criteria of the frontier");
     return rows;
   }
 

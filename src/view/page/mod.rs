@@ -3,6 +3,7 @@
 //! Figures are drawn by `plot` and are visible without JavaScript. The script only adds mouse and keyboard interaction.
 
 mod data;
+mod numbers;
 
 use super::html::{Page, fill_template};
 use crate::plot::figure::Figure;
@@ -35,7 +36,7 @@ pub fn page(results: &Results, figures: &[Figure]) -> Result<String, String> {
 /// # Errors
 /// As [`page`].
 pub fn page_beside(results: &Results, figures: &[Figure], playback: Option<&str>) -> Result<String, String> {
-    Ok(page_of(results, &[], &figures.iter().cloned().map(Drawing::Chart).collect::<Vec<_>>(), playback)?)
+    Ok(page_of(results, &[], &figures.iter().cloned().map(Drawing::Chart).collect::<Vec<_>>(), &[], playback)?)
 }
 
 /// The HTML report of results, with drawings of any kind and an optional link to the playback page. If any figures are
@@ -44,12 +45,19 @@ pub(crate) fn page_of(
     results: &Results,
     leading: &[Drawing],
     figures: &[Drawing],
+    left_out: &[String],
     playback: Option<&str>,
 ) -> Result<String, StoredError> {
     let mut data = data::page_data(results)?;
+    data["numbers"] = numbers::of(results);
     data["build"] = results.build().to_string().into();
     data["made_by"] = program().into();
-    data["omissions"] = results.omissions().into();
+    data["omissions"] = results
+        .omissions()
+        .into_iter()
+        .chain(left_out.iter().map(|why| format!("{why}.")))
+        .reduce(|all, next| format!("{all} {next}"))
+        .into();
     data["playback"] = playback.into();
     let title = format!("{} – {}", data["name"].as_str().unwrap_or("results"), data["title"].as_str().unwrap_or(""));
     let [mut all, others] = [leading, figures].map(|some| some.iter().map(chart).collect::<String>());

@@ -165,7 +165,8 @@ function keyNumbers() {
   const metrics = summary.metrics;
   const tiles = [];
   const tile = (label, metric, note) => {
-    tiles.push(tileOf(label, metrics[metric], formOf(metric), note, metric));
+    const own = reduced(metric, "all", 0);
+    tiles.push(own?.note ? el("div", { class: "tile", "data-metric": metric }, el("dt", {}, label), el("dd", {}, own.note)) : tileOf(label, own?.value ?? metrics[metric], formOf(metric), note, metric));
   };
   for (const operation of OPERATIONS.filter((name) => metrics[`${name}.count`] > 0 && !(name === "put" && metrics["put.count"] === metrics["update.count"]))) {
     tile(`${operation} success rate`, `${operation}.success`, `of ${plain(metrics[`${operation}.count`])}`);
@@ -184,7 +185,7 @@ function phases() {
   const names = ["before", "during", "after"].filter((name) => summary.windows[name]?.["ops.count"] > 0);
   const metrics = [...OPERATIONS.flatMap((name) => [[`${name}.success`, `${name} success rate`], ...percentiles(name).map(({ column, label }) => [column, label])]), ["stale.fraction", "stale reads"]];
   const rows = metrics.filter(([metric]) => names.some((name) => isNumber(summary.windows[name][metric]))).map(([metric, label]) =>
-    el("tr", { "data-phases": metric }, el("th", { scope: "row" }, label), names.map((name) => el("td", { class: "number" }, shown(summary.windows[name][metric], formOf(metric))))));
+    el("tr", { "data-phases": metric }, el("th", { scope: "row" }, label), names.map((name) => el("td", { class: "number" }, shownOfRun(summary.windows[name][metric], metric, name)))));
   return names.length > 1 && [simpleTable("Before, during and after the faults", ["faults", ...names], rows),
     el("p", { class: "hint" }, "Operations count in the phase in which they began. A plain percentile is of successful operations.")];
 }
@@ -201,8 +202,8 @@ function expectations(sweep) {
     const its = sweep && isNumber(one.setting) && sweep.get(one.setting);
     return its ? sweep.name(its) : "";
   };
-  const found = (one) => (isNumber(one.value) ? [one.words?.measured ? el("data", { value: one.value }, one.words.measured) : shown(one.value, one.unit in FORMS ? one.unit : "plain"), sweep && summary.seeds.length > 1 && el("div", { class: "interval" }, whose(one))] : "");
-  const whose = (one) => (isNumber(one.seed) ? ` in seed ${one.seed}` : one.subject?.is_of_mean ? " mean of runs" : manifest.format === 8 ? " over the runs" : " median of runs");
+  const found = (one) => (isNumber(one.value) ? [one.seeds_range ? [...new Set(one.seeds_range.map(({ words }) => words))].join(" to ") : one.words?.measured ? el("data", { value: one.value }, one.words.measured) : shown(one.value, one.unit in FORMS ? one.unit : "plain"), sweep && summary.seeds.length > 1 && el("div", { class: "interval" }, whose(one))] : "");
+  const whose = (one) => (one.seeds_range ? " range of the seeds" : isNumber(one.seed) ? ` in seed ${one.seed}` : one.subject?.is_of_mean ? " mean of runs" : manifest.format === 8 ? " over the runs" : " median of runs");
   const why = (one) => [one.because && el("div", {}, one.because), one.claim && el("div", { class: "claim" }, typeof one.claim === "string" ? one.claim : JSON.stringify(one.claim))];
   const hasWhy = summary.expect.some((one) => one.because || one.claim);
   const rows = [];
@@ -289,12 +290,12 @@ function sortable(label, columns, items, options) {
 function settingsTable(sweep, chooser) {
   const metricColumn = (metric) => ({
     get label() {
-      return SWITCHED.test(metric) ? sweep.percentile(metric).label : [dotted(metric), metric.includes(".latency") ? ", median of runs" : ""];
+      return SWITCHED.test(metric) ? sweep.percentile(metric).label : [dotted(metric), sweep.statistic(metric)];
     },
     value: (setting) => sweep.metric(setting, metric).value,
     cell: (setting) => {
-      const { value, low, high } = sweep.metric(setting, metric);
-      return el("td", { class: "number", "data-metric": metric }, shown(value, formOf(metric)), interval(low, high, formOf(metric)));
+      const { value, low, high, note } = sweep.metric(setting, metric);
+      return el("td", { class: "number", "data-metric": metric }, note ?? shown(value, formOf(metric)), interval(low, high, formOf(metric)));
     },
   });
   const harmColumn = (kind) => ({
@@ -332,7 +333,7 @@ function matrix(title, places, id) {
   const metrics = [...new Set(names.flatMap((name) => Object.keys(places[name])))].filter((metric) => names.some((name) => places[name][metric] !== null));
   const columns = [
     { label: "metric", value: (metric) => metric, cell: (metric) => el("th", { scope: "row" }, dotted(metric)) },
-    ...names.map((name) => ({ label: name, value: (metric) => (isNumber(places[name][metric]) ? places[name][metric] : null), cell: (metric) => el("td", { class: "number" }, places[name][metric] === undefined ? "" : shown(places[name][metric], formOf(metric))) })),
+    ...names.map((name) => ({ label: name, value: (metric) => (isNumber(places[name][metric]) ? places[name][metric] : null), cell: (metric) => el("td", { class: "number" }, places[name][metric] === undefined ? "" : shownOfRun(places[name][metric], metric, id === "windows" ? name : "")) })),
   ];
   let wanted = "";
   const table = sortable(title, columns, metrics, { row: (metric) => ({ "data-metric": metric, hidden: !metric.includes(wanted) }) });

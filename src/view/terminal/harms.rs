@@ -189,6 +189,11 @@ fn in_worst_setting(sweep: &SummaryOfSweep, kind: CheckHarmKind) -> Option<Strin
         String::new()
     };
     let each = if tied.len() > 1 { "each of " } else { "" };
-    let runs = if worst.runs > 1 { format!(" over {}", counted(worst.runs, "run")) } else { String::new() };
+    // Tables have the mean per run.
+    let mean = Some(total as f64 / worst.runs as f64).filter(|mean| *mean >= 1.0);
+    let mean = mean.map_or(String::new(), |mean| {
+        format!(" ({} a run)", crate::measure::wording::quantity(mean, crate::measure::metrics::Unit::Count))
+    });
+    let runs = if worst.runs > 1 { format!(" over {}{mean}", counted(worst.runs, "run")) } else { String::new() };
     Some(format!("{},{runs} with {each}{}{others}.", kind.sentence(total), list(tied, 2)))
 }

@@ -37,7 +37,7 @@ pub(super) fn settings(out: &mut String, sweep: &SummaryOfSweep, verbosity: Verb
     let fails_before =
         |column: &&Column| column.narrowed == "in before" && column.cells.iter().any(|cell| cell.failed.is_some());
     let mut notes = headings.note(&shown);
-    notes.extend(shown.iter().any(is_empty).then(|| "– too little data in a run".into()));
+    notes.extend(shown.iter().any(is_empty).then(|| "– too little data".into()));
     notes.extend(shown.iter().any(fails_before).then(|| IN_FLIGHT.into()));
     notes.extend(sweep.columns.is_empty().then(|| "summary.csv has the numbers of each setting".into()));
     let more = [(wanted.len() - shown.len(), "more column"), (left_out, "more setting")]
@@ -156,11 +156,10 @@ pub(super) fn of_run(out: &mut String, columns: &[Column], width: usize) {
     let room = columns.iter().map(|column| name(column).chars().count()).max().unwrap_or(0);
     out.push_str(if columns.is_empty() { "" } else { "\n" });
     for column in columns {
-        let value = match column.cells.first().copied().unwrap_or_default() {
-            Cell { value: Some(value), .. } => crate::measure::wording::quantity(value, unit(column)),
-            Cell { never: true, .. } => "never".into(),
-            _ => "too little data".into(),
-        };
+        let cell = column.cells.first().copied().unwrap_or_default();
+        let value =
+            cell.value.map(|value| crate::measure::wording::quantity(value, unit(column)) + &remarks(column, &cell));
+        let value = value.or_else(|| gap(&cell)).unwrap_or("too little data".into());
         out.push_str(&format!("  {:room$}  {value}\n", name(column)));
     }
     settle_notes(out, columns, width);
@@ -204,17 +203,41 @@ fn unit(column: &Column) -> Unit {
 
 /// A number without its unit, which the heading has.
 fn cell(column: &Column, cell: Option<&Cell>) -> String {
-    let Cell { value, never, failed, reach } = cell.copied().unwrap_or_default();
-    let Some(value) = value else {
-        return failed.map_or(if never { "never" } else { "–" }.into(), |failed| format!("{} fail", share(failed)));
-    };
-    match (column.limit, unit(column), reach) {
+    let cell = cell.copied().unwrap_or_default();
+    let Some(value) = cell.value else { return gap(&cell).unwrap_or("–".into()) };
+    match (column.limit, unit(column), cell.reach) {
         (Some(limit), unit @ (Unit::Fraction | Unit::Risk), _) => beside(value, limit, unit),
         (Some(limit), ..) => beside(value, limit, Unit::Ratio),
         (_, _, Some(reach)) => format!("{} ±{}%", brief(value), significant(100.0 * reach, 2)),
         _ if column.average == Average::Precise => format!("{} ±∞", brief(value)),
-        (_, Unit::Fraction, _) => share(value),
+        _ => number(column, value) + &remarks(column, &cell),
+    }
+}
+
+fn number(column: &Column, value: f64) -> String {
+    match unit(column) {
+        Unit::Fraction => share(value),
         _ if value.abs() < 1.0 => brief(significant(value, 3)),
         _ => brief(value),
     }
+}
+
+/// What stands in the place of a value.
+fn gap(cell: &Cell) -> Option<String> {
+    let word = [(cell.never, "never"), (cell.off, "off")].into_iter().find(|(is_so, _)| *is_so);
+    cell.failed.map(|failed| format!("{} fail", share(failed))).or(word.map(|(_, word)| word.into()))
+}
+
+/// What a value would hide, in brackets.
+fn remarks(column: &Column, cell: &Cell) -> String {
+    let highest = || cell.highest_seed.map_or("failures".into(), |value| number(column, value));
+    let all = [
+        cell.lowest_seed.map(|lowest| format!("seeds {} to {}", number(column, lowest), highest())),
+        cell.includes_failed.map(|failed| format!("{} fail", share(failed))),
+        cell.runs_without.map(|runs| format!("none in {}", counted(runs, "run"))),
+    ];
+    all.into_iter()
+        .flatten()
+        .reduce(|all, next| format!("{all}; {next}"))
+        .map_or(String::new(), |all| format!(" ({all})"))
 }

@@ -1,5 +1,7 @@
 //! Asking for a number: by window, group and region, over time, and in a scenario's `show`.
 
+mod histories;
+mod one_value;
 mod series;
 mod show;
 mod slices;
@@ -48,4 +50,25 @@ fn follow_advice(folder: &Folder, refused: &str) {
 fn numbers(folder: &Folder, file: &str, cells: &[(&str, &str)], column: &str) -> Vec<f64> {
     let rows = folder.table(file).into_iter().filter(|row| cells.iter().all(|(name, cell)| row[*name] == *cell));
     rows.filter_map(|row| row[column].parse().ok()).collect()
+}
+
+/// The heights of the marks that `plot` draws of the results in `out`, in the rows that have these cells.
+#[track_caller]
+fn drawn(folder: &Folder, options: &str, cells: &[(&str, &str)]) -> Vec<f64> {
+    says(folder, &format!("plot out {options} -o drawn.csv"), 0, &[]);
+    numbers(folder, "drawn.csv", cells, "y")
+}
+
+#[track_caller]
+fn assert_near(found: &[f64], expected: &[f64], tolerance: f64) {
+    let is_near = |(one, other): (&f64, &f64)| (one - other).abs() <= tolerance * other;
+    assert!(found.len() == expected.len() && found.iter().zip(expected).all(is_near), "{found:?}, not {expected:?}");
+}
+
+/// The data that the report of the results in `out` embeds.
+fn report_data(folder: &Folder) -> serde_json::Value {
+    folder.ok("report out -o report.html");
+    let page = folder.read("report.html");
+    let data = page.split("application/json").nth(1).and_then(|rest| rest.split_once('>')?.1.split("</script>").next());
+    serde_json::from_str(data.expect("the page has data")).expect("they are JSON")
 }

@@ -35,7 +35,12 @@ fn buckets_with_too_few_samples_are_gaps_and_a_length_that_would_do_is_named() {
         folder(&[("cut.json", &cut_with(r#""series": ["get.latency.p90"], "measure": { "bucket": "400ms" }"#))]);
     folder.ok("sweep cut.json -o out");
     // P90 needs 100 samples, and a bucket has 40.
-    says(&folder, "plot out --y get.latency.p90 --x time", 2, &["100 samples", "measure.bucket=1.2s would do"]);
+    says(
+        &folder,
+        "plot out --y get.latency.p90 --x time --where r=1",
+        2,
+        &["100 samples", "measure.bucket=1.2s would do"],
+    );
     folder.ok("sweep cut.json --set measure.bucket=1200ms -o longer");
     assert!(!says(&folder, "plot longer --y get.latency.p90 --x time", 0, &[]).contains("gaps"));
 }

@@ -91,6 +91,7 @@ pub(in crate::measure) enum Feature {
     Hints,
     ReadRepair,
     AntiEntropy,
+    Gossip,
     Moves,
     Hedges,
     RetryBudget,
@@ -128,6 +129,24 @@ impl Metric {
     /// Whether it counts operations, keys or hints, of which a sampled run sees only a part.
     pub fn counts_sampled_events(&self) -> bool {
         matches!(self.scaling(), Scaling::Sampled | Scaling::Weighted)
+    }
+
+    /// If it measures a mechanism that can be off: a count that results have exactly if the mechanism is on.
+    pub fn sign_of_mechanism(&self) -> Option<Metric> {
+        use Feature::*;
+        let Presence::With(feature) = self.presence() else { return None };
+        Some(match feature {
+            Hints => Metric::Hints(HintCount::Created),
+            ReadRepair => Metric::ReadRepairWrites,
+            AntiEntropy => Metric::AntiEntropy(AntiEntropyCount::Rounds),
+            Gossip => Metric::GossipMessages,
+            Hedges => Metric::HedgesSent,
+            RetryBudget => Metric::RetriesDenied,
+            QueueLimit => Metric::QueueRefused,
+            Expiry => Metric::QueueExpired,
+            Admission => Metric::AdmissionWaited,
+            Moves | MultiGets | Sample | Overwrites | Timestamps | Racks => return None,
+        })
     }
 
     /// What it can be narrowed to.

@@ -5,6 +5,7 @@
 mod class;
 mod columns;
 mod direction;
+mod distribution;
 mod parts;
 mod slicing;
 mod unit;
@@ -16,6 +17,7 @@ use columns::{Breakdown, Period, Preference};
 pub(super) use columns::{Feature, Presence, Scaling};
 pub use columns::{Kind, LevelStat};
 pub use direction::Direction;
+pub use distribution::Distribution;
 pub use parts::LossCause;
 pub use parts::{
     After, AntiEntropyCount, FailureReason, HintCount, LevelName, LevelSide, LoadKind, MessageClass, MetricOp,

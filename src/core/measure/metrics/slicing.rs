@@ -1,5 +1,6 @@
 //! The parts of a run in which a metric is measured, and those for which results store it unasked.
 
+use super::OpClass;
 use super::{Breakdown, HintCount, Kind, MessageClass, Metric, MetricOp, Period, Stat};
 
 impl Metric {
@@ -74,6 +75,28 @@ impl Metric {
             return false;
         };
         matches!(stat, Stat::P50 | Stat::P99 | Stat::P999)
+    }
+
+    /// If it is a share or a mean of operations that results count anyway: these, and whether only their successes.
+    pub fn counted_among(&self) -> Option<(OpClass, bool)> {
+        use Metric::*;
+        Some(match *self {
+            Success(op) | Tries(op) | Latency(op, Stat::Mean) | LatencySent(op, Stat::Mean) => (op.into(), false),
+            LatencyOk(op, Stat::Mean) => (op.into(), true),
+            MultiGetSuccess | MultiGetLatency(Stat::Mean) => (OpClass::MultiGet, false),
+            StaleFraction
+            | StaleVersions(Stat::Mean)
+            | WithinVersions(_)
+            | WithinVersionsAt(..)
+            | Siblings(Stat::Mean)
+            | SiblingsShare(_)
+            | SiblingsBytes(Stat::Mean)
+            | ReadRepairWritesPerRead => (MetricOp::Get.into(), true),
+            Messages(_) | Bytes(_) | BytesAcrossRacks | BytesAcrossRegions | RoutingExtraHops | RoutingMisrouted => {
+                (MetricOp::Ops.into(), false)
+            }
+            _ => return None,
+        })
     }
 
     /// The metrics of files that satisfy a condition. It is not generic, so it is optimised whichever crate calls it.

@@ -173,16 +173,16 @@ metrics! {
         Level(Max), Bytes, WholeRun, Node, Descriptive, Weighted, With(Hints), Recorder;
     /// Age of the oldest hint.
     HintsAgeMax = "hints.age_max" as "age of the oldest hint",
-        PerRun, Ms, WholeRun, Node, Descriptive, Same, Always, Recorder;
+        PerRun, Ms, WholeRun, Node, Descriptive, Same, With(Hints), Recorder;
     /// Time from a node's recovery until no hint for it is left.
     HintsDrainTime = "hints.drain_time" as "time until all hints are delivered",
-        PerRun, Ms, WholeRun, AllNodes, Descriptive, Same, Always, Recorder;
+        PerRun, Ms, WholeRun, AllNodes, Descriptive, Same, With(Hints), Recorder;
     /// Writes to stale replicas after reads.
     ReadRepairWrites = "read_repair.writes" as "read repairs",
         Count, Count, Windows, Run, Descriptive, Sampled, With(ReadRepair), Recorder;
     /// Read repair writes per read.
     ReadRepairWritesPerRead = "read_repair.writes_per_read" as "read repairs per read",
-        Share, Ratio, Windows, Run, Descriptive, Same, Always, Recorder;
+        Share, Ratio, Windows, Run, Descriptive, Same, With(ReadRepair), Recorder;
     /// What anti-entropy did.
     AntiEntropy(what: AntiEntropyCount) = "anti_entropy.{}" as "anti-entropy {what}",
         Count, Count, Windows, Run, Descriptive, what.scaling(), With(AntiEntropy), Recorder;
@@ -194,10 +194,10 @@ metrics! {
         Count, Bytes, Windows, Run, Descriptive, Unknown, With(AntiEntropy), Recorder;
     /// Share of keys sent that were equal.
     AntiEntropyWasted = "anti_entropy.wasted" as "keys sent needlessly",
-        Share, Fraction, Windows, Run, Descriptive, Same, Always, Recorder;
+        Share, Fraction, Windows, Run, Descriptive, Same, With(AntiEntropy), Recorder;
     /// Bytes sent over bytes that differed.
     AntiEntropyAmplification = "anti_entropy.amplification" as "anti-entropy amplification",
-        Share, Ratio, Windows, Run, Descriptive, Unknown, Always, Recorder;
+        Share, Ratio, Windows, Run, Descriptive, Unknown, With(AntiEntropy), Recorder;
     /// Replicas moved by joins and leaves.
     MovementKeys = "movement.keys" as "copies moved",
         Count, Count, Windows, Run, Descriptive, Moved, With(Moves), Recorder;
@@ -224,10 +224,10 @@ metrics! {
         PerRun, Ms, WholeRun, Run, HigherIsWorse, Same, Always, Recorder;
     /// Gossip messages.
     GossipMessages = "gossip.messages" as "gossip messages",
-        Count, Count, Windows, Run, Descriptive, Same, Always, Recorder;
+        Count, Count, Windows, Run, Descriptive, Same, With(Gossip), Recorder;
     /// Bytes of gossip.
     GossipBytes = "gossip.bytes" as "gossip traffic",
-        Count, Bytes, Windows, Run, Descriptive, Same, Always, Recorder;
+        Count, Bytes, Windows, Run, Descriptive, Same, With(Gossip), Recorder;
     /// Rounds from the last change until all views are equal.
     GossipConvergenceRounds = "gossip.convergence.rounds" as "gossip rounds until every node knows",
         PerRun, Count, WholeRun, Run, Descriptive, Same, Always, Recorder;
@@ -410,7 +410,7 @@ metrics! {
         Count, Count, Windows, Node, Descriptive, Unknown, With(Admission), Recorder;
     /// The mean share of its places that the busiest coordinator had in use.
     AdmissionUtilization = "admission.utilization" as "utilization of admission",
-        Level(Mean), Fraction, Windows, Node, Descriptive, Unknown, Always, Recorder;
+        Level(Mean), Fraction, Windows, Node, Descriptive, Unknown, With(Admission), Recorder;
     /// Acknowledged writes that lose to the timestamp of a write which was acknowledged before they began.
     ShadowedWrites = "shadowed.writes" as "shadowed writes",
         Count, Count, Windows, Client, HigherIsWorse, Sampled, Always, Judge;

@@ -3,83 +3,48 @@
 use std::collections::BTreeMap;
 
 use super::{Content, Subject, Trace};
-use crate::measure::Metric;
-use crate::measure::wording::share;
+use crate::check::expectation::Query;
 use crate::plot::figure::{Form, Point, Scale, SeriesStyle};
-use crate::results::numbers::{Estimate, Numbers, Slice, Unanswered};
-use crate::results::settings_table::{Average, Column};
+use crate::results::numbers::{Gap, Numbers, Reduced, Slice, Statistic, Unanswered};
+use crate::results::settings_table::Column;
 use crate::scenario::input_error::InputError;
-use crate::scenario::show::custom::{Abscissa, CustomFigure, Plotted};
-use crate::view::figures::common::{axis, distinct, listed};
-use crate::view::figures::harms::pooled;
+use crate::scenario::show::custom::{Abscissa, CustomFigure, POOLED, Plotted, Source};
+use crate::view::figures::common::{axis, distinct, listed, lower, with_interval};
 use crate::view::figures::metric::scale_of;
-use crate::view::figures::quantity::axis_of;
+
 use crate::view::figures::settings::Settings;
 use crate::view::figures::units::NumericAxis;
 use crate::view::place::settle_note;
 
-/// The estimates of one metric for all subjects.
-struct Estimates {
-    /// The estimate for each subject, in the order of the subjects.
-    values: Vec<Option<Estimate>>,
-    average: Average,
-    notes: Vec<String>,
+/// The value of a number for each subject.
+fn values(
+    number: &Plotted,
+    subjects: &[Subject],
+    reduced: &BTreeMap<&Query, Vec<Reduced>>,
+    settings: Option<&Settings>,
+) -> Vec<Reduced> {
+    let of_column = |setting: usize| {
+        let row = settings?.numbered(setting)?.medians(number.narrow.window.as_deref().unwrap_or("all"))?;
+        let is_total = number.column.starts_with("harms.") || number.column.starts_with(POOLED);
+        Some(Reduced::new(
+            with_interval(row, &number.column)?,
+            if is_total { Statistic::Pooled } else { Statistic::Median },
+        ))
+    };
+    let value = |one: &Subject| match (number.within(one.split), &number.source) {
+        (Some(query), Source::Failures(_)) => reduced[&query][one.setting].complement(),
+        (Some(query), _) => reduced[&query][one.setting],
+        (None, _) => of_column(one.setting).unwrap_or(Reduced::gap(Gap::NoData, Statistic::Median)),
+    };
+    subjects.iter().map(value).collect()
 }
 
-/// Estimates a metric for each subject. As in the table of settings, percentiles and shares of harms are pooled where
-/// possible, and counts are means.
-fn estimates(number: &Plotted, subjects: &[Subject], slices: &[Slice]) -> Result<Estimates, InputError> {
-    let by_name = BTreeMap::from_iter(slices.iter().map(|slice| (&slice.query, slice)));
-    let all = Vec::from_iter(subjects.iter().map(|one| (by_name[&number.within(one.split)], one.setting)));
-    let (metric, runs) = (&number.query.metric, || all.iter().map(|(slice, setting)| &slice.settings[*setting]));
-    let average =
-        if runs().any(|own| own.stored_median.is_some()) { Average::Median } else { Average::of_runs(metric) };
-    let medians = Vec::from_iter(runs().map(|own| if average == Average::Mean { own.mean() } else { own.median() }));
-    let is_share = matches!(metric, Metric::StaleFraction | Metric::Success(_));
-    let together = Vec::from_iter(all.iter().map(|(slice, setting)| match metric {
-        Metric::StaleFraction => slice.harm(*setting).as_ref().map(pooled),
-        Metric::Success(_) => {
-            let (failed, interval) = pooled(&slice.harm(*setting)?);
-            Some((1.0 - failed, interval.map(|(low, high)| (1.0 - high, 1.0 - low))))
-        }
-        _ => slice.pooled(*setting).map(|latency| (latency.value, latency.interval)),
-    }));
-    let [of_runs, of_all] = [&medians, &together].map(|values| values.iter().flatten().count());
-    if number.is_pooled && of_all < of_runs {
-        return Err(InputError::new(format!("results have `{}` only for single runs", all[0].0.query))
-            .hint("leave out `pooled.`"));
-    }
-    let is_pooled = of_all >= of_runs.max(1);
-    let values = if is_pooled { together } else { medians };
-    let named = |wanted: &dyn Fn(usize) -> Option<String>| {
-        let all = subjects.iter().enumerate().filter_map(|(at, one)| Some(one.label(|_| true) + &wanted(at)?));
-        Some(listed(&Vec::from_iter(all))).filter(|list| !list.is_empty())
-    };
-    let failed = |at: usize| all[at].0.harm(all[at].1).filter(|harm| !is_share && harm.fraction >= 0.01);
-    let (endless, counted) = match metric {
-        Metric::Latency(..) if is_pooled => ("failures reach it", "Failures rank last"),
-        Metric::Latency(..) => ("operations never ended", "A failure counts with the time that it took"),
-        _ => ("it was never reached", "Failures are left out"),
-    };
-    let notes = [
-        named(&|at| values[at].is_none().then(String::new))
-            .map(|list| format!("Too little data for {metric}: {list}.")),
-        named(&|at| values[at]?.0.is_infinite().then(String::new))
-            .map(|list| format!("No {metric}, because {endless}: {list}.")),
-        named(&|at| {
-            values[at]
-                .filter(|it| it.0.is_finite())
-                .and(failed(at))
-                .map(|harm| format!(" ({} fail)", share(harm.fraction)))
-        })
-        .map(|list| format!("{counted}: {list}.")),
-        all.first().and_then(|(slice, _)| settle_note(&Column::of_slice(slice))).map(|note| note + "."),
-    ];
-    Ok(Estimates {
-        notes: notes.into_iter().flatten().collect(),
-        values,
-        average: if is_pooled { Average::Pooled } else { average },
-    })
+fn notes(number: &Plotted, subjects: &[Subject], values: &[Reduced], slices: &[Slice]) -> Vec<String> {
+    let marks = Vec::from_iter(subjects.iter().zip(values).map(|(one, value)| (one.label(|_| true), *value)));
+    let first = subjects.first().and_then(|one| number.within(one.split));
+    let slice = slices.iter().find(|slice| Some(&slice.query) == first.as_ref() && slice.in_settle().is_some());
+    let of_settle = slice.and_then(|slice| Some(settle_note(&Column::of_slice(slice))? + "."));
+    super::notes::of_marks(number, &marks).into_iter().chain(of_settle).collect()
 }
 
 pub(super) fn content<'a>(
@@ -89,9 +54,13 @@ pub(super) fn content<'a>(
     settings: Option<&Settings>,
 ) -> Result<Content<'a>, Unanswered> {
     let slices = numbers.slices(&figure.queries())?;
-    let x_number = if let Abscissa::Number(x) = &figure.x { Some(x) } else { None };
-    let plotted = || figure.y.iter().chain(x_number);
-    let all: Vec<Estimates> = plotted().map(|number| estimates(number, subjects, &slices)).collect::<Result<_, _>>()?;
+    let reduced = BTreeMap::from_iter(slices.iter().map(|slice| (&slice.query, slice.reduced(numbers.rule))));
+    let all = Vec::from_iter(figure.numbers().map(|number| (number, values(number, subjects, &reduced, settings))));
+    let is_median = |one: &Reduced| one.value.is_ok() && one.statistic == Statistic::Median;
+    if let Some((number, _)) = all.iter().find(|(number, own)| number.is_pooled() && own.iter().any(is_median)) {
+        let error = InputError::new(format!("`{number}` is asked for, but its numbers are medians of the runs"));
+        return Err(error.hint("leave out `pooled.`").into());
+    }
     let (mut x, style, places) = match &figure.x {
         Abscissa::Dimension(dimension) => {
             let names = distinct(subjects.iter().map(|one| one.value(dimension)));
@@ -106,16 +75,18 @@ pub(super) fn content<'a>(
                 None => (axis(dimension.name(), Scale::Names(names), Form::Plain), SeriesStyle::Dots, places),
             }
         }
-        Abscissa::Number(x) => (axis_of(&x.query), SeriesStyle::Dots, all[figure.y.len()].values.clone()),
+        Abscissa::Number(x) => {
+            (x.axis(), SeriesStyle::Dots, Vec::from_iter(all[figure.y.len()].1.iter().map(Reduced::estimate)))
+        }
         Abscissa::Time => unreachable!("`over_time` draws series"),
     };
     if x.scale == Scale::Linear {
         x.scale = scale_of(places.iter().flatten().map(|(x, _)| *x).filter(|x| x.is_finite()));
     }
     let mut traces = Vec::new();
-    for (y, own) in all.iter().take(figure.y.len()).enumerate() {
-        for ((subject, place), value) in subjects.iter().zip(&places).zip(&own.values) {
-            let point = place.zip(*value).filter(|(x, y)| x.0.is_finite() && y.0.is_finite());
+    for (y, (_, own)) in all.iter().take(figure.y.len()).enumerate() {
+        for ((subject, place), value) in subjects.iter().zip(&places).zip(own) {
+            let point = place.zip(value.estimate());
             let setting = settings.map(|_| subject.setting as u64);
             let point = point.map(|((x, x_interval), (y, y_interval))| Point {
                 x,
@@ -128,29 +99,19 @@ pub(super) fn content<'a>(
             traces.push(Trace { y, subject, points: Vec::from_iter(point), shades: Vec::new() });
         }
     }
-    let statistic =
-        settings.filter(|all| all.seeds.1 > 1).map_or(String::new(), |settings| statistic(plotted(), &all, settings));
-    let notes = distinct(all.iter().flat_map(|own| &own.notes).map(String::as_str));
-    Ok(Content { x, style, traces, statistic, notes, warnings: Vec::new() })
+    let statistic = settings.filter(|all| all.seeds.1 > 1).map_or(String::new(), |settings| statistic(&all, settings));
+    let notes = Vec::from_iter(all.iter().flat_map(|(number, own)| notes(number, subjects, own, &slices)));
+    let notes = distinct(notes.iter().map(String::as_str));
+    Ok(Content { x, y: figure.y.clone(), style, traces, statistic, notes, warnings: Vec::new() })
 }
 
-/// Describes the statistic behind the points and intervals, separately for each metric if they differ.
-fn statistic<'a>(numbers: impl Iterator<Item = &'a Plotted>, all: &[Estimates], settings: &Settings) -> String {
-    let mut kinds: BTreeMap<Average, Vec<String>> = BTreeMap::new();
-    numbers
-        .zip(all)
-        .for_each(|(number, own)| kinds.entry(own.average).or_default().push(number.query.metric.to_string()));
-    let sentences = kinds.iter().map(|(average, names)| {
-        let text = match average {
-            Average::Pooled => "Pooled, with 95 % confidence intervals.".into(),
-            Average::Mean => "Means, with the range of the seeds.".into(),
-            _ => settings.median_description(),
-        };
-        if kinds.len() > 1 {
-            format!("{}: {}", listed(names), crate::view::figures::common::lower(&text))
-        } else {
-            text
-        }
-    });
+/// Describes the statistic behind the points and intervals, separately for each number if they differ.
+fn statistic(all: &[(&Plotted, Vec<Reduced>)], settings: &Settings) -> String {
+    let mut kinds: BTreeMap<String, Vec<String>> = BTreeMap::new();
+    all.iter().for_each(|(number, own)| kinds.entry(settings.description(own)).or_default().push(number.to_string()));
+    let sentences =
+        kinds.iter().map(
+            |(text, names)| if kinds.len() > 1 { format!("{}: {}", listed(names), lower(text)) } else { text.clone() },
+        );
     Vec::from_iter(sentences).join(" ")
 }

@@ -1,19 +1,24 @@
 //! Custom figures of any stored number: by window, group and region, and over time.
 
 mod marks;
+pub(super) mod notes;
+mod outages;
 mod over_time;
 mod panels;
+mod zeros;
 
 use super::common::{distinct, file_name, listed, lower, run_subtitle};
-use super::quantity::label_of;
+use crate::check::expectation::Narrow;
+use panels::Layout;
+
 use super::request::Request;
 use super::settings::Settings;
 use crate::plot::Drawing;
-use crate::plot::figure::{Axis, Point, SeriesStyle, Shade};
-use crate::results::numbers::{Numbers, Unanswered};
+use crate::plot::figure::{Axis, Figure, Point, SeriesStyle, Shade};
+use crate::results::numbers::{Files, Numbers, Unanswered};
 use crate::results::reader::Results;
 use crate::scenario::input_error::InputError;
-use crate::scenario::show::custom::{Abscissa, CustomFigure, Dimension, Split};
+use crate::scenario::show::custom::{Abscissa, CustomFigure, Dimension, Plotted, Split};
 use crate::scenario::show::options::FigureOptions;
 
 /// One setting, narrowed to a window, group or region if the figure splits by these.
@@ -26,7 +31,7 @@ struct Subject<'a> {
 
 /// The points of one metric for one subject.
 struct Trace<'a> {
-    /// The index of the metric in the figure's `y`.
+    /// The index of the metric in [`Content::y`].
     y: usize,
     subject: &'a Subject<'a>,
     points: Vec<Point>,
@@ -36,6 +41,8 @@ struct Trace<'a> {
 /// The data of a figure before it is arranged in panels.
 struct Content<'a> {
     x: Axis,
+    /// The numbers of the figure, and then those that explain them if there is room.
+    y: Vec<Plotted>,
     style: SeriesStyle,
     traces: Vec<Trace<'a>>,
     /// What the points and their intervals are.
@@ -65,12 +72,32 @@ impl Subject<'_> {
 
 /// Builds a custom figure, and returns it with its warnings.
 pub(crate) fn sliced(
-    numbers: &Numbers,
+    results: &Results,
     request: &Request,
     options: &FigureOptions,
 ) -> Result<(Drawing, Vec<String>), Unanswered> {
-    let settings = if let Results::Sweep(sweep) = numbers.files { Some(Settings::new(sweep, request)) } else { None };
-    let chosen = settings.as_ref().map_or(vec![0], |all| all.list.iter().map(|one| one.number).collect());
+    let Results::Sweep(sweep) = results else { return drawing(&Numbers::new(results.into()), None, options, true) };
+    let settings = Settings::new(sweep, request);
+    drawing(&settings.numbers, Some(&settings), options, true)
+}
+
+/// One number of a sweep as a plain chart.
+pub(super) fn chart(settings: &Settings, y: &str, x: &str, by: Option<&str>) -> Result<Figure, Unanswered> {
+    let options =
+        FigureOptions { y: vec![y.into()], x: Some(x.into()), by: by.map(String::from), ..FigureOptions::default() };
+    let (Drawing::Chart(chart), _) = drawing(&settings.numbers, Some(settings), &options, false)? else {
+        unreachable!("facets were not allowed")
+    };
+    Ok(chart)
+}
+
+fn drawing(
+    numbers: &Numbers,
+    settings: Option<&Settings>,
+    options: &FigureOptions,
+    allows_facets: bool,
+) -> Result<(Drawing, Vec<String>), Unanswered> {
+    let chosen = settings.map_or(vec![0], |all| all.list.iter().map(|one| one.number).collect());
     let values = numbers.settings();
     let chosen = Vec::from_iter(chosen.into_iter().filter_map(|number| Some((number, *values.get(number)?))));
     let count = |axis: usize| distinct(chosen.iter().filter_map(|(_, own)| Some(own.get(axis)?.1.as_str()))).len();
@@ -92,33 +119,71 @@ pub(crate) fn sliced(
     }
     let mut content = match figure.x {
         Abscissa::Time => over_time::content(numbers, &figure, &subjects)?,
-        _ => marks::content(numbers, &figure, &subjects, settings.as_ref())?,
+        _ => marks::content(numbers, &figure, &subjects, settings)?,
     };
-    if content.traces.iter().flat_map(|trace| &trace.points).all(|point| !point.y.is_finite()) {
-        let why = content.warnings.first().map_or("no run has enough data for it", |why| why.trim_end_matches('.'));
-        return Err(InputError::new(format!("`{}` has no value to draw", figure.y[0].query)).hint(lower(why)).into());
+    let of_columns = settings.filter(|_| options.window.is_none() && options.name.is_empty());
+    let of_columns = of_columns.and_then(|settings| name_from_columns(&figure, settings));
+    // Scripts rely on the file of a column, so it is written even if it has only notes.
+    let may_be_empty = allows_facets && of_columns.is_some() && !subjects.is_empty();
+    if !may_be_empty && content.traces.iter().flat_map(|trace| &trace.points).all(|point| !point.y.is_finite()) {
+        let why = content
+            .warnings
+            .iter()
+            .chain(content.notes.iter().filter(|_| figure.x != Abscissa::Time))
+            .next()
+            .map_or("no run has enough data for it", |why| why.trim_end_matches('.'));
+        return Err(InputError::new(format!("`{}` has no value to draw", figure.y[0])).hint(lower(why)).into());
     }
-    let about = match (numbers.files, &settings) {
-        (Results::Run(run), _) => run_subtitle(run, &content.statistic),
-        (_, settings) => settings.as_ref().map(|all| all.about(&content.statistic)).unwrap_or_default(),
+    let about = match (numbers.files, settings) {
+        (Files::Run(run), _) => run_subtitle(run, &content.statistic),
+        (_, settings) => settings.map(|all| all.about(&content.statistic)).unwrap_or_default(),
     };
     let (name, title) = name_and_title(&figure);
     let warnings = std::mem::take(&mut content.warnings);
     content.notes.splice(..0, warnings.clone());
-    Ok((panels::drawing(&figure, content, [name, title, about]), warnings))
+    let is_joined = allows_facets && of_columns.is_some() && content.style == SeriesStyle::Line;
+    let layout = if is_joined {
+        Layout::Joined
+    } else if allows_facets {
+        Layout::Any
+    } else {
+        Layout::Chart
+    };
+    let mut drawing = panels::drawing(&figure, content, [of_columns.unwrap_or(name), title, about], layout);
+    settings.into_iter().for_each(|settings| zeros::explain(&mut drawing, &figure, settings));
+    Ok((drawing, warnings))
+}
+
+/// One column of `summary.csv` or `windows.csv` against an axis or another column is named after these, units included.
+fn name_from_columns(figure: &CustomFigure, settings: &Settings) -> Option<String> {
+    let column = |number: &Plotted| {
+        let Narrow { window, client: None, nodes: None, step: None } = &number.narrow else { return None };
+        let mut rows = settings.list.iter().filter_map(|setting| setting.medians(window.as_deref()?));
+        let is_there = if window.is_some() {
+            rows.any(|row| row.number(&number.column).is_some())
+        } else {
+            settings.files.settings.has(&number.column)
+        };
+        is_there.then(|| format!("{}{}", number.column, number.narrow))
+    };
+    let ([y], None | Some(Dimension::Axis(_))) = (&figure.y[..], &figure.by) else { return None };
+    let x = match &figure.x {
+        Abscissa::Dimension(Dimension::Axis(axis)) => axis.clone(),
+        Abscissa::Number(x) => column(x)?,
+        _ => return None,
+    };
+    Some(file_name(&format!("{}-against-{x}", column(y)?)))
 }
 
 fn name_and_title(figure: &CustomFigure) -> (String, String) {
     let (x, x_words) = match &figure.x {
         Abscissa::Time => ("over-time".into(), "over time".into()),
         Abscissa::Dimension(x) => (format!("against-{}", x.name()), format!("against {}", x.name())),
-        Abscissa::Number(x) => {
-            (format!("against-{}", x.query), format!("against {}", lower(&label_of(&x.query, false))))
-        }
+        Abscissa::Number(x) => (format!("against-{x}"), format!("against {}", lower(&x.label()))),
     };
     let by = figure.by.as_ref().map_or(String::new(), |by| format!(", by {}", by.name()));
-    let y = figure.y.iter().map(|y| format!("{}{}", if y.is_pooled { "pooled." } else { "" }, y.query));
-    let labels = figure.y.iter().enumerate().map(|(at, y)| (at, label_of(&y.query, false)));
+    let y = figure.y.iter().map(Plotted::to_string);
+    let labels = figure.y.iter().enumerate().map(|(at, y)| (at, y.label()));
     let labels = Vec::from_iter(labels.map(|(at, label)| if at > 0 { lower(&label) } else { label }));
     let subject = match &labels[..] {
         [one, other] => format!("{one} and {other}"),

@@ -1,18 +1,40 @@
 //! Series over time: a line for each setting, with a band over its seeds, and the faults shaded.
 
-use super::{Content, Subject, Trace};
-use crate::check::evaluate::median;
-use crate::measure::metrics::{HintCount, Metric};
+use super::{Content, Subject, Trace, outages};
+use crate::measure::metrics::{Kind, LevelStat, Metric, OpClass};
 use crate::measure::wording::duration;
 use crate::plot::figure::{Axis, Form, Point, Scale, SeriesStyle, Shade};
-use crate::results::numbers::series::{SeriesPoint, gaps};
-use crate::results::numbers::{FaultSpan, Numbers, Unanswered};
-use crate::results::reader::Results;
-use crate::scenario::show::custom::CustomFigure;
-use crate::view::figures::common::axis;
+use crate::results::numbers::series::{AllSeries, SeriesPoint, gaps};
+use crate::results::numbers::{FaultSpan, Files, Gap, Numbers, Reduced, Statistic, Unanswered};
+use crate::results::settings_table::FAILED_MIN;
+use crate::scenario::show::custom::{CustomFigure, Plotted, Source};
+use crate::view::figures::common::{axis, distinct, listed};
 
 /// The units of the time axis with their milliseconds. The first unit that fits five times into the runs is used.
 const UNITS: [(&str, f64); 4] = [("days", 8.64e7), ("h", 3.6e6), ("min", 6e4), ("s", 1e3)];
+const STALL: &str =
+    "At times far fewer operations begin: closed clients send nothing while they wait, so latency alone hides a stall.";
+
+/// One bucket of all runs of a setting.
+pub(super) struct Bucket {
+    pub at_ms: f64,
+    pub to_ms: f64,
+    pub reduced: Reduced,
+    /// Of a latency: the mean number of operations in a run.
+    pub operations: f64,
+}
+
+/// The buckets of one number for one subject.
+struct Line<'a> {
+    y: usize,
+    subject: &'a Subject<'a>,
+    buckets: Vec<Bucket>,
+}
+
+struct TimeAxis {
+    end_ms: f64,
+    unit_ms: f64,
+}
 
 pub(super) fn content<'a>(
     numbers: &Numbers,
@@ -22,89 +44,188 @@ pub(super) fn content<'a>(
     let mut series = numbers.series(&figure.queries())?;
     // After the load has ended, the counts and rates of clients are 0, which would look like an outage.
     let load_ends = numbers.parts.duration.as_ms();
-    let has_settle = figure.y.iter().any(|y| !y.query.metric.has_groups());
+    let has_settle = series.keys().any(|query| !query.metric.has_groups());
     let is_drawn = |point: &SeriesPoint| {
         (has_settle || point.at_ms < load_ends)
             && subjects.binary_search_by_key(&point.setting, |one| one.setting).is_ok()
     };
     series.values_mut().for_each(|points| points.retain(is_drawn));
-    let all_points = || series.values().flatten();
-    let end = all_points()
-        .filter(|point| point.value.is_some() || point.samples > 0)
-        .map(|point| point.to_ms)
-        .fold(0.0, f64::max);
-    let (unit, ms) = UNITS.into_iter().find(|(_, ms)| end >= 5.0 * ms).unwrap_or(UNITS[3]);
-    let (mut traces, mut has_other_faults) = (Vec::new(), false);
+    let with_data = series.values().flatten().filter(|it| it.value.is_some() || it.samples > 0 || it.at_ms < load_ends);
+    let end_ms = with_data.map(|point| point.to_ms).fold(0.0, f64::max);
+    let (unit, unit_ms) = UNITS.into_iter().find(|(_, ms)| end_ms >= 5.0 * ms).unwrap_or(UNITS[3]);
+    let (time, mut lines) = (TimeAxis { end_ms, unit_ms }, Vec::new());
     for (y, number) in figure.y.iter().enumerate() {
-        for subject in subjects {
-            let (faults, has_others) = match numbers.files {
-                Results::Run(run) => (&run.values.shaded, false),
-                Results::Sweep(sweep) => {
-                    let own = &sweep.values.settings[subject.setting];
-                    (&own.faults, own.has_other_faults)
-                }
-            };
-            has_other_faults |= has_others;
-            let shade = |fault: &FaultSpan| {
-                let [from, to] = [fault.from_ns, fault.to_ns].map(|ns| (ns as f64 / 1e6).min(end) / ms);
-                (from < end / ms).then(|| Shade { from, to, label: fault.step.clone() })
-            };
-            let own = &series[&number.within(subject.split)];
-            let own = own[own.partition_point(|it| it.setting < subject.setting)..]
-                .iter()
-                .take_while(|it| it.setting == subject.setting);
-            let points = line(own.filter(|point| point.at_ms < end).collect(), &number.query.metric, ms);
-            traces.push(Trace { y, subject, points, shades: faults.iter().filter_map(shade).collect() });
-        }
+        lines.extend(subjects.iter().map(|subject| Line {
+            y,
+            subject,
+            buckets: buckets(numbers, &series, number, subject, end_ms),
+        }));
     }
-    let lengths = || all_points().filter(|point| point.at_ms == 0.0).map(|point| point.to_ms);
+    let lengths = || series.values().flatten().filter(|point| point.at_ms == 0.0).map(|point| point.to_ms);
     let (least, most) = (lengths().fold(f64::INFINITY, f64::min), lengths().fold(0.0, f64::max));
     let length = if least < most { format!("{} to {}", duration(least), duration(most)) } else { duration(most) };
-    let has_band = traces.iter().flat_map(|trace| &trace.points).any(|point| point.y_interval.is_some());
-    let band = if has_band { " Lines are medians, and bands span the seeds." } else { "" };
-    let is_cut = figure.y.iter().any(|y| y.query.metric.is_additive())
-        && all_points().any(|it| it.to_ms - it.at_ms < 0.999 * least);
+    let is_cut = series
+        .iter()
+        .any(|(query, all)| query.metric.is_additive() && all.iter().any(|it| it.to_ms - it.at_ms < 0.999 * least));
     let at_the_latest = if numbers.parts.durations_differ { " at the latest" } else { "" };
     let notes = [
-        (end > load_ends).then(|| format!("The load ends at {}{at_the_latest}.", duration(load_ends))),
-        has_other_faults.then(|| "Faults that differ between the seeds are not shaded.".into()),
+        (end_ms > load_ends).then(|| format!("The load ends at {}{at_the_latest}.", duration(load_ends))),
+        subjects
+            .iter()
+            .any(|one| faults(numbers, one).1)
+            .then(|| "Faults that differ between the seeds are not shaded.".into()),
         is_cut.then(|| "The last bucket is shorter, so its counts are lower.".into()),
     ];
-    Ok(Content {
+    let trace = |line: &Line<'a>| {
+        time.trace(numbers, line, &figure.y[line.y], |one| (one.reduced.value.ok(), one.reduced.range))
+    };
+    let mut content = Content {
         x: Axis {
             least: Some(0.0),
-            most: Some(end / ms),
+            most: Some(end_ms / unit_ms),
             ..axis(format!("Time ({unit})"), Scale::Linear, Form::Plain)
         },
+        y: figure.y.clone(),
         style: SeriesStyle::Line,
-        traces,
-        statistic: format!("Buckets of {length}.{band}"),
+        traces: lines.iter().map(trace).collect(),
+        statistic: format!("Buckets of {length}.{}", statistic(&lines, figure)),
         notes: notes.into_iter().flatten().collect(),
-        warnings: Vec::from_iter(gaps(&series).map(|why| format!("There are gaps, because {why}."))),
-    })
+        warnings: Vec::new(),
+    };
+    let has_stall = add_outages(&mut content, numbers, &lines, &time);
+    if !has_stall && lines.iter().flat_map(|line| &line.buckets).any(|one| one.reduced.value == Err(Gap::TooFewSamples))
+    {
+        content.warnings.extend(gaps(&series).map(|why| format!("There are gaps, because {why}.")));
+    }
+    Ok(content)
 }
 
-/// Combines all runs of a setting into one point for each bucket. A point lies in the middle of its bucket, or at the
-/// end if the metric is a gauge.
-fn line(mut all: Vec<&SeriesPoint>, metric: &Metric, ms: f64) -> Vec<Point> {
-    all.sort_by(|one, other| one.at_ms.total_cmp(&other.at_ms));
-    let point = |runs: &[&SeriesPoint]| {
-        // A run that has operations but no value may be the worst run, so the bucket then has no estimate.
-        let is_known = runs.iter().all(|run| run.value.is_some() || run.samples == 0);
-        let values = Vec::from_iter(runs.iter().filter(|_| is_known).filter_map(|run| run.value));
-        let [low, high] = [f64::min, f64::max].map(|end| values.iter().copied().reduce(end));
-        let y = low.map(|_| median(&values)).filter(|y| y.is_finite());
-        Point {
-            x: if *metric == Metric::Hints(HintCount::Pending) {
-                runs[0].to_ms
-            } else {
-                runs[0].at_ms.midpoint(runs[0].to_ms)
-            } / ms,
-            y: y.unwrap_or(f64::NAN),
-            y_interval: y.and(low.zip(high)).filter(|_| runs.len() > 1),
-            setting: Some(runs[0].setting as u64),
-            ..Point::default()
+fn buckets(numbers: &Numbers, series: &AllSeries, number: &Plotted, subject: &Subject, end_ms: f64) -> Vec<Bucket> {
+    let query = number.within(subject.split).expect("only metrics have series");
+    let all = &series[&query];
+    let own = all[all.partition_point(|it| it.setting < subject.setting)..]
+        .iter()
+        .take_while(|it| it.setting == subject.setting);
+    let mut own = Vec::from_iter(own.filter(|point| point.at_ms < end_ms).copied());
+    own.sort_by(|one, other| one.at_ms.total_cmp(&other.at_ms));
+    let bucket = |runs: &[SeriesPoint]| {
+        let reduced = SeriesPoint::reduced(runs, &query.metric, numbers.rule);
+        Bucket {
+            at_ms: runs[0].at_ms,
+            to_ms: runs[0].to_ms,
+            reduced: if let Source::Failures(_) = number.source { reduced.complement() } else { reduced },
+            operations: runs.iter().map(|run| run.operations(&query.metric)).sum::<u64>() as f64 / runs.len() as f64,
         }
     };
-    all.chunk_by(|one, next| one.at_ms == next.at_ms).map(point).collect()
+    own.chunk_by(|one, next| one.at_ms == next.at_ms).map(bucket).collect()
+}
+
+/// The faults that all runs of a subject have, and whether some have others.
+fn faults<'a>(numbers: &Numbers<'a>, subject: &Subject) -> (&'a [FaultSpan], bool) {
+    match numbers.files {
+        Files::Run(run) => (&run.values.shaded, false),
+        Files::Sweep(sweep) => {
+            let own = &sweep.values.settings[subject.setting];
+            (&own.faults, own.has_other_faults)
+        }
+    }
+}
+
+/// What the lines and bands of several seeds are.
+fn statistic(lines: &[Line], figure: &CustomFigure) -> String {
+    let of = |y: usize| {
+        let all = lines.iter().filter(|line| line.y == y).flat_map(|line| &line.buckets);
+        Some(match all.filter(|one| one.reduced.range.is_some()).map(|one| one.reduced.statistic).min()? {
+            Statistic::Median => "medians",
+            Statistic::Mean => "means",
+            Statistic::Pooled => "pooled",
+        })
+    };
+    let all = Vec::from_iter(figure.y.iter().enumerate().filter_map(|(y, number)| Some((of(y)?, number))));
+    let words = match &distinct(all.iter().map(|(word, _)| *word))[..] {
+        [] => return String::new(),
+        [word] => word.clone(),
+        _ => listed(&Vec::from_iter(all.iter().map(|(word, number)| format!("{word} for {number}")))),
+    };
+    format!(" Lines are {words}, and bands span the seeds.")
+}
+
+/// Adds the failures and the stalls behind each latency, as warnings and as further numbers. Returns whether clients stall.
+fn add_outages<'a>(content: &mut Content<'a>, numbers: &Numbers, lines: &[Line<'a>], time: &TimeAxis) -> bool {
+    let mut has_stall = false;
+    for own in lines.chunk_by(|one, next| one.y == next.y) {
+        let number = content.y[own[0].y].clone();
+        let Some(class): Option<OpClass> = number.metric().and_then(|metric| metric.distribution()?.operations())
+        else {
+            continue;
+        };
+        let stretches = Vec::from_iter(own.iter().flat_map(|line| {
+            let subject = line.subject.label(|_| true);
+            outages::failures(&line.buckets)
+                .into_iter()
+                .map(move |when| format!("{subject} from {when}").trim().to_string())
+        }));
+        content.warnings.extend(
+            stretches.first().map(|_| format!("No {number}, because failures reach it: {}.", listed(&stretches))),
+        );
+        if !numbers.series_have_failures() && numbers.files.has_failures() {
+            content.warnings.push(format!(
+                "These results do not say where operations failed, so {number} may show an outage as fast."
+            ));
+        }
+        let mut add = |source: Source, shown_by: Metric, height: fn(&Bucket) -> Option<f64>| {
+            let more = Plotted::new(source, number.narrow.clone());
+            if content.y.iter().all(|y| *y != more && (y.metric(), &y.narrow) != (Some(&shown_by), &more.narrow)) {
+                let trace =
+                    |line| Trace { y: content.y.len(), ..time.trace(numbers, line, &more, |one| (height(one), None)) };
+                content.traces.extend(own.iter().map(trace));
+                content.y.push(more);
+            }
+        };
+        if !stretches.is_empty()
+            || own.iter().flat_map(|line| &line.buckets).any(|one| one.reduced.failed >= FAILED_MIN)
+        {
+            add(Source::Failures(class), class.success(), |one| (one.operations > 0.0).then_some(one.reduced.failed));
+        }
+        let stalls = |line: &Line| outages::has_stall(&line.buckets, numbers.parts.duration.as_ms());
+        if numbers.parts.has_closed_clients && own.iter().any(stalls) {
+            add(Source::Metric(class.count()), class.count(), |one| Some(one.operations));
+            has_stall = true;
+        }
+    }
+    content.warnings.extend(has_stall.then(|| STALL.into()));
+    has_stall
+}
+
+impl TimeAxis {
+    /// A point lies in the middle of its bucket, or at the end if the metric is a state at that time.
+    fn trace<'a>(
+        &self,
+        numbers: &Numbers,
+        line: &Line<'a>,
+        number: &Plotted,
+        height: impl Fn(&Bucket) -> (Option<f64>, Option<(f64, f64)>),
+    ) -> Trace<'a> {
+        let is_state = number.metric().is_some_and(|metric| metric.kind() == Kind::Level(LevelStat::End));
+        let point = |one: &Bucket| {
+            let (y, band) = height(one);
+            Point {
+                x: if is_state { one.to_ms } else { one.at_ms.midpoint(one.to_ms) } / self.unit_ms,
+                y: y.unwrap_or(f64::NAN),
+                y_interval: y.and(band),
+                setting: Some(line.subject.setting as u64),
+                ..Point::default()
+            }
+        };
+        let shade = |fault: &FaultSpan| {
+            let [from, to] = [fault.from_ns, fault.to_ns].map(|ns| (ns as f64 / 1e6).min(self.end_ms));
+            (from < self.end_ms).then(|| Shade {
+                from: from / self.unit_ms,
+                to: to / self.unit_ms,
+                label: fault.step.clone(),
+            })
+        };
+        let shades = faults(numbers, line.subject).0.iter().filter_map(shade).collect();
+        Trace { y: line.y, subject: line.subject, points: line.buckets.iter().map(point).collect(), shades }
+    }
 }

@@ -9,13 +9,26 @@ use crate::plot::legend::Sign;
 use crate::scenario::show::custom::{Abscissa, CustomFigure, Dimension};
 use crate::view::figures::common::{PANELS_MAX, SERIES_MAX, distinct, listed, not_drawn_note, series};
 use crate::view::figures::metric::scale_of;
-use crate::view::figures::quantity::{axis_of, line_label, shared_label};
+use crate::view::figures::quantity::shared_label;
 
 /// The largest number of panels in a grid.
 const GRID_PANELS_MAX: usize = 36;
 
 /// A metric's label with more characters than this may leave a legend no room for the rest of a line's name.
 const LONG_LABEL: usize = 20;
+
+/// The largest number of dots whose labels fit into one panel.
+const LABELLED_DOTS_MAX: usize = 25;
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Layout {
+    /// Panels below each other.
+    Chart,
+    /// A chart, or a grid if there are many panels.
+    Any,
+    /// A grid of marks that lines join, each line named at its end.
+    Joined,
+}
 
 /// The traces of one panel.
 struct Cell<'a> {
@@ -28,12 +41,13 @@ struct Cell<'a> {
 }
 
 struct Arrangement<'a> {
-    figure: &'a CustomFigure,
     content: &'a Content<'a>,
     /// For each vertical axis, the indices in `y` of its metrics.
     axes: Vec<Vec<usize>>,
     of_lines: Vec<&'a Dimension>,
     others: Vec<&'a Dimension>,
+    /// How many of `others` are split into panels. A scatter plot labels its dots with the rest.
+    of_panels: usize,
 }
 
 impl<'a> Arrangement<'a> {
@@ -45,7 +59,7 @@ impl<'a> Arrangement<'a> {
         let mut others = Vec::from_iter(content.traces[0].subject.values.iter().map(|(dimension, _)| dimension));
         others.retain(|one| figure.x != Abscissa::Dimension((*one).clone()) && figure.by.as_ref() != Some(one));
         let (mut of_lines, mut lines) = (Vec::from_iter(&figure.by), figure.by.as_ref().map_or(1, count));
-        let (mut axes, unit) = (Vec::<Vec<usize>>::new(), |y: usize| figure.y[y].query.metric.unit());
+        let (mut axes, unit) = (Vec::<Vec<usize>>::new(), |y: usize| content.y[y].unit());
         for y in 0..figure.y.len() {
             match axes.iter_mut().find(|own| unit(own[0]) == unit(y) && (own.len() + 1) * lines <= SERIES_MAX) {
                 Some(own) => own.push(y),
@@ -57,12 +71,20 @@ impl<'a> Arrangement<'a> {
             lines *= count(last);
             of_lines.push(last);
         }
-        Arrangement { figure, content, axes, of_lines, others }
+        if others.is_empty() {
+            axes.extend((figure.y.len()..content.y.len()).map(|y| vec![y]));
+        }
+        let fits = |split: &usize| {
+            content.traces.len() <= LABELLED_DOTS_MAX * others[..*split].iter().map(|one| count(one)).product::<usize>()
+        };
+        let of_panels = (0..others.len())
+            .find(|split| matches!(figure.x, Abscissa::Number(_)) && fits(split))
+            .unwrap_or(others.len());
+        Arrangement { content, axes, of_lines, others, of_panels }
     }
 
-    /// The dimensions that are split into panels. A scatter plot has none, and labels its dots instead.
     fn panel_dimensions(&self) -> &[&'a Dimension] {
-        if matches!(self.figure.x, Abscissa::Number(_)) { &[] } else { &self.others }
+        &self.others[..self.of_panels]
     }
 
     fn cells(&self) -> Vec<Cell<'a>> {
@@ -70,7 +92,7 @@ impl<'a> Arrangement<'a> {
         let mut cells: Vec<Cell> = Vec::new();
         for trace in &self.content.traces {
             let [row, column] = [of_rows, of_columns].map(|own| trace.subject.label(|one| own.contains(&one)));
-            let axis = self.axes.iter().position(|own| own.contains(&trace.y)).expect("each number has an axis");
+            let Some(axis) = self.axes.iter().position(|own| own.contains(&trace.y)) else { continue };
             match cells.iter_mut().rfind(|cell| (&cell.row, &cell.column, cell.axis) == (&row, &column, axis)) {
                 Some(cell) => cell.traces.push(trace),
                 None => cells.push(Cell { row, column, axis, traces: vec![trace] }),
@@ -81,7 +103,7 @@ impl<'a> Arrangement<'a> {
 
     fn line_name(&self, trace: &Trace) -> String {
         let shares_its_axis = self.axes.iter().any(|own| own.len() > 1 && own.contains(&trace.y));
-        let number = shares_its_axis.then(|| line_label(&self.figure.y[trace.y].query));
+        let number = shares_its_axis.then(|| self.content.y[trace.y].line_label());
         let values = Some(trace.subject.label(|one| self.of_lines.contains(&one))).filter(|label| !label.is_empty());
         let mut parts = Vec::from_iter(number.into_iter().chain(values));
         // A legend truncates long names, so the part that distinguishes the lines goes first.
@@ -96,10 +118,12 @@ impl<'a> Arrangement<'a> {
             let mut points = Vec::new();
             for trace in cell.traces.iter().filter(|trace| self.line_name(trace) == *name) {
                 let label = (self.panel_dimensions().len() < self.others.len())
-                    .then(|| trace.subject.label(|one| self.others.contains(&one)));
+                    .then(|| trace.subject.label(|one| self.others[self.of_panels..].contains(&one)));
                 points.extend(trace.points.iter().map(|point| Point { label: label.clone(), ..point.clone() }));
             }
-            points.sort_by(|one, other| one.x.total_cmp(&other.x));
+            if self.content.style != SeriesStyle::Dots {
+                points.sort_by(|one, other| one.x.total_cmp(&other.x));
+            }
             points.iter().any(|point| point.y.is_finite()).then(|| series(name, color, self.content.style, points))
         };
         names.iter().enumerate().filter_map(line).collect()
@@ -107,17 +131,17 @@ impl<'a> Arrangement<'a> {
 
     /// Builds a vertical axis, whose scale all its panels share.
     fn y_axis(&self, axis: usize) -> Axis {
-        let queries = Vec::from_iter(self.axes[axis].iter().map(|y| &self.figure.y[*y].query));
+        let numbers = Vec::from_iter(self.axes[axis].iter().map(|y| &self.content.y[*y]));
         let traces = self.content.traces.iter().filter(|trace| self.axes[axis].contains(&trace.y));
         let points = traces.flat_map(|trace| &trace.points).filter(|point| point.y.is_finite());
-        let is_time = queries[0].metric.unit() == Unit::Ms;
+        let is_time = numbers[0].unit() == Unit::Ms;
         let scale = if is_time { scale_of(points.clone().map(|point| point.y)) } else { Scale::Linear };
         let ends = points
             .flat_map(|point| point.y_interval.map_or([point.y; 2], <[f64; 2]>::from))
             .filter(|end| end.is_finite());
         let (least, most) =
             (ends.clone().filter(|end| *end > 0.0).fold(f64::INFINITY, f64::min), ends.fold(0.0, f64::max));
-        let mut axis = Axis { label: shared_label(&queries), scale, ..axis_of(queries[0]) };
+        let mut axis = Axis { label: shared_label(&numbers), scale, ..numbers[0].axis() };
         let is_stacked = !self.panel_dimensions().is_empty() && most > 0.0;
         (axis.least, axis.most) = match (&axis.scale, axis.form) {
             (Scale::Log, _) => (is_stacked.then_some(least / 1.3), is_stacked.then_some(most * 1.3)),
@@ -150,14 +174,25 @@ fn shades<'a>(traces: impl Iterator<Item = &'a Trace<'a>> + Clone, notes: &mut V
     common
 }
 
-pub(super) fn drawing(figure: &CustomFigure, content: Content, [name, title, about]: [String; 3]) -> Drawing {
+pub(super) fn drawing(
+    figure: &CustomFigure,
+    content: Content,
+    [name, title, about]: [String; 3],
+    layout: Layout,
+) -> Drawing {
     let arrangement = Arrangement::new(figure, &content);
     let (mut cells, mut notes, x) = (arrangement.cells(), content.notes.clone(), content.x.clone());
-    let names = Vec::from_iter(content.traces.iter().map(|trace| arrangement.line_name(trace)));
+    let names = Vec::from_iter(cells.iter().flat_map(|cell| &cell.traces).map(|trace| arrangement.line_name(trace)));
     let mut names = distinct(names.iter().map(String::as_str));
     notes.extend(not_drawn_note(&names, SERIES_MAX * arrangement.axes.len()));
     names.truncate(SERIES_MAX * arrangement.axes.len());
-    let is_grid = cells.len() > 2 && arrangement.axes.len() == 1 && content.style == SeriesStyle::Line;
+    let (stroke, naming) =
+        if layout == Layout::Joined { (Stroke::Joined, Naming::End) } else { (Stroke::Series, Naming::Legend) };
+    let is_grid = layout == Layout::Joined
+        || layout == Layout::Any
+            && cells.len() > 2
+            && arrangement.axes.len() == 1
+            && content.style == SeriesStyle::Line;
     let most = if is_grid { GRID_PANELS_MAX } else { PANELS_MAX.max(arrangement.axes.len()) };
     notes.extend(
         not_drawn_note(&Vec::from_iter(cells.iter().map(Cell::title)), most)
@@ -184,7 +219,7 @@ pub(super) fn drawing(figure: &CustomFigure, content: Content, [name, title, abo
     let line = |one: Series| Line {
         name: one.name,
         style: one.color,
-        stroke: Stroke::Series,
+        stroke,
         dots: one.points.into_iter().map(Dot::from).collect(),
     };
     let mut facet = |cell: &Cell| Facet {
@@ -199,7 +234,7 @@ pub(super) fn drawing(figure: &CustomFigure, content: Content, [name, title, abo
     let faults =
         distinct(rows.iter().flat_map(|row| &row.panels).flat_map(|one| &one.shades).map(|shade| shade.label.as_str()));
     let keys = names.iter().enumerate().map(|(style, name)| Sign::Series(style).means(name));
-    let legend = keys.chain([Sign::Shade.means(listed(&faults))]).collect();
+    let legend = keys.chain([Sign::Shade.means(listed(&faults))]).filter(|_| naming == Naming::Legend).collect();
     Drawing::Facets(Facets {
         name,
         title,
@@ -208,7 +243,7 @@ pub(super) fn drawing(figure: &CustomFigure, content: Content, [name, title, abo
         y: arrangement.y_axis(0),
         rows,
         shelves: Vec::new(),
-        naming: Naming::Legend,
+        naming,
         legend,
         notes,
     })

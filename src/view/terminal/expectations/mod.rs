@@ -45,14 +45,21 @@ pub(super) fn of_sweep(out: &mut String, sweep: &SummaryOfSweep, verbosity: Verb
     write(out, &all, width);
     let is_median = |one: &ExpectationOfSweep| {
         one.held == Verdict::Held
+            && one.seeds_range.is_empty()
             && one.value.number().is_some_and(|value| value != 0.0)
             && one.subject.as_ref().is_some_and(|subject| !subject.is_of_mean)
     };
-    let has_means = sweep.expect.iter().any(|one| one.subject.as_ref().is_some_and(|subject| subject.is_of_mean));
-    let medians = (sweep.seeds.len() > 1 && sweep.expect.iter().any(is_median))
-        .then(|| format!("median of the seeds{}", if has_means { ", unless marked" } else { "" }));
+    let has_ranges = sweep.expect.iter().any(|one| one.seeds_range.first() != one.seeds_range.last());
+    let is_marked = |one: &ExpectationOfSweep| {
+        one.subject.as_ref().is_some_and(|subject| subject.is_of_mean) || has_ranges && is_median(one)
+    };
+    let unless = if sweep.expect.iter().any(is_marked) { ", unless marked" } else { "" };
+    let statistic = (has_ranges || sweep.seeds.len() > 1 && sweep.expect.iter().any(is_median))
+        .then(|| format!("{} of the seeds{unless}", if has_ranges { "range" } else { "median" }));
     let notes = Vec::from_iter(
-        medians.into_iter().chain((left_out > 0).then(|| format!("{} with --details", counted(left_out, "more row")))),
+        statistic
+            .into_iter()
+            .chain((left_out > 0).then(|| format!("{} with --details", counted(left_out, "more row")))),
     );
     if !notes.is_empty() {
         paragraph(out, "  ", 2, &notes.join("; "), width, DIM);

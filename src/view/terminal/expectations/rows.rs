@@ -110,11 +110,18 @@ fn row(group: &[(&ExpectationOfSweep, ExpectationWords)], judged: usize, sweep: 
     let values = || {
         group
             .iter()
-            .map(|(one, words)| (one.value.number().unwrap_or(f64::INFINITY), &words.measured[..]))
+            .flat_map(|(one, words)| match &one.seeds_range[..] {
+                [] => vec![(one.value.number(), &words.measured[..])],
+                ends => ends.iter().map(|end| (end.value, &end.words[..])).collect(),
+            })
+            .map(|(value, words)| (value.unwrap_or(f64::INFINITY), words))
             .filter(|one| !one.1.is_empty())
     };
     let measured = match values().min_by(|a, b| a.0.total_cmp(&b.0)).zip(values().max_by(|a, b| a.0.total_cmp(&b.0))) {
-        Some(((_, least), (_, most))) if least != most => format!("{least} to {most}"),
+        Some(((_, least), (_, most))) if least != most => {
+            let unit = most.rfind(' ').map_or("", |at| &most[at..]);
+            format!("{} to {most}", least.strip_suffix(unit).unwrap_or(least))
+        }
         Some(((_, only), _)) => only.into(),
         None => String::new(),
     };

@@ -1,0 +1,157 @@
+//! The distributions that metrics are statistics of.
+
+use super::{Metric, MetricOp, OpClass, Stat, Unit, VisibilityQuantile};
+
+/// A set of samples, such as the latencies of gets. Each variant has the name of its metrics.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[non_exhaustive]
+#[allow(missing_docs, reason = "the table of metrics describes them")]
+pub enum Distribution {
+    Latency(OpClass),
+    LatencySent(MetricOp),
+    LatencyOk(MetricOp),
+    StaleVersions,
+    StaleAge,
+    Visibility,
+    AtomicityWidening,
+    Siblings,
+    SiblingsBytes,
+    ClockEntries,
+    CopiesAtAck,
+    Vulnerability,
+    DetectionLatency,
+    DetectionMistake,
+    QueueWait,
+}
+
+impl Distribution {
+    /// All of them, in the order of the table of metrics.
+    pub fn all() -> Vec<Distribution> {
+        let mut all = Vec::from_iter(Metric::all().iter().filter_map(Metric::distribution));
+        all.dedup();
+        all
+    }
+
+    /// Its 99th percentile. Every distribution has that metric, so it stands for the others.
+    pub fn p99(self) -> Metric {
+        let stat = Stat::P99;
+        match self {
+            Distribution::Latency(class) => class.latency(stat),
+            Distribution::LatencySent(op) => Metric::LatencySent(op, stat),
+            Distribution::LatencyOk(op) => Metric::LatencyOk(op, stat),
+            Distribution::StaleVersions => Metric::StaleVersions(stat),
+            Distribution::StaleAge => Metric::StaleAge(stat),
+            Distribution::Visibility => Metric::Visibility(VisibilityQuantile::P99),
+            Distribution::AtomicityWidening => Metric::AtomicityWidening(stat),
+            Distribution::Siblings => Metric::Siblings(stat),
+            Distribution::SiblingsBytes => Metric::SiblingsBytes(stat),
+            Distribution::ClockEntries => Metric::ClockEntries(stat),
+            Distribution::CopiesAtAck => Metric::CopiesAtAck(stat),
+            Distribution::Vulnerability => Metric::Vulnerability(stat),
+            Distribution::DetectionLatency => Metric::DetectionLatency(stat),
+            Distribution::DetectionMistake => Metric::DetectionMistake(stat),
+            Distribution::QueueWait => Metric::QueueWait(stat),
+        }
+    }
+
+    /// The path of its metrics without their statistic, such as `get.latency`.
+    pub fn path(self) -> String {
+        self.p99().to_string().replace(".p99", "")
+    }
+
+    /// The operations whose latencies these are.
+    pub fn operations(self) -> Option<OpClass> {
+        match self {
+            Distribution::Latency(class) => Some(class),
+            Distribution::LatencySent(op) | Distribution::LatencyOk(op) => Some(op.into()),
+            _ => None,
+        }
+    }
+
+    /// Whether failed operations are among its samples.
+    pub fn has_failures(self) -> bool {
+        matches!(self, Distribution::Latency(_) | Distribution::LatencySent(_))
+    }
+
+    /// A sample in the unit of its metrics. Histograms hold times in nanoseconds.
+    pub fn in_unit(self, sample: u64) -> f64 {
+        sample as f64 / if self.p99().unit() == Unit::Ms { 1e6 } else { 1.0 }
+    }
+}
+
+impl Stat {
+    /// The share of the samples that lie at or below it: 1 for the maximum, and `None` for the mean.
+    pub(in crate::measure) fn quantile(self) -> Option<f64> {
+        Some(match self {
+            Stat::Mean => return None,
+            Stat::P50 => 0.5,
+            Stat::P90 => 0.9,
+            Stat::P99 => 0.99,
+            Stat::P999 => 0.999,
+            Stat::P9999 => 0.9999,
+            Stat::Max => 1.0,
+        })
+    }
+}
+
+impl Metric {
+    fn statistic(&self) -> Option<(Distribution, Option<f64>)> {
+        let (distribution, stat) = match *self {
+            Metric::Latency(op, stat) => (Distribution::Latency(op.into()), stat),
+            Metric::MultiGetLatency(stat) => (Distribution::Latency(OpClass::MultiGet), stat),
+            Metric::LatencySent(op, stat) => (Distribution::LatencySent(op), stat),
+            Metric::LatencyOk(op, stat) => (Distribution::LatencyOk(op), stat),
+            Metric::StaleVersions(stat) => (Distribution::StaleVersions, stat),
+            Metric::StaleAge(stat) => (Distribution::StaleAge, stat),
+            Metric::Visibility(VisibilityQuantile::P90) => (Distribution::Visibility, Stat::P90),
+            Metric::Visibility(VisibilityQuantile::P99) => (Distribution::Visibility, Stat::P99),
+            Metric::Visibility(VisibilityQuantile::P999) => (Distribution::Visibility, Stat::P999),
+            Metric::AtomicityWidening(stat) => (Distribution::AtomicityWidening, stat),
+            Metric::Siblings(stat) => (Distribution::Siblings, stat),
+            Metric::SiblingsBytes(stat) => (Distribution::SiblingsBytes, stat),
+            Metric::ClockEntries(stat) => (Distribution::ClockEntries, stat),
+            Metric::CopiesAtAck(stat) => (Distribution::CopiesAtAck, stat),
+            Metric::Vulnerability(stat) => (Distribution::Vulnerability, stat),
+            Metric::DetectionLatency(stat) => (Distribution::DetectionLatency, stat),
+            Metric::DetectionMistake(stat) => (Distribution::DetectionMistake, stat),
+            Metric::QueueWait(stat) => (Distribution::QueueWait, stat),
+            _ => return None,
+        };
+        Some((distribution, stat.quantile()))
+    }
+
+    /// The distribution that it is a statistic of.
+    pub fn distribution(&self) -> Option<Distribution> {
+        Some(self.statistic()?.0)
+    }
+
+    /// Which quantile of its distribution it is: 0.99 for P99, 1 for the maximum. `None` for other metrics.
+    pub fn quantile(&self) -> Option<f64> {
+        self.statistic()?.1
+    }
+
+    /// The distribution whose samples give this metric for several runs together.
+    pub fn pooled_from(&self) -> Option<Distribution> {
+        match (self, self.distribution()) {
+            (Metric::FreshAt(_), _) => Some(Distribution::Visibility),
+            // The samples of a latency keep successes and failures apart.
+            (_, Some(Distribution::LatencyOk(op))) => Some(Distribution::Latency(op.into())),
+            (_, own) => own,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::measure::metrics::Kind;
+
+    #[test]
+    fn each_statistic_in_the_table_of_metrics_has_its_distribution() {
+        for metric in Metric::all() {
+            let family = metric.to_string().rsplit_once('.').map(|(family, _)| family.to_string());
+            let family = family.filter(|_| metric.kind() == Kind::Distribution);
+            assert_eq!(metric.distribution().map(Distribution::path), family, "{metric}");
+        }
+    }
+}

@@ -1,0 +1,125 @@
+//! The samples behind a statistic, in the form in which several runs are pooled.
+
+use super::buckets::{Buckets, Times};
+use super::formulas::At;
+use super::freshness::Freshness;
+use super::measured::MetricValue;
+use super::metrics::{Distribution, OpClass};
+use super::tally::DurationStats;
+
+/// A distribution in one run, or in several together.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub enum Samples {
+    /// A histogram, and the number of failed operations, which rank after all its values.
+    Histogram(Buckets, u64),
+    /// How reads become fresh.
+    Freshness(Box<Freshness>),
+}
+
+impl Samples {
+    /// The histogram as that of a distribution, which may leave the failures out.
+    pub fn times(&self, of: Distribution) -> Option<Times<'_>> {
+        let Samples::Histogram(ok, failed) = self else { return None };
+        Some(Times { ok, failed: if of.has_failures() { *failed } else { 0 } })
+    }
+
+    /// The number of samples of a distribution.
+    pub fn count(&self, of: Distribution) -> u64 {
+        match self {
+            Samples::Histogram(..) => self.times(of).map_or(0, Times::operations),
+            Samples::Freshness(freshness) => freshness.reads(),
+        }
+    }
+
+    /// A quantile in the unit of its metric, however few the samples. It is infinite where failures reach it.
+    pub fn quantile(&self, of: Distribution, q: f64) -> f64 {
+        let found = match self {
+            Samples::Histogram(..) => self.times(of).and_then(|times| Some(of.in_unit(times.quantile(q)?))),
+            Samples::Freshness(freshness) => freshness.visibility(q).map(|ns| ns / 1e6),
+        };
+        found.unwrap_or(f64::INFINITY)
+    }
+
+    /// The samples of all these runs, each with its seed.
+    pub fn pooled(runs: &[(u64, &Samples)]) -> Samples {
+        let (mut all, mut failures, mut freshness) = (Buckets::default(), 0, None::<Box<Freshness>>);
+        for (seed, run) in runs {
+            match run {
+                Samples::Histogram(ok, failed) => {
+                    all.add(ok);
+                    failures += failed;
+                }
+                Samples::Freshness(own) => freshness.get_or_insert_default().add_run(own, *seed),
+            }
+        }
+        freshness.map_or(Samples::Histogram(all, failures), Samples::Freshness)
+    }
+}
+
+/// The value of a metric, and how much it counts when runs are pooled.
+#[derive(Clone, Copy, PartialEq, Debug)]
+#[non_exhaustive]
+pub struct Weighted {
+    /// In the metric's unit.
+    pub value: MetricValue,
+    /// The denominator of a share, a rate or a mean; otherwise 0.
+    pub weight: f64,
+}
+
+impl From<MetricValue> for Weighted {
+    fn from(value: MetricValue) -> Weighted {
+        Weighted { value, weight: 0.0 }
+    }
+}
+
+impl At<'_> {
+    /// `None` if the run has not measured the distribution.
+    pub fn samples_of(&self, distribution: Distribution) -> Option<Samples> {
+        let (tally, judged) = (self.tally, || self.run?.judged());
+        let latency = |class: OpClass, from_sent| {
+            let ok = Buckets::of(&tally.latency(class.index(), Some(0), from_sent));
+            Some(Samples::Histogram(ok, self.failed(class)))
+        };
+        let buckets = match distribution {
+            Distribution::Latency(class) => return latency(class, false),
+            Distribution::LatencyOk(op) => return latency(op.into(), false),
+            Distribution::LatencySent(op) => return latency(op.into(), true),
+            Distribution::Visibility => return Some(Samples::Freshness(Box::new(tally.freshness.clone()))),
+            Distribution::StaleVersions => Buckets::refined(&tally.missed),
+            Distribution::StaleAge => Buckets::of(&tally.stale_age),
+            Distribution::Siblings => Buckets::refined(&tally.siblings),
+            Distribution::SiblingsBytes => Buckets::of(&tally.sibling_bytes),
+            Distribution::ClockEntries => Buckets::refined(&tally.clock_entries),
+            Distribution::AtomicityWidening => Buckets::refined(judged()?.widening.as_ref()?),
+            Distribution::CopiesAtAck => Buckets::refined(&judged()?.copies_at_ack),
+            Distribution::Vulnerability => Buckets::refined(&judged()?.vulnerability),
+            Distribution::DetectionLatency => Buckets::refined(&self.run?.recorder.detection.latency),
+            Distribution::DetectionMistake => Buckets::refined(&self.run?.recorder.detection.mistake),
+            Distribution::QueueWait => {
+                let mut all = Buckets::refined(&self.waits_in_scope());
+                if let count @ 1.. = self.stats().queue_tasks.saturating_sub(all.count) {
+                    all.add(&Buckets { cells: vec![(0, count)], count, min: 0, max: 0 });
+                }
+                all
+            }
+        };
+        Some(Samples::Histogram(buckets, 0))
+    }
+
+    /// The operations that failed or never ended.
+    pub fn failed(&self, class: OpClass) -> u64 {
+        let [started, ok] = self.tally.started_and_ok(class.index());
+        started - ok
+    }
+
+    /// The waits of the storage tasks that could not begin immediately.
+    pub fn waits_in_scope(&self) -> DurationStats<9> {
+        let mut all = DurationStats::default();
+        match &self.scope.nodes {
+            None => self.waits.iter().for_each(|waits| all.add(waits)),
+            Some(nodes) => nodes.iter().for_each(|node| all.add(&self.waits[node.index()])),
+        }
+        all
+    }
+}

@@ -1,0 +1,51 @@
+//! What a figure says about numbers that it cannot draw, or that could mislead.
+
+use crate::measure::metrics::Distribution;
+use crate::measure::wording::{counted, quantity, share};
+use crate::results::numbers::{Gap, Reduced, Statistic};
+use crate::results::settings_table::FAILED_MIN;
+use crate::scenario::show::custom::Plotted;
+use crate::view::figures::common::{NOT_REACHED, distinct, listed};
+
+/// The notes on a number, from its value for each named mark.
+pub(in crate::view::figures) fn of_marks(number: &Plotted, marks: &[(String, Reduced)]) -> Vec<String> {
+    let name = number.metric().map_or(number.column.clone(), ToString::to_string);
+    let has_failures = number.metric().and_then(|metric| metric.distribution()).is_some_and(Distribution::has_failures);
+    let is_quantile = number.metric().is_some_and(|metric| metric.quantile().is_some());
+    let has_pooled = marks.iter().any(|(_, one)| one.statistic == Statistic::Pooled && one.interval.is_some());
+    let mut all: Vec<(String, String)> = Vec::new();
+    for (mark, one) in marks {
+        let mut add = |note: &str, detail: &str| {
+            all.push((note.into(), if detail.is_empty() { mark.clone() } else { format!("{mark} ({detail})") }));
+        };
+        let fail = format!("{} fail", share(one.failed));
+        match one.value {
+            Err(Gap::Off) => add(&format!("No {name}, because its mechanism is off"), ""),
+            Err(Gap::NoData | Gap::TooFewSamples) => add(&format!("Too little data for {name}"), ""),
+            Err(Gap::Never) => add(NOT_REACHED, ""),
+            Err(Gap::Failures) => add(&format!("No {name}, because failures reach it"), &fail),
+            Ok(_) if one.failed < FAILED_MIN => {}
+            Ok(_) if !has_failures => add("Failures are left out", &fail),
+            Ok(_) if is_quantile && one.statistic == Statistic::Pooled => add("Failures rank last", &fail),
+            Ok(_) => add("A failure counts with the time that it took", &fail),
+        }
+        if let Some((lowest, highest)) = one.range.filter(|_| one.are_seeds_apart) {
+            let highest = if highest.is_finite() { quantity(highest, number.unit()) } else { "failures".into() };
+            add(
+                &format!("Seeds differ widely in {name}"),
+                &format!("{} to {highest}", quantity(lowest, number.unit())),
+            );
+        }
+        if one.value.is_ok() && one.runs_without > 0 {
+            add(&format!("Some runs have no {name}"), &counted(one.runs_without, "run"));
+        }
+        if one.value.is_ok() && has_pooled && one.statistic == Statistic::Median {
+            add("Medians of the runs, which stored too little to pool", "");
+        }
+    }
+    let sentence = |note: String| {
+        let marks = Vec::from_iter(all.iter().filter(|it| it.0 == note).map(|it| it.1.trim().to_string()));
+        format!("{note}: {}", listed(&marks)).trim_end_matches([':', ' ']).to_string() + "."
+    };
+    distinct(all.iter().map(|(note, _)| note.as_str())).into_iter().map(sentence).collect()
+}

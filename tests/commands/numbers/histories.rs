@@ -1,0 +1,279 @@
+//! Draws scenarios and names, works each number out from the histories of the runs, and compares all views with it.
+
+use std::collections::BTreeMap;
+
+use serde_json::{Value as Json, json};
+
+use super::{numbers, report_data, says};
+use crate::common::{Dice, Folder, folder, one_line, printed, run, status};
+
+const SEEDS: u64 = 4;
+const READ_QUORUMS: [&str; 2] = ["1", "3"];
+
+struct Operation {
+    kind: String,
+    group: String,
+    began_ns: u64,
+    ms: f64,
+    outcome: String,
+}
+
+fn operations(history: &str) -> Vec<Operation> {
+    let mut all = BTreeMap::new();
+    for event in history.lines().map(|line| serde_json::from_str::<Json>(line).unwrap()) {
+        let (Some(op), Some(at)) = (event["op"].as_u64(), event["at_ns"].as_u64()) else { continue };
+        let text = |key: &str| event[key].as_str().unwrap().split('/').next().unwrap().to_string();
+        if event["event"] == "invoke" {
+            let (kind, group) = (text("kind"), text("client"));
+            all.insert(op, Operation { kind, group, began_ns: at, ms: f64::INFINITY, outcome: String::new() });
+        } else if event["event"] == "return" {
+            let own: &mut Operation = all.get_mut(&op).unwrap();
+            (own.ms, own.outcome) = ((at - own.began_ns) as f64 / 1e6, text("outcome"));
+        }
+    }
+    all.into_values().collect()
+}
+
+/// The seed decides whether the fault hits a replica of the only key, so seeds are unequal. `mid` is the second bucket.
+fn scenario(dice: &mut Dice) -> Json {
+    let (kind, fault) = dice.pick(&[
+        ("pause", json!({ "nodes": "1 of all" })),
+        ("crash", json!({ "nodes": "1 of all", "announced": true })),
+        ("slow", json!({ "nodes": "1 of all", "storage": 60 })),
+    ]);
+    let mut script = vec![json!({ "name": "down", "at": "500ms", "for": "1500ms", kind: fault })];
+    if dice.between(0, 1) == 1 {
+        script
+            .push(json!({ "name": "other", "at": "2200ms", "for": "200ms", "slow": { "nodes": "n2", "network": 2 } }));
+    }
+    let group = |name: &str, arrival: Json| json!({ "name": name, "count": 2, "arrival": arrival, "mix": { "get": 3, "put": 1 }, "keys": { "only": ["K"] } });
+    json!({
+        "version": 2, "duration": "3s",
+        "cluster": { "nodes": dice.between(4, 7), "versioning": "last_write_wins", "replication": { "quorum": "strict" },
+            "storage": { "read": "300us", "write": "100us", "workers": "unlimited" } },
+        "clients": [
+            group("closed", json!({ "closed": { "think": dice.pick(&["0ms", "1ms", "10ms"]) } })),
+            group("open", json!({ "open": { "rate": dice.pick(&["10/s", "100/s", "400/s"]) } })) ],
+        "script": script, "windows": { "mid": { "from": "1s", "to": "2s" } },
+        "sweep": { "seeds": SEEDS, "axes": [{ "name": "r", "path": "cluster.replication.r", "values": [1, 3] }] }
+    })
+}
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum Value {
+    Number(f64),
+    Failed(f64),
+    Unknown,
+}
+
+impl Value {
+    fn of_cell(cell: &Json) -> Value {
+        cell["value"]
+            .as_f64()
+            .map(Value::Number)
+            .or(cell["failed"].as_f64().map(Value::Failed))
+            .unwrap_or(Value::Unknown)
+    }
+
+    /// A figure has no mark where failures reach a percentile.
+    fn as_drawn(self) -> Value {
+        if let Value::Failed(_) = self { Value::Unknown } else { self }
+    }
+
+    /// Histograms have three digits.
+    fn is_near(self, other: Value) -> bool {
+        match (self, other) {
+            (Value::Number(a), Value::Number(b)) | (Value::Failed(a), Value::Failed(b)) => (a - b).abs() <= 0.002 * b,
+            _ => self == other,
+        }
+    }
+}
+
+#[derive(Clone, Copy)]
+struct Name {
+    op: &'static str,
+    metric: &'static str,
+    window: &'static str,
+    group: &'static str,
+}
+
+impl Name {
+    fn text(self) -> String {
+        let part = |word: &str, name: &str| if name.is_empty() { String::new() } else { format!(" {word} {name}") };
+        format!("{}.{}{}{}", self.op, self.metric, part("in", self.window), part("of", self.group))
+    }
+
+    fn value(self, runs: &[Vec<Operation>]) -> Value {
+        let time = match self.window {
+            "down" => 500..2_000,
+            "mid" => 1_000..2_000,
+            _ => 0..3_000,
+        };
+        let all = runs.iter().flatten().filter(|one| {
+            ["ops", &one.kind].contains(&self.op)
+                && ["", &one.group].contains(&self.group)
+                && time.contains(&(one.began_ns / 1_000_000))
+        });
+        if self.metric.starts_with("latency") && all.clone().map(|one| one.outcome == "ok").max() == Some(false) {
+            return Value::Failed(1.0);
+        }
+        let all = all.filter(|one| one.outcome == "ok" || !self.metric.starts_with("latency_ok"));
+        let count = all.clone().count() as f64;
+        let with = |outcome: &str| all.clone().filter(|one| one.outcome == outcome).count() as f64;
+        let percent: usize = match self.metric {
+            "count" => return Value::Number(count / runs.len() as f64),
+            "failures.timeout" => return Value::Number(with("timeout") / runs.len() as f64),
+            _ if count == 0.0 => return Value::Unknown,
+            "success" => return Value::Number(with("ok") / count),
+            "latency_ok.mean" => return Value::Number(all.map(|one| one.ms).sum::<f64>() / count),
+            percentile => percentile.rsplit(".p").next().unwrap().parse().unwrap(),
+        };
+        let mut times = Vec::from_iter(all.clone().filter(|one| one.outcome == "ok").map(|one| one.ms));
+        times.sort_by(f64::total_cmp);
+        match times.get((percent * count as usize).div_ceil(100) - 1) {
+            None => Value::Failed(1.0 - with("ok") / count),
+            Some(_) if (count as usize) * (100 - percent) < 1_000 => Value::Unknown,
+            Some(ms) => Value::Number(*ms),
+        }
+    }
+}
+
+struct Case {
+    folder: Folder,
+    name: Name,
+    /// By setting, then by seed.
+    runs: [Vec<Vec<Operation>>; 2],
+    wrong: Vec<String>,
+}
+
+impl Case {
+    fn new(draw: u64) -> Case {
+        let mut dice = Dice::new(draw);
+        let metrics = "count success success failures.timeout latency.p50 latency.p90 latency.p99 latency_ok.p99 \
+                       latency_ok.mean latency_sent.p50";
+        let name = Name {
+            op: dice.pick(&["get", "get", "put", "ops"]),
+            metric: dice.pick(&Vec::from_iter(metrics.split(' '))),
+            window: dice.pick(&["", "down", "mid"]),
+            group: dice.pick(&["", "", "closed", "open"]),
+        };
+        let mut file = scenario(&mut dice);
+        let folder = folder(&[("plain.json", &file.to_string())]);
+        let [any_time, any_group] = [Name { window: "", ..name }, Name { group: "", ..name }].map(Name::text);
+        let ladder = ["latency.p50", "latency.p90", "latency.p99"].map(|metric| Name { metric, ..name }.text());
+        file["show"] = json!({ "metrics": ladder, "figures": [{ "name": "own", "y": name.text() },
+            { "y": any_time, "x": "window" }, { "y": any_group, "x": "client" }, { "y": any_time, "x": "time" }] });
+        folder.write("s.json", file.to_string());
+        let history = |r: &str, seed| {
+            let options = format!("--where r={r} --seed {seed} --show '{}' -o r{r}-{seed}", name.text());
+            says(&folder, &format!("run s.json --history {options}"), 0, &[]);
+            operations(&folder.read(&format!("r{r}-{seed}/history.jsonl")))
+        };
+        let runs = READ_QUORUMS.map(|r| (1..=SEEDS).map(|seed| history(r, seed)).collect());
+        says(&folder, &format!("sweep s.json -o out --show '{}'", name.text()), 0, &[]);
+        Case { folder, name, runs, wrong: Vec::new() }
+    }
+
+    fn compare(&mut self, view: &str, found: Value, expected: Value) {
+        if !found.is_near(expected) {
+            self.wrong.push(format!("{}, {view}: {found:?}, not {expected:?}", self.name.text()));
+        }
+    }
+
+    fn cell(&self, results: &str, name: Name, setting: usize) -> Value {
+        let summary = self.folder.json(&format!("{results}/summary.json"));
+        let text = |one: &Json| format!("{} {}", one["of"].as_str().unwrap(), one["narrowed"].as_str().unwrap_or(""));
+        let column = summary["columns"].as_array().unwrap().iter().find(|one| text(one).trim() == name.text());
+        Value::of_cell(&column.expect("it was asked for")["cells"][setting])
+    }
+
+    fn tables(&mut self) {
+        for (setting, r) in READ_QUORUMS.into_iter().enumerate() {
+            self.compare("table", self.cell("out", self.name, setting), self.name.value(&self.runs[setting]));
+            let of_one_run = self.name.value(&self.runs[setting][..1]);
+            self.compare("one run", self.cell(&format!("r{r}-1"), self.name, 0), of_one_run);
+            let ladder = ["latency.p50", "latency.p90", "latency.p99"].map(|metric| {
+                match self.cell("out", Name { metric, ..self.name }, setting) {
+                    Value::Number(ms) => ms,
+                    _ => f64::INFINITY,
+                }
+            });
+            self.wrong.extend((!ladder.is_sorted()).then(|| format!("percentiles fall: {ladder:?}")));
+        }
+    }
+
+    /// What `plot` says, and its mark for each setting among those at `x`.
+    fn plot(&self, arguments: &[&str], x: Option<&str>) -> (String, [Value; 2]) {
+        let output = run(&[&["plot", "--no-title", "-o", "p.csv"], arguments].concat(), self.folder.path());
+        let said = one_line(&printed(&output));
+        let mark = |r| {
+            let cells = Vec::from_iter([("r", r)].into_iter().chain(x.map(|x| ("x", x))));
+            let found = (status(&output) == 0).then(|| numbers(&self.folder, "p.csv", &cells, "y"));
+            found.and_then(|all| all.first().copied()).map_or(Value::Unknown, Value::Number)
+        };
+        (said, READ_QUORUMS.map(mark))
+    }
+
+    fn figures(&mut self) {
+        let name = self.name;
+        let [whole, any_time, any_group] =
+            [name, Name { window: "", ..name }, Name { group: "", ..name }].map(Name::text);
+        let mut ways = vec![(vec!["out", "--y", &whole], None), (vec!["out", "--figure", "own"], None)];
+        if !name.window.is_empty() {
+            ways.push((vec!["out", "--y", &any_time, "--window", name.window], None));
+            ways.push((vec!["out", "--y", &any_time, "--x", "window"], Some(name.window)));
+        }
+        if !name.group.is_empty() {
+            ways.push((vec!["out", "--y", &any_group, "--x", "client"], Some(name.group)));
+        }
+        // Series keep no histograms, so a percentile over time is a median of the runs.
+        if name.window == "mid" && !name.metric.contains(".p") {
+            ways.push((vec!["out", "--y", &any_time, "--x", "time"], Some("1.5")));
+        }
+        for (arguments, x) in ways {
+            let (said, marks) = self.plot(&arguments, x);
+            for (setting, mark) in marks.into_iter().enumerate() {
+                let expected = name.value(&self.runs[setting]);
+                self.compare(&arguments.join(" "), mark, expected.as_drawn());
+                let hides_failures = matches!(expected, Value::Failed(_)) && !said.contains("% fail");
+                self.wrong.extend(hides_failures.then(|| format!("{arguments:?} has no failed share: {said}")));
+            }
+        }
+    }
+
+    fn report(&mut self) {
+        let (data, name) = (report_data(&self.folder), Name { op: "get", metric: "success", group: "", ..self.name });
+        for setting in 0..2 {
+            let cell = &data["numbers"][name.text()]["cells"][setting];
+            self.compare("report", Value::of_cell(cell), name.value(&self.runs[setting]));
+        }
+    }
+
+    /// Only the first runs are asked for the number. The results must then answer as if none had been.
+    fn extended(&mut self) {
+        let name = self.name.text();
+        says(&self.folder, &format!("sweep plain.json -o grown --seeds 2 --show '{name}'"), 0, &[]);
+        let [(_, grown), (said, fresh)] = ["grown", "fresh"].map(|out| {
+            self.folder.ok(&format!("sweep plain.json -o {out}"));
+            self.plot(&[out, "--y", &name], None)
+        });
+        for setting in 0..2 {
+            self.compare("extended", grown[setting], fresh[setting]);
+            if fresh[setting] != Value::Unknown && !said.contains("Medians") {
+                self.compare("not asked for", fresh[setting], self.name.value(&self.runs[setting]));
+            }
+        }
+    }
+}
+
+/// `NUMBER_DRAWS=500` makes it a search.
+#[test]
+fn all_views_of_a_drawn_number_agree_with_the_histories() {
+    let mut wrong = Vec::new();
+    for draw in 1..=std::env::var("NUMBER_DRAWS").map_or(6, |draws| draws.parse().unwrap()) {
+        let mut case = Case::new(draw);
+        [Case::tables, Case::figures, Case::report, Case::extended].iter().for_each(|compare| compare(&mut case));
+        wrong.extend(case.wrong.iter().map(|text| format!("draw {draw}: {text}")));
+    }
+    assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+}

@@ -1,0 +1,178 @@
+//! A number has one value in all views, counts all seeds, and never shows a failure as fast.
+
+use super::{assert_near, drawn, numbers, report_data, says};
+use crate::common::{Folder, copy_of};
+
+fn inputs() -> Folder {
+    copy_of(&["numbers"])
+}
+
+#[test]
+fn a_share_is_pooled_however_it_is_asked_for() {
+    let folder = inputs();
+    says(&folder, "sweep shares.json -o out --show 'ops.success in down'", 0, &["83.6%"]);
+    for options in ["--y 'ops.success in down'", "--y ops.success --window down"] {
+        assert_near(&drawn(&folder, options, &[("r", "3")]), &[0.836], 0.001);
+    }
+    folder.ok("plot out --figure availability -o a.csv");
+    assert_near(&numbers(&folder, "a.csv", &[("r", "3")], "x"), &[0.836], 0.001);
+    let median = numbers(&folder, "out/windows.csv", &[("r", "3"), ("window", "down")], "ops.success");
+    assert_near(&drawn(&folder, "--y 'ops.success in down' --medians", &[("r", "3")]), &median, 1e-5);
+}
+
+#[test]
+fn slow_seeds_count_and_their_range_stands_beside_a_pooled_value() {
+    let folder = inputs();
+    says(&folder, "run f1-slow-seeds-drop-out.json -o out", 0, &["(seeds 1.", "to 60"]);
+    assert_near(&drawn(&folder, "--x window --y get.latency.p99", &[("x", "mid")]), &[60.0], 0.02);
+    says(&folder, "plot out --x window --y get.latency.p50 --no-title", 0, &["Seeds differ widely", "to 60"]);
+}
+
+#[test]
+fn an_outage_is_a_failed_share_in_a_bucket_a_run_and_a_sweep() {
+    let folder = inputs();
+    says(&folder, "run f2-an-outage-looks-fast.json -o out --show 'get.latency.p99 in down'", 0, &["% fail"]);
+    says(&folder, "plot out --x time --y get.latency.p99 --no-title", 0, &["100% fail"]);
+    // A get at ALL crosses to the other region and back.
+    let times = drawn(&folder, "--x time --y get.latency.p99", &[("y_label", "P99 of gets with failures (ms)")]);
+    assert!(!times.is_empty() && times.iter().all(|ms| *ms > 80.0), "{times:?}");
+    assert!(report_data(&folder)["numbers"]["get.latency.p99 in during"]["cells"][0]["failed"].as_f64() > Some(0.99));
+    says(&folder, "sweep two-faults.json --show 'get.latency.p99 in down'", 0, &["100% fail"]);
+    folder.ok("sweep two-faults.json -o plain");
+    says(&folder, "report plain --text --show 'get.latency.p99 in down'", 0, &["100% fail"]);
+}
+
+#[test]
+fn a_number_or_series_that_only_some_runs_recorded_is_lacking() {
+    let folder = inputs();
+    let more = r#"--show 'hints.created at n3' --set series=["ops.count"]"#;
+    says(&folder, &format!("sweep part.json -o grown --seeds 2 {more}"), 0, &[]);
+    folder.ok(r#"sweep part.json -o grown --seeds 4 --set series=["ops.count"]"#);
+    says(&folder, "report grown --text --show 'hints.created at n3'", 2, &["these results lack"]);
+    says(&folder, "sweep part.json -o a --seeds 4 --shard 1/2 --show 'hints.created at n3'", 0, &[]);
+    folder.ok("sweep part.json -o b --seeds 4 --shard 2/2");
+    folder.ok("merge part.json a b -o merged");
+    says(&folder, "report merged --text --show 'hints.created at n3'", 2, &["these results lack"]);
+    for (seeds, series) in [(2, &["ops.count", "get.count"][..]), (4, &["ops.count"])] {
+        let mut file = folder.json("part.json");
+        file["show"] = serde_json::json!({ "figures": [{ "x": "time", "y": series }] });
+        folder.write("over-time.json", file.to_string());
+        folder.ok(&format!("sweep over-time.json -o series --seeds {seeds}"));
+    }
+    says(&folder, "plot series --x time --y get.count", 2, &["these results lack"]);
+    assert!(!folder.read("series/series.csv").contains("get.count"));
+}
+
+fn asked_cells(folder: &Folder, results: &str) -> Vec<serde_json::Value> {
+    let summary = folder.json(&format!("{results}/summary.json"));
+    let asked = summary["columns"].as_array().unwrap().iter().filter(|column| column["asked"] == true);
+    asked.map(|column| column["cells"][0].clone()).collect()
+}
+
+#[test]
+fn a_number_depends_neither_on_other_windows_nor_on_how_its_runs_were_made() {
+    let folder = inputs();
+    let show = "--show 'get.latency.p90 in f' --show 'ops.throughput in f' --show 'siblings.mean in f'";
+    let sweep = |options: &str| says(&folder, &format!("sweep part.json --seeds 4 {show} {options}"), 0, &[]);
+    sweep("-o fresh");
+    sweep(r#"-o window --set windows={"w":{"from":"0s","to":"1s"}}"#);
+    sweep("-o setting --axis w=1,2,3");
+    let mut file = folder.json("part.json");
+    file["script"].as_array_mut().unwrap().push(serde_json::json!({ "at": "1900ms", "crash": { "nodes": "n4" } }));
+    sweep(&format!("-o fault --set script={}", file["script"]));
+    folder.ok("sweep part.json --seeds 2 -o extended");
+    sweep("-o extended");
+    sweep("-o a --shard 1/2");
+    sweep("-o b --shard 2/2");
+    says(&folder, &format!("merge part.json a b -o merged {show}"), 0, &[]);
+    let fresh = asked_cells(&folder, "fresh");
+    assert!(fresh.len() == 3 && fresh.iter().all(|cell| cell["value"].is_number()));
+    for other in ["window", "setting", "fault", "extended", "merged"] {
+        assert_eq!(asked_cells(&folder, other), fresh, "{other}");
+    }
+}
+
+#[test]
+fn a_blank_cell_has_its_true_reason() {
+    let folder = inputs();
+    says(&folder, "sweep blank-cell.json -o out --show 'get.latency.p99 in down'", 0, &["1.71"]);
+    assert_near(&drawn(&folder, "--y 'get.latency.p99 in down'", &[("second", "6s")]), &[1.72], 0.01);
+    let off = "run smallest --set cluster.read_repair=off --show read_repair.writes --show read_repair.writes_per_read";
+    says(&folder, off, 0, &["read_repair.writes off", "read_repair.writes_per_read off"]);
+}
+
+#[test]
+fn a_region_has_the_numbers_of_its_only_group() {
+    let folder = inputs();
+    folder.ok("run f4-a-region-starts-late.json");
+    let series = r#"'series=["fresh_at(5ms) of in_a","fresh_at(5ms) of region:a"]'"#;
+    says(&folder, &format!("run region-visibility.json -o out --set duration=2s --set {series}"), 0, &[]);
+    let summary = folder.json("out/summary.json");
+    assert_eq!(summary["expect"][0]["value"], summary["expect"][1]["value"]);
+    let of = |cell| numbers(&folder, "out/series.csv", &[cell], "value");
+    assert!(of(("region", "a")).len() >= 2 && of(("region", "a")) == of(("client", "in_a")));
+}
+
+#[test]
+fn a_stall_of_closed_clients_is_drawn_and_no_longer_bucket_is_advised() {
+    let folder = inputs();
+    for bucket in ["1s", "3s"] {
+        folder.ok(&format!("run f3-advice-erases-a-stall.json -o out --force --set measure.bucket={bucket}"));
+        let said = says(&folder, "plot out --x time --y get.latency.p99", 0, &["closed clients"]);
+        assert!(!said.contains("would do"), "{said}");
+        let counts = drawn(&folder, "--x time --y get.latency.p99", &[("y_label", "Number of gets")]);
+        assert!(counts.iter().any(|count| *count < 0.4 * counts[0]), "{counts:?}");
+    }
+}
+
+#[test]
+fn a_hint_that_several_stand_ins_refuse_is_dropped_once() {
+    let folder = inputs();
+    says(&folder, r#"run dropped-hints.json -o out --set series=["hints.dropped"]"#, 0, &["hints.dropped 7"]);
+    assert_eq!(numbers(&folder, "out/series.csv", &[], "value"), [6.0, 1.0]);
+    // With room for all ten, a refusal only passes a hint on.
+    says(&folder, "run dropped-hints.json --set cluster.hints.max_per_node=4", 0, &["hints.dropped 0"]);
+}
+
+#[test]
+fn samples_of_a_level_do_not_say_always() {
+    let folder = inputs();
+    folder.ok("run one-write -o out");
+    let said =
+        says(&folder, "plot out --figure timeline --no-title", 0, &["Pending hints: 0 at the end of each bucket"]);
+    assert!(!said.contains("always"), "{said}");
+}
+
+#[test]
+fn a_report_says_which_figure_it_leaves_out() {
+    let folder = inputs();
+    folder.ok("run rename.json -o out");
+    assert!(
+        report_data(&folder)["omissions"]
+            .as_str()
+            .is_some_and(|text| text.contains("`figure-1` of `show` is not drawn"))
+    );
+}
+
+#[test]
+fn the_order_of_nodes_in_a_name_does_not_matter() {
+    let folder = inputs();
+    says(&folder, "sweep part.json --seeds 2 -o out --show 'hints.created at n3 n1'", 0, &[]);
+    let [one, other] =
+        ["n3 n1", "n1 n3 n1"].map(|nodes| drawn(&folder, &format!("--y 'hints.created at {nodes}'"), &[]));
+    assert!(one == other && one[0] > 0.0);
+}
+
+#[test]
+fn an_expectation_on_each_seed_shows_the_range_of_the_seeds() {
+    let folder = inputs();
+    let said = says(
+        &folder,
+        r#"sweep part.json --seeds 3 --where w=1 -o out --set expect=[{"metric":"ops.count","at_least":1}]"#,
+        0,
+        &[],
+    );
+    let mut counts = numbers(&folder, "out/runs.csv", &[], "ops.count");
+    counts.sort_by(f64::total_cmp);
+    assert!(said.contains(&format!("{} to {} expected", counts[0], counts[2])), "{said}");
+}

@@ -67,8 +67,14 @@ course() {
   sim plot "$work/gossip" --y gossip.convergence.rounds --x nodes --by mode "${chart[@]}" "$work/gossip-rounds"
   sim sweep slowest-replica --seeds 1 --quiet --out "$work/tail"
   sim plot "$work/tail" --figure latency-get "${chart[@]}" "$work/slow-replica"
+  sim plot "$work/gossip" --figure spreading --height 80mm "${chart[@]}" "$work/spreading.svg"
+  for name in join-waits-for-the-disk:moving rack-cut:cut rack-cut:siblings hint-limits:pending anti-entropy-periods:converging; do
+    [ -d "$work/${name%:*}" ] || sim run "${name%:*}" --quiet --out "$work/${name%:*}"
+    sim plot "$work/${name%:*}" --figure "${name#*:}" --height 80mm "${chart[@]}" "$work/${name#*:}.svg"
+    keep "$work/${name#*:}.svg"
+  done
   for name in gossip-rounds slow-replica; do mv "$work/$name"/*.svg "$work/$name.svg"; done
-  for name in figure-3 hinted-handoff merkle-exchange gossip-rounds slow-replica; do keep "$work/$name.svg"; done
+  for name in figure-3 hinted-handoff merkle-exchange gossip-rounds spreading slow-replica; do keep "$work/$name.svg"; done
 }
 
 # The tail of a page against its number of keys, for the cookbook.

@@ -22,7 +22,7 @@ from ._files import MANIFEST, Files, written
 from ._screen import plain
 from ._table import GUARD, Table, column_types, is_integer, is_number, numeric_columns
 
-_Choice = str | tuple[list[str], str, str | None]
+_Choice = str | tuple[list[str], str | None, str | None, bool]
 
 
 class Result:
@@ -117,13 +117,14 @@ class Result:
         percentile: float | str | None = None,
         window: str | None = None,
         medians: bool = False,
+        tail: bool = False,
     ) -> Figure:
-        """One figure by its name, or `y` against `x`; over time, `y` may be a list. The options are those of `dynamo-sim plot`."""
-        if name is not None and (y, x, by) == (None, None, None):
+        """One figure by its name, or of `y`, which over time and for distributions may be a list. The options are those of `dynamo-sim plot`."""
+        if name is not None and (y, x, by, tail) == (None, None, None, False):
             return self._figure(name, where, percentile, window, medians)
-        if name is None and y is not None and x is not None:
-            return self._figure(([y] if isinstance(y, str) else list(y), x, by), where, percentile, window, medians)
-        raise ValueError("give either the name of a figure, or `y` and `x`")
+        if name is None and y is not None:
+            return self._figure(([y] if isinstance(y, str) else list(y), x, by, tail), where, percentile, window, medians)
+        raise ValueError("give either the name of a figure, or `y` with its options")
 
     def _figure(self, choice: _Choice, where: Where | None, percentile: float | str | None, window: str | None, medians: bool) -> Figure:
         if where or percentile is not None or medians:

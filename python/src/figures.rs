@@ -76,7 +76,7 @@ impl Drawing {
 #[derive(FromPyObject)]
 pub enum Choice {
     Named(String),
-    Metric(Vec<String>, String, Option<String>),
+    Metric(Vec<String>, Option<String>, Option<String>, bool),
 }
 
 /// The chosen figures of the results in a directory, or all.
@@ -90,12 +90,13 @@ pub fn drawings(
     window: Option<String>,
     medians: bool,
 ) -> PyResult<Vec<Drawing>> {
+    let mut scope = FigureScope::default();
+    scope.tail = matches!(choice, Some(Choice::Metric(.., true)));
     let choice = match choice {
         None => FigureChoice::All,
         Some(Choice::Named(name)) => FigureChoice::Named(vec![name]),
-        Some(Choice::Metric(y, x, by)) => FigureChoice::Metrics { y, x: Some(x), by },
+        Some(Choice::Metric(y, x, by, _)) => FigureChoice::Metrics { y, x, by },
     };
-    let mut scope = FigureScope::default();
     (scope.only, scope.percentile, scope.window, scope.medians) = (only, percentile, window, medians);
     detached(py, || Ok(Results::open(directory)?.figures_with(&choice, &scope)?.into_iter().map(Drawing).collect()))
 }

@@ -65,3 +65,16 @@ def test_a_figure_is_still_a_tuple_that_can_be_pickled(sweep: ds.Sweep) -> None:
 def test_a_figure_of_few_reads_is_drawn_if_it_is_asked_for(sweep: ds.Sweep) -> None:
     assert "visibility" not in sweep.figures
     assert "write_then_read" in sweep.figures["visibility"].caption
+
+
+def test_a_distribution_is_a_cdf_or_a_tail(sweep: ds.Sweep) -> None:
+    cdf, tail = (list(sweep.figure(y="get.latency", where={"r": 3, "w": 1}, tail=it).data["y"]) for it in (False, True))
+    assert cdf == sorted(cdf) and cdf[-1] == 1
+    assert tail == sorted(tail, reverse=True) and tail[-1] < 0.1
+
+
+def test_medians_of_runs_are_those_of_the_table(sweep: ds.Sweep) -> None:
+    rows = list(sweep.figure(y="stale.fraction", x="r", medians=True).data)
+    assert len(rows) == 9
+    for row in rows:
+        assert row["y"] == pytest.approx(sweep.settings["stale.fraction"][row["setting"]], rel=1e-5)

@@ -7,6 +7,7 @@ use crate::plot::Drawing;
 use crate::results::reader;
 use crate::results::summary::{SettingOfSweep, Summary};
 use crate::scenario::input_error::InputError;
+use crate::scenario::show::custom::{Plotted, Source};
 use crate::scenario::show::options::{
     FigureOptions, UNWINDOWED_FIGURES, WINDOWED_FIGURES, no_window_error, percentile,
 };
@@ -38,11 +39,13 @@ impl Results {
         scope: &FigureScope,
         includes_sparse: bool,
     ) -> Result<ChosenFigures, Error> {
-        let FigureScope { only, percentile, window, medians } = scope.clone();
+        let FigureScope { only, percentile, window, medians, tail, by } = scope.clone();
         let options = FigureOptions {
             only,
             percentile,
             medians,
+            tail,
+            by,
             window: window.filter(|name| name != "all"),
             ..FigureOptions::default()
         };
@@ -55,14 +58,17 @@ impl Results {
         };
         let is_axis = |name: &str| self.settings().iter().any(|setting| setting.value(name).is_some());
         let is_of_runs =
-            |name: &Option<String>| matches!(name.as_deref(), Some("time" | "region" | "client" | "window"));
+            |name: &Option<String>| matches!(name.as_deref(), Some("time" | "region" | "client" | "window" | "node"));
+        let are_distributions =
+            y.iter().all(|y| Plotted::named(y, &[]).is_ok_and(|y| matches!(y.source, Source::Samples(_))));
         // A directory may hold single runs beside the sweep that is meant.
-        if !self.is_sweep() && !is_of_runs(if x.is_some() { &x } else { &by }) {
+        if !self.is_sweep() && !are_distributions && !is_of_runs(if x.is_some() { &x } else { &by }) {
             return Ok(chosen);
         }
         let is_over_time = x.as_deref() == Some("time") && !is_axis("time");
-        for y in y.chunks(if is_over_time { y.len().max(1) } else { 1 }) {
-            let options = FigureOptions { y: y.to_vec(), x: x.clone(), by: by.clone(), ..options.clone() };
+        for y in y.chunks(if is_over_time || are_distributions { y.len().max(1) } else { 1 }) {
+            let options =
+                FigureOptions { y: y.to_vec(), x: x.clone(), by: by.clone().or(options.by.clone()), ..options.clone() };
             chosen.figures.extend(self.wrapped(vec![self.custom(&options, &mut chosen.notes)?]));
         }
         Ok(chosen)
@@ -75,7 +81,25 @@ impl Results {
         scope: &FigureOptions,
         includes_sparse: bool,
     ) -> Result<ChosenFigures, Error> {
-        let (mut built_in, mut chosen) = (self.built_in(names, scope, includes_sparse)?, ChosenFigures::default());
+        let (mut chosen, mut latencies, mut others) = (ChosenFigures::default(), Vec::new(), Vec::new());
+        for name in names.into_iter().flatten() {
+            let Some(options) = scope.of_latencies(name) else {
+                others.push(name.clone());
+                continue;
+            };
+            let mut drawing = self.custom(&options, &mut chosen.notes)?;
+            *drawing.name_mut() = name.clone() + &name_ending(scope.by.as_deref(), scope.window.as_deref());
+            latencies.push(drawing);
+        }
+        if (scope.by.is_some() || scope.tail) && (names.is_none() || !others.is_empty()) {
+            let option = if scope.tail {
+                "--tail needs a distribution in --y"
+            } else {
+                "--by needs --y, or --figure with a figure of latency"
+            };
+            return Err(Error::input(option));
+        }
+        let mut built_in = [latencies, self.built_in(names.map(|_| &others[..]), scope, includes_sparse)?].concat();
         let is_wanted = |own: &&FigureOptions| names.map_or(scope.window.is_none(), |names| names.contains(&own.name));
         for shown in self.shown_figures().iter().filter(is_wanted) {
             let mut options = shown.clone();
@@ -186,6 +210,12 @@ impl Results {
         };
         drawings.into_iter().map(|drawing| Figure { drawing, settings: Arc::clone(&settings) }).collect()
     }
+}
+
+/// What the options `by` and `window` add to the file name of a built-in figure.
+pub(super) fn name_ending(by: Option<&str>, window: Option<&str>) -> String {
+    let by = by.map(|by| format!("-by-{}", figures::file_name(by)));
+    by.into_iter().chain(window.filter(|name| *name != "all").map(|name| format!("-in-{name}"))).collect()
 }
 
 fn without_window<'a>(name: &'a str, options: &FigureOptions) -> &'a str {

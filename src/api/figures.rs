@@ -30,6 +30,10 @@ pub struct FigureScope {
     /// Whether numbers are medians of the runs, whatever the kind of their metric. Harms and percentiles in the standard
     /// figures stay pooled.
     pub medians: bool,
+    /// Whether a distribution is drawn as its tail, and not as its CDF.
+    pub tail: bool,
+    /// What splits a named figure of latencies into lines: an axis, `region`, `client` or `window`.
+    pub by: Option<String>,
 }
 
 /// Which figures to draw.

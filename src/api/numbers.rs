@@ -7,6 +7,7 @@ use super::{Error, Query, Results, SeriesPoint};
 use crate::measure::MetricValue;
 use crate::results::numbers::write::TidyTable;
 use crate::results::numbers::{Numbers, Unanswered};
+use crate::results::reader;
 use crate::results::settings_table::Column;
 use crate::results::summary::Summary;
 use crate::scenario::metrics::query;
@@ -63,7 +64,7 @@ impl Results {
         Ok(self.numbers()?.table(TidyTable::Series)?)
     }
 
-    /// Adds numbers to the text of these results, as [`Scenario::show`](super::Scenario::show) does before the runs.
+    /// Adds numbers to the text and the report of these results, as [`Scenario::show`](super::Scenario::show) does before the runs.
     /// No file changes.
     pub fn show(mut self, names: impl IntoIterator<Item: Display>) -> Result<Results, Error> {
         let queries =
@@ -78,6 +79,10 @@ impl Results {
             Summary::Sweep(sweep) => &mut sweep.columns,
         };
         slices.iter().for_each(|slice| Column::of_slice(slice).join(columns));
+        match self.tables.get_mut().expect("the numbers were read from them") {
+            reader::Results::Run(run) => run.values.columns.clone_from(columns),
+            reader::Results::Sweep(sweep) => sweep.values.columns.clone_from(columns),
+        }
         Ok(self)
     }
 

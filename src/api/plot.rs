@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use super::{Error, Figure, FigureChoice, FigureEdits, FigureScope, Layout, Results, figure_files, write_file};
 use crate::results::files::{create_directory, failed, replace};
 use crate::scenario::errors::nearest;
+use crate::scenario::show::options::UNWINDOWED_FIGURES;
 use crate::view::figures;
 
 /// The file formats of figures.
@@ -116,7 +117,7 @@ pub fn plot_all<'a>(results: impl IntoIterator<Item = &'a Results>, options: &Pl
         // Scripts rely on the files, so even a figure of little data is written.
         match results.chosen_figures(choice, scope, true) {
             Ok(own) => {
-                notes.extend([own.notes, own.left_out].concat());
+                notes.extend([own.notes, own.left_out, results.idle_options(&own.figures, options)].concat());
                 chosen.push((results, own.figures));
             }
             // A single run beside a sweep may lack the sweep's figures, so its error is deferred.
@@ -165,23 +166,58 @@ pub fn plot_all<'a>(results: impl IntoIterator<Item = &'a Results>, options: &Pl
             }
             plots.notes.extend(layout.no_title.then(|| format!("{}: {}", figure.name(), figure.caption())));
         }
-        let (folder, tables) = (results.directory().display(), results.tables()?);
-        plots.notes.extend(tables.omissions().map(|omissions| format!("{folder}: {omissions}")));
-        let mut absent = figures::names(tables);
-        absent.retain(|name| !drawn.iter().any(|figure| figures::matches_name(figure.name(), name)));
-        if *choice == FigureChoice::All && window.is_some() {
-            absent.retain(|name| crate::scenario::show::options::UNWINDOWED_FIGURES.contains(name));
-            plots.notes.push(format!("{folder}: cannot be narrowed to a window: {}", absent.join(", ")));
-        } else if *choice == FigureChoice::All && !absent.is_empty() {
-            plots.notes.push(format!("{folder}: no data for {}", absent.join(", ")));
-            let hint = |name: &&str| {
-                Some(format!("  {name}: {}", figures::prerequisite(name).filter(|_| results.is_sweep())?))
-            };
-            plots.notes.extend(absent.iter().filter_map(hint));
-            plots.notes.extend(drawn.is_empty().then(|| format!("{folder}: {}", figures::custom_figure_hint(tables))));
-        }
+        plots.notes.extend(results.guide(drawn, options, prefix)?);
     }
     Ok(plots)
+}
+
+/// Of more figures than this, `plot` names the few to look at.
+const LEADING_MAX: usize = 3;
+
+impl Results {
+    /// Which of the drawn figures to look at first, and what is missing from them. `prefix` begins their file names.
+    fn guide(&self, drawn: &[Figure], options: &PlotOptions, prefix: &str) -> Result<Vec<String>, Error> {
+        let (tables, is_all) = (self.tables()?, options.figures == FigureChoice::All);
+        let mut notes = Vec::new();
+        if is_all && drawn.len() > LEADING_MAX {
+            let is_shown =
+                |figure: &Figure| self.shown_figures().iter().any(|own| figure.name().starts_with(&own.name));
+            let count = match drawn.iter().take_while(|figure| is_shown(figure)).count() {
+                0 if self.is_sweep() => LEADING_MAX,
+                own => own.max(1),
+            };
+            let names = drawn.iter().map(Figure::name).filter(|name| !figures::HALVES.contains(name)).take(count);
+            notes.push(format!(
+                "look first at {}",
+                Vec::from_iter(names.map(|name| format!("{prefix}{name}"))).join(", ")
+            ));
+        }
+        notes.extend(tables.omissions());
+        if is_all && options.scope.window.as_ref().is_some_and(|name| name != "all") {
+            let mut absent = figures::names(tables);
+            absent.retain(|name| UNWINDOWED_FIGURES.contains(name) && !name.starts_with("latency"));
+            notes.push(format!("cannot be narrowed to a window: {}", absent.join(", ")));
+        }
+        notes.extend((is_all && drawn.is_empty()).then(|| figures::custom_figure_hint(tables)));
+        Ok(notes.iter().map(|note| format!("{}: {note}", self.directory().display())).collect())
+    }
+
+    /// Says which of the options `--percentile` and `--medians` change none of the drawn figures.
+    fn idle_options(&self, drawn: &[Figure], options: &PlotOptions) -> Vec<String> {
+        let scope = &options.scope;
+        let other = scope.percentile.as_ref().map(|own| if own.contains("50") { "99" } else { "50" }.into());
+        let variants = [
+            ("--percentile", FigureScope { percentile: other, ..scope.clone() }),
+            ("--medians", FigureScope { medians: false, ..scope.clone() }),
+        ];
+        let is_idle = |other: &FigureScope| {
+            let Ok(others) = self.chosen_figures(&options.figures, other, true) else { return false };
+            others.figures.iter().map(|one| &one.drawing).eq(drawn.iter().map(|one| &one.drawing))
+        };
+        let idle = variants.iter().filter(|(_, other)| other != scope && !drawn.is_empty() && is_idle(other));
+        idle.map(|(option, _)| format!("{}: {option} changes none of these figures", self.directory().display()))
+            .collect()
+    }
 }
 
 /// Fails if a requested figure exists in none of the results.
@@ -190,11 +226,11 @@ fn require_each_figure(choice: &FigureChoice, scope: &FigureScope, chosen: &Draw
     let missing = match choice {
         FigureChoice::Metric { .. } | FigureChoice::Metrics { .. } if drawn.next().is_none() => {
             return Err(Error::input(
-                "--y and --x need results of a sweep; for a single run, --x takes time, region, client or window",
+                "--y and --x need results of a sweep; for a single run, --x takes time, region, client, node or window",
             ));
         }
         FigureChoice::Named(names) => {
-            let ending = scope.window.as_ref().map_or(String::new(), |window| format!("-in-{window}"));
+            let ending = super::figure_choice::name_ending(scope.by.as_deref(), scope.window.as_deref());
             let stems = drawn.map(|figure| figure.name().strip_suffix(&ending).unwrap_or(figure.name()));
             let shown =
                 chosen.iter().flat_map(|(results, _)| results.shown_figures()).map(|figure| figure.name.as_str());

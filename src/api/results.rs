@@ -31,7 +31,7 @@ pub struct Results {
     pub(super) summary: Summary,
     settings: Vec<Setting>,
     /// All tables, which are large and only needed for figures.
-    tables: OnceCell<files::Results>,
+    pub(super) tables: OnceCell<files::Results>,
 }
 
 /// The verdict on one expectation of the scenario, in one setting.

@@ -30,7 +30,7 @@ fn bounded(expectation: &Expectation) -> Option<&Query> {
     };
     // A count or a rate of all clients sets no limit for some of them.
     let is_of_each_operation = matches!(
-        query.metric,
+        query.metric.row(),
         Metric::Success(_)
             | Metric::Latency(..)
             | Metric::LatencyOk(..)
@@ -84,7 +84,7 @@ pub(crate) fn parts(loaded: &Loaded, expectation: &Expectation) -> Vec<Part> {
 
 /// The kind of operation whose counts make a share, or whose failures rank last in a percentile.
 pub(crate) fn counted_op(metric: &Metric) -> Option<OpClass> {
-    match *metric {
+    match metric.row() {
         Metric::Success(op) | Metric::Latency(op, _) | Metric::LatencySent(op, _) => Some(op.into()),
         Metric::MultiGetSuccess | Metric::MultiGetLatency(_) => Some(OpClass::MultiGet),
         Metric::StaleFraction => Some(MetricOp::Get.into()),

@@ -15,6 +15,8 @@ pub(crate) type Estimate = (f64, Option<(f64, f64)>);
 pub(crate) struct RunPart {
     pub seed: u64,
     pub value: MetricValue,
+    /// Where that value is known to be too low: the least that the run counts with.
+    pub floor: Option<f64>,
     /// The denominator of a share, a rate or a mean.
     pub weight: Option<f64>,
     /// Of a latency: the failed operations, and all.
@@ -70,11 +72,13 @@ pub(crate) struct Rule {
 
 impl RunPart {
     pub fn new(seed: u64, value: MetricValue) -> RunPart {
-        RunPart { seed, value, weight: None, failures: None, samples: None, is_off: false }
+        RunPart { seed, value, floor: None, weight: None, failures: None, samples: None, is_off: false }
     }
 
-    fn has_data(&self) -> bool {
-        self.samples.is_some() || !matches!(self.value, MetricValue::NothingToMeasure | MetricValue::NotJudged)
+    pub fn has_data(&self) -> bool {
+        self.samples.is_some()
+            || self.floor.is_some()
+            || !matches!(self.value, MetricValue::NothingToMeasure | MetricValue::NotJudged)
     }
 }
 
@@ -150,7 +154,7 @@ fn of_values(metric: &Metric, runs: &[RunPart], statistic: Statistic) -> Reduced
             MetricValue::TooFewSamples => return Reduced::gap(Gap::TooFewSamples, statistic),
             MetricValue::AtLeast(_) => values.push(f64::INFINITY),
             MetricValue::NothingToMeasure if is_count => values.push(0.0),
-            value => values.extend(value.number()),
+            value => values.extend(value.number().into_iter().chain(run.floor).reduce(f64::max)),
         }
     }
     let (Some(median), range) = (median_interval(&values), range(&values)) else {

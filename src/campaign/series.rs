@@ -38,20 +38,28 @@ pub(super) fn resolved<'a>(config: &'a RunConfig, names: &'a [String]) -> impl I
     scoped.filter(|(_, scope)| scope.nodes.as_ref().is_none_or(|nodes| !nodes.is_empty()))
 }
 
-impl RunSeries {
-    pub(crate) fn from_run(config: &RunConfig, measured: &Measured) -> Option<RunSeries> {
+impl FaultSpan {
+    pub(crate) fn all(config: &RunConfig, measured: &Measured) -> Vec<FaultSpan> {
         let end = measured.end();
-        let until = config.series_until()?.min(end.ended_at);
+        let until = config.series_until().map_or(end.ended_at, |until| until.min(end.ended_at));
         let span = |step, from: SimTime, to: Option<SimTime>| FaultSpan {
             step: step_name(config, step),
             from_ns: from.0,
             to_ns: to.unwrap_or(until).0,
         };
         let faults = end.faults.iter().map(|one| span(one.step, one.from, one.to));
+        faults.chain(end.moves.iter().map(|one| span(one.step, one.from, one.to))).collect()
+    }
+}
+
+impl RunSeries {
+    pub(crate) fn from_run(config: &RunConfig, measured: &Measured) -> Option<RunSeries> {
+        let end = measured.end();
+        let until = config.series_until()?.min(end.ended_at);
         Some(RunSeries {
             bucket_ns: config.measure.bucket.0,
             until_ns: until.0,
-            faults: faults.chain(end.moves.iter().map(|one| span(one.step, one.from, one.to))).collect(),
+            faults: FaultSpan::all(config, measured),
             values: resolved(config, &config.series).map(|(query, _)| query).zip(measured.series().to_vec()).collect(),
         })
     }

@@ -133,7 +133,7 @@ impl<'a> Observers<'a> {
             messages: asks(&[Property::CutsHold, Property::CrashesHold]),
             answers: asks(&[Property::AnswersCountOnce]),
             histories: asks(&[Property::Linearizable]) || queries().any(asks_of_histories),
-            widening: queries().any(|query| matches!(query.metric, Metric::AtomicityWidening(_))),
+            widening: queries().any(|query| matches!(query.metric.row(), Metric::AtomicityWidening(_))),
         };
         let is_audited = is_judged(config) && wanted.properties.iter().any(|property| Auditor::checks(*property));
         let recounts = is_audited && asks(&[Property::MetricsMatchHistory]);
@@ -144,11 +144,24 @@ impl<'a> Observers<'a> {
         if let Some(judge) = judge.as_mut().filter(|_| series.iter().any(|(metric, _)| metric.needs_judge())) {
             judge.count_by_bucket();
         }
+        let over_time = Vec::from_iter(resolved(config, &config.series).map(|(query, _)| query));
+        let in_windows = queries().filter(|query| query.narrow.window.is_some()).chain(&over_time);
+        let levels =
+            Vec::from_iter(in_windows.map(|query| query.metric.clone()).filter(Metric::has_windows_on_request));
+        if let Some(judge) = &mut judge {
+            judge.measure_levels(&levels);
+            let is_of_a_region = |query: &Query| {
+                query.narrow.region().is_some() && query.metric.needs_judge() && Fact::carried_by(query).is_none()
+            };
+            if queries().chain(&over_time).any(is_of_a_region) {
+                judge.count_by_region();
+            }
+        }
         let counts_marks = wanted.marks || numbers.iter().any(|query| matches!(query.metric, Metric::Marks(_)));
         Observers {
             auditor: is_audited.then(|| Auditor::new(config)),
             recorder: (keeps_all || recounts || asks_for_numbers(wanted))
-                .then(|| Recorder::new(config).with_series(config, series)),
+                .then(|| Recorder::new(config).with_series(config, series).with_levels(&levels)),
             judge,
             marker: counts_marks.then(|| Marker::new(config)),
         }

@@ -8,6 +8,7 @@ use super::aggregate::{Distributions, Row};
 use super::pooled_latencies::{Percentile, Population};
 use super::reduction::{Gap, Reduced, Rule, RunPart, Statistic, reduce};
 use crate::check::expectation::{Narrow, Query};
+use crate::measure::metrics::HintCount;
 use crate::measure::metrics::{Distribution, MetricOp};
 use crate::measure::samples::Samples;
 use crate::measure::{Metric, MetricValue};
@@ -20,6 +21,8 @@ pub(crate) struct Slice {
     pub stored: Query,
     /// Whether the query's window lies within the window `during`.
     is_of_a_fault: bool,
+    /// Whether it is a further percentile of a distribution whose P99 is stored unasked.
+    is_beside_stored_p99: bool,
     /// Whether some run has an entry for the number, and whether some run has none.
     pub is_in_some_runs: bool,
     pub is_missing_in_some_runs: bool,
@@ -43,6 +46,8 @@ impl Slice {
             query: query.clone(),
             is_of_a_fault: stored.narrow.window.as_ref().is_some_and(|window| parts.lasting_faults.contains(window)),
             stored,
+            is_beside_stored_p99: query.metric != query.metric.row()
+                && parts.stores(&Query { metric: query.metric.row(), ..query.clone() }),
             is_in_some_runs: false,
             is_missing_in_some_runs: false,
             settings: vec![SliceOfSetting::default(); settings],
@@ -56,9 +61,19 @@ impl Slice {
         }
         let Query { metric, narrow } = &self.stored;
         let (value, samples) = (row.value(metric, narrow), self.samples(row, latencies));
-        let is_there = value.is_some() || samples.is_some() && metric.quantile().is_some();
+        let of_samples = || {
+            let (samples, of, q) = (samples.as_ref()?, metric.distribution()?, metric.quantile()?);
+            Some(if samples.count(of) < metric.samples_needed() {
+                MetricValue::TooFewSamples
+            } else {
+                MetricValue::Number(samples.quantile(of, q))
+            })
+        };
+        let value = value.or_else(of_samples);
+        // Where runs store the P99 unasked, one without it has no samples.
+        let is_there = value.is_some() || self.is_beside_stored_p99 && row.value(&metric.row(), narrow).is_none();
         (self.is_in_some_runs, self.is_missing_in_some_runs) =
-            (self.is_in_some_runs || is_there, self.is_missing_in_some_runs || !is_there);
+            (self.is_in_some_runs || value.is_some(), self.is_missing_in_some_runs || !is_there);
         let number = |metric: Metric| row.value(&metric, narrow)?.number();
         let failures = metric.distribution().and_then(Distribution::operations).and_then(|class| match &samples {
             Some(Samples::Histogram(ok, failed)) => Some(Events { count: *failed, operations: ok.count + failed }),
@@ -72,6 +87,7 @@ impl Slice {
             samples,
             ..RunPart::new(seed, value.unwrap_or(MetricValue::NothingToMeasure))
         };
+        run.floor = floor(row, &self.stored, &run);
         // Results omit the rate of a kind of operation that a run never drew.
         if let (None, &(Metric::Rate(op) | Metric::Goodput(op) | Metric::Throughput(op))) = (value, metric)
             && number(Metric::Count(op)).is_none()
@@ -143,6 +159,27 @@ impl Slice {
         let total = |own: &SliceOfSetting| own.runs.iter().filter_map(|run| run.value.number()).sum::<f64>();
         let large = self.settings.iter().filter(|own| own.in_settle > 0.25 * total(own));
         large.map(|own| own.in_settle / own.runs.len().max(1) as f64).reduce(f64::max)
+    }
+}
+
+/// The stored value of a run counts a quick failure as fast, and omits what was still under way at the end.
+fn floor(row: &Row, Query { metric, narrow }: &Query, run: &RunPart) -> Option<f64> {
+    let never_if = |is_so: bool| is_so.then_some(f64::INFINITY);
+    match (metric, &run.samples) {
+        (Metric::HintsDrainTime, _) => {
+            let (pending, settle) =
+                (Metric::Hints(HintCount::Pending), Narrow { window: Some("settle".into()), ..Narrow::default() });
+            never_if(row.value(&pending, &settle).or(row.value(&pending, narrow))?.number()? > 0.0)
+        }
+        (Metric::GossipConvergenceRounds | Metric::GossipConvergenceTime, _) => {
+            never_if(row.number(&Metric::GossipSplitRings)? > 1.0)
+        }
+        _ if run.failures?.count == 0 || !metric.distribution()?.has_failures() => None,
+        (_, Some(samples)) => Some(samples.quantile(metric.distribution()?, metric.quantile()?)),
+        (&Metric::Latency(op, stat), None) => {
+            metric.quantile().and(row.value(&Metric::LatencyOk(op, stat), narrow)?.number())
+        }
+        _ => None,
     }
 }
 

@@ -19,15 +19,18 @@ pub(super) struct PlotArguments {
     /// Only these figures
     #[arg(long, value_name = "NAME", num_args = 1.., value_delimiter = ',', conflicts_with = "y")]
     figure: Vec<String>,
-    /// Draw a custom figure of this number, like 'ops.success in cut of region:ap'; may be repeated …
+    /// Draw a custom figure of this number, like 'ops.success in cut of region:ap', or the CDF of 'get.latency'; may be repeated …
     #[arg(long, value_name = "METRIC")]
     y: Vec<String>,
     /// … against this axis or number, or `time` [default: the axis with the most values]
-    #[arg(long, value_name = "AXIS|METRIC", requires = "y")]
+    #[arg(long, value_name = "AXIS|METRIC", requires = "y", conflicts_with_all = ["figure", "percentile"])]
     x: Option<String>,
-    /// … with a line for each value on this axis, or for each `region`, `client` or `window`
-    #[arg(long, value_name = "AXIS", requires = "y")]
+    /// … with a line for each value on this axis, or for each `region`, `client`, `node` or `window`
+    #[arg(long, value_name = "AXIS")]
     by: Option<String>,
+    /// Draw a distribution as its tail on logarithmic axes
+    #[arg(long)]
+    tail: bool,
     /// Only what was measured in this window
     #[arg(long, value_name = "NAME")]
     window: Option<String>,
@@ -96,6 +99,8 @@ pub(super) fn plot(arguments: &PlotArguments) -> Result<u8, Stop> {
         percentile: arguments.percentile.clone(),
         window: arguments.window.clone(),
         medians: arguments.medians,
+        tail: arguments.tail,
+        by: by.clone(),
     };
     let edits = FigureEdits {
         rename: arguments.rename.clone(),

@@ -7,7 +7,6 @@ use super::{HELD, load};
 use crate::Results;
 
 #[derive(Debug, clap::Args)]
-#[command(mut_arg("show", |arg| arg.requires("text")))]
 pub(super) struct ReportArguments {
     /// Results of a run or a sweep, or a directory that contains them: results/NAME
     directory: PathBuf,
@@ -30,9 +29,9 @@ pub(super) struct ReportArguments {
 /// Writes the pages and prints their paths. If one fails, none is written.
 pub(super) fn report(arguments: &ReportArguments) -> Result<u8, Stop> {
     let found = Results::open_all(&arguments.directory)?;
+    let found: Vec<Results> =
+        found.into_iter().map(|results| results.show(&arguments.show.names)).collect::<Result<_, _>>()?;
     if arguments.text {
-        let found: Vec<Results> =
-            found.into_iter().map(|results| results.show(&arguments.show.names)).collect::<Result<_, _>>()?;
         let screen = if arguments.details { Results::details } else { Results::text };
         return found.iter().try_fold(HELD, |_, results| print_results(results, &screen(results, terminal_width())));
     }

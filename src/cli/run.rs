@@ -191,6 +191,7 @@ mod tests {
         assert_eq!(run(&arguments(path, &scenario, "a", |_| {})), HELD);
         let names: Vec<String> = contents(&path.join("a")).into_iter().map(|(name, _)| name).collect();
         let wanted = [
+            "distributions.csv",
             "latency.csv",
             "latency.hlog",
             "manifest.json",

@@ -9,7 +9,7 @@ use super::escaped;
 use super::font::width;
 use super::labels::{LabelRequest, Rect, Segment, Side, placed};
 use super::layout::{
-    Frame, LINE, Layout, PanelLayout, SMALL, TEXT, TITLE, is_named_at_its_end, shortened_line_name,
+    Frame, LINE, Layout, PanelLayout, SMALL, TEXT, TITLE, is_line, legend_entry, shortened_line_name,
     shortened_setting_name,
 };
 use crate::figure::{Axis, Figure, Form, Panel, Point, Scale, Series, SeriesStyle, stairs};
@@ -128,6 +128,11 @@ pub fn notes(frame: &Frame, first: f64, canvas: &mut dyn Canvas) {
     }
 }
 
+/// The width and the dashes of a line.
+fn stroke(series: &Series) -> (f64, Dashes) {
+    if series.mark == SeriesStyle::Dashed { (1.3, (6, 4)) } else { (2.0, DASHES[series.color % DASHES.len()]) }
+}
+
 /// Draws the whole figure, with its title and notes.
 pub fn figure(figure: &Figure, layout: &Layout, canvas: &mut dyn Canvas) {
     let full = layout.size.0;
@@ -136,9 +141,14 @@ pub fn figure(figure: &Figure, layout: &Layout, canvas: &mut dyn Canvas) {
         let series = &figure.panels[*panel].series[*number];
         match series.mark {
             SeriesStyle::Bars => rectangle((*x, y - 4.0), (x + 10.0, y + 6.0), color(series), canvas),
+            _ if is_line(series) => {
+                let (width, dashes) = stroke(series);
+                canvas.line(&[(*x, *y), (x + 22.0, *y)], color(series), width, dashes);
+            }
             _ => dot((x + 5.0, *y), series, false, canvas),
         }
-        canvas.text(&shortened_line_name(&series.name, full), (x + 16.0, y + 4.5), Align::Left, SMALL, BLACK);
+        let (indent, name) = legend_entry(series, full);
+        canvas.text(&name, (x + indent, y + 4.5), Align::Left, SMALL, BLACK);
     }
     panels(figure, layout, canvas);
     notes(&layout.frame, layout.notes, canvas);
@@ -348,20 +358,26 @@ fn plane(place: &PanelLayout) -> Plane<'_> {
 fn line(series: &Series, points: &[At], place: &PanelLayout, sight: &mut DrawnGeometry, canvas: &mut dyn Canvas) {
     for stretch in finite_ranges(&series.points) {
         let run = &points[stretch.clone()];
-        let mut line = if series.mark == SeriesStyle::Step { stairs(run) } else { run.to_vec() };
+        let corners = crate::figure::corners(series.points[stretch.clone()].iter());
+        let mut line = match series.mark {
+            SeriesStyle::Step => stairs(run),
+            _ if corners.len() > run.len() => {
+                corners.iter().map(|one| (place.x.extended(one.x), place.y.extended(one.y))).collect()
+            }
+            _ => run.to_vec(),
+        };
         if let (SeriesStyle::Step, Some(next), Some(last)) = (series.mark, points.get(stretch.end), run.last()) {
             line.push((next.0, last.1));
         }
-        for band in plane(place).bands(series.points[stretch.clone()].iter()) {
+        for band in plane(place).bands(corners.iter()) {
             canvas.area(&band, color(series).clear(0.16));
         }
         sight.lines.extend(line.windows(2).map(|pair| (pair[0], pair[1])));
-        let (width, dashes) =
-            if series.mark == SeriesStyle::Dashed { (1.3, (6, 4)) } else { (2.0, DASHES[series.color % DASHES.len()]) };
+        let (width, dashes) = stroke(series);
         for part in plane(place).line(&line, None) {
             canvas.line(&part, color(series), width, dashes);
         }
-        let is_sparse = run.len() <= MOST_DOTS_ON_LINE && series.mark == SeriesStyle::Line;
+        let is_sparse = run.len() <= MOST_DOTS_ON_LINE && line.len() == run.len() && series.mark == SeriesStyle::Line;
         if is_sparse || line.len() == 1 {
             for (_, at) in series.points[stretch].iter().zip(run).filter(|(point, _)| plane(place).has(point)) {
                 dot(*at, series, true, canvas);
@@ -442,7 +458,8 @@ fn named<'a>(panel: &'a Panel, sight: &DrawnGeometry, place: &PanelLayout) -> Ve
     let mut labels: Vec<Label> = Vec::new();
     for (series, points) in panel.series.iter().zip(&sight.points) {
         let drawn = || series.points.iter().zip(points).filter(|(point, _)| plane(place).has(point));
-        if is_named_at_its_end(series)
+        if place.names_ends
+            && is_line(series)
             && !series.name.is_empty()
             && let Some((_, end)) = drawn().next_back()
         {

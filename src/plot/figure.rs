@@ -127,3 +127,14 @@ pub fn stairs(points: &[(f64, f64)]) -> Vec<(f64, f64)> {
     let steps = points.windows(2).flat_map(|pair| [pair[0], (pair[1].0, pair[0].1)]);
     steps.chain(points.last().copied()).collect()
 }
+/// The corners of a line. A point with a horizontal interval is a level step across it.
+pub(crate) fn corners<'a>(points: impl Iterator<Item = &'a Point>) -> Vec<Point> {
+    let of = |point: &'a Point| {
+        point
+            .x_interval
+            .map_or(vec![point.x], |(from, to)| vec![from, to])
+            .into_iter()
+            .map(|x| Point { x, ..point.clone() })
+    };
+    points.flat_map(of).collect()
+}

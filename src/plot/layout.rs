@@ -22,6 +22,7 @@ pub const TIGHT_LINE: f64 = 14.0;
 const NAME_WIDTH: f64 = 0.45;
 /// Names of lines are shortened to this part of the width.
 const END_WIDTH: f64 = 0.25;
+const LEGEND_WIDTH: f64 = 0.72;
 /// The smallest height of a panel in a figure whose height is given.
 const PANEL_HEIGHT_MIN: f64 = 40.0;
 /// The smallest height of a row on a categorical vertical axis. A row with several series may be higher.
@@ -132,11 +133,39 @@ pub struct PanelLayout {
     pub y: Ruler,
     /// The approximate distance between ticks of the vertical axis.
     pub y_apart: f64,
+    /// Whether lines are named at their ends.
+    pub names_ends: bool,
 }
 
-/// Whether a series is named beside its end rather than above the panels.
-pub fn is_named_at_its_end(series: &Series) -> bool {
+/// Whether a series is a line, which is usually named beside its end rather than above the panels.
+pub fn is_line(series: &Series) -> bool {
     matches!(series.mark, SeriesStyle::Line | SeriesStyle::Step | SeriesStyle::Dashed)
+}
+
+/// Whether a legend tells the lines apart better than names at their ends: a name would be cut short there, or two
+/// lines end in one point.
+fn has_lines_in_legend(figure: &Figure, full: f64) -> bool {
+    let is_named = |series: &&Series| is_line(series) && !series.name.is_empty();
+    let all = Vec::from_iter(figure.panels.iter().flat_map(|panel| &panel.series).filter(is_named));
+    let has_one_name_per_color =
+        all.iter().all(|one| all.iter().all(|other| (one.color == other.color) == (one.name == other.name)));
+    let end = |series: &Series| series.points.iter().rfind(|point| point.y.is_finite()).map(|point| (point.x, point.y));
+    let is_ambiguous = |panel: &Panel| {
+        let lines = || panel.series.iter().filter(is_named);
+        lines().any(|one| {
+            let is_cut = shortened_line_name(&one.name, full) != one.name;
+            lines().any(|other| one.name != other.name && (is_cut || end(one) == end(other)))
+        })
+    };
+    has_one_name_per_color && figure.panels.iter().any(is_ambiguous)
+}
+
+/// The width of the symbol of a series in the legend, and its name there.
+pub fn legend_entry(series: &Series, full: f64) -> (f64, String) {
+    match is_line(series) {
+        true => (28.0, fitting(&series.name, SMALL, LEGEND_WIDTH * full)),
+        false => (16.0, shortened_line_name(&series.name, full)),
+    }
 }
 
 /// A value of a point and its interval.
@@ -189,8 +218,9 @@ impl Layout {
         let Frame { width: full, margin, top: y, .. } = frame;
         let height = |panel: &Panel| height(figure, panel, full) * stretch;
         let left = margin + left_width(figure, full, &height);
-        let right = full - margin - right_width(figure, full);
-        let (legend, y) = legend(figure, left, y, full - margin);
+        let names_ends = !has_lines_in_legend(figure, full);
+        let right = full - margin - if names_ends { right_width(figure, full) } else { 12.0 };
+        let (legend, y) = legend(figure, names_ends, (left, y), &frame);
         let x_values = values(figure.panels.iter().flat_map(points), |point| (point.x, point.x_interval));
         let x = Ruler::new(&figure.x, &x_values, left, right, x_room(&figure.x));
         let (shades, rows) = shades(figure, &x, right, full);
@@ -211,7 +241,7 @@ impl Layout {
             };
             let y_apart = y_apart(&axis, area.height);
             top = area.y + area.height + 16.0;
-            panels.push(PanelLayout { width: full, area, label, x: x.clone(), y, y_apart });
+            panels.push(PanelLayout { width: full, area, label, x: x.clone(), y, y_apart, names_ends });
         }
         let x_label = top - 16.0 + 20.0 + 22.0;
         let notes = x_label + 26.0;
@@ -295,14 +325,20 @@ fn left_width(figure: &Figure, full: f64, height: &dyn Fn(&Panel) -> f64) -> f64
 /// The width that the names at the ends of lines need.
 fn right_width(figure: &Figure, full: f64) -> f64 {
     let series = figure.panels.iter().flat_map(|panel| &panel.series);
-    let named = series.filter(|series| is_named_at_its_end(series) && !series.name.is_empty());
+    let named = series.filter(|series| is_line(series) && !series.name.is_empty());
     let widest = named.map(|series| width(&shortened_line_name(&series.name, full), SMALL)).fold(0.0, f64::max);
     if widest > 0.0 { widest + 12.0 } else { 12.0 }
 }
 
 /// Lays out one legend entry for each series that is not labelled at its end. Returns the entries and the legend's
 /// bottom edge.
-fn legend(figure: &Figure, left: f64, top: f64, right: f64) -> (Vec<(f64, f64, usize, usize)>, f64) {
+fn legend(
+    figure: &Figure,
+    names_ends: bool,
+    (left, top): (f64, f64),
+    frame: &Frame,
+) -> (Vec<(f64, f64, usize, usize)>, f64) {
+    let right = frame.width - frame.margin;
     let mut items = Vec::new();
     let mut seen: Vec<(&str, usize)> = Vec::new();
     let (mut x, mut y) = (left, top + 8.0);
@@ -313,11 +349,12 @@ fn legend(figure: &Figure, left: f64, top: f64, right: f64) -> (Vec<(f64, f64, u
         for number in order {
             let series = &panel.series[number];
             let key = (series.name.as_str(), series.color);
-            if is_named_at_its_end(series) || series.name.is_empty() || seen.contains(&key) {
+            if names_ends && is_line(series) || series.name.is_empty() || seen.contains(&key) {
                 continue;
             }
             seen.push(key);
-            let wide = width(&shortened_line_name(&series.name, right), SMALL) + 22.0;
+            let (indent, name) = legend_entry(series, frame.width);
+            let wide = indent + width(&name, SMALL) + 6.0;
             if x + wide > right && x > left {
                 (x, y) = (left, y + LINE);
             }

@@ -195,9 +195,11 @@ pub(super) fn columns(loaded: &Loaded, results: &Results, ranked: Option<&Query>
         let shares = Metric::all().into_iter().filter(|metric| matches!(metric, Metric::LevelShare(..)));
         all.of_rows(&Vec::from_iter(shares), ALL)?;
     }
-    // Cases differ in their length, and so in every count.
+    // Cases differ in their length, and so in every count. The runs of a scenario for `nines` have only a ring.
     let distinguishes = |column: &Column| spread(&column.cells, 0.0) >= DISTINCT_RATIO;
-    if loaded.settings.len() > 1 && !loaded.base.has_cases() && !all.columns.iter().any(distinguishes) {
+    let is_for_nines = loaded.base.failures.is_some() && loaded.base.duration.is_none();
+    if loaded.settings.len() > 1 && !loaded.base.has_cases() && !is_for_nines && !all.columns.iter().any(distinguishes)
+    {
         all.differing()?;
     }
     if !loaded.base.has_cases() {

@@ -16,7 +16,7 @@ const PURPOSES: &[(&str, &[File])] = by_purpose! {
         "quickstart" "smallest" "curves" "nrw-tradeoff" "chaos" "cart-split-brain" "node-dies";
     "Questions of the cookbook":
         "three-zones" "zone-down" "lost-updates" "without-anti-entropy" "one-write" "three-regions"
-        "tokens-and-repair" "racks-and-regions" "riak-allow-mult" "fan-out";
+        "tokens-and-repair" "racks-and-regions" "riak-allow-mult" "fan-out" "anti-entropy-periods";
     "A real cluster, beside its measurements":
         "garage";
     "Faults under load":

@@ -279,7 +279,7 @@ fn check_failure_rates(checker: &mut Checker<'_>, expectation: &Expectation, set
 
 /// Whether a window means nothing for a metric.
 pub(crate) fn is_ignored(window: &str, metric: &Metric) -> bool {
-    window != "all" && metric.is_of_the_whole_run()
+    window != "all" && metric.is_of_the_whole_run() && !metric.has_windows()
 }
 
 fn check_narrowing(checker: &mut Checker<'_>, expectation: &Expectation) {
@@ -289,8 +289,8 @@ fn check_narrowing(checker: &mut Checker<'_>, expectation: &Expectation) {
     let Some(metric) = expectation.metric.as_deref().and_then(Metric::from_path) else { return };
     let narrowed = [
         ("client", expectation.client.is_some(), Narrowing::Client, "operations, staleness, sessions and siblings"),
-        ("region", expectation.region.is_some(), Narrowing::Client, "operations, staleness and siblings"),
-        ("node", expectation.node.is_some(), Narrowing::Node, "load, hints, queues and detection"),
+        ("region", expectation.region.is_some(), Narrowing::Client, "operations, staleness, sessions and siblings"),
+        ("node", expectation.node.is_some(), Narrowing::Node, "load, hints, queues, repairs and moves"),
         (
             "step",
             expectation.step.is_some(),
@@ -300,7 +300,7 @@ fn check_narrowing(checker: &mut Checker<'_>, expectation: &Expectation) {
     ];
     for (field, given, scope, of) in narrowed {
         // A node can also narrow the metrics of its own background work.
-        if given && (metric.narrowing() != scope || field == "region" && metric.needs_judge()) {
+        if given && metric.narrowing() != scope {
             checker.fail(field, format!("`{metric}` is not measured per {field} (allowed for {of})"));
         }
     }

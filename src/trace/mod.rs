@@ -387,6 +387,7 @@ impl Observer for Trace<'_> {
             | Observation::WindowCloses { .. }
             | Observation::Bucket { .. }
             | Observation::Due { .. }
+            | Observation::Levels(_)
             | Observation::SeriesBoundary { .. }
             | Observation::SeriesDrained { .. }
             | Observation::Handled(_)

@@ -2,7 +2,11 @@
 
 /// The digits of a quantile as a percentage: 50 is 50, 999 is 99.9, 9999 is 99.99.
 pub(super) fn percentile_from_digits(digits: &str) -> String {
-    if digits.len() > 2 { format!("{}.{}", &digits[..2], &digits[2..]) } else { digits.to_string() }
+    if digits.len() > 2 && !digits.contains('.') {
+        format!("{}.{}", &digits[..2], &digits[2..])
+    } else {
+        digits.to_string()
+    }
 }
 
 /// A size in the largest decimal unit that it reaches.

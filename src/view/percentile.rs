@@ -20,7 +20,9 @@ pub(super) struct Percentile<'a> {
 impl<'a> Percentile<'a> {
     /// The percentile that a metric path names, in one run or pooled as for bounds. `None` for other metrics.
     pub fn of_metric(path: &'a str) -> Option<Percentile<'a>> {
-        let [op, kind @ ("latency" | "latency_ok"), stat] = Vec::from_iter(path.split('.'))[..] else { return None };
+        let [op, kind @ ("latency" | "latency_ok"), stat] = Vec::from_iter(path.splitn(3, '.'))[..] else {
+            return None;
+        };
         let digits = stat.trim_end_matches("_ms").strip_prefix('p')?;
         Some(Percentile { op, digits, has_failures: kind == "latency", is_median_of_runs: false })
     }

@@ -451,8 +451,8 @@ fn invalid_expectations_are_refused_with_their_location() {
         "x.json:5:43: expect.0.at_most: not in the metric's unit (got 5, allowed a duration like \"5ms\")",
     );
     says(
-        expect(r#"{ "metric": "get.latency.p98", "at_most": "5ms" }"#).replace("mean`", "p99`"),
-        "x.json:5:13: expect.0.metric: unknown metric \"get.latency.p98\"; did you mean `get.latency.p90`?",
+        expect(r#"{ "metric": "get.latency.maen", "at_most": "5ms" }"#),
+        "x.json:5:13: expect.0.metric: unknown metric \"get.latency.maen\"; did you mean `get.latency.mean`?",
     );
     says(
         expect(r#"{ "metric": "stale.reads", "equals": 0, "where": { "w": 4 } }"#),

@@ -93,6 +93,7 @@ impl Observer for Listener {
             reads: true,
             answers: true,
             steps: true,
+            levels: true,
         }
     }
     fn observe(&mut self, _: SimTime, _: &Observation<'_>) {

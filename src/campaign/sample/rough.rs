@@ -110,6 +110,7 @@ pub(crate) fn notice(config: &RunConfig, measured: &Measured) -> Option<Notice> 
 
 pub(crate) fn is_rough(config: &RunConfig, measured: &Measured, metric: &Metric, scope: &Scope) -> bool {
     use Metric::*;
+    let metric = &metric.row();
     if let Some(quantity) = Quantity::from_metric(metric) {
         let rough = rough_quantities(config, measured);
         // All copies are back only when the hints have arrived.
@@ -135,6 +136,7 @@ pub(crate) fn is_rough(config: &RunConfig, measured: &Measured, metric: &Metric,
 /// Whether a metric describes the stale reads of a run.
 pub(super) fn measures_staleness(metric: &Metric) -> bool {
     use Metric::*;
+    let metric = metric.row();
     matches!(metric, StaleReads | StaleFraction | StaleVersions(_) | StaleAge(_))
         || matches!(metric, FreshAt(_) | Visibility(_) | WithinVersions(_) | WithinVersionsAt(..))
 }

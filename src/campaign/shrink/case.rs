@@ -174,7 +174,9 @@ impl<'a> Case<'a> {
         let metric = || crate::scenario::metrics::query(spec.expect.first()?.metric.as_deref()?).ok();
         match self.target {
             Target::Property(_) => !self.is_seen_on_the_way(),
-            Target::Metric => metric().is_none_or(|query| query.metric.is_of_the_whole_run()),
+            Target::Metric => {
+                metric().is_none_or(|query| query.metric.is_of_the_whole_run() && query.narrow.window.is_none())
+            }
             Target::Step(_) => false,
         }
     }

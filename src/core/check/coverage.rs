@@ -239,6 +239,7 @@ impl Observer for Marker<'_> {
             | Observation::WindowOpens { .. }
             | Observation::Bucket { .. }
             | Observation::Due { .. }
+            | Observation::Levels(_)
             | Observation::SeriesBoundary { .. }
             | Observation::SeriesDrained { .. }
             | Observation::LoadWindow { .. } => {}

@@ -36,10 +36,15 @@ impl fmt::Display for QueryError {
                 f.write_str("needs the form METRIC [in WINDOW] [of GROUP | of region:NAME | of STEP] [at NODE]")
             }
             QueryError::UnknownMetric(path) => write!(f, "unknown metric {path:?}"),
-            QueryError::NotMeasuredPer { metric, part: "window" } => {
-                write!(f, "`{metric}` is measured only over the whole run")
+            QueryError::NotMeasuredPer { metric, part } => {
+                let place = if *part == "window" {
+                    "measured only over the whole run".into()
+                } else {
+                    format!("not measured per {part}")
+                };
+                write!(f, "`{metric}` is {place}")?;
+                Metric::from_path(metric).iter().try_for_each(|known| write!(f, ": {}", known.why_not_per(part)))
             }
-            QueryError::NotMeasuredPer { metric, part } => write!(f, "`{metric}` is not measured per {part}"),
             QueryError::NeedsNode(metric) => write!(f, "`{metric}` needs a node, as in `{metric} at n1`"),
         }
     }
@@ -104,7 +109,7 @@ impl Query {
         let parts = [
             ("window", narrow.window.is_some(), metric.has_windows()),
             ("group", narrow.group().is_some(), metric.has_groups()),
-            ("region", narrow.region().is_some(), metric.has_groups() && !metric.needs_judge()),
+            ("region", narrow.region().is_some(), metric.has_groups()),
             ("node", narrow.nodes.is_some(), metric.has_nodes()),
         ];
         match parts.into_iter().find(|(_, is_named, is_measured)| *is_named && !is_measured) {
@@ -159,9 +164,9 @@ mod tests {
 
     #[test]
     fn a_number_that_no_run_measures_is_refused() {
-        assert_eq!(printed("lost.writes in cut"), "`lost.writes` is measured only over the whole run");
-        assert_eq!(printed("phantom.writes of region:ap"), "`phantom.writes` is not measured per region");
-        assert_eq!(printed("get.count at n1"), "`get.count` is not measured per node");
+        assert!(printed("lost.writes in cut").starts_with("`lost.writes` is measured only over the whole run: "));
+        assert!(printed("hints.created of region:ap").starts_with("`hints.created` is not measured per region: "));
+        assert!(printed("get.count at n1").starts_with("`get.count` is not measured per node: "));
         for text in ["", "get.count in", "get.count in a in b", "get.count during cut", "get.count of region:"] {
             assert_eq!(text.parse::<Query>(), Err(QueryError::Form), "{text}");
         }

@@ -19,6 +19,7 @@ mod inspect;
 pub mod inspector;
 mod keys;
 pub mod known_keys;
+mod levels;
 pub mod notice;
 pub mod observation;
 mod observers;

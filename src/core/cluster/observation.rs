@@ -19,6 +19,7 @@ use crate::protocol::disk::DiskFate;
 use crate::protocol::node_event::NodeEvent;
 use crate::protocol::operation::Outcome;
 use crate::protocol::policy::ConsistencyLevel;
+use crate::protocol::stats::Peaks;
 use crate::protocol::stats::Stats;
 use crate::ring::{ChangeLog, Placement};
 use crate::staleness::ReadVerdict;
@@ -229,6 +230,30 @@ pub enum Observation<'a> {
     SeriesDrained {
         bucket: u32,
     },
+    /// A window or a bucket of the series is about to begin or end.
+    Levels(&'a Levels),
+}
+
+/// The levels of the cluster since they were last reported.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Levels {
+    /// By node.
+    pub(crate) peaks: Vec<Peaks>,
+    /// Of each member, in the order of their numbers.
+    pub(crate) stored_keys: Vec<(NodeId, u64)>,
+    pub(crate) views: ViewLevels,
+}
+
+/// How far the views of the running members agree at the end of some time.
+#[derive(Clone, Copy, PartialEq, Debug, Default)]
+pub(crate) struct ViewLevels {
+    pub agreement: f64,
+    /// The lowest agreement in that time.
+    pub agreement_min: f64,
+    pub rings: u64,
+    /// The share that hold the newest view.
+    pub informed: f64,
 }
 
 /// One step of a node's state machine: an input, and the outputs that it caused. The node may be a coordinator inside a

@@ -158,6 +158,7 @@ pub(super) fn interest_of(interests: &[Interest]) -> Interest {
         interest.reads |= wants.reads;
         interest.answers |= wants.answers;
         interest.merges |= wants.merges;
+        interest.levels |= wants.levels;
         interest.steps |= wants.steps;
     }
     interest

@@ -142,6 +142,10 @@ pub struct RunEnd {
     pub split_rings: u64,
     /// The share of pairs of running members that have the same membership view at the end.
     pub agreement_end: f64,
+    /// The lowest such share that lasted any time.
+    pub agreement_min: f64,
+    /// The share of running members that hold the newest view.
+    pub informed_end: f64,
     /// The number of gossip rounds and the time from the last membership change until all views were equal; `None` if
     /// there was no change or the views still differ.
     pub gossip_convergence: Option<(u64, Span)>,

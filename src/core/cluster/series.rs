@@ -31,7 +31,7 @@ impl SeriesClock {
     #[cold]
     pub fn on_boundary(&mut self, env: &mut Environment<'_>, clients: &Clients) {
         let length = env.config.measure.bucket.0;
-        env.observe_totals(|totals| Observation::SeriesBoundary { totals });
+        env.observe_boundary(|totals| Observation::SeriesBoundary { totals });
         if env.events >= self.next_search {
             self.next_search = env.events;
             let due = clients.due_times().inspect(|_| self.next_search += 4);

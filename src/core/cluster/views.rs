@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use super::observation::ViewLevels;
 use crate::kernel::ids::NodeId;
 use crate::kernel::time::{SimTime, Span};
 use crate::node::Node;
@@ -14,6 +15,12 @@ pub(super) struct Views {
     holders: BTreeMap<u128, u64>,
     last_change: Option<SimTime>,
     agreed_at: Option<SimTime>,
+    /// The number of each view that a running member has held, in the order in which they arose.
+    numbers: BTreeMap<u128, usize>,
+    /// The lowest agreement in the run, and since the levels were last taken, both until `counted_to`.
+    pub agreement_min: f64,
+    recent_min: Option<f64>,
+    counted_to: SimTime,
 }
 
 impl Views {
@@ -24,6 +31,10 @@ impl Views {
             holders: BTreeMap::new(),
             last_change: None,
             agreed_at: None,
+            numbers: BTreeMap::new(),
+            agreement_min: 1.0,
+            recent_min: None,
+            counted_to: SimTime::ZERO,
         };
         for &node in members {
             views.add(node);
@@ -31,7 +42,30 @@ impl Views {
         views
     }
 
+    /// An agreement that lasts no time does not count, as when all nodes learn of a change in one instant.
+    fn count_until(&mut self, now: SimTime) {
+        if std::mem::replace(&mut self.counted_to, now) < now {
+            let agreement = self.agreement();
+            (self.agreement_min, self.recent_min) =
+                (self.agreement_min.min(agreement), Some(self.recent_min.unwrap_or(1.0).min(agreement)));
+        }
+    }
+
+    pub fn take_levels(&mut self, now: SimTime) -> ViewLevels {
+        self.count_until(now);
+        let newest = self.holders.iter().max_by_key(|(view, _)| self.numbers[view]);
+        let informed = newest.map_or(1.0, |(_, holders)| *holders as f64 / self.holders.values().sum::<u64>() as f64);
+        ViewLevels {
+            agreement: self.agreement(),
+            agreement_min: self.recent_min.take().unwrap_or(1.0),
+            rings: self.groups(),
+            informed,
+        }
+    }
+
     fn add(&mut self, node: NodeId) {
+        let next = self.numbers.len();
+        self.numbers.entry(self.view_of[node.index()]).or_insert(next);
         *self.holders.entry(self.view_of[node.index()]).or_insert(0) += 1;
         self.is_counted[node.index()] = true;
     }
@@ -55,6 +89,7 @@ impl Views {
 
     /// Records the hash of a node's new view. A spare node is counted from the time it first receives a view.
     pub fn changed(&mut self, now: SimTime, node: NodeId, view: u128) {
+        self.count_until(now);
         if self.is_counted[node.index()] {
             self.remove(node);
         }
@@ -78,6 +113,7 @@ impl Views {
 
     /// Records that a node has stopped or started. Only running nodes count towards agreement.
     pub fn set_running(&mut self, now: SimTime, node: NodeId, is_running: bool, member: bool) {
+        self.count_until(now);
         if is_running && member && !self.is_counted[node.index()] {
             self.add(node);
         } else if !is_running && self.is_counted[node.index()] {
@@ -126,7 +162,7 @@ mod tests {
             is_counted: vec![false; 5],
             holders: BTreeMap::new(),
             last_change: None,
-            agreed_at: None,
+            ..Views::new(&[], &[])
         };
         (0..members).for_each(|node| views.add(NodeId(node)));
         views

@@ -131,7 +131,10 @@ impl Windows {
     pub fn open(&mut self, env: &mut Environment<'_>, window: u32) {
         if (self.open | self.closed) >> window & 1 == 0 {
             self.open |= 1 << window;
-            env.observe_totals(|totals| Observation::WindowOpens { window, totals });
+            env.observe_boundary(|totals| Observation::WindowOpens { window, totals });
+            if env.config.windows[window as usize].span == WindowSpan::All && env.now > SimTime::ZERO {
+                env.nodes.iter_mut().for_each(|node| node.end_warmup());
+            }
         }
     }
 
@@ -144,7 +147,7 @@ impl Windows {
     fn interrupt(&mut self, env: &mut Environment<'_>, window: u32) {
         if self.open >> window & 1 == 1 {
             self.open &= !(1 << window);
-            env.observe_totals(|totals| Observation::WindowCloses { window, totals });
+            env.observe_boundary(|totals| Observation::WindowCloses { window, totals });
         }
     }
 

@@ -1,25 +1,29 @@
-//! Numbers the combinations of windows and bucket in which operations were due.
+//! Numbers the combinations of windows, bucket and region in which operations were due.
 //!
-//! Whoever counts an operation long after its end keeps one word for it: the mask of its windows. With series, that word
-//! is the number of a cohort instead, so a run without series needs no more memory.
+//! Whoever counts an operation long after its end keeps one word for it: the mask of its windows. With series or regions, that word
+//! is the number of a cohort instead, so a run without them needs no more memory.
 
 use std::collections::BTreeMap;
 
+use crate::kernel::ids::GroupId;
 use crate::kernel::time::{SimTime, Span};
+
+/// The windows, the bucket, and the region as the clients of a scope.
+pub(super) type Cohort = (u64, u32, Option<GroupId>);
 
 #[derive(Clone, Debug)]
 pub(crate) struct Cohorts {
     length: Span,
     /// The bucket of the operation that is being observed.
     bucket: u32,
-    all: Vec<(u64, u32)>,
-    numbers: BTreeMap<(u64, u32), u64>,
+    all: Vec<Cohort>,
+    numbers: BTreeMap<Cohort, u64>,
 }
 
 impl Cohorts {
     /// Like the empty mask, the number 0 counts nowhere.
     pub fn new(length: Span) -> Cohorts {
-        Cohorts { length, bucket: 0, all: vec![(0, u32::MAX)], numbers: BTreeMap::new() }
+        Cohorts { length, bucket: 0, all: vec![(0, u32::MAX, None)], numbers: BTreeMap::new() }
     }
 
     pub fn on_due(&mut self, at: SimTime) {
@@ -32,8 +36,8 @@ impl Cohorts {
 
     /// The cohort of the operation that is being observed.
     #[inline(never)]
-    pub fn number(&mut self, windows: u64) -> u64 {
-        let cohort = (windows, self.bucket);
+    pub fn number(&mut self, windows: u64, region: Option<GroupId>) -> u64 {
+        let cohort = (windows, self.bucket, region);
         if self.all.last() == Some(&cohort) {
             return self.all.len() as u64 - 1;
         }
@@ -43,7 +47,7 @@ impl Cohorts {
         })
     }
 
-    pub fn windows_and_bucket(&self, number: u64) -> (u64, u32) {
+    pub fn get(&self, number: u64) -> Cohort {
         self.all[number as usize]
     }
 }

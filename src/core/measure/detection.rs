@@ -19,12 +19,25 @@ pub struct Detection {
     held: BTreeMap<(NodeId, NodeId), Option<SimTime>>,
     /// The number of running observers that suspect each node.
     suspecting: Vec<u64>,
-    alive_time: u128,
-    disagreement_time: u128,
     advanced_to: SimTime,
+    /// The current suspicions of running nodes.
+    false_now: u64,
+    /// Since they were last taken.
+    recent: DetectionTotals,
+    /// Of the whole run, once it is over.
+    pub totals: DetectionTotals,
+}
+
+/// The suspicions in some time.
+#[derive(Clone, Debug, Default)]
+pub struct DetectionTotals {
+    /// Nanoseconds summed over the pairs of an observer and a running node: under suspicion, and all.
+    false_time: [u128; 2],
+    /// Nanoseconds summed over the pairs of observers of each node: in disagreement, and all.
+    disagreement_time: [u128; 2],
     /// Crash to suspicion, in nanoseconds.
     pub latency: DurationStats,
-    /// Length of false suspicions, in nanoseconds.
+    /// Length of the false suspicions that ended, in nanoseconds.
     pub mistake: DurationStats,
     /// Suspicions, and false ones among them.
     pub suspicions: [u64; 2],
@@ -41,9 +54,14 @@ impl Detection {
         let span = u128::from(now.since(self.advanced_to).0);
         self.advanced_to = now;
         let alive = self.down_since.iter().filter(|down| down.is_none()).count() as u64;
-        self.alive_time += span * u128::from(alive);
+        let nodes = self.down_since.len() as u128;
+        let others = nodes.saturating_sub(1);
+        add(&mut self.recent.false_time, [span * u128::from(self.false_now), span * u128::from(alive) * others]);
         let apart = self.suspecting.iter().map(|suspecting| suspecting * alive.saturating_sub(*suspecting));
-        self.disagreement_time += span * u128::from(apart.sum::<u64>());
+        add(
+            &mut self.recent.disagreement_time,
+            [span * u128::from(apart.sum::<u64>()), span * (nodes * others / 2) * nodes],
+        );
     }
 
     /// A node suspects a peer.
@@ -54,10 +72,11 @@ impl Detection {
         let Entry::Vacant(place) = self.held.entry((node, peer)) else { return };
         place.insert(down_since.is_none().then_some(now));
         self.suspecting[peer.index()] += 1;
-        self.suspicions[0] += 1;
+        self.recent.suspicions[0] += 1;
+        self.false_now += u64::from(down_since.is_none());
         match down_since {
-            Some(since) => self.latency.record(now.since(since).0),
-            None => self.suspicions[1] += 1,
+            Some(since) => self.recent.latency.record(now.since(since).0),
+            None => self.recent.suspicions[1] += 1,
         }
     }
 
@@ -71,7 +90,8 @@ impl Detection {
         let Some(false_since) = self.held.remove(&(node, peer)) else { return };
         self.suspecting[peer.index()] -= 1;
         if let Some(since) = false_since {
-            self.mistake.record(now.since(since).0);
+            self.false_now -= 1;
+            self.recent.mistake.record(now.since(since).0);
         }
     }
 
@@ -91,7 +111,8 @@ impl Detection {
             if *peer == node
                 && let Some(since) = false_since.take()
             {
-                self.mistake.record(now.since(since).0);
+                self.false_now -= 1;
+                self.recent.mistake.record(now.since(since).0);
             }
         }
     }
@@ -102,7 +123,7 @@ impl Detection {
         self.down_since[node.index()] = None;
         for ((_, peer), false_since) in &mut self.held {
             if *peer == node {
-                *false_since = Some(now);
+                self.false_now += u64::from(false_since.replace(now).is_none());
             }
         }
     }
@@ -114,12 +135,37 @@ impl Detection {
         for (node, peer) in held {
             self.end(now, node, peer);
         }
+        self.take_recent(now);
+    }
+
+    /// The totals since the last call.
+    pub fn take_recent(&mut self, now: SimTime) -> DetectionTotals {
+        self.advance(now);
+        self.totals.add(&self.recent);
+        std::mem::take(&mut self.recent)
+    }
+}
+
+fn add<T: std::ops::AddAssign>(sums: &mut [T; 2], more: [T; 2]) {
+    sums.iter_mut().zip(more).for_each(|(sum, more)| *sum += more);
+}
+
+fn share([part, whole]: [u128; 2]) -> Option<f64> {
+    (whole > 0).then(|| part as f64 / whole as f64)
+}
+
+impl DetectionTotals {
+    pub fn add(&mut self, other: &DetectionTotals) {
+        add(&mut self.false_time, other.false_time);
+        add(&mut self.disagreement_time, other.disagreement_time);
+        add(&mut self.suspicions, other.suspicions);
+        self.latency.add(&other.latency);
+        self.mistake.add(&other.mistake);
     }
 
     /// The share of time for which a running node is suspected, averaged over observers.
     pub fn false_positive(&self) -> Option<f64> {
-        let pairs = self.alive_time * (self.down_since.len() as u128).saturating_sub(1);
-        (pairs > 0).then(|| self.mistake.sum() as f64 / pairs as f64)
+        share(self.false_time)
     }
 
     /// The share of false suspicions; `None` without suspicions.
@@ -130,9 +176,7 @@ impl Detection {
 
     /// The share of pairs of running nodes that disagree about a third one, averaged over nodes and time.
     pub fn disagreement(&self) -> Option<f64> {
-        let nodes = self.down_since.len() as u128;
-        let all = u128::from(self.advanced_to.0) * (nodes * nodes.saturating_sub(1) / 2) * nodes;
-        (all > 0).then(|| self.disagreement_time as f64 / all as f64)
+        share(self.disagreement_time)
     }
 }
 
@@ -204,14 +248,14 @@ mod tests {
         detection.up(SimTime(300), B);
         detection.trusts(SimTime(310), A, B);
         detection.finish(SimTime(1_000));
-        assert_eq!((detection.latency.count(), detection.latency.max()), (1, 30));
+        assert_eq!((detection.totals.latency.count(), detection.totals.latency.max()), (1, 30));
         assert_eq!(
-            (detection.mistake.count(), detection.mistake.max()),
+            (detection.totals.mistake.count(), detection.totals.mistake.max()),
             (2, 40),
             "the second lasted 10 after the recovery"
         );
-        assert_eq!(detection.false_share(), Some(0.5));
-        assert_eq!(detection.false_positive(), Some(50.0 / 1_900.0));
+        assert_eq!(detection.totals.false_share(), Some(0.5));
+        assert_eq!(detection.totals.false_positive(), Some(50.0 / 1_900.0));
     }
 
     #[test]

@@ -7,7 +7,7 @@ use super::freshness::Freshness;
 use super::judged::{Converged, Judged, JudgedTally, Recovery};
 use super::load::Loads;
 use super::measured::{Measured, MetricValue, Scope};
-use super::metrics::{AntiEntropyCount, HintCount, LoadKind, LossCause, MessageClass, Metric, MetricOp, Stat};
+use super::metrics::{AntiEntropyCount, HintCount, LoadKind, LossCause, MessageClass, Metric, MetricOp};
 use super::samples::Weighted;
 use super::setup::Setup;
 use super::tally::{DurationStats, KINDS, MULTI_GET, Tally};
@@ -74,7 +74,7 @@ impl<'a> At<'a> {
         }
     }
 
-    fn run(&self) -> &'a Measured {
+    pub fn run(&self) -> &'a Measured {
         self.run.expect("a metric that needs the end of the run is not asked for before it")
     }
 
@@ -102,7 +102,13 @@ impl<'a> At<'a> {
     /// The size of the distribution, if the metric is one of its statistics and has windows; otherwise 0.
     pub fn samples(&self, metric: &Metric) -> u64 {
         let tally = self.tally;
-        match *metric {
+        match metric.row() {
+            Metric::CopiesAtAck(_)
+            | Metric::Vulnerability(_)
+            | Metric::DetectionLatency(_)
+            | Metric::DetectionMistake(_) => {
+                metric.distribution().and_then(|of| Some(self.samples_of(of)?.count(of))).unwrap_or(0)
+            }
             Metric::Latency(op, _) | Metric::LatencySent(op, _) => tally.started_and_ok(op as usize)[0],
             Metric::LatencyOk(op, _) => tally.started_and_ok(op as usize)[1],
             Metric::MultiGetLatency(_) => tally.started_and_ok(MULTI_GET)[0],
@@ -118,16 +124,17 @@ impl<'a> At<'a> {
     #[expect(clippy::too_many_lines, reason = "a table with a row for each metric")]
     pub fn value(&self, metric: &Metric) -> Weighted {
         let &At { setup, tally, all, window, scope, .. } = self;
-        let (run, end, detection) = (|| self.run(), || &self.run().end, || &self.run().recorder.detection);
+        let (run, end, detection) = (|| self.run(), || &self.run().end, || self.detection());
         let seconds = window.length.as_secs();
-        let needed = metric.samples_needed();
+
         let reads = tally.missed.count() as f64;
         let ops = all.started_and_ok(KINDS)[0] as f64;
         let stats = || self.stats();
         let traffic = |class: TrafficClass| window.traffic[class.index()];
         let moves = |number: fn(&MoveResult) -> u64| end().moves.iter().map(number).sum::<u64>() as f64;
         let moved = || end().nodes.iter().map(|stats| stats.moved_keys).sum::<u64>() as f64;
-        match *metric {
+        match metric.row() {
+            Metric::Percentile(..) => unreachable!("it has the row of its distribution"),
             Metric::Count(op) => count(tally.started_and_ok(op as usize)[0]),
             Metric::Rate(_) | Metric::Goodput(_) | Metric::Throughput(_) => {
                 self.rate(metric, self.events(metric).expect("it is a rate"))
@@ -157,32 +164,34 @@ impl<'a> At<'a> {
                     |kind: usize| if op == MetricOp::Ops { tally.part_failures[kind][reason as usize] } else { 0 };
                 count(kinds.map(|(kind, all)| all.failed[reason as usize] - inside(kind)).sum())
             }
-            Metric::Latency(op, stat) => {
-                of_latencies(&self.latency(op, LatencyKind::FromIntended), tally.unfinished(op as usize), stat, needed)
+            Metric::Latency(op, _) => {
+                of_latencies(&self.latency(op, LatencyKind::FromIntended), tally.unfinished(op as usize), metric)
             }
-            Metric::LatencySent(op, stat) => {
-                of_latencies(&self.latency(op, LatencyKind::FromSent), tally.unfinished(op as usize), stat, needed)
+            Metric::LatencySent(op, _) => {
+                of_latencies(&self.latency(op, LatencyKind::FromSent), tally.unfinished(op as usize), metric)
             }
-            Metric::LatencyOk(op, stat) => of_spread(&self.latency(op, LatencyKind::OfSuccesses), stat, needed, 1e-6),
+            Metric::LatencyOk(op, _) => of_spread(&self.latency(op, LatencyKind::OfSuccesses), metric, 1e-6),
 
             Metric::MultiGetCount => count(tally.started_and_ok(MULTI_GET)[0]),
             Metric::MultiGetSuccess => {
                 let [started, ok] = tally.started_and_ok(MULTI_GET);
                 ratio(ok as f64, started as f64)
             }
-            Metric::MultiGetLatency(stat) => {
-                of_latencies(&tally.latency(MULTI_GET, None, false), tally.unfinished(MULTI_GET), stat, needed)
+            Metric::MultiGetLatency(_) => {
+                of_latencies(&tally.latency(MULTI_GET, None, false), tally.unfinished(MULTI_GET), metric)
             }
             Metric::MultiGetUnfinished => count(tally.unfinished(MULTI_GET)),
             Metric::StaleReads => when(reads > 0.0, count(tally.stale)),
             Metric::StaleFraction => ratio(tally.stale as f64, reads),
-            Metric::StaleVersions(stat) => of_spread(&tally.missed, stat, needed, 1.0),
-            Metric::StaleAge(stat) => of_spread(&tally.stale_age, stat, needed, 1e-6),
+            Metric::StaleVersions(_) => of_spread(&tally.missed, metric, 1.0),
+            Metric::StaleAge(_) => of_spread(&tally.stale_age, metric, 1e-6),
             Metric::FreshAt(after) => {
                 let [fresh, reads] = tally.freshness.around(after.0);
                 ratio(fresh as f64, reads as f64)
             }
-            Metric::Visibility(_) => visibility(&tally.freshness, metric.quantile().expect("it is one"), needed),
+            Metric::Visibility(_) => {
+                visibility(&tally.freshness, metric.quantile().expect("it is one"), metric.samples_needed())
+            }
             Metric::WithinVersions(versions) => {
                 ratio((tally.missed.count() - tally.missed.count_from(u64::from(versions.0) + 1)) as f64, reads)
             }
@@ -191,13 +200,13 @@ impl<'a> At<'a> {
                 Some(ages) => ratio(reads - ages.count_from(after.0.0) as f64, reads),
                 None => NOT_JUDGED,
             },
-            Metric::Siblings(stat) => of_spread(&tally.siblings, stat, needed, 1.0),
+            Metric::Siblings(_) => of_spread(&tally.siblings, metric, 1.0),
             Metric::SiblingsShare(versions) => {
                 let [these, more] = [0, 1].map(|more| tally.siblings.count_from(u64::from(versions.0) + more));
                 ratio((these - more) as f64, tally.siblings.count() as f64)
             }
-            Metric::SiblingsBytes(stat) => of_spread(&tally.sibling_bytes, stat, needed, 1.0),
-            Metric::ClockEntries(stat) => of_spread(&tally.clock_entries, stat, needed, 1.0),
+            Metric::SiblingsBytes(_) => of_spread(&tally.sibling_bytes, metric, 1.0),
+            Metric::ClockEntries(_) => of_spread(&tally.clock_entries, metric, 1.0),
 
             Metric::Efficiency(kind) => self.balance(kind, ring::efficiency),
             Metric::MaxOverMean(kind) => self.balance(kind, ring::max_over_mean),
@@ -206,7 +215,7 @@ impl<'a> At<'a> {
             Metric::LoadShare(_) if scope.nodes.is_none() => NOTHING,
             Metric::LoadShare(kind) => {
                 let (chosen, total) = self.loads(kind);
-                ratio(chosen.iter().sum(), total)
+                ratio(chosen.iter().fold(0.0, |sum, load| sum + load), total)
             }
             Metric::LoadImbalanced(kind) => self.balance(kind, |loads| self.imbalanced(kind, loads)),
 
@@ -216,8 +225,8 @@ impl<'a> At<'a> {
             Metric::HintsPastWindow => count(stats().hints_past_window),
             Metric::ReadsHedged => ratio(stats().hedged_reads as f64, stats().gets_coordinated as f64),
             Metric::ReadsMismatched => ratio(stats().digest_mismatches as f64, stats().gets_coordinated as f64),
-            Metric::HintsHeldMax => count(stats().hints_held_max),
-            Metric::HintsBytesMax => count(stats().hints_bytes_max),
+            Metric::HintsHeldMax => count(self.peak(|it| it.hints_held, |it| it.hints_held_max)),
+            Metric::HintsBytesMax => count(self.peak(|it| it.hints_bytes, |it| it.hints_bytes_max)),
             Metric::HintsAgeMax => {
                 let age = stats().hints_age_max;
                 when(setup.has_hints && age > 0, number(age as f64 / 1e6))
@@ -255,10 +264,12 @@ impl<'a> At<'a> {
             Metric::RoutingRedirects => count(end().redirects),
             Metric::Messages(class) => ratio(per_class(window, class, 0) as f64, ops),
             Metric::Bytes(class) => ratio(per_class(window, class, 1) as f64, ops),
-            Metric::QueueWait(stat) => self.queue_wait(&stats(), stat, needed),
+            Metric::QueueWait(_) => self.queue_wait(&stats(), metric),
             Metric::QueueLengthMax => {
-                let stats = stats();
-                when(stats.queue_tasks > 0, count(stats.queue_length_max))
+                let has_queues = self
+                    .levels()
+                    .map_or_else(|| stats().queue_tasks > 0, |_| end().nodes.iter().any(|it| it.queue_tasks > 0));
+                when(has_queues, count(self.peak(|it| it.queue_length, |it| it.queue_length_max)))
             }
             Metric::QueueRefused => count(stats().queue_refused),
             Metric::QueueExpired => count(stats().queue_expired),
@@ -292,9 +303,10 @@ impl<'a> At<'a> {
             }
             Metric::GossipConvergenceRounds => option(end().gossip_convergence.map(|(rounds, _)| rounds as f64)),
             Metric::GossipConvergenceTime => option(end().gossip_convergence.map(|(_, took)| took.as_ms())),
-            Metric::GossipAgreementMin => when(run().has_views(), number(run().recorder.agreement_min)),
-            Metric::GossipAgreementEnd => when(run().has_views(), number(end().agreement_end)),
-            Metric::GossipSplitRings => when(run().has_views(), number(end().split_rings as f64)),
+            Metric::GossipAgreementMin => when(run().has_views(), number(self.views().agreement_min)),
+            Metric::GossipAgreementEnd => when(run().has_views(), number(self.views().agreement)),
+            Metric::GossipSplitRings => when(run().has_views(), count(self.views().rings)),
+            Metric::GossipInformed => when(run().has_views(), number(self.views().informed)),
             // What was detected is known of all nodes together.
             Metric::DetectionLatency(_)
             | Metric::DetectionMistake(_)
@@ -305,8 +317,8 @@ impl<'a> At<'a> {
             {
                 NOT_JUDGED
             }
-            Metric::DetectionLatency(stat) => of_spread(&detection().latency, stat, needed, 1e-6),
-            Metric::DetectionMistake(stat) => of_spread(&detection().mistake, stat, needed, 1e-6),
+            Metric::DetectionLatency(_) => of_spread(&detection().latency, metric, 1e-6),
+            Metric::DetectionMistake(_) => of_spread(&detection().mistake, metric, 1e-6),
             Metric::DetectionFalsePositive => option(detection().false_positive()),
             Metric::DetectionFalseShare => {
                 Weighted { weight: detection().suspicions[0] as f64, ..option(detection().false_share()) }
@@ -345,8 +357,8 @@ impl<'a> At<'a> {
             Metric::LinearizableUndecided => {
                 self.judged(|judged| judged.linearizable.map_or(NOT_JUDGED, |[_, undecided]| count(undecided)))
             }
-            Metric::AtomicityWidening(stat) => self.judged(|judged| match &judged.widening {
-                Some(widening) => of_spread(widening, stat, needed, 1e-6),
+            Metric::AtomicityWidening(_) => self.judged(|judged| match &judged.widening {
+                Some(widening) => of_spread(widening, metric, 1e-6),
                 None => NOT_JUDGED,
             }),
             Metric::LostWrites => self.judged(|judged| when(judged.acked > 0, count(judged.lost.iter().sum()))),
@@ -376,13 +388,22 @@ impl<'a> At<'a> {
                 Converged::After(span) => number(span.as_ms()),
                 Converged::Never => NEVER,
             }),
-            Metric::DivergentKeysMax => self.judged(|judged| count(judged.divergent_max)),
-            Metric::DivergentKeysMean => self.judged(|judged| number(judged.divergent_mean)),
-            Metric::DivergentKeysEnd => self.judged(|judged| count(judged.divergent_end)),
+            Metric::DivergentKeysMax => {
+                self.judged(|judged| count(self.replicas().map_or(judged.divergent_max, |own| own.divergent_max)))
+            }
+            Metric::DivergentKeysMean => self.judged(|judged| {
+                number(
+                    self.replicas()
+                        .map_or(judged.divergent_mean, |own| own.divergent_sum as f64 / window.length.0.max(1) as f64),
+                )
+            }),
+            Metric::DivergentKeysEnd => {
+                self.judged(|judged| count(self.replicas().map_or(judged.divergent_end, |own| own.divergent_end)))
+            }
             Metric::DivergentKeysLasting => self.judged(|judged| {
                 when(judged.divergent_end == 0 || !judged.may_still_converge, count(judged.divergent_end))
             }),
-            Metric::CopiesAtAck(stat) => self.judged(|judged| of_spread(&judged.copies_at_ack, stat, needed, 1.0)),
+            Metric::CopiesAtAck(_) => self.judged(|judged| of_spread(self.copies_at_ack(judged), metric, 1.0)),
             Metric::CopiesMin => self.judged(|judged| option(judged.copies_min.map(|copies| copies as f64))),
             Metric::CopiesEndMin => self.judged(|judged| option(judged.copies_end_min.map(|copies| copies as f64))),
             Metric::CopiesBelowW => self.judged(|judged| ratio(judged.below_w as f64, judged.acked as f64)),
@@ -390,7 +411,7 @@ impl<'a> At<'a> {
                 let [standing, below] = judged.standing_and_below_n;
                 ratio(below as f64, standing as f64)
             }),
-            Metric::Vulnerability(stat) => self.judged(|judged| of_spread(&judged.vulnerability, stat, needed, 1e-6)),
+            Metric::Vulnerability(_) => self.judged(|judged| of_spread(self.vulnerability(judged), metric, 1e-6)),
         }
     }
 
@@ -444,8 +465,11 @@ impl<'a> At<'a> {
         self.judged(|judged| when(judged.acked > 0, count(judged.lost[cause as usize])))
     }
 
-    fn judged(&self, value: impl FnOnce(&Judged) -> Weighted) -> Weighted {
-        self.run().judged().filter(|_| !self.run().is_region(self.scope.client)).map_or(NOT_JUDGED, value)
+    fn judged(&self, value: impl FnOnce(&'a Judged) -> Weighted) -> Weighted {
+        self.run()
+            .judged()
+            .filter(|judged| !self.run().is_region(self.scope.client) || !judged.places.is_empty())
+            .map_or(NOT_JUDGED, value)
     }
 
     fn shadowed(&self, judged: &Judged) -> u64 {
@@ -467,7 +491,10 @@ impl<'a> At<'a> {
 
     /// The loads of the nodes in scope, and the total of all nodes.
     fn loads(&self, kind: LoadKind) -> (Vec<f64>, f64) {
-        let (loads, total) = &self.loads[kind as usize];
+        let (loads, total) = self
+            .levels()
+            .filter(|_| kind == LoadKind::Stored)
+            .map_or_else(|| &self.loads[kind as usize], |own| &own.stored);
         let chosen = match &self.scope.nodes {
             None => loads.iter().map(|(_, load)| *load).collect(),
             Some(nodes) => {
@@ -499,15 +526,15 @@ impl<'a> At<'a> {
     }
 
     /// Tasks that began at once have waited 0 and are counted only.
-    fn queue_wait(&self, stats: &Stats, stat: Stat, needed: u64) -> Weighted {
+    fn queue_wait(&self, stats: &Stats, metric: &Metric) -> Weighted {
         let tasks = stats.queue_tasks;
         let waits = || self.waits_in_scope();
-        match (stat, quantile(stat)) {
-            (Stat::Mean, _) => ratio(stats.queue_wait as f64 / 1e6, tasks as f64),
-            (_, None) => when(tasks > 0, number(waits().max() as f64 / 1e6)),
-            (_, Some(_)) if tasks == 0 => NOTHING,
-            (_, Some(_)) if tasks < needed => TOO_FEW,
-            (_, Some(q)) => {
+        match metric.quantile() {
+            None => ratio(stats.queue_wait as f64 / 1e6, tasks as f64),
+            Some(1.0) => when(tasks > 0, number(waits().max() as f64 / 1e6)),
+            Some(_) if tasks == 0 => NOTHING,
+            Some(_) if tasks < metric.samples_needed() => TOO_FEW,
+            Some(q) => {
                 let waits = waits();
                 let above = q * tasks as f64 - tasks.saturating_sub(waits.count()) as f64;
                 let waited = if above <= 0.0 { 0 } else { waits.quantile(above / waits.count() as f64) };
@@ -562,38 +589,33 @@ fn ratio(part: f64, whole: f64) -> Weighted {
     if whole > 0.0 { Weighted { weight: whole, ..number(part / whole) } } else { NOTHING }
 }
 
-/// The share that a statistic is the quantile of; none for mean and maximum.
-fn quantile(stat: Stat) -> Option<f64> {
-    stat.quantile().filter(|q| *q < 1.0)
-}
-
-fn of_spread<const B: u32, const MOST: u64>(
-    spread: &DurationStats<B, MOST>,
-    stat: Stat,
-    needed: u64,
-    scale: f64,
-) -> Weighted {
+fn of_spread<const B: u32, const MOST: u64>(spread: &DurationStats<B, MOST>, metric: &Metric, scale: f64) -> Weighted {
     if spread.count() == 0 {
         return NOTHING;
     }
-    match (stat, quantile(stat)) {
-        (_, Some(_)) if spread.count() < needed => TOO_FEW,
-        (_, Some(q)) => number(spread.quantile(q) as f64 * scale),
-        (Stat::Mean, None) => Weighted { weight: spread.count() as f64, ..number(spread.mean() * scale) },
-        (_, None) => number(spread.max() as f64 * scale),
+    match metric.quantile() {
+        Some(1.0) => number(spread.max() as f64 * scale),
+        Some(_) if spread.count() < metric.samples_needed() => TOO_FEW,
+        Some(q) => number(spread.quantile(q) as f64 * scale),
+        None => Weighted { weight: spread.count() as f64, ..number(spread.mean() * scale) },
     }
 }
 
 /// A statistic of latencies in which unfinished operations rank last. It is known if it falls among those that ended.
-fn of_latencies(ended: &DurationStats, unfinished: u64, stat: Stat, needed: u64) -> Weighted {
+fn of_latencies(ended: &DurationStats, unfinished: u64, metric: &Metric) -> Weighted {
     if unfinished == 0 {
-        return of_spread(ended, stat, needed, 1e-6);
+        return of_spread(ended, metric, 1e-6);
     }
     let all = ended.count() + unfinished;
-    match quantile(stat).map(|q| q * all as f64 / ended.count() as f64) {
-        Some(_) if all < needed => TOO_FEW,
+    match metric.quantile().map(|q| q * all as f64 / ended.count() as f64) {
+        Some(_) if all < metric.samples_needed() => TOO_FEW,
         Some(among_ended) if among_ended <= 1.0 => number(ended.quantile(among_ended) as f64 * 1e-6),
-        _ => MetricValue::AtLeast(of_spread(ended, stat, 1, 1e-6).value.number().unwrap_or(0.0)).into(),
+        _ => {
+            let least = metric
+                .quantile()
+                .map_or(ended.mean(), |q| if q < 1.0 { ended.quantile(q) } else { ended.max() } as f64);
+            MetricValue::AtLeast(least * 1e-6).into()
+        }
     }
 }
 

@@ -2,11 +2,16 @@
 
 use std::collections::BTreeMap;
 
+use super::cohorts::Cohort;
 use super::cohorts::Cohorts;
+use super::levels::ReplicaLevelRecorder;
 use super::metrics::{LossCause, SessionGuarantee};
 use super::tally::{DurationStats, Small};
+use crate::cluster::config::{ClientPlace, RunConfig};
 use crate::kernel::ids::GroupId;
+use crate::kernel::ids::SessionId;
 use crate::kernel::time::{SimTime, Span};
+use std::ops::RangeInclusive;
 
 /// With less `settle`, the last writes may still be on their way to a replica when the run ends.
 pub const SETTLE_MIN: Span = Span::from_secs(1);
@@ -59,6 +64,11 @@ pub struct Judged {
     /// If a series needs the counts of its buckets.
     cohorts: Option<Box<Cohorts>>,
     by_bucket: BTreeMap<(u32, GroupId), JudgedTally>,
+    /// The place of each group, if regions are counted.
+    pub(super) places: Vec<ClientPlace>,
+    /// By window and region.
+    by_region: BTreeMap<(u32, GroupId), JudgedTally>,
+    pub(crate) levels: Option<Box<ReplicaLevelRecorder>>,
     /// The shadowed writes of each group, by window and by bucket.
     shadowed: [BTreeMap<(u32, GroupId), u64>; 2],
     /// Those of the window `all` that are also lost in the end.
@@ -126,27 +136,68 @@ impl Judged {
         self.cohorts = Some(Box::new(Cohorts::new(length)));
     }
 
+    pub(crate) fn count_by_region(&mut self, config: &RunConfig) {
+        self.count_by_bucket(config.measure.bucket);
+        self.places = (0..self.groups).map(|group| config.place_of(group)).collect();
+    }
+
+    #[inline(always)]
+    pub(crate) fn count_copies_at_ack(&mut self, now: SimTime, copies: u64) {
+        self.copies_at_ack.record(copies);
+        if let Some(levels) = &mut self.levels {
+            levels.count_write(now, &|own| own.copies_at_ack.record(copies));
+        }
+    }
+
+    #[inline(always)]
+    pub(crate) fn count_vulnerability(&mut self, acked_at: SimTime, until: SimTime) {
+        let ns = until.since(acked_at).0;
+        self.vulnerability.record(ns);
+        if let Some(levels) = &mut self.levels {
+            levels.count_write(acked_at, &|own| own.vulnerability.record(ns));
+        }
+    }
+
     pub(crate) fn on_due(&mut self, at: SimTime) {
         self.cohorts.iter_mut().for_each(|cohorts| cohorts.on_due(at));
     }
 
     /// What [`Judged::each_open`] takes for the operation that is being observed: its windows, or its cohort.
     #[inline(always)]
-    pub(crate) fn mark(&mut self, windows: u64) -> u64 {
-        self.cohorts.as_mut().map_or(windows, |cohorts| cohorts.number(windows))
+    pub(crate) fn mark(&mut self, windows: u64, group: GroupId, session: SessionId) -> u64 {
+        let Some(cohorts) = &mut self.cohorts else { return windows };
+        let region = self.places.get(group.index()).and_then(|place| place.region_of(session));
+        cohorts.number(windows, region.map(|region| GroupId((self.groups + region as usize) as u16)))
     }
 
+    /// Visits the tallies of a cohort's bucket and region.
     #[inline(never)]
-    fn of_bucket(&mut self, bucket: u32, group: GroupId) -> &mut JudgedTally {
-        self.by_bucket.entry((bucket, group)).or_default()
+    fn each_of_cohort(
+        &mut self,
+        (windows, bucket, region): Cohort,
+        group: GroupId,
+        visit: &mut dyn FnMut(&mut JudgedTally),
+    ) {
+        visit(self.by_bucket.entry((bucket, group)).or_default());
+        if let Some(region) = region {
+            visit(self.by_bucket.entry((bucket, region)).or_default());
+            for window in (0..u64::BITS).filter(|window| windows >> window & 1 == 1) {
+                visit(self.by_region.entry((window, region)).or_default());
+            }
+        }
+    }
+
+    /// The keys of a group or a region, or of all groups, in a window or bucket.
+    fn range(&self, place: u32, client: Option<GroupId>) -> RangeInclusive<(u32, GroupId)> {
+        (place, client.unwrap_or(GroupId(0)))..=(place, client.unwrap_or(GroupId(self.groups.saturating_sub(1) as u16)))
     }
 
     /// Visits the tally of a group in each window of a mask.
     pub fn each_open(&mut self, (windows, group): (u64, GroupId), mut visit: impl FnMut(&mut JudgedTally)) {
         let mut rest = windows;
-        if let Some((windows, bucket)) = self.cohorts.as_ref().map(|cohorts| cohorts.windows_and_bucket(windows)) {
-            rest = windows;
-            visit(self.of_bucket(bucket, group));
+        if let Some(cohort) = self.cohorts.as_ref().map(|cohorts| cohorts.get(windows)) {
+            rest = cohort.0;
+            self.each_of_cohort(cohort, group, &mut visit);
         }
         while rest != 0 {
             let window = rest.trailing_zeros() as usize;
@@ -157,19 +208,20 @@ impl Judged {
 
     /// Counts a shadowed write of a group in the windows of a mask. Returns whether `all` is among them.
     pub(crate) fn count_shadowed(&mut self, (windows, group): (u64, GroupId)) -> bool {
-        let cohort = self.cohorts.as_ref().map(|cohorts| cohorts.windows_and_bucket(windows));
-        let windows = cohort.map_or(windows, |(windows, _)| windows);
+        let cohort = self.cohorts.as_ref().map(|cohorts| cohorts.get(windows));
+        let windows = cohort.map_or(windows, |(windows, ..)| windows);
         let places = (0..u64::BITS).filter(|window| windows >> window & 1 == 1).map(|window| (0, window));
-        for (of, place) in places.chain(cohort.map(|(_, bucket)| (1, bucket))) {
-            *self.shadowed[of].entry((place, group)).or_default() += 1;
+        for (of, place) in places.chain(cohort.map(|(_, bucket, _)| (1, bucket))) {
+            for clients in [group].into_iter().chain(cohort.and_then(|(.., region)| region)) {
+                *self.shadowed[of].entry((place, clients)).or_default() += 1;
+            }
         }
         windows & 1 == 1
     }
 
     /// The shadowed writes of a group, or of all groups, in a bucket of the series, or else in a window.
     pub(super) fn shadowed(&self, window: u32, bucket: Option<u32>, client: Option<GroupId>) -> u64 {
-        let place = bucket.unwrap_or(window);
-        let groups = (place, client.unwrap_or(GroupId(0)))..=(place, client.unwrap_or(GroupId(u16::MAX)));
+        let groups = self.range(bucket.unwrap_or(window), client);
         self.shadowed[usize::from(bucket.is_some())].range(groups).map(|(_, count)| count).sum()
     }
 
@@ -177,14 +229,14 @@ impl Judged {
     pub fn tally(&self, window: u32, client: Option<GroupId>) -> JudgedTally {
         let of_window = &self.tallies[window as usize * self.groups..][..self.groups];
         if let Some(group) = client {
-            return of_window[group.index()].clone();
+            return of_window.get(group.index()).or(self.by_region.get(&(window, group))).cloned().unwrap_or_default();
         }
         JudgedTally::sum(of_window.iter())
     }
 
     /// The counts of a group, or of all groups, in a bucket of the series.
     pub(super) fn in_bucket(&self, bucket: u32, client: Option<GroupId>) -> JudgedTally {
-        let groups = (bucket, client.unwrap_or(GroupId(0)))..=(bucket, client.unwrap_or(GroupId(u16::MAX)));
+        let groups = self.range(bucket, client);
         JudgedTally::sum(self.by_bucket.range(groups).map(|(_, tally)| tally))
     }
 }

@@ -5,6 +5,7 @@
 
 use super::detection::{Detection, Draining};
 use super::judged::Judged;
+use super::levels::LevelRecorder;
 use super::load::loads;
 use super::measured::{Measured, Scope};
 use super::metrics::{LoadKind, Metric};
@@ -54,8 +55,7 @@ pub struct Recorder {
     pub(super) draining: Draining,
     pub(super) outages: Outages,
     pub(super) refusals: Refusals,
-    /// Least share of pairs of views that agreed.
-    pub(super) agreement_min: f64,
+    pub(super) levels: Option<Box<LevelRecorder>>,
     last_traffic: Traffic,
     last_links: Vec<Span>,
     load_before: Vec<Stats>,
@@ -86,7 +86,7 @@ impl Recorder {
             draining: Draining::new(nodes),
             outages: Outages::default(),
             refusals: Refusals::default(),
-            agreement_min: 1.0,
+            levels: None,
             last_traffic: Traffic::default(),
             last_links: Vec::new(),
             load_before: Vec::new(),
@@ -100,6 +100,21 @@ impl Recorder {
     /// Also records these metrics in each bucket, if the run has series. Their scopes name no window.
     pub fn with_series(self, config: &RunConfig, wanted: Vec<(Metric, Scope)>) -> Recorder {
         Recorder { series: SeriesRecorder::new(config, wanted, self.trials.is_some()).map(Box::new), ..self }
+    }
+
+    /// Also measures these metrics of the whole run in each window and bucket.
+    pub fn with_levels(self, wanted: &[Metric]) -> Recorder {
+        let is_needed = wanted.iter().any(|metric| !metric.needs_judge());
+        Recorder { levels: is_needed.then(|| Box::new(LevelRecorder::new(self.windows.len(), wanted))), ..self }
+    }
+
+    #[inline(never)]
+    fn follow_levels(&mut self, now: SimTime, observation: &Observation<'_>) {
+        match (&mut self.levels, observation) {
+            (Some(own), Observation::Levels(levels)) => own.add(now, levels, &self.detection.take_recent(now)),
+            (Some(own), _) => own.intervals.observe(now, observation),
+            (None, _) => {}
+        }
     }
 
     /// The metrics of the run; `judged` are the results of its judge, if it had one.
@@ -122,7 +137,7 @@ impl Recorder {
         self.slots.iter().for_each(|slots| slots.sum(&mut self.tallies));
         self.timeline.count_bytes(self.last_traffic);
         self.timeline.finish(end.ended_at, end.hints_pending);
-        self.agreement_min = self.agreement_min.min(end.agreement_end);
+
         let series = self.series.take();
         let mut measured = Measured::new(config, end, self, judged);
         measured.series = series.map_or_else(Vec::new, |series| series.finish(&measured, end));
@@ -163,7 +178,7 @@ impl Recorder {
 
     fn on_decided(&mut self, decided: &Decided) {
         let windows = self.series.as_mut().map_or(decided.windows, |series| {
-            let (windows, bucket) = series.cohorts.windows_and_bucket(decided.windows);
+            let (windows, bucket, _) = series.cohorts.get(decided.windows);
             series.on_decided(bucket, decided);
             windows
         });
@@ -337,7 +352,6 @@ impl Recorder {
     }
 
     fn sees(&mut self, totals: &Totals<'_>) {
-        self.agreement_min = self.agreement_min.min(totals.agreement);
         self.last_traffic = traffic(totals.network);
         self.last_links = totals.links.to_vec();
     }
@@ -354,6 +368,7 @@ impl Observer for Recorder {
             totals: true,
             changes: pairs,
             reads: pairs,
+            levels: self.levels.is_some(),
             ..Interest::default()
         }
     }
@@ -373,7 +388,7 @@ impl Observer for Recorder {
         match observation {
             &Observation::Started { op, kind, group, session, key, windows, part, .. } => {
                 if let Some(trials) = &mut self.trials {
-                    let mark = self.series.as_mut().map_or(windows, |series| series.cohorts.number(windows));
+                    let mark = self.series.as_mut().map_or(windows, |series| series.cohorts.number(windows, None));
                     trials.started(kind, op, group.index(), key, mark);
                 }
                 self.each_of(windows, group, session, |tally| tally.started(kind as usize, part));
@@ -418,7 +433,6 @@ impl Observer for Recorder {
             Observation::FirstValue { .. }
             | Observation::Over(_)
             | Observation::Due { .. }
-            | Observation::SeriesBoundary { .. }
             | Observation::SeriesDrained { .. }
             | Observation::Merged { .. }
             | Observation::StepBegins { .. }
@@ -427,12 +441,15 @@ impl Observer for Recorder {
             | Observation::RingFetched { .. }
             | Observation::Sent { .. }
             | Observation::Arrived { .. } => {}
+            Observation::Levels(_) | Observation::SeriesBoundary { .. } => self.follow_levels(now, observation),
             Observation::WindowOpens { window, totals } => {
+                self.follow_levels(now, observation);
                 self.sees(totals);
                 self.open |= 1 << window;
                 self.windows[*window as usize].opens(now, totals);
             }
             Observation::WindowCloses { window, totals } => {
+                self.follow_levels(now, observation);
                 self.sees(totals);
                 self.open &= !(1 << window);
                 self.windows[*window as usize].closes(now, totals.nodes, &self.last_traffic, totals.links);

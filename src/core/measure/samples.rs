@@ -92,10 +92,10 @@ impl At<'_> {
             Distribution::SiblingsBytes => Buckets::of(&tally.sibling_bytes),
             Distribution::ClockEntries => Buckets::refined(&tally.clock_entries),
             Distribution::AtomicityWidening => Buckets::refined(judged()?.widening.as_ref()?),
-            Distribution::CopiesAtAck => Buckets::refined(&judged()?.copies_at_ack),
-            Distribution::Vulnerability => Buckets::refined(&judged()?.vulnerability),
-            Distribution::DetectionLatency => Buckets::refined(&self.run?.recorder.detection.latency),
-            Distribution::DetectionMistake => Buckets::refined(&self.run?.recorder.detection.mistake),
+            Distribution::CopiesAtAck => Buckets::refined(self.copies_at_ack(judged()?)),
+            Distribution::Vulnerability => Buckets::refined(self.vulnerability(judged()?)),
+            Distribution::DetectionLatency => Buckets::refined(&self.detection().latency),
+            Distribution::DetectionMistake => Buckets::refined(&self.detection().mistake),
             Distribution::QueueWait => {
                 let mut all = Buckets::refined(&self.waits_in_scope());
                 if let count @ 1.. = self.stats().queue_tasks.saturating_sub(all.count) {

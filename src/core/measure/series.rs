@@ -199,7 +199,7 @@ impl SeriesRecorder {
             open.closes(now, totals.nodes, &traffic(totals.network), totals.links);
         }
         if now < self.until {
-            let has_waits = self.wanted.iter().any(|(metric, _)| matches!(metric, Metric::QueueWait(_)));
+            let has_waits = self.wanted.iter().any(|(metric, _)| matches!(metric.row(), Metric::QueueWait(_)));
             let waits = vec![DurationStats::default(); if has_waits { totals.nodes.len() } else { 0 }];
             let tallies = self.clients.iter().map(|_| Tally::default()).collect();
             self.live.insert(self.totals.len() as u32, LiveBucket { tallies, waits });
@@ -217,21 +217,23 @@ impl SeriesRecorder {
             let tally = &live.tallies[self.clients.binary_search(&scope.client).expect("its clients are listed")];
             let latencies = RefCell::default();
             let at = At { waits: &live.waits, ..At::new(&self.setup, tally, window, scope, &latencies) };
-            match (metric, at.events(metric)) {
+            match (metric.row(), at.events(metric)) {
                 (_, Some(events)) => Remainder::Events(events),
                 (Metric::FreshAt(_) | Metric::Visibility(_), _) if self.has_trials => {
                     Remainder::Freshness(Box::new(tally.freshness.clone()))
                 }
                 (Metric::Hints(HintCount::Dropped), _) => Remainder::RefusedHints(at.stats().hints_dropped),
                 (Metric::ShadowedFraction, _) => Remainder::AckedWrites(at.acked_writes()),
-                _ if metric.needs_judge() || metric.is_of_balance() => Remainder::AtTheEnd,
+                _ if metric.needs_judge() || metric.is_of_balance() || metric.has_windows_on_request() => {
+                    Remainder::AtTheEnd
+                }
                 _ => Remainder::Value(BucketValue::measured(metric, &at)),
             }
         };
         self.remainders[bucket as usize] = self.wanted.iter().map(remainder).collect();
         let window = &mut self.totals[bucket as usize];
         window.links = Vec::new();
-        if !self.wanted.iter().any(|(metric, _)| metric.is_of_balance()) {
+        if !self.wanted.iter().any(|(metric, _)| metric.is_of_balance() && !metric.has_windows_on_request()) {
             window.nodes = Vec::new();
         }
     }

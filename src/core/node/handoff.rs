@@ -147,6 +147,8 @@ impl Context<'_> {
         self.stats.hints_held = self.disk.hints.real_len();
         self.stats.hints_bytes = self.disk.hints.bytes();
         self.stats.hints_held_max = self.stats.hints_held_max.max(self.stats.hints_held);
+        self.stats.hints_held_peak = self.stats.hints_held_peak.max(self.stats.hints_held);
+        self.stats.hints_bytes_peak = self.stats.hints_bytes_peak.max(self.stats.hints_bytes);
         self.stats.hints_bytes_max = self.stats.hints_bytes_max.max(self.stats.hints_bytes);
     }
 }

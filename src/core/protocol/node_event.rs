@@ -233,4 +233,6 @@ pub struct Interest {
     /// Every step of every node, with its input and outputs, and the rings that clients fetch. Only observers that set
     /// this flag receive these observations.
     pub steps: bool,
+    /// The levels of nodes and views at the ends of windows and buckets.
+    pub levels: bool,
 }

@@ -180,12 +180,23 @@ stats! {
     gets_closed: Sum,
     /// Puts that failed so.
     puts_closed: Sum,
+    /// The highest levels since an observer last asked for them.
+    queue_length_peak: Maximum,
+    hints_held_peak: Maximum,
+    hints_bytes_peak: Maximum,
 }
 
 impl Stats {
     /// Requests served: the load of Dynamo §6.2.
     pub fn load(&self) -> u64 {
         self.reads + self.writes
+    }
+
+    #[inline(always)]
+    pub(crate) fn gauge_queue(&mut self, length: u64) {
+        if length > self.queue_length_peak {
+            (self.queue_length_peak, self.queue_length_max) = (length, self.queue_length_max.max(length));
+        }
     }
 
     /// Changes the busy time of storage, and that of a stage if it has workers of its own.
@@ -196,6 +207,23 @@ impl Stats {
             Some(Stage::Reads) => self.read_stage_busy = change(self.read_stage_busy),
             Some(Stage::Writes) => self.write_stage_busy = change(self.write_stage_busy),
             Some(Stage::Tasks) | None => {}
+        }
+    }
+}
+/// The highest levels of a node in some time.
+#[derive(Clone, Copy, Default, Debug)]
+pub(crate) struct Peaks {
+    pub queue_length: u64,
+    pub hints_held: u64,
+    pub hints_bytes: u64,
+}
+
+impl Peaks {
+    pub fn max(&self, other: &Peaks) -> Peaks {
+        Peaks {
+            queue_length: self.queue_length.max(other.queue_length),
+            hints_held: self.hints_held.max(other.hints_held),
+            hints_bytes: self.hints_bytes.max(other.hints_bytes),
         }
     }
 }

@@ -36,7 +36,8 @@ pub fn draw(place: &PlacedPanel, remarks: &[Rect], canvas: &mut dyn Canvas) {
     let mut marks = Vec::from_iter(lines.iter().flat_map(|line| (0..line.dots.len()).map(move |at| (line, at))));
     // A series has marks only for the points that no line reaches.
     let is_alone = |line: &Line, at: usize| {
-        [at.wrapping_sub(1), at + 1].iter().all(|at| line.dots.get(*at).is_none_or(|dot| dot.point.y.is_nan()))
+        line.dots[at].point.x_interval.is_none()
+            && [at.wrapping_sub(1), at + 1].iter().all(|at| line.dots.get(*at).is_none_or(|dot| dot.point.y.is_nan()))
     };
     marks.retain(|&(line, at)| {
         place.shows(&line.dots[at])
@@ -63,6 +64,8 @@ fn stroke(place: &PlacedPanel, line: &Line, canvas: &mut dyn Canvas) -> Vec<Segm
     let (plane, color) = (place.plane(), color_of(&COLORS, line));
     if line.stroke == Stroke::Series {
         for stretch in line.dots.split(|dot| dot.point.y.is_nan()) {
+            let stretch =
+                Vec::from_iter(crate::figure::corners(stretch.iter().map(|dot| &dot.point)).into_iter().map(Dot::from));
             plane
                 .bands(stretch.iter().map(|dot| &dot.point))
                 .iter()

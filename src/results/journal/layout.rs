@@ -55,8 +55,16 @@ impl Layout {
         match &self.schema.answers {
             Some(names) => {
                 let answer = |query: &Query| {
-                    let name = query_name(query);
-                    names.iter().position(|known| *known == name).map_or_else(|| of_row(query), |at| stored[at])
+                    let at = |query: &Query| {
+                        let name = query_name(query);
+                        names.iter().position(|known| *known == name)
+                    };
+                    // Builds before format 13 ignored the window of a level.
+                    let of_run = || Query { narrow: Narrow { window: None, ..query.narrow.clone() }, ..query.clone() };
+                    let was_ignored = (self.schema.format as u8) < 13 && query.metric.has_windows_on_request();
+                    at(query)
+                        .or_else(|| at(&of_run()).filter(|_| was_ignored))
+                        .map_or_else(|| of_row(query), |at| stored[at])
                 };
                 (names.len() == stored.len()).then(|| wanted.queries.iter().map(answer).collect())
             }

@@ -23,13 +23,13 @@ pub(in crate::results) fn file(config: &RunConfig, measured: &Measured, row: &Ro
         let metric = distribution.p99();
         let clients = match distribution {
             Distribution::LatencyOk(_) | Distribution::LatencySent(_) => continue,
-            // It would double the file, and differs from the stored percentiles only where failures rank last.
-            Distribution::Latency(OpClass::Single(MetricOp::Ops)) if !has_failures => continue,
+            // By clients it would double the file, and it differs from the stored percentiles only where failures rank last.
+            Distribution::Latency(OpClass::Single(MetricOp::Ops)) if !has_failures => &clients[..1],
             Distribution::Latency(_) | Distribution::StaleAge => &clients[..],
             _ => &clients[..1],
         };
         for (window, number) in
-            config.windows.iter().zip(0..).filter(|(_, number)| *number == 0 || metric.has_windows())
+            config.windows.iter().zip(0..).filter(|(_, number)| *number == 0 || !metric.is_of_the_whole_run())
         {
             for (client, id) in clients.iter().cloned().map(Option::unzip) {
                 let samples =

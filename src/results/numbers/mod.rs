@@ -17,8 +17,10 @@ use crate::campaign::harms::CheckHarmKind;
 pub(crate) use crate::campaign::reduction::{Estimate, Gap, Reduced, Rule, Statistic};
 pub(crate) use crate::campaign::series::FaultSpan;
 pub(crate) use crate::campaign::slice::Slice;
+use crate::campaign::slice::SliceOfSetting;
 use crate::check::expectation::{Narrow, Query};
 use crate::measure::Metric;
+pub(crate) use crate::measure::samples::Samples;
 use crate::scenario::Draft;
 use crate::scenario::input_error::InputError;
 use crate::scenario::show::custom::POOLED;
@@ -55,6 +57,10 @@ pub(crate) enum Files<'a> {
 }
 
 impl Files<'_> {
+    pub fn has_seeds(self) -> bool {
+        matches!(self, Files::Sweep(sweep) if sweep.values.seeds.len() > 1)
+    }
+
     pub fn has_failures(self) -> bool {
         match self {
             Files::Run(run) => run.values.harm(CheckHarmKind::FailedOperations).is_some(),
@@ -153,11 +159,35 @@ impl<'a> Numbers<'a> {
                 || self.parts.stores(&slice.query) && (is_current || slice.is_stored())
                 || manifest.recorded.contains(&slice.stored.to_string())
         };
-        let lacking =
-            Vec::from_iter(slices.iter().filter(|slice| !was_measured(slice)).map(|slice| slice.query.to_string()));
-        let Some(first) = lacking.first() else { return Ok(slices) };
-        let options: String = lacking.iter().map(|name| format!(" --show {}", quoted(name))).collect();
-        Err(self.not_stored_error(&format!("`{first}`"), &options).into())
+        let Some(lacking) = slices.iter().find(|slice| !was_measured(slice)) else { return Ok(slices) };
+        let further = Vec::from_iter(
+            slices
+                .iter()
+                .filter(|one| !was_measured(one) || !self.parts.stores(&one.query))
+                .map(|one| one.query.clone()),
+        );
+        Err(self.not_stored_error(&format!("`{}`", lacking.query), &show_options(&further)).into())
+    }
+
+    /// The samples behind each of these statistics, by setting.
+    pub fn samples(&self, queries: &[Query]) -> Result<BTreeMap<Query, Vec<Samples>>, Unanswered> {
+        let pooled = |own: &SliceOfSetting| {
+            let runs = own.runs.iter().filter(|run| run.has_data()).map(|run| Some((run.seed, run.samples.as_ref()?)));
+            Some(Samples::pooled(&runs.collect::<Option<Vec<_>>>().filter(|_| own.stored_median.is_none())?))
+        };
+        let lack = |query: &Query| {
+            self.not_stored_error(
+                &format!("the histogram of `{query}`").replacen(".p99", "", 1),
+                &show_options(queries),
+            )
+        };
+        let of = |slice: Slice| {
+            Ok((
+                slice.query.clone(),
+                slice.settings.iter().map(pooled).collect::<Option<_>>().ok_or_else(|| lack(&slice.query))?,
+            ))
+        };
+        self.slices(queries)?.into_iter().map(of).collect()
     }
 
     /// Reduces numbers for [`Numbers::reduced`] in one pass over the runs. If those cannot be read, the tables of medians
@@ -280,4 +310,7 @@ impl<'a> Numbers<'a> {
         })?;
         Ok(text)
     }
+}
+fn show_options(queries: &[Query]) -> String {
+    queries.iter().map(|query| format!(" --show {}", quoted(&query.to_string()))).collect()
 }

@@ -90,7 +90,7 @@ record! {
         pub(crate) figures: Vec<FigureOptions> [Sparse],
         /// Whether the scenario says with `show` what it is about. Since format 10.
         pub(crate) has_show: bool [Sparse],
-        /// With series: the faults and changes of the members that figures shade. Since format 10.
+        /// With series or changes of the members: the faults and changes that figures shade. Since format 10.
         pub shaded: Vec<FaultSpan> [Sparse],
         /// The steps of a script with up to 15 operations. Since format 10.
         pub(crate) script: Vec<script::ScriptLine> [Sparse],

@@ -11,7 +11,7 @@ use crate::campaign::names::{group_names, step_name};
 use crate::campaign::notices::recovery::is_cut_short;
 use crate::campaign::ruling::Decision;
 use crate::campaign::run_result::RunResult;
-use crate::campaign::series::RunSeries;
+use crate::campaign::series::FaultSpan;
 use crate::campaign::{Campaign, Status, expect};
 use crate::check::{Finding, Judgement, Verdict};
 use crate::cluster::config::{Action, Fault, RunConfig, ScriptedKind};
@@ -201,7 +201,11 @@ fn of_run(about: &RunDescription<'_>, config: &RunConfig, run: &RunResult) -> Su
         figures: Vec::new(),
         has_show: false,
         script: super::script::of_run(config, &run.end),
-        shaded: RunSeries::from_run(config, measured).map_or_else(Vec::new, |series| series.faults),
+        shaded: if config.series.is_empty() && measured.end().moves.is_empty() {
+            Vec::new()
+        } else {
+            FaultSpan::all(config, measured)
+        },
     }
 }
 

@@ -133,7 +133,9 @@ fn with_failures(spec: &Spec, seed: u64, files: &Files) -> Result<Built, Vec<Str
         step.name = Some(format!("{class}-{}", counts.entry(class).and_modify(|count| *count += 1).or_insert(1)));
     }
     if spec.duration.is_none() {
-        built.notices.push("failures: a run without `duration` has none; `nines` needs no duration".into());
+        built.notices.push(
+            "failures: a run without `duration` has none; `dynamo-sim nines` computes their risks without one".into(),
+        );
     }
     Ok(built)
 }

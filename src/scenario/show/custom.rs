@@ -4,14 +4,18 @@ use super::options::FigureOptions;
 use super::parts::Parts;
 use crate::check::expectation::Narrow;
 use crate::check::expectation::Query;
+use crate::check::query::QueryError;
 use crate::check::query::REGION;
-use crate::measure::metrics::{Kind, Metric, MetricOp, OpClass};
+use crate::measure::metrics::{Distribution, Kind, Metric, MetricOp, OpClass};
 use crate::scenario::input_error::InputError;
 use crate::scenario::metrics::query;
 use crate::scenario::sweep::{axis_called, written_name};
 
 /// The prefix of columns that pool all runs, as opposed to medians over runs.
 pub(crate) const POOLED: &str = "pooled.";
+
+/// The most nodes that a figure can be split by.
+const NODES_MAX: usize = 36;
 
 /// A variable that distinguishes the points or lines of a figure.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -20,6 +24,7 @@ pub(crate) enum Dimension {
     Region,
     Client,
     Window,
+    Node,
 }
 
 /// A number on an axis of a figure.
@@ -36,6 +41,8 @@ pub(crate) enum Source {
     Metric(Metric),
     /// The share of these operations that fail.
     Failures(OpClass),
+    /// A whole distribution.
+    Samples(Distribution),
     /// A column that names no metric: a total of all runs, or a number of another build.
     Column,
 }
@@ -45,6 +52,10 @@ pub(crate) enum Abscissa {
     Time,
     Dimension(Dimension),
     Number(Plotted),
+    /// The values of the distributions in `y`.
+    Values {
+        is_tail: bool,
+    },
 }
 
 /// A value on each dimension of a figure that is no axis of the sweep.
@@ -63,7 +74,7 @@ pub(crate) struct CustomFigure {
 pub(crate) type OptionError = (&'static str, InputError);
 
 impl Dimension {
-    const PARTS: [Dimension; 3] = [Dimension::Region, Dimension::Client, Dimension::Window];
+    const PARTS: [Dimension; 4] = [Dimension::Region, Dimension::Client, Dimension::Window, Dimension::Node];
 
     pub fn name(&self) -> &str {
         match self {
@@ -71,6 +82,7 @@ impl Dimension {
             Dimension::Region => "region",
             Dimension::Client => "client",
             Dimension::Window => "window",
+            Dimension::Node => "node",
         }
     }
 
@@ -78,7 +90,7 @@ impl Dimension {
     fn called(name: &str, axes: &[&str]) -> Result<Dimension, InputError> {
         let axis = axis_called(name, axes.iter().copied()).map(|axis| Dimension::Axis(axis.into()));
         let found = axis.or_else(|| Dimension::PARTS.into_iter().find(|part| part.name() == name));
-        let known = axes.iter().map(|axis| written_name(axis)).chain(["region", "client", "window"]);
+        let known = axes.iter().map(|axis| written_name(axis)).chain(["region", "client", "window", "node"]);
         found.ok_or_else(|| InputError::unknown("axis", name, known))
     }
 }
@@ -88,6 +100,7 @@ impl Plotted {
         let column = match &source {
             Source::Metric(metric) => metric.column(),
             Source::Failures(class) => format!("{POOLED}{}.failed.fraction", class.word()),
+            Source::Samples(of) => of.path(),
             Source::Column => String::new(),
         };
         Plotted { source, narrow, column }
@@ -96,6 +109,9 @@ impl Plotted {
     /// Reads the name of a number, or that of a column of `summary.csv`.
     pub fn named(text: &str, other_columns: &[String]) -> Result<Plotted, InputError> {
         let (name, narrow) = Narrow::split(text).unwrap_or_default();
+        if let Some(of) = Distribution::from_path(name) {
+            return Ok(Plotted::new(Source::Samples(of), narrow));
+        }
         let failing = OpClass::ALL.iter().find(|class| name == format!("{POOLED}{}.failed.fraction", class.word()));
         let other = other_columns
             .iter()
@@ -123,7 +139,7 @@ impl Plotted {
         let mut own = Plotted::named(text, &parts.other_columns)?;
         own.narrow.window = own.narrow.window.or(window.map(String::from)).filter(|name| name != "all");
         match own.within(&Split::new()) {
-            Some(query) => parts.check(&query.checked().map_err(|error| InputError::new(error.to_string()))?)?,
+            Some(query) => check_parts(query.clone()).and_then(|()| parts.check(&query))?,
             None if (Narrow { window: None, ..own.narrow.clone() }) != Narrow::default() => {
                 return Err(own.no_parts_error());
             }
@@ -150,13 +166,18 @@ impl Plotted {
 
     /// What runs must have measured; `None` for a column.
     pub fn within(&self, split: &Split) -> Option<Query> {
-        let metric = if let Source::Failures(class) = self.source { class.success() } else { self.metric()?.clone() };
+        let metric = match self.source {
+            Source::Failures(class) => class.success(),
+            Source::Samples(of) => of.p99(),
+            _ => self.metric()?.clone(),
+        };
         let mut query = Query { metric, narrow: self.narrow.clone() };
         for (dimension, value) in split {
             match dimension {
                 Dimension::Region => query.narrow.client = Some(format!("{REGION}{value}")),
                 Dimension::Client => query.narrow.client = Some(value.clone()),
                 Dimension::Window => query.narrow.window = Some(value.clone()),
+                Dimension::Node => query.narrow.nodes = Some(vec![value.clone()]),
                 Dimension::Axis(_) => {}
             }
         }
@@ -188,13 +209,15 @@ impl CustomFigure {
         let mut by =
             options.by.as_ref().map(|by| Dimension::called(by, &names)).transpose().map_err(|error| ("by", error))?;
         let x = match options.x.as_deref().map(|x| (x, Dimension::called(x, &names))) {
+            _ if has_distributions(&y, options)? => Abscissa::Values { is_tail: options.tail },
             Some((_, Ok(dimension))) => Abscissa::Dimension(dimension),
             Some(("time", _)) => Abscissa::Time,
             Some((x, _)) if x.contains(['.', '(']) => {
                 Abscissa::Number(Plotted::parse(x, window, parts).map_err(|error| ("x", error))?)
             }
             Some((x, _)) => {
-                let known = names.iter().map(|axis| written_name(axis)).chain(["time", "region", "client", "window"]);
+                let known =
+                    names.iter().map(|axis| written_name(axis)).chain(["time", "region", "client", "window", "node"]);
                 return Err(("x", InputError::unknown("axis", x, known)));
             }
             None => {
@@ -203,7 +226,7 @@ impl CustomFigure {
                     free.filter(|(axis, count)| *count > 1 && Some(axis) != by.as_ref()).max_by_key(|it| it.1);
                 let none = || {
                     InputError::new("no axis is left to draw against")
-                        .hint("give `time`, `region`, `client` or `window`")
+                        .hint("give `time`, `region`, `client`, `node` or `window`")
                 };
                 Abscissa::Dimension(
                     longest
@@ -220,6 +243,7 @@ impl CustomFigure {
             figure.split(&dimension, parts).map_err(|error| ("x", error))?;
         }
         figure.by.clone().iter().try_for_each(|by| figure.split(by, parts)).map_err(|error| ("by", error))?;
+        figure.queries().iter().try_for_each(|one| query(&one.to_string()).map(drop)).map_err(|error| ("y", error))?;
         let has_parts = figure.x == Abscissa::Time || !figure.splits[0].is_empty();
         if let Some(column) = figure.numbers().find(|one| has_parts && one.source == Source::Column) {
             return Err(("y", column.no_parts_error()));
@@ -238,20 +262,36 @@ impl CustomFigure {
             Dimension::Axis(_) => return Ok(()),
             Dimension::Region => (parts.regions.clone(), "regions"),
             Dimension::Client => (parts.groups.clone(), "groups of clients"),
+            Dimension::Node if parts.nodes.len() > NODES_MAX => {
+                let error = InputError::new(format!(
+                    "a figure has room for {NODES_MAX} nodes, and the cluster has {}",
+                    parts.nodes.len()
+                ));
+                return Err(error.hint(format!("name some, as in `{} at {}`", self.y[0], parts.nodes[0])));
+            }
+            Dimension::Node
+                if self.queries().iter().any(|one| one.metric.is_of_balance() && !one.metric.needs_node()) =>
+            {
+                return Err(InputError::new("a balance compares nodes, so one node has none")
+                    .hint("draw their `load.share` or `stored.share`"));
+            }
+            Dimension::Node => (parts.nodes.clone(), "nodes"),
             Dimension::Window => (parts.compared_windows(), "faults and no `windows`"),
         };
         if values.is_empty() {
             return Err(InputError::new(format!("the scenario has no {none}")));
         }
-        let is_taken = |one: &Query| {
-            if *dimension == Dimension::Window { &one.narrow.window } else { &one.narrow.client }.is_some()
+        let is_taken = |one: &Query| match dimension {
+            Dimension::Window => one.narrow.window.is_some(),
+            Dimension::Node => one.narrow.nodes.is_some(),
+            _ => one.narrow.client.is_some(),
         };
         if let Some(taken) = self.queries().into_iter().find(is_taken) {
             return Err(InputError::new(format!("`{taken}` cannot also be split by {}", dimension.name())));
         }
         let longer = |split: &Split, value: &String| [split.clone(), vec![(dimension.clone(), value.clone())]].concat();
         self.splits = self.splits.iter().flat_map(|split| values.iter().map(|value| longer(split, value))).collect();
-        self.queries().iter().try_for_each(|one| query(&one.to_string()).map(drop))
+        self.queries().into_iter().try_for_each(check_parts)
     }
 
     /// The numbers of `y`, and then that of `x`.
@@ -265,12 +305,50 @@ impl CustomFigure {
     }
 }
 
+/// Whether the figure is one of distributions. Fails if its options do not suit that.
+fn has_distributions(y: &[Plotted], options: &FigureOptions) -> Result<bool, OptionError> {
+    let unit = |one: &Plotted| if let Source::Samples(of) = one.source { Some(of.p99().unit()) } else { None };
+    let x = options.x.as_ref().and_then(|x| Plotted::named(x, &[]).ok());
+    let wrong = |option, reason: &str, hint: String| Err((option, InputError::new(reason).hint(hint)));
+    match y.iter().chain(&x).find(|one| unit(one).is_some()) {
+        None if options.tail => wrong(
+            "tail",
+            "only a distribution has a tail",
+            "name one without a statistic, such as `get.latency`".into(),
+        ),
+        None => Ok(false),
+        Some(one) if options.x.is_some() => wrong(
+            "x",
+            "a distribution is drawn against its own values",
+            format!("use `by`, or a statistic such as `{}.p99`", one.column),
+        ),
+        Some(one) if options.medians => wrong(
+            "medians",
+            "a distribution is of all runs together",
+            format!("name a statistic such as `{}.p99`", one.column),
+        ),
+        Some(one) if y.iter().any(|other| unit(other) != unit(one)) => {
+            wrong("y", "a distribution shares its figure only with others of its unit", "make two figures".into())
+        }
+        Some(_) => Ok(true),
+    }
+}
+
+/// Fails if the metric lacks a part that the query names. A split may yet give it the node that it needs.
+fn check_parts(query: Query) -> Result<(), InputError> {
+    match query.checked() {
+        Ok(_) | Err(QueryError::NeedsNode(_)) => Ok(()),
+        Err(error) => Err(InputError::new(error.to_string())),
+    }
+}
+
 /// Fails unless the number can be recorded over time.
 pub(crate) fn check_series(Query { metric, narrow }: &Query) -> Result<(), InputError> {
     match &narrow.window {
-        _ if !metric.has_windows() => {
-            Err(InputError::new(format!("`{metric}` is measured only over the whole run, so it has no series")))
-        }
+        _ if !metric.has_windows() => Err(InputError::new(format!(
+            "`{metric}` is measured only over the whole run, so it has no series: {}",
+            metric.why_not_per("window")
+        ))),
         Some(window) => Err(InputError::new(format!("a series covers the whole run, and not the window {window:?}"))),
         None => Ok(()),
     }

@@ -97,15 +97,19 @@ impl Shown {
         more.iter().try_for_each(check_series)?;
         let mut queries = self.series.clone();
         more.into_iter().for_each(|query| add(&mut queries, query));
-        // Such a series keeps the load of each node until the run ends.
-        let weight = |one: &Query| if one.metric.is_of_balance() { parts.nodes.len() as u64 } else { 1 };
-        let series: u64 = queries.iter().map(weight).sum();
+        // For such series, a run keeps the loads or levels of all nodes until it ends.
+        let keeps_nodes =
+            |one: &Query| one.metric.is_of_balance() || one.metric.has_nodes() && one.metric.has_windows_on_request();
+        let series = queries.len().max(if queries.iter().any(keeps_nodes) { parts.nodes.len() } else { 0 }) as u64;
         for Setting { spec, .. } in settings {
             let duration = spec.duration.ok_or_else(|| InputError::new("a series needs `duration`"))?;
             let buckets = duration.0.saturating_add(spec.settle.0).div_ceil(spec.measure.bucket.0);
             if buckets.saturating_mul(series) > SERIES_VALUES_MAX {
-                let each =
-                    if series > queries.len() as u64 { ", with one for each node in a series of balance" } else { "" };
+                let each = if series > queries.len() as u64 {
+                    ", with one for each node in a series of balance or of a level"
+                } else {
+                    ""
+                };
                 let error = InputError::new(format!("{} buckets × {series} series{each}", count(buckets)));
                 return Err(error
                     .allowed(format!("at most {} values", count(SERIES_VALUES_MAX)))
@@ -171,8 +175,8 @@ fn check_options(options: &FigureOptions) -> Result<(), OptionError> {
         Some(name) if built_in().all(|known| known != name) => {
             Err(("figure", InputError::unknown("figure", name, built_in())))
         }
-        Some(_) if !options.y.is_empty() || options.x.is_some() || options.by.is_some() => {
-            wrong("figure", "a built-in figure takes no `y`, `x` or `by`")
+        Some(_) if !options.y.is_empty() || options.x.is_some() || options.by.is_some() || options.tail => {
+            wrong("figure", "a built-in figure takes no `y`, `x`, `by` or `tail`")
         }
         Some(name) if options.window.is_some() && !WINDOWED_FIGURES.contains(&name) => {
             Err(("window", no_window_error(name)))

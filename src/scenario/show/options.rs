@@ -45,10 +45,30 @@ record! {
         pub(crate) x_axis: Option<String> [Sparse],
         pub(crate) y_axis: Option<String> [Sparse],
         pub(crate) medians: bool [Sparse],
+        pub(crate) tail: bool [Sparse],
     }
 }
 
 impl FigureOptions {
+    /// The custom figure that a built-in figure of latencies becomes with `by` or `window`; `None` for other figures.
+    pub(crate) fn of_latencies(&self, figure: &str) -> Option<FigureOptions> {
+        let y: &[&str] = match figure {
+            "latency" => &["get.latency_ok", "put.latency_ok"],
+            "latency-get" => &["get.latency_ok"],
+            "latency-put" => &["put.latency_ok"],
+            "latency-update" => &["update.latency_ok"],
+            "latency-multi-get" => &["multi_get.latency"],
+            _ => return None,
+        };
+        let y = y.iter().map(ToString::to_string).collect();
+        (self.by.is_some() || self.window.is_some()).then(|| FigureOptions {
+            figure: None,
+            y,
+            tail: true,
+            ..self.clone()
+        })
+    }
+
     /// `number` is the figure's index in `show.figures`.
     pub(super) fn from_spec(figure: &ShowFigure, number: usize) -> FigureOptions {
         let list = |texts: &Option<OneOrMany<String>>| texts.as_ref().map_or(Vec::new(), |all| all.as_slice().to_vec());
@@ -68,14 +88,17 @@ impl FigureOptions {
             x_axis: figure.x_axis.clone(),
             y_axis: figure.y_axis.clone(),
             medians: figure.medians == Some(true),
+            tail: figure.tail == Some(true),
         };
         options.name = match (&figure.name, &options.figure, &options.window) {
             (Some(name), ..) => name.to_string(),
             (None, Some(built_in), Some(window)) => format!("{built_in}-in-{window}"),
-            (None, Some(built_in), None) if options.only.is_empty() => built_in.clone(),
+            (None, Some(built_in), None) if options.only.is_empty() && options.by.is_none() => built_in.clone(),
             _ => format!("figure-{}", number + 1),
         };
-        options
+        let custom =
+            options.figure.as_ref().filter(|_| options.y.is_empty()).and_then(|figure| options.of_latencies(figure));
+        custom.unwrap_or(options)
     }
 }
 
@@ -125,5 +148,6 @@ impl AxisChange {
 
 /// Why a built-in figure cannot be drawn for a window.
 pub(crate) fn no_window_error(figure: &str) -> InputError {
-    InputError::new(format!("`{figure}` cannot be narrowed to a window")).allowed(WINDOWED_FIGURES.join(", "))
+    InputError::new(format!("`{figure}` cannot be narrowed to a window"))
+        .allowed(WINDOWED_FIGURES.join(", ") + ", and the figures of latency")
 }

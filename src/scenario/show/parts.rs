@@ -149,7 +149,7 @@ impl Parts {
             (Some(group), ..) => {
                 !self.lacks_stored_groups && self.groups.iter().any(|name| name == group) && metric.is_sliced()
             }
-            (_, Some(_), _) => !self.lacks_stored_regions && metric.is_sliced(),
+            (_, Some(_), _) => !self.lacks_stored_regions && !metric.needs_judge() && metric.is_sliced(),
             (.., Some(_)) => metric.is_sliced() || metric.is_headline(),
             // These checks take long, so a run makes them only on demand.
             _ => !matches!(

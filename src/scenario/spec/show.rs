@@ -24,9 +24,9 @@ object! {
         figure: Option<String>,
         /// The numbers on the vertical axis. Those with the same unit share a panel.
         y: Option<OneOrMany<String>>,
-        /// An axis, a number, `time`, `region`, `client` or `window`. Default: the axis with the most values.
+        /// An axis, a number, `time`, `region`, `client`, `node` or `window`. Default: the axis with the most values.
         x: Option<String>,
-        /// A line for each value of this axis, or for each `region`, `client` or `window`.
+        /// A line for each value of this axis, or for each `region`, `client`, `node` or `window`.
         by: Option<String>,
         /// Only what was measured in this window.
         window: Option<Name>,
@@ -42,5 +42,7 @@ object! {
         y_axis: Option<String>,
         /// Whether marks are medians of the runs, whatever the kind of their metric.
         medians: Option<bool>,
+        /// Whether a distribution is drawn as its tail, and not as its CDF.
+        tail: Option<bool>,
     }
 }

@@ -606,6 +606,7 @@ impl Observer for Recorder<'_> {
             | Observation::WindowCloses { .. }
             | Observation::Bucket { .. }
             | Observation::Due { .. }
+            | Observation::Levels(_)
             | Observation::SeriesBoundary { .. }
             | Observation::SeriesDrained { .. }
             | Observation::Handled(_)

@@ -55,12 +55,21 @@ pub fn worst_failures<'a>(setting: &Setting<'a>) -> Option<Failures<'a>> {
     Some(Failures { window, share, interval, is_pooled: success.statistic == Statistic::Pooled })
 }
 
+/// A scenario may name windows, and have no fault.
+fn worst_words<'a>(settings: impl IntoIterator<Item = &'a Setting<'a>>) -> &'static str {
+    if settings.into_iter().any(|one| one.medians("during").is_some() || one.numbers.parts.is_disturbed) {
+        "during the worst fault"
+    } else {
+        "in the worst window"
+    }
+}
+
 /// A phrase that says when the [`worst_failures`] of these settings happen.
 pub fn fault_words(settings: &[&Setting]) -> String {
     let failing = settings.iter().filter_map(|setting| worst_failures(setting)).filter(|one| one.share > 0.0);
     match &distinct(failing.map(|one| one.window))[..] {
         [one] => window_words(one),
-        _ => "during the worst fault".into(),
+        _ => worst_words(settings.iter().copied()).into(),
     }
 }
 
@@ -106,7 +115,7 @@ pub fn availability(settings: &Settings) -> Option<Figure> {
             format!("Success rate {}, or in the recovery if that is worse", window_words(fault))
         }
         Some(fault) => format!("Success rate {}", window_words(fault)),
-        None => "Success rate during the worst fault".to_string(),
+        None => format!("Success rate {}", worst_words(&settings.list)),
     };
     const RARE: &str = "Over whole runs, some settings fail in fewer than half of the seeds, which a median hides; \
                         see the figure `failures`.";

@@ -41,7 +41,9 @@ pub fn split_rule<'a>(rule: &'a str, labels: &[String]) -> Option<(String, &'a s
     let has = |label: &str, old: &str| label.match_indices(old).any(|(at, _)| part_at(label, at, old).is_some());
     let mut splits = rule.rmatch_indices('=').map(|(at, _)| (rule[..at].trim(), rule[at + 1..].trim()));
     splits.find_map(|(old, new)| {
-        let meanings = [old.to_string()].into_iter().chain(labels_of(old.split(" (").next().unwrap_or(old)));
+        // Rules that were written for a figure of medians still apply.
+        let pooled = old.replace(", median of runs", "").replace(" median of runs", "");
+        let meanings = [old.to_string(), pooled].into_iter().chain(labels_of(old.split(" (").next().unwrap_or(old)));
         let mut meanings = meanings.flat_map(|label| [label.clone(), without_failures(&label)]);
         Some((meanings.find(|old| labels.iter().any(|label| has(label, old)))?, new))
     })

@@ -7,7 +7,7 @@ use crate::plot::figure::{Figure, Form, Panel, Point, Scale, SeriesStyle};
 use crate::results::reader::{Row, RunFiles};
 
 /// A line ends where fewer than this number of operations are slower.
-const SLOWER_OPERATIONS_MIN: f64 = 10.0;
+pub(super) const SLOWER_OPERATIONS_MIN: f64 = 10.0;
 const ENDS: &str = "a line ends where fewer than ten are slower";
 
 /// The line of one kind of operation, from the bins of its histogram if the results have them.

@@ -35,6 +35,7 @@ use levels::Parameter::{self, R, W};
 use settings::Settings;
 
 pub use charts::all;
+pub(crate) use common::file_name;
 pub use metric::against;
 #[cfg(not(target_family = "wasm"))]
 pub(crate) use metric::custom_figure_hint;

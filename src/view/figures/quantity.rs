@@ -1,6 +1,6 @@
 //! The labels and axes of the numbers in custom figures.
 
-use super::common::{axis, metric_name, plural, with_unit};
+use super::common::{axis, capital, metric_name, plural, with_unit};
 use crate::check::expectation::{Narrow, Query};
 use crate::measure::Metric;
 use crate::measure::metrics::{MetricOp, Unit};
@@ -14,6 +14,7 @@ impl Plotted {
         match &self.source {
             Source::Metric(metric) => metric.unit(),
             Source::Failures(_) => Unit::Fraction,
+            Source::Samples(of) => of.p99().unit(),
             Source::Column if self.column.ends_with("_ms") => Unit::Ms,
             Source::Column => Unit::Count,
         }
@@ -25,6 +26,9 @@ impl Plotted {
             Source::Metric(metric) => metric_name(&format!("{POOLED}{}", metric.column())),
             Source::Failures(class) if class.single() == Some(MetricOp::Ops) => ("Failed operations".into(), ""),
             Source::Failures(class) => (format!("Failed {}", plural(class.word())), ""),
+            Source::Samples(of) => {
+                (capital(of.p99().label().trim_start_matches("P99 ")), metric_name(&of.p99().column()).1)
+            }
             Source::Column => metric_name(&self.column),
         }
     }
@@ -39,10 +43,13 @@ impl Plotted {
 
     /// A short label for its line, such as `get P99.9`.
     pub(super) fn line_label(&self) -> String {
-        let path = self.metric().map_or(String::new(), Metric::to_string);
-        let [op, "latency", stat] = Vec::from_iter(path.splitn(3, '.'))[..] else { return self.label() };
-        let stat = Percentile::of_metric(&path).map_or(stat.into(), |one| one.lines("").remove(0));
-        self.narrowed(format!("{op} {stat}"))
+        let path = self.metric().map_or(self.column.clone(), Metric::to_string);
+        let [op, kind @ ("latency" | "latency_ok"), ref stat @ ..] = Vec::from_iter(path.splitn(3, '.'))[..] else {
+            return self.label();
+        };
+        let stat = Percentile::of_metric(&path).map_or(stat.concat(), |one| one.lines("").remove(0));
+        let name = if stat.is_empty() { plural(op) } else { format!("{op} {stat}") };
+        self.narrowed(if kind == "latency" { name } else { format!("successful {name}") })
     }
 
     pub(super) fn axis(&self) -> Axis {

@@ -68,6 +68,11 @@ fn row(settings: &Settings, setting: &Setting, criteria: &[Criterion], at: usize
         (Some(Fit::Fails), _) => (Verdict::Violated, distinct(broken.map(|one| one.complaint.as_str())).join(", ")),
         (None, Some(other)) => {
             let name = settings.numbered(other.setting).map_or_else(|| other.name.clone(), |one| settings.label(one));
+            // A bare value such as `nothing` would read as a part of the sentence.
+            let name = match &settings.keys()[..] {
+                [axis] if !name.contains('=') => format!("{axis}={name}"),
+                _ => name,
+            };
             (Verdict::Dominated, format!("dominated by {name}"))
         }
         (None, None) => (Verdict::None, String::new()),

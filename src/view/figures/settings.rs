@@ -14,7 +14,7 @@ use crate::measure::Metric;
 use crate::measure::share::percent;
 use crate::plot::apart;
 use crate::plot::figure::{Axis, Form, Point, Scale};
-use crate::results::numbers::{Files, Numbers, Reduced, Statistic};
+use crate::results::numbers::{Files, Gap, Numbers, Reduced, Statistic};
 use crate::results::reader::{Row, SweepFiles, Table};
 use crate::results::summary::{Levels, SettingOfSweep};
 use crate::scenario::sweep::written_name;
@@ -339,18 +339,24 @@ impl<'a> Settings<'a> {
 
     /// Describes the points and intervals of some numbers of one metric.
     pub(super) fn description<'r>(&self, numbers: impl IntoIterator<Item = &'r Reduced>) -> String {
-        let known = numbers.into_iter().filter(|one| one.value.is_ok() && self.seeds.1 > 1);
-        match known.map(|one| (one.statistic, one.interval.is_some())).max() {
+        let known = Vec::from_iter(numbers.into_iter().filter(|one| one.value != Err(Gap::NoData) && self.seeds.1 > 1));
+        match known.iter().map(|one| (one.statistic, one.interval.is_some())).max() {
             Some((Statistic::Pooled, true)) => "Pooled, with 95 % confidence intervals.".into(),
             Some((Statistic::Pooled, false)) => "Pooled over the seeds.".into(),
             Some((Statistic::Mean, _)) => "Means, with the range of the seeds.".into(),
-            Some((Statistic::Median, _)) | None => self.median_description(),
+            Some((Statistic::Median, _)) | None => {
+                self.of_medians(known.iter().map(|one| one.runs_without).max().unwrap_or(0))
+            }
         }
     }
 
     /// Describes the points and intervals of medians over seeds.
     pub fn median_description(&self) -> String {
-        let (least, most) = self.seeds;
+        self.of_medians(0)
+    }
+
+    fn of_medians(&self, omitted_runs: usize) -> String {
+        let (least, most) = (self.seeds.0.saturating_sub(omitted_runs as u64), self.seeds.1);
         let levels = (least..=most).map(|seeds| level(seeds.max(2) as usize));
         let level = percent(levels.fold(1.0, f64::min));
         match most {

@@ -7,6 +7,7 @@ use crate::plot::apart;
 use crate::plot::figure::{Axis, Figure, Form, Panel, Point, Scale, SeriesStyle, Shade};
 use crate::results::reader::{Row, RunFiles};
 use crate::results::summary::FaultOutcome;
+use std::collections::BTreeSet;
 
 /// A panel: its axis, and the columns with the names of their lines.
 type Strip = (Axis, &'static [(&'static str, &'static str)]);
@@ -71,7 +72,10 @@ pub fn timeline(run: &RunFiles) -> Option<Figure> {
             {
                 points.push(Point { x: end, ..last });
             }
-            drawn.push(series(*name, color, SeriesStyle::Step, points));
+            drawn.push(match STATES.contains(column) {
+                true => series(*name, color, SeriesStyle::Line, at_the_ends(&points)),
+                false => series(*name, color, SeriesStyle::Step, points),
+            });
         }
         let is_count = y.least == Some(0.0);
         let all_zero = !drawn.iter().flat_map(|series| &series.points).any(|point| point.y > 0.0);
@@ -99,13 +103,21 @@ pub fn timeline(run: &RunFiles) -> Option<Figure> {
     let x = axis("Virtual time (s)", Scale::Linear, Form::Plain);
     Some(Figure {
         name: "timeline".into(),
-        title: "The run over time, faults shaded".into(),
+        title: format!("The run over time{}", if run.values.faults.is_empty() { "" } else { ", faults shaded" }),
         about: run_subtitle(run, "One value per time bucket. Outcomes count when an operation ends."),
         x: Axis { least: Some(0.0), most: end, ..x },
         panels,
         shades: shades(run, end),
         notes,
     })
+}
+
+/// Moves each state to the end of its bucket, where it was taken. A run begins without hints and differences.
+fn at_the_ends(points: &[Point]) -> Vec<Point> {
+    [Point::default()]
+        .into_iter()
+        .chain(points.windows(2).map(|pair| Point { x: pair[1].x, ..pair[0].clone() }))
+        .collect()
 }
 
 /// The start of the last bucket in seconds, if that bucket only drains operations in flight: it is shorter than the one
@@ -138,5 +150,10 @@ fn shades(run: &RunFiles, end: Option<f64>) -> Vec<Shade> {
         let to = end.map_or(to, |end| to.min(end));
         (from <= to).then(|| Shade { from, to, label: fault.step.clone() })
     };
-    run.values.faults.iter().filter_map(shade).collect()
+    let faults = BTreeSet::from_iter(run.values.faults.iter().map(|fault| &fault.step));
+    let changes = run.values.shaded.iter().filter(|span| !faults.contains(&span.step)).map(|span| {
+        let [from, to] = [span.from_ns, span.to_ns].map(|ns| (ns as f64 / 1e9).min(end.unwrap_or(f64::INFINITY)));
+        Shade { from, to, label: span.step.clone() }
+    });
+    run.values.faults.iter().filter_map(shade).chain(changes).collect()
 }

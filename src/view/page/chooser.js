@@ -388,7 +388,7 @@ class Chooser {
     }
     for (const operation of OPERATIONS) {
       if (sweep.settings.some((setting) => sweep.worst(setting, operation).value !== null)) {
-        rows.push({ key: `worst.${operation}`, label: `${operation} success rate`, group: "During the worst fault", form: "percent", of: (setting) => sweep.worst(setting, operation) });
+        rows.push({ key: `worst.${operation}`, label: `${operation} success rate`, group: sweep.windows.some((row) => row.window === "during") ? "During the worst fault" : "In the worst window", form: "percent", of: (setting) => sweep.worst(setting, operation) });
       }
     }
     const extra = sweep.frontier ? sweep.frontier.of.filter((name) => !rows.some((row) => row.metric === name)) : [];

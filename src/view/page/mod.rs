@@ -50,6 +50,7 @@ pub(crate) fn page_of(
 ) -> Result<String, StoredError> {
     let mut data = data::page_data(results)?;
     data["numbers"] = numbers::of(results);
+    data["file_columns"] = numbers::file_columns(results);
     data["build"] = results.build().to_string().into();
     data["made_by"] = program().into();
     data["omissions"] = results

@@ -74,12 +74,14 @@ function ranged(row, column) {
 /** The entry of DATA.numbers for a column in a window, if there is one. */
 const numberOf = (column, window = "all") => [column, column.replace(/_(ms|bytes|per_s)$/, "")].map((name) => DATA.numbers[window === "all" ? name : `${name} in ${window}`]).find(Boolean);
 
+const failing = (share) => `${percent(Number(share.toPrecision(3)))} fail`;
+
 /** A number as figures and screens have it, where that may differ from the files. */
 function reduced(column, window, setting) {
   const cell = numberOf(column, window)?.cells[setting];
   if (!cell) return undefined;
   const ends = cell.interval && { low: cell.interval[0], high: cell.interval[1] ?? Infinity };
-  return cell.failed ? { value: Infinity, note: `${percent(Number(cell.failed.toPrecision(3)))} fail` } : { value: cell.never ? Infinity : cell.value ?? null, ...ends };
+  return cell.failed ? { value: Infinity, note: failing(cell.failed) } : { value: cell.never ? Infinity : cell.value ?? null, ...ends };
 }
 
 /** A metric of a run in a window, or the share of failures where these reach it. */

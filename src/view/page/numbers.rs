@@ -35,6 +35,15 @@ pub(super) fn of(results: &Results) -> Json {
     queries.iter().filter_map(entry).collect()
 }
 
+/// For each metric of the table of settings, its name in files, which ends with its unit.
+pub(super) fn file_columns(results: &Results) -> Json {
+    let columns = match results {
+        Results::Run(run) => &run.values.columns,
+        Results::Sweep(sweep) => &sweep.values.columns,
+    };
+    columns.iter().filter_map(|one| Some((one.of.clone(), one.query()?.metric.column()))).collect()
+}
+
 fn queries(results: &Results, numbers: &Numbers) -> Vec<Query> {
     let (metrics, windows, others): (Vec<Metric>, _, _) = match results {
         // The files count a failure with the time that it took.

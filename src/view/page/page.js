@@ -177,7 +177,8 @@ function keyNumbers() {
   tile("siblings per read", "siblings.mean");
   tile("recovered after", "recovered.after_ms", `nodes are trusted and have their hints${stillMissing()}`);
   tile("all copies on disk after", "recovery.time_ms");
-  return tiles.some(Boolean) && section("key-numbers", "Key numbers", el("dl", { class: "tiles" }, tiles), phases());
+  const asked = askedColumns().map((column) => el("tr", {}, el("th", { scope: "row" }, askedLabel(column)), askedCell(column, 0)));
+  return (asked.length > 0 || tiles.some(Boolean)) && section("key-numbers", "Key numbers", asked.length > 0 && simpleTable("Numbers that were asked for", ["number", "value"], asked), el("dl", { class: "tiles" }, tiles), phases());
 }
 
 /** The key numbers before, during and after the faults. */
@@ -287,6 +288,22 @@ function sortable(label, columns, items, options) {
   return { element: scroller(label, el("table", { class: "numbers" }, el("thead", {}, head), body)), draw, columns };
 }
 
+/** The numbers that `show` or `--show` names, as the terminal has them. */
+const askedColumns = () => (summary.columns || []).filter((column) => column.asked);
+const askedName = (column) => `${column.of} ${column.narrowed ?? ""}`.trim();
+const askedLabel = (column) => [dotted(askedName(column)), summary.seeds?.length > 1 && ["mean", "median"].includes(column.average) ? `, ${column.average} of runs` : ""];
+
+function askedCell(column, setting) {
+  const [cell, form] = [column.cells[setting], formOf(DATA.file_columns[column.of] ?? column.of)];
+  const gap = cell.failed ? failing(cell.failed) : cell.never ? "never" : cell.off && "off";
+  const remarks = [
+    isNumber(cell.lowest_seed) && ["seeds ", shown(cell.lowest_seed, form), " to ", isNumber(cell.highest_seed) ? shown(cell.highest_seed, form) : "failures"],
+    cell.includes_failed && failing(cell.includes_failed),
+    cell.runs_without && `none in ${plain(cell.runs_without)} of the runs`,
+  ];
+  return el("td", { class: "number", "data-asked": askedName(column) }, gap || shown(cell.value ?? null, form), remarks.filter(Boolean).map((remark) => el("span", { class: "note" }, remark)));
+}
+
 function settingsTable(sweep, chooser) {
   const metricColumn = (metric) => ({
     get label() {
@@ -316,6 +333,7 @@ function settingsTable(sweep, chooser) {
     { label: "setting", value: (one) => one.setting, cell: (one) => el("td", { class: "number" }, el("button", { type: "button", class: "link", title: "Choose it above", onclick: () => chooser.choose(one.setting) }, String(one.setting)), best.has(one.setting) ? el("span", { class: "star", title: "Pareto-optimal", role: "img", "aria-label": "Pareto-optimal" }, " ★") : "") },
     ...sweep.axes.map(({ name, values }) => ({ label: axisName(name), value: (one) => { const at = values.map(String).indexOf(String(one.values[name])); return at < 0 ? null : at; }, cell: (one) => el("td", {}, String(one.values[name])) })),
     ...(sweep.answer ? [{ label: "bounds", value: (one) => ["meets", "undecided", "fails"].indexOf(sweep.fits.get(one.setting).fit), cell: (one) => el("td", { title: sweep.fits.get(one.setting).text }, mark({ meets: true, fails: false }[sweep.fits.get(one.setting).fit])) }] : []),
+    ...askedColumns().map((column) => ({ label: askedLabel(column), value: (one) => column.cells[one.setting].value ?? null, cell: (one) => askedCell(column, one.setting) })),
     ...harms.map(harmColumn),
     ...first.map(metricColumn),
   ];

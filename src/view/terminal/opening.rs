@@ -66,7 +66,7 @@ pub(super) fn of_sweep(out: &mut String, sweep: &SummaryOfSweep, width: usize) {
 /// Writes the opening for a scenario with `show`, whose own numbers come first and whose harms come last.
 fn claim_follows(out: &mut String, subject: &str, verdict: Option<(Verdict, String)>, width: usize) {
     match verdict {
-        None => paragraph(out, "", 0, &format!("{subject}:"), width, BOLD),
+        None => paragraph(out, "", 0, subject, width, BOLD),
         verdict => lines(out, subject, verdict, "", width),
     }
 }

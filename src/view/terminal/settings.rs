@@ -37,7 +37,11 @@ pub(super) fn settings(out: &mut String, sweep: &SummaryOfSweep, verbosity: Verb
     let fails_before =
         |column: &&Column| column.narrowed == "in before" && column.cells.iter().any(|cell| cell.failed.is_some());
     let mut notes = headings.note(&shown);
-    notes.extend(shown.iter().any(is_empty).then(|| "– too little data".into()));
+    notes.extend(
+        shown.iter().any(is_empty).then(|| {
+            format!("– too little data{}", if sweep.is_sampled { ", or not measured in a sample" } else { "" })
+        }),
+    );
     notes.extend(shown.iter().any(fails_before).then(|| IN_FLIGHT.into()));
     notes.extend(sweep.columns.is_empty().then(|| "summary.csv has the numbers of each setting".into()));
     let more = [(wanted.len() - shown.len(), "more column"), (left_out, "more setting")]
@@ -188,6 +192,16 @@ fn labels(sweep: &SummaryOfSweep) -> Vec<Vec<String>> {
         for ranked in found.settings.iter().filter(|ranked| ranked.setting < sweep.settings.len()) {
             rows[ranked.setting + 1][0].insert_str(0, &format!("{} ", answer::sign(ranked.fit).1));
         }
+    }
+    // Named points may stand for quorums that their names do not tell.
+    let quorums = Vec::from_iter(sweep.settings.iter().map(|one| [one.n, one.r, one.w]));
+    let varying = (0..3).filter(|at| quorums.iter().any(|own| own[*at] != quorums[0][*at])).count();
+    let is_named = |one: &SettingOfSweep| {
+        one.levels.is_none() && one.values.0.iter().all(|(_, label)| !label.contains(char::is_numeric))
+    };
+    if varying > 1 && sweep.settings.iter().all(is_named) {
+        let cells = std::iter::once("N/R/W".into()).chain(quorums.iter().map(|[n, r, w]| format!("{n}/{r}/{w}")));
+        rows.iter_mut().zip(cells).for_each(|(row, cell)| row.push(cell));
     }
     if sweep.settings.iter().any(|setting| setting.runs != sweep.settings[0].runs) {
         let cells = std::iter::once("seeds".to_string()).chain(sweep.settings.iter().map(|one| one.runs.to_string()));

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value as Json, json};
 
-use super::{numbers, report_data, says};
+use super::{report_data, says};
 use crate::common::{Dice, Folder, folder, one_line, printed, run, status};
 
 const SEEDS: u64 = 4;
@@ -207,9 +207,11 @@ impl Case {
         let output = run(&[&["plot", "--no-title", "-o", "p.csv"], arguments].concat(), self.folder.path());
         let said = one_line(&printed(&output));
         let mark = |r| {
-            let cells = Vec::from_iter([("r", r)].into_iter().chain(x.map(|x| ("x", x))));
-            let found = (status(&output) == 0).then(|| numbers(&self.folder, "p.csv", &cells, "y"));
-            found.and_then(|all| all.first().copied()).map_or(Value::Unknown, Value::Number)
+            let rows = if status(&output) == 0 { self.folder.table("p.csv") } else { Vec::new() };
+            // Further panels show the failures and stalls behind a latency.
+            let own = rows.iter().filter(|row| row["y_label"] == rows[0]["y_label"]);
+            let mut own = own.filter(|row| row["r"] == r && x.is_none_or(|x| row["x"] == x));
+            own.find_map(|row| row["y"].parse().ok()).map_or(Value::Unknown, Value::Number)
         };
         (said, READ_QUORUMS.map(mark))
     }
@@ -270,7 +272,9 @@ impl Case {
 #[test]
 fn all_views_of_a_drawn_number_agree_with_the_histories() {
     let mut wrong = Vec::new();
-    for draw in 1..=std::env::var("NUMBER_DRAWS").map_or(6, |draws| draws.parse().unwrap()) {
+    let last = std::env::var("NUMBER_DRAWS").map_or(4, |draws| draws.parse().unwrap());
+    // In 194 a bucket has no operation of the group. In 312 one setting fails, and the other has too few samples.
+    for draw in (1..=last).chain([194, 312]) {
         let mut case = Case::new(draw);
         [Case::tables, Case::figures, Case::report, Case::extended].iter().for_each(|compare| compare(&mut case));
         wrong.extend(case.wrong.iter().map(|text| format!("draw {draw}: {text}")));

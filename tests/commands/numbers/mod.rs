@@ -5,6 +5,7 @@ mod one_value;
 mod series;
 mod show;
 mod slices;
+mod views;
 
 use crate::common::{Folder, folder, one_line, printed, read, root, run, status};
 

@@ -176,3 +176,14 @@ fn an_expectation_on_each_seed_shows_the_range_of_the_seeds() {
     counts.sort_by(f64::total_cmp);
     assert!(said.contains(&format!("{} to {} expected", counts[0], counts[2])), "{said}");
 }
+
+/// Some 300 hints wait, and five seconds deliver at most a few.
+#[test]
+fn hints_that_are_still_pending_have_never_drained() {
+    let file = r#"{ "version": 2, "duration": "4s", "settle": "4s", "sweep": { "seeds": 2 },
+        "cluster": { "nodes": 4, "hints": { "scan_every": "1s", "throttle": "1kB/s" }, "anti_entropy": "off" },
+        "clients": [{ "rate": "200/s", "mix": { "put": 1 } }], "script": [{ "at": "1s", "for": "2s", "crash": "n1" }] }"#;
+    let folder = crate::common::folder(&[("s.json", file)]);
+    folder.ok("sweep s.json -o out --show hints.drain_time");
+    assert_eq!(folder.json("out/summary.json")["columns"][0]["cells"][0]["never"], true);
+}

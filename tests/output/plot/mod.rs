@@ -390,10 +390,7 @@ fn figures_go_beside_the_results_and_are_named() {
     assert_eq!(lines[3], "small/figures/scorecard.svg");
     assert!(lines.iter().all(|line| directory.path().join(line).is_file()));
     let said = text(&output.stderr);
-    assert!(
-        said.contains("small/sweep: no data for throughput-latency, lost-writes, latency-put, latency-update, latency-multi-get, balance"),
-        "{said}"
-    );
+    assert!(said.contains("small/sweep: look first at scorecard, trade-off, quorums"), "{said}");
     let again = common::run(&["plot", "small/sweep", "--figure", "quorums", "-o", "out"], directory.path());
     assert_eq!(text(&again.stdout), "out/quorums.svg\nout/quorums.png\n");
     let read = |path: &str| fs::read(directory.path().join(path)).expect("it is there");

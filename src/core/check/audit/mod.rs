@@ -373,7 +373,10 @@ impl Observer for Auditor<'_> {
             | Observation::UpdateRestarts { .. }
             | Observation::Resent { .. } => {}
             Observation::Bucket { .. } | Observation::LoadWindow { .. } | Observation::FirstValue { .. } => {}
-            Observation::Due { .. } | Observation::SeriesBoundary { .. } | Observation::SeriesDrained { .. } => {}
+            Observation::Due { .. }
+            | Observation::Levels(_)
+            | Observation::SeriesBoundary { .. }
+            | Observation::SeriesDrained { .. } => {}
             Observation::Placed { placement, nodes } => {
                 if self.stale.begin(placement) {
                     self.on_first_placement(nodes);

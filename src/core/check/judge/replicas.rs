@@ -113,6 +113,9 @@ impl Judge<'_> {
         let divergence = &mut self.divergence;
         if differs != differed {
             (divergence.sum, divergence.since) = (divergence.sum(self.now), self.now);
+            if let Some(levels) = &mut self.numbers.levels {
+                levels.diverged_until(self.now, divergence.keys);
+            }
             let weight = self.config.keys.weight(key);
             divergence.keys = if differs { divergence.keys + weight } else { divergence.keys - weight };
             self.numbers.divergent_max = self.numbers.divergent_max.max(divergence.keys);
@@ -392,10 +395,10 @@ impl Judge<'_> {
         let copies = replicated.copies(version, self.scheme);
         let is_durable = disks.0.is_none() && copies == replicated.owners().count() as u64;
         let lacking = if is_durable { None } else { replicated.owner_without(key, version, self.scheme, disks) };
-        self.numbers.copies_at_ack.record(copies);
+        self.numbers.count_copies_at_ack(self.now, copies);
         self.record_copies(key, version, copies);
         match lacking {
-            None => self.numbers.vulnerability.record(0),
+            None => self.numbers.count_vulnerability(self.now, self.now),
             Some(owner) => self.is_vulnerable(key, version, owner, false),
         }
     }

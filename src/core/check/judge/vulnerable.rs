@@ -118,7 +118,7 @@ impl Judge<'_> {
         let Vulnerable { count, recovering, .. } = &mut self.vulnerable;
         *count -= 1;
         if !write.again {
-            self.numbers.vulnerability.record(self.now.since(write.since).0);
+            self.numbers.count_vulnerability(write.since, self.now);
         }
         recovering.iter_mut().rev().take_while(|fault| write.number < fault.below).for_each(|fault| fault.left -= 1);
         while let Some(&Recovering { place, left: 0, .. }) = recovering.front() {
@@ -201,7 +201,7 @@ impl Judge<'_> {
         let first = |write: &&Exposed| !write.again;
         let chains = self.replicas.keys.values_mut().iter().flat_map(|replicated| &replicated.exposed);
         for write in chains.flat_map(Chain::iter).filter(first) {
-            self.numbers.vulnerability.record(self.now.since(write.since).0);
+            self.numbers.count_vulnerability(write.since, self.now);
         }
     }
 }

@@ -37,6 +37,8 @@ pub enum LevelStat {
 pub(super) enum Period {
     /// Each window, and each bucket of a series.
     Windows,
+    /// The whole run, with `warmup` and `settle`, and the windows and series that a run is asked for.
+    WindowsOnRequest,
     /// The whole run. An expectation's window is ignored, with a notice.
     WholeRun,
     /// The whole run. An expectation with a window is inconclusive.
@@ -181,10 +183,15 @@ impl AntiEntropyCount {
 }
 
 impl LoadKind {
+    pub(super) fn kind(self) -> Kind {
+        if self == LoadKind::Stored { Kind::Level(LevelStat::End) } else { Kind::PerRun }
+    }
+
     pub(super) fn period(self) -> Period {
         match self {
             LoadKind::Load | LoadKind::LoadPerCapacity | LoadKind::Coordinator => Period::Windows,
-            LoadKind::Primary | LoadKind::Ring | LoadKind::Stored => Period::WholeRun,
+            LoadKind::Stored => Period::WindowsOnRequest,
+            LoadKind::Primary | LoadKind::Ring => Period::WholeRun,
         }
     }
 }

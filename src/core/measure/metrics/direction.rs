@@ -18,7 +18,7 @@ impl Metric {
     /// Which change is for the worse. A maximum is descriptive, since one operation decides it.
     pub fn direction(&self) -> Direction {
         match self.preference() {
-            _ if self.last_keyword() == Some("max") => Direction::Descriptive,
+            _ if self.quantile() == Some(1.0) => Direction::Descriptive,
             Preference::HigherIsWorse => Direction::HigherIsWorse,
             Preference::LowerIsWorse => Direction::LowerIsWorse,
             Preference::Descriptive | Preference::MoreIsBetter => Direction::Descriptive,

@@ -24,7 +24,38 @@ pub enum Distribution {
     QueueWait,
 }
 
+/// A percentile above 0 and below 100, to four decimals.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[non_exhaustive]
+pub struct Quantile {
+    millionths: u32,
+}
+
+/// In percent, without the sign.
+impl std::fmt::Display for Quantile {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "{}", f64::from(self.millionths) / 1e4)
+    }
+}
+
+/// Reads a path that ends like `p95`, `p99.5` or `p995`. A percentile that files hold gives that metric.
+pub(super) fn percentile(path: &str) -> Option<Metric> {
+    let (family, digits) = path.rsplit_once(".p")?;
+    let (whole, decimals) =
+        digits.split_once('.').or(digits.strip_prefix("99").map(|rest| ("99", rest))).unwrap_or((digits, ""));
+    let is_plain =
+        (1..=2).contains(&whole.len()) && decimals.len() <= 4 && !digits.starts_with('+') && !digits.ends_with('.');
+    let millionths: u32 = format!("{whole}{decimals:0<4}").parse().ok().filter(|number| is_plain && *number > 0)?;
+    let other = Metric::Percentile(Distribution::from_path(family)?, Quantile { millionths });
+    Some(Metric::all().into_iter().find(|metric| metric.statistic() == other.statistic()).unwrap_or(other))
+}
+
 impl Distribution {
+    /// The distribution with this [path](Distribution::path).
+    pub fn from_path(path: &str) -> Option<Distribution> {
+        Distribution::all().into_iter().find(|one| one.path() == path)
+    }
+
     /// All of them, in the order of the table of metrics.
     pub fn all() -> Vec<Distribution> {
         let mut all = Vec::from_iter(Metric::all().iter().filter_map(Metric::distribution));
@@ -115,9 +146,15 @@ impl Metric {
             Metric::DetectionLatency(stat) => (Distribution::DetectionLatency, stat),
             Metric::DetectionMistake(stat) => (Distribution::DetectionMistake, stat),
             Metric::QueueWait(stat) => (Distribution::QueueWait, stat),
+            Metric::Percentile(of, q) => return Some((of, Some(f64::from(q.millionths) / 1e6))),
             _ => return None,
         };
         Some((distribution, stat.quantile()))
+    }
+
+    /// The metric whose row of the table applies to it: itself, or the P99 beside a [`Metric::Percentile`].
+    pub fn row(&self) -> Metric {
+        if let Metric::Percentile(of, _) = self { of.p99() } else { self.clone() }
     }
 
     /// The distribution that it is a statistic of.
@@ -145,6 +182,25 @@ impl Metric {
 mod tests {
     use super::*;
     use crate::measure::metrics::Kind;
+
+    #[test]
+    fn any_percentile_has_one_spelling() {
+        let read = |stat: &str| {
+            Metric::from_path(&format!("put.latency.{stat}")).map(|it| (it.to_string(), it.samples_needed()))
+        };
+        for (text, stat, needed) in [
+            ("p95", "p95", 200),
+            ("p995", "p99.5", 2_000),
+            ("p99.90", "p999", 10_000),
+            ("p05", "p5", 200),
+            ("p50.0", "p50", 20),
+        ] {
+            assert_eq!(read(text), Some((format!("put.latency.{stat}"), needed)));
+        }
+        assert!(
+            ["p0", "p100", "p", "p-5", "p+5", "p9x", "p95.", "p99.99999", "pé"].iter().all(|text| read(text).is_none())
+        );
+    }
 
     #[test]
     fn each_statistic_in_the_table_of_metrics_has_its_distribution() {

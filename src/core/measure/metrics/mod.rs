@@ -17,7 +17,7 @@ use columns::{Breakdown, Period, Preference};
 pub(super) use columns::{Feature, Presence, Scaling};
 pub use columns::{Kind, LevelStat};
 pub use direction::Direction;
-pub use distribution::Distribution;
+pub use distribution::{Distribution, Quantile};
 pub use parts::LossCause;
 pub use parts::{
     After, AntiEntropyCount, FailureReason, HintCount, LevelName, LevelSide, LoadKind, MessageClass, MetricOp,
@@ -47,15 +47,16 @@ macro_rules! metrics {
         $source:ident; )+) => {
         /// A metric: a path of the vocabulary.
         #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-        pub enum Metric { $( $(#[doc = $doc])+ $variant $(($($ty),+))?, )+ }
+        pub enum Metric {
+            $( $(#[doc = $doc])+ $variant $(($($ty),+))?, )+
+            /// Any other percentile, such as `get.latency.p95`. It has the row of its distribution.
+            Percentile(Distribution, Quantile),
+        }
 
         #[allow(unused_variables, reason = "few columns depend on the parts of a path")]
         impl Metric {
             /// The metric of a path; `None` if the vocabulary has none.
             pub fn from_path(path: &str) -> Option<Metric> {
-                if let Some((before, nines @ ("9" | "99"))) = path.rsplit_once(".p99.") {
-                    return Metric::from_path(&format!("{before}.p99{nines}"));
-                }
                 $(
                     if let Some(parts) = match_pattern($pattern, path)
                         && let Some(metric) = metrics!(@parse parts, $variant $(($($part: $ty),+))?)
@@ -63,12 +64,13 @@ macro_rules! metrics {
                         return Some(metric);
                     }
                 )+
-                None
+                distribution::percentile(path)
             }
 
             /// What it is called within a sentence, without its unit.
             pub fn label(&self) -> String {
                 match self {
+                    Metric::Percentile(of, q) => of.p99().label().replace("P99", &format!("P{q}")),
                     $( Metric::$variant $(($($part),+))? => {
                         String::from($label)$($(.replace(concat!("{", stringify!($part), "}"), &in_words(&$part.text())))+)?
                     } )+
@@ -77,51 +79,73 @@ macro_rules! metrics {
 
             /// The unit.
             pub fn unit(&self) -> Unit {
-                match self { $( Metric::$variant { .. } => Unit::$unit, )+ }
+                match self {
+                    $( Metric::$variant { .. } => Unit::$unit, )+
+                    Metric::Percentile(of, _) => of.p99().unit(),
+                }
             }
 
             /// How its values combine over time and over seeds.
             pub fn kind(&self) -> Kind {
                 use {Kind::*, LevelStat::*};
-                match self { $( Metric::$variant $(($($part),+))? => $kind, )+ }
+                match self {
+                    $( Metric::$variant $(($($part),+))? => $kind, )+
+                    Metric::Percentile(of, _) => of.p99().kind(),
+                }
             }
 
             pub(super) fn period(&self) -> Period {
                 use Period::*;
-                match self { $( Metric::$variant $(($($part),+))? => $period, )+ }
+                match self {
+                    $( Metric::$variant $(($($part),+))? => $period, )+
+                    Metric::Percentile(of, _) => of.p99().period(),
+                }
             }
 
             pub(super) fn breakdown(&self) -> Breakdown {
-                match self { $( Metric::$variant { .. } => Breakdown::$breakdown, )+ }
+                match self {
+                    $( Metric::$variant { .. } => Breakdown::$breakdown, )+
+                    Metric::Percentile(of, _) => of.p99().breakdown(),
+                }
             }
 
             pub(super) fn preference(&self) -> Preference {
-                match self { $( Metric::$variant { .. } => Preference::$preference, )+ }
+                match self {
+                    $( Metric::$variant { .. } => Preference::$preference, )+
+                    Metric::Percentile(of, _) => of.p99().preference(),
+                }
             }
 
             pub(in crate::measure) fn scaling(&self) -> Scaling {
                 use Scaling::*;
-                match self { $( Metric::$variant $(($($part),+))? => $scaling, )+ }
+                match self {
+                    $( Metric::$variant $(($($part),+))? => $scaling, )+
+                    Metric::Percentile(of, _) => of.p99().scaling(),
+                }
             }
 
             pub(in crate::measure) fn presence(&self) -> Presence {
                 use {Feature::*, Presence::*};
-                match self { $( Metric::$variant $(($($part),+))? => $presence, )+ }
+                match self {
+                    $( Metric::$variant $(($($part),+))? => $presence, )+
+                    Metric::Percentile(of, _) => of.p99().presence(),
+                }
             }
 
             /// Whether only the judge computes it, from the whole history or all replicas.
             pub fn needs_judge(&self) -> bool {
-                match self { $( Metric::$variant { .. } => metrics!(@judged $source), )+ }
+                match self {
+                    $( Metric::$variant { .. } => metrics!(@judged $source), )+
+                    Metric::Percentile(of, _) => of.p99().needs_judge(),
+                }
             }
 
             /// The pattern of its path, and the parts that fill it.
             pub(super) fn fill(&self) -> (&'static str, Vec<String>) {
-                match self { $( Metric::$variant $(($($part),+))? => ($pattern, vec![$($($part.text()),+)?]), )+ }
-            }
-
-            /// The last part of its path, if that is one of a few words.
-            pub(super) fn last_keyword(&self) -> Option<&'static str> {
-                match self { $( Metric::$variant $(($($part),+))? => *[None $($(, $part.keyword())+)?].last()?, )+ }
+                match self {
+                    $( Metric::$variant $(($($part),+))? => ($pattern, vec![$($($part.text()),+)?]), )+
+                    Metric::Percentile(of, q) => ("{}.p{}", vec![of.path(), q.to_string()]),
+                }
             }
 
             /// All metrics that files hold, in the order of their columns. Coverage points are not among them: the code
@@ -202,21 +226,14 @@ impl Metric {
         self.presence() == Presence::ForNodes
     }
 
-    /// Whether it covers the whole run, whatever the window.
+    /// Whether it covers the whole run, unless a run is asked for it in a window.
     pub fn is_of_the_whole_run(&self) -> bool {
-        self.period() == Period::WholeRun
+        matches!(self.period(), Period::WholeRun | Period::WindowsOnRequest)
     }
 
-    /// How many samples it needs: a quantile q needs 10/(1−q), everything else one.
+    /// How many samples it needs: a quantile q needs ten beyond it, everything else one.
     pub fn samples_needed(&self) -> u64 {
-        match self.last_keyword() {
-            Some("p90") => 100,
-            Some("p99") => 1_000,
-            Some("p999") => 10_000,
-            Some("p9999") => 100_000,
-            Some("p50") => 20,
-            _ => 1,
-        }
+        self.quantile().filter(|q| *q < 1.0).map_or(1, |q| (10.0 / q.min(1.0 - q) + 0.5) as u64)
     }
 }
 

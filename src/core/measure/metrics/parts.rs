@@ -12,10 +12,6 @@ pub(super) trait PathPart: Sized {
     fn text(&self) -> String;
     /// The values that files hold.
     fn in_files() -> Vec<Self>;
-    /// How a path writes it, if it is one of a few words.
-    fn keyword(&self) -> Option<&'static str> {
-        None
-    }
 }
 
 /// Variants after `apart` are no part of a path: each has a metric of its own, at the end of the table.
@@ -39,9 +35,6 @@ macro_rules! part {
         }
 
         impl PathPart for $name {
-            fn keyword(&self) -> Option<&'static str> {
-                Some(self.word())
-            }
             const PLACE: &'static str = $place;
             fn parse(text: &str) -> Option<Self> {
                 match text { $( $word => Some($name::$variant), )+ _ => None }

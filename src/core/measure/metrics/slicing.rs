@@ -6,7 +6,12 @@ use super::{Breakdown, HintCount, Kind, MessageClass, Metric, MetricOp, Period, 
 impl Metric {
     /// Whether it has a value in each window, and so can be a series.
     pub fn has_windows(&self) -> bool {
-        self.period() == Period::Windows
+        matches!(self.period(), Period::Windows | Period::WindowsOnRequest)
+    }
+
+    /// Whether a run measures it in windows and buckets only if it is asked to.
+    pub fn has_windows_on_request(&self) -> bool {
+        self.period() == Period::WindowsOnRequest
     }
 
     /// Whether it has a value for each group of clients.
@@ -17,6 +22,21 @@ impl Metric {
     /// Whether it has a value for some of the nodes.
     pub fn has_nodes(&self) -> bool {
         self.breakdown() == Breakdown::Node
+    }
+
+    /// Why it has no value per `window`, `group`, `region` or `node`.
+    pub fn why_not_per(&self, part: &str) -> &'static str {
+        match (part, self.breakdown()) {
+            (_, Breakdown::Step) => "it belongs to a fault, which `of STEP` names",
+            ("window", _) if self.kind() == Kind::PerRun => "a run has one such value",
+            ("window", _) if self.needs_judge() => "only the whole history of a key decides it",
+            ("window", _) => "it is a total that is taken when the run ends",
+            ("node", Breakdown::Client | Breakdown::AllClients) => "it describes the operations of clients",
+            (_, Breakdown::Client | Breakdown::AllClients) => "it describes all clients together",
+            ("node", Breakdown::AllNodes) => "it describes how the nodes see or serve each other",
+            (_, Breakdown::Node | Breakdown::AllNodes) => "it describes nodes, and no clients",
+            (_, Breakdown::Run) => "it describes the cluster as a whole",
+        }
     }
 
     /// Whether it compares the loads of the nodes.
@@ -34,7 +54,7 @@ impl Metric {
     pub fn is_sliced(&self) -> bool {
         self.is_stored_by_part()
             || matches!(self, Metric::LatencyOk(MetricOp::Get | MetricOp::Put | MetricOp::Delete, _))
-            || self.is_whole() && self.has_windows()
+            || self.is_whole() && self.period() == Period::Windows
     }
 
     /// Whether `windows.csv` and `differences.csv` have it.

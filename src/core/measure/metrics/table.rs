@@ -107,7 +107,7 @@ metrics! {
         Distribution, Count, Windows, Run, Descriptive, Same, Always, Recorder;
     /// Clock entries evicted.
     ClockTruncated = "clock.truncated" as "truncated clock entries",
-        Count, Count, Windows, Run, Descriptive, Sampled, Always, Recorder;
+        Count, Count, Windows, Node, Descriptive, Sampled, Always, Recorder;
     /// End of a fault until each write acknowledged before then has N durable copies.
     RecoveryTime = "recovery.time" as "time until all copies are on disk",
         PerRun, Ms, WholeRun, Step, HigherIsWorse, Same, Always, Judge;
@@ -116,16 +116,16 @@ metrics! {
         PerRun, Ms, WholeRun, Run, HigherIsWorse, Same, Always, Judge;
     /// Maximum number of keys whose replicas differ.
     DivergentKeysMax = "divergent_keys.max" as "maximum divergent keys",
-        Level(Max), Count, WholeRun, Run, Descriptive, Weighted, Always, Judge;
+        Level(Max), Count, WindowsOnRequest, Run, Descriptive, Weighted, Always, Judge;
     /// Mean number of keys whose replicas differ.
     DivergentKeysMean = "divergent_keys.mean" as "mean divergent keys",
-        Level(Mean), Count, WholeRun, Run, Descriptive, Weighted, Always, Judge;
+        Level(Mean), Count, WindowsOnRequest, Run, Descriptive, Weighted, Always, Judge;
     /// Keys whose replicas differ at the end.
     DivergentKeysEnd = "divergent_keys.end" as "divergent keys at the end",
-        Level(End), Count, WholeRun, Run, HigherIsWorse, Weighted, Always, Judge;
+        Level(End), Count, WindowsOnRequest, Run, HigherIsWorse, Weighted, Always, Judge;
     /// Replicas that hold an acknowledged write or something newer, at its ack.
     CopiesAtAck(stat: Stat) = "copies.at_ack.{}" as "{stat} copies at the ack",
-        Distribution, Count, WholeRun, Run, MoreIsBetter, Same, Always, Judge;
+        Distribution, Count, WindowsOnRequest, Run, MoreIsBetter, Same, Always, Judge;
     /// The fewest replicas that held an acknowledged write or something newer, at any moment.
     CopiesMin = "copies.min" as "fewest copies",
         PerRun, Count, WholeRun, Run, MoreIsBetter, Same, Always, Judge;
@@ -140,25 +140,25 @@ metrics! {
         Share, Fraction, WholeRun, Run, HigherIsWorse, Same, Always, Judge;
     /// From ack until N durable copies.
     Vulnerability(stat: Stat) = "vulnerability.{}" as "{stat} time until N copies",
-        Distribution, Ms, WholeRun, Run, HigherIsWorse, Unknown, Always, Judge;
+        Distribution, Ms, WindowsOnRequest, Run, HigherIsWorse, Unknown, Always, Judge;
     /// Mean over maximum of the nodes.
     Efficiency(load: LoadKind) = "{}.efficiency" as "{load} balance: mean load / maximum load",
-        PerRun, Fraction, load.period(), Node, MoreIsBetter, Same, Always, Recorder;
+        load.kind(), Fraction, load.period(), Node, MoreIsBetter, Same, Always, Recorder;
     /// Maximum over mean of the nodes.
     MaxOverMean(load: LoadKind) = "{}.max_over_mean" as "{load} imbalance: maximum load / mean load",
-        PerRun, Ratio, load.period(), Node, Descriptive, Same, Always, Recorder;
+        load.kind(), Ratio, load.period(), Node, Descriptive, Same, Always, Recorder;
     /// Coefficient of variation over the nodes.
     LoadCv(load: LoadKind) = "{}.cv" as "{load} imbalance: coefficient of variation",
-        PerRun, Ratio, load.period(), Node, Descriptive, Same, Always, Recorder;
+        load.kind(), Ratio, load.period(), Node, Descriptive, Same, Always, Recorder;
     /// Jain's index of fairness.
     LoadJain(load: LoadKind) = "{}.jain" as "{load} balance: Jain's index",
-        PerRun, Ratio, load.period(), Node, MoreIsBetter, Same, Always, Recorder;
+        load.kind(), Ratio, load.period(), Node, MoreIsBetter, Same, Always, Recorder;
     /// One node's share of the total; needs `node`.
     LoadShare(load: LoadKind) = "{}.share" as "share of the {load} load",
-        PerRun, Ratio, load.period(), Node, Descriptive, Same, ForNodes, Recorder;
+        load.kind(), Ratio, load.period(), Node, Descriptive, Same, ForNodes, Recorder;
     /// Share of nodes 15 % or more from the mean, averaged over `load_window`s.
     LoadImbalanced(load: LoadKind) = "{}.imbalanced" as "nodes out of {load} balance",
-        PerRun, Fraction, load.period(), Node, Descriptive, Same, Always, Recorder;
+        load.kind(), Fraction, load.period(), Node, Descriptive, Same, Always, Recorder;
     /// Preference lists with too few failure domains.
     SpreadViolations = "ring.spread_violations" as "preference lists in too few failure domains",
         PerRun, Count, WholeRun, Run, Descriptive, Same, Always, Recorder;
@@ -167,10 +167,10 @@ metrics! {
         what.kind(), Count, Windows, Node, Descriptive, Weighted, With(Hints), Recorder;
     /// Maximum number of hints held.
     HintsHeldMax = "hints.held_max" as "most hints held",
-        Level(Max), Count, WholeRun, Node, Descriptive, Weighted, With(Hints), Recorder;
+        Level(Max), Count, WindowsOnRequest, Node, Descriptive, Weighted, With(Hints), Recorder;
     /// Maximum bytes of hints held.
     HintsBytesMax = "hints.bytes_max" as "maximum size of hints",
-        Level(Max), Bytes, WholeRun, Node, Descriptive, Weighted, With(Hints), Recorder;
+        Level(Max), Bytes, WindowsOnRequest, Node, Descriptive, Weighted, With(Hints), Recorder;
     /// Age of the oldest hint.
     HintsAgeMax = "hints.age_max" as "age of the oldest hint",
         PerRun, Ms, WholeRun, Node, Descriptive, Same, With(Hints), Recorder;
@@ -179,13 +179,13 @@ metrics! {
         PerRun, Ms, WholeRun, AllNodes, Descriptive, Same, With(Hints), Recorder;
     /// Writes to stale replicas after reads.
     ReadRepairWrites = "read_repair.writes" as "read repairs",
-        Count, Count, Windows, Run, Descriptive, Sampled, With(ReadRepair), Recorder;
+        Count, Count, Windows, Node, Descriptive, Sampled, With(ReadRepair), Recorder;
     /// Read repair writes per read.
     ReadRepairWritesPerRead = "read_repair.writes_per_read" as "read repairs per read",
         Share, Ratio, Windows, Run, Descriptive, Same, With(ReadRepair), Recorder;
     /// What anti-entropy did.
     AntiEntropy(what: AntiEntropyCount) = "anti_entropy.{}" as "anti-entropy {what}",
-        Count, Count, Windows, Run, Descriptive, what.scaling(), With(AntiEntropy), Recorder;
+        Count, Count, Windows, Node, Descriptive, what.scaling(), With(AntiEntropy), Recorder;
     /// Bytes that anti-entropy sent.
     AntiEntropyBytes = "anti_entropy.bytes" as "anti-entropy traffic",
         Count, Bytes, Windows, Run, Descriptive, Unknown, With(AntiEntropy), Recorder;
@@ -200,13 +200,13 @@ metrics! {
         Share, Ratio, Windows, Run, Descriptive, Unknown, With(AntiEntropy), Recorder;
     /// Replicas moved by joins and leaves.
     MovementKeys = "movement.keys" as "copies moved",
-        Count, Count, Windows, Run, Descriptive, Moved, With(Moves), Recorder;
+        Count, Count, Windows, Node, Descriptive, Moved, With(Moves), Recorder;
     /// Keys read to find what moves.
     MovementScanned = "movement.scanned" as "keys scanned for a move",
-        Count, Count, Windows, Run, Descriptive, Moved, With(Moves), Recorder;
+        Count, Count, Windows, Node, Descriptive, Moved, With(Moves), Recorder;
     /// Keys sent that the receiver already had.
     MovementDuplicates = "movement.duplicates" as "copies moved twice",
-        Count, Count, Windows, Run, Descriptive, Moved, With(Moves), Recorder;
+        Count, Count, Windows, Node, Descriptive, Moved, With(Moves), Recorder;
     /// Nodes that received or gave up a range, each once.
     MovementNodesAffected = "movement.nodes_affected" as "nodes affected by moves",
         PerRun, Count, WholeRun, Run, Descriptive, Same, With(Moves), Recorder;
@@ -218,7 +218,7 @@ metrics! {
         PerRun, Ratio, WholeRun, Run, Descriptive, Same, Always, Recorder;
     /// Bytes moved.
     MovementBytes = "movement.bytes" as "data moved",
-        Count, Bytes, Windows, Run, Descriptive, Moved, With(Moves), Recorder;
+        Count, Bytes, Windows, Node, Descriptive, Moved, With(Moves), Recorder;
     /// Time until all copies are in place.
     MovementTime = "movement.time" as "time to move data",
         PerRun, Ms, WholeRun, Run, HigherIsWorse, Same, Always, Recorder;
@@ -236,28 +236,28 @@ metrics! {
         PerRun, Ms, WholeRun, Run, Descriptive, Same, Always, Recorder;
     /// Pairs of nodes with equal views, at the worst moment.
     GossipAgreementMin = "gossip.agreement.min" as "lowest agreement of views",
-        Level(Min), Fraction, WholeRun, Run, MoreIsBetter, Same, Always, Recorder;
+        Level(Min), Fraction, WindowsOnRequest, Run, MoreIsBetter, Same, Always, Recorder;
     /// Pairs of nodes with equal views at the end.
     GossipAgreementEnd = "gossip.agreement.end" as "agreement of views at the end",
-        Level(End), Fraction, WholeRun, Run, MoreIsBetter, Same, Always, Recorder;
+        Level(End), Fraction, WindowsOnRequest, Run, MoreIsBetter, Same, Always, Recorder;
     /// Groups of nodes with equal views at the end.
     GossipSplitRings = "gossip.split_rings" as "rings at the end",
-        Level(End), Count, WholeRun, Run, HigherIsWorse, Same, Always, Recorder;
+        Level(End), Count, WindowsOnRequest, Run, HigherIsWorse, Same, Always, Recorder;
     /// Time from a crash until the node is suspected.
     DetectionLatency(stat: Stat) = "detection.latency.{}" as "{stat} time to detect a crash",
-        Distribution, Ms, WholeRun, AllNodes, Descriptive, Same, Always, Recorder;
+        Distribution, Ms, WindowsOnRequest, AllNodes, Descriptive, Same, Always, Recorder;
     /// Length of false suspicions.
     DetectionMistake(stat: Stat) = "detection.mistake.{}" as "{stat} length of false suspicions",
-        Distribution, Ms, WholeRun, AllNodes, Descriptive, Same, Always, Recorder;
+        Distribution, Ms, WindowsOnRequest, AllNodes, Descriptive, Same, Always, Recorder;
     /// Share of live node-time under false suspicion.
     DetectionFalsePositive = "detection.false_positive" as "time under false suspicion",
-        Level(Mean), Fraction, WholeRun, AllNodes, Descriptive, Same, Always, Recorder;
+        Level(Mean), Fraction, WindowsOnRequest, AllNodes, Descriptive, Same, Always, Recorder;
     /// Share of suspicions that are false.
     DetectionFalseShare = "detection.false_share" as "suspicions that are false",
-        Share, Fraction, WholeRun, AllNodes, Descriptive, Same, Always, Recorder;
+        Share, Fraction, WindowsOnRequest, AllNodes, Descriptive, Same, Always, Recorder;
     /// Share of pairs of nodes that disagree on who is up.
     DetectionDisagreement = "detection.disagreement" as "disagreement on who is up",
-        Level(Mean), Fraction, WholeRun, AllNodes, Descriptive, Same, Always, Recorder;
+        Level(Mean), Fraction, WindowsOnRequest, AllNodes, Descriptive, Same, Always, Recorder;
     /// Forwarded requests per operation.
     RoutingExtraHops = "routing.extra_hops" as "extra hops",
         Share, PerOp, Windows, AllClients, Descriptive, Same, Always, Recorder;
@@ -278,7 +278,7 @@ metrics! {
         Distribution, Ms, Windows, Node, Descriptive, Unknown, Always, Recorder;
     /// Maximum length of a storage queue.
     QueueLengthMax = "queue.length_max" as "longest storage queue",
-        Level(Max), Count, WholeRun, Node, Descriptive, Unknown, Always, Recorder;
+        Level(Max), Count, WindowsOnRequest, Node, Descriptive, Unknown, Always, Recorder;
     /// Utilization of the storage of the busiest node: of its busiest workers, or of its throughput if that is higher.
     StorageUtilization = "storage.utilization" as "utilization of the busiest disk",
         Level(Mean), Fraction, Windows, Node, Descriptive, Unknown, Always, Recorder;
@@ -423,4 +423,7 @@ metrics! {
     /// Other acknowledged writes that no node held when a later write began, which stands for them in the end.
     MaskedWrites = "masked.writes" as "masked writes",
         Count, Count, WholeRun, Run, HigherIsWorse, Sampled, Always, Judge;
+    /// The share of the running members that hold the newest view.
+    GossipInformed = "gossip.informed" as "nodes that know the last change",
+        Level(End), Fraction, WindowsOnRequest, Run, MoreIsBetter, Same, With(Moves), Recorder;
 }

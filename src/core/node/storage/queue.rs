@@ -384,6 +384,11 @@ impl StorageQueue {
         if self.has_stages { self.pools[stage as usize].len() } else { self.waiting() }
     }
 
+    /// The length of the longest queue.
+    pub fn longest(&self) -> usize {
+        [Stage::Reads, Stage::Writes, Stage::Tasks].into_iter().map(|stage| self.len(stage)).fold(0, usize::max)
+    }
+
     /// The number of jobs that wait in all queues.
     #[inline(always)]
     pub fn waiting(&self) -> usize {

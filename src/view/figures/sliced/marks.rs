@@ -78,7 +78,7 @@ pub(super) fn content<'a>(
         Abscissa::Number(x) => {
             (x.axis(), SeriesStyle::Dots, Vec::from_iter(all[figure.y.len()].1.iter().map(Reduced::estimate)))
         }
-        Abscissa::Time => unreachable!("`over_time` draws series"),
+        Abscissa::Time | Abscissa::Values { .. } => unreachable!("series and distributions have no marks"),
     };
     if x.scale == Scale::Linear {
         x.scale = scale_of(places.iter().flatten().map(|(x, _)| *x).filter(|x| x.is_finite()));
@@ -102,7 +102,15 @@ pub(super) fn content<'a>(
     let statistic = settings.filter(|all| all.seeds.1 > 1).map_or(String::new(), |settings| statistic(&all, settings));
     let notes = Vec::from_iter(all.iter().flat_map(|(number, own)| notes(number, subjects, own, &slices)));
     let notes = distinct(notes.iter().map(String::as_str));
-    Ok(Content { x, y: figure.y.clone(), style, traces, statistic, notes, warnings: Vec::new() })
+    // Whoever takes only the data must learn of a value that is withheld although runs have one.
+    let is_withheld = |slice: &Slice| {
+        slice.settings.iter().zip(&reduced[&slice.query]).any(|(own, all)| {
+            matches!(all.value, Err(Gap::Failures | Gap::TooFewSamples))
+                && own.runs.iter().any(|run| run.value.number().is_some())
+        })
+    };
+    let (notes, warnings) = if slices.iter().any(is_withheld) { (Vec::new(), notes) } else { (notes, Vec::new()) };
+    Ok(Content { x, y: figure.y.clone(), style, traces, statistic, notes, warnings })
 }
 
 /// Describes the statistic behind the points and intervals, separately for each number if they differ.

@@ -1,5 +1,6 @@
 //! Custom figures of any stored number: by window, group and region, and over time.
 
+mod distributions;
 mod marks;
 pub(super) mod notes;
 mod outages;
@@ -119,12 +120,14 @@ fn drawing(
     }
     let mut content = match figure.x {
         Abscissa::Time => over_time::content(numbers, &figure, &subjects)?,
+        Abscissa::Values { is_tail } => distributions::content(numbers, &figure, &subjects, is_tail)?,
         _ => marks::content(numbers, &figure, &subjects, settings)?,
     };
     let of_columns = settings.filter(|_| options.window.is_none() && options.name.is_empty());
     let of_columns = of_columns.and_then(|settings| name_from_columns(&figure, settings));
-    // Scripts rely on the file of a column, so it is written even if it has only notes.
-    let may_be_empty = allows_facets && of_columns.is_some() && !subjects.is_empty();
+    // Scripts rely on the file of a column, or of a number that runs have, so it is written even if it has only notes.
+    let is_withheld = figure.x != Abscissa::Time && !content.warnings.is_empty();
+    let may_be_empty = (allows_facets && of_columns.is_some() || is_withheld) && !subjects.is_empty();
     if !may_be_empty && content.traces.iter().flat_map(|trace| &trace.points).all(|point| !point.y.is_finite()) {
         let why = content
             .warnings
@@ -177,13 +180,15 @@ fn name_from_columns(figure: &CustomFigure, settings: &Settings) -> Option<Strin
 
 fn name_and_title(figure: &CustomFigure) -> (String, String) {
     let (x, x_words) = match &figure.x {
+        Abscissa::Values { is_tail: true } => ("tail".into(), "in the tail".into()),
+        Abscissa::Values { .. } => ("cdf".into(), "as a CDF".into()),
         Abscissa::Time => ("over-time".into(), "over time".into()),
         Abscissa::Dimension(x) => (format!("against-{}", x.name()), format!("against {}", x.name())),
         Abscissa::Number(x) => (format!("against-{x}"), format!("against {}", lower(&x.label()))),
     };
     let by = figure.by.as_ref().map_or(String::new(), |by| format!(", by {}", by.name()));
     let y = figure.y.iter().map(Plotted::to_string);
-    let labels = figure.y.iter().enumerate().map(|(at, y)| (at, y.label()));
+    let labels = figure.y.iter().enumerate().map(|(at, y)| (at, label_along(&figure.x, y.label())));
     let labels = Vec::from_iter(labels.map(|(at, label)| if at > 0 { lower(&label) } else { label }));
     let subject = match &labels[..] {
         [one, other] => format!("{one} and {other}"),
@@ -192,4 +197,9 @@ fn name_and_title(figure: &CustomFigure) -> (String, String) {
     // File systems limit the length of a name.
     let y: String = Vec::from_iter(y).join(" ").chars().take(120).collect();
     (file_name(&format!("{y} {x}{by}")), format!("{subject} {x_words}{by}"))
+}
+
+/// Over time, a level "at the end" is the level at each time.
+fn label_along(x: &Abscissa, label: String) -> String {
+    if *x == Abscissa::Time { label.replacen(" at the end", "", 1) } else { label }
 }

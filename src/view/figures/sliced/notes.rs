@@ -21,12 +21,16 @@ pub(in crate::view::figures) fn of_marks(number: &Plotted, marks: &[(String, Red
         let fail = format!("{} fail", share(one.failed));
         match one.value {
             Err(Gap::Off) => add(&format!("No {name}, because its mechanism is off"), ""),
+            Err(Gap::TooFewSamples) if one.statistic == Statistic::Median && marks.len() > 1 => {
+                add(&format!("A run has too few samples for {name}, which `--show` would pool"), "")
+            }
             Err(Gap::NoData | Gap::TooFewSamples) => add(&format!("Too little data for {name}"), ""),
             Err(Gap::Never) => add(NOT_REACHED, ""),
             Err(Gap::Failures) => add(&format!("No {name}, because failures reach it"), &fail),
             Ok(_) if one.failed < FAILED_MIN => {}
             Ok(_) if !has_failures => add("Failures are left out", &fail),
             Ok(_) if is_quantile && one.statistic == Statistic::Pooled => add("Failures rank last", &fail),
+            Ok(_) if is_quantile => add("Failures may make it higher", &fail),
             Ok(_) => add("A failure counts with the time that it took", &fail),
         }
         if let Some((lowest, highest)) = one.range.filter(|_| one.are_seeds_apart) {

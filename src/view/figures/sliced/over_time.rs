@@ -12,6 +12,8 @@ use crate::view::figures::common::{axis, distinct, listed};
 
 /// The units of the time axis with their milliseconds. The first unit that fits five times into the runs is used.
 const UNITS: [(&str, f64); 4] = [("days", 8.64e7), ("h", 3.6e6), ("min", 6e4), ("s", 1e3)];
+/// Up to so many buckets are drawn as steps, so that no line climbs before its bucket.
+const STEPS_MAX: usize = 100;
 const STALL: &str =
     "At times far fewer operations begin: closed clients send nothing while they wait, so latency alone hides a stall.";
 
@@ -88,7 +90,7 @@ pub(super) fn content<'a>(
         y: figure.y.clone(),
         style: SeriesStyle::Line,
         traces: lines.iter().map(trace).collect(),
-        statistic: format!("Buckets of {length}.{}", statistic(&lines, figure)),
+        statistic: format!("Buckets of {length}{}.{}", counting(&series), statistic(&lines, figure)),
         notes: notes.into_iter().flatten().collect(),
         warnings: Vec::new(),
     };
@@ -128,6 +130,20 @@ fn faults<'a>(numbers: &Numbers<'a>, subject: &Subject) -> (&'a [FaultSpan], boo
             let own = &sweep.values.settings[subject.setting];
             (&own.faults, own.has_other_faults)
         }
+    }
+}
+
+/// In which bucket an operation counts.
+fn counting(series: &AllSeries) -> &'static str {
+    let of_clients = series.keys().map(|query| &query.metric).filter(|metric| metric.has_groups());
+    let has = |at_end: bool| {
+        of_clients.clone().any(|metric| matches!(metric, Metric::Throughput(_) | Metric::Goodput(_)) == at_end)
+    };
+    match (has(false), has(true)) {
+        (true, true) => "; operations count at their arrival, but for throughput at their end",
+        (true, false) => "; operations count at their arrival",
+        (false, true) => "; operations count at their end",
+        (false, false) => "",
     }
 }
 
@@ -207,10 +223,12 @@ impl TimeAxis {
         height: impl Fn(&Bucket) -> (Option<f64>, Option<(f64, f64)>),
     ) -> Trace<'a> {
         let is_state = number.metric().is_some_and(|metric| metric.kind() == Kind::Level(LevelStat::End));
+        let is_step = !is_state && line.buckets.len() <= STEPS_MAX;
         let point = |one: &Bucket| {
             let (y, band) = height(one);
             Point {
                 x: if is_state { one.to_ms } else { one.at_ms.midpoint(one.to_ms) } / self.unit_ms,
+                x_interval: is_step.then(|| (one.at_ms / self.unit_ms, one.to_ms / self.unit_ms)),
                 y: y.unwrap_or(f64::NAN),
                 y_interval: y.and(band),
                 setting: Some(line.subject.setting as u64),

@@ -42,6 +42,7 @@ struct Cell<'a> {
 
 struct Arrangement<'a> {
     content: &'a Content<'a>,
+    x: &'a Abscissa,
     /// For each vertical axis, the indices in `y` of its metrics.
     axes: Vec<Vec<usize>>,
     of_lines: Vec<&'a Dimension>,
@@ -57,8 +58,10 @@ impl<'a> Arrangement<'a> {
         let count =
             |dimension: &Dimension| distinct(content.traces.iter().map(|one| one.subject.value(dimension))).len();
         let mut others = Vec::from_iter(content.traces[0].subject.values.iter().map(|(dimension, _)| dimension));
-        others.retain(|one| figure.x != Abscissa::Dimension((*one).clone()) && figure.by.as_ref() != Some(one));
-        let (mut of_lines, mut lines) = (Vec::from_iter(&figure.by), figure.by.as_ref().map_or(1, count));
+        // More values than colours become panels.
+        let by = figure.by.as_ref().filter(|by| count(by) <= SERIES_MAX);
+        others.retain(|one| figure.x != Abscissa::Dimension((*one).clone()) && by != Some(one));
+        let (mut of_lines, mut lines) = (Vec::from_iter(by), by.map_or(1, count));
         let (mut axes, unit) = (Vec::<Vec<usize>>::new(), |y: usize| content.y[y].unit());
         for y in 0..figure.y.len() {
             match axes.iter_mut().find(|own| unit(own[0]) == unit(y) && (own.len() + 1) * lines <= SERIES_MAX) {
@@ -80,7 +83,7 @@ impl<'a> Arrangement<'a> {
         let of_panels = (0..others.len())
             .find(|split| matches!(figure.x, Abscissa::Number(_)) && fits(split))
             .unwrap_or(others.len());
-        Arrangement { content, axes, of_lines, others, of_panels }
+        Arrangement { content, x: &figure.x, axes, of_lines, others, of_panels }
     }
 
     fn panel_dimensions(&self) -> &[&'a Dimension] {
@@ -103,7 +106,7 @@ impl<'a> Arrangement<'a> {
 
     fn line_name(&self, trace: &Trace) -> String {
         let shares_its_axis = self.axes.iter().any(|own| own.len() > 1 && own.contains(&trace.y));
-        let number = shares_its_axis.then(|| self.content.y[trace.y].line_label());
+        let number = shares_its_axis.then(|| super::label_along(self.x, self.content.y[trace.y].line_label()));
         let values = Some(trace.subject.label(|one| self.of_lines.contains(&one))).filter(|label| !label.is_empty());
         let mut parts = Vec::from_iter(number.into_iter().chain(values));
         // A legend truncates long names, so the part that distinguishes the lines goes first.
@@ -134,19 +137,31 @@ impl<'a> Arrangement<'a> {
         let numbers = Vec::from_iter(self.axes[axis].iter().map(|y| &self.content.y[*y]));
         let traces = self.content.traces.iter().filter(|trace| self.axes[axis].contains(&trace.y));
         let points = traces.flat_map(|trace| &trace.points).filter(|point| point.y.is_finite());
+        if let Abscissa::Values { is_tail } = *self.x {
+            let whose = if self.axes.len() > 1 { format!("{}: share", shared_label(&numbers)) } else { "Share".into() };
+            let (label, scale) = if is_tail {
+                (whose + " above the value", Scale::Log)
+            } else {
+                (whose + " at or below the value", Scale::Linear)
+            };
+            return Axis { label, scale, form: Form::Percent, least: (!is_tail).then_some(0.0), most: Some(1.0) };
+        }
         let is_time = numbers[0].unit() == Unit::Ms;
         let scale = if is_time { scale_of(points.clone().map(|point| point.y)) } else { Scale::Linear };
         let ends = points
             .flat_map(|point| point.y_interval.map_or([point.y; 2], <[f64; 2]>::from))
             .filter(|end| end.is_finite());
+        let lowest = ends.clone().fold(1.0, f64::min);
         let (least, most) =
             (ends.clone().filter(|end| *end > 0.0).fold(f64::INFINITY, f64::min), ends.fold(0.0, f64::max));
-        let mut axis = Axis { label: shared_label(&numbers), scale, ..numbers[0].axis() };
+        let mut axis = Axis { label: super::label_along(self.x, shared_label(&numbers)), scale, ..numbers[0].axis() };
         let is_stacked = !self.panel_dimensions().is_empty() && most > 0.0;
         (axis.least, axis.most) = match (&axis.scale, axis.form) {
             (Scale::Log, _) => (is_stacked.then_some(least / 1.3), is_stacked.then_some(most * 1.3)),
             // The axis of a high success rate need not begin at 0, since its last percent matters most.
-            (_, Form::Percent) if most > 0.9 => ((is_stacked || least == 1.0).then_some(0.0), Some(most.max(1.0))),
+            (_, Form::Percent) if most > 0.9 => {
+                ((is_stacked || least == 1.0 || lowest < 0.5).then_some(0.0), Some(most.max(1.0)))
+            }
             _ => (Some(0.0), is_stacked.then_some(most * 1.05)),
         };
         axis

@@ -1,0 +1,152 @@
+//! The levels of the cluster in windows and buckets: queues, hints, stored keys, views, suspicions and divergent keys.
+//!
+//! A run records them only on request.
+
+use super::detection::DetectionTotals;
+use super::formulas::At;
+use super::intervals::Intervals;
+use super::judged::Judged;
+use super::load::Loads;
+use super::metrics::{Distribution, Metric};
+use super::tally::{DurationStats, Small};
+use crate::cluster::observation::{Levels, ViewLevels};
+use crate::kernel::ids::NodeId;
+use crate::kernel::time::SimTime;
+use crate::protocol::stats::{Peaks, Stats};
+
+/// What the recorder knows of a window or a bucket.
+#[derive(Clone, Debug, Default)]
+pub(super) struct ClusterLevels {
+    /// By node.
+    peaks: Vec<Peaks>,
+    /// The keys of each member at the end.
+    pub stored: Loads,
+    pub views: Option<ViewLevels>,
+    pub detection: DetectionTotals,
+}
+
+impl ClusterLevels {
+    /// The highest level at any of these nodes, or at any node.
+    pub fn peak(&self, nodes: Option<&[NodeId]>, level: fn(&Peaks) -> u64) -> u64 {
+        let chosen =
+            self.peaks.iter().zip(0..).filter(|(_, node)| nodes.is_none_or(|all| all.contains(&NodeId(*node))));
+        chosen.map(|(peaks, _)| level(peaks)).max().unwrap_or(0)
+    }
+}
+
+#[derive(Clone, Debug)]
+pub(super) struct LevelRecorder {
+    pub intervals: Intervals<ClusterLevels>,
+    /// Whether a wanted metric needs the levels of each node, which take most of the memory.
+    keeps_nodes: bool,
+}
+
+impl LevelRecorder {
+    pub fn new(windows: usize, wanted: &[Metric]) -> LevelRecorder {
+        LevelRecorder { intervals: Intervals::new(windows), keeps_nodes: wanted.iter().any(Metric::has_nodes) }
+    }
+
+    /// Adds the time since the last boundary to all that was open in it.
+    pub fn add(&mut self, now: SimTime, levels: &Levels, detection: &DetectionTotals) {
+        let has_lasted = now > self.intervals.last_boundary();
+        for own in self.intervals.at(now) {
+            own.detection.add(detection);
+            if has_lasted || own.views.is_none() {
+                let agreement_min = own.views.map_or(1.0, |known| known.agreement_min).min(levels.views.agreement_min);
+                own.views = Some(ViewLevels { agreement_min, ..levels.views });
+            }
+            if has_lasted && self.keeps_nodes {
+                own.peaks.resize(levels.peaks.len(), Peaks::default());
+                own.peaks.iter_mut().zip(&levels.peaks).for_each(|(known, new)| *known = known.max(new));
+                let stored = Vec::from_iter(levels.stored_keys.iter().map(|&(node, keys)| (node, keys as f64)));
+                own.stored = (stored.clone(), stored.iter().map(|(_, keys)| keys).sum());
+            }
+        }
+    }
+}
+
+/// What the judge knows of a window or a bucket. A write counts where it is acknowledged.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct ReplicaLevels {
+    pub divergent_max: u64,
+    pub divergent_end: u64,
+    /// Divergent keys times nanoseconds.
+    pub divergent_sum: u128,
+    pub copies_at_ack: Small,
+    pub vulnerability: DurationStats<9>,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct ReplicaLevelRecorder {
+    pub intervals: Intervals<ReplicaLevels>,
+    /// Whether a wanted metric needs the histograms.
+    keeps_writes: bool,
+    counted_to: SimTime,
+}
+
+impl ReplicaLevelRecorder {
+    pub fn new(windows: usize, wanted: &[Metric]) -> ReplicaLevelRecorder {
+        let is_of_writes = |metric: &Metric| {
+            matches!(metric.distribution(), Some(Distribution::CopiesAtAck | Distribution::Vulnerability))
+        };
+        ReplicaLevelRecorder {
+            intervals: Intervals::new(windows),
+            keeps_writes: wanted.iter().any(is_of_writes),
+            counted_to: SimTime::ZERO,
+        }
+    }
+
+    /// So many keys have differed since the last call. A number that lasted no time does not count.
+    #[inline(never)]
+    pub fn diverged_until(&mut self, now: SimTime, keys: u64) {
+        let lasted = now.since(std::mem::replace(&mut self.counted_to, now)).0;
+        for own in self.intervals.at(now).filter(|_| lasted > 0) {
+            own.divergent_sum += u128::from(keys) * u128::from(lasted);
+            (own.divergent_max, own.divergent_end) = (own.divergent_max.max(keys), keys);
+        }
+    }
+
+    #[inline(never)]
+    pub fn count_write(&mut self, acked_at: SimTime, count: &dyn Fn(&mut ReplicaLevels)) {
+        if self.keeps_writes {
+            self.intervals.at(acked_at).for_each(count);
+        }
+    }
+}
+
+/// Each of these is of the window or the bucket if the run has recorded that, and else of the whole run.
+impl<'a> At<'a> {
+    pub(super) fn levels(&self) -> Option<&'a ClusterLevels> {
+        self.run?.recorder.levels.as_ref()?.intervals.get(self.scope.window, self.bucket)
+    }
+
+    pub fn replicas(&self) -> Option<&'a ReplicaLevels> {
+        self.run?.judged()?.levels.as_ref()?.intervals.get(self.scope.window, self.bucket)
+    }
+
+    pub fn peak(&self, level: fn(&Peaks) -> u64, of_run: fn(&Stats) -> u64) -> u64 {
+        self.levels().map_or_else(|| of_run(&self.stats()), |own| own.peak(self.scope.nodes.as_deref(), level))
+    }
+
+    pub fn views(&self) -> ViewLevels {
+        let end = self.run().end();
+        self.levels().and_then(|own| own.views).unwrap_or(ViewLevels {
+            agreement: end.agreement_end,
+            agreement_min: end.agreement_min.min(end.agreement_end),
+            rings: end.split_rings,
+            informed: end.informed_end,
+        })
+    }
+
+    pub fn detection(&self) -> &'a DetectionTotals {
+        self.levels().map_or(&self.run().recorder.detection.totals, |own| &own.detection)
+    }
+
+    pub fn copies_at_ack(&self, judged: &'a Judged) -> &'a Small {
+        self.replicas().map_or(&judged.copies_at_ack, |own| &own.copies_at_ack)
+    }
+
+    pub fn vulnerability(&self, judged: &'a Judged) -> &'a DurationStats<9> {
+        self.replicas().map_or(&judged.vulnerability, |own| &own.vulnerability)
+    }
+}

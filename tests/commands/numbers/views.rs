@@ -1,0 +1,299 @@
+//! Any percentile, any distribution, and levels over time, against values that arithmetic gives.
+
+use dynamo_sim::measure::metrics::{Kind, Metric, Narrowing};
+use serde_json::json;
+
+use super::{assert_near, drawn, numbers, says};
+use crate::common::{Folder, copy_of, folder, printed, status};
+
+#[test]
+fn the_p95_of_a_uniform_delay_is_an_expectation_a_series_and_a_stored_number() {
+    let folder = copy_of(&["numbers"]);
+    folder.ok("run f5-p95.json -o out");
+    assert_near(&drawn(&folder, "--x time --y get.latency.p95", &[]), &[9.5; 4], 0.03);
+    says(&folder, "report out --text --show get.latency.p75 --show get.latency.p99.5", 0, &["p75 7.", "p99.5 9.9"]);
+}
+
+/// The chance that R of three exponential delays with a mean of 10 ms have ended.
+fn order_statistic(r: usize, ms: f64) -> f64 {
+    let p = 1.0 - dynamo_sim::kernel::math::exp(-ms / 10.0);
+    [3.0 * p * (1.0 - p) * (1.0 - p), 3.0 * p * p * (1.0 - p), p * p * p][r - 1..].iter().sum()
+}
+
+#[test]
+fn the_p95_the_cdf_and_the_tail_of_r_of_n_exponential_delays_are_their_order_statistics() {
+    let file = json!({ "version": 2, "duration": "5s", "network": { "client": "0s", "within_region": "0s" },
+        "cluster": { "nodes": 3, "storage": { "read": { "exponential": { "mean": "10ms" } }, "workers": "unlimited" } },
+        "clients": [{ "rate": "2000/s", "mix": { "get": 1 } }], "sweep": { "seeds": 3, "axes": { "r": [1, 2, 3] } } });
+    let folder = folder(&[("s.json", &file.to_string())]);
+    folder.ok("sweep s.json -o out");
+    for (r, label) in [(1, "1"), (2, "2"), (3, "3")] {
+        let cells = [("r", label)];
+        assert_near(&[order_statistic(r, drawn(&folder, "--y get.latency.p95", &cells)[0])], &[0.95], 0.005);
+        let (shares, times) = (drawn(&folder, "--y get.latency", &cells), numbers(&folder, "drawn.csv", &cells, "x"));
+        let distance = times.iter().zip(&shares).map(|(ms, share)| (order_statistic(r, *ms) - share).abs());
+        assert!(shares.len() > 100 && distance.fold(0.0, f64::max) < 0.012, "R={r}");
+        let (shares, times) =
+            (drawn(&folder, "--y get.latency --tail", &cells), numbers(&folder, "drawn.csv", &cells, "x"));
+        let at = shares.iter().position(|share| *share < 0.01).unwrap();
+        assert_near(&[1.0 - order_statistic(r, times[at])], &[shares[at]], 0.2);
+    }
+}
+
+#[test]
+fn a_cdf_ends_where_failures_begin() {
+    let folder = folder(&[("cut.json", super::CUT)]);
+    folder.ok("sweep cut.json -o out");
+    // One of two groups is cut off.
+    let shares = drawn(&folder, "--y get.latency --window cut", &[("r", "2")]);
+    assert_near(&shares[shares.len() - 1..], &[0.5], 0.02);
+}
+
+#[test]
+fn divergent_keys_after_an_outage_are_those_that_were_written_meanwhile() {
+    let folder = copy_of(&["numbers"]);
+    for seconds in [5, 20, 50] {
+        let set = format!(
+            r#"--set script.outage.for={seconds}s --set duration=62s --set series=["divergent_keys.max","divergent_keys.mean"]"#
+        );
+        folder.ok(&format!("sweep r6.json --where ae=off --force -o out {set}"));
+        let [most, mean] =
+            ["max", "mean"].map(|stat| drawn(&folder, &format!("--x time --y divergent_keys.{stat}"), &[]));
+        // The node owns 600 of 1,000 keys, and each is written every 50 s.
+        let expected = 600.0 * (1.0 - dynamo_sim::kernel::math::exp(-(seconds as f64) / 50.0));
+        assert_near(&[most[10 + seconds]], &[expected], 0.1);
+        assert!(mean[..10 + seconds].iter().all(|keys| *keys < 0.1) && mean[10 + seconds] > 0.7 * expected, "{mean:?}");
+    }
+}
+
+#[test]
+fn the_longest_queue_omits_the_warm_up_and_its_series_has_it() {
+    let folder = copy_of(&["numbers"]);
+    folder.ok(r#"run f6-a-queue-in-the-warm-up.json -o out --set series=["queue.length_max"]"#);
+    // 2,000 writes of 100 µs arrive within 100 ms.
+    assert_near(&drawn(&folder, "--x time --y queue.length_max", &[]), &[1_000.0, 1.0, 1.0, 1.0, 1.0, 1.0], 0.03);
+}
+
+#[test]
+fn levels_and_writes_count_in_the_bucket_in_which_they_are() {
+    let folder = folder(&[]);
+    let series =
+        ["hints.held_max", "copies.at_ack.mean", "vulnerability.max", "divergent_keys.end", "stored.share at A"];
+    says(
+        &folder,
+        &format!("run one-write -o out --set duration=4s --set measure.bucket=50ms --set 'series={}'", json!(series)),
+        0,
+        &[],
+    );
+    let of = |metric| numbers(&folder, "out/series.csv", &[("metric", metric)], "value");
+    // The put is acknowledged at 14 ms, D has its hint from 112 ms, A returns at 300 ms and has the write at 366.5 ms.
+    assert_eq!(of("hints.held_max")[..9], [0.0, 0.0, 1.0, 1.0, 1.0, 1.0, 1.0, 1.0, 0.0]);
+    assert_eq!(of("divergent_keys.end")[..8], [0.0, 0.0, 0.0, 0.0, 0.0, 0.0, 1.0, 0.0]);
+    assert_eq!(of("copies.at_ack.mean"), [2.0]);
+    assert_near(
+        &numbers(&folder, "out/series.csv", &[("metric", "vulnerability.max"), ("at_ms", "0.0")], "value"),
+        &[352.5],
+        0.001,
+    );
+    assert_near(&of("stored.share")[..1], &[1.0 / 3.0], 1e-5);
+}
+
+#[test]
+fn pushed_news_at_most_doubles_in_a_round_and_the_lowest_agreement_is_that_of_some_bucket() {
+    let folder = folder(&[]);
+    folder.ok(r#"run gossip-rounds --where mode=push --where nodes=64 --seed 1 --set expect=null -o out --set series=["gossip.informed","gossip.agreement.min"]"#);
+    let [informed, agreement] =
+        ["gossip.informed", "gossip.agreement.min"].map(|y| drawn(&folder, &format!("--x time --y {y}"), &[]));
+    assert_eq!(informed[4..7], [1.0, 1.0 / 64.0, 2.0 / 64.0]);
+    assert_near(&agreement[4..6], &[1.0, 62.0 / 64.0], 1e-6);
+    let of_run = folder.json("out/summary.json")["metrics"]["gossip.agreement.min"].as_f64().unwrap();
+    assert_near(&[agreement.into_iter().fold(1.0, f64::min)], &[of_run], 1e-5);
+}
+
+#[test]
+fn the_figures_of_latency_take_by_and_window() {
+    let folder = copy_of(&["numbers"]);
+    folder.ok("run r5.json --set duration=25s -o out");
+    says(&folder, "plot out --figure latency --by region", 0, &["latency-by-region.svg"]);
+    assert!(!drawn(&folder, "--figure latency --by region", &[("series", "successful gets, ap")]).is_empty());
+    says(&folder, "plot out --figure latency --by nonsense", 2, &["nonsense"]);
+    folder.ok("run r2.json --set cluster.reads.ask=needed --set duration=7s --seeds 1 -o reads");
+    says(&folder, "plot reads --figure latency-get --window slow", 0, &["latency-get-in-slow.svg"]);
+}
+
+#[test]
+fn few_buckets_are_steps_and_a_state_stands_at_its_time() {
+    let folder = copy_of(&["numbers"]);
+    folder.ok(r#"run r6.json --where ae=off --seed 1 -o out --set measure.bucket=5s --set series=["get.count"]"#);
+    says(&folder, "plot out --x time --y get.count --no-title -o steps.csv", 0, &["operations count at their arrival"]);
+    assert_eq!(["x_low", "x_high"].map(|end| numbers(&folder, "steps.csv", &[], end)[4]), [20.0, 25.0]);
+    let states = drawn(&folder, "--figure timeline", &[("y_label", "Divergent keys")]);
+    assert!(states[5] < 2.0 && states[6] > 100.0, "the node returns at 30 s: {states:?}");
+}
+
+#[test]
+fn latencies_with_and_without_failures_differ_in_their_labels_and_a_harm_has_windows() {
+    let folder = copy_of(&["numbers"]);
+    folder.ok("run t04-lone-points-and-repeated-faults.json -o out");
+    for name in ["get P50", "successful get P50"] {
+        assert!(!drawn(&folder, "--x time --y get.latency.p50 --y get.latency_ok.p50", &[("series", name)]).is_empty());
+    }
+    folder.ok("run t06-windows-and-regions.json --seeds 1 --force -o out");
+    // One of two regions has lost its local quorum.
+    assert_near(
+        &drawn(&folder, "--y harms.failed_operations.fraction --window down", &[("r", "local_quorum")]),
+        &[0.5],
+        0.06,
+    );
+}
+
+#[test]
+fn plot_names_what_to_look_at_and_examples_show_their_claim() {
+    let folder = copy_of(&["numbers"]);
+    folder.ok("run join-waits-for-the-disk -o out");
+    let said = says(&folder, "plot out --format svg --text", 0, &["look first at run-1-moving"]);
+    assert!(!said.contains("no data for") && folder.read("figures/run-1-timeline.svg").contains("grow"), "{said}");
+    says(&folder, "run one-write", 0, &["hints.created at D 1"]);
+    says(
+        &folder,
+        "run presets --seeds 1 --set expect=null --set claims=null --set clients.users.arrival.open.rate=20/s",
+        0,
+        &["durable 5/3/3"],
+    );
+    assert!(!says(&folder, "run tokens-and-repair", 0, &["`dynamo-sim nines` computes"]).contains("balance"));
+    assert!(folder.ok("run dropped-hints.json").starts_with("dropped-hints, seed 1\n"));
+}
+
+/// A run in which nearly every metric has data.
+fn busy(figures: &[serde_json::Value]) -> String {
+    let group = |name: &str, mix| json!({ "name": name, "count": 4, "rate": "300/s", "keys": 20, "mix": mix, "retries": 1, "location": format!("region:{name}") });
+    json!({ "version": 2, "duration": "4s", "settle": "1s", "show": { "figures": figures },
+        "cluster": { "nodes": 5, "spares": 1, "regions": ["a", "b"], "cpu": "10us", "replication": { "r": 1, "w": 1 },
+            "anti_entropy": { "every": "1s" }, "storage": { "read": "200us", "write": "200us" } },
+        "network": { "between_regions": "5ms" },
+        "clients": [group("a", json!({ "get": 2, "update": 1 })), group("b", json!({ "get": 2, "update": 1 }))],
+        "script": [{ "name": "down", "at": "1s", "for": "1s", "crash": "n2" }, { "at": "2500ms", "join": "n6" }] })
+    .to_string()
+}
+
+/// One metric for each row of the table, and each kind of load.
+fn rows_of_metrics() -> Vec<Metric> {
+    let mut all = Metric::all();
+    all.dedup_by(|one, other| std::mem::discriminant(one) == std::mem::discriminant(other) && !one.is_of_balance());
+    all
+}
+
+/// The view of a metric as a figure, and whether what the metric is allows it.
+fn view(metric: &Metric, view: &str) -> (serde_json::Value, bool) {
+    let name = if metric.needs_node() && view != "node" { format!("{metric} at n1") } else { metric.to_string() };
+    let is_level = matches!(metric.kind(), Kind::Level(_));
+    // The widening of a key follows from its whole history.
+    let is_timed = is_level || metric.kind() == Kind::Distribution && !name.starts_with("atomicity");
+    match view {
+        "window" | "time" => (json!({ "y": name, "x": view }), is_timed || metric.has_windows()),
+        "region" => (json!({ "y": name, "x": view }), metric.narrowing() == Narrowing::Client && metric.has_groups()),
+        "node" => {
+            (json!({ "y": name, "x": view }), metric.has_nodes() && metric.is_of_balance() == metric.needs_node())
+        }
+        _ => (
+            json!({ "y": metric.distribution().map_or(name, |of| of.path()), "tail": metric.distribution().is_none() }),
+            metric.kind() == Kind::Distribution,
+        ),
+    }
+}
+
+#[test]
+fn each_metric_is_drawn_in_each_view_or_refused_because_of_what_it_is() {
+    let (folder, mut figures, mut metrics) = (folder(&[]), Vec::new(), Vec::new());
+    for metric in rows_of_metrics() {
+        for kind in ["window", "time", "region", "node", "cdf"] {
+            let (figure, is_allowed) = view(&metric, kind);
+            if is_allowed {
+                figures.push(figure);
+                metrics.push(metric.clone());
+                continue;
+            }
+            let refusal = dynamo_sim::Scenario::from_text(&busy(&[figure]))
+                .and_then(|it| it.validate())
+                .err()
+                .map(|error| error.to_string());
+            let reasons = [
+                metric.why_not_per(if kind == "time" { "window" } else { kind }),
+                "only a distribution",
+                "a balance compares",
+            ];
+            assert!(
+                refusal.as_ref().is_some_and(|text| reasons.iter().any(|why| text.contains(why))),
+                "{metric} by {kind}: {refusal:?}"
+            );
+        }
+    }
+    folder.write("busy.json", busy(&figures));
+    folder.ok("run busy.json -o out");
+    folder.ok("plot out --format csv -o drawn");
+    let (summary, files) = (folder.json("out/summary.json"), folder.files("drawn"));
+    let measured =
+        Vec::from_iter((0..figures.len()).filter(|at| summary["metrics"][metrics[*at].column()].is_number()));
+    let missing = Vec::from_iter(
+        measured.iter().filter(|at| !files.keys().any(|name| name.ends_with(&format!("figure-{}.csv", **at + 1)))),
+    );
+    assert!(
+        measured.len() > 200 && missing.is_empty(),
+        "{:?}",
+        Vec::from_iter(missing.iter().map(|at| figures[**at].to_string()))
+    );
+}
+
+#[test]
+fn a_region_has_the_session_violations_of_its_only_group() {
+    let metric = "session.read_your_writes.violations";
+    let folder =
+        folder(&[("busy.json", &busy(&[json!({ "y": metric, "x": "region" })]).replace(r#""r":1"#, r#""r":1,"n":5"#))]);
+    folder.ok("run busy.json -o out");
+    let [regions, groups] = ["region", "client"].map(|x| drawn(&folder, &format!("--y {metric} --x {x}"), &[]));
+    assert!(regions == groups && regions.iter().sum::<f64>() > 0.0, "{regions:?} {groups:?}");
+}
+
+fn outcome(folder: &Folder, arguments: &str) -> (i32, String, Vec<Vec<u8>>) {
+    let _ = std::fs::remove_dir_all(folder.join("f"));
+    let output = folder.run(&format!("plot {arguments} -o f --format svg"));
+    let files = if folder.join("f").exists() { folder.files("f").into_values().collect() } else { Vec::new() };
+    (status(&output), printed(&output), files)
+}
+
+#[test]
+fn each_option_of_plot_changes_the_figure_or_gets_an_answer() {
+    let folder =
+        folder(&[("cut.json", &super::cut_with(r#""series": ["get.count"]"#)), ("ref.csv", "x,y\n1,0.5\n2,0.6\n")]);
+    folder.ok("sweep cut.json -o sweep");
+    folder.ok("run cut.json --where r=2 --seed 1 -o run");
+    let options = "--x client|--by region|--tail|--window cut|--where r=2|--percentile 50|--medians|--rename r=R|--x-axis 0.5..90|\
+                   --y-axis 0.2..0.9|--reference ref.csv|--height 200mm|--width 120mm|--font-size 12pt|--no-title|--text";
+    let help = folder.ok("plot --help");
+    let flags = help.lines().filter_map(|line| line.strip_prefix("      --")?.split(' ').next());
+    let others = ["format", "figure", "y", "color", "max-memory", "mutant"];
+    assert_eq!(
+        Vec::from_iter(flags.filter(|flag| !options.contains(&format!("--{flag}")) && !others.contains(flag))),
+        [""; 0]
+    );
+    let figures = "sweep --figure availability|sweep --figure failures|sweep --figure latency-get|sweep --y get.success|sweep --y get.latency|\
+                   sweep --y get.count --x time|run --figure timeline|run --figure latency|run --y get.latency";
+    let mut ignored = Vec::new();
+    for figure in figures.split('|') {
+        let plain = outcome(&folder, figure);
+        assert_eq!(plain.0, 0, "{figure}: {}", plain.1);
+        ignored.extend(
+            options.split('|').map(|option| format!("{figure} {option}")).filter(|all| outcome(&folder, all) == plain),
+        );
+    }
+    assert!(ignored.is_empty(), "{ignored:#?}");
+}
+
+#[test]
+fn lines_keep_their_whole_names_in_a_narrow_figure() {
+    let folder = folder(&[("cut.json", &super::cut_with(r#""series": ["get.success", "stale.fraction"]"#))]);
+    folder.ok("sweep cut.json -o out");
+    folder.ok("plot out --y get.success,stale.fraction --x time --width 84mm --text -o f.svg");
+    let svg = folder.read("f.svg");
+    assert!(svg.contains("Success rate of gets, r=2") && !svg.contains('…'), "{svg}");
+}

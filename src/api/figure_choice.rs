@@ -95,7 +95,7 @@ impl Results {
             let option = if scope.tail {
                 "--tail needs a distribution in --y"
             } else {
-                "--by needs --y, or --figure with a figure of latency"
+                "--by needs --y, or --figure with a built-in figure of latency"
             };
             return Err(Error::input(option));
         }

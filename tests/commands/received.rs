@@ -74,7 +74,7 @@ fn assert_holds_no_secret(path: &Path) {
     }
 }
 
-const READERS: [&str; 7] = [
+const READERS: [&str; 8] = [
     "report inbox",
     "report inbox --playback",
     "plot inbox --format svg",
@@ -82,6 +82,7 @@ const READERS: [&str; 7] = [
     "trace inbox/r --format html",
     "shrink inbox/r --budget 2 --force",
     "compare inbox/r inbox/r",
+    "plot inbox --y get.latency --format svg",
 ];
 
 #[test]

@@ -251,6 +251,7 @@ fn journal_corruption_is_detected_and_only_a_torn_last_line_is_dropped() {
             // These are read back only on demand.
             run.row.parts.clear();
             run.row.expected.clear();
+            (run.row.weights, run.row.single_weights, run.row.samples) = Default::default();
             rows.push((at, run.row));
         }
     }

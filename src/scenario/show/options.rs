@@ -109,7 +109,9 @@ pub(crate) fn percentile(text: &str) -> Result<&'static str, InputError> {
         Ok(99.9 | 999.0) => Ok("p999"),
         Ok(99.0) => Ok("p99"),
         Ok(50.0) => Ok("p50"),
-        _ => Err(InputError::new("results have 50, 99 and 99.9").got(format!("{text:?}"))),
+        _ => Err(InputError::new("named figures have 50, 99 and 99.9")
+            .hint("draw any other by its name, such as `get.latency.p95`")
+            .got(format!("{text:?}"))),
     }
 }
 

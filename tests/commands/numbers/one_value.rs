@@ -185,5 +185,5 @@ fn hints_that_are_still_pending_have_never_drained() {
         "clients": [{ "rate": "200/s", "mix": { "put": 1 } }], "script": [{ "at": "1s", "for": "2s", "crash": "n1" }] }"#;
     let folder = crate::common::folder(&[("s.json", file)]);
     folder.ok("sweep s.json -o out --show hints.drain_time");
-    assert_eq!(folder.json("out/summary.json")["columns"][0]["cells"][0]["never"], true);
+    assert_eq!(folder.json("out/summary.json")["columns"][1]["cells"][0]["never"], true);
 }

@@ -107,3 +107,19 @@ fn a_gauge_is_drawn_at_the_end_of_its_bucket() {
     folder.ok("plot out --y hints.pending --x time -o hints.csv");
     assert_eq!(numbers(&folder, "hints.csv", &[], "x")[..2], [1.0, 2.0]);
 }
+
+/// Whether a read would have been fresh is known only when the slow copies arrive, after its bucket has ended.
+#[test]
+fn a_bucket_counts_the_pairs_that_are_decided_after_it() {
+    let file = r#"{ "version": 2, "duration": "3s", "settle": "9s",
+      "cluster": { "nodes": 3, "replication": { "r": 1, "w": 1, "quorum": "strict" }, "read_repair": "off", "hints": "off",
+        "coordination": { "timeout": "never", "peer_timeout": "never" } },
+      "network": { "client": "1ms", "within_region": "3s" }, "series": ["fresh_at(10ms)"],
+      "clients": [{ "rate": "1000/s", "keys": "new", "mix": { "write_then_read": 1 } }] }"#;
+    let folder = crate::common::folder(&[("s.json", file)]);
+    folder.ok("run s.json -o out");
+    folder.ok("plot out --y fresh_at(10ms) --x time -o f.csv");
+    // One read in three goes to the node that has coordinated the write.
+    let fresh = super::numbers(&folder, "f.csv", &[("x", "1.5")], "y")[0];
+    assert!((fresh - 1.0 / 3.0).abs() < 0.05, "{fresh}");
+}

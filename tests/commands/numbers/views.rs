@@ -33,6 +33,8 @@ fn the_p95_the_cdf_and_the_tail_of_r_of_n_exponential_delays_are_their_order_sta
         let (shares, times) = (drawn(&folder, "--y get.latency", &cells), numbers(&folder, "drawn.csv", &cells, "x"));
         let distance = times.iter().zip(&shares).map(|(ms, share)| (order_statistic(r, *ms) - share).abs());
         assert!(shares.len() > 100 && distance.fold(0.0, f64::max) < 0.012, "R={r}");
+        let near_p999 = shares.iter().position(|share| *share > 0.999).unwrap();
+        assert_near(&[1.0 - order_statistic(r, times[near_p999])], &[0.001], 0.5);
         let (shares, times) =
             (drawn(&folder, "--y get.latency --tail", &cells), numbers(&folder, "drawn.csv", &cells, "x"));
         let at = shares.iter().position(|share| *share < 0.01).unwrap();
@@ -293,7 +295,7 @@ fn each_option_of_plot_changes_the_figure_or_gets_an_answer() {
 fn lines_keep_their_whole_names_in_a_narrow_figure() {
     let folder = folder(&[("cut.json", &super::cut_with(r#""series": ["get.success", "stale.fraction"]"#))]);
     folder.ok("sweep cut.json -o out");
-    folder.ok("plot out --y get.success,stale.fraction --x time --width 84mm --text -o f.svg");
+    folder.ok("plot out --y get.success --y stale.fraction --x time --width 84mm --text -o f.svg");
     let svg = folder.read("f.svg");
     assert!(svg.contains("Success rate of gets, r=2") && !svg.contains('…'), "{svg}");
 }

@@ -68,7 +68,7 @@ fn assert_rows_are_on_screen<'a>(rows: impl ExactSizeIterator<Item = &'a Json>, 
 fn the_key_numbers_of_a_page_are_those_of_the_screen() {
     let (folder, screens) = results();
     let script = "const all = (selector) => [...document.querySelectorAll(selector)];
-        return { tiles: Object.fromEntries(all('.tile').map((one) => [one.dataset.metric, one.querySelector('data').textContent])),
+        return { tiles: Object.fromEntries(all('.tile').map((one) => [one.dataset.metric, (one.querySelector('data') ?? one.lastChild).textContent])),
           rows: all('#summary .cases tbody tr').map((row) => [...row.children].map((cell) => cell.textContent)),
           headline: document.getElementById('headline')?.textContent,
           sections: all('main h2').map((one) => one.textContent), figures: all('#summary figure').length,

@@ -32,7 +32,7 @@ fn scenarios() -> impl Strategy<Value = String> {
 const NUMBERS: &str = r##"
   const all = (selector, root = document) => [...root.querySelectorAll(selector)];
   const found = [];
-  const add = (words, place) => place.querySelector("data") && found.push([words, place.querySelector("data").value]);
+  const add = (words, place) => found.push([words, place.querySelector("data")?.value ?? (/% fail$/.test(place.textContent) ? place.textContent : "")]);
   const table = (id, words) => all(`${id} tbody tr`).forEach((row) => [...row.children].forEach((cell, at) =>
     add(`${words(row)} ${all(`${id} thead th`)[at].textContent}`, cell)));
   all(".tile").forEach((tile) => add(tile.firstChild.textContent, tile));
@@ -100,6 +100,9 @@ fn a_percentile_has_the_same_value_on_screen_in_markdown_and_on_the_page() {
     }
     let mut has_failures = false;
     for (texts, page) in texts.iter().zip(all_seen(&pages, NUMBERS)) {
+        has_failures |= page.as_array().unwrap().iter().any(|pair| {
+            pair[0].as_str().unwrap().contains("failures") && pair[1].as_str().unwrap().ends_with("% fail")
+        });
         let views = texts.iter().map(|text| numbers(text)).chain([serde_json::from_value(page).expect("pairs")]);
         let mut labels: BTreeMap<String, Vec<(usize, f64)>> = BTreeMap::new();
         for (view, numbers) in views.enumerate() {
@@ -111,7 +114,6 @@ fn a_percentile_has_the_same_value_on_screen_in_markdown_and_on_the_page() {
             // Screens have three digits.
             let agrees = |value: f64| value == values[0].1 || (value / values[0].1 - 1.0).abs() <= 0.005;
             assert!(values.iter().all(|(_, value)| agrees(*value)), "{label}: {values:?}\n{}", texts[2]);
-            has_failures |= label.contains("failures") && values[0].1 > 500.0;
         }
         let everywhere = labels.values().filter(|all| BTreeSet::from_iter(all.iter().map(|one| one.0)).len() == 4);
         assert!(everywhere.count() >= 2, "{labels:?}\n{}", texts[1]);
@@ -133,6 +135,6 @@ fn a_page_opens_on_the_window_where_settings_differ_and_counts_divergent_keys() 
     let script = r#"return document.querySelector('.tile[data-metric="recovered.after_ms"], .latency-kind').textContent.replaceAll(",", "");"#;
     let (seen, run) = (all_seen(&pages, script), place.json("run/summary.json"));
     let left = format!("{} keys still differ", run["metrics"]["divergent_keys.end"]);
-    assert!(seen[0].to_string().contains(&left) && pages[0].contains(">all operations<"), "{}", seen[0]);
+    assert!(seen[0].to_string().contains(&left) && pages[0].contains(r#"data-series="all operations""#), "{}", seen[0]);
     assert_eq!(seen[1], "during the faults");
 }

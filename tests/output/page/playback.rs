@@ -109,7 +109,11 @@ fn playback_opens_on_the_effect_of_the_fault_and_draws_lost_messages_between_lan
     let crosses = cart["crosses"].as_array().expect("a list");
     assert!(crosses.len() >= 3 && crosses.iter().all(|off| off.as_f64() > Some(0.49)), "{cart}");
     // Updates of hot keys conflict from the start; the cut begins at 20 s.
-    let shop = seen(&page(&["quickstart", "--set", "duration=31s", "--set", "settle=1s"]), OPENING, &[]);
+    let shop = seen(
+        &page(&["quickstart", "--set", "duration=31s", "--set", "settle=1s", "--set", "expect=null"]),
+        OPENING,
+        &[],
+    );
     assert!(shop["at_ms"].as_f64().is_some_and(|at| (20_000.0..21_000.0).contains(&at)), "{}", shop["at_ms"]);
     assert!(shop["moment"].as_str().is_some_and(|said| said.contains("STALE")), "{}", shop["moment"]);
 }

@@ -299,7 +299,8 @@ fn the_html_setting_picker_shows_the_values_of_the_csv_result_files() {
         let windows = read_table(of.join("windows.csv"));
         let down = windows.iter().find(|row| cell(row, "setting") == setting && cell(row, "window") == "down");
         let down = cell(down.expect("the fault has a window"), "update.success");
-        assert_eq!(value(&shown["rows"]["worst.update"]["now"]), number(down));
+        // The page pools the runs, and the file has their median.
+        assert!((shown["rows"]["worst.update"]["now"].as_f64().unwrap() - down.parse::<f64>().unwrap()).abs() < 0.01);
         let said = shown["rows"]["worst.update"]["text"].as_str().expect("a text");
         assert!(said.ends_with("in down"), "{said}");
         let [n, r, w] = ["n", "r", "w"].map(|axis| cell(row, axis).parse::<u32>().expect("a number"));
@@ -450,12 +451,13 @@ fn no_two_sentences_of_a_page_contradict_each_other() {
     }
     let name =
         |row: &BTreeMap<String, String>| ["n", "r", "w"].map(|axis| format!("{axis}={}", cell(row, axis))).join(" ");
-    // What came of an expectation is the number that tables have, and the badge is the worst of the marks.
+    // The range of an expectation begins at its lowest seed, and the badge is the worst of the marks.
     let values = list("values");
-    let median = values.iter().find(|one| one[0].as_str().is_some_and(|text| text.starts_with("get.latency.p50")));
+    let lowest = values.iter().find(|one| one[0].as_str().is_some_and(|text| text.starts_with("get.latency.p50")));
     let row = rows.iter().find(|row| name(row) == "n=3 r=1 w=1").expect("it is there");
-    let expected: f64 = cell(row, "get.latency.p50_ms").parse().expect("a number");
-    assert!((median.expect("a verdict")[1].as_f64().expect("a value") - expected).abs() < 1e-5);
+    let own = runs.iter().filter(|run| cell(run, "setting") == cell(row, "setting"));
+    let expected = own.map(|run| cell(run, "get.latency.p50_ms").parse().unwrap()).fold(f64::INFINITY, f64::min);
+    assert!((lowest.expect("a verdict")[1].as_f64().expect("a value") - expected).abs() < 1e-5);
     let is_broken = list("marks").contains(&json!("violated"));
     assert_eq!(seen["badge"].as_str().is_some_and(|badge| badge.contains("violated")), is_broken, "{}", seen["badge"]);
 }

@@ -42,7 +42,8 @@ pub(super) fn content<'a>(
                 ..Point::default()
             };
             let points = Vec::from_iter(line(samples, of, is_tail).into_iter().map(point));
-            empty.extend(points.is_empty().then_some(name));
+            let have_all_failed = matches!(samples, Samples::Histogram(ok, 1..) if ok.count == 0);
+            empty.extend((points.is_empty() && !have_all_failed).then_some(name));
             traces.push(Trace { y, subject, points, shades: Vec::new() });
         }
     }
@@ -99,8 +100,8 @@ fn line(samples: &Samples, of: Distribution, is_tail: bool) -> Vec<(f64, f64)> {
         return Vec::new();
     }
     let ratio = crate::kernel::math::exp(-std::f64::consts::LN_10 / f64::from(PER_DECADE));
-    let tail =
-        std::iter::successors(Some(0.1), |left| Some(left * ratio)).take_while(|left| is_tail && *left > 1.0 - last);
+    let tail = std::iter::successors(Some(0.1), |left| Some(left * ratio))
+        .take_while(|left| *left > (1.0 - last).max(0.5 / count));
     let body = (1..SHARES).map(|step| f64::from(step) / f64::from(SHARES));
     let mut shares = Vec::from_iter(body.chain(tail.map(|left| 1.0 - left)).filter(|q| *q < last).chain([last]));
     shares.sort_by(f64::total_cmp);

@@ -10,6 +10,7 @@ mod zeros;
 
 use super::common::{distinct, file_name, listed, lower, run_subtitle};
 use crate::check::expectation::Narrow;
+use crate::measure::metrics::Distribution;
 use panels::Layout;
 
 use super::request::Request;
@@ -129,19 +130,19 @@ fn drawing(
     let is_withheld = figure.x != Abscissa::Time && !content.warnings.is_empty();
     let may_be_empty = (allows_facets && of_columns.is_some() || is_withheld) && !subjects.is_empty();
     if !may_be_empty && content.traces.iter().flat_map(|trace| &trace.points).all(|point| !point.y.is_finite()) {
-        let why = content
-            .warnings
-            .iter()
-            .chain(content.notes.iter().filter(|_| figure.x != Abscissa::Time))
-            .next()
-            .map_or("no run has enough data for it", |why| why.trim_end_matches('.'));
-        return Err(InputError::new(format!("`{}` has no value to draw", figure.y[0])).hint(lower(why)).into());
+        let all = content.warnings.iter().chain(content.notes.iter().filter(|_| figure.x != Abscissa::Time));
+        let why = all.map(|why| lower(why.trim_end_matches('.'))).reduce(|all, why| format!("{all}; {why}"));
+        let why = why.unwrap_or("no run has enough data for it".into());
+        return Err(InputError::new(format!("`{}` has no value to draw", figure.y[0])).hint(why).into());
     }
     let about = match (numbers.files, settings) {
         (Files::Run(run), _) => run_subtitle(run, &content.statistic),
         (_, settings) => settings.map(|all| all.about(&content.statistic)).unwrap_or_default(),
     };
     let (name, title) = name_and_title(&figure);
+    if figure.queries().iter().any(|query| query.metric.distribution() == Some(Distribution::Vulnerability)) {
+        content.notes.push("A write that never gets N copies counts with its time until the end of the run.".into());
+    }
     let warnings = std::mem::take(&mut content.warnings);
     content.notes.splice(..0, warnings.clone());
     let is_joined = allows_facets && of_columns.is_some() && content.style == SeriesStyle::Line;

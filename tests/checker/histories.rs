@@ -648,3 +648,8 @@ fn setup_and_analysis_lines_in_a_jepsen_log_do_not_change_the_verdict() {
     }
     assert_eq!(problems(setup), "h:1: this log of Jepsen has no operations; use the history.edn that lies beside it\n");
 }
+
+#[test]
+fn times_that_run_backwards_are_ignored_with_a_note() {
+    crate::common::copy_of(&["verdicts"]).exits("history backwards.jsonl", 0, &["times are ignored", "line 1"]);
+}

@@ -34,7 +34,8 @@ pub enum Widening {
     Enough(u64),
     /// No widening suffices: a read returned a value whose write had not begun.
     Never,
-    /// Writes have equal values, or there is a compare-and-set: values do not identify writes.
+    /// Writes have equal values, or there is a compare-and-set: values do not identify writes. Or an operation ends
+    /// before it begins.
     CannotTell,
 }
 
@@ -43,6 +44,9 @@ pub fn least_widening(initial: Option<i64>, history: &[Operation<RegisterCall>])
     const NEVER: i128 = i128::MAX;
     let mut zones = vec![(initial, Zone { written: -1, first: -1, last: -1 })];
     for operation in history {
+        if operation.returned.is_some_and(|returned| returned < operation.invoked) {
+            return Widening::CannotTell;
+        }
         match operation.input {
             RegisterCall::Write(value) => {
                 let began = i128::from(operation.invoked);

@@ -8,6 +8,7 @@ pub(crate) mod cases;
 pub(crate) mod combinations;
 pub mod containers;
 pub mod decode;
+mod distributions;
 pub(crate) mod drills;
 pub mod edit;
 pub(crate) mod effects;

@@ -23,7 +23,7 @@ mod windows;
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 
-pub(crate) use distributions::{of_leg, typical};
+pub(crate) use distributions::typical;
 pub(super) use network::slowest_delay;
 pub(crate) use operations::TIMEOUT;
 

@@ -18,6 +18,7 @@ pub(super) use replay::TimedTrace;
 use round_trips::RoundTrips;
 use trace::Trace;
 
+use super::distributions::Tables;
 use super::errors::Errors;
 use super::input_error::InputError;
 use super::json::{MAX_BYTES, Node};
@@ -26,9 +27,7 @@ use super::policies::Policies;
 use super::quantity::Dimension;
 use super::scalars::Size;
 use super::source::Source;
-use super::spec::{
-    Arrival, DistSpec, FileRef, QuantilePoint, Quantiles, Quantity, Samples, Spec, TraceArrival, TraceContents,
-};
+use super::spec::{Arrival, DistSpec, FileRef, Quantiles, Quantity, Samples, Spec, TraceArrival, TraceContents};
 use super::visit::{DistAt, distributions};
 use super::{identity, paths, text};
 use crate::kernel::shared_samples::SharedSamples;
@@ -52,20 +51,6 @@ pub struct Files {
     pub hashes: BTreeMap<String, u128>,
     /// The files as they were read, for results. On disk they may change before a sweep ends.
     pub(crate) copies: BTreeMap<String, Arc<[u8]>>,
-}
-
-/// Distributions in files.
-#[derive(Clone, Debug, PartialEq)]
-pub(super) struct Tables<T> {
-    pub quantiles: BTreeMap<String, Vec<QuantilePoint<T>>>,
-    pub samples: BTreeMap<String, samples::Samples>,
-}
-
-// Implemented by hand, because deriving it would require `T: Default`.
-impl<T> Default for Tables<T> {
-    fn default() -> Tables<T> {
-        Tables { quantiles: BTreeMap::new(), samples: BTreeMap::new() }
-    }
 }
 
 impl Files {

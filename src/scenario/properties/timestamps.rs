@@ -6,7 +6,7 @@ use crate::check::assumptions::Threat;
 use crate::network::Leg;
 use crate::protocol::config::{StampClock, WriteCoordinator};
 use crate::protocol::operation::Outcome;
-use crate::scenario::build::of_leg;
+use crate::scenario::distributions::of_leg;
 use crate::scenario::spec::*;
 
 /// The tail probability of a message that is faster than the assumed minimum delay. A tie needs two such messages in a

@@ -1,0 +1,163 @@
+//! Converts the distributions of a scenario into those that the kernel samples, in nanoseconds or bytes.
+//!
+//! A delay has one distribution per leg (message type). `published` and `by_leg` depend on the leg at any depth of
+//! nesting, and the forms around them (`shifted`, `scaled`, `mixture`) apply to each leg alike. Source of the published
+//! fits: Bailis et al., "Probabilistically Bounded Staleness", VLDB 2012, table 3.
+
+use std::collections::BTreeMap;
+
+use dynamo_sim_data::files::samples;
+
+use super::input_error::InputError;
+use super::spec::{DistSpec, Fit, QuantilePoint, Quantity};
+use crate::kernel::dist::Dist;
+use crate::kernel::time::Span;
+use crate::network::Leg;
+
+/// Distributions in files.
+#[derive(Clone, Debug, PartialEq)]
+pub(super) struct Tables<T> {
+    pub quantiles: BTreeMap<String, Vec<QuantilePoint<T>>>,
+    pub samples: BTreeMap<String, samples::Samples>,
+}
+
+// Implemented by hand, because deriving it would require `T: Default`.
+impl<T> Default for Tables<T> {
+    fn default() -> Tables<T> {
+        Tables { quantiles: BTreeMap::new(), samples: BTreeMap::new() }
+    }
+}
+
+/// The files of a quantity, and those of durations, which the legs of a delay have.
+pub(super) type InFiles<'a, T> = (&'a Tables<T>, &'a Tables<Span>);
+
+/// Builds the distribution for one leg. `leg` is `None` for a quantity that is not a network delay.
+pub(super) fn dist<T: Quantity>(
+    spec: &DistSpec<T>,
+    leg: Option<Leg>,
+    files @ (own, durations): InFiles<'_, T>,
+) -> Result<Dist, InputError> {
+    let float = |value: T| value.amount() as f64;
+    let constant = |value: T| Dist::Constant(value.amount());
+    let unread = |file: &str| InputError::new("the file was not read").in_file(file);
+    // A distribution of zero width becomes a constant, because the samplers require positive widths.
+    Ok(match spec {
+        DistSpec::Constant(value) => constant(*value),
+        DistSpec::Uniform(uniform) => Dist::Uniform { min: uniform.min.amount(), max: uniform.max.amount() },
+        DistSpec::Exponential(exponential) => match (&exponential.mean, &exponential.rate) {
+            (Some(mean), _) if mean.amount() == 0 => Dist::Constant(0),
+            (Some(mean), _) => Dist::Exponential { mean: float(*mean) },
+            (None, Some(rate)) => Dist::Exponential { mean: rate.per.0 as f64 / rate.events },
+            (None, None) => return Err(InputError::new("`mean` or `rate` is missing")),
+        },
+        DistSpec::Normal(normal) if normal.sd.amount() == 0 => constant(normal.mean),
+        DistSpec::Normal(normal) => Dist::Normal { mean: float(normal.mean), sd: float(normal.sd) },
+        DistSpec::Lognormal(lognormal) => match (lognormal.sigma, lognormal.p99) {
+            (Some(0.0), _) => constant(lognormal.median),
+            (Some(sigma), _) => Dist::Lognormal { median: float(lognormal.median), sigma },
+            (None, Some(p99)) if p99 == lognormal.median => constant(lognormal.median),
+            (None, Some(p99)) => Dist::lognormal_by_p99(float(lognormal.median), float(p99)),
+            (None, None) => return Err(InputError::new("`sigma` or `p99` is missing")),
+        },
+        DistSpec::Pareto(pareto) => Dist::Pareto { scale: float(pareto.scale), shape: pareto.shape },
+        DistSpec::Weibull(weibull) => Dist::Weibull { scale: float(weibull.scale), shape: weibull.shape },
+        DistSpec::Gamma(gamma) if gamma.mean.amount() == 0 => Dist::Constant(0),
+        DistSpec::Gamma(gamma) if gamma.is_nearly_normal() => {
+            Dist::Normal { mean: float(gamma.mean), sd: float(gamma.mean) / gamma.shape.sqrt() }
+        }
+        DistSpec::Gamma(gamma) => Dist::Gamma { shape: gamma.shape, mean: float(gamma.mean) },
+        DistSpec::Mixture(parts) => {
+            let part = |part: &crate::scenario::spec::Part<T>| Ok((part.weight, dist(&part.of, leg, files)?));
+            Dist::Mixture(parts.iter().map(part).collect::<Result<_, InputError>>()?)
+        }
+        DistSpec::Quantiles(quantiles) => {
+            let points = match (&quantiles.points, &quantiles.file) {
+                (Some(points), _) => points.as_slice(),
+                (None, Some(file)) => own.quantiles.get(file).ok_or_else(|| unread(file))?,
+                (None, None) => return Err(InputError::new("`points` or `file` is missing")),
+            };
+            Dist::Quantiles(points.iter().map(|point| (point.at.0, float(point.value))).collect())
+        }
+        DistSpec::Samples(samples) => {
+            let file = &samples.file;
+            let read = own.samples.get(file).ok_or_else(|| unread(file))?;
+            let values = read.by_tag(samples.tag.as_deref()).map_err(|error| error.in_file(file))?;
+            values.shared().map_or_else(|| Dist::Samples(values.expanded()), |shared| shared.reference())
+        }
+        DistSpec::Shifted(shifted) => {
+            Dist::Shifted { by: shifted.by.amount(), of: Box::new(dist(&shifted.of, leg, files)?) }
+        }
+        DistSpec::Scaled(scaled) => Dist::Scaled { by: scaled.by, of: Box::new(dist(&scaled.of, leg, files)?) },
+        DistSpec::Published(published) => match leg {
+            Some(leg) => fit(published.fit, leg),
+            None => return Err(InputError::new("`published` is for delays only")),
+        },
+        DistSpec::ByLeg(legs) => {
+            let Some(leg) = leg else { return Err(InputError::new("`by_leg` is for delays only")) };
+            let of_leg = legs.get(leg.name()).or_else(|| legs.get("other"));
+            let of_leg = of_leg
+                .ok_or_else(|| InputError::new(format!("no delay for the leg {} – give it or `other`", leg.name())))?;
+            dist(of_leg, Some(leg), (durations, durations))?
+        }
+    })
+}
+
+/// A published fit. The write to a replica has its own distribution where the paper measured it as slower. All other
+/// legs share one distribution: the acknowledgement, the read, the response, and legs that the paper does not model.
+fn fit(fit: Fit, leg: Leg) -> Dist {
+    match (fit, leg) {
+        (Fit::LnkdDisk, Leg::WriteRequest) => Dist::lnkd_disk_write(),
+        (Fit::LnkdSsd | Fit::LnkdDisk, _) => Dist::lnkd_ssd(),
+        (Fit::Ymmr, Leg::WriteRequest) => Dist::ymmr_write(3.5),
+        (Fit::YmmrAsPrinted, Leg::WriteRequest) => Dist::ymmr_write(3.35),
+        (Fit::Ymmr | Fit::YmmrAsPrinted, _) => Dist::ymmr_other(),
+    }
+}
+
+/// The distribution of a delay on a leg, unless it is in a file.
+pub(crate) fn of_leg(spec: &DistSpec<Span>, leg: Leg) -> Option<Dist> {
+    dist(spec, Some(leg), (&Tables::default(), &Tables::default())).ok().filter(|dist| dist.check().is_ok())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::scenario::decode::Decode;
+    use crate::scenario::errors::Errors;
+
+    fn delay(text: &str, leg: Leg) -> Result<Dist, InputError> {
+        let mut cx = Errors::new("test", text);
+        let node = crate::scenario::json::parse(text, false, &mut cx).expect("the text is JSON");
+        let spec = DistSpec::<Span>::decode(&node, &mut cx).unwrap_or_else(|| panic!("{cx}"));
+        dist(&spec, Some(leg), (&Tables::default(), &Tables::default()))
+    }
+
+    #[test]
+    fn a_nested_published_fit_still_depends_on_the_leg() {
+        let text = r#"{"shifted": {"by": "75ms", "of": {"published": {"fit": "lnkd_disk"}}}}"#;
+        let shifted = |of: Dist| Dist::Shifted { by: 75_000_000, of: Box::new(of) };
+        assert_eq!(delay(text, Leg::WriteRequest), Ok(shifted(Dist::lnkd_disk_write())));
+        for leg in Leg::ALL.into_iter().filter(|&leg| leg != Leg::WriteRequest) {
+            assert_eq!(delay(text, leg), Ok(shifted(Dist::lnkd_ssd())));
+        }
+    }
+
+    #[test]
+    fn a_leg_without_a_delay_takes_that_of_the_others() {
+        let text = r#"{"by_leg": {"write_ack": "2ms", "other": "1ms"}}"#;
+        assert_eq!(delay(text, Leg::WriteAck), Ok(Dist::Constant(2_000_000)));
+        assert_eq!(delay(text, Leg::Gossip), Ok(Dist::Constant(1_000_000)));
+        assert!(delay(r#"{"by_leg": {"write_ack": "2ms"}}"#, Leg::Gossip).is_err());
+    }
+
+    #[test]
+    fn a_rate_is_one_over_the_mean() {
+        assert_eq!(delay(r#"{"exponential": {"rate": "0.5/ms"}}"#, Leg::Hint), Ok(Dist::Exponential { mean: 2e6 }));
+    }
+
+    #[test]
+    fn a_distribution_of_zero_width_becomes_a_constant() {
+        assert_eq!(delay(r#"{"normal": {"mean": "5ms", "sd": "0s"}}"#, Leg::Hint), Ok(Dist::Constant(5_000_000)));
+        assert_eq!(delay(r#"{"lognormal": {"median": "5ms", "sigma": 0}}"#, Leg::Hint), Ok(Dist::Constant(5_000_000)));
+    }
+}

@@ -5,6 +5,7 @@ import json
 import os
 import random
 import resource
+import signal
 import subprocess
 import sys
 from collections import Counter
@@ -16,10 +17,11 @@ WORK = Path("target/mutation")
 TREE = WORK / "tree"
 PROGRAM = WORK / "target/debug/dynamo-sim"
 CORE = "src/core/lib.rs"
-WITHIN = [f"src/core/{layer}" for layer in ("node", "ring", "version", "cluster")]
+WITHIN = [f"src/core/{layer}" for layer in ("node", "ring", "version", "cluster", "check/judge", "measure")]
 # The tests for mutants that `check` misses. Golden digests are not among them: any change fails those.
-TESTS = ["relations", "mechanisms"]
-CPU_SECONDS_PER_TEST = 60
+TESTS = [f"protocol::{name}::" for name in ("mechanisms", "relations", "steps", "load", "overload", "unfinished")]
+TESTS += ["checker::", "commands::harms::", "commands::numbers::"]
+CPU_SECONDS_OF_TESTS = 400
 # A mutant stops after the first stage with a failing seed.
 STAGES = [2, 8, 24, 64, 128]
 CPU_SECONDS_PER_SEED = 1
@@ -58,26 +60,22 @@ def copy_tree(sample: dict[int, Site]) -> None:
             Path(path).read_bytes(), {number: site for number, site in sample.items() if site.path == path}
         )
         source += RUNTIME.encode() if path == CORE else b""
-        if path == "tests/suite.rs":
-            source = b"mod common;\nmod protocol;\n"
-        if path == "tests/protocol/mod.rs":
-            source = "".join(f"mod {module};\n" for module in TESTS).encode()
         copy = TREE / path
         if not copy.is_file() or copy.read_bytes() != source:
             copy.parent.mkdir(parents=True, exist_ok=True)
             copy.write_bytes(source)
 
 
-def build(sample: dict[int, Site]) -> str:
-    """Returns the path of the tests' program. Drops from the sample what does not compile."""
+def build(sample: dict[int, Site]) -> dict[str, str]:
+    """Returns the paths of the tests' programs by name. Drops from the sample what does not compile."""
     environment = {**os.environ, "CARGO_TARGET_DIR": str(WORK.resolve() / "target")}
     while True:
         copy_tree(sample)
-        command = ["cargo", "build", "--bins", "--test", "suite", "--quiet", "--message-format", "json"]
+        command = ["cargo", "test", "--no-run", "--lib", "--test", "suite", "--quiet", "--message-format", "json"]
         done = subprocess.run(command, cwd=TREE, env=environment, stdout=subprocess.PIPE, text=True, check=False)
         records = [json.loads(line) for line in done.stdout.splitlines()]
         if done.returncode == 0:
-            return next(str(it["executable"]) for it in records if it.get("executable") and it["profile"]["test"])
+            return {it["target"]["name"]: it["executable"] for it in records if it.get("executable")}
         messages = [record.get("message") or {} for record in records]
         errors = [message for message in messages if message.get("level") == "error"]
         spans = [span for error in errors for span in error["spans"]]
@@ -91,33 +89,43 @@ def build(sample: dict[int, Site]) -> str:
             print(f"{number:4} does not compile   {sample.pop(number)}")
 
 
-def run(command: list[str], mutant: int | None, cpu_seconds: int) -> subprocess.CompletedProcess[bytes]:
+def start(command: list[str], mutant: int | None, cpu_seconds: int) -> subprocess.Popen[str]:
     def limit() -> None:
         resource.setrlimit(resource.RLIMIT_CPU, (cpu_seconds, cpu_seconds))
         resource.setrlimit(resource.RLIMIT_DATA, (MEMORY, MEMORY))
         resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
 
     environment = {**os.environ, **({} if mutant is None else {"MUTATION": str(mutant)})}
-    return subprocess.run(command, env=environment, capture_output=True, preexec_fn=limit, check=False)
+    return subprocess.Popen(
+        command,
+        env=environment,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.DEVNULL,
+        text=True,
+        preexec_fn=limit,
+        start_new_session=True,
+    )
 
 
-def first_failing_test(suite: str, mutant: int | None) -> str | None:
-    listed = subprocess.check_output([suite, "--list", "--format", "terse"], text=True)
-    names = [line.removesuffix(": test") for line in listed.splitlines()]
-    command = [suite, "--include-ignored", "--exact"]
-    failing = (name for name in names if run([*command, name], mutant, CPU_SECONDS_PER_TEST).returncode)
-    return next(failing, None)
+def first_failing_test(command: list[str], mutant: int | None) -> str | None:
+    with start(command, mutant, CPU_SECONDS_OF_TESTS) as tests:
+        for line in tests.stdout or []:
+            if line.endswith("... FAILED\n"):
+                os.killpg(tests.pid, signal.SIGKILL)
+                return line.split()[1]
+    return "runs out of time or memory" if tests.returncode else None
 
 
 def check(mutant: int | None, first: int, last: int) -> tuple[str | None, str]:
     """What went wrong in these seeds, if anything, and the digest of their runs."""
     command = [str(PROGRAM), "check", "--seeds", f"{first}..{last}", "--format", "json"]
-    done = run(command, mutant, 10 + CPU_SECONDS_PER_SEED * (last - first + 1))
+    done = start(command, mutant, 10 + CPU_SECONDS_PER_SEED * (last - first + 1))
+    output, _ = done.communicate()
     if done.returncode < 0:
         return "runs out of time or memory", ""
     if done.returncode not in (0, 1, 3):
         return "panics", ""
-    report = json.loads(done.stdout)
+    report = json.loads(output)
     for failing in report["failing"]:
         return f"seed {failing['seed']}, {', '.join(broken['what'] for broken in failing['broken'])}", ""
     return None, report["digest"]
@@ -129,8 +137,9 @@ def main() -> None:
     if options.list:
         print("\n".join(f"{number:4} {site}" for number, site in sample.items()))
         return
-    suite = build(sample)
-    if failure := first_failing_test(suite, None):
+    programs = build(sample)
+    units, suite = [programs["dynamo_sim_core"]], [programs["suite"], *TESTS]
+    if failure := first_failing_test(units, None) or first_failing_test(suite, None):
         sys.exit(f"a test fails without a mutation: {failure}")
     ends = [end for end in STAGES if end < options.seeds] + [options.seeds]
     clean = {}
@@ -150,7 +159,7 @@ def main() -> None:
                 break
             if digest != expected:
                 verdict = "SURVIVED"
-        if not failure and (failure := first_failing_test(suite, number)):
+        if not failure and (failure := first_failing_test(units, number) or first_failing_test(suite, number)):
             verdict = "tests"
         tally[verdict] += 1
         print(f"{number:4} {verdict:9} {site}" + (f"   [{failure}]" if failure else ""), flush=True)

@@ -11,9 +11,10 @@ PARSER = tree_sitter.Parser(tree_sitter.Language(tree_sitter_rust.language()))
 
 MOVED = {"<": "<=", "<=": "<", ">": ">=", ">=": ">"}
 STATEMENTS = {"call_expression", "assignment_expression", "compound_assignment_expr"}
-# Counters and notes for observers cannot change a run, and the seeded bugs are off.
+# Counters, notes for observers and hints to caches cannot change a run, and the seeded bugs are off.
 OBSERVES = re.compile(
     r"\.stats\b|\bstats\.|\.reach\(|\.note(_\w+)?\(|\.interest\.|\.hardware\.\w+ \+=|gauge_|_marks\(|mutant::"
+    r"|prefetch|\.reserve"
 )
 
 RUNTIME = """
@@ -54,6 +55,10 @@ class Site:
         size = end - start
         if self.kind == "negated":
             before, after = "(", f") != crate::mutation::on({number})"
+        elif self.kind == "dropped from &&":
+            before, after = f"(crate::mutation::on({number}) || ", ")"
+        elif self.kind == "dropped from ||":
+            before, after = f"(!crate::mutation::on({number}) && ", ")"
         elif self.kind == "left out":
             before, after = f"if !crate::mutation::on({number}) {{ ", " }"
         else:
@@ -99,6 +104,15 @@ def sites_below(path: str, node: tree_sitter.Node) -> Iterator[Site]:
     operator = node.child_by_field_name("operator") if node.type == "binary_expression" else None
     if operator is not None and operator.type in MOVED:
         yield from site(node, f"{operator.type} to {MOVED[operator.type]}", operator.start_byte, operator.end_byte)
+    if operator is not None and operator.type in ("&&", "||"):
+        for clause in node.named_children:
+            inner = clause.child_by_field_name("operator")
+            if clause.type != "line_comment" and (inner is None or inner.type != operator.type):
+                yield from site(clause, f"dropped from {operator.type}")
+    if node.type == "let_chain":
+        for clause in node.named_children:
+            if clause.type not in ("let_condition", "line_comment"):
+                yield from site(clause, "dropped from &&")
     if node.type == "expression_statement" and node.children[0].type in STATEMENTS:
         yield from site(node, "left out")
     for child in node.named_children:

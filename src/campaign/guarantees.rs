@@ -25,7 +25,7 @@ record! {
     pub struct PropertyGuarantee {
         /// The name of the property.
         pub property: String,
-        /// Whether all its assumptions are met. One that no run has violated need not be guaranteed.
+        /// Whether all its assumptions are met, and no run of the setting has violated it.
         pub guaranteed: bool,
         /// The first assumption that is not met.
         pub because: String [Sparse],
@@ -54,9 +54,11 @@ pub(crate) enum Origin {
     Faults,
     /// The run ends too soon.
     Settle,
+    /// No assumption is known to be unmet, but a run has violated the property.
+    Runs,
 }
 
-keyed!(Origin, [Origin::Configuration, Origin::Faults, Origin::Settle], Origin::key);
+keyed!(Origin, [Origin::Configuration, Origin::Faults, Origin::Settle, Origin::Runs], Origin::key);
 
 impl Origin {
     const fn key(self) -> &'static str {
@@ -64,6 +66,7 @@ impl Origin {
             Origin::Configuration => "configuration",
             Origin::Faults => "faults",
             Origin::Settle => "settle",
+            Origin::Runs => "runs",
         }
     }
 }

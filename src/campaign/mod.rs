@@ -44,6 +44,7 @@ pub(crate) mod notices;
 pub(crate) mod pooled_latencies;
 pub mod predict;
 pub(crate) mod reduction;
+pub(crate) mod refutation;
 pub mod region_timeline;
 mod replication;
 pub(crate) mod rounds;

@@ -93,6 +93,12 @@ pub struct RunSummary {
 }
 
 impl RunSummary {
+    /// The properties among `checks` that it has violated.
+    pub(crate) fn violated(&self, checks: &Checks) -> impl Iterator<Item = Property> {
+        let findings = checks.properties.iter().zip(&self.findings);
+        findings.filter(|(_, finding)| matches!(finding, Finding::Violated { .. })).map(|(property, _)| *property)
+    }
+
     /// The summary of a run in which the simulator failed.
     pub fn failed(setting: u32, seed: u64, wanted: &Checks, why: String) -> RunSummary {
         RunSummary {

@@ -397,10 +397,13 @@ impl Staleness {
         let mut is_newest = true;
         // What the deletes had seen whose effect the read shows. Once their tombstones are gone, no version stands for that.
         let mut deleted: Vec<&Deleted> = Vec::new();
+        // Under last write wins: when the latest such delete was sent.
+        let mut deleted_until = None;
         loop {
             if ack.flags & PRESENT != 0 && ack.at <= sent_at {
                 let shown = self.shows(read, shown_version, ack)
                     || deleted.iter().rev().any(|past| past.covers(ack.dot))
+                    || Some(ack.at) <= deleted_until
                     || self.deletes.explain(now, key, read, ack);
                 if is_newest {
                     verdict.newest_ack = (ack.flags & FIRST == 0).then_some(ack.at);
@@ -415,6 +418,9 @@ impl Staleness {
                     return verdict;
                 } else {
                     deleted.extend(ack.deleted.as_deref());
+                    if shown_version.is_some() && ack.flags & TOMBSTONE != 0 && is_without(read, ack) {
+                        deleted_until = deleted_until.max(Some(ack.began));
+                    }
                 }
             }
             if !is_newest && ack.all.as_ref().is_some_and(|all| have_seen_all(read, all)) {
@@ -443,13 +449,10 @@ fn have_seen_all(versions: &[Version], all: &Clock) -> bool {
         && !versions.iter().any(|version| version.kept().iter().any(is_left))
 }
 
-/// Whether a read returned no version that a delete had seen. After the tombstone has expired, this is all that remains
-/// of the delete.
+/// Whether a read returned no value that a delete had seen. This is all that a client can see of the delete.
 fn is_without(read: &Siblings, delete: &Ack) -> bool {
-    match &delete.deleted {
-        Some(seen) => !read.iter().any(|version| seen.covers(version.dot())),
-        None => read.is_empty(),
-    }
+    let mut values = read.iter().filter(|version| !version.is_tombstone());
+    !values.any(|value| delete.deleted.as_ref().is_none_or(|seen| seen.covers(value.dot())))
 }
 
 /// Under last write wins: the version that a read returned.

@@ -19,10 +19,12 @@ use crate::campaign::advice::sampling::Sampling;
 use crate::campaign::aggregate::{Aggregate, Numbers, headline};
 use crate::campaign::guarantees::guarantees;
 use crate::campaign::harms::{CheckHarmKind, ruled_out_by};
+use crate::campaign::refutation::evidence;
 use crate::campaign::ruling::Decision;
 use crate::campaign::statistics::{level, median_interval, neighbours, paired};
 use crate::campaign::{Campaign, Replication, Results, RunSummary};
 use crate::check::Judgement;
+use crate::check::Property;
 use crate::cluster::notice::HasNotices;
 use crate::encoding::{Encoded, Named};
 use crate::measure::Metric;
@@ -215,8 +217,28 @@ impl Sweep<'_> {
         own.add_to(&mut summary, loaded.typed(self.notices), &short_names(&advice.contenders), &runs);
         summary.add_notices(self.results.typed_notices());
         summary.set_frontier(frontier.clone());
+        summary.withdraw_guarantees(&self.violated_properties()?);
         add_caveat(&mut summary);
         Ok(summary)
+    }
+
+    fn violated_properties(&self) -> io::Result<BTreeSet<(usize, Property)>> {
+        let (mut violated, evidence) = (BTreeSet::new(), Vec::from_iter(evidence()));
+        self.results.folded.of_metrics(
+            &Vec::from_iter(evidence.iter().map(|(_, metric)| metric.clone())),
+            |metric, numbers| {
+                for (setting, _) in numbers.iter().enumerate().filter(|(_, runs)| runs.iter().any(|it| *it > Some(0.0)))
+                {
+                    violated.extend(
+                        evidence.iter().filter(|(_, own)| own == metric).map(|(property, _)| (setting, *property)),
+                    );
+                }
+            },
+        )?;
+        for run in self.results.kept.runs() {
+            violated.extend(run.violated(&self.campaign.wanted).map(|property| (run.setting as usize, property)));
+        }
+        Ok(violated)
     }
 
     /// `latency.csv`: the samples of all seeds together.
@@ -367,7 +389,7 @@ fn metrics_of_other_harms() -> impl Iterator<Item = Metric> {
 fn totals(aggregate: &Aggregate) -> io::Result<Named<Value>> {
     let failures = FailureReason::ALL.iter().map(|reason| Metric::Failures(MetricOp::Ops, *reason));
     let mut metrics: Vec<Metric> = failures.chain(LossCause::ALL.iter().map(|cause| Metric::Lost(*cause))).collect();
-    metrics.extend([Metric::Unfinished(MetricOp::Ops), Metric::DivergentKeysEnd]);
+    metrics.extend([Metric::Unfinished(MetricOp::Ops), Metric::DivergentKeysEnd, Metric::MaskedKeys]);
     metrics.extend(metrics_of_other_harms());
     let mut totals = Vec::new();
     let add = |metric: &Metric, numbers: Numbers| {

@@ -28,6 +28,7 @@ use crate::campaign::advice::trial::Trial;
 use crate::campaign::aggregate::{Aggregate, Distributions, Row};
 use crate::campaign::expect::expectations;
 use crate::campaign::guarantees::guarantees;
+use crate::campaign::refutation::evidence;
 use crate::campaign::ruling::Decision;
 use crate::campaign::run_result::{Checks, RunSummary};
 use crate::campaign::{ClientLevels, Replication};
@@ -69,9 +70,13 @@ pub(super) fn run(run: &mut RunFiles) {
             .for_each(|one| one.subject = Some(ExpectationSubject::from_legacy_text(&one.text)));
         run.values.notice_kinds = kinds_from_legacy_text(&run.values.notices);
     }
-    if run.origin.format() >= 7 {
-        return;
+    if run.origin.format() < 7 {
+        add_from_scenario(run);
     }
+    run.values.withdraw_violated_guarantees();
+}
+
+fn add_from_scenario(run: &mut RunFiles) {
     let (about, loaded) = with_scenario(&run.scenario, &run.origin, |draft, loaded| {
         (draft.and_then(Draft::base).map(|base| base.about), loaded)
     });
@@ -104,6 +109,26 @@ pub(super) fn sweep(sweep: &mut SweepFiles) {
         }
         let of_settings = sweep.values.settings.iter().flat_map(|setting| &setting.notices);
         sweep.values.notice_kinds = kinds_from_legacy_text(sweep.values.notices.iter().chain(of_settings));
+    }
+    if sweep.origin.format() < 11 {
+        withdraw_violated_guarantees(sweep);
+    }
+}
+
+fn withdraw_violated_guarantees(sweep: &mut SweepFiles) {
+    let mut violated = std::collections::BTreeSet::new();
+    for (property, column) in evidence().map(|(property, metric)| (property, metric.column())) {
+        let runs = sweep.runs.rows().filter(|run| run.number(&column) > Some(0.0));
+        violated.extend(runs.filter_map(|run| Some((run.number("setting")? as usize, property))));
+    }
+    if sweep.values.withdraw_guarantees(&violated)
+        && let Some(answer) = sweep.values.answer.take()
+    {
+        let loaded = with_scenario(&sweep.scenario, &sweep.origin, |_, loaded| loaded);
+        sweep.values.answer = loaded.and_then(|loaded| recomputed_advice(sweep, loaded, &answer.order)?.answer);
+        if sweep.origin.provenance().sampling == Sampling::Choice && sweep.values.status != Status::Failed {
+            sweep.values.status = sweep.values.answer.as_ref().map_or(Status::Inconclusive, |answer| answer.status());
+        }
     }
 }
 

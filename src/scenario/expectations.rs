@@ -364,7 +364,11 @@ None => "; docs/reference/properties.md lists all, such as no_lost_acknowledged_
     for setting in &named {
         match setting.spec.guarantee(property) {
             Guarantee::CannotHold(reason) => reasons.push(reason),
-            Guarantee::NotGuaranteed(reason) => {
+            Guarantee::NotGuaranteed(_) => {
+                // Any of them may be what a run shows.
+                let threats = setting.spec.threats();
+                let reason =
+                    Vec::from_iter(property.threats().filter(|it| threats.has(*it)).map(|it| it.reason())).join("; ");
                 checker.cx.notice(format!("property {name} is asserted, but nothing guarantees it: {reason}"));
             }
             Guarantee::Guaranteed => {}

@@ -12,8 +12,8 @@ mod writers;
 
 use std::rc::Rc;
 
-use super::effects::Timeline;
 use super::effects::key_sharing::KeySharingClients;
+use super::effects::{Timeline, Timing};
 use super::levels::{Demand, Demands};
 use super::name_table::{NameTable, any_action};
 use super::spec::*;
@@ -45,6 +45,7 @@ struct Facts<'a> {
     clients: KeySharingClients<'a>,
     name_table: Rc<NameTable>,
     script: Rc<ScriptFacts>,
+    timing: Rc<Timing<'a>>,
     demands: Demands<'a>,
     intersects: bool,
     /// Whether all operations need answers of owners.
@@ -77,6 +78,7 @@ impl<'a> Facts<'a> {
     fn per_key_set(spec: &'a Spec) -> Vec<Facts<'a>> {
         let name_table = Rc::new(NameTable::of(spec));
         let script = Rc::new(ScriptFacts::from_spec(spec, &name_table));
+        let timing = Rc::new(Timing::of(spec));
         let parts = KeySharingClients::partition(spec).into_iter().map(|clients| {
             let demands = Demands::of_clients(spec, &name_table, &clients);
             let intersects = demands.meet(&demands.reads, &demands.writes);
@@ -86,6 +88,7 @@ impl<'a> Facts<'a> {
                 clients,
                 name_table: Rc::clone(&name_table),
                 script: Rc::clone(&script),
+                timing: Rc::clone(&timing),
                 demands,
                 intersects,
                 strict,

@@ -4,6 +4,7 @@ use super::{ONE_WORKER, assumed_delays};
 use crate::campaign::advice::answer::Fit;
 use crate::campaign::advice::harms::{Harm, HarmKind, few_seeds};
 use crate::campaign::harms::CheckHarmKind;
+use crate::campaign::harms::uncounted_losses;
 use crate::campaign::notices::kind::{HasNotices, Notice, NoticeKind, Weight};
 use crate::check::Verdict;
 use crate::measure::Metric;
@@ -31,12 +32,20 @@ impl Caveats {
         let has_latencies = run.overview.as_ref().is_none_or(|overview| overview.sessions > 0 && overview.sample == 1);
         let assumed =
             if has_latencies { assumption_notices(&run.assumed_delays, run.assumes_one_worker) } else { Vec::new() };
-        Caveats { assumed, ..Caveats::from_notices(run.typed_notices().into_iter()) }
+        let covered = CheckHarmKind::COVERED_LOSSES.iter().filter_map(|kind| run.harm(*kind)).sum();
+        let mut passed = run
+            .expect
+            .iter()
+            .filter(|one| one.held == Verdict::Held && one.value.and_then(|it| it.number()) == Some(0.0));
+        let losses = passed
+            .find_map(|one| uncounted_losses(&Metric::from_path(one.subject.as_ref()?.metric.as_ref()?)?, covered));
+        Caveats { assumed, warnings: Vec::from_iter(losses), ..Caveats::from_notices(run.typed_notices().into_iter()) }
     }
 
     pub fn of_sweep(sweep: &SummaryOfSweep) -> Caveats {
+        let of_answer = sweep.answer.iter().flat_map(|answer| answer.warnings.clone());
         let warnings =
-            Vec::from_iter(sweep.answer.iter().flat_map(|answer| answer.warnings.clone()).chain(too_few_seeds(sweep)));
+            Vec::from_iter(losses_beside_a_pass(sweep).into_iter().chain(of_answer).chain(too_few_seeds(sweep)));
         let is_said = |notice: &Notice| match notice.kind {
             // Views list skipped settings from the summary's `skipped` field instead.
             NoticeKind::Skipped => true,
@@ -70,6 +79,24 @@ impl Caveats {
 
 fn assumption_notices(delays: &[String], has_one_worker: bool) -> Vec<String> {
     assumed_delays(delays, DELAYS_MAX).into_iter().chain(has_one_worker.then(|| ONE_WORKER.into())).collect()
+}
+
+/// Names the losses that a bound on lost writes omits, in the chosen setting or else in one that passed with none.
+fn losses_beside_a_pass(sweep: &SummaryOfSweep) -> Option<String> {
+    let chosen = sweep.answer.iter().flat_map(|answer| {
+        answer.bounds.iter().filter_map(|bound| Some((*answer.best.first()?, bound.metric.as_ref()?)))
+    });
+    let passed = sweep
+        .expect
+        .iter()
+        .filter(|one| sweep.answer.is_none() && one.held == Verdict::Held && one.value.number() == Some(0.0));
+    let passed = passed.filter_map(|one| Some((one.setting, one.subject.as_ref()?.metric.as_ref()?)));
+    chosen.chain(passed).find_map(|(setting, metric)| {
+        let covered =
+            sweep.settings.get(setting)?.other_damage().filter(|it| CheckHarmKind::COVERED_LOSSES.contains(&it.0));
+        let covered = Some(covered.map(|(_, total)| total).sum()).filter(|total| *total > 0)?;
+        uncounted_losses(&Metric::from_path(metric)?, covered)
+    })
 }
 
 /// Warns that a harm may be absent only by chance. An answer that meets its bounds has its own warning, and the legend

@@ -12,6 +12,7 @@ use crate::campaign::check::{
     CheckHarm, CheckHarmKind, Failure, Fix, Outcome, Seeds, Survey, UntriedFault, Violation, is_over_seeds,
 };
 use crate::campaign::harms::Among;
+use crate::campaign::refutation::wrong_rule;
 use crate::campaign::ruling::{Decision, Ruling};
 use crate::check::expectation::{Expectation, Subject};
 use crate::check::{Property, Verdict};
@@ -120,7 +121,7 @@ impl Report<'_> {
 
     fn headline(&self) -> Vec<String> {
         let mut lines = vec![self.signed_answer()];
-        lines.extend(self.no_disk_was_lost());
+        lines.extend(self.caveat_of_losses());
         let faulty = self.seeds.survey.as_ref().and_then(|survey| survey.faults.faulty_share());
         let faulty = faulty.map(|faulty| format!("Faults lasted for {} of the time.", share(faulty)));
         let all_had_no_effect = self.seeds.survey.as_ref().is_some_and(|survey| survey.faults.all_had_no_effect());
@@ -243,10 +244,10 @@ impl Report<'_> {
             }
         };
         let others = || guaranteed.iter().filter(|(property, _)| !is_open(property.name()));
-        let lines = Vec::from_iter(others().filter_map(|(property, seed)| {
-            let (name, replay) = (property.name(), (self.replay)((*seed)?));
-            Some(format!("! {name} is guaranteed here and not asserted, but a bug has violated it: {replay}"))
-        }));
+        let lines =
+            Vec::from_iter(others().filter_map(|(property, seed)| {
+                Some(format!("! {}: {}", wrong_rule(*property), (self.replay)((*seed)?)))
+            }));
         (lines, others().filter(|(_, seed)| seed.is_none()).count())
     }
 

@@ -67,7 +67,10 @@ pub(super) fn harms_of_run(run: &SummaryOfRun) -> (Vec<String>, Vec<&'static str
         (Some(stale), share) => sentences.push(format!("{}{share} {} stale.", counted(stale, "read"), was(stale))),
         (None, _) => {}
     }
-    sentences.extend(CheckHarmKind::others().filter_map(|kind| Some(kind.sentence(run.harm(kind)?) + ".")));
+    sentences.extend(
+        CheckHarmKind::others()
+            .filter_map(|kind| Some(kind.sentence_with_keys(run.harm(kind)?, &|metric| run.metric(metric)) + ".")),
+    );
     (sentences, absent)
 }
 

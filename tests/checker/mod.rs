@@ -1,5 +1,6 @@
 //! The judge, the auditor and the checkers of histories reach the right verdicts.
 
+mod covered_losses;
 mod guarantees;
 mod histories;
 mod history_of_runs;

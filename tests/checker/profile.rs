@@ -6,7 +6,7 @@ use dynamo_sim::scenario::schema;
 use dynamo_sim::scenario::swarm::{Additions, Swarm, built_in};
 use serde_json::Value as Json;
 
-const SEEDS: u64 = 3_000;
+pub const SEEDS: u64 = 3_000;
 
 /// What no seed draws, with all that is below it, and why.
 const NOT_DRAWN: &[(&str, &[&str])] = &[
@@ -162,7 +162,7 @@ impl Format {
 }
 
 /// Adds the fields and words below a path that a value has.
-fn add_said(value: &Json, path: &str, said: &mut BTreeSet<String>) {
+pub fn add_said(value: &Json, path: &str, said: &mut BTreeSet<String>) {
     match value {
         Json::String(word) => _ = said.insert(below(path, word)),
         Json::Array(elements) => elements.iter().for_each(|element| add_said(element, path, said)),
@@ -198,18 +198,19 @@ fn drawn() -> BTreeSet<String> {
 #[test]
 #[ignore = "slow"]
 fn random_scenarios_cover_every_field_or_list_it_with_a_reason() {
-    let (root, mut format, drawn) = (schema(), Format::default(), drawn());
+    assert_covers_the_format(&drawn(), NOT_DRAWN, "src/scenario/swarm/variety.rs");
+}
+
+pub fn assert_covers_the_format(drawn: &BTreeSet<String>, not_drawn: &[(&str, &[&str])], generator: &str) {
+    let (root, mut format) = (schema(), Format::default());
     format.add(&root, &root, "");
     let is_below =
         |path: &str, above: &str| path.strip_prefix(above).is_some_and(|rest| rest.is_empty() || rest.starts_with('.'));
-    let listed = || NOT_DRAWN.iter().flat_map(|(_, paths)| paths.iter().copied());
+    let listed = || not_drawn.iter().flat_map(|(_, paths)| paths.iter().copied());
     let missing: Vec<&String> =
         format.paths.iter().filter(|path| !drawn.contains(*path) && !format.defaults.contains(*path)).collect();
     let unlisted: Vec<_> = missing.iter().filter(|path| !listed().any(|above| is_below(path, above))).collect();
-    assert!(
-        unlisted.is_empty(),
-        "draw these in src/scenario/swarm/variety.rs, or list them with a reason: {unlisted:?}"
-    );
+    assert!(unlisted.is_empty(), "draw these in {generator}, or list them with a reason: {unlisted:?}");
     let needless: Vec<_> = listed().filter(|above| !missing.iter().any(|path| is_below(path, above))).collect();
     assert!(needless.is_empty(), "these are drawn, or no longer in the format: {needless:?}");
 }

@@ -39,3 +39,12 @@ fn no_report_calls_an_untested_property_passed() {
         assert!(cases.len() == 1 && cases[0].contains("<skipped"), "{junit}");
     }
 }
+
+#[test]
+fn reads_during_the_only_write_do_not_test_for_stale_reads() {
+    crate::common::folder(&[]).exits(
+        "run ce-1-new-old-inversion",
+        0,
+        &["no key was read after a write of it had been acknowledged"],
+    );
+}

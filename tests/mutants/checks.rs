@@ -52,8 +52,20 @@ pub fn checks_of(mutant: Mutant) -> &'static [Check] {
         }
         Mutant::TRUNCATES_SMALLEST_COUNTER => &[("truncation_drops_oldest", truncation_drops_the_oldest)],
         Mutant::ENGINE_PANICS => &[("panic", a_run_ends)],
+        Mutant::OVERLOOKS_LOST_DISKS => &[("guarantee", wipes_void_durability)],
         Mutant::CUTS_BOTH_DIRECTIONS => &[("cuts_hold", a_one_way_cut_leaves_the_way_back)],
         _ => &[],
+    }
+}
+
+fn wipes_void_durability() -> Result<(), String> {
+    let text =
+        r#"{ "version": 2, "cluster": { "nodes": 3 }, "duration": "2s", "script": [{ "at": "1s", "wipe": "all" }] }"#;
+    match crate::common::load_text(text, &[]).base.guarantee(dynamo_sim::Property::NoLostAcknowledgedWrites) {
+        dynamo_sim::check::assumptions::Guarantee::Guaranteed => {
+            Err("writes are said to survive the loss of all disks".into())
+        }
+        _ => Ok(()),
     }
 }
 

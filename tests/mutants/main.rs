@@ -281,6 +281,7 @@ each! {
     m81_a_short_majority_of_not_found_is_caught = M81;
     m82_reaping_without_all_owners_is_caught = M82;
     p01_a_panic_in_some_runs_is_caught = P01;
+    p02_a_false_guarantee_is_caught = P02;
 }
 
 /// A bug that any judge must see, through the whole of the library: scenario, run, finding.

@@ -87,3 +87,35 @@ fn a_fault_that_leaves_a_client_no_coordinator_has_had_an_effect() {
         assert!(!screen.contains("no effect"), "{screen}");
     }
 }
+
+/// The first get keeps the CPU busy beyond the restart. The second one takes as long as on an idle node.
+#[test]
+fn a_crash_empties_the_queue_of_the_cpu() {
+    let get = |at: &str| {
+        format!(
+            r#"{{ "at": "{at}", "client": "c{at}", "get": {{ "key": "K", "via": "A", "r": 1, "timeout": "never" }} }}"#
+        )
+    };
+    let latency = |steps: &[&str]| {
+        let set = ["cluster.cpu=400ms", "cluster.coordination.timeout=never", "settle=5s"];
+        crate::common::run_text(&crate::common::three_owners(&steps.join(",")), &set).metric("get.latency_ok.max_ms")
+    };
+    let crash = r#"{ "at": "10ms", "for": "10ms", "crash": "all" }"#;
+    assert_eq!(latency(&[&get("0ms"), crash, &get("30ms")]), latency(&[&get("30ms")]));
+}
+
+/// No scan falls between the end of the hint's lifetime and the return of its owner.
+#[test]
+fn a_hint_that_is_older_than_tombstones_is_not_sent_to_a_node_that_returns() {
+    let steps = r#"{ "at": "0s", "for": "3s", "crash": "C" }, { "at": "10ms", "client": "c", "put": { "key": "K", "value": "v", "via": "A" } }"#;
+    let hints =
+        r#"cluster.hints={"holder":"coordinator","ttl":"as_tombstones","deliver":"recovery","scan_every":"100d"}"#;
+    for (keep, delivered) in [("1s", 0.0), ("1min", 1.0)] {
+        let deletes = format!(r#"cluster.deletes={{"tombstone":{{"keep":"{keep}"}}}}"#);
+        let run = crate::common::run_text(
+            &crate::common::three_owners(steps),
+            &[hints, &deletes, "cluster.detector=perfect", "duration=5s"],
+        );
+        assert_eq!([run.metric("hints.created"), run.metric("hints.delivered")], [1.0, delivered]);
+    }
+}

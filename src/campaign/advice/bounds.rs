@@ -16,9 +16,10 @@ use crate::campaign::facts::{Facts, SummarizedRun};
 use crate::campaign::harms::ruled_out_by;
 use crate::campaign::nines::{Risks, TOO_CLOSE, margin};
 use crate::campaign::pooled_latencies::Percentile;
+use crate::campaign::refutation::is_refuted;
 use crate::campaign::run_result::{Checks, RunSummary};
 use crate::campaign::sample::rule::{Basis, Doubt, SampledQuery, doubts_affect_verdict};
-use crate::check::expectation::{BoundKind, Expectation, Over, Query, Subject};
+use crate::check::expectation::{BoundKind, Expectation, Narrow, Over, Query, Subject};
 use crate::check::{Finding, Property};
 use crate::encoding::{keyed, record};
 use crate::measure::metrics::{MetricOp, Unit};
@@ -197,8 +198,9 @@ pub struct Requirement {
     known: Vec<Reading>,
     /// The settings that it applies to, in order; `None` for all.
     settings: Option<Vec<u32>>,
-    /// By setting: whether a guarantee rules out the harm that this bound limits. Empty for any other bound.
-    ruled_out: Vec<bool>,
+    /// By setting: the guarantee that rules out the harm that this bound limits, and the clients that have it. Empty for
+    /// any other bound.
+    ruled_out: Vec<Option<(Property, Narrow)>>,
     /// This bound, narrowed to each region and each group of clients.
     pub(super) parts: Vec<(Part, Requirement)>,
 }
@@ -326,11 +328,23 @@ impl Requirement {
         Some(Requirement { bound, target, known: Vec::new(), settings: None, ruled_out: Vec::new(), parts: Vec::new() })
     }
 
-    fn ruled_out_in(&self, loaded: &Loaded) -> Vec<bool> {
+    fn ruled_out_in(&self, loaded: &Loaded) -> Vec<Option<(Property, Narrow)>> {
         let property = self.query().and_then(|query| ruled_out_by(&query.metric));
         let Some(property) = property.filter(|_| self.bound.is_upper && self.allows(0.0)) else { return Vec::new() };
         let group = self.query().and_then(|query| query.narrow.client.as_deref());
-        loaded.settings.iter().map(|setting| setting.spec.guarantees_to(group, property)).collect()
+        let clients = loaded.settings.iter().map(|setting| {
+            [None].into_iter().chain(group.map(Some)).find(|group| setting.spec.guarantees_to(*group, property))
+        });
+        clients
+            .map(|group| Some((property, Narrow { client: group?.map(String::from), ..Narrow::default() })))
+            .collect()
+    }
+
+    /// Whether a guarantee rules the harm out, and this run does not refute it. One run that does voids it for all.
+    fn is_ruled_out(&self, run: &RunSummary, row: &Row, checks: &Checks) -> bool {
+        let Some(Some((property, clients))) = self.ruled_out.get(run.setting as usize) else { return false };
+        !is_refuted(*property, &|metric| row.value(metric, clients)?.number())
+            && (clients.client.is_some() || run.violated(checks).all(|one| one != *property))
     }
 
     fn mark_samples(&mut self, loaded: &Loaded) {
@@ -414,9 +428,7 @@ impl Requirement {
                     }
                     Some(MetricValue::NothingToMeasure) => Reading::Absent,
                     _ if percentile.is_some() => self.read_latencies(latencies).unwrap_or(Reading::NotStored),
-                    Some(MetricValue::Number(0.0)) if self.ruled_out.get(run.setting as usize) == Some(&true) => {
-                        Reading::GuaranteedZero
-                    }
+                    Some(MetricValue::Number(0.0)) if self.is_ruled_out(run, row, checks) => Reading::GuaranteedZero,
                     Some(MetricValue::Number(value)) => {
                         let events = counts(query, value, row, &for_bound).map(|events| events.simulated(row.sample()));
                         sampled_reading(Some(value), events)

@@ -202,6 +202,15 @@ impl CheckHarmKind {
         format!("{} {predicate}", counted(total, subject))
     }
 
+    /// Like [`Self::sentence`], with the number of keys where one lost value counts for the whole history of its key.
+    pub(crate) fn sentence_with_keys(self, total: u64, number: &dyn Fn(&Metric) -> Option<f64>) -> String {
+        let (subject, predicate) = self.declaration().sentence;
+        match number(&Metric::MaskedKeys).filter(|keys| self == Self::MaskedWrites && *keys < total as f64) {
+            Some(keys) => format!("{} of {} {predicate}", counted(total, subject), counted(keys as u64, "key")),
+            None => self.sentence(total),
+        }
+    }
+
     /// The kinds that a check names even when their count is zero.
     pub(crate) fn usual() -> impl Iterator<Item = CheckHarmKind> {
         Self::ALL.into_iter().filter(|kind| !kind.declaration().is_special_case)
@@ -268,4 +277,12 @@ pub(crate) fn ruled_out_by(metric: &Metric) -> Option<Property> {
         SessionViolations(guarantee) | SessionPerMillion(guarantee) => Property::from_name(guarantee.word()),
         _ => CheckHarmKind::of_metric(metric)?.declaration().ruled_out_by,
     }
+}
+
+/// Qualifies a bound on `metric` that was met, if it is about lost writes and later writes have covered up so many losses.
+pub(crate) fn uncounted_losses(metric: &Metric, covered: u64) -> Option<String> {
+    (covered > 0 && CheckHarmKind::of_metric(metric) == Some(CheckHarmKind::LostWrites)).then(|| {
+        let (writes, property) = (counted(covered, "lost write"), Property::NoLostAcknowledgedWrites.name());
+        format!("`{metric}` sees only the final state, and omits {writes}; the property `{property}` sees all")
+    })
 }

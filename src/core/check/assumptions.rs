@@ -127,6 +127,7 @@ threats! {
     WritesAbandoned = "a write that fails or times out may take effect after the next one",
     MergesByPolicy = "a policy merges the siblings of a set",
     AdmissionLimited = "coordinators admit a limited number of requests",
+    TimestampsOfForwards = "a put that is forwarded again after `peer_timeout` gets a second, later timestamp",
 }
 
 use Threat::*;
@@ -143,8 +144,15 @@ const LOSS: &[Threat] = &[DisksLoseData, CrashesLoseAcked, Cleanups, CopiesChang
 const ALIKE: &[Threat] =
     &[ServerIdsOfSeveralWriters, ServerIdsOfOwnWrites, ServerIdsOfStaleReads, ServerIdsOfLateWrites];
 /// Under last write wins a version may have the greater timestamp without standing for the other.
-const MISORDERED: &[Threat] =
-    &[SiblingsDiscarded, TimestampsDiscard, TimestampsSkewed, TimestampsTie, TimestampsCount, TimestampsRenewed];
+const MISORDERED: &[Threat] = &[
+    SiblingsDiscarded,
+    TimestampsDiscard,
+    TimestampsSkewed,
+    TimestampsOfForwards,
+    TimestampsTie,
+    TimestampsCount,
+    TimestampsRenewed,
+];
 /// Threats that keep replicas from converging.
 const UNREPAIRED: &[Threat] = &[FaultsStay, NoAntiEntropy, FewRepairRounds, LossStays, ChangesUntold, FewGossipRounds];
 /// Threats that leave a write at a node that never hands it to the owners.
@@ -167,6 +175,7 @@ const SESSION: &[Threat] = &[
     TombstonesExpire,
     ClocksTruncated,
     ServerIdsOfLateWrites,
+    CopiesBeyondOwners,
 ];
 
 impl Property {
@@ -196,13 +205,13 @@ impl Property {
             Regular => &[
                 &[SloppyQuorums, NotFoundEarly],
                 LOSS,
-                &[MembersChange, TimestampsDecide, TombstonesExpire, ClocksTruncated, ClocksMerged],
+                &[MembersChange, TimestampsDecide, TombstonesExpire, ClocksTruncated, ClocksMerged, CopiesBeyondOwners],
             ],
             Linearizable => &[
                 &[SloppyQuorums, NotFoundEarly],
                 LOSS,
                 &[MembersChange, NoWriteBack, SeveralWriters, TimestampsDecide],
-                &[TombstonesExpire, ClocksTruncated, BlindWrites],
+                &[TombstonesExpire, ClocksTruncated, BlindWrites, CopiesBeyondOwners],
                 ALIKE,
                 &[WritesAbandoned, CoordinatedTwice],
             ],
@@ -212,16 +221,18 @@ impl Property {
             WritesFollowReads => &[SESSION, &[NoWriteBack, BlindWrites]],
             // A node that has stored a write may hand the range over before the other replicas have stored it.
             // A truncated or merged clock may replace the version that covered it without covering it in turn.
-            AcksAreHonest => {
-                &[&[EarlyAcks, DisksLoseData, MembersChange, CopiesChange, ClocksTruncated, ClocksMerged, SharedNodes]]
-            }
+            AcksAreHonest => &[
+                &[EarlyAcks, DisksLoseData, MembersChange, CopiesChange, ClocksTruncated, ClocksMerged, SharedNodes],
+                &[CopiesBeyondOwners],
+            ],
             // A coordinator that has not heard of a change may be sent on to a replica whose region does not count.
             AvailableWhenReachable => &[
                 &[Suffering, ReachUnknown, ConflictsRefused, OwnAckIgnored, NotFoundEarly, RegionsMove, Shedding],
                 &[ShortRegions, PendingAwaited, CopiesChange, CpuQueues, ConnectionsStall, AdmissionLimited],
             ],
             // Versions that one replica has lost, expired or handed over come back from another.
-            ReplicasNeverGoBack | SecondExchangeIsQuiet => &[LOSS, &[MembersChange, TombstonesExpire]],
+            // The order of truncated clocks is not transitive.
+            ReplicasNeverGoBack | SecondExchangeIsQuiet => &[LOSS, &[MembersChange, TombstonesExpire, ClocksTruncated]],
             CausalityTracked => &[&[ServerIds], LOSS],
             SiblingsBounded => &[&[FalseSiblings]],
             DotsUnique => &[&[OldIdentity, ClocksFromContext, CrashesLoseAcked]],

@@ -224,13 +224,21 @@ pub fn judge(property: Property, rings: &Rings<'_>, violations: Option<&Violatio
         return Finding::NotJudged("the linearizability check exceeded measure.check_budget on a key");
     }
     match (violations.of(property), violations.backlog) {
-        (Some(_), Some(queue)) if OF_A_CLUSTER_AT_REST.contains(&property) => Finding::NotJudged(match queue {
-            Queue::Storage => "a node's storage queue was not empty at the end; raise `settle`",
-            Queue::Repair => "anti-entropy still waited for bandwidth or its throttle at the end; raise `settle`",
-            Queue::Clients => "clients were still working off their queue of operations late in `settle`; raise it",
-            Queue::Cpu => "a node's CPU queue was not empty at the end; raise `settle`",
-            Queue::Network => "requests were still queued or in flight in the network at the end; raise `settle`",
-        }),
+        (Some(_), Some(queue))
+            if OF_A_CLUSTER_AT_REST.contains(&property)
+                || (property, queue) == (Property::ViewsConverge, Queue::Moves) =>
+        {
+            Finding::NotJudged(match queue {
+                Queue::Storage => "a node's storage queue was not empty at the end; raise `settle`",
+                Queue::Repair => {
+                    "anti-entropy still waited for a disk, bandwidth or its throttle at the end; raise `settle`"
+                }
+                Queue::Clients => "operations of clients were still queued late in `settle`; raise it",
+                Queue::Moves => "a join or leave went on until shortly before the end; raise `settle`",
+                Queue::Cpu => "a node's CPU queue was not empty at the end; raise `settle`",
+                Queue::Network => "requests were still queued or in flight in the network at the end; raise `settle`",
+            })
+        }
         (Some((violations, example)), _) => Finding::Violated { violations, example: example.to_string() },
         (None, _) => Finding::Held,
     }
@@ -277,6 +285,10 @@ fn rings(config: &RunConfig) -> Option<(Layout, Vec<RingAfter>)> {
         let Action::Admin { command, .. } = &step.action else { continue };
         let before = &rings.last().expect("the first is there").1;
         let after = match *command {
+            // Random changes may have overtaken a scripted one, which the cluster then ignores.
+            Admin::Join(node) | Admin::Replace { new: node, .. } if before.is_member(node) => continue,
+            Admin::Leave(node) | Admin::Replace { old: node, .. } if !before.is_member(node) => continue,
+            Admin::Leave(node) if before.holders() == [node] => continue,
             Admin::Join(node) => layout.after_join(before, node),
             Admin::Leave(node) => layout.after_leave(before, node),
             Admin::Replace { old, new } => layout.after_replace(before, old, new),

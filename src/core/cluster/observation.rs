@@ -319,6 +319,8 @@ pub enum Queue {
     Repair,
     /// Operations that clients have put off until late in the cool-down.
     Clients,
+    /// Membership changes whose last step was too late for gossip to spread it.
+    Moves,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

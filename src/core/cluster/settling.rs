@@ -6,6 +6,7 @@ use crate::kernel::agenda::Due;
 use crate::kernel::ids::NodeId;
 use crate::kernel::time::{SimTime, Span};
 use crate::network::Leg;
+use crate::protocol::config::GOSSIP_ROUNDS;
 use crate::store::InitialValues;
 
 use super::environment::Environment;
@@ -79,9 +80,14 @@ pub(super) fn backlog(env: &Environment<'_>) -> Option<Queue> {
     };
     let network = &env.config.network;
     let throttle = env.config.node.anti_entropy.and_then(|repair| repair.throttle);
-    let is_limited =
-        network.bandwidth.or(throttle).is_some() || network.links.iter().any(|link| link.bandwidth.is_some());
-    if running().any(|node| env.nodes[node].operations_in_storage().next().is_some()) {
+    let is_limited = network.bandwidth.or(throttle).is_some()
+        || network.links.iter().any(|link| link.bandwidth.is_some())
+        || running().any(|node| env.nodes[node].has_exchange_in_storage());
+    let changed_at = Some(env.views.newest_at).filter(|at| env.config.duration.is_some_and(|end| *at > end));
+    let gossip = changed_at.zip(env.config.node.membership.gossip_every);
+    if gossip.is_some_and(|(at, every)| env.now.since(at).0 / every.0.max(1) < GOSSIP_ROUNDS) {
+        Some(Queue::Moves)
+    } else if running().any(|node| env.nodes[node].operations_in_storage().next().is_some()) {
         Some(Queue::Storage)
     } else if running().any(waits_for_cpu) {
         Some(Queue::Cpu)

@@ -17,6 +17,8 @@ pub(super) struct Views {
     agreed_at: Option<SimTime>,
     /// The number of each view that a running member has held, in the order in which they arose.
     numbers: BTreeMap<u128, usize>,
+    /// When the last of them arose.
+    pub newest_at: SimTime,
     /// The lowest agreement in the run, and since the levels were last taken, both until `counted_to`.
     pub agreement_min: f64,
     recent_min: Option<f64>,
@@ -32,6 +34,7 @@ impl Views {
             last_change: None,
             agreed_at: None,
             numbers: BTreeMap::new(),
+            newest_at: SimTime::ZERO,
             agreement_min: 1.0,
             recent_min: None,
             counted_to: SimTime::ZERO,
@@ -90,6 +93,9 @@ impl Views {
     /// Records the hash of a node's new view. A spare node is counted from the time it first receives a view.
     pub fn changed(&mut self, now: SimTime, node: NodeId, view: u128) {
         self.count_until(now);
+        if !self.numbers.contains_key(&view) {
+            self.newest_at = now;
+        }
         if self.is_counted[node.index()] {
             self.remove(node);
         }

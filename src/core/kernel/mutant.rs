@@ -276,6 +276,9 @@ mutants! {
     /// No property sees it: it shows that a run in which the program fails does not take the others with it.
     P01 ENGINE_PANICS =
         "engine", "panics at the 100th event of runs with N = 1 and a seed divisible by 5", Check("panic");
+    /// It shows that runs withdraw a guarantee whose conditions are incomplete.
+    P02 OVERLOOKS_LOST_DISKS =
+        "analysis of guarantees", "overlooks that disks lose data", Check("guarantee");
 }
 
 impl Mutant {

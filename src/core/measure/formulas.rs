@@ -378,6 +378,7 @@ impl<'a> At<'a> {
             Metric::ShadowedFraction => self.shadowed_share(self.acked_writes()),
             Metric::ShadowedLost => self.judged(|judged| when(judged.acked > 0, count(judged.shadowed_and_lost))),
             Metric::MaskedWrites => self.judged(|judged| when(judged.acked > 0, count(judged.masked))),
+            Metric::MaskedKeys => self.judged(|judged| when(judged.acked > 0, count(judged.masked_keys))),
             Metric::ResurrectedItems => self.judged(|judged| count(judged.resurrected)),
             Metric::RecoveryTime => self.judged(|judged| {
                 let all = judged.recoveries.iter().filter(|one| self.covers(one.step));

@@ -75,6 +75,7 @@ pub struct Judged {
     pub(crate) shadowed_and_lost: u64,
     /// Other acknowledged writes that no node held for a time, and that a later write stands for in the end.
     pub(crate) masked: u64,
+    pub(crate) masked_keys: u64,
     /// Writes acknowledged to clients.
     pub acked: u64,
     /// Lost writes among them, by cause.

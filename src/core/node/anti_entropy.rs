@@ -47,7 +47,7 @@ use crate::ring::Ring;
 use exchange::Exchange;
 use message::{Branches, HASH_BYTES, LeafKeys, RangeRoot};
 use tasks::Task;
-use timers::PEER_TIMEOUT;
+pub use timers::PEER_TIMEOUT;
 
 pub use message::ExchangeMessage;
 pub use ownership::OwnedRanges;
@@ -278,6 +278,10 @@ impl Exchanges {
     /// The number of exchanges in progress.
     pub fn in_progress(&self) -> usize {
         self.exchanges.len()
+    }
+
+    pub fn has_tasks(&self) -> bool {
+        !self.tasks.is_empty()
     }
 
     fn find(&self, peer: NodeId, op: OpId) -> Option<u32> {

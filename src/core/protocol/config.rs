@@ -506,6 +506,9 @@ pub struct AntiEntropy {
     pub throttle: Option<f64>,
 }
 
+/// The rounds of gossip after which every node knows a change, in all but one in millions of runs.
+pub const GOSSIP_ROUNDS: u64 = 20;
+
 /// Direction of a gossip exchange.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum GossipMode {

@@ -1,8 +1,10 @@
 //! Finds the guarantees that a change removed. Losing a guarantee counts as worse whatever the runs showed, since the
 //! runs that would show it may be rare.
 
+use std::collections::BTreeMap;
+
 use super::groups::matched_groups;
-use crate::campaign::guarantees::{Origin, PropertyGuarantee, Reason};
+use crate::campaign::guarantees::{Origin, PropertyGuarantee, Reason, guarantees_of};
 use crate::check::Property;
 use crate::check::assumptions::Threat;
 use crate::protocol::config::Deletes;
@@ -23,6 +25,44 @@ pub(super) enum Weakening<'a> {
     Lost(&'a str),
     /// The guarantee is missing only because the faults differ or `settle` is short.
     Untested(&'a str),
+}
+
+impl Weakening<'_> {
+    pub fn loss(self) -> Option<String> {
+        if let Weakening::Lost(reason) = self { Some(reason.into()) } else { None }
+    }
+}
+
+/// The guarantees that the new scenario loses even at equal speeds, with their reasons, by the index in `clients`.
+///
+/// A queue has no bound, so even a very fast CPU voids an argument about time. That is no change of the protocol, and
+/// it must not hide one either.
+pub(super) fn given_up(
+    specs @ [old, new]: [&Spec; 2],
+    clients: &[Vec<Option<&str>>; 2],
+    faults_differ: bool,
+) -> BTreeMap<(usize, Property), String> {
+    let mut lost = BTreeMap::new();
+    for speeds in [old, new, &old.with_harmless_speeds()] {
+        let [were, are] = [0, 1].map(|side| guarantees_of(&specs[side].with_speeds_of(speeds), &clients[side]));
+        for (at, (were, are)) in were.iter().zip(&are).enumerate() {
+            for (property, was, is) in by_property([were, are]) {
+                if let Some(reason) = weakening(property, was, is, faults_differ).and_then(Weakening::loss) {
+                    lost.entry((at, property)).or_insert(reason);
+                }
+            }
+        }
+    }
+    lost
+}
+
+/// The old and the new guarantee of each property.
+pub(super) fn by_property(
+    [old, new]: [&[PropertyGuarantee]; 2],
+) -> impl Iterator<Item = (Property, &PropertyGuarantee, &PropertyGuarantee)> {
+    old.iter().filter_map(move |old| {
+        Some((Property::from_name(&old.property)?, old, new.iter().find(|new| new.property == old.property)?))
+    })
 }
 
 pub(super) fn weakening<'a>(
@@ -52,7 +92,7 @@ pub(super) fn weakening<'a>(
     let is_of_the_change = |reason: &&Reason| match reason.origin {
         Origin::Configuration => true,
         Origin::Faults => !faults_differ && lasting().next().is_none(),
-        Origin::Settle => false,
+        Origin::Settle | Origin::Runs => false,
     };
     let lost = added()
         .filter(|reason| is_lasting(reason) || old.reasons.len() == lasting().count())

@@ -31,7 +31,7 @@ pub(super) const RECOVERY_RESOLUTION_MS: f64 = 100.0;
 
 /// The runs of one setting on both sides.
 pub(super) struct Pairs<'a> {
-    all: [&'a [StoredRun]; 2],
+    pub all: [&'a [StoredRun]; 2],
     pub pairs: Vec<[&'a StoredRun; 2]>,
     /// Whether the length of a run depends on its recovery.
     are_drills: bool,

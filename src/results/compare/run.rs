@@ -8,7 +8,9 @@ use crate::campaign::aggregate::groups::GroupCounts;
 use crate::campaign::aggregate::{Distributions, Row};
 use crate::campaign::harms::{Among, CheckHarmKind};
 use crate::campaign::pooled_latencies::Population;
+use crate::campaign::refutation::evidence;
 use crate::campaign::region_timeline::RegionTimeline;
+use crate::check::Property;
 use crate::measure::Metric;
 use crate::measure::buckets::Buckets;
 use crate::measure::metrics::{MetricOp, OpClass};
@@ -24,6 +26,8 @@ pub(super) struct StoredRun {
     pub digest: String,
     /// The measured harms. A harm without a share is given 1 operation, so that its fraction is its count per run.
     pub harms: BTreeMap<CheckHarmKind, Events>,
+    /// The properties that its counts refute.
+    pub violated: Vec<Property>,
     /// Whether the keys that differ at the end are not known to stay different.
     pub may_still_converge: bool,
     /// `recovered.after`, which is infinite if the cluster did not recover.
@@ -57,6 +61,10 @@ impl StoredRun {
             seed,
             digest: digest.into(),
             harms: CheckHarmKind::ALL.into_iter().filter_map(harm).collect(),
+            violated: evidence()
+                .filter(|(_, metric)| number(metric) > Some(0.0))
+                .map(|(property, _)| property)
+                .collect(),
             may_still_converge: differing > Some(0.0) && number(&Metric::DivergentKeysLasting).is_none(),
             recovered_ms: number(&Metric::RecoveredAfter),
             restored_ms: number(&Metric::RecoveryTime),

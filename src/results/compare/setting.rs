@@ -1,11 +1,12 @@
 //! The rows and notes of one setting.
 
+use std::cell::LazyCell;
 use std::collections::BTreeMap;
 
 use super::conditions::Conditions;
 use super::edits::changed_files;
 use super::groups::{differ_only_in_name, matched_groups};
-use super::guarantees::{Weakening, fewer_copies, long_run_threats, weakening};
+use super::guarantees::{Weakening, by_property, fewer_copies, given_up, long_run_threats, weakening};
 use super::pairs::{Pairs, percentile_name, quantile_ms};
 use super::rule::{Measurement, Subject};
 use super::run::{OPS, StoredRun};
@@ -154,35 +155,45 @@ impl<'a> Comparison<'a> {
     /// Compares the guarantees of all clients together, and then those of each group. A group with its own keys can
     /// lose a guarantee that the clients as a whole never had.
     fn add_guarantees(&mut self, pairs: &Pairs<'_>) {
-        let [old, new] = self.settings;
+        let ([old, new], faults_differ) = (self.settings, self.conditions.faults);
+        let specs = old.spec.as_ref().zip(new.spec.as_ref());
+        let groups = specs.map_or(Vec::new(), |(old, new)| matched_groups(old, new));
+        let names = [0, 1]
+            .map(|side| Vec::from_iter([None].into_iter().chain(groups.iter().map(|pair| Some(&*pair[side].name)))));
+        let given_up = LazyCell::new(|| specs.map(|(old, new)| given_up([old, new], &names, faults_differ)));
+        // `clients` is an index in `names`.
+        let loss = |clients: usize, property: Property, old: &PropertyGuarantee, new: &PropertyGuarantee| {
+            (old != new).then_some(())?;
+            let is_seen = specs.is_none() || pairs.all[1].iter().any(|run| run.violated.contains(&property));
+            let by_speeds = weakening(property, old, new, faults_differ).filter(|_| is_seen).and_then(Weakening::loss);
+            given_up.as_ref().and_then(|all| all.get(&(clients, property)).cloned()).or(by_speeds)
+        };
         for (property, old, new) in by_property([&old.guarantees, &new.guarantees]) {
-            match weakening(property, old, new, self.conditions.faults) {
-                Some(Weakening::Lost(reason)) => self.lose_guarantee(property, "", reason, pairs),
-                Some(Weakening::Untested(reason)) => {
-                    self.notes.push(format!("`{}` is not guaranteed in the new runs: {reason}", old.property));
-                }
-                None => {}
+            if let Some(reason) = loss(0, property, old, new) {
+                self.lose_guarantee(property, "", &reason, pairs);
+            } else if let Some(Weakening::Lost(reason) | Weakening::Untested(reason)) =
+                weakening(property, old, new, faults_differ)
+            {
+                self.notes.push(format!("`{}` is not guaranteed in the new runs: {reason}", old.property));
             }
             if let Some(at) = self.row_of(property) {
                 (self.rows[at].row.old_guaranteed, self.rows[at].row.new_guaranteed) = (old.guaranteed, new.guaranteed);
             }
         }
-        let Some((old, new)) = old.spec.as_ref().zip(new.spec.as_ref()) else { return };
+        let Some((old, new)) = specs else { return };
         self.notes.extend(long_run_threats(old, new));
-        let groups = matched_groups(old, new);
-        let names = [0, 1].map(|side| Vec::from_iter(groups.iter().map(|pair| Some(&*pair[side].name))));
-        let [of_old, of_new] = [guarantees_of(old, &names[0]), guarantees_of(new, &names[1])];
-        let mut losers: BTreeMap<(Property, &str), Vec<&ClientGroup>> = BTreeMap::new();
-        for ((old, new), [_, group]) in of_old.iter().zip(&of_new).zip(&groups) {
+        let [of_old, of_new] = [guarantees_of(old, &names[0][1..]), guarantees_of(new, &names[1][1..])];
+        let mut losers: BTreeMap<(Property, String), Vec<&ClientGroup>> = BTreeMap::new();
+        for (at, ((old, new), [_, group])) in of_old.iter().zip(&of_new).zip(&groups).enumerate() {
             for (property, old, new) in by_property([old, new]) {
-                if let Some(Weakening::Lost(reason)) = weakening(property, old, new, self.conditions.faults) {
+                if let Some(reason) = loss(at + 1, property, old, new) {
                     losers.entry((property, reason)).or_default().push(group);
                 }
             }
         }
         for ((property, reason), groups) in losers {
             let whose = format!(" for the clients {}", list(affected(property, &groups, pairs), 3));
-            self.lose_guarantee(property, &whose, reason, pairs);
+            self.lose_guarantee(property, &whose, &reason, pairs);
         }
         if let Some(copies @ [old, new]) = fewer_copies(old, new) {
             let mut found =
@@ -304,15 +315,6 @@ impl<'a> Comparison<'a> {
 
 fn undecided(group: &str, reason: &str) -> Change {
     Change { measure: format!("clients {group}"), reason: reason.into(), ..Change::default() }
-}
-
-/// The old and the new guarantee of each property.
-fn by_property(
-    [old, new]: [&[PropertyGuarantee]; 2],
-) -> impl Iterator<Item = (Property, &PropertyGuarantee, &PropertyGuarantee)> {
-    old.iter().filter_map(move |old| {
-        Some((Property::from_name(&old.property)?, old, new.iter().find(|new| new.property == old.property)?))
-    })
 }
 
 fn measure_of(property: Property) -> &'static str {

@@ -6,6 +6,7 @@ use super::run::StoredRun;
 use crate::campaign::aggregate::parts::Part;
 use crate::campaign::guarantees::{PropertyGuarantee, guarantees};
 use crate::campaign::notices::kind::{HasNotices, Notice};
+use crate::campaign::refutation::withdraw;
 use crate::measure::Metric;
 use crate::measure::metrics::OpClass;
 use crate::results::command;
@@ -81,7 +82,10 @@ impl<'a> Side<'a> {
         let mut setting = |number, values: &[(String, String)], stored: &[PropertyGuarantee], notices| {
             let spec = specs.remove(&Vec::from_iter(values.iter().map(|(_, label)| label.clone()))).flatten();
             // Both sides are judged by this build's assumptions, so that a corrected one is not taken for a change.
-            let guarantees = spec.as_ref().map_or_else(|| stored.to_vec(), guarantees);
+            let mut guarantees = spec.as_ref().map_or_else(|| stored.to_vec(), guarantees);
+            withdraw(&mut guarantees, &|property| {
+                stored.iter().any(|one| one.is_withdrawn() && one.property == property.name())
+            });
             let word = |(axis, value): &(String, String)| match axis.as_str() {
                 DRILL => value.clone(),
                 _ => format!("{}={value}", written_name(axis)),

@@ -8,6 +8,7 @@ pub(crate) mod of_run;
 pub(crate) mod script;
 
 use std::borrow::Cow;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value as Json, json};
 
@@ -24,12 +25,16 @@ use crate::campaign::advice::promise::Overlap;
 use crate::campaign::guarantees::PropertyGuarantee;
 use crate::campaign::harms::{CheckHarmKind, LOST_IS_NOT_STALE};
 use crate::campaign::notices::kind::NoticeKinds;
+use crate::campaign::refutation::{is_refuted, withdraw};
 use crate::campaign::ruling::Decision;
 use crate::campaign::series::FaultSpan;
+use crate::check::Property;
 use crate::check::Verdict;
+use crate::cluster::notice::HasNotices;
 use crate::encoding::{Encoded, Mismatch, Named, keyed, record};
 use crate::measure::metrics::Unit;
 use crate::measure::number::plain;
+use crate::measure::wording::list;
 use crate::protocol::config::Quorum;
 use crate::scenario::show::options::FigureOptions;
 
@@ -396,6 +401,16 @@ pub(crate) fn schema() -> Json {
 }
 
 impl SummaryOfRun {
+    pub(crate) fn withdraw_violated_guarantees(&mut self) {
+        let mut guarantees = std::mem::take(&mut self.guarantees);
+        let notices = withdraw(&mut guarantees, &|property| {
+            is_refuted(property, &|metric| self.metric(metric))
+                || self.properties.iter().any(|one| one.name == property.name() && one.violations > Some(0))
+        });
+        self.guarantees = guarantees;
+        self.add_notices(notices);
+    }
+
     /// The count of a harm, if it occurred.
     pub(crate) fn harm(&self, kind: CheckHarmKind) -> Option<u64> {
         Some(kind.events(&|metric| self.metric(metric))?.count).filter(|count| *count > 0)
@@ -431,6 +446,22 @@ impl SettingOfSweep {
 }
 
 impl SummaryOfSweep {
+    /// Takes the properties that runs have violated, each with its setting. Returns whether any was guaranteed.
+    pub(crate) fn withdraw_guarantees(&mut self, violated: &BTreeSet<(usize, Property)>) -> bool {
+        let mut notices: BTreeMap<String, Vec<String>> = BTreeMap::new();
+        for one in &mut self.settings {
+            for notice in withdraw(&mut one.guarantees, &|property| violated.contains(&(one.setting, property))) {
+                notices.entry(notice.text).or_default().push(one.name.clone());
+            }
+        }
+        let is_single = self.settings.len() == 1;
+        self.add_notices(notices.iter().map(|(text, names)| match is_single {
+            true => text.clone().into(),
+            false => format!("{text} ({})", list(names.iter().map(String::as_str), 2)).into(),
+        }));
+        !notices.is_empty()
+    }
+
     /// The summary as views show it: without the answer if that is hidden.
     pub(crate) fn as_shown(&self) -> Cow<'_, SummaryOfSweep> {
         if self.is_answer_hidden {

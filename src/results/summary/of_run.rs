@@ -141,6 +141,7 @@ pub(crate) fn of_campaign(
         ..of_run(&about, config, run)
     };
     summary.add_notices([loaded.typed(notices), run.end.typed_notices()].concat());
+    summary.withdraw_violated_guarantees();
     summary
 }
 

@@ -8,7 +8,9 @@ mod clients;
 mod fingerprint;
 pub(super) mod key_sharing;
 mod timeline;
+mod timing;
 
 pub(crate) use clients::own_quorums;
 pub(crate) use fingerprint::Fingerprint;
 pub(crate) use timeline::Timeline;
+pub(crate) use timing::Timing;

@@ -2,6 +2,8 @@
 
 use super::Facts;
 use crate::kernel::time::Span;
+use crate::network::Leg;
+use crate::node::EXCHANGE_TIMEOUT;
 use crate::protocol::config::{KeptFrom, Pairs};
 use crate::scenario::spec::*;
 
@@ -26,7 +28,14 @@ impl Facts<'_> {
                 .map_or(u64::MAX, |count| 3 * u64::from(count) * u64::from(cluster.replication.n.saturating_sub(1))),
             Pairs::Random | Pairs::InTurn | Pairs::All => ROUNDS.max((ROUNDS * peers).div_ceil(6)),
         };
-        repair.every.is_some_and(|every| self.rounds_while_settling(every) < rounds)
+        // An exchange descends the tree, and then reads and writes keys at the slowest owner.
+        let capacities = self.name_table().nodes.iter().map(|node| node.capacity).filter(|capacity| *capacity > 0.0);
+        let exchange =
+            || self.timing.series(Leg::AntiEntropy, u32::from(repair.depth) + 4, 3.0 / capacities.fold(1.0, f64::min));
+        repair.every.is_some_and(|every| {
+            self.spec.settle.0 / every.0.max(1) < rounds
+                || self.rounds_after(EXCHANGE_TIMEOUT, every.max(exchange())) < rounds
+        })
     }
 
     /// How long connections may stay stalled after the last cut or packet loss.
@@ -35,20 +44,32 @@ impl Facts<'_> {
             self.script_or_chaos_does(|action| matches!(action, Action::Cut(_)), |chaos| chaos.cut != Mechanism::Off);
         let links =
             self.script_or_chaos_does(|action| matches!(action, Action::Link(_)), |chaos| chaos.link != Mechanism::Off);
-        let loses = links || self.loses_messages();
-        let connections = self.spec.network.connections.as_on().filter(|rules| cuts || loses && rules.recovers_losses);
-        connections.map_or(Span::ZERO, |rules| rules.longest_wait(self.spec.duration.unwrap_or(Span::MAX)))
+        match cuts || links || self.loses_messages() {
+            true => self.timing.longest_stall(cuts, self.spec.duration.unwrap_or(Span::MAX)),
+            false => Span::ZERO,
+        }
     }
 
-    /// The part of `settle` in which nodes are sure to reach each other.
-    pub(super) fn settling_time(&self) -> u64 {
-        let distrust = self.spec.cluster.detector.announces_within().filter(|_| self.has_faults()).unwrap_or_default();
-        self.spec.settle.0.saturating_sub(self.longest_stall().0).saturating_sub(distrust.0)
+    /// The part of `settle` in which messages arrive.
+    fn settling_time(&self) -> u64 {
+        self.spec.settle.0.saturating_sub(self.longest_stall().0)
     }
 
-    /// The number of rounds with period `every` that fit into the settling time.
-    pub(super) fn rounds_while_settling(&self, every: Span) -> u64 {
-        self.settling_time() / every.0.max(1)
+    /// The number of rounds of hints or gossip, with period `every`, that fit into the settling time.
+    pub(super) fn rounds_while_settling(&self, leg: Leg, every: Span) -> u64 {
+        self.rounds_after(Span::ZERO, every.max(self.timing.series(leg, 2, 0.0)))
+    }
+
+    /// The number of rounds that follow the last suspicion. A round that a fault has broken blocks others for `timeout`.
+    fn rounds_after(&self, timeout: Span, every: Span) -> u64 {
+        let blocked = match () {
+            () if self.has_faults() => timeout.0.saturating_add(self.timing.distrust().0),
+            () if self.timing.may_answer_late() => self.timing.distrust().0,
+            () => 0,
+        };
+        // The required numbers of rounds have a reserve of a tenth.
+        let time = self.settling_time();
+        time.saturating_sub(blocked.saturating_sub(time / 10)) / every.0.max(1)
     }
 
     /// Whether the last request, with all its retries, has ended at every node by the end of the run.
@@ -59,8 +80,7 @@ impl Facts<'_> {
         } else {
             1
         };
-        let coordination = &self.spec.cluster.coordination;
-        coordination.admission.longest_stay(coordination.longest_timeout()).is_some_and(|timeout| {
+        self.timing.longest_request().is_some_and(|timeout| {
             let tries =
                 |group: &ClientGroup| group.all_tries_ns(group.timeout.0.map_or(timeout, |own| own.max(timeout)));
             let last = self.groups().map(tries).max().unwrap_or(0);

@@ -63,31 +63,32 @@ fn eventual_properties_are_guaranteed_only_with_enough_time_to_settle() {
     assert!(converges(6, "20s", ""));
     assert!(!converges(6, "19s", ""));
     assert!(!converges(49, "160s", "") && converges(49, "170s", ""), "many peers are met more seldom");
+    // A fault adds 6 s for broken exchanges and suspicions.
     let cut = |lasts| format!(r#"{{ "at": "1s", "cut": {{ "between": ["n1", "n2"] }}, "for": "{lasts}" }}"#);
-    assert!(converges(6, "20s", &cut("9s")) && !converges(6, "20s", &cut("10s")), "a fault that outlasts the work");
+    assert!(converges(6, "26s", &cut("9s")) && !converges(6, "26s", &cut("10s")), "a fault that outlasts the work");
 
     let crash = r#"{ "name": "down", "at": "1s", "crash": { "nodes": ["n1", "n2"] } }"#;
     let restart = |at: &str, nodes: &str| format!(r#"{{ "at": "{at}", "restart": {{ "nodes": {nodes} }} }}"#);
     let (first, second) = (restart("2s", r#""n1""#), restart("3s", r#""n2""#));
-    assert!(converges(6, "20s", &format!("{crash}, {first}, {second}")));
-    assert!(!converges(6, "20s", &format!("{crash}, {first}")), "one node stays down");
+    assert!(converges(6, "26s", &format!("{crash}, {first}, {second}")));
+    assert!(!converges(6, "26s", &format!("{crash}, {first}")), "one node stays down");
     let then = |lasts| {
         format!(r#"{crash}, {first}, {second}, {{ "after": "down", "for": "{lasts}", "pause": {{ "nodes": "n3" }} }}"#)
     };
-    assert!(converges(6, "20s", &then("7s")) && !converges(6, "20s", &then("8s")), "it begins at the last restart");
+    assert!(converges(6, "26s", &then("7s")) && !converges(6, "26s", &then("8s")), "it begins at the last restart");
     let repeated = |times| {
         format!(
             r#"{{ "at": "1s", "for": "2s", "repeat": {{ "every": "4s", "times": {times} }}, "pause": {{ "nodes": "n3" }} }}"#
         )
     };
-    assert!(converges(6, "20s", &repeated(2)) && !converges(6, "20s", &repeated(3)), "the third ends at 11 s");
+    assert!(converges(6, "26s", &repeated(2)) && !converges(6, "26s", &repeated(3)), "the third ends at 11 s");
     let in_turn = |wait| {
         format!(
             r#"{{ "at": "1s", "for": "1s", "in_turn": {{ "wait": "{wait}" }}, "pause": {{ "nodes": ["n1", "n2", "n3"] }} }}"#
         )
     };
-    assert!(converges(6, "20s", &in_turn("3s")) && !converges(6, "20s", &in_turn("4s")));
-    assert!(!converges(6, "20s", &in_turn("recovered")), "nobody knows how long that takes");
+    assert!(converges(6, "26s", &in_turn("3s")) && !converges(6, "26s", &in_turn("4s")));
+    assert!(!converges(6, "26s", &in_turn("recovered")), "nobody knows how long that takes");
 
     let kept = in_time(Property::NoLostAcknowledgedWrites, 6, "20s", r#", "versioning": "dotted""#, crash);
     assert_eq!(kept, Guarantee::NotGuaranteed("a fault may outlast the load"));

@@ -4,7 +4,10 @@ use super::Facts;
 use super::writers::contexts;
 use crate::check::assumptions::{Guarantee, Threat};
 use crate::check::properties::Property;
+use crate::kernel::mutant::{self, Mutant};
 use crate::kernel::time::Span;
+use crate::network::Leg;
+use crate::protocol::config::GOSSIP_ROUNDS;
 use crate::protocol::config::{Conflicts, Counting, Deliver, Joins, Leftovers, Pending, Quorum, ReplacedNodes};
 use crate::protocol::level::Scope;
 use crate::ring::{Assignment, Spread};
@@ -13,9 +16,6 @@ use crate::scenario::name_table::any_action;
 use crate::scenario::spec::*;
 use crate::version::NextCounter;
 use crate::workload::config::ContextRule;
-
-/// The rounds of gossip after which every node knows a change, in all but one in millions of runs.
-const GOSSIP_ROUNDS: u64 = 20;
 
 /// The scans for hints after which each stand-in has retried every owner, even if one batch was lost.
 const HINT_SCANS: u64 = 3;
@@ -32,7 +32,7 @@ impl Facts<'_> {
         let gossip_every = cluster.membership.gossip_every.0;
         use Threat::*;
         match threat {
-            DisksLoseData => self.loses_data(),
+            DisksLoseData => self.loses_data() && !mutant::is(Mutant::OVERLOOKS_LOST_DISKS),
             CrashesLoseAcked => self.loses_unflushed_writes(),
             EarlyAcks => self.acks_early(),
             PartialQuorums => !self.intersects && !self.has_levels(),
@@ -70,6 +70,7 @@ impl Facts<'_> {
             TimestampsSkewed => self.has_skewed_timestamps(),
             TimestampsTie => self.has_tied_timestamps(),
             TimestampsCount => self.has_lamport_clocks(),
+            TimestampsOfForwards => self.stamps_forwards_again(),
             TimestampsRenewed => self.renews_timestamps(),
             TimestampsDecide | TimestampsTrackNothing | TimestampsHaveNoDots => last_write_wins,
             NoTimestamps => !last_write_wins,
@@ -125,7 +126,7 @@ impl Facts<'_> {
                 let scans =
                     |hints: &Hints, every: Span| scans(hints, every) + hints.flush_every.0.div_ceil(every.0.max(1));
                 hints.is_some_and(|it| {
-                    it.scan_every.is_none_or(|every| self.rounds_while_settling(every) < scans(it, every))
+                    it.scan_every.is_none_or(|every| self.rounds_while_settling(Leg::Hint, every) < scans(it, every))
                 })
             }
             HintsOfLeavers => {
@@ -138,7 +139,7 @@ impl Facts<'_> {
             NoSeeds => self.changes_membership() && cluster.membership.seeds.as_ref().is_some_and(Vec::is_empty),
             FewGossipRounds => {
                 self.changes_membership()
-                    && gossip_every.is_some_and(|every| self.rounds_while_settling(every) < GOSSIP_ROUNDS)
+                    && gossip_every.is_some_and(|every| self.rounds_while_settling(Leg::Gossip, every) < GOSSIP_ROUNDS)
             }
             Suffering => self.is_degraded(),
             MergesPickOne => !last_write_wins && self.merges_drop_items(),

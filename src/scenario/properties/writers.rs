@@ -6,6 +6,7 @@ use super::{Facts, is_write};
 use crate::kernel::sort;
 use crate::kernel::time::Span;
 use crate::scenario::effects::Timeline;
+use crate::scenario::effects::Timing;
 use crate::scenario::spec::*;
 use crate::version::MergeRule;
 use crate::workload::config::ContextRule;
@@ -27,8 +28,7 @@ pub(super) fn has_overlapping_writes(spec: &Spec, timeline: &Timeline<'_>) -> bo
     };
     let mut writes = Vec::from_iter(spec.script.iter().enumerate().filter_map(write));
     sort::ascending(&mut writes);
-    let coordination = &spec.cluster.coordination;
-    let timeout = coordination.admission.longest_stay(coordination.timeout_of_puts()).unwrap_or(Span::MAX);
+    let timeout = Timing::of(spec).longest_put().unwrap_or(Span::MAX);
     writes.windows(2).any(|pair| {
         let ((key, _, one), (next_key, next_begins, next)) = (&pair[0], &pair[1]);
         let has_ended = next_begins.saturating_sub(timeline.begin(*one).latest) >= timeout.0;

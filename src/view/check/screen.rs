@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use super::{Report, WIDTH, fix_line, has_passed, is_subsumed_by, paragraphs, wrapped_list};
 use crate::campaign::Status;
 use crate::campaign::check::{CheckHarm, CheckHarmKind, Failure, Violation};
+use crate::campaign::harms::uncounted_losses;
 use crate::check::expectation::{Expectation, Subject};
 use crate::check::{Property, Verdict};
 use crate::measure::wording::{count, counted, list, share};
@@ -89,8 +90,20 @@ impl Report<'_> {
         )
     }
 
-    /// Qualifies a pass about lost writes: while all disks survive, even a single copy loses none.
-    pub(in crate::view) fn no_disk_was_lost(&self) -> Option<String> {
+    /// Qualifies a pass about lost writes.
+    pub(in crate::view) fn caveat_of_losses(&self) -> Option<String> {
+        let covered = self.harms.iter().filter(|harm| CheckHarmKind::COVERED_LOSSES.contains(&harm.kind));
+        let uncounted = self.expectations.iter().find_map(|one| match &one.subject {
+            Subject::Metric { query, .. } => {
+                uncounted_losses(&query.metric, covered.clone().map(|harm| harm.total).sum())
+            }
+            Subject::Property { .. } => None,
+        });
+        uncounted.filter(|_| self.outcome.verdict == Status::Passed).or_else(|| self.no_disk_was_lost())
+    }
+
+    /// While all disks survive, even a single copy loses no write.
+    fn no_disk_was_lost(&self) -> Option<String> {
         let is_about_losses = |one: &Expectation| match &one.subject {
             Subject::Metric { query, .. } => CheckHarmKind::of_metric(&query.metric) == Some(CheckHarmKind::LostWrites),
             Subject::Property { properties, must_break, .. } => {
@@ -124,7 +137,7 @@ impl Report<'_> {
 
     fn short_verdicts(&self) -> Vec<String> {
         let (mut lines, violations) = (wrapped("", &self.signed_answer()), self.violations());
-        lines.extend(self.no_disk_was_lost().iter().flat_map(|text| wrapped("  ! ", text)));
+        lines.extend(self.caveat_of_losses().iter().flat_map(|text| wrapped("  ! ", text)));
         for (number, (what, runs)) in violations.iter().take(VIOLATIONS_SHOWN).enumerate() {
             let (failure, harm) = (runs[0].0, self.harm_of_violation(what));
             if number > 0 {

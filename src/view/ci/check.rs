@@ -60,7 +60,7 @@ pub(crate) fn markdown(report: &Report<'_>) -> String {
     } else {
         Markdown::new(report.outcome.verdict, &heading)
     };
-    report.no_disk_was_lost().inspect(|text| page.paragraph(text));
+    report.caveat_of_losses().inspect(|text| page.paragraph(text));
     page.problems(&cases(report.seeds, report.expectations, report.outcome, report.replay));
     report.seeds.failures.first().inspect(|failure| page.code(&(report.replay)(failure.seed)));
     page.table(["harm", "cause"], report.harms.iter().map(|harm| [harm_lines(harm).remove(0), harm.cause.clone()]));

@@ -171,7 +171,9 @@ fn causes(sweep: &SummaryOfSweep, by_cause: bool) -> Vec<String> {
     let others = CheckHarmKind::others().filter_map(|kind| {
         // Earlier formats have only the sum over all settings.
         let sum = kind.total(&|metric| sweep.total(metric)).filter(|sum| *sum > 0.0)? as u64;
-        Some(in_worst_setting(sweep, kind).unwrap_or_else(|| format!("{}, over {runs}.", kind.sentence(sum))))
+        Some(in_worst_setting(sweep, kind).unwrap_or_else(|| {
+            format!("{}, over {runs}.", kind.sentence_with_keys(sum, &|metric| sweep.total(metric)))
+        }))
     });
     reasons.map(|(what, reasons)| format!("{what} in all runs: {reasons}")).chain(unfinished).chain(others).collect()
 }

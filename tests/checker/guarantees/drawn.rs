@@ -7,7 +7,7 @@ use serde_json::{Value as Json, json};
 use crate::protocol::relations::drawn::{Draws, STORES};
 
 /// A field that leaves its value in one of so many scenarios, and the values that it then takes.
-type Switch = (&'static str, u32, &'static str);
+pub type Switch = (&'static str, u32, &'static str);
 
 const DELAYS: &str = r#"["1ms", {"exponential":{"mean":"3ms"}}, {"lognormal":{"median":"1ms","p99":"60ms"}},
     {"lognormal":{"median":"3ms","p99":"300ms"}}]"#;
@@ -102,7 +102,7 @@ pub fn one_in(draws: &mut Draws, count: u32) -> bool {
     draws.number(1..=count) == 1
 }
 
-fn flip(draws: &mut Draws, object: &mut Json, switches: &[Switch]) {
+pub fn flip(draws: &mut Draws, object: &mut Json, switches: &[Switch]) {
     for &(path, rarity, values) in switches {
         if one_in(draws, rarity) {
             *path.split('.').fold(&mut *object, |object, name| &mut object[name]) = pick(draws, values);
@@ -296,4 +296,22 @@ pub fn scenario(draws: &mut Draws, target: Property) -> Json {
         file["clients"].as_array_mut().expect("a list").iter_mut().for_each(|group| group["timeout"] = "never".into());
     }
     file
+}
+
+/// Moves a scenario towards the guarantees that few have: linearizability, and no loss under last write wins.
+pub fn favour(draws: &mut Draws, file: &mut Json, target: Property) {
+    let Some(first) = file["clients"][0].as_object_mut().filter(|first| first.contains_key("mix")) else { return };
+    if target == Property::Linearizable {
+        first.retain(|field, _| !["count", "context"].contains(&field.as_str()));
+        first.extend([("timeout".into(), "never".into()), ("one_at_a_time".into(), true.into())]);
+        let coordination = &mut file["cluster"]["coordination"];
+        (coordination["timeout"], coordination["peer_timeout"]) = ("never".into(), "never".into());
+        (file["script"], file["cluster"]["versioning"]) = (json!([]), "dotted".into());
+    } else if target == Property::NoLostAcknowledgedWrites && one_in(draws, 2) {
+        first["mix"] = json!({ "get": 1, "put": 1 });
+        first.insert("count".into(), 8.into());
+        file["cluster"]["storage"]["write"] = pick(draws, r#"["1ms", {"exponential":{"mean":"30ms"}}]"#);
+        (file["script"], file["cluster"]["versioning"]) = (json!([]), "last_write_wins".into());
+        (file["network"]["within_region"], file["network"]["client"]) = ("1ms".into(), "1ms".into());
+    }
 }

@@ -3,6 +3,8 @@
 
 mod conditions;
 mod drawn;
+mod every_field;
+mod evidence;
 mod search;
 mod spellings;
 mod witnesses;

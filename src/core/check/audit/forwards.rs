@@ -166,7 +166,7 @@ impl Forwards {
         let polls_all = able.iter().all(|&node| at.has_sent(node, |message| matches!(message, Message::Poll { .. })));
         require!(at, RequestsReachReplicas, polls_all, "did not poll all that may coordinate a write");
         if let Some(&Message::Poll { request }) = at.sent.last().map(|mail| mail.message) {
-            let deadline = forward.timeout(at).map_or(SimTime::MAX, |timeout| forward.began_at + timeout);
+            let deadline = forward.timeout(at).map_or(SimTime::MAX, |timeout| at.now.max(forward.began_at + timeout));
             self.0.insert(request, Forward { due: Some(deadline.min(at.now + Coordination::POLL_TIMEOUT)), ..forward });
         }
     }

@@ -18,6 +18,8 @@ struct Wait {
     /// When the silent nodes were last called.
     called_at: SimTime,
     call: u32,
+    /// When that call was first sent. It is not repeated in the same instant.
+    call_began_at: SimTime,
     /// The nodes that were called, and those that have answered the last call.
     called: BTreeSet<NodeId>,
     free: BTreeSet<NodeId>,
@@ -34,7 +36,14 @@ impl Recovery {
             at.protocol().hints.filter(|hints| is_start && crashes > 0 && hints.recovered_node == RecoveredNode::Waits)
         {
             let (called, free) = Default::default();
-            self.0 = Some(Wait { ends_at: at.now + hints.wait_at_most, called_at: at.now, call: 0, called, free });
+            self.0 = Some(Wait {
+                ends_at: at.now + hints.wait_at_most,
+                called_at: at.now,
+                call: 0,
+                call_began_at: at.now,
+                called,
+                free,
+            });
         }
         let Some(wait) = &mut self.0 else {
             return require!(at, RecoveryWaitsForHints, !at.here.waits_for_hints(), "waits for hints without a cause");
@@ -50,6 +59,7 @@ impl Recovery {
             let Message::HintsCall { call } = *mail.message else { continue };
             if std::mem::replace(&mut wait.call, call) != call {
                 wait.free.clear();
+                wait.call_began_at = at.now;
             }
             wait.called.insert(mail.node());
         }
@@ -66,7 +76,7 @@ impl Recovery {
             require!(
                 at,
                 RecoveryWaitsForHints,
-                silent.filter(is_member).all(is_called),
+                !is_start && wait.call_began_at == at.now || silent.filter(is_member).all(is_called),
                 "did not call for all its hints"
             );
         } else if is_answer {

@@ -164,6 +164,9 @@ impl StaleReads {
         {
             is_sure &= at.config.tombstones_go_after().is_none_or(|after| at.now.since(deleted_at) < after);
         }
+        // An older tombstone shows a later delete as well as its own tombstone would.
+        let is_deleted = || known.acked.iter().any(|acked| acked.version.is_tombstone());
+        is_sure &= is_counted || !is_stale || !(finished.read.iter().any(Version::is_tombstone) && is_deleted());
         let (is, counts) = if is_stale { ("stale", "fresh") } else { ("fresh", "stale") };
         require!(
             at,

@@ -17,10 +17,19 @@ use crate::version::{Scheme, Version};
 /// Under last write wins: what each write must beat.
 #[derive(Default)]
 pub(super) struct Rivals {
-    /// The acknowledged version with the greatest timestamp.
+    /// The version with the greatest timestamp that was acknowledged, or stored although its write has failed.
     of_keys: PerKey<Version>,
     /// That of its key when each write in progress began.
     of_writes: BySession<OpId, Version>,
+}
+
+impl Rivals {
+    /// A version of a failed write is stored.
+    pub fn offer(&mut self, key: KeyId, version: &Version) {
+        if self.of_keys.get(key).is_none_or(|greatest| covers(version, greatest, Scheme::LastWriteWins)) {
+            self.of_keys.set(key, version.clone());
+        }
+    }
 }
 
 impl Judge<'_> {
@@ -34,7 +43,10 @@ impl Judge<'_> {
     /// A write has ended under last write wins, with this version if it was acknowledged.
     pub(super) fn compare_with_rival(&mut self, op: OpId, key: KeyId, place: (u64, GroupId), acked: Option<&Version>) {
         let rival = self.rivals.of_writes.remove(op.session(), op);
-        let Some(version) = acked else { return };
+        let Some(version) = acked else {
+            let stored = self.replicas.anywhere(key, |_| true).filter(|held| operation_of(held.write()) == op);
+            return stored.for_each(|version| self.rivals.offer(key, version));
+        };
         let greatest = self.rivals.of_keys.get_or_insert_with(key, || version.clone());
         if covers(version, greatest, Scheme::LastWriteWins) {
             *greatest = version.clone();
@@ -49,6 +61,9 @@ impl Judge<'_> {
         // The rival may be lost or purged, and another try of the same write may have a timestamp that beats it.
         if winners().next().is_none() || winners().any(|held| operation_of(held.write()) == op) {
             return;
+        }
+        if version.is_tombstone() && self.is_deleted(key) {
+            return self.truth.key_mut(key).lose_early(version, EarlyLoss::Redundant);
         }
         let how = if self.numbers.count_shadowed(place) { EarlyLoss::Shadowed } else { EarlyLoss::ShadowedUnmeasured };
         self.truth.key_mut(key).lose_early(version, how);
@@ -66,7 +81,15 @@ impl Judge<'_> {
         let there = truth.effects_of(self.replicas.anywhere(key, |_| true), self.tombstones_go);
         // Without timestamps, a delete whose tombstone is gone has left nothing, and rightly so.
         let deleted_are_gone = self.tombstones_go && self.scheme != Scheme::LastWriteWins;
-        self.truth.key_mut(key).note_gone(&there, deleted_are_gone);
+        let is_deleted = self.is_deleted(key);
+        self.truth.key_mut(key).note_gone(&there, deleted_are_gone, is_deleted);
+    }
+
+    /// Whether a key has a tombstone, unless that may have expired, and no value that outlasts it.
+    pub(super) fn is_deleted(&self, key: KeyId) -> bool {
+        let held = |wanted: bool| self.replicas.anywhere(key, |_| true).filter(move |it| it.is_tombstone() == wanted);
+        (self.tombstones_go || held(true).next().is_some())
+            && held(false).all(|value| held(true).any(|tombstone| covers(tombstone, value, self.scheme)))
     }
 
     /// Takes the number of masked writes of each key and cause, with the first of them.

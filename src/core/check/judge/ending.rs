@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::ground_truth::{Delete, EarlyLoss, Fate, Write};
+use super::ground_truth::{Content, Delete, EarlyLoss, Fate, Write};
 use super::widening::Widenings;
 use super::{Judge, Names, entry_of};
 use crate::check::linear::online::KeyVerdict;
@@ -17,6 +17,7 @@ use crate::measure::metrics::LossCause;
 use crate::measure::wording::{counted, length};
 use crate::protocol::stats::Stats;
 use crate::ring::Placement;
+use crate::version::Dot;
 use crate::version::siblings::same_versions;
 use crate::version::{Scheme, Version};
 
@@ -48,11 +49,11 @@ impl Judge<'_> {
         self.measure_convergence(self.conditions.last_change);
     }
 
-    /// Whether operations that waited at their clients have left the cluster less than half of its time to settle.
+    /// Whether operations that waited in a queue have left the cluster less than half of its time to settle.
     fn were_clients_late(&self) -> bool {
         let grace = Span(self.config.settle.0 / 2).max(Span::from_secs(1));
         !self.config.groups.is_empty()
-            && self.config.duration.is_some_and(|end| self.sessions.last_began_at.0.saturating_sub(end.0) > grace.0)
+            && self.config.duration.is_some_and(|end| self.sessions.last_active_at.0.saturating_sub(end.0) > grace.0)
     }
 
     /// The checks that take long: linearizability and widening.
@@ -224,7 +225,10 @@ impl Judge<'_> {
             }
             let Some(truth) = self.truth.key(key) else { continue };
             let mut writes = held.iter().filter_map(|version| Some((version, truth.find(version)?.event)));
-            if let Some((old, event)) = writes.find(|(_, event)| truth.replaced.has(*event)) {
+            let has_returned = |(version, event): &(&Version, _)| {
+                truth.replaced.has(*event) && !(version.is_tombstone() && truth.is_deleted(*event))
+            };
+            if let Some((old, event)) = writes.find(has_returned) {
                 self.numbers.resurrected += u64::from(self.has_returned_unread(key, held));
                 let (property, by) = match truth.is_deleted(event) {
                     true => (Property::NoResurrectedDeletes, "delete"),
@@ -278,8 +282,13 @@ impl Judge<'_> {
         let (mut lost, mut masked) = (BTreeMap::new(), BTreeMap::new());
         for (key, truth) in self.truth.all_touched() {
             let there = truth.effects_of(self.replicas.anywhere(key, |_| true), self.tombstones_go);
+            let is_deleted = !truth.deletes().is_empty() && self.is_deleted(key);
             // A tombstone may be discarded on arrival, unseen. Under last write wins that is assumed if nothing befell it.
             let is_kept = |write: &&Write| {
+                if write.content == Content::Tombstone && (is_deleted || write.early_loss == Some(EarlyLoss::Redundant))
+                {
+                    return false;
+                }
                 !(self.tombstones_go && truth.is_deleted(write.put))
                     || self.scheme == Scheme::LastWriteWins && write.cause() != LossCause::Unexplained
             };
@@ -296,12 +305,16 @@ impl Judge<'_> {
             }
             for put in truth.acked_without(&there.seen).filter(is_kept) {
                 if there.has(put.put) {
-                    self.numbers.overwritten += u64::from(put.acked);
+                    let is_shadowed =
+                        matches!(put.early_loss, Some(EarlyLoss::Shadowed | EarlyLoss::ShadowedUnmeasured));
+                    self.numbers.overwritten += if is_shadowed { 0 } else { u64::from(put.acked) };
                     continue;
                 }
-                let (count, _) = lost.entry((key, put.cause() as usize, put.recreates)).or_insert((0, put));
+                let (count, ..) =
+                    lost.entry((key, put.cause(), put.content == Content::Recreation)).or_insert((0, put.dot, put.op));
                 *count += put.acked;
             }
+            let masked_before = (self.numbers.masked, masked.len());
             for (put, how) in truth.early_losses() {
                 match (how, is_kept(&put) && !there.has(put.put)) {
                     (EarlyLoss::Shadowed, true) => self.numbers.shadowed_and_lost += u64::from(put.acked),
@@ -311,6 +324,7 @@ impl Judge<'_> {
                     _ => {}
                 }
             }
+            self.numbers.masked_keys += u64::from((self.numbers.masked, masked.len()) != masked_before);
             // A write that failed but is stored in the end has taken effect.
             let stored = self.replicas.held(key).filter_map(|version| truth.find(version));
             for write in stored.filter(|write| matches!(write.fate, Fate::Unknown | Fate::Refused) && !write.appeared) {
@@ -319,10 +333,15 @@ impl Judge<'_> {
                 }
             }
         }
-        for ((key, _, recreates), (count, put)) in lost {
-            let cause = put.cause();
+        self.report_lost(lost);
+        self.report_masked(masked);
+    }
+
+    /// Takes the number of lost writes by key, cause and whether they followed a delete, with the first of them.
+    fn report_lost(&mut self, lost: BTreeMap<(KeyId, LossCause, bool), (u32, Dot, OpId)>) {
+        for ((key, cause, recreates), (count, dot, op)) in lost {
             self.numbers.lost[cause as usize] += u64::from(count);
-            let (key, dot, session) = (self.key_name(key), self.dot_name(put.dot), self.session_name(put.op.session()));
+            let (key, dot, session) = (self.key_name(key), self.dot_name(dot), self.session_name(op.session()));
             let example = || {
                 let more = if count > 1 {
                     format!(", nor {}", counted(u64::from(count - 1), "other write"))
@@ -342,7 +361,6 @@ impl Judge<'_> {
                 self.found.add_at(Property::RecreatedKeysSurvive, None, &[key], example);
             }
         }
-        self.report_masked(masked);
     }
 
     /// Under last write wins all running owners hold the greatest version that any replica has ever stored.

@@ -34,7 +34,7 @@ pub(super) use forgetting::Spent;
 use log::{Log, index_of};
 use overwrites::{Effects, UNSETTLED};
 use write::OVERWRITTEN;
-pub(super) use write::{EarlyLoss, Fate, Write};
+pub(super) use write::{Content, EarlyLoss, Fate, Write};
 
 /// Deletes of a key that are remembered one by one.
 const DELETES: usize = 8;
@@ -516,7 +516,11 @@ impl KeyTruth {
             }
         }
         let write = self.log.set_version(at, made.version);
-        write.recreates = self.deletes.is_some() || made.context.iter().any(Version::is_tombstone);
+        write.content = match self.deletes.is_some() || made.context.iter().any(Version::is_tombstone) {
+            _ if made.version.is_tombstone() => Content::Tombstone,
+            true => Content::Recreation,
+            false => Content::Value,
+        };
         write.fate = fate;
         if fate != Fate::Open {
             write.rare_mut().place = Some(made.place);

@@ -163,6 +163,9 @@ impl Judge<'_> {
         disks: Disks<'_>,
     ) {
         let held = siblings.versions();
+        if by == AppliedBy::Write {
+            self.sessions.last_active_at = self.now;
+        }
         let replicated = self.replicas.of(key);
         let (before, is_exposed) = (replicated.set(node, siblings.clone()), !replicated.exposed.is_empty());
         let scheme = self.scheme;
@@ -183,6 +186,9 @@ impl Judge<'_> {
             Some(write) => {
                 if durable {
                     write.add_holder(node);
+                }
+                if write.fate == Fate::Unknown && matches!(scheme, Scheme::LastWriteWins) {
+                    self.rivals.offer(key, version);
                 }
                 let (is_rare, is_open) = (write.rare.is_some(), write.fate == Fate::Open);
                 if is_rare {
@@ -345,7 +351,13 @@ impl Judge<'_> {
         if let Some(write) = self.truth.key_mut(key).find_mut(version) {
             write.rare_mut().hinted_by.push(node);
         }
-        self.replicas.set_hints(key, nodes.of(node));
+        let before = self.replicas.set_hints(key, nodes.of(node));
+        if matches!(self.scheme, Scheme::LastWriteWins) && nodes.of(node).hints().of_key(key).count() <= before.len() {
+            // It has replaced a hint, perhaps of a write that no replica has stored.
+            for older in before.iter().filter(|older| !older.same(version) && covers(version, older, self.scheme)) {
+                self.truth.key_mut(key).hides(version, older, LossCause::LastWriteWins);
+            }
+        }
     }
 
     /// A hint has expired.

@@ -426,4 +426,7 @@ metrics! {
     /// The share of the running members that hold the newest view.
     GossipInformed = "gossip.informed" as "nodes that know the last change",
         Level(End), Fraction, WindowsOnRequest, Run, MoreIsBetter, Same, With(Moves), Recorder;
+    /// The keys of the masked writes.
+    MaskedKeys = "masked.keys" as "keys with masked writes",
+        Count, Count, WholeRun, Run, Descriptive, Sampled, Always, Judge;
 }

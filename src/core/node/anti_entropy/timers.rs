@@ -14,7 +14,7 @@ use super::Exchanges;
 use super::exchange::Exchange;
 
 /// An exchange is abandoned when nothing has arrived from the peer for this long.
-pub(super) const PEER_TIMEOUT: Span = Span::from_secs(5);
+pub const PEER_TIMEOUT: Span = Span::from_secs(5);
 
 /// How often a node that waits for its throttle sends a progress report, so that the peer does not time out.
 const REPORT_EVERY: Span = Span::from_ms(1_250);

@@ -1,5 +1,6 @@
 //! The writes of a key that were lost before the end of the run.
 
+use super::Content;
 use super::log::index_of;
 use super::overwrites::Effects;
 use super::write::{EarlyLoss, OVERWRITTEN};
@@ -19,7 +20,7 @@ impl KeyTruth {
     }
 
     /// Notes the acknowledged writes that something has befallen, and that are not among those that are `there`.
-    pub fn note_gone(&mut self, there: &Effects, deleted_are_gone: bool) {
+    pub fn note_gone(&mut self, there: &Effects, deleted_are_gone: bool, is_key_deleted: bool) {
         self.log.may_have_lost = false;
         for at in 0..self.log.writes.len() {
             let write = &self.log.writes[at];
@@ -29,6 +30,9 @@ impl KeyTruth {
             }
             match there.has(write.put) {
                 true => self.log.may_have_lost = true,
+                false if write.content == Content::Tombstone && is_key_deleted => {
+                    self.log.writes[at].early_loss = Some(EarlyLoss::Redundant)
+                }
                 false => self.log.writes[at].early_loss = Some(EarlyLoss::Gone(write.cause())),
             }
         }

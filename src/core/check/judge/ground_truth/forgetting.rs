@@ -183,7 +183,7 @@ impl Log {
                 () if is_asked_for[at] => Some(kept),
                 () if acked == 0 => None,
                 () => Some(
-                    *united.entry((in_sets[at], write.loss_causes, write.recreates, write.early_loss)).or_insert(kept),
+                    *united.entry((in_sets[at], write.loss_causes, write.content, write.early_loss)).or_insert(kept),
                 ),
             };
             match first {

@@ -28,15 +28,25 @@ pub enum Fate {
     Refused,
 }
 
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub enum Content {
+    Value,
+    /// A value that replaced or followed a tombstone.
+    Recreation,
+    Tombstone,
+}
+
 /// How a write was lost before the end of the run.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub enum EarlyLoss {
-    /// It lost to the timestamp of a write that was acknowledged before it began.
+    /// It lost to the timestamp of a write that was stored and had ended before it began.
     Shadowed,
     /// It was shadowed outside the window `all`, as in the warm-up.
     ShadowedUnmeasured,
     /// No node held it when a later write began.
     Gone(LossCause),
+    /// It is a delete in whose place the key has had another tombstone, which no client can tell from it.
+    Redundant,
 }
 
 /// A put and the first version made of it. Each further version of the same put has a record of its own. Once its
@@ -81,8 +91,7 @@ pub struct Write {
     pub acked: u32,
     /// The events that may have caused the loss of these writes, with one bit for each [`LossCause`].
     pub(super) loss_causes: u16,
-    /// They replaced or followed a tombstone.
-    pub recreates: bool,
+    pub content: Content,
     /// Unlike their loss causes, a later write does not clear it.
     pub early_loss: Option<EarlyLoss>,
     pub(super) timing: Option<Box<Timing>>,
@@ -149,7 +158,7 @@ impl Write {
             answered_attempt: 0,
             acked: 0,
             loss_causes: 0,
-            recreates: false,
+            content: Content::Value,
             early_loss: None,
             timing: None,
             rare: None,

@@ -1,0 +1,311 @@
+//! How long things can take without faults. Every argument about time takes its bounds from here.
+//!
+//! The patterns name all fields, without `..`, so a new field does not compile until it is classified. A queue has no
+//! bound. Whether one has drained by the end of a run is seen in the run, which is inconclusive otherwise.
+
+use crate::kernel::time::Span;
+use crate::network::{Connections, Leg};
+use crate::protocol::config::{self, Heartbeats, WriteCoordinator};
+use crate::scenario::decode::defaults;
+use crate::scenario::distributions::of_leg;
+use crate::scenario::spec::admission::AdmissionLimits;
+use crate::scenario::spec::*;
+
+/// The tail probability of a message that is faster than the assumed minimum delay. A tie of timestamps needs two such
+/// messages in a row.
+const FAST_TAIL: f64 = 1e-4;
+/// The tail probability of a step that is slower than its assumed maximum.
+const SLOW_TAIL: f64 = 1e-9;
+/// A long series of steps is assumed to take no longer than if each had this tail probability.
+const SERIES_TAIL: f64 = 0.05;
+/// The assumed minimum of measured delays, and their assumed length in a series, in nanoseconds.
+const MEASURED: [f64; 2] = [1e3, 2e8];
+/// The periods in which gossip brings a heartbeat or a refutation to all nodes of a small cluster.
+const SPREADING_PERIODS: u64 = 3;
+
+/// The times of a scenario. Numbers are in nanoseconds, and infinite where nothing bounds them.
+pub(crate) struct Timing<'a> {
+    messages: Messages<'a>,
+    disk: Disk<'a>,
+    requests: Requests,
+    detector: Detector,
+}
+
+struct Messages<'a> {
+    between_nodes: Vec<&'a Delay>,
+    of_clients: Vec<&'a Delay>,
+    /// Whether further delays are in a file.
+    are_measured: bool,
+    can_queue: bool,
+    /// Whether a message waits for earlier ones of any leg.
+    are_ordered: bool,
+    connections: Option<&'a Connections>,
+}
+
+struct Disk<'a> {
+    accesses: Vec<&'a DistSpec<Span>>,
+    has_limited_throughput: bool,
+}
+
+struct Requests {
+    /// The time after which a forwarded put goes to another coordinator.
+    forward_timeout: Option<Span>,
+    shortest_timeout: Option<Span>,
+    can_queue: bool,
+    /// The longest time from the arrival of any request to its reply, and that of a put.
+    longest_stay: [Option<Span>; 2],
+}
+
+impl<'a> Messages<'a> {
+    fn of(network: &'a Network) -> Messages<'a> {
+        let Network {
+            within_region,
+            within_rack,
+            between_regions,
+            round_trips,
+            client,
+            links,
+            bandwidth,
+            fifo,
+            connections,
+            // These are faults.
+            loss: _,
+            duplicate: _,
+        } = network;
+        let near = || [within_region].into_iter().chain(within_rack);
+        let mut all = Messages {
+            between_nodes: near().chain(between_regions).collect(),
+            of_clients: near().filter(|_| client.is_none()).chain(client).chain(between_regions).collect(),
+            are_measured: round_trips.is_some(),
+            can_queue: bandwidth.0.is_some(),
+            are_ordered: *fifo,
+            connections: connections.as_on(),
+        };
+        for Link { delay, bandwidth, fifo, between: _, from: _, to: _, loss: _, duplicate: _ } in links {
+            all.between_nodes.extend(delay);
+            all.of_clients.extend(delay);
+            all.can_queue |= bandwidth.as_ref().is_some_and(|limit| limit.0.is_some());
+            all.are_ordered |= *fifo == Some(true);
+        }
+        all
+    }
+
+    /// The delay between nodes with this tail probability. A delay from a file counts as `measured`.
+    fn slowest(&self, legs: &[Leg], tail: f64, measured: f64) -> f64 {
+        let legs = if self.are_ordered { &Leg::ALL[..] } else { legs };
+        let of_legs = legs.iter().map(|leg| slowest(&self.between_nodes, *leg, tail, measured));
+        of_legs.chain(self.are_measured.then_some(measured)).fold(0.0, f64::max)
+    }
+}
+
+fn slowest(times: &[&DistSpec<Span>], leg: Leg, tail: f64, measured: f64) -> f64 {
+    times.iter().map(|time| of_leg(time, leg).map_or(measured, |dist| dist.upper_quantile(tail))).fold(0.0, f64::max)
+}
+
+impl<'a> Disk<'a> {
+    fn of(storage: &'a Storage) -> Disk<'a> {
+        let Storage {
+            read,
+            write,
+            cache,
+            throughput,
+            // These shape the queue, which has no bound as soon as an access takes time.
+            workers: _,
+            workers_per: _,
+            write_workers: _,
+            queue: _,
+            background: _,
+            // These can only bring an acknowledgement forward.
+            flush: _,
+            buffer: _,
+        } = storage;
+        let hit = cache.as_on().map(|Cache { hit, count: _ }| hit);
+        Disk {
+            accesses: [read, write].into_iter().chain(hit).collect(),
+            has_limited_throughput: throughput.0.is_some(),
+        }
+    }
+
+    fn access(&self) -> f64 {
+        slowest(&self.accesses, Leg::AntiEntropy, SERIES_TAIL, MEASURED[1])
+    }
+}
+
+impl Requests {
+    fn of(coordination: &Coordination, cpu: Span) -> Requests {
+        let Coordination {
+            write_coordinator,
+            timeout,
+            put_timeout,
+            peer_timeout,
+            admission: admission @ AdmissionLimits { limit, queue, timeout: _ },
+            // These can only end a request sooner.
+            conflicts: _,
+            unavailable: _,
+            crashed_peers: _,
+            propagates_deadline: _,
+            // These act after a coordinator has accepted a request, and within its timeout.
+            suspects: _,
+            remote_writes: _,
+            own_copy: _,
+        } = coordination;
+        Requests {
+            forward_timeout: match write_coordinator {
+                WriteCoordinator::Contacted => None,
+                WriteCoordinator::Polled => peer_timeout.0.or(Some(config::Coordination::POLLED_TIMEOUT)),
+                WriteCoordinator::AnyOfList | WriteCoordinator::First | WriteCoordinator::FastestReader => {
+                    peer_timeout.0
+                }
+            },
+            shortest_timeout: [timeout, peer_timeout].into_iter().chain(put_timeout).filter_map(|it| it.0).min(),
+            can_queue: cpu != Span::ZERO || limit.0.is_some() && queue.0 != Some(0),
+            longest_stay: [coordination.longest_timeout(), coordination.timeout_of_puts()]
+                .map(|timeout| admission.longest_stay(timeout)),
+        }
+    }
+}
+
+impl<'a> Timing<'a> {
+    pub fn of(spec: &'a Spec) -> Timing<'a> {
+        let Cluster {
+            detector,
+            coordination,
+            storage,
+            cpu,
+            // The periods of background work are compared with `series`, and capacities divide its accesses.
+            membership: _,
+            anti_entropy: _,
+            hints: _,
+            nodes: _,
+            // These decide which messages and accesses there are, and not how long one takes.
+            spares: _,
+            regions: _,
+            racks: _,
+            data: _,
+            ring: _,
+            placement: _,
+            replication: _,
+            reads: _,
+            order_policy: _,
+            versioning: _,
+            detector_policy: _,
+            read_repair: _,
+            transfer: _,
+            deletes: _,
+        } = &spec.cluster;
+        Timing {
+            messages: Messages::of(&spec.network),
+            disk: Disk::of(storage),
+            requests: Requests::of(coordination, *cpu),
+            detector: *detector,
+        }
+    }
+
+    pub fn fastest_client_message(&self) -> f64 {
+        let of_delay = |delay| {
+            [Leg::ClientRequest, Leg::ClientResponse]
+                .map(|leg| of_leg(delay, leg).map_or(MEASURED[0], |dist| dist.quantile(FAST_TAIL)))
+        };
+        self.messages.of_clients.iter().copied().flat_map(of_delay).fold(f64::INFINITY, f64::min)
+    }
+
+    /// The longest time until a node has an answer that needs no storage.
+    fn round_trip(&self, legs: &[Leg]) -> f64 {
+        match self.messages.can_queue || self.requests.can_queue {
+            true => f64::INFINITY,
+            false => 2.0 * self.messages.slowest(legs, SLOW_TAIL, f64::INFINITY),
+        }
+    }
+
+    /// Whether a put may go to a second coordinator while the first is only slow.
+    pub fn forwards_again(&self, has_faults: bool) -> bool {
+        self.requests
+            .forward_timeout
+            .is_some_and(|timeout| has_faults || self.round_trip(&[Leg::Forward]) >= timeout.0 as f64)
+    }
+
+    /// Whether a healthy replica may answer too late, and be suspected for it.
+    pub fn may_answer_late(&self) -> bool {
+        self.requests.shortest_timeout.is_some_and(|timeout| {
+            self.disk.has_limited_throughput
+                || self.disk.access() > 0.0
+                || self.round_trip(&Leg::ALL) >= timeout.0 as f64
+        })
+    }
+
+    /// The longest time from the arrival of a request to its reply.
+    pub fn longest_request(&self) -> Option<Span> {
+        self.requests.longest_stay[0]
+    }
+
+    pub fn longest_put(&self) -> Option<Span> {
+        self.requests.longest_stay[1]
+    }
+
+    /// How long a connection may stay stalled after a cut, or else after a loss, that began at most `since` ago.
+    pub fn longest_stall(&self, is_cut: bool, since: Span) -> Span {
+        let rules = self.messages.connections.filter(|rules| is_cut || rules.recovers_losses);
+        rules.map_or(Span::ZERO, |rules| rules.longest_wait(since))
+    }
+
+    /// How long a node may go on suspecting a peer that answers again.
+    pub fn distrust(&self) -> Span {
+        let spread = |every: Span| every.0.saturating_mul(SPREADING_PERIODS);
+        // The fields without a name decide only when a suspicion begins.
+        Span(match self.detector {
+            Detector::Perfect => 0,
+            Detector::Local { retry_every, failures: _ } | Detector::Gossiped { retry_every, failures: _ } => {
+                retry_every.0
+            }
+            Detector::Phi { heartbeat_every, heartbeats, threshold: _, window: _, longest_interval: _ } => {
+                match heartbeats {
+                    Heartbeats::Direct => heartbeat_every.0,
+                    Heartbeats::Gossiped => spread(heartbeat_every),
+                }
+            }
+            Detector::Ping { every, announce_every, timeout: _, failures: _ } => {
+                every.0.saturating_add(announce_every.unwrap_or_default().0)
+            }
+            Detector::Policy { every } => every.0,
+        })
+    }
+
+    /// How long a round of background work takes that has so many messages and accesses, one after the other.
+    pub fn series(&self, leg: Leg, messages: u32, accesses: f64) -> Span {
+        let message = self.messages.slowest(&[leg], SERIES_TAIL, MEASURED[1]);
+        Span((f64::from(messages) * message + accesses * self.disk.access()) as u64)
+    }
+}
+
+impl Spec {
+    /// This scenario at speeds that void no argument about time: nodes take none, and clients are far away.
+    pub(crate) fn with_harmless_speeds(&self) -> Spec {
+        let mut ideal = self.clone();
+        let [instant, far] = [Span::ZERO, Span::from_secs(1)].map(DistSpec::Constant);
+        ideal.network = Network { within_region: instant, client: Some(far), ..defaults() };
+        (ideal.cluster.storage, ideal.cluster.cpu) = (defaults(), Span::ZERO);
+        self.with_speeds_of(&ideal)
+    }
+
+    /// This scenario on the machines and the network of another. Its protocol and its faults stay.
+    pub(crate) fn with_speeds_of(&self, other: &Spec) -> Spec {
+        let (mut spec, own) = (self.clone(), &self.network);
+        let faults = own.links.iter().map(|link| Link { delay: None, bandwidth: None, ..link.clone() });
+        let speeds =
+            other.network.links.iter().map(|link| Link { loss: None, duplicate: None, fifo: None, ..link.clone() });
+        let Network { loss, duplicate, fifo, connections, .. } = spec.network;
+        spec.network = Network {
+            loss,
+            duplicate,
+            fifo,
+            connections,
+            links: faults.chain(speeds).collect(),
+            ..other.network.clone()
+        };
+        let Storage { read, write, workers, write_workers, cache, throughput, .. } = other.cluster.storage.clone();
+        spec.cluster.storage =
+            Storage { read, write, workers, write_workers, cache, throughput, ..spec.cluster.storage };
+        spec.cluster.cpu = other.cluster.cpu;
+        spec
+    }
+}

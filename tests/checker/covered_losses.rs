@@ -1,0 +1,55 @@
+//! Which writes count as shadowed or masked, and what screens say of them.
+
+use crate::common::{copy_of, run_text, scenario_text, three_owners};
+
+/// Runs operations on K, 100 ms apart. Those through A get timestamps from a clock that is a minute ahead.
+fn harms_of(operations: &[&str]) -> [f64; 5] {
+    let step = |(at, text): (usize, &&str)| {
+        let action = match text.split_once(' ').unwrap() {
+            ("wipe", nodes) => format!(r#""wipe": "{nodes}""#),
+            ("put", via) => format!(r#""client": "c{at}", "put": {{ "key": "K", "value": "x{at}", "via": "{via}" }}"#),
+            (kind, via) => format!(r#""client": "c{at}", "{kind}": {{ "key": "K", "via": "{via}" }}"#),
+        };
+        format!(r#", {{ "at": "{}ms", {action} }}"#, 100 * at + 100)
+    };
+    let steps = String::from_iter(operations.iter().enumerate().map(step));
+    let run =
+        run_text(&three_owners(&format!(r#"{{ "at": "0s", "skew": {{ "nodes": "A", "by": "1min" }} }}{steps}"#)), &[]);
+    ["lost.writes", "shadowed.writes", "masked.writes", "stale.reads", "resurrected.items"].map(|name| run.metric(name))
+}
+
+#[test]
+fn one_tombstone_in_place_of_another_is_no_harm() {
+    run_text(&scenario_text("verdicts/only-deletes"), &[]).must_say("seed 1: No lost writes, failures or stale reads.");
+    assert_eq!(harms_of(&["delete A", "delete B", "get B", "put A", "get B"]), [0.0; 5]);
+    // Only the put has no effect. The read returns what the last delete asks for.
+    assert_eq!(harms_of(&["delete A", "put B", "delete B", "get B"]), [1.0, 1.0, 0.0, 0.0, 0.0]);
+    assert_eq!(harms_of(&["delete A", "put B", "get B"]), [1.0, 1.0, 0.0, 1.0, 0.0]);
+    assert_eq!(harms_of(&["put A", "delete B", "get B"]), [1.0, 1.0, 0.0, 1.0, 1.0]);
+}
+
+#[test]
+fn a_rival_that_no_node_holds_shadows_nothing() {
+    assert_eq!(harms_of(&["put A", "wipe all", "put B", "get B"])[..3], [0.0, 0.0, 1.0]);
+}
+
+#[test]
+fn a_failed_write_that_was_stored_shadows_later_ones() {
+    let file = scenario_text("verdicts/failed-ahead");
+    let with =
+        |legs: &str| run_text(&file.replace(r#""client_response": "lost""#, legs), &[]).metric("shadowed.writes");
+    assert_eq!(with(r#""client_response": "lost""#), 1.0);
+    assert_eq!(run_text(&file, &[]).metric("overwritten.writes"), 0.0);
+    assert_eq!(with(r#""client_request": "1s""#), 1.0, "it is stored after its client gave up");
+    assert_eq!(with(r#""client_request": "2950ms""#), 0.0, "it is stored after the other write");
+}
+
+#[test]
+fn masked_writes_come_with_their_keys_and_qualify_a_bound_on_lost_writes() {
+    let (folder, bound) = (copy_of(&["verdicts"]), r#"masked-history.json --set expect=["lost.writes=0"]"#);
+    folder.exits("run masked-history.json -o plain", 0, &["901 masked writes of 1 key"]);
+    for command in ["run", "sweep --seeds 1", "check --seeds 1"] {
+        let top = crate::common::first_lines(4, &folder.ok(&format!("{command} {bound}")));
+        assert!(top.contains("omits 901 lost writes") && top.contains("no_lost_acknowledged_writes"), "{top}");
+    }
+}

@@ -13,9 +13,23 @@ use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
 use crate::common::{Folder, Table, copy, folder, root};
 
 /// The folders of `tests/released`. Some are named for their builds.
-const RELEASES: [&str; 15] = [
-    "be0eea6", "1b82a3f", "0.2.0", "format-4", "c970450", "0.3.0", "format-6", "46b460d", "format-7", "a1474f7",
-    "format-8", "1aa1273", "format-9", "2e1e0a6", "191f355",
+const RELEASES: [&str; 16] = [
+    "be0eea6",
+    "1b82a3f",
+    "0.2.0",
+    "format-4",
+    "c970450",
+    "0.3.0",
+    "format-6",
+    "46b460d",
+    "format-7",
+    "a1474f7",
+    "format-8",
+    "1aa1273",
+    "format-9",
+    "2e1e0a6",
+    "191f355",
+    "format-11",
 ];
 const MERGE: &str = "merge stored.json shard-1-of-2 shard-2-of-2 -o merged";
 const RESUME: &str = "sweep stored.json --seeds 1..5000 --resume -o interrupted";

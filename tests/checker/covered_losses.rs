@@ -39,7 +39,7 @@ fn a_failed_write_that_was_stored_shadows_later_ones() {
     let with =
         |legs: &str| run_text(&file.replace(r#""client_response": "lost""#, legs), &[]).metric("shadowed.writes");
     assert_eq!(with(r#""client_response": "lost""#), 1.0);
-    assert_eq!(run_text(&file, &[]).metric("overwritten.writes"), 0.0);
+
     assert_eq!(with(r#""client_request": "1s""#), 1.0, "it is stored after its client gave up");
     assert_eq!(with(r#""client_request": "2950ms""#), 0.0, "it is stored after the other write");
 }

@@ -10,6 +10,7 @@ mod mechanisms;
 mod overload;
 mod paper;
 mod policies;
+mod rare_branches;
 pub mod relations;
 mod steps;
 mod unfinished;

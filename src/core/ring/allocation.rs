@@ -230,7 +230,7 @@ impl Circle {
             let length = end.wrapping_sub(self.tokens[previous].at) as f64 / CIRCLE;
             let before = self.replicas(self.walk(first));
             let after = self.replicas(self.walk(first).take(between).chain([newcomer]).chain(self.walk(next)));
-            if between > 0 && before == after {
+            if before == after {
                 break;
             }
             before.into_iter().for_each(|owner| add(owner, -length));

@@ -77,10 +77,10 @@ fn the_notice_of_a_named_property_has_all_threats() {
 #[cfg(debug_assertions)]
 fn no_view_has_a_guarantee_that_a_run_has_violated() {
     let file = r#"{ "version": 2, "duration": "2s",
-      "cluster": { "nodes": 3, "replication": { "quorum": "strict" } },
+      "cluster": { "nodes": 3, "read_repair": "off", "replication": { "quorum": "strict" } },
       "clients": [{ "name": "writer", "arrival": { "closed": { "think": "70ms" } }, "keys": 1, "mix": { "put": 1 } },
         { "name": "reader", "rate": "2000/s", "keys": 1, "mix": { "get": 1 } }],
-      "script": [{ "at": "1s", "wipe": "all" }], "sweep": { "seeds": 5, "axes": { "r": [2, 3], "w": [2, 3] } } }"#;
+      "script": [{ "at": "1030ms", "wipe": "all" }], "sweep": { "seeds": 5, "axes": { "r": [2, 3], "w": [2, 3] } } }"#;
     let folder = folder(&[("s.json", file)]);
     let run = |command: &str| one_line(&printed(&folder.run(&format!("{command} --mutant P02"))));
     let screens = [

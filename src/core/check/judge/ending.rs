@@ -305,9 +305,7 @@ impl Judge<'_> {
             }
             for put in truth.acked_without(&there.seen).filter(is_kept) {
                 if there.has(put.put) {
-                    let is_shadowed =
-                        matches!(put.early_loss, Some(EarlyLoss::Shadowed | EarlyLoss::ShadowedUnmeasured));
-                    self.numbers.overwritten += if is_shadowed { 0 } else { u64::from(put.acked) };
+                    self.numbers.overwritten += u64::from(put.acked);
                     continue;
                 }
                 let (count, ..) =

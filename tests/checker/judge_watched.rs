@@ -88,6 +88,8 @@ struct Historian {
     /// The tombstones that nodes hold.
     tombstones: BTreeMap<(NodeId, KeyId), OpId>,
     lost: u64,
+    /// The lost deletes in whose place a key may have had another tombstone, and those of a key that ends with one.
+    redundant: [u64; 2],
     overwritten: u64,
 }
 
@@ -134,6 +136,11 @@ impl Historian {
                 self.overwritten += acked.intersection(&there).filter(|op| !seen.contains(op)).count() as u64;
             }
             self.lost += acked.difference(&there).count() as u64;
+            let is_delete =
+                |op: &&OpId| self.versions.iter().any(|(_, version, own, _)| own == *op && version.is_tombstone());
+            let deletes = acked.difference(&there).filter(is_delete).count() as u64;
+            self.redundant[0] += deletes;
+            self.redundant[1] += if left().map(Version::is_tombstone).min() == Some(true) { deletes } else { 0 };
         }
     }
 }
@@ -212,7 +219,8 @@ pub fn judged_beside_a_historian(set: &[(&str, &str)], seeds: std::ops::RangeInc
         let ((found, numbers), (found_too, numbers_too)) = (alone.finish(), beside.finish());
         assert_eq!(found, found_too, "{set:?}, seed {seed}");
         assert_eq!(format!("{numbers:?}"), format!("{numbers_too:?}"), "{set:?}, seed {seed}");
-        assert_eq!(numbers.lost.iter().sum::<u64>(), historian.lost, "{set:?}, seed {seed}: {:?}", numbers.lost);
+        let [least, most] = historian.redundant.map(|deletes| historian.lost - deletes);
+        assert!((least..=most).contains(&numbers.lost.iter().sum()), "{set:?}, seed {seed}: {:?}", numbers.lost);
         assert_eq!(numbers.overwritten, historian.overwritten, "{set:?}, seed {seed}");
         assert_eq!(found.of(Property::LossesAreExplained), None, "{set:?}, seed {seed}");
         lost += historian.lost;

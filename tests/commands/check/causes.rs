@@ -56,8 +56,9 @@ fn a_weak_consistency_level_is_named_as_cause_and_the_printed_fix_works() {
 fn check_blames_stale_reads_on_tombstone_expiry_and_not_on_consistency_levels() {
     let directory = folder(&[("riak.json", RIAK)]);
     let check = printed_json(&directory, "check riak.json --seeds 700001..700008");
-    let forever = json!({ "cluster.deletes.tombstone.keep": "forever" });
-    assert_eq!(harm(&check, "stale_reads")["gone_with"]["set"], forever, "{check}");
+    let set = &harm(&check, "stale_reads")["gone_with"]["set"];
+    assert_eq!(set["cluster.deletes.tombstone.keep"], "forever", "{check}");
+    assert!(set["cluster.replication.r"].is_null() && set["cluster.replication.w"].is_null(), "{set}");
     assert!(check["experiment_runs"].as_u64().is_some_and(|runs| runs <= 50), "{check}");
 }
 

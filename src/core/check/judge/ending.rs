@@ -285,8 +285,8 @@ impl Judge<'_> {
             let is_deleted = !truth.deletes().is_empty() && self.is_deleted(key);
             // A tombstone may be discarded on arrival, unseen. Under last write wins that is assumed if nothing befell it.
             let is_kept = |write: &&Write| {
-                if write.content == Content::Tombstone && (is_deleted || write.early_loss == Some(EarlyLoss::Redundant))
-                {
+                let is_redundant = is_deleted || write.early_loss == Some(EarlyLoss::Redundant);
+                if write.content == Content::Tombstone && is_redundant && !there.has(write.put) {
                     return false;
                 }
                 !(self.tombstones_go && truth.is_deleted(write.put))

@@ -290,7 +290,7 @@ impl Judge<'_> {
                     return false;
                 }
                 !(self.tombstones_go && truth.is_deleted(write.put))
-                    || self.scheme == Scheme::LastWriteWins && write.cause() != LossCause::Unexplained
+                    || self.scheme == Scheme::LastWriteWins && truth.cause(write.put) != LossCause::Unexplained
             };
             if up.contains(&false) {
                 let held = self.replicas.anywhere(key, |node| up[node.index()]);
@@ -308,8 +308,9 @@ impl Judge<'_> {
                     self.numbers.overwritten += u64::from(put.acked);
                     continue;
                 }
-                let (count, ..) =
-                    lost.entry((key, put.cause(), put.content == Content::Recreation)).or_insert((0, put.dot, put.op));
+                let (count, ..) = lost
+                    .entry((key, truth.cause(put.put), put.content == Content::Recreation))
+                    .or_insert((0, put.dot, put.op));
                 *count += put.acked;
             }
             let masked_before = (self.numbers.masked, masked.len());

@@ -11,6 +11,7 @@
 mod early_losses;
 mod forgetting;
 mod log;
+mod loss_causes;
 mod overwrites;
 #[cfg(test)]
 mod tests;
@@ -32,8 +33,8 @@ use crate::store::InitialValues;
 use crate::version::{Dot, Order, Scheme, Siblings, Value, Version, WeakVersion, order};
 pub(super) use forgetting::Spent;
 use log::{Log, index_of};
+use loss_causes::LossCauses;
 use overwrites::{Effects, UNSETTLED};
-use write::OVERWRITTEN;
 pub(super) use write::{Content, EarlyLoss, Fate, Write};
 
 /// Deletes of a key that are remembered one by one.
@@ -71,6 +72,7 @@ pub(super) struct KeyTruth {
     /// The acknowledged writes themselves, together with everything in `replaced`.
     done: Past,
     deletes: Option<Box<Deletes>>,
+    loss_causes: Option<Box<LossCauses>>,
     /// Acknowledged writes that no acknowledged one has seen and that no clock has hidden, the first value among them.
     pub standing: SmallVec<[Version; 2]>,
     /// Versions of operations under way.
@@ -79,6 +81,8 @@ pub(super) struct KeyTruth {
     dots: SmallVec<[(ActorId, u32); 5]>,
     /// Writes that had not seen the last one of their own session: so many versions can at most be concurrent.
     pub chains: u32,
+    /// The number of the last new version that was compared with the others.
+    compared: u16,
 }
 
 const _: () = assert!(size_of::<KeyTruth>() <= 192, "three cache lines");
@@ -244,39 +248,6 @@ impl KeyTruth {
     /// Acknowledged puts that are not among these.
     pub fn acked_without<'a>(&'a self, there: &Past) -> impl Iterator<Item = &'a Write> {
         self.log.writes.iter().filter(|write| write.acked > 0 && !there.has(write.put))
-    }
-
-    /// Records `cause` as a possible loss cause of the versions that `whom` selects, and of all writes that only those
-    /// versions stood for.
-    pub fn add_loss_cause(&mut self, cause: LossCause, whom: impl Fn(&WeakVersion) -> bool) {
-        for at in 0..self.log.writes.len() {
-            if self.log.writes[at].version.as_ref().is_some_and(&whom) {
-                let add_cause = |_, loss_causes| loss_causes | 1 << cause as u16;
-                self.log.mark(at, add_cause);
-                self.log.mark_between(0..self.log.writes[at].overwrites(), add_cause);
-            }
-        }
-    }
-
-    /// A version has replaced another that it had not seen.
-    pub fn hides(&mut self, newer: &Version, older: &Version, cause: LossCause) {
-        let (Some(by), Some(at)) = (self.find(newer), self.log.position(older)) else { return };
-        if by.includes(self.log.writes[at].put) {
-            return;
-        }
-        let (included, overwrites) = (self.puts_in([newer].into_iter()), by.overwrites());
-        let add_cause = |put, loss_causes| match () {
-            () if included.has(put) => loss_causes,
-            () if put < overwrites => loss_causes | OVERWRITTEN,
-            () => loss_causes | 1 << cause as u16,
-        };
-        self.log.mark(at, add_cause);
-        // What the older one had overwritten shares its fate.
-        let beyond = overwrites..self.log.writes[at].overwrites();
-        self.log.mark_between(beyond, |put, loss_causes| {
-            if loss_causes & OVERWRITTEN == 0 { loss_causes } else { add_cause(put, loss_causes) }
-        });
-        self.standing.retain(|standing| !standing.same(older));
     }
 
     /// Under last write wins a version is greater than all before it: it hides the acknowledged writes that it had not seen.
@@ -565,11 +536,16 @@ impl KeyTruth {
         flaws: &mut Flaws,
     ) -> Vec<Version> {
         let mut unseen = Vec::new();
-        // By record, not by event: neighbouring records make one interval, where their events would leave gaps.
-        let (mut met, record) = (Past::default(), |write: &Write| index_of(write.event) as Event);
+        self.compared = self.compared.checked_add(1).unwrap_or_else(|| {
+            self.log.writes.iter_mut().for_each(|write| write.compared_with = 0);
+            1
+        });
+        let number = self.compared;
         let mut meets = |other: &Version| {
-            let Some(write) = self.log.find_mut(other).filter(|write| !met.has(record(write))) else { return };
-            met.add(record(write));
+            let Some(write) = self.log.find_mut(other) else { return };
+            if std::mem::replace(&mut write.compared_with, number) == number {
+                return;
+            }
             let is_seen = past.has(write.event);
             let was_seen = write.seen;
             write.seen |= is_seen;
@@ -603,15 +579,14 @@ impl KeyTruth {
 
     /// A client has heard that its write is done: it stands, and what it had seen does not any more.
     pub fn acked(&mut self, version: &Version, now: SimTime) {
-        let KeyTruth { log, standing, .. } = self;
-        let Some(at) = log.position(version) else { return };
-        let put = index_of(log.writes[at].put);
-        log.writes[put].acked = 1;
-        let loss_causes = log.writes[put].loss_causes;
-        if loss_causes != 0 || log.writes[at].past.intersects(&log.with_loss_cause) {
-            // The writes that this write had seen survive only through it, so they share its loss causes.
-            log.mark(at, |_, _| loss_causes);
+        let Some(at) = self.log.position(version) else { return };
+        let Write { put, event, .. } = self.log.writes[at];
+        self.log.writes[index_of(put)].acked = 1;
+        if self.loss_causes.is_some() {
+            self.share_loss_causes(event);
         }
+        let is_hidden = self.is_hidden(put);
+        let KeyTruth { log, standing, .. } = self;
         let write = &log.writes[at];
         let is_replaced = |version: &Version| log.find(version).is_none_or(|other| write.past.has(other.event));
         for at in (0..standing.len()).rev() {
@@ -619,7 +594,7 @@ impl KeyTruth {
                 take_out(standing, at);
             }
         }
-        if !self.replaced.has(write.event) && !log.writes[put].is_hidden() {
+        if !self.replaced.has(write.event) && !is_hidden {
             standing.push(version.clone());
         }
         self.replaced.merge(&write.past);

@@ -18,7 +18,8 @@ use crate::protocol::disk::DiskFate;
 use crate::protocol::node_event::AppliedBy;
 use crate::ring::Placement;
 use crate::version::siblings::{not_among, same_versions};
-use crate::version::{Scheme, Siblings, Version, WeakVersion};
+use crate::version::{Scheme, Siblings, Version};
+use std::collections::BTreeSet;
 
 /// How many keys have live replicas that differ, over time.
 #[derive(Default)]
@@ -169,7 +170,9 @@ impl Judge<'_> {
         let replicated = self.replicas.of(key);
         let (before, is_exposed) = (replicated.set(node, siblings.clone()), !replicated.exposed.is_empty());
         let scheme = self.scheme;
-        if let Some(lost) = not_among(&before, held).find(|old| !held.iter().any(|new| covers(new, old, scheme)))
+        let is_held = held.iter().any(|held| held.same(version));
+        let is_replaced = |old: &Version| is_held && covers(version, old, scheme) || any_covers(held, old, scheme);
+        if let Some(lost) = not_among(&before, held).find(|old| !is_replaced(old))
             && !(held.is_empty() && self.tombstones_go)
         {
             let (node, key, lost) = (self.node_name(node), self.key_name(key), self.dot_name(lost.dot()));
@@ -177,7 +180,7 @@ impl Judge<'_> {
                 format!("{node} no longer holds {lost} of {key} or anything newer")
             });
         }
-        if !held.contains(version) {
+        if !is_held && !held.contains(version) {
             self.has_deleted(node, key, version);
         }
         let durable = holds(disks.durable(node, key, held), version, scheme);
@@ -297,9 +300,7 @@ impl Judge<'_> {
     /// A cleanup has deleted a key, of which the node may have had the only copy.
     pub(super) fn on_cleaned_up(&mut self, node: NodeId, key: KeyId, nodes: Inspector<'_>) {
         let before = self.replicas.of(key).set(node, Siblings::new());
-        self.truth
-            .key_mut(key)
-            .add_loss_cause(LossCause::Cleanup, |version| before.iter().any(|held| version.is(held)));
+        self.has_lost(key, &before, std::iter::empty(), LossCause::Cleanup);
         self.forget_what_is_nowhere(key, Some(nodes.of(node)));
         self.compare(key, nodes.keys.len(), Some(nodes));
     }
@@ -369,9 +370,24 @@ impl Judge<'_> {
     /// A stand-in has lost hints for a key that were not delivered.
     fn loses_hints(&mut self, key: KeyId, stand_in: Inspected<'_>, cause: LossCause) {
         let before = self.replicas.set_hints(key, stand_in);
-        let is_left = |version: &WeakVersion| stand_in.hints().of_key(key).any(|held| version.is(held));
-        let is_lost = |version: &WeakVersion| before.iter().any(|hint| version.is(hint)) && !is_left(version);
-        self.truth.key_mut(key).add_loss_cause(cause, is_lost);
+        self.has_lost(key, &before, stand_in.hints().of_key(key), cause);
+    }
+
+    /// A node has lost the versions of a key that are not `left`.
+    fn has_lost<'v>(
+        &mut self,
+        key: KeyId,
+        before: &[Version],
+        left: impl Iterator<Item = &'v Version>,
+        cause: LossCause,
+    ) {
+        let truth = self.truth.key_mut(key);
+        let left: BTreeSet<Event> = left.filter_map(|version| Some(truth.find(version)?.event)).collect();
+        for version in before {
+            if truth.find(version).is_some_and(|write| !left.contains(&write.event)) {
+                truth.add_loss_cause(cause, version);
+            }
+        }
     }
 
     /// Notes the newest version that any replica has stored: under last write wins it must survive.
@@ -446,8 +462,7 @@ impl Judge<'_> {
                 // The crash has undone a removal.
                 continue;
             }
-            let is_in = |held: &[Version], version: &WeakVersion| held.iter().any(|held| version.is(held));
-            self.truth.key_mut(key).add_loss_cause(cause, |version| is_in(&before, version) && !is_in(held, version));
+            self.has_lost(key, &before, held.iter(), cause);
             lost_some.push(key);
         }
         // Before those that are nowhere any more are forgotten.
@@ -508,7 +523,7 @@ impl Judge<'_> {
             let is_deleted = |put: Event| self.tombstones_go && truth.is_deleted(put);
             for put in truth
                 .acked_without(&there)
-                .filter(|write| !write.is_hidden() && !is_deleted(write.put) && !truth.replaced.has(write.put))
+                .filter(|write| !truth.is_hidden(write.put) && !is_deleted(write.put) && !truth.replaced.has(write.put))
             {
                 count(put.acked.into(), 0);
             }

@@ -3,7 +3,7 @@
 use super::Content;
 use super::log::index_of;
 use super::overwrites::Effects;
-use super::write::{EarlyLoss, OVERWRITTEN};
+use super::write::EarlyLoss;
 use super::{KeyTruth, Write};
 use crate::version::Version;
 
@@ -22,18 +22,24 @@ impl KeyTruth {
     /// Notes the acknowledged writes that something has befallen, and that are not among those that are `there`.
     pub fn note_gone(&mut self, there: &Effects, deleted_are_gone: bool, is_key_deleted: bool) {
         self.log.may_have_lost = false;
-        for at in 0..self.log.writes.len() {
-            let write = &self.log.writes[at];
-            let is_at_risk = write.acked > 0 && write.loss_causes & !OVERWRITTEN != 0 && write.early_loss.is_none();
-            if !is_at_risk || deleted_are_gone && self.is_deleted(write.put) {
-                continue;
-            }
-            match there.has(write.put) {
-                true => self.log.may_have_lost = true,
-                false if write.content == Content::Tombstone && is_key_deleted => {
-                    self.log.writes[at].early_loss = Some(EarlyLoss::Redundant)
-                }
-                false => self.log.writes[at].early_loss = Some(EarlyLoss::Gone(write.cause())),
+        let Some(causes) = &mut self.loss_causes else { return };
+        let mut at_risk = causes.at_risk().without(&causes.found_gone);
+        if let Some(deletes) = self.deletes.as_ref().filter(|_| deleted_are_gone) {
+            at_risk = at_risk.without(&deletes.all);
+        }
+        let gone = at_risk.from(there.overwrites).without(&there.seen);
+        self.log.may_have_lost = !at_risk.without(&gone).is_empty();
+        causes.found_gone.merge(&gone);
+        for put in gone.events().into_iter().filter(|event| event.is_multiple_of(2)) {
+            let cause = self.cause(put);
+            let write = &mut self.log.writes[index_of(put)];
+            if write.acked > 0 {
+                let is_redundant = write.content == Content::Tombstone && is_key_deleted;
+                write.early_loss.get_or_insert(if is_redundant {
+                    EarlyLoss::Redundant
+                } else {
+                    EarlyLoss::Gone(cause)
+                });
             }
         }
     }

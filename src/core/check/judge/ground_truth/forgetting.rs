@@ -1,11 +1,13 @@
 //! Forgetting: what nobody can ask about any more goes, and puts that no question can tell apart become one record.
 
+use std::ops::Range;
+
 use smallvec::{SmallVec, smallvec};
 
 use super::KeyTruth;
 use super::log::{Log, index_of};
 use super::overwrites::UNSETTLED;
-use crate::check::judge::past::{Event, Past};
+use crate::check::judge::past::{Event, Past, Renumbering, Weighing};
 use crate::kernel::map::Map;
 use crate::kernel::prefetch::prefetch_entry;
 use crate::kernel::rng::derive;
@@ -67,23 +69,24 @@ impl KeyTruth {
 
     fn sweep(&mut self, spent: &mut Spent) {
         let is_asked_for = self.forget_versions(spent);
+        if 4 * is_asked_for.iter().filter(|is_asked_for| !**is_asked_for).count() < is_asked_for.len() {
+            // The log has to grow anyway.
+            return;
+        }
         let in_sets = self.sets_of_each();
         let kept_before = self.log.unite(&is_asked_for, &in_sets);
         let renumber = |event: &mut Event| *event = kept_before[*event as usize];
         self.deletes.iter_mut().flat_map(|deletes| &mut deletes.last).for_each(|delete| renumber(&mut delete.put));
-        self.each_set(|past| past.renumber(&kept_before));
+        let mut renumbering = Renumbering::new(&kept_before);
+        self.each_set(|past| renumbering.renumber(past));
         self.each_bound(renumber);
-        self.log.with_loss_cause = Past::default();
+        self.loss_causes.iter_mut().for_each(|causes| causes.found_gone = Past::default());
         for (at, write) in self.log.writes.iter_mut().enumerate() {
-            let own = 2 * at as Event;
-            write.event = own + 1;
+            write.event = 2 * at as Event + 1;
             renumber(&mut write.put);
             if let Some(version) = write.version.as_ref().and_then(WeakVersion::get) {
                 version.set_bookmark(at);
                 write.outline.iter().for_each(|outline| outline.set_bookmark(at));
-            }
-            if write.loss_causes != 0 {
-                self.log.with_loss_cause.add(own);
             }
         }
     }
@@ -130,6 +133,9 @@ impl KeyTruth {
             visit(&mut deletes.discarded.seen);
             deletes.last.iter_mut().for_each(|delete| visit(&mut delete.past));
         }
+        if let Some(causes) = &mut self.loss_causes {
+            causes.sets().for_each(&mut visit);
+        }
         visit(&mut self.replaced);
         visit(&mut self.done);
     }
@@ -145,16 +151,17 @@ impl KeyTruth {
     fn sets_of_each(&mut self) -> ByRecord<u64> {
         let mut sums: ByRecord<u64> = smallvec![0; self.log.writes.len() + 1];
         let changes = &mut sums[..];
-        let mut number = 0;
+        let (mut number, mut weighing) = (0, Weighing::default());
+        let mut add = |run: Range<Event>, bits: u64| {
+            let (first, behind) = (index_of(run.start + 1), index_of(run.end + 1));
+            changes[first] = changes[first].wrapping_add(bits);
+            changes[behind] = changes[behind].wrapping_sub(bits);
+        };
         self.each_set(|past| {
             number += 1;
-            let bits = derive(0, number);
-            past.runs().for_each(|(first, last)| {
-                let (first, behind) = (index_of(first + 1), index_of(last) + 1);
-                changes[first] = changes[first].wrapping_add(bits);
-                changes[behind] = changes[behind].wrapping_sub(bits);
-            });
+            weighing.weigh(past, derive(0, number), &mut add);
         });
+        weighing.finish(add);
         self.each_bound(|bound| {
             number += 1;
             changes[index_of(*bound)] = changes[index_of(*bound)].wrapping_add(derive(0, number));
@@ -182,9 +189,7 @@ impl Log {
             let first = match () {
                 () if is_asked_for[at] => Some(kept),
                 () if acked == 0 => None,
-                () => Some(
-                    *united.entry((in_sets[at], write.loss_causes, write.content, write.early_loss)).or_insert(kept),
-                ),
+                () => Some(*united.entry((in_sets[at], write.content, write.early_loss)).or_insert(kept)),
             };
             match first {
                 Some(first) if first < kept => writes[first].acked += acked,

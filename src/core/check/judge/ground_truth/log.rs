@@ -1,11 +1,9 @@
 //! The records of a key's writes, in the order in which they began. Record i has two events: 2i is its put, 2i + 1 its
 //! version.
 
-use std::ops::Range;
-
 use super::Write;
-use super::write::OVERWRITTEN;
-use crate::check::judge::past::{Event, Past};
+
+use crate::check::judge::past::Event;
 use crate::kernel::ids::OpId;
 use crate::kernel::prefetch::prefetch;
 use crate::version::Version;
@@ -22,8 +20,6 @@ pub(super) fn index_of(event: Event) -> usize {
 #[derive(Default, Debug)]
 pub(super) struct Log {
     pub writes: Vec<Write>,
-    /// The puts that have a loss cause and, until the next sweep, those whose loss causes have been cleared.
-    pub with_loss_cause: Past,
     /// How many requests have ended.
     pub ended: u32,
     /// Whether a write may have been lost since that was last looked for.
@@ -95,25 +91,6 @@ impl Log {
         self.ended += 1;
         request.remembered_until = self.ended + ENDED;
         Some(request)
-    }
-
-    /// Changes the loss causes of a version's put, and of all puts that it had seen.
-    pub fn mark(&mut self, at: usize, change: impl Fn(Event, u16) -> u16) {
-        let mut puts = self.writes[at].past.clone();
-        puts.add(self.writes[at].put);
-        puts.runs().for_each(|(first, last)| self.mark_between(first..last + 1, &change));
-    }
-
-    /// Changes the loss causes of the puts among `events`.
-    pub fn mark_between(&mut self, events: Range<Event>, change: impl Fn(Event, u16) -> u16) {
-        let end = events.end.min(self.next_event());
-        for put in (events.start.min(end).next_multiple_of(2)..end).step_by(2) {
-            let loss_causes = &mut self.writes[index_of(put)].loss_causes;
-            if std::mem::replace(loss_causes, change(put, *loss_causes)) == 0 && *loss_causes != 0 {
-                self.with_loss_cause.add(put);
-            }
-            self.may_have_lost |= *loss_causes & !OVERWRITTEN != 0;
-        }
     }
 
     /// Prefetches the newest record and the place of the next.

@@ -205,7 +205,7 @@ fn what_is_kept_does_not_grow_and_what_is_said_does_not_depend_on_it() {
                     all.push(version);
                 }
                 let key = story.key();
-                most = most.max(key.log.writes.len() + key.replaced.runs().count());
+                most = most.max(key.log.writes.len());
             }
             (story.lost_without(&[&last]), story.lost_without(&[&old]), story.lost_without(&[]), most, all.len())
         });
@@ -274,9 +274,9 @@ fn a_put_outlives_its_first_version_while_a_further_one_exists() {
 fn a_successor_clears_the_loss_causes_of_a_write_also_after_a_sweep() {
     let mut story = Story::new(Scheme::Dotted);
     let first = story.acked(0, &[]);
-    story.truth.key_mut(KEY).add_loss_cause(LossCause::DiskLoss, |version| version.is(&first));
+    story.truth.key_mut(KEY).add_loss_cause(LossCause::DiskLoss, &first);
     let last = many_more(&mut story);
-    assert_eq!(story.key().find(&first).map(Write::cause), Some(LossCause::DiskLoss));
+    assert_eq!(story.key().cause(story.put(&first)), LossCause::DiskLoss);
     story.acked(1, &[&first, &last]);
-    assert_eq!(story.key().find(&first).map(Write::cause), Some(LossCause::Unexplained));
+    assert_eq!(story.key().cause(story.put(&first)), LossCause::Unexplained);
 }

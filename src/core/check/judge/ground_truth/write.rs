@@ -12,9 +12,6 @@ use crate::version::{Dot, Version, WeakVersion};
 /// An empty place in a list of nodes.
 const NOBODY: NodeId = NodeId(u32::MAX);
 
-/// A flag among a write's loss causes: an overlapping overwrite has replaced the write. That alone is no loss.
-pub(super) const OVERWRITTEN: u16 = 1 << 15;
-
 /// What its client has heard of a write.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Fate {
@@ -89,8 +86,8 @@ pub struct Write {
 
     /// How many of the puts were acknowledged.
     pub acked: u32,
-    /// The events that may have caused the loss of these writes, with one bit for each [`LossCause`].
-    pub(super) loss_causes: u16,
+    /// The number of the last new version that it was compared with.
+    pub(super) compared_with: u16,
     pub content: Content,
     /// Unlike their loss causes, a later write does not clear it.
     pub early_loss: Option<EarlyLoss>,
@@ -157,7 +154,7 @@ impl Write {
             answered_by: NOBODY,
             answered_attempt: 0,
             acked: 0,
-            loss_causes: 0,
+            compared_with: 0,
             content: Content::Value,
             early_loss: None,
             timing: None,
@@ -189,10 +186,18 @@ impl Write {
     #[inline(always)]
     pub(super) fn add_to(&self, set: &mut Past) {
         set.merge(&self.past);
-        set.add(self.put);
         // A further version of a put has no use for the event before its own, which would be a gap.
-        set.add(self.event - 1);
-        set.add(self.event);
+        set.add_pair(self.event);
+        if self.put + 1 != self.event {
+            set.add(self.put);
+        }
+    }
+
+    /// Its put, and what it had seen.
+    pub(super) fn puts(&self) -> Past {
+        let mut puts = self.past.clone();
+        puts.add(self.put);
+        puts
     }
 
     /// The event below which it stands for all puts.
@@ -242,33 +247,5 @@ impl Write {
             (self.answered_by, self.answered_attempt.into()) != answer && !self.rare_mut().answered.contains(&answer);
         self.rare_mut().answered.push(answer);
         is_first
-    }
-
-    /// The cause to report if this write is lost. Being hidden by a newer version comes first, because such a write
-    /// would be lost without any fault.
-    pub fn cause(&self) -> LossCause {
-        const CAUSES: [LossCause; 10] = [
-            LossCause::LastWriteWins,
-            LossCause::Tombstone,
-            LossCause::Truncation,
-            LossCause::ClockCollision,
-            LossCause::StandInCrash,
-            LossCause::HintExpired,
-            LossCause::DiskLoss,
-            LossCause::Unflushed,
-            LossCause::Cleanup,
-            LossCause::NeverStored,
-        ];
-        let has_cause = |cause: &LossCause| self.loss_causes & 1 << *cause as u16 != 0;
-        // Replicas may have rejected it for an older version than the one that was seen to overwrite it.
-        let otherwise = if self.loss_causes == OVERWRITTEN { LossCause::LastWriteWins } else { LossCause::Unexplained };
-        CAUSES.into_iter().find(has_cause).unwrap_or(otherwise)
-    }
-
-    /// Whether a newer version by the clock, which had not seen it, has replaced it.
-    pub fn is_hidden(&self) -> bool {
-        use LossCause::{ClockCollision, LastWriteWins, Tombstone, Truncation};
-        let is_by_clock = || matches!(self.cause(), LastWriteWins | Tombstone | Truncation | ClockCollision);
-        self.loss_causes != 0 && (self.loss_causes & OVERWRITTEN != 0 || is_by_clock())
     }
 }

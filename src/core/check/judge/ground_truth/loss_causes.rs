@@ -1,0 +1,127 @@
+//! What has befallen the writes of a key, and would explain their loss. A cause befalls a version with all that it had
+//! seen, so each cause has a set of puts.
+
+use super::log::index_of;
+use super::{KeyTruth, Write};
+use crate::check::judge::past::{Event, Past};
+use crate::measure::metrics::LossCause;
+use crate::version::Version;
+
+/// The order in which causes are reported. Being hidden by a newer version comes first, because such a write would be lost
+/// without any fault.
+const CAUSES: [LossCause; 10] = [
+    LossCause::LastWriteWins,
+    LossCause::Tombstone,
+    LossCause::Truncation,
+    LossCause::ClockCollision,
+    LossCause::StandInCrash,
+    LossCause::HintExpired,
+    LossCause::DiskLoss,
+    LossCause::Unflushed,
+    LossCause::Cleanup,
+    LossCause::NeverStored,
+];
+
+/// Only the events of puts have a meaning in these sets.
+#[derive(Default, Debug)]
+pub(super) struct LossCauses {
+    by_cause: Vec<(LossCause, Past)>,
+    /// An overlapping overwrite has replaced these. That alone is no loss.
+    overwritten: Past,
+    /// Those that were found gone since the last sweep, and have not been acknowledged since.
+    pub found_gone: Past,
+}
+
+impl LossCauses {
+    pub fn sets(&mut self) -> impl Iterator<Item = &mut Past> {
+        self.by_cause.iter_mut().map(|(_, puts)| puts).chain([&mut self.overwritten])
+    }
+
+    /// The puts that have any cause.
+    pub fn at_risk(&self) -> Past {
+        let mut all = Past::default();
+        self.by_cause.iter().for_each(|(_, puts)| all.merge(puts));
+        all
+    }
+
+    fn first_of(&self, put: Event) -> Option<LossCause> {
+        let causes = self.by_cause.iter().filter(|(_, puts)| puts.has(put)).map(|(cause, _)| *cause);
+        causes.min_by_key(|cause| CAUSES.iter().position(|other| other == cause))
+    }
+}
+
+impl KeyTruth {
+    /// The cause to report if a put is lost.
+    pub fn cause(&self, put: Event) -> LossCause {
+        // Replicas may have rejected it for an older version than the one that was seen to overwrite it.
+        let of = |all: &LossCauses| all.first_of(put).or(all.overwritten.has(put).then_some(LossCause::LastWriteWins));
+        self.loss_causes.as_deref().and_then(of).unwrap_or(LossCause::Unexplained)
+    }
+
+    /// Whether a newer version by the clock, which had not seen it, has replaced a put.
+    #[inline]
+    pub fn is_hidden(&self, put: Event) -> bool {
+        use LossCause::{ClockCollision, LastWriteWins, Tombstone, Truncation};
+        self.loss_causes.as_ref().is_some_and(|all| {
+            all.overwritten.has(put)
+                || matches!(all.first_of(put), Some(LastWriteWins | Tombstone | Truncation | ClockCollision))
+        })
+    }
+
+    fn befalls(&mut self, cause: LossCause, puts: Past) {
+        if puts.is_empty() {
+            return;
+        }
+        self.log.may_have_lost = true;
+        let by_cause = &mut self.loss_causes.get_or_insert_default().by_cause;
+        match by_cause.iter_mut().find(|(known, _)| *known == cause) {
+            Some((_, known)) => known.merge(&puts),
+            None => by_cause.push((cause, puts)),
+        }
+    }
+
+    /// Records a possible loss cause of a version, and of all writes that it stands for.
+    pub fn add_loss_cause(&mut self, cause: LossCause, version: &Version) {
+        let Some(write) = self.find(version) else { return };
+        let mut puts = write.puts();
+        puts.merge(&Past::below(write.overwrites().min(self.log.next_event())));
+        self.befalls(cause, puts);
+    }
+
+    /// A version has replaced another that it had not seen.
+    pub fn hides(&mut self, newer: &Version, older: &Version, cause: LossCause) {
+        let (Some(by), Some(write)) = (self.log.find(newer), self.log.find(older)) else { return };
+        if by.includes(write.put) {
+            return;
+        }
+        let included = by.puts();
+        let unseen = write.puts().without(&included);
+        let mut hidden = unseen.from(by.overwrites());
+        let overwritten = &mut self.loss_causes.get_or_insert_default().overwritten;
+        overwritten.merge(&unseen.without(&hidden));
+        // What the older one had overwritten shares its fate.
+        if by.overwrites() < write.overwrites() {
+            let beyond = overwritten.from(by.overwrites());
+            hidden.merge(&beyond.without(&beyond.from(write.overwrites())).without(&included));
+        }
+        self.befalls(cause, hidden);
+        self.standing.retain(|standing| !standing.same(older));
+    }
+
+    /// A write is acknowledged. Those that it had seen survive only through it, so they share its loss causes.
+    #[inline(never)]
+    pub(super) fn share_loss_causes(&mut self, version: Event) {
+        let Some(causes) = &mut self.loss_causes else { return };
+        let Write { put, past, .. } = &self.log.writes[index_of(version)];
+        causes.sets().for_each(|puts| if puts.has(*put) { puts.merge(past) } else { *puts = puts.without(past) });
+        causes.by_cause.retain(|(_, puts)| !puts.is_empty());
+        self.log.may_have_lost |= causes.first_of(*put).is_some();
+        if causes.by_cause.is_empty() && causes.overwritten.is_empty() {
+            self.loss_causes = None;
+        } else if causes.found_gone.has(*put) {
+            let mut own = Past::default();
+            own.add(*put);
+            causes.found_gone = causes.found_gone.without(&own);
+        }
+    }
+}

@@ -1,0 +1,165 @@
+//! Immutable bit sets as binary trees, which share the parts in which they agree.
+//!
+//! An operation skips equal parts, and remembers its results for large ones, as with binary decision diagrams (Bryant
+//! 1986). It therefore costs what has changed since a similar operation, however many gaps the sets have.
+
+#![expect(clippy::disallowed_macros, reason = "remembered results change no answer, only its cost")]
+
+use std::cell::RefCell;
+use std::rc::Rc;
+
+use xxhash_rust::xxh3::xxh3_64;
+
+/// The words of a set. A tree of height h has 2^h words, and its user knows h.
+#[derive(Clone, Debug)]
+pub(super) enum Tree {
+    /// One word or, if its bits are all equal, any number of such words.
+    Word(u64),
+    Split(Rc<Split>),
+}
+
+#[derive(Debug)]
+pub(super) struct Split {
+    pub halves: [Tree; 2],
+    hash: u64,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Operation {
+    Add,
+    Remove,
+}
+
+impl Operation {
+    pub fn of_words(self, word: u64, other: u64) -> u64 {
+        if self == Operation::Add { word | other } else { word & !other }
+    }
+}
+
+/// Where a tree lies within a set.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub(super) struct Place {
+    pub height: u32,
+    pub first_word: u32,
+}
+
+impl Place {
+    pub fn half(self, side: usize) -> Place {
+        let height = self.height - 1;
+        Place { height, first_word: self.first_word + ((side as u32) << height) }
+    }
+}
+
+/// Lower trees are combined faster than they are looked up.
+const REMEMBERED_FROM: u32 = 3;
+
+/// The results remembered for each height. With one table for all, the many cheap ones would displace the few dear ones.
+const REMEMBERED: usize = 1024;
+
+/// An operation, the hashes of its operands, and its result.
+type Remembered = Option<((Operation, u64, u64), Tree)>;
+
+thread_local! {
+    /// Results depend on their operands alone, so runs that share a thread cannot affect each other.
+    static RESULTS: RefCell<Vec<Remembered>> = const { RefCell::new(Vec::new()) };
+}
+
+fn hash_of(one: u64, other: u64) -> u64 {
+    xxh3_64([one, other].map(u64::to_le_bytes).as_flattened())
+}
+
+impl Tree {
+    pub const EMPTY: Tree = Tree::Word(0);
+    const FULL: Tree = Tree::Word(u64::MAX);
+
+    pub fn of_halves(halves: [Tree; 2]) -> Tree {
+        match halves {
+            [Tree::Word(0), Tree::Word(0)] => Tree::EMPTY,
+            [Tree::Word(u64::MAX), Tree::Word(u64::MAX)] => Tree::FULL,
+            _ => Tree::Split(Rc::new(Split { hash: hash_of(halves[0].hash(), halves[1].hash()), halves })),
+        }
+    }
+
+    /// A tree whose first `words` words are full.
+    pub fn filled(height: u32, words: u32) -> Tree {
+        match words {
+            0 => Tree::EMPTY,
+            _ if words >= 1 << height => Tree::FULL,
+            _ => {
+                Tree::of_halves([words, words.saturating_sub(1 << (height - 1))].map(|it| Tree::filled(height - 1, it)))
+            }
+        }
+    }
+
+    /// Trees with the same hash count as equal.
+    pub fn hash(&self) -> u64 {
+        match self {
+            Tree::Word(word) => *word,
+            Tree::Split(split) => split.hash,
+        }
+    }
+
+    pub fn is_empty(&self) -> bool {
+        matches!(self, Tree::Word(0))
+    }
+
+    fn half(&self, side: usize) -> &Tree {
+        if let Tree::Split(split) = self { &split.halves[side] } else { self }
+    }
+
+    pub fn word(&self, height: u32, index: u32) -> u64 {
+        match self {
+            Tree::Word(word) => *word,
+            Tree::Split(split) => split.halves[(index >> (height - 1) & 1) as usize].word(height - 1, index),
+        }
+    }
+
+    /// Adds or removes a tree that may be lower. Returns `None` if that changes nothing.
+    pub fn changed(&self, height: u32, operation: Operation, part: &Tree, place: Place) -> Option<Tree> {
+        if height == place.height {
+            return Some(self.combined(height, operation, part)).filter(|tree| tree.hash() != self.hash());
+        }
+        let side = (place.first_word >> (height - 1) & 1) as usize;
+        let mut halves = [self.half(side).changed(height - 1, operation, part, place)?, self.half(1 - side).clone()];
+        halves.swap(0, side);
+        Some(Tree::of_halves(halves))
+    }
+
+    fn combined(&self, height: u32, operation: Operation, other: &Tree) -> Tree {
+        use Operation::{Add, Remove};
+        match (operation, self, other) {
+            (_, Tree::Word(word), Tree::Word(other)) => Tree::Word(operation.of_words(*word, *other)),
+            (_, _, Tree::Word(0)) | (Add, Tree::Word(u64::MAX), _) => self.clone(),
+            (Add, Tree::Word(0), _) | (Add, _, Tree::Word(u64::MAX)) => other.clone(),
+            (Remove, Tree::Word(0), _) | (Remove, _, Tree::Word(u64::MAX)) => Tree::EMPTY,
+            (Add, ..) if self.hash() == other.hash() => self.clone(),
+            (Remove, ..) if self.hash() == other.hash() => Tree::EMPTY,
+            _ if height < REMEMBERED_FROM => self.combined_by_halves(height, operation, other),
+            _ => self.remembered(height, operation, other),
+        }
+    }
+
+    fn remembered(&self, height: u32, operation: Operation, other: &Tree) -> Tree {
+        let question = (operation, self.hash(), other.hash());
+        let hash = (question.1 ^ question.2.rotate_left(32) ^ operation as u64) as usize;
+        let slot = (height - REMEMBERED_FROM) as usize * REMEMBERED + hash % REMEMBERED;
+        let known = RESULTS.with_borrow(|results| {
+            results.get(slot)?.as_ref().filter(|(asked, _)| *asked == question).map(|(_, tree)| tree.clone())
+        });
+        known.unwrap_or_else(|| {
+            let tree = self.combined_by_halves(height, operation, other);
+            RESULTS.with_borrow_mut(|results| {
+                results.resize(results.len().max(slot + 1), None);
+                results[slot] = Some((question, tree.clone()));
+            });
+            tree
+        })
+    }
+
+    fn combined_by_halves(&self, height: u32, operation: Operation, other: &Tree) -> Tree {
+        let half = |side| self.half(side).combined(height - 1, operation, other.half(side));
+        let halves = [half(0), half(1)];
+        let has_them = |tree: &&Tree| (0..2).all(|side| tree.half(side).hash() == halves[side].hash());
+        [self, other].into_iter().find(has_them).cloned().unwrap_or_else(|| Tree::of_halves(halves))
+    }
+}

@@ -18,10 +18,25 @@ pub struct Past {
 impl Past {
     /// The causal past of a client that has read `versions`.
     pub fn of(versions: &[Version], scheme: Scheme) -> Past {
+        if versions.len() > 2 && scheme == Scheme::Dotted {
+            return Past::of_dotted(versions.iter());
+        }
         let mut past = Past::default();
         for version in versions {
             past.see(version, scheme);
         }
+        past
+    }
+
+    /// The same for any number of dotted versions, whose dots are sorted only once.
+    pub(super) fn of_dotted<'a>(versions: impl Iterator<Item = &'a Version>) -> Past {
+        let mut past = Past::default();
+        for version in versions {
+            past.clock.merge(version.clock());
+            past.scattered.extend_from_slice(version.scattered());
+            past.scattered.push(version.dot());
+        }
+        past.close_gaps();
         past
     }
 
@@ -69,7 +84,8 @@ impl Past {
     }
 
     fn close_gaps(&mut self) {
-        self.scattered.sort_unstable();
+        // They come in sorted runs, which the stable sort only has to merge.
+        self.scattered.sort();
         self.scattered.dedup();
         let clock = &mut self.clock;
         self.scattered.retain(|&Dot { actor, counter }| {

@@ -1,21 +1,25 @@
 //! The versions that each replica lacks after a read (Dynamo §5, read repair).
 
-use super::{Scheme, Siblings, Version, reconcile};
+use super::siblings::not_among;
+use super::{Scheme, Siblings, Version};
 use crate::kernel::ids::NodeId;
+use smallvec::SmallVec;
 
 /// The versions of `reconciled` that a replica holding `held` lacks.
 pub fn missing(reconciled: &[Version], held: &[Version]) -> Siblings {
-    let has = |version: &Version| held.iter().any(|mine| mine.same(version) || mine.hash() == version.hash());
-    if reconciled.iter().all(has) {
-        return Siblings::new();
+    if let [only] = reconciled {
+        let has_it = held.iter().any(|mine| mine.same(only) || mine.hash() == only.hash());
+        return if has_it { Siblings::new() } else { Siblings::one(only.clone()) };
     }
-    let lacking: Vec<Version> = reconciled.iter().filter(|version| !has(version)).cloned().collect();
-    Siblings::from(&lacking[..])
+    let mut hashes: SmallVec<[u64; 4]> = not_among(held, reconciled).map(Version::hash).collect();
+    hashes.sort_unstable();
+    let lacking = not_among(reconciled, held).filter(|version| hashes.binary_search(&version.hash()).is_err());
+    Siblings::from_unsorted(lacking.cloned().collect())
 }
 
 /// Plans read repair. For each stale replica, returns the index of its reply and the versions that it lacks.
 pub fn read_repair_plan(scheme: Scheme, replies: &[(NodeId, Siblings)]) -> Vec<(usize, Siblings)> {
-    let reconciled = reconcile(scheme, replies.iter().map(|(_, held)| held.versions()));
+    let reconciled = Siblings::merged(scheme, replies.iter().map(|(_, held)| held));
     let plan = replies.iter().map(|(_, held)| missing(&reconciled, held)).enumerate();
     plan.filter(|(_, lacking)| !lacking.is_empty()).collect()
 }

@@ -6,6 +6,7 @@
 use std::ops::Deref;
 use std::rc::Rc;
 
+use super::Dot;
 use super::vector_clock::Order;
 use super::{Scheme, Version, order};
 
@@ -122,23 +123,31 @@ impl Siblings {
                     Applied::Stored { dropped: 1 }
                 }
                 Effect::Joins => {
-                    *self = Siblings::from_sorted(sorted(vec![held.clone(), incoming.clone()]));
+                    *self = Siblings::from_unsorted(vec![held.clone(), incoming.clone()]);
                     Applied::Stored { dropped: 0 }
                 }
             },
             Repr::Many(held) => {
-                let mut left = Vec::with_capacity(held.len() + 1);
+                let place = held.partition_point(|version| sort_key(version) < sort_key(incoming));
+                if held.get(place).is_some_and(|version| version.same(incoming)) {
+                    return Applied::AlreadyThere;
+                }
+                let mut dropped = 0;
                 for version in held.iter() {
                     match effect(version, incoming, scheme, scope) {
                         Effect::AlreadyThere => return Applied::AlreadyThere,
                         Effect::Obsolete => return Applied::Obsolete,
-                        Effect::Joins => left.push(version.clone()),
-                        Effect::Replaces => {}
+                        Effect::Joins => {}
+                        Effect::Replaces => dropped += 1,
                     }
                 }
-                let dropped = (held.len() - left.len()) as u32;
+                let stays =
+                    |version: &&Version| dropped == 0 || effect(version, incoming, scheme, scope) == Effect::Joins;
+                let mut left = Vec::with_capacity(held.len() + 1 - dropped as usize);
+                left.extend(held[..place].iter().filter(stays).cloned());
                 left.push(incoming.clone());
-                *self = Siblings::from_sorted(sorted(left));
+                left.extend(held[place..].iter().filter(stays).cloned());
+                *self = Siblings::from_sorted(left);
                 Applied::Stored { dropped }
             }
         }
@@ -180,7 +189,12 @@ impl Siblings {
 
     #[inline(never)]
     fn from_many(versions: &[Version]) -> Siblings {
-        Siblings::from_sorted(sorted(versions.to_vec()))
+        Siblings::from_unsorted(versions.to_vec())
+    }
+
+    pub(super) fn from_unsorted(mut versions: Vec<Version>) -> Siblings {
+        versions.sort_by_key(sort_key);
+        Siblings::from_sorted(versions)
     }
 
     fn from_sorted(mut versions: Vec<Version>) -> Siblings {
@@ -242,14 +256,21 @@ pub fn reconcile<'a>(scheme: Scheme, replies: impl IntoIterator<Item = &'a [Vers
     all
 }
 
-/// Yields the `versions` that are not found by pointer in a forward scan of `others`. A version that is out of order is
-/// yielded too. Siblings are always sorted alike, so this cheaply filters out most versions that both lists have.
+/// Yields the `versions` that are not among `others` by pointer. Both lists are sorted as siblings are.
 #[inline]
 pub(crate) fn not_among<'v>(versions: &'v [Version], mut others: &[Version]) -> impl Iterator<Item = &'v Version> {
     versions.iter().filter(move |version| {
-        let place = others.iter().position(|other| other.same(version));
-        others = &others[place.map_or(0, |place| place + 1)..];
-        place.is_none()
+        while let [other, rest @ ..] = others {
+            let is_same = other.same(version);
+            if !is_same && sort_key(other) > sort_key(version) {
+                break;
+            }
+            others = rest;
+            if is_same {
+                return false;
+            }
+        }
+        true
     })
 }
 
@@ -272,9 +293,9 @@ pub fn versions_hash(versions: &[Version]) -> u64 {
     }
 }
 
-fn sorted(mut versions: Vec<Version>) -> Vec<Version> {
-    versions.sort_by_key(|version| (version.dot(), version.hash()));
-    versions
+#[inline(always)]
+fn sort_key(version: &Version) -> (Dot, u64) {
+    (version.dot(), version.hash())
 }
 
 #[cfg(test)]

@@ -29,7 +29,7 @@ use crate::protocol::level::Scope;
 use crate::protocol::node_event::NodeEvent;
 use crate::protocol::operation::{Outcome, RequestId};
 use crate::ring::{Placement, View};
-use crate::version::{NextCounter, Scheme, Siblings, Version, reconcile};
+use crate::version::{NextCounter, Scheme, Siblings, Version};
 
 use partial::PartialRead;
 use repairs::Repairs;
@@ -420,7 +420,7 @@ impl Open {
         let mut answered: SmallVec<[NodeId; 4]> = self.answers[..count].iter().map(|(node, _)| *node).collect();
         match reply {
             Message::GetReply { siblings, fastest, .. } => {
-                let merged = reconcile(at.scheme(), self.answers[..count].iter().map(|(_, held)| held.versions()));
+                let merged = Siblings::merged(at.scheme(), self.answers[..count].iter().map(|(_, held)| held));
                 let is_right = merged.same(siblings) && answered.first() == Some(fastest);
                 require!(
                     at,

@@ -6,7 +6,7 @@ use crate::kernel::ids::{KeyId, NodeId, SessionId};
 use crate::kernel::map::Map;
 use crate::store::InitialValues;
 use crate::version::value::Part;
-use crate::version::{Scheme, Siblings, Value, Version, merge_values, reconcile};
+use crate::version::{Scheme, Siblings, Value, Version, merge_values};
 use crate::workload::config::{ContextRule, Data, OperationKind};
 use crate::workload::values::{self, Fresh};
 
@@ -72,7 +72,7 @@ impl SessionMemory {
             seen.last_read = Some(shown.clone());
         }
         let has_overlapped = seen.answer > op.answers_before;
-        seen.last = if has_overlapped { reconcile(scheme, [shown.versions(), seen.last.versions()]) } else { shown };
+        seen.last = if has_overlapped { Siblings::merged(scheme, [&shown, &seen.last]) } else { shown };
         self.answers += 1;
         seen.answer = self.answers;
         has_overlapped

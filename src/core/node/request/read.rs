@@ -8,7 +8,7 @@ use crate::kernel::mutant::{self, Mutant};
 use crate::node::message::ReadPart;
 use crate::node::request::tally::{ReplyState, Request, Target};
 use crate::protocol::config::NotFound;
-use crate::version::{self, Scheme, Siblings, Version};
+use crate::version::{Scheme, Siblings, Version};
 
 /// The repairs that a blocking read waits for.
 #[derive(Debug)]
@@ -66,7 +66,7 @@ impl Read {
     }
 
     pub fn merged(&self, scheme: Scheme) -> Siblings {
-        version::reconcile(scheme, self.replies.iter().map(|(_, held)| held.versions()))
+        Siblings::merged(scheme, self.replies.iter().map(|(_, held)| held))
     }
 
     /// Records the versions that `target` has answered with. `is_decided` says that the get already has its quorum.

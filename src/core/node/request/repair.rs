@@ -194,7 +194,7 @@ impl Requests {
         // answered since may be newer or older, and is handled after the reply like any late answer.
         let scheme = cx.shared.config.versioning.scheme;
         let repaired = repairing.replies;
-        let merged = version::reconcile(scheme, replies[..repaired].iter().map(|(_, held)| held.versions()));
+        let merged = Siblings::merged(scheme, replies[..repaired].iter().map(|(_, held)| held));
         for (_, held) in &mut replies[..repaired] {
             *held = merged.clone();
         }

@@ -13,7 +13,8 @@ use crate::node::message::ReadPart;
 use crate::node::outputs::BackgroundTimer;
 use crate::protocol::config::{Fanout, Hedge, NotFound, OnError, ReadOrder};
 use crate::protocol::level::Scope;
-use crate::version::{Version, reconcile};
+use crate::version::Siblings;
+use crate::version::Version;
 
 /// What is known of such a read.
 #[derive(Default)]
@@ -64,7 +65,7 @@ impl Open {
 
     /// Whether a read may answer "not found" without its level.
     pub(super) fn is_missing(&self, at: &AuditedStep<'_>) -> bool {
-        let held = || reconcile(at.scheme(), self.answers.iter().map(|(_, held)| held.versions()));
+        let held = || Siblings::merged(at.scheme(), self.answers.iter().map(|(_, held)| held));
         self.targets.count(State::NotFound) > 0
             && self.targets.count(State::Failed) == 0
             && self.is_hopeless(at)

@@ -9,7 +9,7 @@ use crate::measure::wording::instant;
 use crate::protocol::config::{RepairMode, StandIns};
 use crate::protocol::operation::Outcome;
 use crate::version::siblings::not_among;
-use crate::version::{Siblings, Version, reconcile};
+use crate::version::{Siblings, Version};
 
 /// So many standard deviations do not happen by chance.
 const DEVIATIONS: f64 = 7.0;
@@ -112,7 +112,7 @@ impl Open {
         {
             return;
         }
-        let merged = reconcile(at.scheme(), answers.iter().map(|(_, held)| held.versions()));
+        let merged = Siblings::merged(at.scheme(), answers.iter().map(|(_, held)| held));
         let mut lacking: Vec<(NodeId, &Version)> = Vec::new();
         for (node, held) in answers {
             let is_repaired = self.owner_behind(*node).is_none_or(|owner| {

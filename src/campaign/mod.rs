@@ -38,7 +38,6 @@ pub(crate) mod guarantees;
 pub(crate) mod harms;
 pub(crate) mod late_writes;
 pub(crate) mod names;
-pub(crate) mod narration;
 pub(crate) mod nines;
 pub(crate) mod notices;
 pub(crate) mod pooled_latencies;

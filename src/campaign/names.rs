@@ -1,5 +1,7 @@
 //! Translates between the names of windows, clients, nodes and steps and their numbers in a run.
 
+pub use dynamo_sim_data::narration::names::{group_names, step_name};
+
 use std::collections::BTreeSet;
 
 use crate::check::expectation::Narrow;
@@ -38,16 +40,4 @@ pub fn scope(config: &RunConfig, narrow: &Narrow) -> Option<Scope> {
         Some(name) => Some(config.steps.iter().position(|step| step.name.as_deref() == Some(name))? as u32),
     };
     Some(Scope { window: window as u32, client, nodes, step })
-}
-
-/// Names of all client groups, scripted clients after the others.
-pub fn group_names(config: &RunConfig) -> impl Iterator<Item = &str> {
-    config.groups.iter().map(|group| group.name.as_str()).chain(config.scripted.iter().map(String::as_str))
-}
-
-/// The name of a step in results: its own name, or else `step-` and its index.
-pub fn step_name(config: &RunConfig, step: u32) -> String {
-    let named = config.steps.get(step as usize).and_then(|step| step.name.clone());
-    let first = config.steps.get(step as usize).and_then(|step| step.turn).map_or(step, |turn| turn.first);
-    named.unwrap_or_else(|| format!("step-{first}"))
 }

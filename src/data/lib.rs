@@ -1,4 +1,5 @@
-//! Bytes to values and back: text, quantities, tables, histories and packed numbers. Nothing here knows scenarios.
+//! Bytes to values and back: text, quantities, tables, histories, packed numbers and the words of traces. Nothing here
+//! knows scenarios.
 //!
 //! This is a crate of its own so that the work for each row of a file is optimised, while the code above it is built fast.
 //! Only what the crate `dynamo-sim` exports of it is a stable API.
@@ -11,6 +12,7 @@ pub mod files;
 pub mod history;
 pub mod hlog;
 pub mod input_error;
+pub mod narration;
 pub mod packed;
 pub mod packed_run;
 pub mod page_columns;
@@ -20,4 +22,4 @@ pub mod suggestions;
 pub mod text;
 pub mod tidy;
 
-use dynamo_sim_core::{check, kernel, measure, version, workload};
+use dynamo_sim_core::{check, cluster, kernel, measure, network, node, protocol, version, workload};

@@ -8,7 +8,6 @@ use std::io::{self, Write};
 
 use serde_json::{Value as Json, json};
 
-use crate::campaign::narration::names::Names;
 use crate::cluster::config::RunConfig;
 use crate::cluster::observation::{Finished, Interest, Observation, Observer};
 use crate::history::Object;
@@ -21,6 +20,7 @@ use crate::protocol::operation::Outcome;
 use crate::trace::verb;
 use crate::version::{Dot, Scheme, Version};
 use crate::workload::OpKind;
+use dynamo_sim_data::narration::names::Names;
 
 /// Writes the history of one run.
 pub struct HistoryLog<'a, W> {

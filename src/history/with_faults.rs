@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use crate::campaign::narration::names::Names;
 use crate::cluster::config::RunConfig;
 use crate::cluster::observation::Observer;
 use crate::history::export::{Nemesis, to_edn_with};
@@ -11,6 +10,7 @@ use crate::history::{Format, parse};
 use crate::kernel::sort;
 use crate::scenario::input_error::InputError;
 use crate::trace::recording::{Recording, SpanKind};
+use dynamo_sim_data::narration::names::Names;
 
 /// Exports the whole history of every key that the `chosen` operations touch, since part of a key's history could not
 /// be checked.

@@ -7,12 +7,12 @@ use std::collections::BTreeSet;
 use smallvec::SmallVec;
 
 use super::recent::Recent;
-use crate::campaign::narration::names::{Names, OpOf, whole};
 use crate::cluster::config::RunConfig;
 use crate::kernel::ids::{KeyId, NodeId, OpId};
 use crate::kernel::time::SimTime;
 use crate::scenario::errors::suggestion;
 use crate::scenario::input_error::InputError;
+use dynamo_sim_data::narration::names::{Names, OpOf, whole};
 
 /// The category of an event in a trace.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]

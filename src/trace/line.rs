@@ -7,8 +7,8 @@ use std::rc::Rc;
 use serde_json::{Value as Json, json};
 
 use super::filter::Kind;
-use crate::campaign::narration::words::instant;
 use crate::kernel::time::SimTime;
+use dynamo_sim_data::narration::words::instant;
 
 /// A queue of lines to print. The trace appends lines during the run, and the caller that drives the run takes them.
 #[derive(Clone, Debug, Default)]

@@ -5,7 +5,6 @@ use smallvec::SmallVec;
 
 use super::Trace;
 use super::filter::{Kind, LineTags};
-use crate::campaign::narration::words::{cause, cause_in_words, instant};
 use crate::cluster::observation::{Header, Reception};
 use crate::kernel::ids::{KeyId, OpId};
 use crate::kernel::time::SimTime;
@@ -13,6 +12,7 @@ use crate::network::{Leg, MessageFate, TrafficClass};
 use crate::node::anti_entropy::ExchangeMessage;
 use crate::node::message::Message;
 use crate::node::transfer::{LeftoverMessage, TransferMessage};
+use dynamo_sim_data::narration::words::{cause, cause_in_words, instant};
 
 /// The key that identifies a message in flight.
 pub(super) type Waiting = (u32, u32, OpId, u16, Leg, SimTime);

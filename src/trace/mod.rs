@@ -22,8 +22,6 @@ pub use filter::{Kind, TraceFilter};
 pub use line::{Lines, Style};
 pub(crate) use picked::FindFilter;
 
-use crate::campaign::narration::names::Names;
-use crate::campaign::narration::words::{length, outcome};
 use crate::cluster::Simulation;
 use crate::cluster::config::RunConfig;
 use crate::cluster::known_keys::FirstValue;
@@ -40,6 +38,8 @@ use crate::ring::View;
 use crate::staleness::Staleness;
 use crate::version::Version;
 use crate::workload::OpKind;
+use dynamo_sim_data::narration::names::Names;
+use dynamo_sim_data::narration::words::{length, outcome};
 use filter::{Filter, LineTags};
 use line::{Columns, Line};
 use messages::Waiting;

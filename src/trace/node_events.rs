@@ -5,7 +5,6 @@ use serde_json::{Value as Json, json};
 use super::filter::{Kind, LineTags};
 use super::line::Line;
 use super::{At, SuspicionBatch, Trace};
-use crate::campaign::narration::words::{length, listed, outcome};
 use crate::cluster::inspector::{Inspected, Inspector};
 use crate::kernel::ids::{KeyId, NodeId, OpId};
 use crate::kernel::time::Span;
@@ -13,6 +12,7 @@ use crate::measure::wording::counted;
 use crate::protocol::node_event::{AdmissionStep, AppliedBy, NodeEvent};
 use crate::protocol::operation::operation_of;
 use crate::version::Version;
+use dynamo_sim_data::narration::words::{length, listed, outcome};
 
 /// The operation that made a version; `None` for an initial value.
 pub(super) fn op_of(version: &Version) -> Option<OpId> {

@@ -6,14 +6,14 @@ use super::filter::{Filter, Kind, LineTags, TraceFilter};
 use super::messages::kind_of;
 use super::node_events::op_of;
 use super::recent::Recent;
-use crate::campaign::narration::names::Names;
-use crate::campaign::narration::words::listed;
 use crate::cluster::config::RunConfig;
 use crate::kernel::ids::OpId;
 use crate::kernel::time::SimTime;
 use crate::measure::wording::counted;
 use crate::scenario::input_error::InputError;
 use crate::trace::recording::{Find, FindKind, Message, Operation, Recording};
+use dynamo_sim_data::narration::names::Names;
+use dynamo_sim_data::narration::words::listed;
 
 impl TraceFilter {
     /// The indices of the messages that the filter selects. Hints and repairs belong to the operation that wrote their

@@ -4,9 +4,9 @@ use std::collections::VecDeque;
 
 use smallvec::SmallVec;
 
-use crate::campaign::narration::names::whole;
 use crate::kernel::ids::{KeyId, NodeId, OpId};
 use crate::kernel::map::Map;
+use dynamo_sim_data::narration::names::whole;
 
 /// How many operations are remembered, so that memory does not grow with the run.
 const REMEMBERED: usize = 1 << 16;

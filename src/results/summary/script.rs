@@ -3,8 +3,6 @@
 use super::with_six_decimals;
 use crate::campaign::Campaign;
 use crate::campaign::aggregate::Aggregate;
-use crate::campaign::narration::names::{Names, clean};
-use crate::campaign::narration::words::outcome;
 use crate::cluster::config::{Action, Inspect, RunConfig, ScriptedKind, ScriptedOp};
 use crate::cluster::known_keys::Literal;
 use crate::cluster::outcome::{RunEnd, StepResult};
@@ -14,6 +12,8 @@ use crate::measure::Metric;
 use crate::measure::wording::{instant, length};
 use crate::protocol::operation::Outcome;
 use crate::scenario::text::printable;
+use dynamo_sim_data::narration::names::{Names, clean};
+use dynamo_sim_data::narration::words::outcome;
 
 /// A sweep stores its scripts if it has at most this many settings, each with one run of at most `EVENTS_MAX` events.
 const SETTINGS_MAX: usize = 4;

@@ -2,10 +2,10 @@
 //! dashed.
 
 use super::{Arrow, BracketKind, Diagram, Fate, Row};
-use crate::campaign::narration::words::length;
 use crate::kernel::time::SimTime;
 use crate::plot::{self, Align, At, BLACK, Canvas, GRAY, GRID, PAPER, SMALL, Sheet, TITLE, WHOLE};
 use crate::scenario::input_error::InputError;
+use dynamo_sim_data::narration::words::length;
 
 const MARGIN: f64 = 6.0;
 /// The height of a line of text.

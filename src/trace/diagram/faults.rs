@@ -4,8 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::labels;
 use super::scope::Scope;
-use crate::campaign::narration::names::Names;
-use crate::campaign::narration::words::{length, listed};
 use crate::cluster::config::{Action, Fault, RunConfig};
 use crate::cluster::outcome::MoveResult;
 use crate::kernel::ids::{KeyId, NodeId};
@@ -15,6 +13,8 @@ use crate::measure::wording::counted;
 use crate::protocol::disk::DiskFate;
 use crate::trace::recording::{HintEnd, Recording, SpanKind, StateSpan};
 use crate::version::Version;
+use dynamo_sim_data::narration::names::Names;
+use dynamo_sim_data::narration::words::{length, listed};
 
 /// A fault may repeat thousands of times. Beyond this number only the first and the last incidents are drawn.
 const INCIDENTS_MAX: usize = 60;

@@ -3,8 +3,6 @@
 
 use std::collections::BTreeSet;
 
-use crate::campaign::narration::names::Names;
-use crate::campaign::narration::words::{cause_in_words, listed, outcome};
 use crate::cluster::observation::Reception;
 use crate::kernel::ids::KeyId;
 use crate::measure::wording::counted;
@@ -15,6 +13,8 @@ use crate::trace::recording::{Message, MessageEnd, Operation, Purpose, Recording
 use crate::trace::verb;
 use crate::version::{Scheme, Version};
 use crate::workload::OpKind;
+use dynamo_sim_data::narration::names::Names;
+use dynamo_sim_data::narration::words::{cause_in_words, listed, outcome};
 
 /// The reason why a message was lost, if it was.
 fn loss(message: &Message) -> Option<&'static str> {

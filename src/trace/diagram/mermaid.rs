@@ -3,8 +3,8 @@
 use std::fmt::Write;
 
 use super::{Diagram, Fate, Row};
-use crate::campaign::narration::words::length;
 use crate::kernel::time::SimTime;
+use dynamo_sim_data::narration::words::length;
 
 /// Escapes a text for Mermaid: characters that would end the text or begin other syntax become entities.
 fn escaped(text: &str) -> String {

@@ -12,7 +12,6 @@ pub(crate) mod violations;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::campaign::narration::names::Names;
 use crate::campaign::run_result::Checks;
 use crate::campaign::simulate::simulate;
 use crate::check::Property;
@@ -26,6 +25,7 @@ use crate::scenario::input_error::InputError;
 use crate::trace::TraceFilter;
 use crate::trace::recording::{CreatedVersion, Message, Recording};
 use crate::version::{Scheme, Version};
+use dynamo_sim_data::narration::names::Names;
 use faults::{Incident, IncidentKind};
 use scope::Scope;
 

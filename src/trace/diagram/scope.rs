@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 
 use super::labels::is_answer;
 use super::violations::{Violation, violations};
-use crate::campaign::narration::names::Names;
 use crate::campaign::run_result::RunResult;
 use crate::cluster::config::RunConfig;
 use crate::kernel::ids::{KeyId, NodeId};
@@ -14,6 +13,7 @@ use crate::network::Leg;
 use crate::scenario::input_error::InputError;
 use crate::trace::recording::{CreatedVersion, Message, Recording};
 use crate::trace::{Kind, TraceFilter};
+use dynamo_sim_data::narration::names::Names;
 
 /// The largest number of selected messages that a reader can follow in a diagram.
 const MESSAGES_MAX: usize = 60;

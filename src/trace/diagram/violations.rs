@@ -2,13 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use crate::campaign::narration::names::Names;
 use crate::campaign::run_result::RunResult;
 use crate::check::Finding;
 use crate::cluster::config::{Action, Inspect, RunConfig, Step};
 use crate::kernel::ids::{KeyId, NodeId, OpId};
 use crate::kernel::time::SimTime;
 use crate::trace::recording::{Operation, Recording};
+use dynamo_sim_data::narration::names::Names;
 
 #[derive(Clone, Debug)]
 pub(crate) struct Violation {

@@ -3,8 +3,6 @@
 
 use std::collections::BTreeSet;
 
-use crate::campaign::narration::names::Names;
-use crate::campaign::narration::words::listed;
 use crate::cluster::config::RunConfig;
 use crate::kernel::sort;
 use crate::measure::number::plain;
@@ -14,6 +12,8 @@ use crate::trace::recording::Recording;
 use crate::trace::verb;
 use crate::version::Version;
 use crate::workload::OpKind;
+use dynamo_sim_data::narration::names::Names;
+use dynamo_sim_data::narration::words::listed;
 
 /// The CSV of the operations with the `chosen` indices. An update is one row.
 pub(crate) fn operations(recording: &Recording, config: &RunConfig, chosen: &BTreeSet<u32>) -> Vec<u8> {

@@ -9,8 +9,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
 
-use crate::campaign::narration::names::{Names, whole};
-use crate::campaign::narration::words::cause;
 use crate::cluster::config::{Action, RunConfig};
 use crate::cluster::observation::Reception;
 use crate::kernel::ids::{Endpoint, NodeId, OpId, SessionId};
@@ -18,6 +16,8 @@ use crate::kernel::time::{SimTime, Span};
 use crate::trace::recording::{MessageEnd, Recording, SpanKind};
 use crate::trace::verb;
 use crate::workload::config::Routing;
+use dynamo_sim_data::narration::names::{Names, whole};
+use dynamo_sim_data::narration::words::cause;
 
 /// The duration of the slices at a message's ends. Sending and receiving take no time, but a flow must be bound to a
 /// slice.

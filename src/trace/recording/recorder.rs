@@ -11,7 +11,6 @@ use super::{
     Batch, CreatedVersion, Hint, HintEnd, Listing, Message, MessageEnd, Operation, PreferenceList, Purpose, Recording,
     Role, SpanKind, StateSpan, Stored,
 };
-use crate::campaign::narration::names::{Names, whole};
 use crate::cluster::config::RunConfig;
 use crate::cluster::inspector::Inspector;
 use crate::cluster::observation::{Finished, Header, Interest, Observation, Observer, Reception};
@@ -29,6 +28,7 @@ use crate::store::HintKey;
 use crate::trace::messages::keys_of;
 use crate::version::{Siblings, Version};
 use crate::workload::OpKind;
+use dynamo_sim_data::narration::names::{Names, whole};
 
 /// The time and the node of an event.
 type At = (SimTime, NodeId);

@@ -7,7 +7,6 @@ use serde_json::{Value as Json, json};
 use super::lanes::Lanes;
 use super::overview::overview;
 use super::thin::MessageSelection;
-use crate::campaign::narration::names::Names;
 use crate::cluster::config::{Action, Fault, RunConfig};
 use crate::cluster::observation::Reception;
 use crate::kernel::ids::{ActorId, KeyId, NodeId};
@@ -21,6 +20,7 @@ use crate::trace::recording::{
     FindKind, Hint, HintEnd, Message, MessageEnd, Operation, Recording, Role, SpanKind, Stored,
 };
 use crate::version::Scheme;
+use dynamo_sim_data::narration::names::Names;
 use dynamo_sim_data::page_columns::Form::{Plain, Rising, Signed, Walking};
 use dynamo_sim_data::page_columns::{VersionNumbers, lists, table, texts};
 

@@ -5,13 +5,13 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value as Json, json};
 
-use crate::campaign::narration::names::Names;
 use crate::cluster::config::{Action, Fault, RunConfig};
 use crate::kernel::ids::{Endpoint, GroupId, NodeId, SessionId};
 use crate::kernel::sort;
 use crate::network::{CutSpec, EndpointSet, Site};
 use crate::trace::recording::Operation;
 use crate::workload::config::{GroupConfig, Routing};
+use dynamo_sim_data::narration::names::Names;
 
 /// Up to this total number of sessions, each session has its own lane. With more, each client group has one lane.
 const SESSION_LANES_MAX: u32 = 6;

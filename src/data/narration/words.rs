@@ -20,12 +20,12 @@ use crate::version::{Scheme, Value, Version};
 const NAMED: usize = 6;
 
 /// An instant in milliseconds, down to the microsecond.
-pub(crate) fn instant(at: SimTime) -> String {
+pub fn instant(at: SimTime) -> String {
     format!("{}.{:03}", at.0 / 1_000_000, at.0 / 1_000 % 1_000)
 }
 
 /// A length of time in milliseconds, down to the microsecond.
-pub(crate) fn length(span: Span) -> String {
+pub fn length(span: Span) -> String {
     let ns = span.0 % 1_000_000;
     if ns == 0 {
         return format!("{} ms", span.0 / 1_000_000);
@@ -33,7 +33,7 @@ pub(crate) fn length(span: Span) -> String {
     format!("{}.{:03} ms", span.0 / 1_000_000, ns / 1_000)
 }
 
-pub(crate) fn listed(items: impl ExactSizeIterator<Item = String>, separator: &str) -> String {
+pub fn listed(items: impl ExactSizeIterator<Item = String>, separator: &str) -> String {
     let count = items.len();
     let mut text = items.take(NAMED).collect::<Vec<_>>().join(separator);
     if count > NAMED {
@@ -43,12 +43,12 @@ pub(crate) fn listed(items: impl ExactSizeIterator<Item = String>, separator: &s
 }
 
 /// How an operation ended.
-pub(crate) fn outcome(outcome: Outcome) -> String {
+pub fn outcome(outcome: Outcome) -> String {
     outcome.word().replace('_', " ")
 }
 
 /// Why a message was dropped, as text for people.
-pub(crate) fn cause_in_words(why: DropReason) -> &'static str {
+pub fn cause_in_words(why: DropReason) -> &'static str {
     match why {
         DropReason::Chance => "random loss",
         DropReason::Cut | DropReason::Script => cause(why),
@@ -56,7 +56,7 @@ pub(crate) fn cause_in_words(why: DropReason) -> &'static str {
 }
 
 /// Why a message was dropped, as a keyword for programs.
-pub(crate) fn cause(cause: DropReason) -> &'static str {
+pub fn cause(cause: DropReason) -> &'static str {
     match cause {
         DropReason::Chance => "chance",
         DropReason::Cut => "cut",
@@ -267,7 +267,7 @@ impl Names<'_> {
         )
     }
 
-    pub(crate) fn exchange(&self, exchange: &ExchangeMessage) -> String {
+    pub fn exchange(&self, exchange: &ExchangeMessage) -> String {
         match exchange {
             ExchangeMessage::Roots(roots) => format!("roots of {}", counted(roots.len(), "range")),
             ExchangeMessage::Children { level, branches, .. } => {
@@ -434,7 +434,7 @@ impl Names<'_> {
     }
 
     fn set(&self, set: &EndpointSet) -> String {
-        let groups: Vec<&str> = crate::campaign::names::group_names(self.config).collect();
+        let groups: Vec<&str> = super::names::group_names(self.config).collect();
         let regions = set.regions.iter().filter_map(|at| self.config.region_names.get(*at as usize).cloned());
         let clients = set.groups.iter().filter_map(|group| groups.get(group.index()).map(|name| name.to_string()));
         let nodes = set.nodes.iter().map(|node| self.node(*node));

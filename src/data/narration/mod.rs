@@ -1,4 +1,4 @@
 //! What the nodes, clients, values and steps of a run are called in traces, histories and summaries.
 
-pub(crate) mod names;
-pub(crate) mod words;
+pub mod names;
+pub mod words;

@@ -1,19 +1,19 @@
 //! Formats the names of nodes, clients, keys and operations for traces, and parses the names that a user gives.
 
 use crate::cluster::config::{Action, RunConfig};
+use crate::input_error::InputError;
 use crate::kernel::ids::{Endpoint, KeyId, NodeId, OpId, SessionId};
-use crate::scenario::input_error::InputError;
 use crate::workload::config::Routing;
 
 /// Formats and parses names, using the configuration of one run.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Names<'a> {
+pub struct Names<'a> {
     pub config: &'a RunConfig,
 }
 
 /// An operation as the user identified it.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(crate) enum OpOf {
+pub enum OpOf {
     /// By the index of the script step that performs it.
     Step(u32),
     /// By its client and number.
@@ -22,16 +22,28 @@ pub(crate) enum OpOf {
 
 /// The ID of the operation that a request belongs to. The get and the put of an update have IDs that differ in the
 /// lowest bit.
-pub(crate) fn whole(op: OpId) -> OpId {
+pub fn whole(op: OpId) -> OpId {
     OpId(op.0 & !1)
 }
 
 /// Makes text safe to print on one line: quotes and escapes it if it is empty or has whitespace or control characters.
-pub(crate) fn clean(text: &str) -> String {
+pub fn clean(text: &str) -> String {
     if !text.is_empty() && !text.contains(|c: char| c.is_control() || c.is_whitespace()) {
         return text.to_string();
     }
     format!("{text:?}")
+}
+
+/// Names of all client groups, scripted clients after the others.
+pub fn group_names(config: &RunConfig) -> impl Iterator<Item = &str> {
+    config.groups.iter().map(|group| group.name.as_str()).chain(config.scripted.iter().map(String::as_str))
+}
+
+/// The name of a step in results: its own name, or else `step-` and its index.
+pub fn step_name(config: &RunConfig, step: u32) -> String {
+    let named = config.steps.get(step as usize).and_then(|step| step.name.clone());
+    let first = config.steps.get(step as usize).and_then(|step| step.turn).map_or(step, |turn| turn.first);
+    named.unwrap_or_else(|| format!("step-{first}"))
 }
 
 impl Names<'_> {
@@ -86,7 +98,7 @@ impl Names<'_> {
     }
 
     pub fn step(&self, step: u32) -> String {
-        crate::campaign::names::step_name(self.config, step)
+        step_name(self.config, step)
     }
 
     /// The name of an operation, such as `users/2#17`, or the name of its step if it is scripted.

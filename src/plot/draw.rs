@@ -13,6 +13,7 @@ use super::layout::{
     shortened_setting_name,
 };
 use crate::figure::{Axis, Figure, Form, Panel, Point, Scale, Series, SeriesStyle, stairs};
+use crate::thinning::thinned;
 
 /// The background colour.
 pub const PAPER: Color = Color::solid("paper", (255, 255, 255));
@@ -167,6 +168,7 @@ pub fn panels(figure: &Figure, layout: &Layout, canvas: &mut dyn Canvas) {
             rectangle((from, y), (to.max(from + 1.5), y + height), SHADE, canvas);
         }
         grid(place, layout.x_apart, canvas);
+        let panel = &*thinned(panel, &|x| place.x.extended(x));
         let sight = series(panel, place, canvas);
         canvas.close();
         if number == 0 {

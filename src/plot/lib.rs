@@ -27,6 +27,7 @@ mod released;
 pub mod scorecard;
 pub mod strips;
 mod svg;
+mod thinning;
 
 use figure::Figure;
 use layout::Layout;

@@ -149,6 +149,10 @@ impl Filter {
         })
     }
 
+    pub fn selects_nodes(&self) -> bool {
+        !self.nodes.is_empty()
+    }
+
     /// Whether a line is shown.
     pub fn wants(&self, now: SimTime, about: &LineTags, recent: &Recent) -> bool {
         self.asked.from.is_none_or(|from| now >= from)

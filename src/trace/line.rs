@@ -8,7 +8,7 @@ use serde_json::{Value as Json, json};
 
 use super::filter::Kind;
 use crate::kernel::time::SimTime;
-use dynamo_sim_data::narration::words::instant;
+use dynamo_sim_data::narration::words::in_columns;
 
 /// A queue of lines to print. The trace appends lines during the run, and the caller that drives the run takes them.
 #[derive(Clone, Debug, Default)]
@@ -32,6 +32,13 @@ pub enum Style {
     Text,
     /// One JSON object per line.
     Json,
+}
+
+impl Style {
+    /// The fields of a frequent line, unless this style has no use for them.
+    pub(super) fn fields(self, make: impl FnOnce() -> Vec<(&'static str, Json)>) -> Vec<(&'static str, Json)> {
+        if self == Style::Json { make() } else { Vec::new() }
+    }
 }
 
 /// One line before it is written.
@@ -59,12 +66,11 @@ pub(super) struct Columns {
 impl Line {
     pub fn write(self, style: Style, columns: Columns) -> String {
         match style {
-            Style::Text => {
-                let Columns { who, op } = columns;
-                let name = self.op.unwrap_or_default();
-                let line = format!("{:>11} ms  {:<who$}  {name:<op$}  {}", instant(self.at), self.who, self.text);
-                line.trim_end().to_string()
-            }
+            Style::Text => in_columns(
+                self.at,
+                [(&self.who, columns.who), (self.op.as_deref().unwrap_or(""), columns.op)],
+                &self.text,
+            ),
             Style::Json => {
                 let begins = [
                     ("at_ms", json!(self.at.as_ms())),

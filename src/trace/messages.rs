@@ -3,6 +3,7 @@
 use serde_json::{Value as Json, json};
 use smallvec::SmallVec;
 
+use super::Style;
 use super::Trace;
 use super::filter::{Kind, LineTags};
 use crate::cluster::observation::{Header, Reception};
@@ -67,8 +68,10 @@ impl Trace<'_> {
     fn about_message(&self, event: &'static str, header: Header, message: &Message) -> LineTags {
         let op = (!header.op.is_background()).then_some(header.op);
         let mut about = LineTags::new(kind_of(header.leg), event).op(op);
-        about.keys.extend(keys_of(message));
-        about.nodes.extend([header.from, header.to].into_iter().filter_map(|end| end.as_node()));
+        about.keys = keys_of(message);
+        if self.filter.selects_nodes() {
+            about.nodes.extend([header.from, header.to].into_iter().filter_map(|end| end.as_node()));
+        }
         about
     }
 
@@ -76,6 +79,9 @@ impl Trace<'_> {
         let names = self.names;
         let (from, to) = (names.end(header.from), names.end(header.to));
         let who = format!("{from} -> {to}");
+        if self.style == Style::Text {
+            return (who, Vec::new());
+        }
         let mut fields = vec![("from", json!(from)), ("to", json!(to)), ("leg", json!(header.leg.name()))];
         match about.keys.as_slice() {
             [] => fields.extend(about.op.and_then(|op| self.recent.key(op)).map(|key| ("key", json!(names.key(key))))),
@@ -119,7 +125,9 @@ impl Trace<'_> {
         let what = self.message_text(header, message);
         let fate = match fate {
             MessageFate::Deliver(at) => {
-                fields.push(("arrives_ms", json!(at.as_ms())));
+                if self.style == Style::Json {
+                    fields.push(("arrives_ms", json!(at.as_ms())));
+                }
                 let may_be_held = self.holding_cuts > 0 && header.from.as_node().and(header.to.as_node()).is_some();
                 let condition = match (may_be_held, self.names.config.retransmits_lost_packets()) {
                     (true, _) => " unless the cut stops it",
@@ -161,8 +169,11 @@ impl Trace<'_> {
             Reception::Stopped => false,
         };
         let was_held = self.due.remove(&header.number).is_some_and(|due| due < now);
-        let about =
-            self.about_message("arrived", header, message).detail(end == Reception::Taken && !has_waited && !was_held);
+        let is_plain = end == Reception::Taken && !has_waited && !was_held;
+        if is_plain && self.gathers {
+            return;
+        }
+        let about = self.about_message("arrived", header, message).detail(is_plain);
         if !self.wants(now, &about) {
             return;
         }

@@ -183,6 +183,9 @@ impl<'a> Trace<'a> {
     }
 
     fn flush(&mut self) {
+        if self.gathered.is_none() && self.held.is_none() {
+            return;
+        }
         let gathered = self.gathered.take().map(|gathered| {
             let peers = gathered.peers.join(", ");
             let text = if gathered.suspects { format!("suspects {peers}") } else { format!("trusts {peers} again") };
@@ -216,12 +219,15 @@ impl<'a> Trace<'a> {
             return;
         }
         let who = self.names.node(node);
-        let mut fields = vec![("node", json!(who))];
-        if let [key] = about.keys.as_slice() {
-            fields.push(("key", json!(self.names.key(*key))));
-        }
         let (text, more) = text(self.names);
-        fields.extend(more);
+        let fields = self.style.fields(|| {
+            let mut fields = vec![("node", json!(who))];
+            if let [key] = about.keys.as_slice() {
+                fields.push(("key", json!(self.names.key(*key))));
+            }
+            fields.extend(more);
+            fields
+        });
         let op = self.op_name(&about);
         self.emit_line(now, &about, who, op, (text, fields));
     }
@@ -283,12 +289,14 @@ impl<'a> Trace<'a> {
         self.flush();
         let who = self.names.session(session);
         let text = format!("begins: {} {}", verb(kind), self.names.key(key));
-        let fields = vec![
-            ("client", json!(who)),
-            ("key", json!(self.names.key(key))),
-            ("operation", json!(verb(kind))),
-            ("part", json!(part)),
-        ];
+        let fields = self.style.fields(|| {
+            vec![
+                ("client", json!(who)),
+                ("key", json!(self.names.key(key))),
+                ("operation", json!(verb(kind))),
+                ("part", json!(part)),
+            ]
+        });
         let op_name = self.op_name(&about);
         let line = Line { at: now, kind: about.kind, event: about.event, who, op: op_name, text, fields };
         let is_said_again = self.gathers && kind != OpKind::Update && self.filter.shows(Kind::Messages);
@@ -318,22 +326,24 @@ impl<'a> Trace<'a> {
         let latency = finished.ended_at.since(finished.intended_at);
         let (who, key) = (self.names.session(finished.session), self.names.key(finished.key));
         let mut text = format!("{} {key}: ", verb(finished.kind));
-        let mut fields = vec![
-            ("client", json!(who)),
-            ("key", json!(key)),
-            ("operation", json!(verb(finished.kind))),
-            ("part", json!(finished.part)),
-            ("outcome", json!(finished.outcome.word())),
-            ("latency_ms", json!(latency.as_ms())),
-        ];
+        let mut fields = self.style.fields(|| {
+            vec![
+                ("client", json!(who)),
+                ("key", json!(key)),
+                ("operation", json!(verb(finished.kind))),
+                ("part", json!(finished.part)),
+                ("outcome", json!(finished.outcome.word())),
+                ("latency_ms", json!(latency.as_ms())),
+            ]
+        });
         if ok && reads {
             text.push_str(&self.names.versions(finished.read));
-            fields.push((
-                "values",
-                finished.read.iter().map(|version| self.names.value_as_data(version.value())).collect(),
-            ));
-            fields
-                .push(("versions", finished.read.iter().map(|version| self.names.version_as_data(version)).collect()));
+            fields.append(&mut self.style.fields(|| {
+                vec![
+                    ("values", finished.read.iter().map(|version| self.names.value_as_data(version.value())).collect()),
+                    ("versions", finished.read.iter().map(|version| self.names.version_as_data(version)).collect()),
+                ]
+            }));
         } else {
             text.push_str(&outcome(finished.outcome));
         }

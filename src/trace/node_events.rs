@@ -277,16 +277,20 @@ impl Trace<'_> {
         if let Some(op) = op {
             self.recent.stored(op, at.1);
         }
+        let style = self.style;
         self.emit_node_line(at, LineTags::new(Kind::Storage, "applied").key(key).op(op), |names| {
             let (name, is) = (names.key(key), names.version(version));
             let held = nodes.get(at.1).map_or(&[][..], |node| node.versions(key));
             let beside: Vec<Version> = held.iter().filter(|held| *held != version).cloned().collect();
             let (word, how) = by(applied_by);
             let mut text = format!("stores {name} = {is}{how}");
-            let mut fields = vec![("by", json!(word)), ("version", json!(names.version_as_data(version)))];
+            let mut fields =
+                style.fields(|| vec![("by", json!(word)), ("version", json!(names.version_as_data(version)))]);
             if !beside.is_empty() {
                 text.push_str(&format!(", concurrent with {}", names.versions(&beside)));
-                fields.push(("beside", beside.iter().map(|held| names.version_as_data(held)).collect()));
+                fields.extend(
+                    style.fields(|| vec![("beside", beside.iter().map(|held| names.version_as_data(held)).collect())]),
+                );
             }
             (text, fields)
         });

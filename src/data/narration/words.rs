@@ -1,5 +1,7 @@
 //! Formats values, versions, messages and faults for the lines of a trace.
 
+use std::fmt::Write;
+
 use super::names::{Names, clean};
 use crate::cluster::config::{Action, Fault, WipeWhat};
 use crate::kernel::ids::{ActorId, KeyId, NodeId};
@@ -22,6 +24,19 @@ const NAMED: usize = 6;
 /// An instant in milliseconds, down to the microsecond.
 pub fn instant(at: SimTime) -> String {
     format!("{}.{:03}", at.0 / 1_000_000, at.0 / 1_000 % 1_000)
+}
+
+/// A line of a trace: the instant, cells with their widths, and the text.
+pub fn in_columns(at: SimTime, cells: [(&str, usize); 2], text: &str) -> String {
+    let mut line = String::with_capacity(80 + text.len());
+    let _ = write!(line, "{:>7}.{:03} ms  ", at.0 / 1_000_000, at.0 / 1_000 % 1_000);
+    for (cell, width) in cells {
+        line.push_str(cell);
+        line.extend(std::iter::repeat_n(' ', width.saturating_sub(cell.chars().count()) + 2));
+    }
+    line.push_str(text);
+    line.truncate(line.trim_end().len());
+    line
 }
 
 /// A length of time in milliseconds, down to the microsecond.

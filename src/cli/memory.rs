@@ -86,8 +86,8 @@ impl Limit {
 /// The message of a program that has run out of memory.
 pub(super) fn out_of_memory_message(what: &str, advice: &str) -> String {
     format!(
-        "{what}; an overloaded cluster piles up requests, and sets and siblings may grow without end. {advice}, or \
-         shorten the run"
+        "{what}. {advice}, or make the run smaller: `dynamo-sim validate --max-memory 1MiB` names its largest part. Hints \
+         for a node that is down, the requests of an overloaded cluster, sets and siblings also grow with its length"
     )
 }
 

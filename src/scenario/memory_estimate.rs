@@ -16,6 +16,7 @@ use super::files::Files;
 use super::name_table::NameTable;
 use super::spec::{Action, Arrival, Chaos, ClientGroup, KeyChoice, Ring, Selector, Spec, Step};
 use crate::kernel::time::Span;
+use crate::measure::wording::counted;
 use crate::protocol::config::Detector;
 use crate::protocol::disk::DiskFate;
 use crate::workload::config::ContextRule;
@@ -65,10 +66,11 @@ const CONTEXT_BYTES: f64 = 130.0;
 /// Bytes per request in flight at its client and coordinator, and per replica for its messages and timer.
 const REQUEST_BYTES: f64 = 800.0;
 const REQUEST_COPY_BYTES: f64 = 150.0;
-/// Bytes of a group's histograms in one window: when empty, added per operation, and when full.
+/// Bytes of a group's histograms in one window: when empty, added per operation, when full, and per session.
 const TALLY_BYTES: f64 = 18_000.0;
 const TALLIED: f64 = 100.0;
 const TALLY_MAX: f64 = 250_000.0;
+const TALLIED_SESSION: f64 = 40.0;
 /// Bytes of the program's code and of tables of bounded size.
 const PROGRAM_BYTES: f64 = 32e6;
 
@@ -145,13 +147,13 @@ fn keeps_contexts(group: &ClientGroup) -> bool {
 /// The memory that the client groups and their keys need.
 fn client_parts(spec: &Spec, files: &Files, name_table: &NameTable) -> Vec<Part> {
     let pace = Pace::from_spec(spec, files, name_table);
-    let (mut parts, mut key_sets, mut of_a_window) = (Vec::new(), BTreeMap::<_, KeySet>::new(), 0.0);
+    let (mut parts, mut key_sets, mut by_group) = (Vec::new(), BTreeMap::<_, KeySet>::new(), Vec::new());
     for group in &spec.clients {
         let path = |field: &str| format!("clients.{}.{field}", group.name);
         let (sessions, n) = (f64::from(group.count), f64::from(group.n.unwrap_or(spec.cluster.replication.n)));
         let Load { operations, writes, in_flight } = pace.load(group);
         parts.push((sessions * SESSION, path("count"), format!("{sessions} sessions")));
-        of_a_window += (TALLY_BYTES + operations * TALLIED).min(TALLY_MAX);
+        by_group.push(operations);
 
         let pacer = match group.arrival {
             Arrival::Open(_) => "arrival.open.rate",
@@ -196,13 +198,24 @@ fn client_parts(spec: &Spec, files: &Files, name_table: &NameTable) -> Vec<Part>
     }
     let moved_share = moved_share(spec, name_table);
     parts.extend(key_sets.into_values().map(|set| set.part(spec.measure.judge, moved_share)));
-    let (groups, windows) = (spec.clients.len(), spec.windows.iter().count() + 1);
-    parts.push((
-        of_a_window * windows as f64,
-        "clients".into(),
-        format!("the histograms of {groups} groups in each window"),
-    ));
+    parts.push(histograms(spec, name_table, &by_group));
     parts
+}
+
+/// The tallies of groups and regions in all windows. `by_group` has the operations of each group.
+fn histograms(spec: &Spec, name_table: &NameTable, by_group: &[f64]) -> Part {
+    let tally = |operations: f64| (TALLY_BYTES + operations * TALLIED).min(TALLY_MAX);
+    let (regions, windows) = (name_table.regions.len(), spec.windows.iter().count() + 1);
+    let mut of_a_window: f64 = by_group.iter().copied().map(tally).sum();
+    let mut whose = counted(by_group.len(), "group");
+    if regions > 1 {
+        // A region's sessions lie between those of the others.
+        let sessions: f64 = spec.clients.iter().map(|group| f64::from(group.count)).sum();
+        of_a_window +=
+            regions as f64 * (tally(by_group.iter().sum::<f64>() / regions as f64) + sessions * TALLIED_SESSION);
+        whose += &format!(" and {regions} regions");
+    }
+    (of_a_window * windows as f64, "clients".into(), format!("the histograms of {whose} in each window"))
 }
 
 /// The estimated bytes of a setting's runs, with the path and a description of the largest contribution.

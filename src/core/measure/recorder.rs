@@ -13,7 +13,7 @@ use super::outages::Outages;
 use super::refusals::{Refusal, Refusals};
 use super::regions::Regions;
 use super::series::SeriesRecorder;
-use super::slots::Slots;
+use super::slots::{Slot, Slots};
 use super::tally::{DurationStats, EndedOperation, KINDS, Tally};
 use super::timeline::Timeline;
 use super::trials::{Decided, Trials};
@@ -44,7 +44,7 @@ pub struct Recorder {
     pub(super) tallies: Vec<Tally>,
     /// Operations that are not in `tallies` yet, with their windows and slot. In a batch the cache misses of their histograms
     /// overlap.
-    untallied: Vec<(u64, usize, EndedOperation)>,
+    untallied: Vec<(u64, Slot, EndedOperation)>,
     pub(super) windows: Vec<WindowTotals>,
     /// A bit for each window that is open.
     open: u64,
@@ -145,8 +145,9 @@ impl Recorder {
     }
 
     #[inline(always)]
-    fn slot(&mut self, group: GroupId, session: SessionId) -> usize {
-        self.slots.as_mut().map_or(group.index(), |slots| slots.of(group, session, &mut self.tallies))
+    fn slot(&mut self, group: GroupId, session: SessionId) -> Slot {
+        let own = Slot { number: group.0.into(), second: None };
+        self.slots.as_mut().map_or(own, |slots| slots.of(group, session, &mut self.tallies))
     }
 
     /// Visits the tallies of a session in some windows.
@@ -157,12 +158,17 @@ impl Recorder {
     }
 
     #[inline]
-    fn each_open(&mut self, windows: u64, slot: usize, mut visit: impl FnMut(&mut Tally)) {
+    fn each_open(&mut self, windows: u64, Slot { mut number, mut second }: Slot, mut visit: impl FnMut(&mut Tally)) {
         let mut rest = windows;
         while rest != 0 {
             let window = rest.trailing_zeros() as usize;
             rest &= rest - 1;
-            visit(&mut self.tallies[slot * self.windows.len() + window]);
+            visit(&mut self.tallies[number as usize * self.windows.len() + window]);
+            if rest == 0
+                && let Some(of_region) = second.take()
+            {
+                (number, rest) = (of_region.get(), windows);
+            }
         }
     }
 

@@ -1,13 +1,27 @@
 //! Where the recorder counts a session's operations.
 //!
 //! If regions are measured, an operation counts once, for its group in its region. The tallies of groups and of regions
-//! are sums of those, so regions cost nearly nothing while the run goes on.
+//! are sums of those, so regions cost nearly nothing while the run goes on. Groups times regions times windows would
+//! take too much memory, so beyond a limit an operation counts twice: for its group, and for its region.
 
 use super::tally::Tally;
 use crate::cluster::config::{ClientPlace, RunConfig};
 use crate::kernel::ids::{GroupId, SessionId};
+use std::num::NonZeroU32;
 
-/// The first slots are those of the groups. One follows for each group and region that has had an operation.
+/// The most tallies for a group in a region.
+const PAIRED_MAX: usize = 256;
+
+/// Where an operation counts.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Slot {
+    pub number: u32,
+    /// That of its region, if the first is that of its group.
+    pub second: Option<NonZeroU32>,
+}
+
+/// The first slots are those of the groups, and the next those of the regions. One follows for each group and region
+/// that has had an operation.
 #[derive(Clone, Debug)]
 pub(super) struct Slots {
     windows: usize,
@@ -28,35 +42,43 @@ impl Slots {
 
     /// `tallies` are by slot, then by window, and grow for a new slot.
     #[inline(never)]
-    pub fn of(&mut self, group: GroupId, session: SessionId, tallies: &mut Vec<Tally>) -> usize {
+    pub fn of(&mut self, group: GroupId, session: SessionId, tallies: &mut Vec<Tally>) -> Slot {
         let region = self.places[group.index()].region_of(session).map_or(self.regions - 1, |region| region as usize);
-        let number = &mut self.numbers[group.index() * self.regions + region];
-        if *number == 0 {
-            *number = tallies.len() / self.windows;
-            add_slots(tallies, self.windows);
+        let pair = group.index() * self.regions + region;
+        if self.numbers[pair] == 0 {
+            let whole = self.add_regions(tallies);
+            if tallies.len() + self.windows > whole + PAIRED_MAX {
+                return Slot { number: group.0.into(), second: NonZeroU32::new((self.places.len() + region) as u32) };
+            }
+            self.numbers[pair] = tallies.len() / self.windows;
+            extend(tallies, tallies.len() + self.windows);
         }
-        *number
+        Slot { number: self.numbers[pair] as u32, second: None }
+    }
+
+    /// Returns the number of tallies of whole groups and regions.
+    fn add_regions(&self, tallies: &mut Vec<Tally>) -> usize {
+        let whole = (self.places.len() + self.regions) * self.windows;
+        extend(tallies, whole);
+        whole
     }
 
     /// Leaves a slot for each group, and then one for each region.
     pub fn sum(&self, tallies: &mut Vec<Tally>) {
-        let groups = self.places.len();
-        let mut parts = tallies.split_off(groups * self.windows);
-        add_slots(tallies, self.regions * self.windows);
-        let mut is_filled = vec![false; self.regions];
-        for (at, number) in self.numbers.iter().enumerate().filter(|(_, number)| **number > 0) {
-            let (group, region) = (at / self.regions, at % self.regions);
-            for (window, part) in parts[(number - groups) * self.windows..][..self.windows].iter_mut().enumerate() {
-                tallies[group * self.windows + window].add(part);
-                let of_region = &mut tallies[(groups + region) * self.windows + window];
-                if is_filled[region] { of_region.add(part) } else { std::mem::swap(of_region, part) }
+        let whole = self.add_regions(tallies);
+        let (sums, parts) = tallies.split_at_mut(whole);
+        for (pair, number) in self.numbers.iter().enumerate().filter(|(_, number)| **number > 0) {
+            for (window, part) in parts[number * self.windows - whole..][..self.windows].iter().enumerate() {
+                for slot in [pair / self.regions, self.places.len() + pair % self.regions] {
+                    sums[slot * self.windows + window].add(part);
+                }
             }
-            is_filled[region] = true;
         }
+        tallies.truncate(whole);
     }
 }
 
 #[cold]
-fn add_slots(tallies: &mut Vec<Tally>, count: usize) {
-    tallies.resize_with(tallies.len() + count, Tally::default);
+fn extend(tallies: &mut Vec<Tally>, count: usize) {
+    tallies.resize_with(tallies.len().max(count), Tally::default);
 }

@@ -143,6 +143,7 @@ pub(super) fn background_timer_code(timer: BackgroundTimer) -> u64 {
 #[inline(always)]
 pub(super) fn content_hash(message: &Message) -> u64 {
     match message {
+        Message::Repair { several: Some(versions), .. } => versions.hash(),
         Message::Write { version, .. } | Message::Repair { version, .. } => version.hash(),
         Message::Relay(relay) => relay.version.hash(),
         Message::ReadReply { siblings: Some(siblings), .. } => siblings.hash(),

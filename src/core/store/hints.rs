@@ -14,6 +14,7 @@ use crate::kernel::map::Map;
 use crate::kernel::mutant::{self, Mutant};
 use crate::kernel::time::{SimTime, Span};
 use crate::kernel::weights::Weights;
+use crate::version::Siblings;
 use crate::version::siblings::{Effect, effect};
 use crate::version::{ClockScope, Scheme, Version};
 
@@ -182,6 +183,12 @@ impl Hints {
     /// The hinted versions of a key, sorted by owner and then by arrival. Superseded hints are left out.
     pub fn of_key(&self, key: KeyId) -> impl Iterator<Item = &Version> + '_ {
         self.iter_key(key).map(|(_, hint)| &hint.version)
+    }
+
+    /// The hinted versions of a key for one owner. Superseded hints are left out.
+    pub(crate) fn siblings(&self, owner: NodeId, key: KeyId) -> Siblings {
+        let own = self.iter_key(key).filter(|(at, _)| at.owner == owner);
+        Siblings::from_unsorted(own.map(|(_, hint)| hint.version.clone()).collect())
     }
 
     /// The hints for a key, sorted by owner and then by arrival. Superseded hints are left out.

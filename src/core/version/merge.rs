@@ -55,6 +55,13 @@ impl Siblings {
         Some(Siblings::from_unsorted(left.chain(new).cloned().collect()))
     }
 
+    /// Those of another replica's versions that none of these equals or supersedes.
+    pub(crate) fn lacks<'a>(&self, other: &'a [Version], scheme: Scheme) -> Selection<'a> {
+        let (theirs, mine): (Selection, Selection) =
+            (not_among(other, self).collect(), not_among(self, other).collect());
+        split(&theirs, &mine, scheme).0
+    }
+
     /// The versions of several sets that no other version supersedes.
     pub(crate) fn merged<'a>(scheme: Scheme, sets: impl IntoIterator<Item = &'a Siblings>) -> Siblings {
         let mut sets = sets.into_iter();

@@ -192,7 +192,7 @@ impl Siblings {
         Siblings::from_unsorted(versions.to_vec())
     }
 
-    pub(super) fn from_unsorted(mut versions: Vec<Version>) -> Siblings {
+    pub(crate) fn from_unsorted(mut versions: Vec<Version>) -> Siblings {
         versions.sort_by_key(sort_key);
         Siblings::from_sorted(versions)
     }

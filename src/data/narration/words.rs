@@ -242,9 +242,9 @@ impl Names<'_> {
             Message::WriteAck { stored: true, .. } => format!("write ack{of}"),
             Message::WriteAck { stored: false, .. } => format!("write ack{of}: not stored, {}", self.storage_error()),
             Message::NotOwner { .. } => format!("redirect{of}: has given up this range"),
-            Message::Repair { key, owner, version, .. } => {
+            Message::Repair { key, owner, .. } => {
                 let owner = owner.map_or(String::new(), |owner| format!(", as a hint for {}", self.node(owner)));
-                format!("read repair {}{owner}", self.is_version(*key, version))
+                format!("read repair {} = {}{owner}", name(*key), self.versions(message.repaired()))
             }
             Message::RepairAck { .. } => format!("read repair ack{of}"),
             Message::Hints { hints, .. } | Message::HintsOffer { hints, .. } => {

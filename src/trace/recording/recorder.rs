@@ -528,6 +528,7 @@ fn contents(message: &Sent, key: Option<KeyId>) -> (Siblings, Option<Batch>) {
     let single = |version: &Version| (Siblings::one(version.clone()), None);
     match message {
         Sent::GetReply { siblings, .. } | Sent::ReadReply { siblings: Some(siblings), .. } => (siblings.clone(), None),
+        Sent::Repair { several: Some(versions), .. } => ((**versions).clone(), None),
         Sent::PutReply { version: Some(version), .. }
         | Sent::Write { version, .. }
         | Sent::Repair { version, .. }

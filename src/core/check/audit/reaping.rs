@@ -23,6 +23,8 @@ pub(super) struct Reaping {
     seen: BTreeSet<(KeyId, NodeId, u64)>,
     /// The keys of the reads that this process has sent, by request.
     keys: Map<u64, KeyId>,
+    /// Its repairs of several versions, by what their acknowledgements name: request, replica and first version.
+    repairs: Map<(u64, NodeId, u64), Siblings>,
     /// The orders that it has, the earliest first.
     orders: VecDeque<(SimTime, KeyId, Siblings)>,
     /// The keys that it has read as their sole owner. They may have more owners by the time of the removal.
@@ -44,8 +46,14 @@ impl Reaping {
                 Message::ReadReply { request, siblings: Some(held), .. } if is_inbound => {
                     self.see(*request, mail.node(), held)
                 }
+                Message::Repair { request, version, several: Some(versions), .. }
+                    if !is_inbound || mail.peer == at.who =>
+                {
+                    self.repairs.insert((request.0, mail.node(), version.hash()), (**versions).clone());
+                }
                 Message::RepairAck { request, version } if is_inbound => {
-                    self.see(*request, mail.node(), std::slice::from_ref(version))
+                    let several = self.repairs.remove(&(request.0, mail.node(), version.hash()));
+                    self.see(*request, mail.node(), several.as_deref().unwrap_or(std::slice::from_ref(version)))
                 }
                 Message::Reap { key, tombstones } if is_inbound => {
                     self.orders.push_back((at.now + keep, *key, (**tombstones).clone()))

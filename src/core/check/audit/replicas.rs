@@ -244,8 +244,9 @@ impl Replica {
             (Message::Write { key, owner, version, .. }, _) => {
                 on_write(at, (*key, *owner, version), answer, (rings, hints))
             }
-            (Message::Repair { key, owner, version, .. }, _) => {
-                let is_taken = has_taken(at, *key, *owner, version) || hints.may_refuse(at, *owner);
+            (Message::Repair { key, owner, .. }, _) => {
+                let is_taken = question.repaired().iter().all(|version| has_taken(at, *key, *owner, version))
+                    || hints.may_refuse(at, *owner);
                 require!(
                     at,
                     ReplicasAnswerHonestly,

@@ -315,8 +315,8 @@ impl Open {
                     .for_each(|copy| self.targets.on_write(at, (copy.node, copy.vnode), copy.owner, copy.durable));
                 (&relay.key, Some(&relay.version))
             }
-            Message::Repair { key, owner, version, .. } => {
-                self.on_repair(at, (mail.node(), *owner), version);
+            Message::Repair { key, owner, .. } => {
+                self.on_repair(at, (mail.node(), *owner), mail.message.repaired());
                 (key, None)
             }
             _ => return,

@@ -134,7 +134,8 @@ impl Requests {
         self.send_repairs(cx, id, request.header, plan);
     }
 
-    /// Sends each stale replica the versions that it lacks. A blocking get records which acknowledgements are due.
+    /// Sends each stale replica the versions that it lacks, in one message, as Riak sends one object. A blocking get
+    /// records which acknowledgements are due.
     fn send_repairs(&mut self, cx: &mut Context, request: RequestId, header: RequestHeader, plan: Vec<Repair>) {
         let RequestHeader { op, attempt, key, .. } = header;
         if plan.len() > 1 {
@@ -144,15 +145,15 @@ impl Requests {
         if let Some(request) = self.open.get_mut(request)
             && let Work::Get(Read { repairing: Some(repairing), .. }) = &mut request.work
         {
-            let each = plan.iter().flat_map(|repair| repair.lacking.iter().map(|version| (repair.to, version.clone())));
-            repairing.due = each.collect();
+            repairing.due = plan.iter().map(|repair| (repair.to, repair.lacking[0].clone())).collect();
         }
         for Repair { to, owner, lacking } in plan {
+            cx.stats.repairs_sent += 1;
             for version in lacking.iter() {
-                cx.stats.repairs_sent += 1;
                 cx.out.record_change(|| NodeEvent::RepairSent { to, key, version: version.clone() });
-                self.send(cx, to, (op, attempt), Message::Repair { request, key, owner, version: version.clone() });
             }
+            let (version, several) = (lacking[0].clone(), (lacking.len() > 1).then(|| Box::new(lacking)));
+            self.send(cx, to, (op, attempt), Message::Repair { request, key, owner, version, several });
         }
     }
 

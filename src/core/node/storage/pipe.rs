@@ -30,7 +30,8 @@ impl Context<'_> {
         match &job.work {
             // A digest is computed from the whole value, so it weighs as much.
             JobWork::Request(Message::Read { key, .. }) => sum(&self.disk.held(*key)),
-            JobWork::Request(Message::Write { version, .. } | Message::Repair { version, .. }) => version.size().into(),
+            JobWork::Request(Message::Write { version, .. }) => version.size().into(),
+            JobWork::Request(repair @ Message::Repair { .. }) => sum(repair.repaired()),
             JobWork::Request(Message::Hints { hints, .. }) => {
                 hints.get(access as usize).map_or(0, |(_, version)| version.size().into())
             }

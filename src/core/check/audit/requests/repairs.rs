@@ -1,4 +1,5 @@
-//! Read repair (Dynamo §5): every replica that answered with less than the others gets what it lacks, and no other.
+//! Read repair (Dynamo §5): every replica that answered with less than the others gets what it lacks in one message,
+//! and no other does.
 
 use super::targets::State;
 use super::{Open, SharedRecords};
@@ -18,7 +19,7 @@ const DEVIATIONS: f64 = 7.0;
 #[derive(Default)]
 pub(super) struct Repairs {
     /// Those that have not been compared with the answers.
-    sent: Vec<(NodeId, Version)>,
+    sent: Vec<(NodeId, Vec<Version>)>,
     /// Those that the reply waits for.
     unacknowledged: Vec<(NodeId, Version)>,
     /// Whether the read repairs, once that has shown.
@@ -46,14 +47,19 @@ impl Open {
         self.targets.is_plain || self.targets.all().all(|target| target.owner.is_none())
     }
 
-    pub(super) fn on_repair(&mut self, at: &AuditedStep<'_>, (to, owner): (NodeId, Option<NodeId>), version: &Version) {
+    pub(super) fn on_repair(
+        &mut self,
+        at: &AuditedStep<'_>,
+        (to, owner): (NodeId, Option<NodeId>),
+        versions: &[Version],
+    ) {
         let has_role = !self.knows_roles() || owner == self.owner_behind(to);
         require!(at, StaleReplicasAreRepaired, has_role, "repaired {} in the wrong role", at.names().node(to));
-        self.repairs.sent.push((to, version.clone()));
+        self.repairs.sent.push((to, versions.to_vec()));
         if self.reply.is_none() {
             let blocks = at.protocol().read_repair.is_some_and(|repair| repair.mode == RepairMode::Blocking);
             require!(at, StaleReplicasAreRepaired, blocks, "repaired {} before its reply", at.names().key(self.key));
-            self.repairs.unacknowledged.push((to, version.clone()));
+            self.repairs.unacknowledged.push((to, versions[0].clone()));
         }
     }
 
@@ -113,27 +119,27 @@ impl Open {
             return;
         }
         let merged = Siblings::merged(at.scheme(), answers.iter().map(|(_, held)| held));
-        let mut lacking: Vec<(NodeId, &Version)> = Vec::new();
+        let mut lacking: Vec<(NodeId, Vec<Version>)> = Vec::new();
         for (node, held) in answers {
             let is_repaired = self.owner_behind(*node).is_none_or(|owner| {
                 repair.is_some_and(|repair| repair.stand_ins == StandIns::Repaired)
                     && answers.iter().all(|(other, _)| *other != owner)
             });
             let lacks = |version: &&Version| held.iter().all(|held| held.hash() != version.hash());
-            lacking
-                .extend(not_among(&merged, held).filter(lacks).filter(|_| is_repaired).map(|version| (*node, version)));
+            let versions: Vec<Version> = not_among(&merged, held).filter(lacks).cloned().collect();
+            lacking.extend((is_repaired && !versions.is_empty()).then_some((*node, versions)));
         }
         let (sent, names) = (&self.repairs.sent, at.names());
         let is_drawn = repair.is_some_and(|repair| repair.chance >= 1.0) || !sent.is_empty();
         if !self.knows_roles() {
             return;
         }
-        for (node, version) in sent {
-            let is_needed = repair.is_some() && lacking.contains(&(*node, version));
+        for one @ (node, _) in sent {
+            let is_needed = repair.is_some() && lacking.contains(one);
             require!(at, StaleReplicasAreRepaired, is_needed, "repaired {} without need", names.node(*node));
         }
-        for (node, version) in lacking.iter().filter(|_| is_drawn || self.repairs.is_drawn == Some(true)) {
-            let is_sent = sent.iter().any(|(to, sent)| to == node && sent == *version);
+        for one @ (node, _) in lacking.iter().filter(|_| is_drawn || self.repairs.is_drawn == Some(true)) {
+            let is_sent = sent.contains(one);
             require!(
                 at,
                 StaleReplicasAreRepaired,

@@ -12,6 +12,7 @@ pub mod files;
 pub mod history;
 pub mod hlog;
 pub mod input_error;
+pub mod json_text;
 pub mod narration;
 pub mod packed;
 pub mod packed_run;

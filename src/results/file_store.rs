@@ -67,7 +67,8 @@ impl Store {
     }
 
     pub fn json(&self, name: &str) -> Result<Json, StoredError> {
-        serde_json::from_slice(&self.bytes(name)?).map_err(|error| Cause::Json(error).at(self.path_of(name)))
+        dynamo_sim_data::json_text::parsed(&self.bytes(name)?)
+            .map_err(|error| Cause::Json(error).at(self.path_of(name)))
     }
 
     /// The value that the JSON of this file encodes.

@@ -4,7 +4,7 @@ use std::io::{self, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
 use std::{fmt, fs};
 
-use serde_json::Value as Json;
+pub use dynamo_sim_data::json_text::pretty;
 
 use super::untrusted::{self, PARTIAL};
 use crate::kernel::sort;
@@ -129,13 +129,6 @@ pub(super) fn publish(partial: &Path, path: &Path, written: std::io::Result<fs::
         let _ = fs::remove_file(partial);
         OutputError { path: path.to_path_buf(), reason: error.to_string() }
     })
-}
-
-/// Formats JSON for result files: indented by two spaces, with a final newline.
-pub fn pretty(json: &Json) -> String {
-    let mut text = serde_json::to_string_pretty(json).expect("a JSON value has a text");
-    text.push('\n');
-    text
 }
 
 /// Whether a directory with this entry still counts as empty: a file that was never finished, or one that a file manager

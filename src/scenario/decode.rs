@@ -628,7 +628,8 @@ pub fn choice_schema(doc: &[&str], mut cases: Vec<Json>, bare: Vec<&str>) -> Jso
     if !bare.is_empty() {
         cases.push(json!({ "enum": bare }));
     }
-    json!({ "description": doc_text(doc), "oneOf": cases })
+    // `json!` would copy the cases.
+    Json::from_iter([("description", doc_text(doc).into()), ("oneOf", Json::Array(cases))])
 }
 
 /// The words of enums: `Boundary { AtOrAfter = "at_or_after", After = "after" }` spells an enum of the core. An enum that

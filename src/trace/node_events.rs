@@ -157,13 +157,13 @@ impl Trace<'_> {
     }
 
     fn on_coordinated(&mut self, at: At, (op, key): (OpId, KeyId), version: &Version, context: &[Version]) {
-        let about = LineTags::new(Kind::Storage, "coordinated").key(key).op(Some(op));
+        let (about, style) = (LineTags::new(Kind::Storage, "coordinated").key(key).op(Some(op)), self.style);
         self.emit_node_line(at, about, |names| {
             let (name, is) = (names.key(key), names.version(version));
             let replaces = names.context(context, "replaces");
             (
                 format!("coordinates the write: {name} = {is}{replaces}"),
-                vec![("version", json!(names.version_as_data(version)))],
+                style.fields(|| vec![("version", json!(names.version_as_data(version)))]),
             )
         });
     }

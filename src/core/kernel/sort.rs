@@ -21,6 +21,21 @@ pub fn by<T>(items: &mut [T], compare: impl Fn(&T, &T) -> Ordering) {
     permute(order, &mut |one, other| items.swap(one, other));
 }
 
+/// The exception, for the replicas of a request: a stable insertion sort that computes each key once.
+#[inline]
+pub(crate) fn few_by_key<T: Copy, K: Ord + Copy + Default>(items: &mut [T], key: impl Fn(&T) -> K) {
+    let mut keys = [K::default(); 12];
+    let Some(keys) = keys.get_mut(..items.len()) else { return by_key(items, key) };
+    for next in 0..items.len() {
+        let (item, own, mut at) = (items[next], key(&items[next]), next);
+        while at > 0 && keys[at - 1] > own {
+            (items[at], keys[at]) = (items[at - 1], keys[at - 1]);
+            at -= 1;
+        }
+        (items[at], keys[at]) = (item, own);
+    }
+}
+
 #[inline(never)]
 fn sorted_indices(count: usize, compare: &dyn Fn(usize, usize) -> Ordering) -> Vec<usize> {
     let mut order: Vec<usize> = (0..count).collect();

@@ -68,10 +68,13 @@ impl Slots {
         let whole = self.add_regions(tallies);
         let (sums, parts) = tallies.split_at_mut(whole);
         for (pair, number) in self.numbers.iter().enumerate().filter(|(_, number)| **number > 0) {
-            for (window, part) in parts[number * self.windows - whole..][..self.windows].iter().enumerate() {
-                for slot in [pair / self.regions, self.places.len() + pair % self.regions] {
-                    sums[slot * self.windows + window].add(part);
-                }
+            let (group, region) = (pair / self.regions, self.places.len() + pair % self.regions);
+            for (window, part) in parts[number * self.windows - whole..][..self.windows].iter_mut().enumerate() {
+                sums[group * self.windows + window].add(part);
+                // The region's tally is mostly empty, and then quick to add.
+                let of_region = &mut sums[region * self.windows + window];
+                std::mem::swap(of_region, part);
+                of_region.add(part);
             }
         }
         tallies.truncate(whole);

@@ -61,7 +61,7 @@ pub struct Hints {
     by_owner: BTreeSet<(NodeId, u64)>,
     /// For each key, the sorted hints that no other hint supersedes. The index exists because every read checks its key
     /// for hints, and most keys have none.
-    by_key: Map<KeyId, SmallVec<[HintKey; 1]>>,
+    by_key: Map<KeyId, SmallVec<[(HintKey, Hint); 1]>>,
     next_seq: u64,
     bytes: u64,
     max: Option<u64>,
@@ -101,7 +101,7 @@ impl Hints {
     /// Stores `version` as a hint for the replica `owner`. Unless the store acts as a log, the owner's hints that the
     /// version supersedes are deleted.
     pub fn add(&mut self, owner: NodeId, key: KeyId, version: &Version, scheme: Scheme, now: SimTime) -> Added {
-        let (mut covered, mut is_obsolete) = (Vec::new(), false);
+        let (mut covered, mut is_obsolete) = (SmallVec::<[HintKey; 2]>::new(), false);
         for (&at, hint) in self.iter_key(key).filter(|(at, _)| at.owner == owner) {
             match effect(&hint.version, version, scheme, ClockScope::Write) {
                 Effect::Obsolete if self.is_log => is_obsolete = true,
@@ -124,11 +124,12 @@ impl Hints {
         self.bytes += bytes * self.weight(key);
         self.by_age.insert(at.seq, at);
         self.by_owner.insert((owner, at.seq));
+        let hint = Hint { version: version.clone(), created_at: now, bytes };
         if !is_obsolete {
             let of_key = self.by_key.entry(key).or_default();
-            of_key.insert(of_key.partition_point(|other| *other < at), at);
+            of_key.insert(of_key.partition_point(|(other, _)| *other < at), (at, hint.clone()));
         }
-        self.hints.insert(at, Hint { version: version.clone(), created_at: now, bytes });
+        self.hints.insert(at, hint);
         Added::Stored { replaced }
     }
 
@@ -193,7 +194,7 @@ impl Hints {
 
     /// The hints for a key, sorted by owner and then by arrival. Superseded hints are left out.
     pub fn iter_key(&self, key: KeyId) -> impl Iterator<Item = (&HintKey, &Hint)> + '_ {
-        self.by_key.get(&key).map_or(&[][..], |of_key| of_key).iter().map(|at| (at, &self.hints[at]))
+        self.by_key.get(&key).map_or(&[][..], |of_key| of_key).iter().map(|(at, hint)| (at, hint))
     }
 
     /// The hints in order of owner, key and arrival.
@@ -241,7 +242,7 @@ impl Hints {
 
     fn remove_from_key_index(&mut self, at: HintKey) {
         let Some(of_key) = self.by_key.get_mut(&at.key) else { return };
-        of_key.retain(|other| *other != at);
+        of_key.retain(|(other, _)| *other != at);
         if of_key.is_empty() {
             self.by_key.remove(&at.key);
         }

@@ -139,9 +139,17 @@ impl Names<'_> {
     }
 
     fn entries(&self, version: &Version) -> String {
-        let entries = version.clock().entries().iter();
-        let entries = entries.map(|entry| format!("{}: {}", self.actor(entry.actor), entry.counter));
-        entries.collect::<Vec<_>>().join(", ")
+        let mut text = String::with_capacity(12 * version.clock().len());
+        for entry in version.clock().entries() {
+            let _ = write!(
+                text,
+                "{}{}: {}",
+                if text.is_empty() { "" } else { ", " },
+                self.actor(entry.actor),
+                entry.counter
+            );
+        }
+        text
     }
 
     /// Formats a version's identity, followed by its causal context if the version is dotted.
@@ -149,7 +157,7 @@ impl Names<'_> {
         let identity = self.identity(version);
         match self.config.node.versioning.scheme {
             Scheme::Dotted if !version.clock().entries().is_empty() => {
-                format!("{identity} after {{{}}}", self.entries(version))
+                [&identity, " after {", &self.entries(version), "}"].concat()
             }
             _ => identity,
         }
@@ -157,7 +165,7 @@ impl Names<'_> {
 
     /// Formats a version's value and clock.
     pub fn version(&self, version: &Version) -> String {
-        format!("{} {}", self.value(version.value()), self.clock(version))
+        [&self.value(version.value()), " ", &self.clock(version)].concat()
     }
 
     pub fn versions(&self, versions: &[Version]) -> String {
@@ -185,7 +193,7 @@ impl Names<'_> {
     }
 
     fn is_version(&self, key: KeyId, version: &Version) -> String {
-        format!("{} = {}", self.key(key), self.version(version))
+        [&self.key(key), " = ", &self.version(version)].concat()
     }
 
     /// Describes a message. `key` is the key of its operation, for responses that do not carry one.

@@ -1,6 +1,5 @@
 //! What each node was last known to hold of each key.
 
-use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use smallvec::SmallVec;
@@ -109,13 +108,19 @@ impl Origins {
     /// The replicas of a key that nothing has happened to.
     fn replicated(&self, key: KeyId) -> Replicated {
         let (first, nodes) = self.first(key);
-        let holders = nodes.iter().map(|&node| Holder { node, is_owner: false, held: first.into() }).collect();
-        let mut replicated = Replicated { holders, ..Replicated::default() };
-        replicated.holders.sort_unstable_by_key(|holder| holder.node);
-        replicated.set_owners(self.owners(key));
+        let (mut replicated, mut sorted) = (Replicated::default(), SmallVec::<[NodeId; 8]>::from_slice(nodes));
+        sorted.sort_unstable();
+        replicated.holders.reserve_exact(nodes.len());
+        sorted.iter().for_each(|&node| replicated.holders.push(Holder { node, is_owner: true, held: first.into() }));
+        if self.owners(key) != nodes {
+            replicated.set_owners(self.owners(key));
+        }
         replicated
     }
 }
+
+/// The hints of a key at one stand-in.
+type Hinted = SmallVec<[Version; 2]>;
 
 /// The state of all replicas.
 #[derive(Default)]
@@ -128,7 +133,7 @@ pub(super) struct Replicas {
     /// Keys that anything has happened to.
     pub keys: PerKey<Replicated>,
     /// Pending hints by key and stand-in.
-    hints: BTreeMap<(KeyId, NodeId), Vec<Version>>,
+    hints: PerKey<SmallVec<[(NodeId, Hinted); 2]>>,
 }
 
 impl Replicas {
@@ -249,21 +254,27 @@ impl Replicas {
     }
 
     /// Updates the pending hints of a key at a stand-in, and returns the former ones.
-    pub fn set_hints(&mut self, key: KeyId, stand_in: Inspected<'_>) -> Vec<Version> {
-        let now: Vec<Version> = stand_in.hints().of_key(key).cloned().collect();
-        let place = (key, stand_in.id());
-        let before = if now.is_empty() { self.hints.remove(&place) } else { self.hints.insert(place, now) };
-        before.unwrap_or_default()
+    pub fn set_hints(&mut self, key: KeyId, stand_in: Inspected<'_>) -> Hinted {
+        std::mem::replace(self.hints_at(key, stand_in.id()), stand_in.hints().of_key(key).cloned().collect())
+    }
+
+    fn hints_at(&mut self, key: KeyId, stand_in: NodeId) -> &mut Hinted {
+        let all = self.hints.get_or_insert_with(key, SmallVec::new);
+        let place = all.binary_search_by_key(&stand_in, |(node, _)| *node).unwrap_or_else(|place| {
+            all.insert(place, (stand_in, Hinted::new()));
+            place
+        });
+        &mut all[place].1
     }
 
     /// The pending hints of a key by stand-in.
     pub fn hints(&self, key: KeyId) -> impl Iterator<Item = (NodeId, &[Version])> {
-        self.hints.range((key, NodeId(0))..=(key, NodeId(u32::MAX))).map(|((_, node), hints)| (*node, &hints[..]))
+        self.hints.get(key).map_or(&[][..], |all| all).iter().map(|(node, hints)| (*node, &hints[..]))
     }
 
     /// The keys of the hints that a stand-in holds.
     pub fn hinted_keys(&self, stand_in: NodeId) -> Vec<KeyId> {
-        self.hints.keys().filter(|(_, node)| *node == stand_in).map(|(key, _)| *key).collect()
+        self.hints.keys_where(|_, all| all.iter().any(|(node, hints)| *node == stand_in && !hints.is_empty()))
     }
 
     /// All versions of a key that any of these nodes holds, hints included.
@@ -284,19 +295,23 @@ impl Replicas {
         for replicated in self.keys.values_mut() {
             replicated.holders.iter_mut().for_each(|holder| holder.held = Siblings::new());
         }
-        let initial = self.initial().cloned();
+        // A table has its initial values unless it was wiped, or names their keys as changed.
+        let is_preloaded: Vec<bool> = nodes.iter().map(|node| node.table().initial().is_some()).collect();
         for (key, _) in asked_for.iter() {
-            for &node in initial.as_ref().map_or(&[][..], |values| values.holders(key)) {
-                self.of(key).set(node, nodes.of(node).table().siblings(key));
-            }
+            let ((first, holders), replicated) =
+                (self.origins.first(key), self.keys.get_mut(key).expect("it was added"));
+            holders
+                .iter()
+                .filter(|node| is_preloaded[node.index()])
+                .for_each(|&node| _ = replicated.set(node, first.into()));
         }
-        self.hints.clear();
+        self.hints = PerKey::default();
         for node in nodes.iter() {
             for key in node.table().changed_since(None).into_iter().filter(|&key| asked_for.get(key).is_some()) {
                 self.of(key).set(node.id(), node.table().siblings(key));
             }
             for (hint, kept) in node.hints().iter() {
-                self.hints.entry((hint.key, node.id())).or_default().push(kept.version.clone());
+                self.hints_at(hint.key, node.id()).push(kept.version.clone());
             }
         }
     }

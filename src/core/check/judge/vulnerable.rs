@@ -9,6 +9,7 @@ use crate::cluster::inspector::{Inspected, Inspector};
 use crate::kernel::ids::{KeyId, NodeId};
 use crate::kernel::time::{SimTime, Span};
 use crate::measure::judged::Recovery;
+use crate::protocol::config::KeptHints;
 use crate::version::Version;
 
 /// An acknowledged write with fewer than N durable copies.
@@ -48,11 +49,13 @@ impl Chain {
         self.later.back().unwrap_or(&self.first)
     }
 
-    /// Adds a write that covers the last one.
-    fn follow(&mut self, write: Exposed) {
+    /// Adds a write that covers the last one. `is_logged` says that a log of hints keeps versions alive anyway.
+    fn follow(&mut self, write: Exposed, is_logged: bool) {
         let last = self.later.back_mut().unwrap_or(&mut self.first);
         // A copy, because a shared version would keep its record alive for as long as it lacks copies.
-        last.version = last.version.copy();
+        if !is_logged {
+            last.version = last.version.copy();
+        }
         self.later.push_back(write);
     }
 
@@ -88,9 +91,11 @@ impl Judge<'_> {
         let write = Exposed { version: version.clone(), since: self.now, number: vulnerable.numbered, again };
         vulnerable.numbered += 1;
         vulnerable.count += 1;
+        let is_logged = self.config.node.hints.is_some_and(|hints| hints.keeps == KeptHints::All)
+            && self.replicas.hints(key).any(|(_, hints)| !hints.is_empty());
         let chains = &mut self.replicas.of(key).exposed;
         match chains.iter_mut().find(|chain| covers(version, &chain.last().version, self.scheme)) {
-            Some(chain) => chain.follow(write),
+            Some(chain) => chain.follow(write, is_logged),
             None => {
                 chains.reserve_exact(1);
                 chains.push(Chain { first: write, later: VecDeque::new(), waits_for });

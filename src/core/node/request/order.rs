@@ -2,6 +2,7 @@
 
 use crate::kernel::mutant::{self, Mutant};
 use crate::kernel::rng::{Purpose, Stream, tag};
+use crate::kernel::sort;
 use crate::kernel::time::Span;
 use crate::node::Context;
 use crate::node::outputs::RequestHeader;
@@ -26,11 +27,11 @@ impl Requests {
         let order = shared.config.reads.order;
         match order {
             ReadOrder::List | ReadOrder::LeastOutstanding | ReadOrder::TwoChoices | ReadOrder::Policy => {}
-            ReadOrder::Random => replicas.sort_by_key(|replica| {
+            ReadOrder::Random => sort::few_by_key(replicas, |replica| {
                 shared.draws.bits(Purpose::ReadOrder, shared.draw_key(op), tag(0, replica.node.0, attempt))
             }),
             ReadOrder::Nearest | ReadOrder::Latency { .. } => {
-                replicas.sort_by_key(|replica| shared.geography.remoteness(cx.id, op, replica.node));
+                sort::few_by_key(replicas, |replica| shared.geography.remoteness(cx.id, op, replica.node));
             }
         }
         if !cx.memory.detector.is_quiescent() && !shared.reads_as_dynamo {

@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use smallvec::SmallVec;
 
+use super::hint_log::HintLog;
 use crate::kernel::ids::{KeyId, NodeId};
 use crate::kernel::map::Map;
 use crate::kernel::mutant::{self, Mutant};
@@ -54,7 +55,7 @@ pub enum Added {
 /// The hints that a node keeps for others (Dynamo §4.6).
 #[derive(Clone, Debug, Default)]
 pub struct Hints {
-    hints: BTreeMap<HintKey, Hint>,
+    hints: HintLog,
     /// An index of all hints by sequence number, so the oldest comes first.
     by_age: BTreeMap<u64, HintKey>,
     /// An index of (owner, sequence number) pairs, which finds the oldest hint for an owner.
@@ -129,18 +130,18 @@ impl Hints {
             let of_key = self.by_key.entry(key).or_default();
             of_key.insert(of_key.partition_point(|(other, _)| *other < at), (at, hint.clone()));
         }
-        self.hints.insert(at, hint);
+        self.hints.push(at, hint);
         Added::Stored { replaced }
     }
 
     /// The number of hints.
     pub fn len(&self) -> u64 {
-        self.hints.len() as u64
+        self.by_age.len() as u64
     }
 
     /// Whether the store has no hints.
     pub fn is_empty(&self) -> bool {
-        self.hints.is_empty()
+        self.by_age.is_empty()
     }
 
     /// The total size of the real hints that the stored ones stand for, in bytes.
@@ -150,13 +151,13 @@ impl Hints {
 
     /// When the oldest hint was stored.
     pub fn oldest_at(&self) -> Option<SimTime> {
-        self.by_age.values().next().map(|at| self.hints[at].created_at)
+        Some(self.get(*self.by_age.values().next()?)?.created_at)
     }
 
     /// When the oldest hint for an owner was stored.
     pub fn oldest_of(&self, owner: NodeId) -> Option<SimTime> {
         let (_, seq) = self.by_owner.range((owner, 0)..=(owner, u64::MAX)).next()?;
-        Some(self.hints[&self.by_age[seq]].created_at)
+        Some(self.get(self.by_age[seq])?.created_at)
     }
 
     /// The sequence number that the next stored hint will get.
@@ -169,7 +170,7 @@ impl Hints {
         let mut owners = Vec::new();
         let mut from = NodeId(0);
         // Skips from owner to owner instead of iterating over their hints.
-        while let Some((at, _)) = self.hints.range(HintKey { owner: from, key: KeyId(0), seq: 0 }..).next() {
+        while let Some((at, _)) = self.hints.from(first_of(from)).next() {
             owners.push(at.owner);
             from = NodeId(at.owner.0 + 1);
         }
@@ -199,12 +200,12 @@ impl Hints {
 
     /// The hints in order of owner, key and arrival.
     pub fn iter(&self) -> impl Iterator<Item = (&HintKey, &Hint)> + '_ {
-        self.hints.iter()
+        self.hints.from(first_of(NodeId(0)))
     }
 
     /// An owner's hints in order of key and arrival.
     pub fn of_owner(&self, owner: NodeId) -> impl Iterator<Item = (&HintKey, &Hint)> + '_ {
-        self.hints.range(span_of(owner, KeyId(0), KeyId(u32::MAX)))
+        self.hints.from(first_of(owner)).take_while(move |(at, _)| at.owner == owner)
     }
 
     /// The next batch to hand off to `owner`: up to `max` hints that satisfy `is_due`, in key order, following the hint
@@ -217,21 +218,20 @@ impl Hints {
         max: u32,
         is_due: impl Fn(&HintKey) -> bool,
     ) -> Vec<(HintKey, Version)> {
-        let first =
-            after.map_or(HintKey { owner, key: KeyId(0), seq: 0 }, |after| HintKey { seq: after.seq + 1, ..after });
-        let next = self.hints.range(first..=*span_of(owner, KeyId(0), KeyId(u32::MAX)).end());
+        let first = after.map_or(first_of(owner), |after| HintKey { seq: after.seq + 1, ..after });
+        let next = self.hints.from(first).take_while(|(at, _)| at.owner == owner);
         next.filter(|(at, _)| is_due(at)).take(max as usize).map(|(at, hint)| (*at, hint.version.clone())).collect()
     }
 
     /// Returns the hint that `at` identifies, if it is still stored.
     pub fn get(&self, at: HintKey) -> Option<&Hint> {
-        self.hints.get(&at)
+        self.hints.get(at)
     }
 
     /// Deletes a hint, as after its owner's acknowledgement. Returns `false` if the hint was already replaced or has
     /// expired.
     pub fn remove(&mut self, at: HintKey) -> bool {
-        let Some(hint) = self.hints.remove(&at) else { return false };
+        let Some(hint) = self.hints.remove(at) else { return false };
         self.by_age.remove(&at.seq);
         self.by_owner.remove(&(at.owner, at.seq));
         self.remove_from_key_index(at);
@@ -252,7 +252,7 @@ impl Hints {
     pub fn expire(&mut self, now: SimTime, ttl: Span) -> Vec<(HintKey, Version)> {
         let mut expired = Vec::new();
         while let Some(&at) = self.by_age.values().next() {
-            let hint = &self.hints[&at];
+            let hint = self.hints.get(at).expect("it is in the index");
             if now.since(hint.created_at) <= ttl && (expired.is_empty() || !mutant::is(Mutant::HINTS_EXPIRE_TOGETHER)) {
                 break;
             }
@@ -269,8 +269,9 @@ impl Hints {
     }
 }
 
-fn span_of(owner: NodeId, first: KeyId, last: KeyId) -> std::ops::RangeInclusive<HintKey> {
-    HintKey { owner, key: first, seq: 0 }..=HintKey { owner, key: last, seq: u64::MAX }
+/// A bound below all hints for an owner.
+fn first_of(owner: NodeId) -> HintKey {
+    HintKey { owner, key: KeyId(0), seq: 0 }
 }
 
 #[cfg(test)]

@@ -2,6 +2,7 @@
 //!
 //! These are plain data structures. They know nothing of messages, timeouts or service times.
 
+mod hint_log;
 pub(crate) mod hints;
 pub(crate) mod initial;
 pub(crate) mod merkle;

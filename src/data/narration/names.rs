@@ -69,7 +69,7 @@ impl Names<'_> {
         if let Some(group) = after.checked_sub(1).map(|at| &groups[at])
             && session.0 < group.first_session.0 + group.sessions
         {
-            return format!("{}/{}", group.name, session.0 - group.first_session.0 + 1);
+            return [&group.name, "/", &(session.0 - group.first_session.0 + 1).to_string()].concat();
         }
         let scripted = session.0 - self.first_scripted();
         self.config.scripted.get(scripted as usize).map_or(session.to_string(), |name| name.clone())
@@ -105,7 +105,7 @@ impl Names<'_> {
     pub fn op(&self, op: OpId, step: Option<u32>) -> String {
         match step {
             Some(step) => self.step(step),
-            None => format!("{}#{}", self.session(op.session()), op.number() / 2),
+            None => [&self.session(op.session()), "#", &(op.number() / 2).to_string()].concat(),
         }
     }
 

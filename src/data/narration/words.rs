@@ -102,9 +102,19 @@ impl Names<'_> {
             Value::Blob(number) => format!("#{number}"),
             Value::Text(number) => text(*number).map_or_else(|| format!("#{number}"), |text| clean(text)),
             Value::Set(_) => {
-                let items = value.items();
-                let name = |item: &u32| text(*item).map_or_else(|| format!("#{item}"), |text| clean(text));
-                format!("[{}]", listed(items.iter().map(name), ", "))
+                let mut list = String::with_capacity(80);
+                list.push('[');
+                for (nth, item) in (0..NAMED).map_while(|nth| value.nth_item(nth)).enumerate() {
+                    list.push_str(if nth == 0 { "" } else { ", " });
+                    match text(item) {
+                        Some(text) => list.push_str(&clean(text)),
+                        None => _ = write!(list, "#{item}"),
+                    }
+                }
+                if value.count() > NAMED {
+                    let _ = write!(list, ", … {} more", value.count() - NAMED);
+                }
+                list + "]"
             }
             Value::Counter(_) => value.total().to_string(),
         }
@@ -200,7 +210,7 @@ impl Names<'_> {
     #[expect(clippy::too_many_lines, reason = "a table, with an arm for each message")]
     pub fn message(&self, message: &Message, key: Option<KeyId>) -> String {
         let name = |key: KeyId| self.key(key);
-        let of = key.map_or(String::new(), |key| format!(" {}", name(key)));
+        let of = key.map_or(String::new(), |key| [" ", &name(key)].concat());
         match message {
             Message::Get { key, .. } => format!("get {}", name(*key)),
             Message::Put { key, put, forwarded, .. } => {

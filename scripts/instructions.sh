@@ -58,6 +58,13 @@ siblings() {
   small=${counts[0]} growth siblings cost/siblings duration=30s
 }
 
+# Usage: longer SIZE FILE MILLISECONDS PATH=VALUE... A fault on one hot key, for ten times as long.
+longer() {
+  local counts file=../tests/data/growth/$2 more=('clients.u.keys={"uniform":{"count":1}}' script.0.at=100ms "${@:4}")
+  counts=($(count "$file" "${more[@]}" "duration=$3ms" "script.0.for=$(($3 * 6 / 10))ms"))
+  small=${counts[0]} growth "$1" "$file" "${more[@]}" "duration=${3}0ms" "script.0.for=$(($3 * 6))ms"
+}
+
 # Chaos with one step of a script, against chaos alone.
 step() {
   local counts
@@ -88,7 +95,7 @@ each() {
     "${@:4}" >"$work/$1.log" 2>&1 || { cat "$work/$1.log" >&2; return 1; }
   printf '%-10s  each  %-8s  %d\n' "$1" "$2" $(($(sed -n 's/.*I *refs: *//p' "$work/$1.log" | tr -d ,) / $3))
 }
-export -f steady growth backlog siblings step crashes joining each
+export -f steady growth backlog siblings longer step crashes joining each
 
 awk 'BEGIN {
   print "at_ms,op,key,size_bytes"
@@ -113,10 +120,14 @@ growth duration cassandra duration=100s
 growth faults cassandra script.down.repeat.times=10
 backlog
 siblings
+longer outage outage 2000
+longer split split 3000
+longer pause wakes-up 1000
 step
 crashes
 joining
 each reading row 100000 validate $work/trace.json
+each trace second 2 trace quickstart --to 2s
 each sweep run 200 sweep benches/small-runs.json --seeds 100 --jobs 1 --quiet --out $work/sweep
 END
 awk -v mode="${1:-}" -v renewed="$work/renewed" '
@@ -128,5 +139,5 @@ awk -v mode="${1:-}" -v renewed="$work/renewed" '
     printf "%-10s  %s %-8s  %s\n", $1, $2, $3, ($4 < old || mode == "--raise" ? $4 : old) >renewed
     held += verdict == "held"
   }
-  END { exit held < 17 }' "$known" "$work/now"
+  END { exit held < 21 }' "$known" "$work/now"
 case ${1:-} in --renew | --raise) cp "$work/renewed" "$known" ;; esac

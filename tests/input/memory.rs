@@ -99,6 +99,13 @@ mod drawn {
         assert!(off.is_empty(), "the estimate is off for the seeds {off:?}");
     }
 
+    #[test]
+    fn many_groups_regions_and_windows_take_what_the_estimate_says() {
+        let text = crate::common::read("tests/data/growth/slices-large.json");
+        let (estimate, peak) = (load_text(&text, &[]).settings[0].needs.bytes, peak(&text));
+        assert!(peak < 400_000_000 && (peak / 2..2 * peak).contains(&estimate), "{estimate} bytes for {peak}");
+    }
+
     /// The most resident bytes of a run, in the build that `DYNAMO_SIM` names if it is set.
     fn peak(text: &str) -> u64 {
         let folder = folder(&[("a.json", text)]);

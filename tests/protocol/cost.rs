@@ -207,3 +207,14 @@ fn an_interrupted_shrink_writes_the_smallest_so_far() {
     assert_eq!(place.json("a.json")["expect"][0]["must"], "break");
     place.ok("run a.json -o out");
 }
+
+#[test]
+fn a_report_has_no_more_points_than_its_zoom_can_show() {
+    let folder = folder(&[("a.json", QUIET)]);
+    folder.ok("run a.json -o out --set measure.bucket=1ms --set duration=30s --set settle=0s --set clients.app.arrival.open.rate=50/s");
+    folder.ok("report out -o a.html");
+    let page = folder.read("a.html");
+    let lines = page.split("data-points='").skip(1).map(|rest| rest.split('\'').next().unwrap().split("],[").count());
+    // Of 30,000 points, at most four stay for each quarter of 800 pixels.
+    assert!((1_000..=12_800).contains(&lines.max().unwrap()));
+}

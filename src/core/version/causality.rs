@@ -26,6 +26,16 @@ pub fn order(a: &Version, b: &Version, scheme: Scheme) -> Order {
     }
 }
 
+/// Whether [`order`] gives [`Order::Equal`] or [`Order::After`].
+#[inline(always)]
+pub(crate) fn equals_or_supersedes(a: &Version, b: &Version, scheme: Scheme) -> bool {
+    match scheme {
+        // A key can have thousands of dotted siblings, and one side of the comparison decides.
+        Scheme::Dotted => a.0.dot == b.0.dot || a.has_seen(b.0.dot),
+        _ => matches!(order(a, b, scheme), Order::Equal | Order::After),
+    }
+}
+
 #[inline(never)]
 fn order_in_full(a: &Version, b: &Version, scheme: Scheme) -> Order {
     match scheme {

@@ -3,24 +3,53 @@
 //! The result is that of [`Siblings::apply`] for one version after the other, which would compare all pairs. A version
 //! that both sets have is concurrent with all others, so only the rest is compared.
 
-use smallvec::SmallVec;
-
 use super::siblings::not_among;
-use super::{ClockScope, Order, Past, Scheme, Siblings, Version, order};
+use super::{ClockScope, Dot, Scheme, Siblings, Version, equals_or_supersedes};
 
-/// With so few versions on either side, comparing all pairs is fastest.
+/// With so few versions, comparing all pairs is fastest.
 const FEW: usize = 4;
 
-type Selection<'a> = SmallVec<[&'a Version; FEW]>;
+type Selection<'a> = Vec<&'a Version>;
 
-/// Splits versions into those that none of `others` equals or supersedes, and the rest.
+/// Splits sorted versions into those that none of `others` equals or supersedes, and the rest.
 fn split<'a>(versions: &[&'a Version], others: &[&Version], scheme: Scheme) -> (Selection<'a>, Selection<'a>) {
-    let past = (scheme == Scheme::Dotted && versions.len().min(others.len()) > FEW)
-        .then(|| Past::of_dotted(others.iter().copied()));
-    versions.iter().copied().partition(|version| match &past {
-        Some(past) => !past.covers(version.dot()),
-        None => !others.iter().any(|other| matches!(order(other, version, scheme), Order::Equal | Order::After)),
-    })
+    if scheme != Scheme::Dotted || versions.len() <= FEW {
+        return versions
+            .iter()
+            .partition(|version| !others.iter().any(|other| equals_or_supersedes(other, version, scheme)));
+    }
+    let (mut unseen, mut seen) = (Vec::with_capacity(versions.len()), Vec::new());
+    for of_actor in versions.chunk_by(|one, next| one.dot().actor == next.dot().actor) {
+        let (first, last) = (of_actor[0].dot(), of_actor[of_actor.len() - 1].dot());
+        let is_seen = seen_between(first, last, others);
+        for version in of_actor {
+            if is_seen[(version.dot().counter - first.counter) as usize] {
+                seen.push(*version)
+            } else {
+                unseen.push(*version)
+            }
+        }
+    }
+    (unseen, seen)
+}
+
+/// For each dot of an actor from `first` to `last`, whether one of the versions has it or had seen it.
+fn seen_between(first: Dot, last: Dot, versions: &[&Version]) -> Vec<bool> {
+    let (mut is_seen, mut counted) = (vec![false; (last.counter - first.counter) as usize + 1], 0);
+    let mut see = |dot: &Dot| {
+        if dot.actor == first.actor
+            && let Some(is_seen) = is_seen.get_mut(dot.counter.wrapping_sub(first.counter) as usize)
+        {
+            *is_seen = true;
+        }
+    };
+    for version in versions {
+        counted = version.clock().get(first.actor).max(counted);
+        see(&version.dot());
+        version.scattered().iter().for_each(&mut see);
+    }
+    is_seen[..(counted.min(last.counter) + 1).saturating_sub(first.counter) as usize].fill(true);
+    is_seen
 }
 
 impl Siblings {
@@ -57,8 +86,8 @@ impl Siblings {
 
     /// Those of another replica's versions that none of these equals or supersedes.
     pub(crate) fn lacks<'a>(&self, other: &'a [Version], scheme: Scheme) -> Selection<'a> {
-        let (theirs, mine): (Selection, Selection) =
-            (not_among(other, self).collect(), not_among(self, other).collect());
+        let theirs: Selection = not_among(other, self).collect();
+        let mine: Selection = if theirs.is_empty() { Vec::new() } else { self.iter().collect() };
         split(&theirs, &mine, scheme).0
     }
 

@@ -19,7 +19,7 @@ impl Past {
     /// The causal past of a client that has read `versions`.
     pub fn of(versions: &[Version], scheme: Scheme) -> Past {
         if versions.len() > 2 && scheme == Scheme::Dotted {
-            return Past::of_dotted(versions.iter());
+            return Past::of_dotted(versions);
         }
         let mut past = Past::default();
         for version in versions {
@@ -28,13 +28,19 @@ impl Past {
         past
     }
 
-    /// The same for any number of dotted versions, whose dots are sorted only once.
-    pub(super) fn of_dotted<'a>(versions: impl Iterator<Item = &'a Version>) -> Past {
-        let mut past = Past::default();
+    /// The same for many dotted versions, without sorting the dots anew for each.
+    fn of_dotted(versions: &[Version]) -> Past {
+        let mut past = Past { clock: Clock::new(), scattered: versions.iter().map(Version::dot).collect() };
+        versions.iter().for_each(|version| past.clock.merge(version.clock()));
+        past.close_gaps();
+        // Siblings have mostly seen the same dots, which would pile up.
+        let mut distinct = past.scattered.len();
         for version in versions {
-            past.clock.merge(version.clock());
-            past.scattered.extend_from_slice(version.scattered());
-            past.scattered.push(version.dot());
+            past.scattered.extend(version.scattered().iter().filter(|dot| !past.clock.covers(**dot)));
+            if past.scattered.len() > 2 * distinct {
+                past.close_gaps();
+                distinct = past.scattered.len();
+            }
         }
         past.close_gaps();
         past

@@ -133,7 +133,13 @@ impl Siblings {
                     return Applied::AlreadyThere;
                 }
                 let mut dropped = 0;
-                for version in held.iter() {
+                let is_concurrent = |held: &Version| {
+                    scheme == Scheme::Dotted
+                        && held.dot() != incoming.dot()
+                        && !held.has_seen(incoming.dot())
+                        && !incoming.has_seen(held.dot())
+                };
+                for version in held.iter().filter(|held| !is_concurrent(held)) {
                     match effect(version, incoming, scheme, scope) {
                         Effect::AlreadyThere => return Applied::AlreadyThere,
                         Effect::Obsolete => return Applied::Obsolete,
@@ -141,12 +147,12 @@ impl Siblings {
                         Effect::Replaces => dropped += 1,
                     }
                 }
-                let stays =
-                    |version: &&Version| dropped == 0 || effect(version, incoming, scheme, scope) == Effect::Joins;
-                let mut left = Vec::with_capacity(held.len() + 1 - dropped as usize);
-                left.extend(held[..place].iter().filter(stays).cloned());
-                left.push(incoming.clone());
-                left.extend(held[place..].iter().filter(stays).cloned());
+                let mut left = [&held[..place], std::slice::from_ref(incoming), &held[place..]].concat();
+                if dropped > 0 {
+                    left.retain(|version| {
+                        is_concurrent(version) || effect(version, incoming, scheme, scope) != Effect::Replaces
+                    });
+                }
                 *self = Siblings::from_sorted(left);
                 Applied::Stored { dropped }
             }

@@ -125,8 +125,14 @@ impl Clock {
             self.0 = SmallVec::from_slice(&other.0);
             return;
         }
-        for &entry in &other.0 {
-            self.raise(entry);
+        for (at, &entry) in other.0.iter().enumerate() {
+            // Among many siblings most clocks have the same actors, and nothing new.
+            let is_known = self.0.get(at).is_some_and(|mine| {
+                mine.actor == entry.actor && (mine.counter, mine.at_ms) >= (entry.counter, entry.at_ms)
+            });
+            if !is_known || mutant::is(Mutant::MERGE_TAKES_LAST_COUNTER) {
+                self.raise(entry);
+            }
         }
     }
 

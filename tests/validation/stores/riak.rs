@@ -143,3 +143,21 @@ fn a_key_that_was_deleted_twice_is_not_stale() {
     let run = Scenario::from_text(&with(riak(), "script", script).to_string()).unwrap().run().unwrap();
     assert_eq!(run.metric("stale.reads"), Some(0.0));
 }
+
+#[test]
+fn a_stale_replica_gets_all_its_missing_siblings_in_one_repair() {
+    for (mode, latency) in [("async", 2), ("blocking", 4)] {
+        let mut scenario = with(one_region(), "store", Json::Null);
+        scenario["cluster"] = json!({ "nodes": ["A", "B", "C"], "versioning": "dotted", "hints": "off", "anti_entropy": "off",
+            "read_repair": { "mode": mode } });
+        let write = |client: &str| with(with(put("A", 3), "client", client), "put.value", client);
+        let wipe = json!({ "at": "2s", "wipe": { "nodes": "C" } });
+        let story = story(
+            scenario,
+            &[write("x"), write("y"), write("z"), wipe, with(get("A", 3), "at", "3s"), with(get("A", 3), "at", "4s")],
+        );
+        let repairs = story.sent.iter().map(|sent| sent.message.repaired().len()).filter(|versions| *versions > 0);
+        assert_eq!((repairs.collect::<Vec<_>>(), story.stats("A").repairs_sent), (vec![3], 1), "{mode}");
+        assert_eq!(story.end.steps[4].latency.unwrap().0, latency * 1_000_000, "{mode}");
+    }
+}

@@ -325,6 +325,9 @@ impl Judge<'_> {
             }
             self.numbers.masked_keys += u64::from((self.numbers.masked, masked.len()) != masked_before);
             // A write that failed but is stored in the end has taken effect.
+            if !truth.has_writes() {
+                continue;
+            }
             let stored = self.replicas.held(key).filter_map(|version| truth.find(version));
             for write in stored.filter(|write| matches!(write.fate, Fate::Unknown | Fate::Refused) && !write.appeared) {
                 if let Some(place) = self.sessions.count_phantom(write) {

@@ -30,7 +30,7 @@ use crate::kernel::time::SimTime;
 use crate::measure::metrics::LossCause;
 use crate::protocol::operation::operation_of;
 use crate::store::InitialValues;
-use crate::version::{Dot, Order, Scheme, Siblings, Value, Version, WeakVersion, order};
+use crate::version::{Dot, Order, Scheme, Siblings, Value, Version, WeakVersion, equals_or_supersedes, order};
 pub(super) use forgetting::Spent;
 use log::{Log, index_of};
 use loss_causes::LossCauses;
@@ -130,6 +130,11 @@ impl KeyTruth {
         version.clone()
     }
 
+    /// Whether it has more than its initial value.
+    pub fn has_writes(&self) -> bool {
+        self.log.writes.len() > 1 || self.standing_initial_value().is_none()
+    }
+
     /// Whether any write of the key was acknowledged.
     pub fn was_written(&self) -> bool {
         self.log.writes.iter().any(|write| write.acked > 0)
@@ -182,8 +187,15 @@ impl KeyTruth {
 
     /// Whether a read shows a version or something newer. Where the last write wins, what the store counts as newer is, if
     /// it can have come later.
-    pub fn is_shown(&self, read: &[Version], version: &Version, scheme: Scheme, tombstones_go: bool) -> bool {
-        if read.iter().any(|shown| shown.same(version)) {
+    /// A read of many siblings comes with the puts that they stand for.
+    pub fn is_shown(
+        &self,
+        (read, puts): (&[Version], Option<&Past>),
+        version: &Version,
+        scheme: Scheme,
+        tombstones_go: bool,
+    ) -> bool {
+        if puts.map_or_else(|| read.iter().any(|shown| shown.same(version)), |puts| self.is_among(puts, version)) {
             return true;
         }
         let Some(write) = self.find(version) else { return true };
@@ -201,7 +213,7 @@ impl KeyTruth {
                 && covers(shown, version, scheme)
                 && self.find(shown).is_none_or(|shown| !shown.comes_before(write))
         };
-        read.iter().any(|shown| self.includes(shown, write.put) || comes_later(shown))
+        puts.is_none() && read.iter().any(|shown| self.includes(shown, write.put) || comes_later(shown))
     }
 
     /// Standing writes without the first value.
@@ -237,12 +249,7 @@ impl KeyTruth {
 
     /// The puts that some of these versions stand for.
     pub fn puts_in<'a>(&self, held: impl Iterator<Item = &'a Version>) -> Past {
-        let mut puts = Past::default();
-        for write in held.filter_map(|version| self.find(version)) {
-            puts.add(write.put);
-            puts.merge(&write.past);
-        }
-        puts
+        self.effects_of(held, false).seen
     }
 
     /// Acknowledged puts that are not among these.
@@ -345,7 +352,7 @@ pub(in crate::check) fn covers(newer: &Version, older: &Version, scheme: Scheme)
 
 #[inline(never)]
 fn covers_other(newer: &Version, older: &Version, scheme: Scheme) -> bool {
-    matches!(order(newer, older, scheme), Order::Equal | Order::After)
+    equals_or_supersedes(newer, older, scheme)
         || (!newer.evicted().is_empty() && newer.whole_clock_covers(older.clock()) && !newer.keeps(older))
 }
 
@@ -525,7 +532,7 @@ impl KeyTruth {
     }
 
     /// Compares the clock of a version that has just been made with those that it may meet. Returns those that it had not
-    /// seen.
+    /// seen, and that its clock may cover or be covered by.
     #[inline(always)]
     fn compare<'a>(
         &mut self,
@@ -563,7 +570,7 @@ impl KeyTruth {
             if !is_right && flaws.misordered.is_none() {
                 flaws.misordered = Some(other.clone());
             }
-            if !is_seen {
+            if is_hidden || !is_seen && [made.version, other].iter().any(|version| !version.evicted().is_empty()) {
                 unseen.push(other.clone());
             }
         };

@@ -110,7 +110,7 @@ impl Origins {
         let (first, nodes) = self.first(key);
         let (mut replicated, mut sorted) = (Replicated::default(), SmallVec::<[NodeId; 8]>::from_slice(nodes));
         sorted.sort_unstable();
-        replicated.holders.reserve_exact(nodes.len());
+        replicated.holders.reserve_exact(nodes.len() + usize::from(self.owners(key) != nodes));
         sorted.iter().for_each(|&node| replicated.holders.push(Holder { node, is_owner: true, held: first.into() }));
         if self.owners(key) != nodes {
             replicated.set_owners(self.owners(key));

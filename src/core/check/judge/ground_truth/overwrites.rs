@@ -38,7 +38,15 @@ impl KeyTruth {
     pub fn effects_of<'a>(&self, held: impl Iterator<Item = &'a Version>, tombstones_go: bool) -> Effects {
         let deletes = self.deletes.as_ref().filter(|_| tombstones_go);
         let mut effects = deletes.map_or_else(Effects::default, |deletes| deletes.discarded.clone());
-        held.filter_map(|version| self.find(version)).for_each(|write| effects.add(write, write.overwrites()));
+        // Replicas mostly hold the very same version.
+        let mut last: Option<&Version> = None;
+        held.for_each(|version| {
+            if !last.replace(version).is_some_and(|last| last.same(version))
+                && let Some(write) = self.find(version)
+            {
+                effects.add(write, write.overwrites());
+            }
+        });
         effects
     }
 

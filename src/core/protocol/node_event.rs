@@ -150,7 +150,7 @@ pub enum NodeEvent {
     /// No hint is stored for a write, because its owner has been down for longer than the hint window.
     HintPastWindow { owner: NodeId, key: KeyId, version: Version },
     /// Read repair sends a version to a stale replica.
-    /// Of several versions, this is the first. The message has all.
+    /// If a message carries several, this is the first.
     RepairSent { to: NodeId, key: KeyId, version: Version },
     /// This node's view of the membership has changed.
     ViewChanged,

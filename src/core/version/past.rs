@@ -28,7 +28,7 @@ impl Past {
         past
     }
 
-    /// The same for many dotted versions, without sorting the dots anew for each.
+    /// The causal past of many dotted versions, without sorting the dots anew for each.
     fn of_dotted(versions: &[Version]) -> Past {
         let mut past = Past { clock: Clock::new(), scattered: versions.iter().map(Version::dot).collect() };
         versions.iter().for_each(|version| past.clock.merge(version.clock()));

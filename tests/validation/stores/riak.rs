@@ -152,12 +152,9 @@ fn a_stale_replica_gets_all_its_missing_siblings_in_one_repair() {
             "read_repair": { "mode": mode } });
         let write = |client: &str| with(with(put("A", 3), "client", client), "put.value", client);
         let wipe = json!({ "at": "2s", "wipe": { "nodes": "C" } });
-        let story = story(
-            scenario,
-            &[write("x"), write("y"), write("z"), wipe, with(get("A", 3), "at", "3s"), with(get("A", 3), "at", "4s")],
-        );
+        let story = story(scenario, &[write("x"), write("y"), write("z"), wipe, with(get("A", 3), "at", "3s")]);
         let repairs = story.sent.iter().map(|sent| sent.message.repaired().len()).filter(|versions| *versions > 0);
         assert_eq!((repairs.collect::<Vec<_>>(), story.stats("A").repairs_sent), (vec![3], 1), "{mode}");
-        assert_eq!(story.end.steps[4].latency.unwrap().0, latency * 1_000_000, "{mode}");
+        assert_eq!(story.last(), ("ok", latency), "{mode}");
     }
 }

@@ -149,7 +149,9 @@ impl Requests {
         }
         for Repair { to, owner, lacking } in plan {
             cx.stats.repairs_sent += 1;
-            cx.out.record_change(|| NodeEvent::RepairSent { to, key, version: lacking[0].clone() });
+            for version in if to == cx.id { &lacking[..] } else { &lacking[..1] } {
+                cx.out.record_change(|| NodeEvent::RepairSent { to, key, version: version.clone() });
+            }
             let (version, several) = (lacking[0].clone(), (lacking.len() > 1).then(|| Box::new(lacking)));
             self.send(cx, to, (op, attempt), Message::Repair { request, key, owner, version, several });
         }

@@ -179,6 +179,7 @@ impl Log {
     /// Makes one record of puts that no question can tell apart any more. Returns for each event, and for the end, how many
     /// events come before it now.
     fn unite(&mut self, is_asked_for: &[bool], in_sets: &[u64]) -> Vec<Event> {
+        self.old_requests = None;
         let writes = &mut self.writes;
         let mut united = Map::default();
         let mut kept = 0;

@@ -24,7 +24,19 @@ pub(super) struct Log {
     pub ended: u32,
     /// Whether a write may have been lost since that was last looked for.
     pub may_have_lost: bool,
+    pub old_requests: Option<Box<OldRequests>>,
 }
+
+/// The remembered requests among the older records of a long log. A node that wakes up asks for thousands that are not.
+#[derive(Default, Debug)]
+pub(super) struct OldRequests {
+    /// The number of records that have been searched.
+    searched: usize,
+    found: Vec<usize>,
+}
+
+/// The newest records, which are searched directly.
+const RECENT: usize = 64;
 
 impl Log {
     /// The index of a version's record.
@@ -80,8 +92,27 @@ impl Log {
 
     /// The index of a request that is under way, or among the last that ended.
     #[inline(always)]
-    pub fn request(&self, op: OpId) -> Option<usize> {
-        self.writes.iter().rposition(|write| write.op == op && write.remembered_until > self.ended)
+    pub fn request(&mut self, op: OpId) -> Option<usize> {
+        let old = self.writes.len().saturating_sub(RECENT);
+        let recent = self.writes[old..].iter().rposition(|write| write.op == op && write.remembered_until > self.ended);
+        if recent.is_some() || old == 0 { recent.map(|at| old + at) } else { self.old_request(op, old) }
+    }
+
+    #[cold]
+    fn old_request(&mut self, op: OpId, below: usize) -> Option<usize> {
+        let OldRequests { searched, found } = &mut **self.old_requests.get_or_insert_default();
+        found.extend(std::mem::replace(searched, below)..below);
+        found.retain(|&at| self.writes[at].remembered_until > self.ended);
+        found.iter().copied().rfind(|&at| self.writes[at].op == op)
+    }
+
+    pub fn oldest_request(&self) -> Option<&Write> {
+        let (found, searched) = self.old_requests.as_ref().map_or((&[][..], 0), |old| (&old.found[..], old.searched));
+        found
+            .iter()
+            .map(|&at| &self.writes[at])
+            .chain(&self.writes[searched..])
+            .find(|write| write.remembered_until > self.ended)
     }
 
     /// The client of a request that was under way has heard how it ended.

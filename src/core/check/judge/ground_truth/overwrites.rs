@@ -87,7 +87,7 @@ impl KeyTruth {
     #[cold]
     fn of_forgotten(&self, made: &Made<'_>) -> Event {
         let is_of_update = !made.op.number().is_multiple_of(2);
-        let oldest = self.log.writes.iter().find(|write| write.remembered_until > self.log.ended);
+        let oldest = self.log.oldest_request();
         match () {
             () if is_of_update || !made.may_overwrite => 0,
             () if made.is_unsettled => UNSETTLED,

@@ -9,7 +9,7 @@ from statistics import NormalDist
 from typing import Any, NamedTuple
 
 import plan
-from simulator import Json
+from simulator import Json, amount
 from tools import Failure
 
 USUAL_WORKERS = 32
@@ -31,12 +31,12 @@ class Lognormal(NamedTuple):
 
 def mixture(delay: Any, field: str) -> list[Lognormal]:
     if not isinstance(delay, dict):
-        return [Lognormal(1, plan.amount(delay, field), 0)]
+        return [Lognormal(1, amount(delay, field), 0)]
     if given := delay.get("lognormal"):
-        median = plan.amount(given["median"], field)
+        median = amount(given["median"], field)
         if "sigma" in given:
             return [Lognormal(1, median, given["sigma"])]
-        return [Lognormal(1, median, math.log(plan.amount(given["p99"], field) / median) / NormalDist().inv_cdf(0.99))]
+        return [Lognormal(1, median, math.log(amount(given["p99"], field) / median) / NormalDist().inv_cdf(0.99))]
     if given := delay.get("mixture"):
         total = sum(part["weight"] for part in given)
         return [

@@ -6,9 +6,8 @@ import random
 from collections import defaultdict
 from math import inf
 
-import plan
 from histories import History, Measures, Operation
-from simulator import Json
+from simulator import Json, amount
 
 PERCENTILES = (50, 90, 99, 99.9)
 AGES_MS = (0, 5, 10, 20, 40, 80, 160)
@@ -17,9 +16,9 @@ BLOCK_S, RESAMPLES = 5, 400
 
 def series(history: History, scenario: Json) -> dict[str, list[Operation]]:
     """The operations after the warmup as GROUP_KIND, and those of a named window as WINDOW/GROUP_KIND."""
-    windows = {"": (plan.amount(scenario.get("warmup", "0s"), "warmup"), inf)}
+    windows = {"": (amount(scenario.get("warmup", "0s"), "warmup"), inf)}
     for name, window in scenario.get("windows", {}).items():
-        windows[f"{name}/"] = plan.amount(window["from"], "windows"), plan.amount(window["to"], "windows")
+        windows[f"{name}/"] = amount(window["from"], "windows"), amount(window["to"], "windows")
     found = defaultdict(list)
     for prefix, (since, until) in windows.items():
         for op in history.operations:

@@ -6,6 +6,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from statistics import mean, median
 
+import delays
 import latencies
 import plan
 import simulator
@@ -73,18 +74,32 @@ class Comparison:
         return f"`{group}` {kind}" + (f", {window}" if window else "")
 
 
+def storage_overhead_us(access: str) -> int:
+    """What a real worker takes beyond its sleep of 25 ms, by the growth of the queue in `storage-floor`.
+
+    Between the P50 and the P90 of a burst lie 200 operations, which arrive in 2 s. Each worker serves 100 of them.
+    """
+    real = json.loads((DATA / "measured" / "storage-floor.jsonl").read_text().splitlines()[0])["real"]
+    bursts = [name.removesuffix("_p50_ms") for name in real if name.startswith(access) and name.endswith("_p50_ms")]
+    growth_ms = median(real[f"{burst}_p90_ms"] - real[f"{burst}_p50_ms"] for burst in bursts)
+    return round(1000 * ((2000 + growth_ms) / 100 - 25))
+
+
 class TimedExperiment:
     def __init__(self, name: str, rules: Json) -> None:
         self.name, self.rules = name, rules
         self.scenario = plan.with_tokens(simulator.expand(str(DATA / "scenarios" / f"{name}.json")))
         # Only today's runs get a calibration, which was chosen after the measurement.
         self.scenario["network"] |= rules.get("calibration", {})
+        for access in delays.injected(self.scenario).keys() & {"read", "write"}:
+            self.scenario["cluster"]["storage"][access]["shifted"]["by"] = f"{storage_overhead_us(access)}us"
         self.runs = [json.loads(line) for line in (DATA / "measured" / f"{name}.jsonl").read_text().splitlines()]
         self.predicted: list[Measures] = json.loads((DATA / "predicted" / f"{name}.json").read_text())["predicted"]
-        self.today = [
-            latencies.measures(History(simulator.operations_of(self.scenario, seed), []), self.scenario)
-            for seed in range(1, rules.get("seeds", SEEDS) + 1)
-        ]
+        runs = [simulator.operations_of(self.scenario, 1)]
+        if seeds := range(2, rules.get("seeds", SEEDS) + 1):
+            with simulator.replaying(self.scenario) as replay:
+                runs += [simulator.operations_of(replay, seed) for seed in seeds]
+        self.today = [latencies.measures(History(operations, []), self.scenario) for operations in runs]
 
     def compare(self, series: str, measure: str) -> Comparison:
         name, count = f"{series}_{measure}", self.runs[0]["real"][f"{series}_count"]
@@ -223,4 +238,5 @@ class LatencyReport:
             "stale": self.long_table(self.stale),
             "stressed": self.long_table(self.stressed),
             "gaps": self.gaps(),
+            **{f"{access}_overhead": str(storage_overhead_us(access)) for access in ("read", "write")},
         }

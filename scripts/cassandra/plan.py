@@ -1,20 +1,17 @@
 """Turns an expanded scenario into what a real cluster is told to do, and refuses what it cannot be told."""
 
 import random
-import re
 from collections.abc import Iterator
 from typing import Any
 
 from histories import Operation
-from simulator import Json
+from simulator import Json, amount
 from tools import Failure
 
 MOST_NODES, MOST_SECONDS, MOST_OPERATIONS = 5, 900, 200_000
 LEVELS = {1: "ONE", 2: "TWO", 3: "THREE"} | {
     level: level.upper() for level in ["one", "quorum", "all", "local_one", "local_quorum", "each_quorum"]
 }
-UNITS = {"us": 1e-6, "ms": 1e-3, "s": 1, "min": 60, "h": 3600, "d": 86400}
-UNITS |= {"B": 1, "kB": 1e3, "MB": 1e6, "KiB": 2**10, "MiB": 2**20}
 
 # Fields that may differ from the preset: the real cluster follows them, or they only describe a file or a machine.
 FOLLOWED = """duration script clients cluster.nodes cluster.regions cluster.ring.tokens cluster.replication.n.per_region
@@ -48,7 +45,10 @@ def refused(value: Json, allowed: list[str], usual: Json, place: str) -> list[st
 
 
 def refuse_the_rest(scenario: Json, preset: Json) -> None:
-    fields = refused(scenario, FOLLOWED + DESCRIBING, preset, "")
+    given, renewal = dict(leaves(scenario)), "cluster.reads.hedge.every"
+    timeout = amount(given.get("cluster.coordination.timeout.get", "5s"), "cluster.coordination.timeout.get")
+    follows_timeout = renewal in given and amount(given[renewal], renewal) == timeout
+    fields = refused(scenario, FOLLOWED + DESCRIBING + [renewal] * follows_timeout, preset, "")
     for index, group in enumerate(scenario.get("clients", [])):
         fields += refused(group, OF_GROUP, preset["clients"][0], f"clients.{index}.")
         if "mix" not in group:
@@ -65,14 +65,6 @@ def refuse_the_rest(scenario: Json, preset: Json) -> None:
         raise Failure("clients: the scenario needs a group of clients")
     if len(listed_nodes(scenario)) > MOST_NODES or amount(scenario.get("duration"), "duration") > MOST_SECONDS:
         raise Failure(f"a scenario may have at most {MOST_NODES} nodes and last at most {MOST_SECONDS} s")
-
-
-def amount(text: Any, field: str) -> float:
-    """Seconds, bytes, or bytes a second."""
-    match = re.fullmatch(r"([\d.]+) ?([a-zA-Z]+)(/s)?", str(text))
-    if not match or match[2] not in UNITS:
-        raise Failure(f"{field}: a real cluster needs one number with a unit ({', '.join(UNITS)}), not {text}")
-    return float(match[1]) * UNITS[match[2]]
 
 
 def listed_nodes(scenario: Json) -> list[Json]:

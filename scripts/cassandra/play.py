@@ -16,7 +16,7 @@ import plan
 import simulator
 import tools
 from histories import Event, History, Measures, Operation, measures, per_second
-from simulator import Json
+from simulator import Json, amount
 from tools import Failure
 
 SEEDS = [1, 2, 3]
@@ -38,8 +38,12 @@ class Experiment:
             print(f"{file} lists no tokens, so both sides get the same random ones.", file=sys.stderr)
         self.name, self.scenario = Path(file).stem, plan.with_tokens(scenario)
         self.victims, self.is_timed = plan.victims(self.scenario), delays.is_timed(scenario)
-        histories = [simulator.simulate(self.scenario, seed) for seed in SEEDS]
+        histories = [simulator.simulate(self.scenario, 1)]
         self.operations = histories[0].operations
+        # A trace has only the keys that are used, and a stream needs all.
+        moves_data = bool(histories[0].times("change_begins"))
+        with simulator.replaying(self.scenario) as replay:
+            histories += [simulator.simulate(self.scenario if moves_data else replay, seed) for seed in SEEDS[1:]]
         self.prediction: Json = {
             "predicted_by": simulator.program("--version").strip(),
             "predicted": [self.measures(history) for history in histories],
@@ -61,7 +65,7 @@ class Experiment:
         return {"name": folder.name, "seconds": seconds, "delays": delays.injected(self.scenario), **healthy}
 
     def write_run(self, folder: Path) -> Json:
-        run = self.write_load(folder, plan.amount(self.scenario["duration"], "duration"))
+        run = self.write_load(folder, amount(self.scenario["duration"], "duration"))
         (folder / "predicted.json").write_text(json.dumps(self.prediction))
         return run | {
             "steps": plan.steps(self.scenario),

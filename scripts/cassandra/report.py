@@ -5,6 +5,8 @@ import argparse
 import copy
 import json
 import sys
+from collections.abc import Iterator
+from contextlib import contextmanager, nullcontext
 from dataclasses import dataclass, replace
 from statistics import mean
 from string import Template
@@ -18,7 +20,7 @@ from latency_report import LatencyReport
 from simulator import Json
 from tools import DATA, HERE, ROOT, Failure
 
-STALE_SEEDS = 5
+STALE_SEEDS, HINT_SEEDS = 5, 3
 # Every experiment shows these, if it has them. A measure of clients has the name of its group in front.
 OF_CLIENTS = {"failed": "failed", "timeout": "timed out", "slow": "succeeded after over 1 s"}
 OF_NODES = {
@@ -69,6 +71,25 @@ class Experiment:
             scenario["cluster"]["membership"]["admits_clients_after"] = f"{real['cql_open_s']}s"
         return scenario
 
+    @contextmanager
+    def as_run(self, scenario: Json) -> Iterator[Json]:
+        """The runs with other drivers drew their own operations."""
+        with simulator.replaying(scenario) if "per_second" in self.runs[0] else nullcontext(scenario) as found:
+            yield found
+
+    def last_hints(self) -> list[float]:
+        """That of each holder. Real nodes start together, so their timers are in phase, and they act as one holder."""
+        end, found = self.history.fault()[1], list[float]()
+        with self.as_run(self.like(self.runs[0]["real"])) as scenario:
+            runs = [self.history.events] + [simulator.events_of(scenario, seed) for seed in range(2, HINT_SEEDS + 1)]
+        for events in runs:
+            found += {it.node: it.at - end for it in events if it.what == "hint_delivered" and it.at > end - 2}.values()
+        return found or [0]
+
+    def stale_reads(self, scenario: str) -> int:
+        with self.as_run(json.loads(scenario)) as replay:
+            return round(mean(simulator.stale_reads(json.dumps(replay), STALE_SEEDS)))
+
     def rows(self) -> list[Row]:
         real: list[Measures] = [run["real"] for run in self.runs]
         sides = real, self.runs[0]["predicted"], [measures(self.history, self.runs[0]["victims"])]
@@ -90,11 +111,13 @@ class Experiment:
             repeats = whole != name and (values(name) == values(whole) or max(map(max, values(name))) <= 10)
             if measured and not repeats and (name in always or any(map(any, values(name)))):
                 rows.append(Row(self.name, name, label, *values(name)))
+                if name == "replay_last_s":
+                    rows[-1].simulated = self.last_hints()
         stale = [[sum(run.get(f"{group}_stale", 0) for group in groups) for run in runs] for runs in sides]
         if any(map(any, stale)):
             # They follow the phases of the timers that deliver hints, so one seed says little.
             scenarios = [json.dumps(self.like(run)) for run in real]
-            means = {text: round(mean(simulator.stale_reads(text, STALE_SEEDS))) for text in set(scenarios)}
+            means = {text: self.stale_reads(text) for text in set(scenarios)}
             rows.append(Row(self.name, "stale", "stale reads", stale[0], stale[1], [means[text] for text in scenarios]))
         return rows
 
@@ -141,6 +164,8 @@ class Page:
             title = f"{link}. Cassandra {versions}, {experiment.runs[0]['driver']}"
             for row in (row for row in self.rows if row.experiment == experiment.name):
                 simulated = extent(row.simulated)
+                if row.measure == "replay_last_s" and len(row.simulated) > 1:
+                    simulated = f"{number(mean(row.simulated))} ({simulated})"
                 if not row.agrees():
                     simulated = f"**{simulated}** †{self.causes.get(f'{row.experiment} {row.measure}', '')}"
                 label = row.label + " ●" * self.is_corrected(row)

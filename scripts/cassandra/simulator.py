@@ -5,6 +5,9 @@ import json
 import os
 import re
 import tempfile
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
 from typing import Any
 
 from histories import Event, History, Operation
@@ -12,6 +15,18 @@ from tools import ROOT, Failure, call
 
 Json = dict[str, Any]
 EVENTS = {"fault_begins", "fault_ends", "suspected", "trusted", "hint_stored", "hint_delivered", "range_arrived"}
+UNITS = {"us": 1e-6, "ms": 1e-3, "s": 1, "min": 60, "h": 3600, "d": 86400}
+UNITS |= {"B": 1, "kB": 1e3, "MB": 1e6, "KiB": 2**10, "MiB": 2**20}
+# The fields of a group that a trace replaces.
+DRAWING = {"keys", "key_prefix", "mix", "start", "stop"}
+
+
+def amount(text: Any, field: str) -> float:
+    """Seconds, bytes, or bytes a second."""
+    match = re.fullmatch(r"([\d.]+) ?([a-zA-Z]+)(/s)?", str(text))
+    if not match or match[2] not in UNITS:
+        raise Failure(f"{field}: a real cluster needs one number with a unit ({', '.join(UNITS)}), not {text}")
+    return float(match[1]) * UNITS[match[2]]
 
 
 def program(*arguments: str, stdin: str | None = None) -> str:
@@ -67,12 +82,29 @@ def operations_of(scenario: Json, seed: int) -> list[Operation]:
     return sorted(operations)
 
 
+@contextmanager
+def replaying(scenario: Json) -> Iterator[Json]:
+    """The scenario with the operations of seed 1 in every seed, since real clients always send those."""
+    operations, groups = operations_of(scenario, 1), []
+    with tempfile.TemporaryDirectory() as folder:
+        for group in scenario["clients"]:
+            file = Path(folder, f"{group['name']}.csv")
+            rows = (f"{op.begin * 1000:.6f},{op.kind},{op.key}\n" for op in operations if op.group == group["name"])
+            file.write_text("at_ms,op,key\n" + "".join(rows))
+            kept = {name: value for name, value in group.items() if name not in DRAWING}
+            groups.append(kept | {"arrival": {"trace": {"file": str(file)}}})
+        yield scenario | {"clients": groups}
+
+
 def simulate(scenario: Json, seed: int) -> History:
+    return History(operations_of(scenario, seed), events_of(scenario, seed))
+
+
+def events_of(scenario: Json, seed: int) -> list[Event]:
     events, kinds = [], "hints,detector,faults,membership"
     for line in map(json.loads, trace(scenario, seed, "--format", "json", "--all", "--kind", kinds)):
         at, what = line["at_ms"] / 1000, line["event"]
         if what in EVENTS:
             events.append(Event(at, what, line.get("node", ""), line.get("peer", ""), line.get("bytes", 1)))
-        elif what == "view_changed":
-            events.append(Event(at, "change_begins"))
-    return History(operations_of(scenario, seed), events)
+    changes = [step["at"] for step in scenario.get("script", []) if step.keys() & {"join", "replace"}]
+    return events + [Event(amount(at, "script"), "change_begins") for at in changes]

@@ -100,7 +100,20 @@ impl RoundTrips {
 
     fn read_pairs(&mut self, sheet: &mut Sheet<'_>, ends: [usize; 2]) -> Result<(), FileErrors> {
         let first = sheet.rows().find(|row| row.cells.iter().any(|cell| is_numeric(cell))).ok_or_else(no_rows)?;
-        let [number] = likely_columns(&sheet.headings, &first, Dimension::Time)[..] else {
+        let mut likely = likely_columns(&sheet.headings, &first, Dimension::Time);
+        if likely.len() > 1 {
+            // Beside extremes and a spread, as `ping` prints them, the typical value is meant.
+            likely.retain(|&at| {
+                sheet.headings[at]
+                    .name
+                    .split('_')
+                    .any(|word| ["mean", "avg", "average", "median", "p50"].contains(&word))
+            });
+            sheet.notices.extend(
+                likely.iter().map(|&at| format!("the round trips are those of {}", excerpt(&sheet.headings[at].text))),
+            );
+        }
+        let [number] = likely[..] else {
             return Err(FileErrors::of_line(sheet.line, "call the one column with the round trips `rtt_ms`"));
         };
         let mark = sheet.mark(&[number]);

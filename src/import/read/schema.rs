@@ -90,15 +90,33 @@ fn begins_statement(line: &str) -> bool {
     }
 }
 
+/// In a profile of cassandra-stress, a statement ends with its block.
+fn is_yaml_key(line: &str) -> bool {
+    line.trim_start()
+        .split_once(':')
+        .is_some_and(|(key, _)| !key.is_empty() && key.chars().all(|sign| sign.is_alphanumeric() || sign == '_'))
+}
+
 /// Splits lines into tokens, up to a line that ends a statement. Returns them with the index of the next line.
 fn tokens(paste: &Paste<'_>, first: usize) -> Result<(Tokens, usize), InputError> {
     let mut lexer = Lexer::default();
     let mut index = first;
+    let is_in_yaml = paste.lines[..first]
+        .iter()
+        .rev()
+        .find(|line| !line.text.trim().is_empty())
+        .is_some_and(|line| is_yaml_key(&line.text));
     while let Some(line) = paste.lines.get(index) {
         let is_open = lexer.closer.is_some();
         let has_ended = !is_open && lexer.tokens.last().is_none_or(|(token, _)| *token == Token::Sign(';'));
         // The last semicolon is often lost in copying.
-        if index > first && (has_ended || line.role != Role::Unused || !is_open && begins_statement(&line.text)) {
+        if index > first
+            && (has_ended
+                || line.role != Role::Unused
+                || !is_open
+                    && (begins_statement(&line.text)
+                        || is_in_yaml && (is_yaml_key(&line.text) || line.text.starts_with('#'))))
+        {
             break;
         }
         // cqlsh prints dots before the further lines of a statement.

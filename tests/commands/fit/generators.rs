@@ -88,3 +88,31 @@ fn latency_columns_of_load_generators_are_recognized_by_their_headers() {
     let folder = with(&format!("operation,timestamp_us,latency_us\n{rows}"));
     assert_eq!(measured(&folder, "--measured m --set clients.app.mix.update=0.3"), "get 4, put 12");
 }
+
+#[test]
+fn the_total_of_a_jmeter_transaction_is_no_request() {
+    let total = "14,Get checkout,\"Number of samples in transaction : 1, number of failing samples : 0\"";
+    let rows = format!("1760000000000,4,Read user,OK,3\n1760000000000,{total},0\n1760000000000,{total},0\n").repeat(80);
+    let head = "timeStamp,elapsed,label,responseMessage,Latency\n";
+    for head in [head.to_string(), head.to_uppercase(), head.to_lowercase()] {
+        assert_eq!(measured(&with(&(head + &rows)), "--measured m"), "get 4");
+    }
+}
+
+#[test]
+fn summaries_are_read_as_their_tools_write_them() {
+    let first = |text: &str, label: &str| measured(&with(text), &format!("--measured {label}"));
+    assert_eq!(first(&read("tests/data/fit/counts-with-a-point.txt"), "m"), "get 1.8");
+    assert_eq!(first(&read("tests/data/fit/one-row-of-results.csv"), "m"), "get 1.36");
+    let locust = read("tests/data/fit/locust.csv");
+    assert_eq!(first(&locust, "get,unit:ms=m"), "get 3");
+    assert_eq!(first(&(locust + "PUT,/basket,5000,0,5,5,8,16\n,Aggregated,10000,0,4,4,7,15\n"), "m"), "get 3, put 5");
+}
+
+#[test]
+fn round_trips_are_the_mean_beside_a_spread() {
+    let folder = crate::common::copy_of(&["fit"]);
+    folder.ok("run mean-and-spread.json -o a");
+    folder.write("mean-and-spread.csv", "src,dst,min,avg,max,mdev\neast,west,40,48,70,2\n");
+    folder.ok("run mean-and-spread.json -o b");
+}

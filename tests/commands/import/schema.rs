@@ -26,3 +26,11 @@ fn a_replication_rack_list_is_reported_as_not_simulated_unless_it_has_all_racks(
     assert_eq!(listed(&schema), ["the copies of dc1 are only in r1, r2", "the copies of dc2 are only in r3"]);
     assert_eq!(listed(&schema.replace("'r2'", "'r3', 'r2'").replace("['r3']", "[]")), [""; 0]);
 }
+
+#[test]
+fn a_statement_in_a_stress_profile_ends_with_its_block() {
+    let profile = fixture("stress-profile.yaml");
+    for text in [profile.replace(';', ""), profile] {
+        assert_eq!(cluster(&[&text])["replication"]["n"], json!({ "per_region": 2 }));
+    }
+}

@@ -139,7 +139,7 @@ fn cell<'a>(row: &'a Row<'_>, column: Option<usize>) -> Option<&'a str> {
 
 /// Whether a cell is a word for success, or a successful HTTP status.
 fn is_success(cell: &str) -> bool {
-    matches!(cell.parse(), Ok(200..300_u16)) || is_among(cell, "ok success successful succeeded true yes")
+    matches!(cell.parse(), Ok(200..300_u16)) || is_among(cell, "ok success successful succeeded completed true yes")
 }
 
 /// Whether most of a column's first cells name operations. Ignoring such a column would mix reads with writes, so its
@@ -249,7 +249,8 @@ impl Columns {
             tool: Tool::detect(headings),
             width,
             op,
-            op_is_label: op.is_some() && op == label,
+            // Beside `READ`, a name such as `READ_REPAIR` is something else.
+            op_is_label: op.is_some_and(|at| op == label || sheet.rows().all(|row| kind(row.cell(at)).is_none())),
             quantile: called(&FRACTIONS.join(" ")).or((headings.is_empty() && width == 2).then_some(0)),
             client: called("client"),
             level: having("level consistency consistency_level cl", &is_level),
@@ -274,7 +275,7 @@ impl Columns {
     ) -> Result<Vec<(usize, Meaning)>, InputError> {
         let plain = Meaning { content: Content::Values, kind: None };
         let is_the_clock = |(at, heading): (usize, &Heading)| match self.tool {
-            Some(Tool::BashoBench) => heading.text == "elapsed",
+            Some(Tool::BashoBench) => heading.name == "elapsed",
             _ => {
                 heading.is_named_for(Dimension::Time) && Meaning::from_heading(heading) == plain && is_clock(sheet, at)
             }
@@ -325,7 +326,15 @@ impl Columns {
         let likely =
             likely_columns(&headings.iter().enumerate().map(only_plain).collect::<Vec<_>>(), first, Dimension::Time);
         let plain: Vec<(usize, Meaning)> = plain.iter().copied().filter(|(at, _)| likely.contains(at)).collect();
-        let percentiles = those(&|_, own| matches!(own.content, Content::Percentile(_)) && self.quantile.is_none());
+        // Locust has the median twice.
+        let is_repeated = |at: usize| {
+            self.tool == Some(Tool::Locust)
+                && headings[at].name.starts_with("median")
+                && headings.iter().any(|own| own.text == "50%")
+        };
+        let percentiles = those(&|at, own| {
+            matches!(own.content, Content::Percentile(_)) && self.quantile.is_none() && !is_repeated(at)
+        });
         let is_named = plain.iter().any(|(at, _)| headings[*at].is_named_for(Dimension::Time));
         // Next to `latency_ms`, a column such as `read_repair_ms` is only a component of the latency.
         let is_part = |(at, _): &(usize, Meaning)| {
@@ -375,6 +384,12 @@ impl Columns {
 
     /// Returns the cell that marks a row as a total, a failure or another operation, if there is such a cell.
     fn reason_to_skip(&self, row: &Row<'_>, headings: &[Heading]) -> Option<String> {
+        if self.tool == Some(Tool::JMeter) && row.cells.iter().any(|cell| tools::is_of_transaction(cell)) {
+            return Some("the total of a transaction".into());
+        }
+        if self.tool == Some(Tool::Locust) && row.cell(0).is_empty() {
+            return Some(excerpt(row.cell(1)));
+        }
         let is_total = |first: &&str| is_summary(first) && !(self.quantile.is_some() && named(first).is_some());
         // A status of 1 may be a success or a failure.
         let is_flag = || self.outcome.is_some_and(|at| is_among(&headings[at].name, "success ok"));
@@ -414,7 +429,8 @@ impl Columns {
                 }
             };
             cells.quantiles.push(QuantileRow { fraction, value: Span(value), line: row.line });
-            cells.count = cell(row, self.count).and_then(|count| count.parse().ok());
+            cells.count =
+                cell(row, self.count).and_then(|count| count.strip_suffix(".0").unwrap_or(count).parse().ok());
         }
         Ok(())
     }

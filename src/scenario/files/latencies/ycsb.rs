@@ -125,7 +125,12 @@ fn metric(
         report.errors.push(line);
     } else if UNUSED.iter().any(|unused| metric.starts_with(unused)) || metric.parse::<f64>().is_ok() {
     } else if word.ends_with("operations") {
-        let count = value()?.parse().map_err(|_| InputError::new("not a count").field(cells[0]))?;
+        let count = value()?;
+        let count = count
+            .strip_suffix(".0")
+            .unwrap_or(count)
+            .parse()
+            .map_err(|_| InputError::new("not a count").field(cells[0]))?;
         report.operation(name)?.count = Some(count);
     } else if let Some(fraction) =
         named(percent.as_deref().unwrap_or(word)).map(|at| at.to_f64()).filter(|at| *at <= 1.0)

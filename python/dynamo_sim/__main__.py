@@ -4,7 +4,6 @@ import os
 import signal
 import sys
 
-# The import is absolute because this file also runs as a script.
 from dynamo_sim import _native
 
 
@@ -19,8 +18,10 @@ def main() -> int:
     # The program calls a handler that it finds, and Python's would raise KeyboardInterrupt after the program has ended.
     if signal.getsignal(signal.SIGINT) is signal.default_int_handler:
         signal.signal(signal.SIGINT, signal.SIG_DFL)
-    # The second process of `replay --verify` runs this file. With `-m` it would import from the working directory.
-    return _native.main(["dynamo-sim", *sys.argv[1:]], (sys.executable, [__file__]))
+    # Suites and `replay --verify` start further processes, which must import what this one does.
+    paths = [str(path) for path in sys.path]
+    child = f"import sys; sys.path[:] = {paths!a}; from dynamo_sim.__main__ import main; sys.exit(main())"
+    return _native.main(["dynamo-sim", *sys.argv[1:]], (sys.executable, ["-c", child]))
 
 
 if __name__ == "__main__":

@@ -73,6 +73,16 @@ def test_verify_starts_a_second_process_that_imports_nothing_from_the_folder(sho
     assert b"two processes" in done.stdout and ds.run(shop).digest.encode() in done.stdout
 
 
+def test_the_processes_of_a_suite_import_from_where_their_parent_does():
+    Path("elsewhere").mkdir()
+    Path("elsewhere/own_helpers.py").touch()
+    Path("policies.py").write_text("import own_helpers\nclass First:\n    def level(self, cx, request): return 1\n")
+    start = "import sys; sys.path.append('elsewhere'); from dynamo_sim.__main__ import main; sys.exit(main())"
+    command = [sys.executable, "-c", start, "run", "smallest", "hint-exercise", "--policies", "policies.py"]
+    done = subprocess.run(command, capture_output=True, check=False)
+    assert done.returncode == 0, done.stderr
+
+
 def test_a_reader_may_stop_early():
     command = [INSTALLED, "trace", "quickstart"]
     with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as process:

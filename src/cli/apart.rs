@@ -38,11 +38,24 @@ pub(super) fn task() -> Option<String> {
     std::env::var(TASK).ok()
 }
 
+/// A command that starts the executable of this process. On Linux it does so even after a rebuild has replaced the file.
+pub(super) fn this_executable() -> io::Result<Command> {
+    let path = std::env::current_exe()?;
+    // The path gives the process its name, and also works under an emulator.
+    Ok(Command::new(if cfg!(target_os = "linux") && !path.exists() { "/proc/self/exe".into() } else { path }))
+}
+
 /// Runs a task in a child process, and forwards signals to the child.
 pub(super) fn run(task: &str, output: Stdio) -> io::Result<Output> {
     let (executable, arguments) = COMMAND.get().ok_or(io::ErrorKind::NotFound)?;
-    let executable = executable.clone().map_or_else(|| std::env::current_exe().map(OsString::from), Ok)?;
-    let child = Command::new(executable).args(arguments).env(TASK, task).stdout(output).spawn()?;
+    let child = executable
+        .as_ref()
+        .map(Command::new)
+        .map_or_else(this_executable, Ok)?
+        .args(arguments)
+        .env(TASK, task)
+        .stdout(output)
+        .spawn()?;
     stop::forward_signals_to(Some(child.id()));
     let ended = child.wait_with_output();
     stop::forward_signals_to(None);

@@ -22,9 +22,9 @@ static STATE: AtomicU8 = AtomicU8::new(EXIT_ON_SIGNAL);
 /// The id of the child process that does the work, or 0.
 static CHILD: AtomicU32 = AtomicU32::new(0);
 
-/// `signal-hook` needs a flag to set. Nothing reads it: the failed write already reports the error.
+/// `signal-hook` needs a flag to set. Nothing reads it.
 #[cfg(unix)]
-static TOO_LARGE: AtomicBool = AtomicBool::new(false);
+static UNREAD: AtomicBool = AtomicBool::new(false);
 
 /// Installs the handler for Ctrl-C, SIGTERM and SIGHUP. A file gets its name only when it is complete, and the manifest is
 /// written last, so stopping at any time leaves nothing that looks like results. If no handler can be installed, the
@@ -36,7 +36,9 @@ pub(super) fn install_handlers() {
     {
         let _ = handle_unless_ignored();
         // A file that grows beyond a limit is an error like a full disk, not the end of the program.
-        let _ = signal_hook::flag::register(signal_hook::consts::SIGXFSZ, &TOO_LARGE);
+        let _ = signal_hook::flag::register(signal_hook::consts::SIGXFSZ, &UNREAD);
+        // If this signal stays ignored, as some supervisors leave it, the exit status of a child is lost.
+        let _ = signal_hook::flag::register(signal_hook::consts::SIGCHLD, &UNREAD);
     }
 }
 
@@ -45,9 +47,9 @@ fn on_signal() {
         .compare_exchange(DEFER_SIGNAL, STOP_REQUESTED, Ordering::SeqCst, Ordering::SeqCst)
         .unwrap_or_else(|state| state);
     match before {
-        // A child gets Ctrl-C from both the terminal and the parent. Only the parent can tell whether it was pressed
-        // twice.
-        STOP_REQUESTED if apart::task().is_some() => {}
+        // On Unix a child gets Ctrl-C from both the terminal and the parent, so only the parent can tell whether it was
+        // pressed twice. Elsewhere nothing is forwarded, and the child counts for itself.
+        STOP_REQUESTED if cfg!(unix) && apart::task().is_some() => {}
         _ if CHILD.load(Ordering::SeqCst) != 0 => signal_child(before == STOP_REQUESTED),
         // A policy in an endless loop never lets its run see the signal. The journal has all finished runs in any case.
         DEFER_SIGNAL if super::load::are_policies_interpreted() => {

@@ -26,7 +26,7 @@ pub(super) fn launch_with(launcher: (OsString, Vec<OsString>)) {
 
 /// A command that starts this program.
 fn this_program() -> io::Result<Command> {
-    let Some((executable, arguments)) = LAUNCHER.get() else { return std::env::current_exe().map(Command::new) };
+    let Some((executable, arguments)) = LAUNCHER.get() else { return super::apart::this_executable() };
     let mut command = Command::new(executable);
     command.args(arguments);
     Ok(command)

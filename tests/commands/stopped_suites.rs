@@ -110,3 +110,14 @@ fn an_invalid_scenario_keeps_its_output_folder_from_another_of_the_same_name() {
         assert_same_files(&folder.files("out/x"), &before);
     }
 }
+
+#[test]
+#[cfg(target_os = "linux")]
+fn a_suite_finishes_if_its_program_is_replaced_or_the_end_of_children_is_ignored() {
+    // The program starts from a file that is gone.
+    for start in ["cp \"$0\" own; exec 3<own; rm own; exec /dev/fd/3", "trap '' CHLD; exec \"$0\""] {
+        let (folder, mut shell) = (suite(), std::process::Command::new("bash"));
+        shell.args(["-c", &format!("{start} {SUITE}"), crate::common::PROGRAM]).current_dir(folder.path());
+        assert_eq!(statuses(&shell.output().unwrap().stdout), [0, 0, 0], "{start}");
+    }
+}

@@ -15,7 +15,8 @@ rm -rf "$work/raw"
 mkdir -p target/dist
 # With the target named, build scripts are left alone, and functions have the names that they have in wheels.
 host=$(rustc -vV | sed -n 's/^host: //p')
-build() { CARGO_ENCODED_RUSTFLAGS=$1 cargo build --profile dist --target "$host" --target-dir "$work"; }
+cargo=(cargo build --target "$host")
+build() { CARGO_ENCODED_RUSTFLAGS=$1 "${cargo[@]}" --profile dist --target-dir "$work"; }
 build "-Cprofile-generate=$work/raw"
 play() {
   "$work/$host/dist/dynamo-sim" "$@" --quiet --out "$work/out" >/dev/null
@@ -35,6 +36,12 @@ for tool in "${tools[@]}"; do
   rm -f target/dist/profile
 done
 [ -f target/dist/profile ]
+if [[ $host == *linux-gnu ]]; then
+  # A program needs the C library that it was linked with. Zig links for the old one that the wheels need.
+  python3 -m venv "$work/tools"
+  "$work/tools/bin/pip" install --quiet --disable-pip-version-check cargo-zigbuild ziglang
+  cargo=(env "PATH=$work/tools/bin:$PATH" cargo zigbuild --target "$host.2.17")
+fi
 build "-Cprofile-use=$PWD/target/dist/profile"
 cp "$work/$host/dist/dynamo-sim" target/dist/
 ls -l target/dist/dynamo-sim

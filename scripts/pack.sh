@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Packs the program with its licences into target/packed, unpacks it in an empty folder, and checks that it gives the README's digest
 # with nothing on the path. Usage: scripts/pack.sh [PROGRAM]; without one it builds the profile `dist`.
-# RELEASE_TAG, if it is set, must be `v` and the version.
+# RELEASE_TAG, if it is set, must be `v` and the version, and the program must then start with glibc 2.17.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 version=$(sed -n 's/^version = "\(.*\)".*/\1/p' Cargo.toml)
@@ -19,6 +19,13 @@ work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 mkdir -p target/packed "$work/$name" "$work/empty"
 cp "${1:-target/dist/$program}" "$work/$name/$program"
+if [[ -n ${RELEASE_TAG:-} && $host == *linux-gnu ]]; then
+  needed=$(readelf --version-info "$work/$name/$program" | grep -Eo 'GLIBC_[0-9.]+' | sort -V | tail -1)
+  if ! printf '%s\n' "$needed" GLIBC_2.17 | sort -VC; then
+    echo "the program needs $needed, so it would not start on older systems; build it with scripts/dist.sh" >&2
+    exit 1
+  fi
+fi
 cp README.md CHANGELOG.md LICENSE-* src/plot/DejaVuSans-LICENSE.txt "$work/$name/"
 tar -C "$work" -czf "$work/$name.tar.gz" "$name"
 

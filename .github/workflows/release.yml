@@ -18,7 +18,6 @@ jobs:
   build:
     strategy:
       matrix:
-        # A program needs at least the C library that it was built with, so Linux is the oldest that stays available.
         os: [ubuntu-24.04, macos-latest, windows-latest]
     runs-on: ${{ matrix.os }}
     steps:

@@ -116,6 +116,9 @@ fn write_workers(contents: &Contents, writer: &mut Writer) {
 /// version that has no such limit.
 fn timeout_from_arrival(contents: &Contents, writer: &mut Writer) {
     const PATH: &str = "cluster.coordination.admission.timeout";
+    if let Some(own) = setting(contents, "native_transport_timeout").filter(|_| writer.store == Store::Cassandra50) {
+        writer.change("cluster.membership.drain_timeout", value(own));
+    }
     let mut all_settings = contents.settings.iter().flat_map(|settings| &settings.values);
     let old = all_settings
         .find(|(name, own)| own.key != **name)

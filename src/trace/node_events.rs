@@ -138,6 +138,7 @@ impl Trace<'_> {
             AdmissionStep::Expired { waited } => {
                 ("not_admitted", format!("is refused after {} without admission", length(waited)))
             }
+            AdmissionStep::Stopping => ("not_admitted", "is refused: the node is shutting down".into()),
             _ => ("not_admitted", "is refused: the admission queue is full".into()),
         };
         self.emit_node_line(at, LineTags::new(Kind::Operations, event).key(key).op(Some(op)), |names| {

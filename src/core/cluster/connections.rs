@@ -6,6 +6,7 @@
 
 use std::collections::BTreeMap;
 
+use super::reconnection::Reconnections;
 use crate::kernel::ids::{Endpoint, GroupId, NodeId};
 use crate::kernel::sort;
 use crate::kernel::time::{SimTime, Span};
@@ -33,20 +34,27 @@ struct Stall {
 
 /// All connections that network cuts have blocked, by direction.
 #[derive(Default)]
-pub(super) struct Stalls(BTreeMap<Direction, Stall>);
+pub(super) struct Stalls {
+    blocked: BTreeMap<Direction, Stall>,
+    pub reconnections: Reconnections,
+}
 
 impl Stalls {
     pub fn is_empty(&self) -> bool {
-        self.0.is_empty()
+        self.blocked.is_empty() && self.reconnections.is_empty()
     }
 
     pub fn held(&self) -> impl Iterator<Item = &Delivery> {
-        self.0.values().flat_map(|stall| &stall.held)
+        self.blocked.values().flat_map(|stall| &stall.held).chain(self.reconnections.held())
     }
 
     /// Returns the blocked directions that still retransmit, and so still hold messages.
     pub fn waiting(&self) -> impl Iterator<Item = Direction> {
-        self.0.iter().filter(|(_, stall)| stall.retransmits_at.is_some()).map(|(direction, _)| *direction)
+        self.blocked
+            .iter()
+            .filter(|(_, stall)| stall.retransmits_at.is_some())
+            .map(|(direction, _)| *direction)
+            .chain(self.reconnections.waiting())
     }
 }
 
@@ -76,11 +84,15 @@ impl Environment<'_> {
             // Check the reverse direction first too: a suspicion may have closed it, and this message may end that
             // suspicion.
             self.give_up_if_due(rules, (to, from));
-            if is_cut && !self.stalls.0.contains_key(&(from, to)) {
+            if is_cut && !self.stalls.blocked.contains_key(&(from, to)) {
                 self.stall(rules, (from, to), self.transport.round_trip(&delivery.header));
             }
-            if let Some(stall) = self.stalls.0.get_mut(&(from, to)).filter(|stall| stall.retransmits_at.is_some()) {
+            if let Some(stall) = self.stalls.blocked.get_mut(&(from, to)).filter(|stall| stall.retransmits_at.is_some())
+            {
                 stall.held.push(Delivery { message: delivery.message.take(), ..*delivery });
+                return false;
+            }
+            if self.awaits_connection((from, to), delivery, is_cut) {
                 return false;
             }
         }
@@ -94,8 +106,9 @@ impl Environment<'_> {
     /// sender backs off.
     pub(super) fn retransmit(&mut self, listener: &mut impl Listener, direction: Direction) {
         let Some(rules) = self.config.network.connections else { return };
+        self.connect_if_due(listener, direction);
         self.give_up_if_due(rules, direction);
-        if self.stalls.0.get(&direction).is_none_or(|stall| stall.retransmits_at != Some(self.now)) {
+        if self.stalls.blocked.get(&direction).is_none_or(|stall| stall.retransmits_at != Some(self.now)) {
             return;
         }
         if self.is_cut(direction) {
@@ -129,9 +142,9 @@ impl Environment<'_> {
     /// Reopens the connections that were given up and whose cut has healed, so that the next cut holds their messages
     /// again.
     pub(super) fn reconnect(&mut self) {
-        let mut stalls = std::mem::take(&mut self.stalls.0);
+        let mut stalls = std::mem::take(&mut self.stalls.blocked);
         stalls.retain(|&direction, stall| stall.retransmits_at.is_some() || self.is_cut(direction));
-        self.stalls.0 = stalls;
+        self.stalls.blocked = stalls;
     }
 
     fn stall(&mut self, rules: Connections, direction: Direction, round_trip: Span) {
@@ -142,7 +155,7 @@ impl Environment<'_> {
             retransmits_at: None,
             held: Vec::new(),
         };
-        self.stalls.0.insert(direction, stall);
+        self.stalls.blocked.insert(direction, stall);
         // A stall outlasts its cut and holds pings too, so the pings of both nodes must be simulated until it ends.
         self.shared.quiescent_links.on_fault(self.now, Some(&[direction.0, direction.1]), true);
         self.back_off(rules, direction);
@@ -151,18 +164,20 @@ impl Environment<'_> {
 
     fn end_stall(&mut self, direction: Direction) -> Stall {
         self.shared.quiescent_links.on_fault(self.now, Some(&[direction.0, direction.1]), false);
-        self.stalls.0.remove(&direction).expect("the caller found it")
+        self.stalls.blocked.remove(&direction).expect("the caller found it")
     }
 
     fn back_off(&mut self, rules: Connections, direction: Direction) {
-        let stall = self.stalls.0.get_mut(&direction).expect("the caller found it");
+        let stall = self.stalls.blocked.get_mut(&direction).expect("the caller found it");
         let at = self.now + rules.next_wait(self.now.since(stall.since), stall.round_trip);
         stall.retransmits_at = Some(at);
         self.agenda.schedule(at, Event::Retransmit(direction));
     }
 
     fn give_up_if_due(&mut self, rules: Connections, direction: Direction) {
-        let Some(stall) = self.stalls.0.get(&direction).filter(|stall| stall.retransmits_at.is_some()) else { return };
+        let Some(stall) = self.stalls.blocked.get(&direction).filter(|stall| stall.retransmits_at.is_some()) else {
+            return;
+        };
         let is_due = self.now.since(stall.since) >= rules.give_up_after
             || stall.incarnations != self.incarnations(direction)
             || self.is_closed(rules, direction);
@@ -172,7 +187,7 @@ impl Environment<'_> {
         let mut stall = self.end_stall(direction);
         std::mem::take(&mut stall.held).iter().for_each(|delivery| self.lose_in_flight(delivery));
         if self.is_cut(direction) {
-            self.stalls.0.insert(direction, Stall { retransmits_at: None, ..stall });
+            self.stalls.blocked.insert(direction, Stall { retransmits_at: None, ..stall });
         }
     }
 
@@ -191,11 +206,11 @@ impl Environment<'_> {
         }
     }
 
-    fn is_cut(&self, (from, to): Direction) -> bool {
+    pub(super) fn is_cut(&self, (from, to): Direction) -> bool {
         self.transport.network.cut_between(Endpoint::node(from), Endpoint::node(to), GroupId(0))
     }
 
-    fn incarnations(&self, (from, to): Direction) -> [u32; 2] {
+    pub(super) fn incarnations(&self, (from, to): Direction) -> [u32; 2] {
         [from, to].map(|node| self.processes.incarnation(node))
     }
 }

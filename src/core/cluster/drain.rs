@@ -71,6 +71,7 @@ fn can_end_an_operation(env: &Environment<'_>, faults: &Faults, due: Due<&Event,
             | Event::Arrival(_)
             | Event::Session(_)
             | Event::Step { .. }
+            | Event::StepGoesOn { .. }
             | Event::Repair(_)
             | Event::RecoveryPoll(_)
             | Event::StreamPoll

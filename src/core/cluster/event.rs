@@ -48,6 +48,11 @@ pub(super) enum Event {
         step: u32,
         round: u32,
     },
+    /// A step that waits before it takes effect looks again.
+    StepGoesOn {
+        step: u32,
+        round: u32,
+    },
     /// The repair round with this number moves on to its next node.
     Repair(u32),
     FaultEnds {

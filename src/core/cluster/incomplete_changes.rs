@@ -12,8 +12,13 @@ use super::script::{Script, step_name};
 
 /// Returns a notice for each incomplete membership change, which says what the change is waiting for.
 pub(super) fn notices(env: &mut Environment<'_>, script: &Script) -> Vec<String> {
+    let waiting = script.put_off.iter().filter(|begun| begun.stops(env.config).is_empty()).map(|begun| {
+        let cause = "the new node has not announced itself yet (`cluster.membership.replacement_wait`)";
+        format!("{} was not complete when the run ended: {cause}", described(env, begun.step))
+    });
+    let waiting: Vec<String> = waiting.collect();
     if script.changes.is_empty() {
-        return Vec::new();
+        return waiting;
     }
     let step = env.newest_placement().and_then(|placement| placement.step.clone());
     let notice = |(change, &place): (&u32, &usize)| {
@@ -26,7 +31,7 @@ pub(super) fn notices(env: &mut Environment<'_>, script: &Script) -> Vec<String>
         };
         format!("{} was not complete when the run ended: {cause}", described(env, script.moves[place].step))
     };
-    script.changes.iter().map(notice).collect()
+    script.changes.iter().map(notice).chain(waiting).collect()
 }
 
 fn described(env: &Environment<'_>, step: u32) -> String {
@@ -62,6 +67,9 @@ fn obstacle(env: &Environment<'_>, step: &Step) -> String {
     let unaware: BTreeSet<NodeId> = late.iter().copied().filter(is_unaware).collect();
     match (unaware.is_empty(), late.is_empty()) {
         (false, _) => format!("gossip has not reached {}", listed(env, &unaware)),
+        (true, false) if env.config.node.membership.handoff_ticks.is_some() => {
+            format!("ranges reach {} only a few at a time (`cluster.membership.handoff_ticks`)", listed(env, &late))
+        }
         (true, false) => format!("it is waiting for ranges to arrive at {}", listed(env, &late)),
         (true, true) => "all ranges have arrived, but gossip has not yet told all nodes".into(),
     }

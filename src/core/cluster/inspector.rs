@@ -89,6 +89,10 @@ impl<'a> Inspected<'a> {
         self.0.roots()
     }
 
+    pub(crate) fn is_stopping(self) -> bool {
+        self.0.is_stopping()
+    }
+
     /// The node's view of the membership.
     pub fn view(self) -> &'a View {
         self.0.view()

@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::preludes::Begun;
 use crate::cluster::observation::Observation;
 use crate::kernel::dist::Dist;
 use crate::kernel::ids::{NodeId, OpId};
@@ -42,6 +43,8 @@ pub(super) struct Script {
     /// The dependencies between steps, as (awaited step, waiting step).
     followers: BTreeSet<(u32, u32)>,
     rounds_left: Vec<u32>,
+    /// The steps that have begun, and wait before they take effect.
+    pub put_off: Vec<Begun>,
     /// When the run ends, once that is known.
     pub end_at: Option<SimTime>,
     /// When the run is cut off as long as `end_at` is unknown.
@@ -82,6 +85,7 @@ impl Script {
         });
         Script {
             windows: Windows::new(config),
+            put_off: Vec::new(),
             open_count: config.steps.len(),
             followers: followers.collect(),
             progress: vec![Progress::Pending; config.steps.len()],
@@ -279,19 +283,25 @@ impl Script {
 
     /// Gives a join, leave or replace command to the node `via`, and tracks the resulting membership change. A command
     /// that is refused or has no effect ends its step with a notice.
-    pub fn administer(&mut self, env: &mut Environment<'_>, number: u32, command: Admin, via: NodeId) {
+    pub fn administer(
+        &mut self,
+        env: &mut Environment<'_>,
+        (number, from): (u32, SimTime),
+        command: Admin,
+        via: NodeId,
+    ) {
         let step = step_name(env.config, number);
         let via = announcer(env, command, via);
         let node = &env.config.node_names[via.index()];
         self.windows.on_change(env);
         if !self.reaches(env, number, via) {
-            self.step_over(env, number);
+            self.end_command(env, number);
             return;
         }
         if let Some(why) = self.refusal(env, command, via) {
             let what = command.described(&env.config.node_names);
             self.notice(env.config, number, &format!("{what} is refused: {why} (`cluster.membership.commands`)"));
-            self.step_over(env, number);
+            self.end_command(env, number);
             return;
         }
         self.windows.open_all(env, |span| span == WindowSpan::Step(number));
@@ -301,7 +311,7 @@ impl Script {
         self.changes.insert(change, self.moves.len());
         self.commands.insert(change, (command, false));
         let copies = u64::from(env.shared.keys.len()) * u64::from(env.shared.config.n);
-        self.moves.push(MoveResult { step: number, from: env.now, copies, ..MoveResult::default() });
+        self.moves.push(MoveResult { step: number, from, copies, ..MoveResult::default() });
         env.dispatch(self, via, Input::Admin(command));
         if env.shared.changes.len() == change {
             // The command has no effect in the view of this node.

@@ -39,6 +39,7 @@ pub(super) fn is_settled(env: &mut Environment<'_>, initial: &Rc<InitialValues>,
         Due::Event(Event::Deliver(delivery)) => {
             !matches!(delivery.header.leg, Leg::Gossip | Leg::Probe | Leg::AntiEntropy)
         }
+        Due::Event(Event::StepGoesOn { .. }) => true,
         _ => false,
     };
     let agree = |key| {

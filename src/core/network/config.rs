@@ -144,6 +144,8 @@ pub struct Config {
     pub fifo: bool,
     /// Without them a cut drops messages for good.
     pub connections: Option<Connections>,
+    /// How often a node tries to replace a connection that it has given up. Without it, the cut drops its requests.
+    pub reconnect_every: Option<Span>,
 }
 
 /// How connections retransmit, and when a stalled one is given up. Until then it holds its messages.
@@ -221,6 +223,7 @@ impl Config {
             bandwidth: None,
             fifo: false,
             connections: None,
+            reconnect_every: None,
         }
     }
 }

@@ -183,7 +183,11 @@ impl Handoff {
     /// the ring.
     fn hand_over(&mut self, cx: &mut Context, owner: NodeId) {
         if has_left(cx, owner) {
-            self.redirect(cx, owner);
+            if cx.shared.config.membership.redirects_hints {
+                self.redirect(cx, owner)
+            } else {
+                expiry::expire_all_for(cx, owner)
+            }
         } else if cx.trusts(owner) {
             self.deliver(cx, HintRoute { owner, to: owner }, None);
         }

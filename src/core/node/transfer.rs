@@ -19,6 +19,7 @@ mod receiver;
 mod source;
 #[cfg(test)]
 mod tests;
+mod ticks;
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -374,7 +375,7 @@ impl Transfers {
                 _ => None,
             });
             self.receiver.replace_sources(cx, &step, being_stored.collect());
-            if self.receiver.give_up_on_silent(cx, &step) {
+            if self.receiver.give_up_on_silent(cx, &step) || self.receiver.passes_last_tick(cx.now) {
                 self.ready = Some(step);
             }
         }

@@ -331,6 +331,10 @@ pub struct Coordination {
     pub admission: RequestAdmission,
     /// Whether reads and writes carry their request's deadline, so that a replica drops those that it cannot begin in time.
     pub propagates_deadline: bool,
+    /// Whether a put fails as soon as too many replicas have reported errors, instead of at its timeout.
+    pub writes_fail_fast: bool,
+    /// A put is refused if it would leave its coordinator with more siblings.
+    pub max_siblings: Option<u32>,
 }
 
 /// How many requests a coordinator takes on, and how long they may take in all. `None` means no limit.
@@ -578,6 +582,32 @@ pub struct Membership {
     pub after_restart: AfterRestart,
     /// How long after a restart a node starts to accept client requests. Until then it serves only its peers.
     pub admits_clients_after: Span,
+    /// The longest that a node which stops cleanly waits for its requests in flight.
+    pub drain_timeout: Span,
+    /// How long a replacement waits before it announces itself.
+    pub replacement_wait: Span,
+    /// Whether the hints for a node that has left the ring go to the new owners. Otherwise they expire.
+    pub redirects_hints: bool,
+    pub handoff_ticks: Option<HandoffTicks>,
+}
+
+/// The pace at which the partitions of a membership change begin to move.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct HandoffTicks {
+    pub every: Span,
+    pub partitions: u32,
+}
+
+impl HandoffTicks {
+    pub fn new(every: Span, partitions: u32) -> HandoffTicks {
+        HandoffTicks { every, partitions }
+    }
+
+    /// The time until so many partitions have begun.
+    pub fn time_for(self, partitions: usize) -> Span {
+        Span(self.every.0.saturating_mul((partitions as u64).div_ceil(self.partitions.into()))).min(Span::MAX)
+    }
 }
 
 /// Failure detection (Dynamo §4.8.3).

@@ -184,6 +184,8 @@ pub enum AdmissionStep {
     Expired {
         waited: Span,
     },
+    /// It is refused, because the node is shutting down.
+    Stopping,
 }
 
 impl NodeEvent {

@@ -4,7 +4,8 @@
 //! that both sets have is concurrent with all others, so only the rest is compared.
 
 use super::siblings::not_among;
-use super::{ClockScope, Dot, Scheme, Siblings, Version, equals_or_supersedes};
+use super::write::merged_clock;
+use super::{ClockScope, Dot, NextCounter, Scheme, Siblings, Version, equals_or_supersedes};
 
 /// With so few versions, comparing all pairs is fastest.
 const FEW: usize = 4;
@@ -91,6 +92,19 @@ impl Siblings {
         split(&theirs, &mine, scheme).0
     }
 
+    /// Whether a write with this context would leave more than `most` siblings: itself, and those that it had not seen.
+    pub(crate) fn would_exceed(&self, most: u32, context: &Siblings, scheme: Scheme) -> bool {
+        self.len() >= most as usize
+            && match scheme {
+                Scheme::LastWriteWins => false,
+                // A write that has not seen all siblings keeps all.
+                Scheme::VectorClock { next: NextCounter::Merged, .. } => {
+                    !merged_clock(context).descends(&merged_clock(self))
+                }
+                _ => context.lacks(self, scheme).len() >= most as usize,
+            }
+    }
+
     /// The versions of several sets that no other version supersedes.
     pub(crate) fn merged<'a>(scheme: Scheme, sets: impl IntoIterator<Item = &'a Siblings>) -> Siblings {
         let mut sets = sets.into_iter();
@@ -105,7 +119,7 @@ mod tests {
     use super::*;
     use crate::kernel::ids::ActorId;
     use crate::kernel::rng::derive;
-    use crate::version::{NextCounter, Value, Write, WriteId, coordinate, missing, reconcile};
+    use crate::version::{Value, Write, WriteId, coordinate, missing, reconcile};
 
     #[test]
     fn merging_a_set_equals_applying_its_versions_one_by_one() {

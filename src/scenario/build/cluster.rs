@@ -80,6 +80,8 @@ impl Builder<'_> {
                 own_copy: cluster.coordination.own_copy,
                 admission: cluster.coordination.admission.config(),
                 propagates_deadline: cluster.coordination.propagates_deadline,
+                writes_fail_fast: cluster.coordination.writes_fail_fast,
+                max_siblings: cluster.coordination.max_siblings.0,
             },
             hints: cluster.hints.as_on().copied(),
             read_repair: cluster.read_repair.as_on().copied(),
@@ -121,6 +123,13 @@ impl Builder<'_> {
             commands: membership.commands,
             after_restart: membership.after_restart,
             admits_clients_after: membership.admits_clients_after,
+            drain_timeout: membership.drain_timeout,
+            replacement_wait: membership.replacement_wait,
+            redirects_hints: membership.redirects_hints,
+            handoff_ticks: membership
+                .handoff_ticks
+                .as_on()
+                .map(|ticks| to::HandoffTicks::new(ticks.every, ticks.partitions)),
         }
     }
 

@@ -64,6 +64,7 @@ impl Builder<'_> {
             bandwidth: throughput(&network.bandwidth),
             fifo: network.fifo,
             connections: network.connections.as_on().copied(),
+            reconnect_every: network.reconnect_every.0,
         }
     }
 

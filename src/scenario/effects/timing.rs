@@ -40,6 +40,7 @@ struct Messages<'a> {
     /// Whether a message waits for earlier ones of any leg.
     are_ordered: bool,
     connections: Option<&'a Connections>,
+    reconnect_every: Span,
 }
 
 struct Disk<'a> {
@@ -68,6 +69,7 @@ impl<'a> Messages<'a> {
             bandwidth,
             fifo,
             connections,
+            reconnect_every,
             // These are faults.
             loss: _,
             duplicate: _,
@@ -80,6 +82,7 @@ impl<'a> Messages<'a> {
             can_queue: bandwidth.0.is_some(),
             are_ordered: *fifo,
             connections: connections.as_on(),
+            reconnect_every: reconnect_every.0.unwrap_or_default(),
         };
         for Link { delay, bandwidth, fifo, between: _, from: _, to: _, loss: _, duplicate: _ } in links {
             all.between_nodes.extend(delay);
@@ -144,6 +147,8 @@ impl Requests {
             unavailable: _,
             crashed_peers: _,
             propagates_deadline: _,
+            writes_fail_fast: _,
+            max_siblings: _,
             // These act after a coordinator has accepted a request, and within its timeout.
             suspects: _,
             remote_writes: _,
@@ -245,7 +250,7 @@ impl<'a> Timing<'a> {
     /// How long a connection may stay stalled after a cut, or else after a loss, that began at most `since` ago.
     pub fn longest_stall(&self, is_cut: bool, since: Span) -> Span {
         let rules = self.messages.connections.filter(|rules| is_cut || rules.recovers_losses);
-        rules.map_or(Span::ZERO, |rules| rules.longest_wait(since))
+        rules.map_or(Span::ZERO, |rules| rules.longest_wait(since).max(self.messages.reconnect_every))
     }
 
     /// How long a node may go on suspecting a peer that answers again.

@@ -109,6 +109,7 @@ impl Facts<'_> {
                 hints.is_some_and(|hints| {
                     hints.ttl.is_some_and(|ttl| self.outlives(ttl))
                         || hints.max_per_node.is_some_and(|most| self.may_hold(most))
+                        || !cluster.membership.redirects_hints && self.changes_membership()
                 }) && self.demands.all().any(may_rest_on_hints)
             }
             HintsThrottled => hints.is_some_and(|hints| hints.throttle.is_some()),
@@ -156,10 +157,14 @@ impl Facts<'_> {
                 self.changes_membership()
                     && matches!(&cluster.ring, Ring::EqualPartitions(ring) if ring.assignment == Assignment::Claimed)
             }
-            AdmissionLimited => cluster.coordination.admission.limit.0.is_some(),
+            AdmissionLimited => {
+                cluster.coordination.admission.limit.0.is_some() || cluster.membership.drain_timeout.0 > 0
+            }
             CpuQueues => cluster.cpu != Span::ZERO,
             ReachUnknown | DelaysUnbounded => cluster.detector != Detector::Perfect,
-            ConflictsRefused => cluster.coordination.conflicts == Conflicts::Refused,
+            ConflictsRefused => {
+                cluster.coordination.conflicts == Conflicts::Refused || cluster.coordination.max_siblings.0.is_some()
+            }
             OwnAckIgnored => cluster.replication.own_ack == Counting::Ignore,
             RequestsOpen => !self.requests_end_in_time(),
             RegionsMove => self.changes_membership() && cluster.replication.per_region.is_some(),

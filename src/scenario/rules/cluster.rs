@@ -308,11 +308,26 @@ fn mechanisms(rules: &mut Rules<'_>) {
                 Flush::BeforeAck => None,
             },
         ),
+        ("cluster.membership.handoff_ticks.every", cluster.membership.handoff_ticks.as_on().map(|ticks| ticks.every)),
+        ("network.reconnect_every", rules.spec.network.reconnect_every.0),
         ("measure.bucket", Some(rules.spec.measure.bucket)),
         ("measure.load_window", Some(rules.spec.measure.load_window)),
     ];
     for (path, period) in periods {
         period.into_iter().for_each(|period| rules.nonzero(path, period));
+    }
+    if let Some(ticks) = cluster.membership.handoff_ticks.as_on() {
+        rules.positive("cluster.membership.handoff_ticks.partitions", ticks.partitions);
+    }
+    if let Some(most) = cluster.coordination.max_siblings.0 {
+        rules.positive("cluster.coordination.max_siblings", most);
+    }
+    let network = &rules.spec.network;
+    if network.reconnect_every.0.is_some()
+        && network.connections.as_on().is_none()
+        && rules.spec.expanded_store.is_none()
+    {
+        rules.notice("network.reconnect_every", "has no effect without `connections`");
     }
     if cluster.anti_entropy.as_on().is_some_and(|repair| repair.depth > 24) {
         rules.fail("cluster.anti_entropy.depth", "too deep (allowed at most 24)");

@@ -9,6 +9,7 @@ use super::super::numbers::Fraction;
 use super::super::scalars::{Size, Throttle};
 use super::admission::AdmissionLimits;
 use super::distribution::DistSpec;
+use super::handoff_ticks::HandoffTicks;
 use super::policy::Pluggable;
 use crate::kernel::time::Span;
 use crate::protocol::config::{
@@ -48,6 +49,10 @@ object! {
         admission: AdmissionLimits = {},
         /// Whether reads and writes carry their request's deadline, so that a replica drops those that it cannot begin in time.
         propagates_deadline: bool = false,
+        /// Whether a put fails as soon as too many replicas have reported errors, instead of at its timeout.
+        writes_fail_fast: bool = false,
+        /// A put is refused if it would leave its coordinator with more siblings.
+        max_siblings: OrUnlimited<u32> = "unlimited",
     }
 }
 
@@ -268,6 +273,14 @@ object! {
         /// Whether a join, leave, replace or repair is always carried out, or refused where Cassandra (`"checked"`) or
         /// ScyllaDB (`"queued"`) refuses it.
         commands: Commands = "forced",
+        /// The longest that a node which stops cleanly waits for its requests in flight. Meanwhile it refuses new ones.
+        drain_timeout: Span = "0s",
+        /// How long a replacement waits before it announces itself.
+        replacement_wait: Span = "0s",
+        /// Whether the hints for a node that has left the ring go to the new owners. Otherwise they expire.
+        redirects_hints: bool = true,
+        /// Lets only some partitions of a membership change begin to move at a time.
+        handoff_ticks: Mechanism<HandoffTicks> = "off",
     }
 }
 

@@ -12,6 +12,7 @@ pub(crate) mod driver;
 pub mod expect;
 pub(crate) mod failures;
 pub mod faults;
+mod handoff_ticks;
 pub(crate) mod level_choice;
 pub(crate) mod levels;
 pub mod mechanisms;

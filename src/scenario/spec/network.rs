@@ -1,5 +1,6 @@
 //! Delays and losses between nodes and clients (`docs/reference/network.md`).
 
+use super::super::containers::OrNever;
 use super::super::containers::{Mechanism, OrUnlimited};
 use super::super::decode::object;
 use super::super::names::Selector;
@@ -37,6 +38,8 @@ object! {
         fifo: bool = false,
         /// Whether what nodes send into a cut is held and delivered after the heal, as by TCP. Otherwise it is lost.
         connections: Mechanism<Connections> = "off",
+        /// How often a node tries to replace a connection that it has given up. Its requests wait for that until their timeout.
+        reconnect_every: OrNever = "never",
     }
     at_most_one ["between_regions", "round_trips"];
 }

@@ -11,7 +11,7 @@ use crate::measure::{Measured, Metric, Scope};
 use crate::network::CutSpec;
 use crate::protocol::admin::{Admin, Task};
 use crate::protocol::config::{Deletes, Hedge, Joins};
-use crate::protocol::disk::{DiskFate, FailingAccess};
+use crate::protocol::disk::DiskFate;
 use crate::protocol::level::Scope as Of;
 use crate::scenario::decode::Decode;
 use crate::scenario::effects::Timeline;
@@ -52,13 +52,9 @@ const GAPS: &[Gap] = &[
     ),
     gap(
         CASSANDRA,
-        Sign::Run(removes_after_hints),
-        "the hints for a node that has been removed are deleted; here they go to the new owners",
-    ),
-    gap(
-        CASSANDRA,
-        Sign::Run(|config, run| {
-            removes_after_hints(config, run) && run.end().changes.iter().any(|change| matches!(change, Admin::Leave(_)))
+        Sign::Run(|_, run| {
+            run.stats(&Scope::default()).hints_created > 0
+                && run.end().changes.iter().any(|change| matches!(change, Admin::Leave(_)))
         }),
         "a node that leaves hands the hints that it holds to a member; here they stay with it",
     ),
@@ -99,14 +95,17 @@ const GAPS: &[Gap] = &[
         "a repair reads all data of its ranges, and Cassandra streams whole leaves; here it costs only what differs",
     ),
     gap(
-        &Store::ALL,
-        Sign::Scenario(fails_writes),
-        "a write fails as soon as too many replicas have; here it waits for its timeout",
-    ),
-    gap(
         BOTH,
         Sign::Run(reads_time_out_at_coordinators),
         "drivers retry some reads that time out at their coordinator; here they do not",
+    ),
+    gap(
+        CASSANDRA,
+        Sign::Run(|config, run| {
+            config.groups.iter().any(|group| group.driver.resends_gets)
+                && number(run, Metric::Failures(MetricOp::Ops, FailureReason::NoCoordinator)) > 0.0
+        }),
+        "the Python driver sends a request that a node refuses to the next one, as Java's do if it is idempotent; here only `retries` does",
     ),
     gap(
         CASSANDRA,
@@ -196,8 +195,14 @@ const GAPS: &[Gap] = &[
     ),
     gap(
         RIAK,
-        Sign::Run(|_, run| number(run, Metric::Siblings(Stat::Max)) > 100.0),
-        "a put that would make more than 100 siblings is refused; here it is stored",
+        Sign::Run(|config, run| {
+            config
+                .node
+                .coordination
+                .max_siblings
+                .is_some_and(|most| number(run, Metric::Siblings(Stat::Max)) > 1.5 * f64::from(most))
+        }),
+        "every vnode counts siblings when it stores a put; here only the coordinator does, before its queue, so a backlog makes too many",
     ),
     gap(
         RIAK,
@@ -211,11 +216,6 @@ const GAPS: &[Gap] = &[
         RIAK,
         Sign::Run(|_, run| run.stats(&Scope::default()).hints_delivered > 0),
         "a node takes part in two handoffs at a time, which delay its requests; here any number run beside them",
-    ),
-    gap(
-        RIAK,
-        Sign::Run(|_, run| !run.end().changes.is_empty()),
-        "a join or leave takes about 2 s for each partition that moves, even with little data; here only the data takes time",
     ),
     gap(
         RIAK,
@@ -331,11 +331,6 @@ fn late_replicas_fill_slots(config: &RunConfig, run: &Measured) -> bool {
     number(run, Metric::Rate(MetricOp::Get)) / config.node_names.len() as f64 * wait_s >= f64::from(limit) / 2.0
 }
 
-fn removes_after_hints(_: &RunConfig, run: &Measured) -> bool {
-    let removes = |change: &Admin| !matches!(change, Admin::Join(_));
-    run.end().changes.iter().any(removes) && run.stats(&Scope::default()).hints_created > 0
-}
-
 /// Whether a crash began during a membership change that did not fail.
 fn membership_change_survives_crash(config: &RunConfig, run: &Measured) -> bool {
     let end = run.end();
@@ -415,11 +410,6 @@ fn repairs_after_tombstones_expire(spec: &Spec) -> bool {
     let deletes = spec.clients.iter().any(|group| group.deletes())
         || any_action(spec, |action| matches!(action, Action::Delete(_)));
     deletes && repairs(spec) && spec.duration.is_none_or(|duration| keep < duration + spec.settle)
-}
-
-fn fails_writes(spec: &Spec) -> bool {
-    any_action(spec, |action| matches!(action, Action::DiskError(error) if error.on != FailingAccess::Read))
-        || spec.cluster.storage.queue.limit.is_some()
 }
 
 fn deletes_blindly(spec: &Spec) -> bool {

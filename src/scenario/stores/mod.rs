@@ -8,6 +8,8 @@ mod gaps;
 use super::decode::{Decode, Definitions, words};
 use super::errors::Errors;
 use super::json::{Entry, Node, Value};
+use crate::kernel::time::Span;
+use crate::protocol::config::Hedge;
 
 words! {
     /// A store whose defaults a scenario takes.
@@ -65,6 +67,7 @@ impl Store {
         let mut defaults: serde_json::Value = serde_json::from_str(text).expect("the defaults are JSON");
         if self == Store::Cassandra50 {
             defaults["cluster"]["transfer"]["give_up_after"] = "300s".into();
+            defaults["cluster"]["membership"]["drain_timeout"] = "12s".into();
         }
         defaults
     }
@@ -104,6 +107,9 @@ pub fn expanded(tree: &Node) -> Option<Node> {
             ("cluster", Some(cluster), Value::Map(_)) => {
                 merge_defaults(node, cluster, name);
                 merge_defaults(node, &Node::from_json(&store.other_forms(), origin), name);
+                if matches!(store, Store::Cassandra41 | Store::Cassandra50) {
+                    renew_hedge_at_each_timeout(node);
+                }
             }
             ("network", Some(network), Value::Map(_) | Value::Null) => merge_defaults(node, network, name),
             ("clients", Some(group), Value::List(groups)) => {
@@ -116,6 +122,22 @@ pub fn expanded(tree: &Node) -> Option<Node> {
         }
     }
     Some(tree)
+}
+
+/// Cassandra computes the delay of speculative retries once in each read timeout (`CassandraDaemon.setup`).
+fn renew_hedge_at_each_timeout(cluster: &mut Node) -> Option<()> {
+    let timeouts = cluster.get("coordination")?.get("timeout")?;
+    let timeout = Span::decode(timeouts.get("get").unwrap_or(timeouts), &mut Errors::default())?;
+    let hedge = cluster.get_mut("reads")?.get_mut("hedge")?;
+    let Hedge::Percentile(rules) = Hedge::decode(hedge, &mut Errors::default())? else { return None };
+    if rules.every != timeout && timeout != Span::ZERO {
+        let default = Node::from_json(
+            &serde_json::json!({ "percentile": rules.percentile, "every": timeout.encode() }),
+            &hedge.origin,
+        );
+        if hedge.as_text().is_some() { *hedge = default } else { merge_defaults(hedge, &default, "hedge") }
+    }
+    Some(())
 }
 
 /// Fills in the parts that a field's value omits. Objects are merged field by field; any other value from the file is

@@ -100,6 +100,7 @@ pub(super) fn draw_for(draws: &mut Draws, store: Store) {
     draw_shutdowns(draws);
     if draws.stream("stores.wait").chance(0.7) {
         put(draws, "cluster.transfer.wait", json!("2s"));
+        put(draws, "cluster.membership.replacement_wait", json!("2s"));
     }
 }
 
@@ -238,6 +239,10 @@ fn draw_operational_settings(draws: &mut Draws) {
         ("cluster.transfer.give_up_after", json!(["2s"])),
         ("cluster.transfer.source_crash_fails_join", json!([true])),
         ("cluster.transfer.cleanup_before_leave", json!([true])),
+        ("cluster.coordination.writes_fail_fast", json!([true])),
+        ("cluster.membership.replacement_wait", json!(["1s"])),
+        ("cluster.membership.redirects_hints", json!([false])),
+        ("cluster.membership.handoff_ticks", json!([{ "every": "500ms", "partitions": 16 }])),
         ("cluster.storage.workers_per", json!(["partition"])),
         (
             "clients.users.routing",
@@ -246,6 +251,8 @@ fn draw_operational_settings(draws: &mut Draws) {
     ];
     if !has_perfect_detector(draws) {
         choices.extend([
+            ("cluster.coordination.max_siblings", json!([2])),
+            ("cluster.membership.drain_timeout", json!(["1s"])),
             ("cluster.cpu", json!(["1ms", "20ms"])),
             ("cluster.storage.queue.expire_after", json!(["timeout"])),
             (

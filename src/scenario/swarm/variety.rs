@@ -124,6 +124,9 @@ fn draw_network(draws: &mut Draws) {
             "network.connections",
             json!(["on", soon, { "give_up_after": "5s", "give_up_suspects": true }]),
         );
+        if is_on(draws, "network.connections") && draws.stream("variety.reconnect_every").chance(0.5) {
+            put(draws, "network.reconnect_every", json!("300ms"));
+        }
         let linux = json!({ "give_up_after": "3s", "recovers_losses": true, "adds_round_trip": true });
         if is_on(draws, "network.connections") && draws.stream("variety.recovers_losses").chance(0.4) {
             put(draws, "network.connections", linux);

@@ -16,6 +16,7 @@ mod riak;
 mod riak_measured;
 mod running;
 mod vnodes;
+mod waits;
 
 use dynamo_sim::cluster::observation::{Interest, Observation, Observer};
 use dynamo_sim::cluster::outcome::RunEnd;

@@ -154,6 +154,10 @@ impl FaultLog {
         };
         let patience = Span(STALL.0.max(ROUNDS * period.0))
             + config.transfer.wait
+            + config
+                .membership
+                .handoff_ticks
+                .map_or(Span::ZERO, |ticks| ticks.time_for(placement.ring.segments() as usize))
             + config.detector.announces_within().unwrap_or_default();
         let since = self.moved_at.max(self.throttled_until).max(self.changed_at.unwrap_or_default());
         let stalls = self.faults.iter().filter_map(|fault| Some(stalled_until(at.config, fault.step, fault.ended_at?)));

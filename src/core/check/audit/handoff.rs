@@ -104,7 +104,9 @@ impl KeptHints {
                 let ttl = at.protocol().hints.and_then(|hints| hints.ttl);
                 let is_old =
                     self.take((owner, key), version).zip(ttl).is_some_and(|(hint, ttl)| at.now > hint.stored_at + ttl);
-                let is_due = is_old || at.has_expired(version, at.here);
+                let is_due = is_old
+                    || at.has_expired(version, at.here)
+                    || !at.protocol().membership.redirects_hints && at.has_left(owner);
                 require!(at, LifetimesAreKept, is_due, "dropped a hint for {} before its time", names.node(owner));
             }
             _ => {}
@@ -300,7 +302,8 @@ impl Deliveries {
         let begins =
             is_scan(at) || matches!(received, Some(Message::HintsCall { .. })) || config.deliver == Deliver::Recovery;
         require!(at, HintsAreHandedOver, goes_on || begins && at.trusts(to), "sent hints to {name} out of turn");
-        let is_for_it = if to == owner { true } else { hints.iter().all(|(key, _)| at.owners(*key).contains(&to)) };
+        let is_for_it = to == owner
+            || at.protocol().membership.redirects_hints && hints.iter().all(|(key, _)| at.owners(*key).contains(&to));
         require!(at, HintsAreHandedOver, is_for_it, "sent hints to {name}, which does not own them");
         if config.deliver == Deliver::SecondScan && !self.callers.contains(&owner) {
             let scanned_at = self.scanned_at.get(&owner).copied();
@@ -376,6 +379,9 @@ impl Deliveries {
                 if waits_for_scan { self.scanned_at.get(&owner).copied().unwrap_or_default() } else { at.now };
             let buffered = if self.callers.contains(&owner) { Span::ZERO } else { config.flush_every };
             let has_left = at.has_left(owner);
+            if has_left && !at.protocol().membership.redirects_hints {
+                continue;
+            }
             let mut receivers: SmallVec<[NodeId; 4]> = SmallVec::new();
             for (key, hint) in
                 kept.of(owner).filter(|(key, hint)| *key >= first && hint.stored_at + buffered < closed_at)

@@ -27,13 +27,15 @@ impl Places {
     pub fn holds_back(&mut self, at: &AuditedStep<'_>, has_waited: bool, taken: usize) -> bool {
         let admission = at.admission();
         let request = at.received.filter(|mail| matches!(mail.message, Message::Get { .. } | Message::Put { .. }));
-        let (Some(limit), Some(request)) = (admission.limit.map(|limit| limit as usize), request) else { return false };
+        let Some(request) = request else { return false };
+        let limit = admission.limit.map_or(usize::MAX, |limit| limit as usize);
         let (waited, ahead) = (at.now.since(at.arrived_at), self.waiting.len());
         let due = match has_waited {
             true if admission.timeout.is_some_and(|timeout| waited >= timeout) => {
                 Some(AdmissionStep::Expired { waited })
             }
             true => Some(AdmissionStep::Admitted { waited }),
+            false if at.here.is_stopping() => Some(AdmissionStep::Stopping),
             false if taken < limit && ahead == 0 => None,
             false if admission.queue.is_some_and(|queue| taken + ahead >= limit + queue as usize) => {
                 Some(AdmissionStep::QueueFull)
@@ -51,7 +53,7 @@ impl Places {
                 require!(at, LimitsAreKept, outcomes(at).next().is_none(), "acted on a request that has to wait");
                 self.waiting.push_back((at.now, at.input.clone()));
             }
-            Some(AdmissionStep::QueueFull | AdmissionStep::Expired { .. }) => {
+            Some(AdmissionStep::QueueFull | AdmissionStep::Expired { .. } | AdmissionStep::Stopping) => {
                 let is_refused = outcomes(at).eq([Some(Outcome::NoCoordinator)]);
                 require!(at, RepliesFollowAnswers, is_refused, "did not refuse a request that it cannot admit");
             }

@@ -24,6 +24,7 @@ use crate::kernel::time::{SimTime, Span};
 use crate::measure::wording::{instant, length};
 use crate::node::message::{Message, Put, ReadPart};
 use crate::node::outputs::{BackgroundTimer, Input, Timer};
+use crate::protocol::config::Coordination;
 use crate::protocol::config::{Conflicts, NotFound, OwnCopy, Pending, QuorumSettings, QuorumSettingsId};
 use crate::protocol::level::Scope;
 use crate::protocol::node_event::NodeEvent;
@@ -221,7 +222,10 @@ fn refusal_has_cause(at: &AuditedStep<'_>, key: KeyId, targets: &Targets, put: O
             // A merged clock also conflicts with the writes in the storage queue.
             let may_be_queued =
                 matches!(at.scheme(), Scheme::VectorClock { next: NextCounter::Merged, .. }) && !at.is_instant;
-            at.protocol().coordination.conflicts == Conflicts::Refused
+            let Coordination { conflicts, max_siblings, .. } = at.protocol().coordination;
+            let count = at.here.versions(key).len() + at.here.hints().of_key(key).count();
+            (conflicts == Conflicts::Refused
+                || max_siblings.is_some_and(|most| may_be_queued || count >= most as usize))
                 && (may_be_queued || held.any(|held| !put.context.covers(std::slice::from_ref(held), at.scheme())))
         }
         _ => false,
@@ -394,6 +398,8 @@ impl Open {
         require!(at, RepliesFollowAnswers, self.reply.is_none(), "replied twice to a request for {name}");
         match outcome {
             Outcome::Ok => self.on_success(at, mail.message, stale),
+            Outcome::Timeout
+                if self.is_write() && at.protocol().coordination.writes_fail_fast && !self.targets.may_succeed(at) => {}
             Outcome::Timeout => {
                 let (is_due, waited) = (self.deadline.is_some_and(|due| at.now >= due), at.now.since(self.began_at));
                 require!(at, TimeoutsAreKept, is_due, "gave up a request for {name} after only {}", length(waited));

@@ -17,7 +17,11 @@ pub(super) fn is_allowed(cause: LossCause, config: &Config) -> bool {
             scheme,
             Scheme::VectorClock { max_entries: Some(_), .. } | Scheme::VectorClock { next: NextCounter::Merged, .. }
         ),
-        LossCause::HintExpired => forgets_deletes || config.hints.is_some_and(|hints| hints.ttl.is_some()),
+        LossCause::HintExpired => {
+            forgets_deletes
+                || !config.membership.redirects_hints
+                || config.hints.is_some_and(|hints| hints.ttl.is_some())
+        }
         LossCause::Unflushed => config.storage.flush != Flush::BeforeAck || config.storage.buffer.is_some(),
         LossCause::NeverStored => config.profiles.iter().any(|profile| profile.copies_at_ack() == 0),
         LossCause::StandInCrash | LossCause::DiskLoss | LossCause::Cleanup => true,

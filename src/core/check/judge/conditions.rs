@@ -288,7 +288,9 @@ pub(in crate::check) fn stalled_until(config: &RunConfig, step: u32, end: SimTim
         Action::Fault(Fault::Link { degrade, .. }) => degrade.loss > 0.0 && config.network.recovers_losses(),
         _ => false,
     };
-    config.network.connections.filter(|_| stalls).map_or(end, |rules| end + rules.longest_wait(Span(end.0)))
+    config.network.connections.filter(|_| stalls).map_or(end, |rules| {
+        end + rules.longest_wait(Span(end.0)).max(config.network.reconnect_every.unwrap_or_default())
+    })
 }
 
 /// Whether a step is a cut that drops messages from `from` to `to`.

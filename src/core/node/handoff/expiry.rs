@@ -5,11 +5,25 @@ use crate::kernel::ids::NodeId;
 use crate::kernel::mutant::{self, Mutant};
 use crate::node::Context;
 use crate::protocol::node_event::NodeEvent;
+use crate::store::hints::HintKey;
+use crate::version::Version;
 
 /// Drops the hints that have outlived their time to live.
 pub(super) fn expire(cx: &mut Context) {
     let Some(ttl) = cx.shared.config.hints.and_then(|hints| hints.ttl) else { return };
-    for (at, version) in cx.disk.hints.expire(cx.now, ttl) {
+    let expired = cx.disk.hints.expire(cx.now, ttl);
+    report(cx, expired);
+}
+
+/// Drops the hints for a node that has left the ring.
+pub(super) fn expire_all_for(cx: &mut Context, owner: NodeId) {
+    let expired = cx.disk.hints.batch(owner, None, u32::MAX, |_| true);
+    expired.iter().for_each(|(at, _)| _ = cx.disk.hints.remove(*at));
+    report(cx, expired);
+}
+
+fn report(cx: &mut Context, expired: Vec<(HintKey, Version)>) {
+    for (at, version) in expired {
         cx.stats.hints_expired += cx.disk.hints.weight(at.key);
         cx.out.report(|| NodeEvent::HintDropped { owner: at.owner, key: at.key, expired: true, version });
     }

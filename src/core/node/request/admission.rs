@@ -32,6 +32,8 @@ pub(in crate::node) enum Incoming {
 pub(crate) struct Admission {
     /// Whether a new request must wait: all places are taken, or others wait already.
     pub is_closed: bool,
+    /// Whether the process waits for its requests to end, and refuses new ones.
+    pub is_stopping: bool,
     is_timer_set: bool,
     admitted: u32,
     /// With their arrival times, oldest first.
@@ -84,7 +86,7 @@ impl Incoming {
     }
 
     fn refuse(self, cx: &mut Context, why: AdmissionStep) {
-        cx.stats.admission_refused += 1;
+        cx.stats.admission_refused += u64::from(why != AdmissionStep::Stopping);
         self.report(cx, why);
         match self {
             Incoming::Get(header) => cx.out.answer(header, get::without_data(cx, Outcome::NoCoordinator)),
@@ -95,6 +97,9 @@ impl Incoming {
     /// Puts the request at the end of the queue, or refuses it if the queue is full.
     #[cold]
     pub fn enqueue(self, cx: &mut Context) {
+        if cx.memory.admission.is_stopping {
+            return self.refuse(cx, AdmissionStep::Stopping);
+        }
         let (RequestAdmission { limit, queue, .. }, admission) = (limits(cx), &cx.memory.admission);
         let present = u64::from(admission.admitted) + admission.waiting.len() as u64;
         if limit.zip(queue).is_some_and(|(limit, queue)| present >= u64::from(limit) + u64::from(queue)) {
@@ -112,7 +117,7 @@ impl Incoming {
 fn call_next(cx: &mut Context, limit: u32) {
     let admission = &mut cx.memory.admission;
     let (is_full, has_waiting) = (admission.admitted >= limit, !admission.waiting.is_empty());
-    admission.is_closed = is_full || has_waiting;
+    admission.is_closed = is_full || has_waiting || admission.is_stopping;
     if has_waiting && !is_full && !std::mem::replace(&mut admission.is_timer_set, true) {
         cx.out.set_background_timer(Span::ZERO, BackgroundTimer::NextRequest);
     }

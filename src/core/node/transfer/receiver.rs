@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use smallvec::SmallVec;
 
+use super::ticks::Schedule;
 use crate::kernel::ids::{KeyId, NodeId, OpId, SegmentId};
 use crate::kernel::map::Map;
 use crate::kernel::mutant::{self, Mutant};
@@ -47,6 +48,8 @@ pub(super) struct Batch {
 #[derive(Debug, Default)]
 pub(super) struct Incoming {
     pub has_arrived: bool,
+    /// It is not requested before this time.
+    due_at: SimTime,
     /// The node that was confirmed as the segment's source. `request` is the number of that confirmation.
     pub source: Option<NodeId>,
     request: u32,
@@ -82,8 +85,10 @@ pub(super) struct Receiver {
     /// When this node started to work on the current membership change.
     since: SimTime,
     pub incoming: BTreeMap<SegmentId, Incoming>,
-    /// The number of segments that have not yet arrived in full.
+    /// The number of segments that have not yet arrived in full, and one more until `last_tick`.
     pub missing: u32,
+    /// When the last handoff of the change begins, until that has passed.
+    last_tick: Option<SimTime>,
     /// The index of the next expected batch, by source and stream.
     expected: Map<(NodeId, u32), u32>,
     /// When each source last sent anything about a transfer.
@@ -94,17 +99,29 @@ impl Receiver {
     /// Discards the progress of all incoming segments, because their membership change is no longer the current one.
     pub fn forget(&mut self, now: SimTime) {
         self.incoming.clear();
-        (self.missing, self.since) = (0, now);
+        (self.missing, self.since, self.last_tick) = (0, now, None);
     }
 
     /// Starts waiting for the segments that this node gains by `step`.
     pub fn begin(&mut self, cx: &Context, step: &Step) {
+        let schedule = cx.shared.config.membership.handoff_ticks.map(|ticks| Schedule::new(ticks, step));
+        self.last_tick = schedule.as_ref().map(|schedule| cx.now + schedule.last());
+        self.missing += u32::from(self.last_tick.is_some());
         for moved in step.moves.iter().filter(|moved| moved.gainers.contains(&cx.id)) {
             // A segment that contains none of the run's keys has no data to stream, so it counts as arrived.
             let has_arrived = cx.shared.keys.keys_of(moved.segment).is_empty();
             self.missing += u32::from(!has_arrived);
-            self.incoming.insert(moved.segment, Incoming { has_arrived, seen_at: cx.now, ..Incoming::default() });
+            let due_at = cx.now + schedule.as_ref().map_or(Span::ZERO, |schedule| schedule.of(moved.segment, cx.id));
+            self.incoming
+                .insert(moved.segment, Incoming { has_arrived, due_at, seen_at: cx.now, ..Incoming::default() });
         }
+    }
+
+    /// Returns whether the last tick has just passed, and nothing else is missing.
+    pub fn passes_last_tick(&mut self, now: SimTime) -> bool {
+        let has_passed = self.last_tick.take_if(|at| *at <= now).is_some();
+        self.missing -= u32::from(has_passed);
+        has_passed && self.missing == 0
     }
 
     /// Restarts the timeouts of the segments that come from the source `from`, because their transfer is making
@@ -163,7 +180,9 @@ impl Receiver {
         let is_urgent = cx.now.since(self.since) >= best_source_wait;
         let request = cx.disk.background_op_count + 1;
         let mut chosen: BTreeMap<NodeId, Vec<SegmentId>> = BTreeMap::new();
-        for (&segment, incoming) in self.incoming.iter_mut().filter(|(_, i)| !i.has_arrived && i.source.is_none()) {
+        for (&segment, incoming) in
+            self.incoming.iter_mut().filter(|(_, i)| !i.has_arrived && i.source.is_none() && i.due_at <= cx.now)
+        {
             let nobody_gives_up = || step.move_of(segment).is_none_or(|moved| moved.losers.is_empty());
             let Some(source) = incoming.best_offer(|| is_urgent || nobody_gives_up()) else { continue };
             (incoming.source, incoming.request, incoming.seen_at) = (Some(source), request, cx.now);

@@ -3,6 +3,8 @@
 
 use crate::kernel::ids::{Endpoint, SegmentId};
 use crate::node::Context;
+use crate::node::message::Message;
+use crate::node::request::admission;
 use crate::node::request::forward::{Arrival, refuse};
 use crate::node::request::put::{accept, acknowledge};
 use crate::node::request::quorum::Access;
@@ -84,7 +86,19 @@ impl Requests {
         }
     }
 
-    /// Ends an acknowledged put whose targets have all answered or timed out. If the coordinator keeps hints, a put
+    /// Tells the client early that too many replicas have failed, if the store does. As after a timeout, the write may
+    /// take effect. The request stays open for its hints.
+    pub(super) fn fail_put_if_hopeless(&mut self, cx: &mut Context, id: RequestId) {
+        if cx.shared.config.coordination.writes_fail_fast
+            && let Some(request) = self.open.get_mut(id)
+            && !(request.replied || is_level_any(request) || request.can_succeed())
+        {
+            request.replied = true;
+            admission::reply(cx, request, Message::PutReply { outcome: Outcome::Timeout, version: None });
+        }
+    }
+
+    /// Ends an answered put whose targets have all answered or timed out. If the coordinator keeps hints, a put
     /// with silent targets stays open until its overall timeout, which stores the hints for them.
     pub(in crate::node::request) fn finish_put(&mut self, cx: &mut Context, id: RequestId) {
         let request = self.open.get_mut(id).expect("the caller found it");
@@ -94,7 +108,9 @@ impl Requests {
         }
         hinting::hint_for_silent(self, cx, id);
         let request = self.open.remove(id).expect("it was there just now");
-        self.verify_delete(cx, &request);
+        if request.enough() {
+            self.verify_delete(cx, &request);
+        }
     }
 }
 

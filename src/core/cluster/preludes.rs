@@ -1,0 +1,77 @@
+//! Steps that wait between their beginning and their effect: a clean stop for its requests in flight, and a replacement to
+//! see that the old node stays silent.
+
+use super::config::{Action, Fault, RunConfig, WindowSpan};
+use super::environment::Environment;
+use super::event::Event;
+use super::script::Script;
+use crate::kernel::ids::NodeId;
+use crate::kernel::time::{SimTime, Span};
+use crate::protocol::admin::Admin;
+
+/// How often a node that stops looks whether its requests have ended (Cassandra's `Server.close`).
+const POLL_EVERY: Span = Span::from_ms(100);
+
+/// A repetition of a step that has begun.
+#[derive(Clone, Copy)]
+pub(super) struct Begun {
+    pub step: u32,
+    pub round: u32,
+    pub at: SimTime,
+    /// How long after its beginning its fault ends.
+    pub lasts: Option<Span>,
+}
+
+impl Begun {
+    /// The nodes that it stops cleanly.
+    pub fn stops<'c>(&self, config: &'c RunConfig) -> &'c [NodeId] {
+        match &config.steps[self.step as usize].action {
+            Action::Fault(Fault::Crash { nodes, announced: true, .. }) => nodes,
+            _ => &[],
+        }
+    }
+
+    /// How much longer it waits before it looks again.
+    fn wait(&self, env: &Environment<'_>) -> Span {
+        let membership = &env.config.node.membership;
+        let left_of = |longest: Span| Span(longest.0.saturating_sub(env.now.since(self.at).0));
+        let is_busy = |node: &NodeId| {
+            env.processes.is_up(*node) && env.nodes[node.index()].unanswered_requests().next().is_some()
+        };
+        match env.config.steps[self.step as usize].action {
+            Action::Admin { command: Admin::Replace { .. }, .. } => left_of(membership.replacement_wait),
+            _ if self.stops(env.config).iter().any(is_busy) => {
+                left_of(membership.drain_timeout.min(self.lasts.unwrap_or(Span::MAX))).min(POLL_EVERY)
+            }
+            _ => Span::ZERO,
+        }
+    }
+}
+
+impl Script {
+    /// Returns whether a step has to wait. It then goes on with an [`Event::StepGoesOn`].
+    pub fn puts_off(&mut self, env: &mut Environment<'_>, begun: Begun) -> bool {
+        let (wait, Begun { step, round, .. }) = (begun.wait(env), begun);
+        if wait == Span::ZERO {
+            return false;
+        }
+        let stopping = begun.stops(env.config);
+        if stopping.is_empty() {
+            self.windows.on_change(env)
+        } else {
+            self.windows.on_disturbance(env)
+        }
+        self.windows.open_all(env, |span| span == WindowSpan::Step(step));
+        for node in stopping.iter().filter(|node| env.processes.is_up(**node)) {
+            env.nodes[node.index()].refuse_new_requests();
+        }
+        self.put_off.push(begun);
+        env.schedule(wait, Event::StepGoesOn { step, round });
+        true
+    }
+
+    /// Ends the wait of a step.
+    pub fn take_put_off(&mut self, is_it: impl Fn(&Begun) -> bool) -> Option<Begun> {
+        self.put_off.iter().position(is_it).map(|place| self.put_off.remove(place))
+    }
+}

@@ -104,13 +104,17 @@ pub fn is_unit(word: &str) -> bool {
     word.len() < 16 && (word == "%" || of_time(word) != Unit::Unknown || of_size(word, SmallB::Bytes) != Unit::Unknown)
 }
 
-/// The words of a text. A unit at the end of `latencyMs` is a word of its own.
+/// The words of a text. A unit at the end of `latencyMs` or `p50Ms` is a word of its own.
 fn split(text: &str) -> Vec<&str> {
     let words = text.split(|c: char| !c.is_alphanumeric() && !matches!(c, '%' | '\'')).filter(|word| !word.is_empty());
     let mut words: Vec<&str> = words.collect();
     if let Some(last) = words.last().copied().filter(|last| !is_unit(last)) {
-        let is_hump =
-            |at: &usize| last.as_bytes()[at - 1].is_ascii_lowercase() && last.as_bytes()[*at].is_ascii_uppercase();
+        let is_hump = |at: &usize| {
+            matches!(
+                last.as_bytes()[at - 1..],
+                [b'a'..=b'z', b'A'..=b'Z', ..] | [b'0'..=b'9', b'A'..=b'Z', b'a'..=b'z', ..]
+            )
+        };
         if let Some(hump) = (1..last.len()).filter(is_hump).find(|at| is_unit(&last[*at..])) {
             words.pop();
             words.extend([&last[..hump], &last[hump..]]);

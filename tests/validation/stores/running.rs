@@ -95,7 +95,7 @@ fn after_a_kill_hints_go_at_the_first_scan() {
 }
 
 /// C has the ranges of the lists ABC, BCD and CDA, a quarter of 40 MB each. Their first live owners are A, B and D, which send
-/// 1 MB/s side by side, after the ring delay of 30 s.
+/// 1 MB/s side by side, after the sleep of 60 s and the ring delay of 30 s.
 #[test]
 fn a_replacement_takes_each_range_from_the_first_live_owner() {
     let script = json!([{ "at": "1s", "crash": { "nodes": "C", "disk": "lost" } }, { "at": "40s", "replace": { "node": "C", "with": "E" } }]);
@@ -103,7 +103,7 @@ fn a_replacement_takes_each_range_from_the_first_live_owner() {
     scenario["sample"] = json!(2);
     scenario["cluster"] = json!({ "nodes": ["A", "B", "C", "D", { "name": "E", "member": false }], "ring": { "owners": ["A", "B", "C", "D"] },
         "data": "40MB", "transfer": { "throttle": "1MB/s" } });
-    assert_near("time", mean(&scenario, "movement.time", 1), 30_000.0 + 10_000.0, 0.1);
+    assert_near("time", mean(&scenario, "movement.time", 1), 90_000.0 + 10_000.0, 0.04);
 }
 
 /// Cassandra's allocator leaves the fullest of 12 nodes with 1.02 to 1.03 times the mean, and random tokens with 1.24 to 1.43.

@@ -75,7 +75,9 @@ fn a_leave_spreads_its_partitions_over_the_emptiest_nodes() {
 /// The new stripes are independent of the old ones, in which a node lacked two of five ranges.
 #[test]
 fn a_leave_from_five_nodes_moves_two_fifths_of_the_copies() {
-    let run = Scenario::from_text(&read_json("tests/data/stores/riak/leave.json").to_string()).unwrap().run().unwrap();
+    // The leave begins at 10 s, and takes six ticks of 10 s.
+    let scenario = with(read_json("tests/data/stores/riak/leave.json"), "duration", "90s");
+    let run = Scenario::from_text(&scenario.to_string()).unwrap().run().unwrap();
     assert!((0.35..0.42).contains(&run.metric("movement.share").unwrap()));
 }
 

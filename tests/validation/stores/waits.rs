@@ -88,7 +88,7 @@ fn riak_begins_eight_handoffs_every_ten_seconds() {
 
 #[test]
 fn a_write_fails_as_soon_as_too_many_replicas_have() {
-    let broken = |nodes: &[&str]| json!({ "at": "0s", "disk_error": { "nodes": nodes } });
+    let broken = |nodes: &[&str]| json!({ "at": "0s", "disk_error": { "nodes": nodes, "on": "write" } });
     for store in ["cassandra-4.1", "scylladb-6", "riak-3"] {
         run(with_spare(store), &[broken(&["n2", "n3"]), ends(put("n1", 3), "1s", "timeout", 2)]).must_pass();
     }
@@ -104,13 +104,12 @@ fn riak_refuses_the_put_that_would_make_a_hundred_and_one_siblings() {
         let blind = || with(put("n1", 3), "put.context", "none");
         let expects = |step, at: &str, outcome: &str| with(with(step, "at", at), "expect.outcome", outcome);
         // The initial value is the first sibling.
-        let many = with(expects(blind(), "1s", "ok"), "repeat", json!({ "every": "10ms", "times": 99 }));
-        let steps = [
-            many,
+        let mut steps = Vec::from_iter((0..99).map(|at| expects(blind(), &format!("{}ms", 1_000 + 10 * at), "ok")));
+        steps.extend([
             expects(blind(), "3s", "refused"),
             expects(get("n1", 3), "4s", "ok"),
             expects(put("n1", 3), "5s", "ok"),
-        ];
+        ]);
         run(with(with_spare("riak-3"), "cluster.versioning", versioning), &steps).must_pass();
     }
 }

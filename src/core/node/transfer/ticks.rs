@@ -27,9 +27,9 @@ impl Schedule<'_> {
     }
 
     /// The tick of the handoff that brings a node its copy of a segment.
-    pub fn of(&self, segment: SegmentId, gainer: NodeId) -> Span {
+    pub fn of(&self, segment: SegmentId, receiver: NodeId) -> Span {
         let partition = self.step.after.as_ref().filter(|ring| ring.has_vnodes()).and_then(|ring| {
-            let ahead = ring.vnodes(segment).position(|owner| owner == gainer)?;
+            let ahead = ring.vnodes(segment).position(|owner| owner == receiver)?;
             Some(SegmentId((segment.0 + ahead as u32) % ring.segments()))
         });
         self.ticks.time_for(self.handoffs.partition_point(|other| *other <= partition.unwrap_or(segment)))

@@ -71,10 +71,13 @@ class Experiment:
             scenario["cluster"]["membership"]["admits_clients_after"] = f"{real['cql_open_s']}s"
         return scenario
 
+    def was_played(self) -> bool:
+        """By play.py. The runs with other drivers drew their own operations, and their nodes' timers are not known."""
+        return "per_second" in self.runs[0]
+
     @contextmanager
     def as_run(self, scenario: Json) -> Iterator[Json]:
-        """The runs with other drivers drew their own operations."""
-        with simulator.replaying(scenario) if "per_second" in self.runs[0] else nullcontext(scenario) as found:
+        with simulator.replaying(scenario) if self.was_played() else nullcontext(scenario) as found:
             yield found
 
     def last_hints(self) -> list[float]:
@@ -111,7 +114,7 @@ class Experiment:
             repeats = whole != name and (values(name) == values(whole) or max(map(max, values(name))) <= 10)
             if measured and not repeats and (name in always or any(map(any, values(name)))):
                 rows.append(Row(self.name, name, label, *values(name)))
-                if name == "replay_last_s":
+                if name == "replay_last_s" and self.was_played():
                     rows[-1].simulated = self.last_hints()
         stale = [[sum(run.get(f"{group}_stale", 0) for group in groups) for run in runs] for runs in sides]
         if any(map(any, stale)):

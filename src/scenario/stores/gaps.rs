@@ -147,8 +147,8 @@ const GAPS: &[Gap] = &[
                 && number(run, Metric::Count(MetricOp::Get)) > 0.0
                 && number(run, Metric::StorageUtilization) >= 0.75
         }),
-        "with storage 80 % busy, speculative retries make queues unstable: the median was twice the real one, and \
-         differs widely between seeds",
+        "with storage 80 % busy, speculative retries make queues unstable: latencies differ widely between seeds, \
+         and the P99 was about half the real one",
     ),
     gap(
         BOTH,

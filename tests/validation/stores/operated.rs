@@ -103,7 +103,7 @@ fn a_modelling_gap_gets_a_notice_only_for_its_store_and_in_runs_that_reach_it() 
 #[test]
 #[ignore = "slow"]
 fn a_run_that_reaches_a_known_cassandra_modelling_gap_gets_a_notice() {
-    let gaps = ["takes 128 at a time", "twice the real one", "after a loss"];
+    let gaps = ["takes 128 at a time", "half the real one", "after a loss"];
     for (name, reached) in [
         ("queue-50", &gaps[..0]),
         ("queue-80", &gaps[1..2]),

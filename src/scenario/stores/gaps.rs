@@ -219,6 +219,14 @@ const GAPS: &[Gap] = &[
     ),
     gap(
         RIAK,
+        Sign::Run(|config, run| {
+            membership_change_survives_crash(config, run)
+                && run.end().changes.iter().any(|change| matches!(change, Admin::Leave(_)))
+        }),
+        "only a leaving node hands off its partitions, so its leave waits while it is down; here other replicas complete it",
+    ),
+    gap(
+        RIAK,
         Sign::None,
         "an empty vnode answers sooner than one with the key, so false \"not found\" is up to twice as frequent as here",
     ),

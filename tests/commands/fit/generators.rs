@@ -106,7 +106,9 @@ fn summaries_are_read_as_their_tools_write_them() {
     assert_eq!(first(&read("tests/data/fit/one-row-of-results.csv"), "m"), "get 1.36");
     let locust = read("tests/data/fit/locust.csv");
     assert_eq!(first(&locust, "get,unit:ms=m"), "get 3");
-    assert_eq!(first(&(locust + "PUT,/basket,5000,0,5,5,8,16\n,Aggregated,10000,0,4,4,7,15\n"), "m"), "get 3, put 5");
+    let twice = with(&format!("{locust}GET,/report,5000,0,5,5,8,16\n")).run("fit s.json --measured m");
+    assert!(text(&twice.stderr).contains("keep one row of reads"));
+    assert_eq!(first(&(locust + "POST,/basket,5000,0,5,5,8,16\n,Aggregated,10000,0,4,4,7,15\n"), "m"), "get 3, put 5");
 }
 
 #[test]

@@ -417,6 +417,11 @@ impl Columns {
                 level: level.clone(),
                 ..SeriesCells::default()
             });
+            let earlier = cells.quantiles.first().filter(|first| first.line != row.line);
+            if let (Some(Tool::Locust), Some(QuantileRow { line, .. })) = (self.tool, earlier) {
+                let reason = format!("line {line} has the same kind of request, and percentiles cannot be added up");
+                return Err(InputError::new(reason).hint("keep one row of reads and one of writes"));
+            }
             let fraction = match (meaning.content, self.quantile) {
                 (Content::Percentile(fraction), _) => fraction,
                 (_, Some(quantile)) => {

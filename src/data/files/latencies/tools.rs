@@ -69,6 +69,9 @@ pub(super) fn operation(tool: Option<Tool>, is_label: bool, cell: &str) -> Optio
     if tool == Some(Tool::GoYcsb) {
         return ycsb_operation(&cell.replace('_', "-"));
     }
+    if tool == Some(Tool::Locust) && is_among(cell, "post patch") {
+        return Some(OpKind::Put);
+    }
     let within = || {
         let words = Some(words(cell))
             .filter(|words| tool.is_some() || !words.iter().any(|word| is_among(word, "repair failed error")))?;

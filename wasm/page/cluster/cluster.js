@@ -3,11 +3,11 @@
 /* global el, refill, colours */
 import { CHALLENGES, FREE_PLAY, solutionOf } from "./challenges.js";
 import { Goal } from "./goal.js";
-import { LiveLanes } from "./lanes.js";
-import { Panel } from "./panel.js";
-import { Recording } from "./recording.js";
-import { Ring } from "./ring.js";
-import { ACTIONS_MAX, Faults, actionsOf, isForbidden, scenarioOf, settingsOf, textOf } from "./scenario.js";
+import { LiveLanes } from "./cart/lanes.js";
+import { Panel } from "./cart/panel.js";
+import { Recording } from "./cart/recording.js";
+import { Ring } from "./cart/picture.js";
+import { ACTIONS_MAX, Faults, actionsOf, isForbidden, scenarioOf, settingsOf, textOf } from "./cart/scenario.js";
 import { Story } from "./story.js";
 
 /** Simulated milliseconds that a second of playback shows, outside the folds. */

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { openPage, runAll } from "../browser.mjs";
 import { fromLink, toLink } from "../link.js";
 import { CHALLENGES, FREE_PLAY } from "./challenges.js";
-import { recognized, scenarioOf, textOf } from "./scenario.js";
+import { recognized, scenarioOf, textOf } from "./cart/scenario.js";
 
 const isQuick = process.env.PAGE_PROFILE === "page-quick";
 const [RANDOM_CLICKS, CLICK_MS_MAX] = isQuick ? [60, 2000] : [200, 200];

@@ -1,6 +1,6 @@
 // What one can do: a row of buttons for each client, for a node and for the network, and the settings.
 /* global el */
-import { FREE_PLAY } from "./challenges.js";
+import { FREE_PLAY } from "../challenges.js";
 import { capitalized } from "./recording.js";
 import { CLIENTS, COUNTS, ITEMS, NODES, QUORUMS, SKEW_SECONDS, isForbidden, isSide } from "./scenario.js";
 

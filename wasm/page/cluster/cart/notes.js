@@ -1,0 +1,134 @@
+// Words for the steps of the cart, and for what came of them.
+/* global BROUGHT_BY, ENDS_OF_HINTS */
+import { capitalized } from "./recording.js";
+import { NODES, SKEW_SECONDS } from "./scenario.js";
+
+const [GET, PUT] = [0, 1];
+const [OK, TIMEOUT, TOO_FEW_REPLICAS, NO_COORDINATOR] = [1, 2, 3, 4];
+const [BY_WRITE, HINT_REPLACED] = [1, 2];
+const AND = new Intl.ListFormat("en-GB");
+
+export function described({ kind, client, via, item, node, side }) {
+  const who = client && capitalized(client);
+  return {
+    get: `${who} gets the cart via ${via}`, put: `${who} puts [${item}] via ${via}`,
+    add: `${who} adds ${item} via ${via}`, remove: `${who} removes ${item} via ${via}`,
+    crash: `${node} crashes`, restart: `${node} restarts`, pause: `${node} is paused`, resume: `${node} resumes`, wipe: `${node}’s disk is wiped`,
+    skew: `${node}’s clock jumps ${SKEW_SECONDS} s ahead`, unskew: `${node}’s clock is right again`,
+    split: side && `The network splits: ${side.join(" ")} | ${NODES.filter((other) => !side.includes(other)).join(" ")}`, heal: "The network heals",
+  }[kind];
+}
+
+/** Sentences on a run, as `{ at, text, isBad }`. Those on an operation also have its `action`. */
+export class Notes {
+  constructor(recording) {
+    Object.assign(this, { recording, run: recording.run, words: recording.words });
+  }
+
+  all() {
+    const { operations } = this.run;
+    const wholes = [...operations.part.keys()].filter((operation) => !operations.part[operation] && operations.lasts[operation]);
+    return [...this.onHints(), ...this.onCopies(), ...wholes.flatMap((operation) => this.onOperation(operation)), ...this.onLosses()].sort((a, b) => a.at - b.at);
+  }
+
+  values(versions) {
+    return AND.format(versions.map((version) => this.words.value(version)));
+  }
+
+  /** A value, with its timestamp where timestamps decide. */
+  stamped(version) {
+    return this.run.scheme === "time" ? `${this.words.value(version)}, stamped ${this.words.stamp(version)}` : this.words.value(version);
+  }
+
+  /** "Alice’s write of [book]". */
+  write(version) {
+    const operation = this.run.versions.operation[version] - 1;
+    return operation < 0 ? `the first cart ${this.words.value(version)}` : `${this.words.client(operation)}’s write of ${this.words.value(version)}`;
+  }
+
+  quorum(operation) {
+    const { owners } = this.run.preference(0, 0);
+    const lanes = [...this.run.operations.counted.of(operation)].sort();
+    return AND.format(lanes.map((lane) => `${owners.includes(lane) ? "" : "stand-in "}${this.words.lane(lane)}`));
+  }
+
+  /** An update is a get and then a put, which the run lists as parts with the same step. */
+  onOperation(whole) {
+    const { step, part, kind, outcome, lasts } = this.run.operations;
+    const action = this.recording.steps[step[whole] - 1];
+    const parts = [...step.keys()].filter((operation) => step[operation] === step[whole] && (part[operation] || kind[operation] <= PUT));
+    return parts.filter((operation) => lasts[operation]).flatMap((operation) => {
+      const notes = outcome[operation] === OK ? this.onSuccess(operation, parts.length > 1 && this.run.read(parts[0]).length > 1) : [{ text: this.failure(operation, action), isBad: true }];
+      return notes.map((note) => ({ ...note, action, at: this.run.endOf(operation) }));
+    });
+  }
+
+  onSuccess(operation, isMerge) {
+    const { run, words } = this;
+    const who = words.client(operation);
+    if (run.operations.kind[operation] === PUT) {
+      const version = run.subject(operation);
+      return [{ text: `${who} ${isMerge ? "merged them and " : ""}wrote ${this.stamped(version)}; ${this.quorum(operation)} acknowledged.` }];
+    }
+    const read = run.read(operation);
+    const what = read.length > 1 ? `${read.length} siblings, ${this.values(read)}` : this.values(read) || "no cart";
+    const note = { text: `${who} read ${what}; ${this.quorum(operation)} answered.` };
+    return run.operations.missed[operation] ? [note, { text: this.staleness(operation), isBad: true }] : [note];
+  }
+
+  /** The checker says how long before the read the oldest missed write was acknowledged, which tells the write. */
+  staleness(read) {
+    const { operations, versions } = this.run;
+    const ago = operations.missedFor[read];
+    const missed = versions.at.findIndex((at, version) => versions.acked[version] && at + versions.acked[version] - 1 === operations.begins[read] - ago);
+    if (ago === operations.begins[read]) return `Stale: it misses even the first cart, ${this.words.value(0)}.`;
+    const ms = this.run.ms(ago);
+    return `Stale: ${missed < 0 ? "a newer write" : this.write(missed)} was acknowledged ${ms < 1000 ? `${Math.round(ms)} ms` : `${Number((ms / 1000).toPrecision(ms < 1e5 ? 2 : 3))} s`} earlier.`;
+  }
+
+  failure(operation, { via }) {
+    const { kind, outcome } = this.run.operations;
+    const { r, w } = this.recording.scenario.cluster.replication;
+    const [what, quorum] = kind[operation] === GET ? ["read", `R = ${r}`] : ["write", `W = ${w}`];
+    const reason = {
+      [TIMEOUT]: `timed out.${kind[operation] === GET ? "" : " It may have been stored all the same."}`,
+      [TOO_FEW_REPLICAS]: `failed: too few replicas can be reached for ${quorum}.`,
+      [NO_COORDINATOR]: `failed: ${via} is down, or reaches no node that may coordinate it.`,
+    }[outcome[operation]];
+    return `The ${what} ${reason ?? "was refused."}`;
+  }
+
+  onHints() {
+    const lane = (number) => this.words.lane(number);
+    const hints = this.recording.hints.filter(({ version }) => version >= 0);
+    const { to: receiver, arrives } = this.run.messages;
+    const kept = [...Map.groupBy(hints, ({ from, version }) => `${from} ${version}`).values()].map((group) => {
+      const [{ from, holder, version }] = group;
+      const isRepair = this.recording.messages.some((message) => arrives[message] === from && receiver[message] === holder && this.words.leg(message) === "read repair");
+      const places = AND.format(group.map((hint) => `at ${lane(hint.holder)} for ${lane(hint.owner)}`));
+      return { at: from, text: `${isRepair ? "Read repair" : "The write"} leaves ${this.words.value(version)} as a hint ${places}.` };
+    });
+    const lost = hints.filter(({ end }) => end > HINT_REPLACED).map(({ holder, owner, to, end }) => (
+      { at: to, text: `${lane(holder)}’s hint for ${lane(owner)} is ${ENDS_OF_HINTS[end]}.`, isBad: true }));
+    return [...kept, ...lost];
+  }
+
+  onCopies() {
+    return this.recording.copies.filter(({ by }) => by > BY_WRITE).flatMap(({ lane, from, versions, before, by }) => {
+      const fresh = versions.filter((version) => !before.includes(version));
+      const siblings = versions.length > 1 ? ` It now holds ${versions.length} siblings.` : "";
+      return fresh.length ? [{ at: from, text: `${this.words.lane(lane)} gets ${this.values(fresh)}${BROUGHT_BY[by].slice(1)}.${siblings}` }] : [];
+    });
+  }
+
+  onLosses() {
+    const { at: madeAt, lost, acked, stamp } = this.run.versions;
+    return [...madeAt.keys()].filter((version) => lost[version]).map((version) => {
+      // A write can be lost before its client hears that it succeeded.
+      const at = madeAt[version] + Math.max(lost[version], acked[version]) - 1;
+      const held = this.recording.copies.filter(({ from, to }) => from <= at && at < to).flatMap(({ versions }) => versions);
+      const winner = stamp && held.find((other) => stamp[other] > stamp[version]);
+      return { at, text: `Lost: no node keeps ${this.write(version)}.${winner >= 0 ? ` It loses to ${this.stamped(winner)}.` : ""}`, isBad: true };
+    });
+  }
+}

@@ -106,6 +106,12 @@ impl Scenario {
         let run = recorded(&selection.config, Default::default(), &Opening::default());
         Ok(run.map_err(|error| self.error(error.into()))?.data.to_string())
     }
+
+    /// Records rings, membership views and Merkle trees of a small run, as JSON that is private to the live cluster.
+    #[doc(hidden)]
+    pub fn mechanism_data(&self) -> Result<String, Error> {
+        Ok(playback::record_mechanisms(&self.select(1)?.config).to_string())
+    }
 }
 
 impl Results {

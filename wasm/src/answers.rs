@@ -79,7 +79,8 @@ pub fn answer(request: &[u8], progress: fn(f64)) -> String {
             _ => results(&plan, &*plan.sweep()?),
         }),
         Some("play") => scenario().playback_of_first(PLAYBACK_SETTINGS).map(|page| json!({ "page": page })),
-        Some("record") => record(&scenario()),
+        Some("record") => record(&scenario(), Scenario::playback_data),
+        Some("record_mechanisms") => record(&scenario(), Scenario::mechanism_data),
         other => panic!("there is no request {other:?}"),
     };
     answer.unwrap_or_else(|error| json!({ "errors": errors(&error) })).to_string()
@@ -96,11 +97,9 @@ fn begin() -> Json {
 }
 
 /// One run for the live cluster: what happened, and what the checker says of it. No page is built, as a click waits for this.
-fn record(scenario: &Scenario) -> Result<Json, Error> {
+fn record(scenario: &Scenario, recording: fn(&Scenario) -> Result<String, Error>) -> Result<Json, Error> {
     let results = scenario.run()?;
-    Ok(
-        json!({ "summary": String::from_utf8_lossy(&results.file("summary.json")?), "recording": scenario.playback_data()? }),
-    )
+    Ok(json!({ "summary": String::from_utf8_lossy(&results.file("summary.json")?), "recording": recording(scenario)? }))
 }
 
 /// `seeds` is first and last seed, each as a text since JavaScript's numbers do not hold them all; without it the scenario

@@ -51,6 +51,7 @@ pub use timers::PEER_TIMEOUT;
 
 pub use message::ExchangeMessage;
 pub use ownership::OwnedRanges;
+pub use ranges::merkle_tree;
 pub use repairs::Order;
 
 /// The maximum number of concurrent exchanges begun by peers. Further exchanges are declined, unless they belong to a

@@ -196,7 +196,6 @@ impl ChangeLog {
     }
 
     /// The members according to `view` once its pending changes are complete, sorted by id.
-    #[cfg(test)]
     pub fn members(&self, view: &View) -> Vec<NodeId> {
         let nodes = (0..self.by_node.len() as u32).map(NodeId);
         nodes.filter(|&node| self.standing(view, node) == MemberStatus::Member).collect()

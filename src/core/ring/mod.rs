@@ -42,7 +42,7 @@ pub use allocation::with_allocated_tokens;
 pub(crate) use balance::jain;
 pub use balance::{cv, efficiency, max_over_mean, shares_any, shares_primary, spread_violations};
 pub(crate) use differences::Differences;
-pub(crate) use directory::Directory;
+pub use directory::Directory;
 pub use hash::{HashKind, position_from_degrees};
 pub use layout::{Assignment, Boundary, Config, Layout, NodeSpec, PartitionCount, RingKind, Spread};
 pub use membership::agreement;
@@ -148,7 +148,6 @@ impl Ring {
     }
 
     /// The last segment of the range that a segment lies in.
-    #[cfg(test)]
     pub fn range_of(&self, segment: SegmentId) -> SegmentId {
         let i = self.range_ends.partition_point(|&end| end < segment);
         self.range_ends[if i == self.range_ends.len() { 0 } else { i }]

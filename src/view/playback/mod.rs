@@ -5,6 +5,7 @@
 
 mod data;
 mod lanes;
+mod mechanisms;
 mod opening;
 mod overview;
 mod runs;
@@ -24,6 +25,7 @@ use crate::trace::diagram::violations::Violation;
 use crate::trace::recording::Recording;
 use data::Numbers;
 use dynamo_sim_data::page_columns::packed;
+pub(crate) use mechanisms::record_mechanisms;
 pub use runs::page;
 pub(crate) use runs::{SeedRuns, is_idle, recorded, simulate_seed};
 use thin::Limits;

@@ -29,6 +29,6 @@ impl Numbers<'_> {
 }
 
 /// A position to the nearest hundredth of a degree. The walk follows the numbers of tokens, so rounding cannot change it.
-fn angle(position: u128) -> i64 {
+pub(super) fn angle(position: u128) -> i64 {
     (((position >> 64) * 36_000 + (1 << 63)) >> 64) as i64
 }

@@ -3,7 +3,8 @@
 
 use crate::kernel::ids::SegmentId;
 use crate::node::Context;
-use crate::ring::{Boundary, Ring};
+use crate::ring::{Boundary, Directory, Layout, Ring};
+use crate::store::Table;
 use crate::store::merkle::{LeafEntry, Tree, leaf_of};
 
 use super::message::RangeRoot;
@@ -41,23 +42,34 @@ pub(super) fn depth(cx: &Context) -> u32 {
 /// Builds the Merkle tree of a range from the current data. A real node stores the inner hashes; the simulator computes
 /// them on demand.
 pub(super) fn tree_of(cx: &Context, ring: &Ring, range: SegmentId) -> Tree {
-    let depth = depth(cx);
+    merkle_tree(&cx.disk.table, &cx.shared.layout, &cx.shared.keys, ring, range, depth(cx))
+}
+
+/// The Merkle tree that a node with this table has of a range.
+pub fn merkle_tree(
+    table: &Table,
+    layout: &Layout,
+    keys: &Directory,
+    ring: &Ring,
+    range: SegmentId,
+    depth: u32,
+) -> Tree {
     let first = segments_of(ring, range).next().expect("a range has a segment");
-    let start = cx.shared.layout.segment_bounds(first).start;
-    let end = cx.shared.layout.segment_bounds(range).end;
+    let start = layout.segment_bounds(first).start;
+    let end = layout.segment_bounds(range).end;
     // With placement by modulus a range is not contiguous, so its tree spans the whole hash space.
     let (start, length) =
-        if cx.shared.layout.segment_bounds(range).start == end { (0, 0) } else { (start, end.wrapping_sub(start)) };
-    let start = match cx.shared.layout.config().boundary {
+        if layout.segment_bounds(range).start == end { (0, 0) } else { (start, end.wrapping_sub(start)) };
+    let start = match layout.config().boundary {
         Boundary::AtOrAfter => start.wrapping_add(1),
         Boundary::After => start,
     };
     let mut entries = Vec::new();
     for segment in segments_of(ring, range) {
-        for &key in cx.shared.keys.keys_of(segment) {
-            let hash = cx.disk.table.hash(key);
+        for &key in keys.keys_of(segment) {
+            let hash = table.hash(key);
             if hash != 0 {
-                let leaf = leaf_of(cx.shared.keys.position(key).wrapping_sub(start), length, depth);
+                let leaf = leaf_of(keys.position(key).wrapping_sub(start), length, depth);
                 entries.push(LeafEntry { leaf, key, hash });
             }
         }

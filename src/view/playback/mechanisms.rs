@@ -1,0 +1,180 @@
+//! Records what the live cluster shows of the ring, of gossip and of Merkle trees. Nodes and keys are numbers, and times
+//! are milliseconds. The whole state of a node is read after each of its steps, so this is for small runs only.
+
+use std::collections::BTreeMap;
+use std::rc::Rc;
+
+use serde_json::{Value as Json, json};
+
+use super::tokens::angle;
+use crate::campaign::run_result::Checks;
+use crate::campaign::simulate::simulate_observed;
+use crate::cluster::config::RunConfig;
+use crate::cluster::inspector::Inspected;
+use crate::cluster::observation::{Header, Interest, NodeStep, Observation, Observer};
+use crate::kernel::ids::{KeyId, NodeId, SegmentId};
+use crate::kernel::time::SimTime;
+use crate::network::MessageFate;
+use crate::node::anti_entropy::{ExchangeMessage, merkle_tree};
+use crate::node::members::gossip::GossipMessage;
+use crate::node::message::Message;
+use crate::node::transfer::TransferMessage;
+use crate::ring::{Directory, Layout, Ring};
+
+/// A deeper tree does not fit on a page, and is not recorded.
+const DEPTH_MAX: u32 = 4;
+
+pub(crate) fn record_mechanisms(config: &RunConfig) -> Json {
+    let mut recorder = Recorder {
+        config,
+        layout: Layout::new(config.ring.clone()),
+        ring: None,
+        stored: BTreeMap::new(),
+        views: BTreeMap::new(),
+        events: Vec::new(),
+    };
+    simulate_observed(config, 0, &Checks::default(), false, vec![&mut recorder]);
+    json!({ "keys": Vec::from_iter(config.keys.names()), "events": recorder.events })
+}
+
+struct Recorder<'a> {
+    config: &'a RunConfig,
+    layout: Layout,
+    /// The last that was recorded, as are `stored` and `views`.
+    ring: Option<Rc<Ring>>,
+    stored: BTreeMap<NodeId, Vec<KeyId>>,
+    views: BTreeMap<NodeId, u128>,
+    events: Vec<Json>,
+}
+
+fn ms(time: SimTime) -> f64 {
+    time.since(SimTime::ZERO).as_ms()
+}
+
+fn node_numbers(nodes: &[NodeId]) -> Vec<usize> {
+    nodes.iter().map(|node| node.index()).collect()
+}
+
+impl Recorder<'_> {
+    fn add(&mut self, now: SimTime, mut event: Json) {
+        event["at"] = json!(ms(now));
+        self.events.push(event);
+    }
+
+    fn placed(&mut self, now: SimTime, ring: &Rc<Ring>, keys: &Directory) {
+        if self.ring.replace(ring.clone()).is_some_and(|last| last.members() == ring.members()) {
+            return;
+        }
+        let range = |&end: &SegmentId| {
+            let replicas = node_numbers(ring.replicas_of(end, ring.replicas()));
+            json!({ "id": end.0, "end": angle(self.layout.segment_bounds(end).end), "replicas": replicas })
+        };
+        let key = |key| json!({ "angle": angle(keys.position(key)), "range": ring.range_of(keys.segment(key)).0 });
+        let event = json!({
+            "is": "ring",
+            "members": node_numbers(ring.members()),
+            "ranges": Vec::from_iter(ring.range_ends().iter().map(range)),
+            "keys": Vec::from_iter((0..keys.len()).map(KeyId).map(key)),
+        });
+        self.add(now, event);
+    }
+
+    fn stored(&mut self, now: SimTime, node: Inspected<'_>, keys: &Directory) {
+        let held = node.table().keys_sorted();
+        if self.stored.get(&node.id()) != Some(&held) {
+            let (numbers, tree) = (Vec::from_iter(held.iter().map(|key| key.0)), self.tree(node, keys));
+            self.add(now, json!({ "is": "stored", "node": node.id().index(), "keys": numbers, "tree": tree }));
+            self.stored.insert(node.id(), held);
+        }
+    }
+
+    /// The hashes of the range of the first key, level by level from the root.
+    fn tree(&self, node: Inspected<'_>, keys: &Directory) -> Option<Vec<Vec<String>>> {
+        let depth = u32::from(self.config.node.anti_entropy?.depth);
+        let ring = self.ring.as_ref().filter(|_| depth <= DEPTH_MAX && !keys.is_empty())?;
+        let tree = merkle_tree(node.table(), &self.layout, keys, ring, ring.range_of(keys.segment(KeyId(0))), depth);
+        let level = |level: u32| (0..1 << level).map(|index| format!("{:016x}", tree.hash(level, index))).collect();
+        Some((0..=depth).map(level).collect())
+    }
+
+    fn view(&mut self, now: SimTime, step: &NodeStep<'_>) {
+        let (node, view) = (step.here.id(), step.here.view());
+        if self.views.insert(node, view.hash()) == Some(view.hash()) {
+            return;
+        }
+        let known = step.changes.structural().iter().filter(|number| view.contains(**number));
+        let news = known.map(|&number| ms(step.changes.get(number).issued_at));
+        let members = node_numbers(&step.changes.members(view));
+        self.add(now, json!({ "is": "view", "node": node.index(), "members": members, "news": Vec::from_iter(news) }));
+    }
+
+    fn sent(&mut self, now: SimTime, header: Header, message: &Message, fate: MessageFate) {
+        let Some(mut event) = content(message) else { return };
+        (event["from"], event["to"]) = (json!(header.from.0), json!(header.to.0));
+        if let MessageFate::Deliver(at) | MessageFate::Twice(at, _) = fate {
+            event["arrives"] = json!(ms(at));
+        }
+        self.add(now, event);
+    }
+}
+
+/// What a message says, if a view draws it.
+fn content(message: &Message) -> Option<Json> {
+    match message {
+        Message::Gossip(gossip) => {
+            Some(json!({ "is": "gossip", "isAnswer": matches!(**gossip, GossipMessage::Answer { .. }) }))
+        }
+        Message::Transfer(transfer) => match &**transfer {
+            TransferMessage::Batch { keys, .. } => {
+                Some(json!({ "is": "batch", "keys": Vec::from_iter(keys.iter().map(|(key, _)| key.0)) }))
+            }
+            _ => None,
+        },
+        Message::Exchange(exchange) => match &**exchange {
+            ExchangeMessage::Roots(_) => Some(json!({ "is": "roots" })),
+            ExchangeMessage::Children { level, branches, .. } => {
+                let parents = Vec::from_iter(branches.iter().flat_map(|branch| &branch.nodes));
+                let hashes: usize = branches.iter().map(|branch| branch.hashes.len()).sum();
+                Some(json!({ "is": "children", "level": level, "parents": parents, "hashes": hashes }))
+            }
+            ExchangeMessage::Leaves { leaves, .. } => {
+                Some(json!({ "is": "leaves", "leaves": Vec::from_iter(leaves.iter().map(|leaf| leaf.leaf)) }))
+            }
+            ExchangeMessage::Keys { items, .. } => {
+                Some(json!({ "is": "keys", "keys": Vec::from_iter(items.iter().map(|(key, _)| key.0)) }))
+            }
+            _ => None,
+        },
+        _ => None,
+    }
+}
+
+impl Observer for Recorder<'_> {
+    fn interest(&self) -> Interest {
+        Interest {
+            operations: true,
+            notes: true,
+            changes: true,
+            messages: true,
+            faults: true,
+            steps: true,
+            ..Interest::default()
+        }
+    }
+
+    fn observe(&mut self, now: SimTime, observation: &Observation<'_>) {
+        match *observation {
+            Observation::Placed { placement, nodes } => {
+                self.placed(now, &placement.ring, nodes.keys);
+                nodes.iter().for_each(|node| self.stored(now, node, nodes.keys));
+            }
+            Observation::DataLost { nodes, .. } => nodes.iter().for_each(|node| self.stored(now, node, nodes.keys)),
+            Observation::Handled(step) => {
+                self.view(now, step);
+                self.stored(now, step.here, step.nodes.keys);
+            }
+            Observation::Sent { header, message, fate, .. } => self.sent(now, header, message, fate),
+            _ => {}
+        }
+    }
+}

@@ -26,8 +26,9 @@ python3 scripts/site/book.py "${DYNAMO_SIM:-target/release/dynamo-sim}" $book/sr
 cp scripts/site/book.toml scripts/site/site.css $book/
 [ -z "${REPOSITORY_URL:-}" ] || export MDBOOK_OUTPUT__HTML__GIT_REPOSITORY_URL=$REPOSITORY_URL
 "$tools/bin/mdbook" build $book --dest-dir "$PWD/target/site"
-# Only on the site is there a manual to lead back to.
-sed 's/<a hidden id="manual"/<a id="manual"/' "$playground" >target/site/playground.html
+# Only on the site is there a manual to lead back to, whose pages have loaded the simulator already.
+sed -e 's/<a hidden id="manual"/<a id="manual"/' -e 's|^<script type="text/plain" id="module">.*|<script src="live-cluster.js"></script>|' \
+  -e "/^<meta http-equiv/s/script-src/& 'self' file:/" "$playground" >target/site/playground.html
 cp "$(dirname "$playground")/live-cluster.js" target/site/
 
 if [ "${1:-}" = --check ]; then

@@ -21,7 +21,7 @@ const playback = ["decode", "model", "words", "scale", "paint", "rates", "lanes"
 async function page({ title, style, body, data, entry }) {
   const parts = {
     title, body,
-    style: shared("html/base.css", "playback/colours.css") + read("cluster/cluster.css") + style,
+    style: shared("html/base.css", "playback/colours.css") + read("cluster/cluster.css") + read("cluster/mechanisms.css") + style,
     data: JSON.stringify(data).replaceAll("<", "\\u003c"),
     script: `${shared("html/dom.js", ...playback)}(async () => {\n${await bundle(entry)}\n})();\n`,
   };

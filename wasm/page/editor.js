@@ -31,7 +31,7 @@ export function editor(parent, schema, check, changed) {
     parent,
     extensions: [
       basicSetup, json(), syntaxHighlighting(COLORS), EditorView.lineWrapping,
-      EditorView.contentAttributes.of({ "aria-label": "Scenario" }),
+      EditorView.contentAttributes.of({ "aria-label": "Scenario", tabindex: "0" }),
       autocompletion({ override: [complete(schema)] }),
       linter(async ({ state }) => (await check(state.doc.toString())).map(({ place, path, message }) => (
         { ...stretch(state, place), severity: "error", message: path ? `${path}: ${message}` : message })), { delay: 300 }),

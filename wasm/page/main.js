@@ -11,8 +11,8 @@ import { Workbench } from "./workbench.js";
 const $ = (id) => document.getElementById(id);
 const tell = (text, kind = "") => Object.assign($("told"), { textContent: text, className: kind });
 
-// It stands at the end of the page, which is shown before all of it is read.
-const packed = new Promise((resolve) => { addEventListener("DOMContentLoaded", () => resolve($("module").textContent)); });
+// It stands at the end of the page, which is shown before all of it is read. On the site, embed.js has it for all pages.
+const packed = new Promise((resolve) => { addEventListener("DOMContentLoaded", () => resolve($("module")?.textContent ?? globalThis.dynamoSimModule)); });
 const module = packed.then((text) => compiled(DATA.worker, text));
 module.catch((error) => tell(`The simulator does not start in this browser: ${error.message}`, "bad"));
 
@@ -50,10 +50,22 @@ $("to-cluster").onclick = async () => {
   handedOver = (await cluster.current()).text;
 };
 
-$("share").onclick = async () => {
+async function putIntoAddress() {
   const shared = $("cluster").hidden ? workbench.current() : clusterLink(await cluster.current());
   history.replaceState(null, "", await toLink({ ...shared, program: DATA.program }));
-  const copied = await navigator.clipboard?.writeText(location.href).then(() => true, () => false);
+  return shared;
+}
+
+/** Safari copies only during the click itself, so it gets the promise of a text. */
+async function copy(text) {
+  if (!globalThis.ClipboardItem) return navigator.clipboard.writeText(await text);
+  return navigator.clipboard.write([new ClipboardItem({ "text/plain": text.then((ready) => new Blob([ready], { type: "text/plain" })) })]);
+}
+
+$("share").onclick = async () => {
+  const sharing = putIntoAddress();
+  const copied = await copy(sharing.then(() => location.href)).then(() => true, () => false);
+  const shared = await sharing;
   const contents = shared.digest ? "the scenario, the seed and the digest" : "the scenario, which has not run yet";
   tell(copied ? `Link copied. It contains ${contents}.` : `The address of this page now contains ${contents}.`);
 };

@@ -65,14 +65,24 @@ const tests = {
 
   async "the first page and the course have live clusters, which share one simulator"() {
     await page.emulateMedia({ reducedMotion: "reduce" });
-    for (const [name, count, verdict] of [["index", 1, "1 stale read"], ["docs/course", 7, "Solved"]]) {
+    for (const [name, count, challenge, verdict] of [["index", 1, "live-cluster", "1 stale read"], ["docs/course", 11, "stale", "Solved"]]) {
       await page.goto(`${base}${name}.html`);
-      const cluster = page.frameLocator("iframe.live-cluster >> nth=0");
+      const cluster = page.frameLocator(`iframe[data-challenge=${challenge}]`);
       for (const button of [".split", "[aria-label=Alice] .add", "[aria-label=Bob] .get"]) await cluster.locator(button).click({ timeout: 300_000 });
       await cluster.locator(".goal", { hasText: verdict }).waitFor();
       assert.deepEqual([await page.locator("iframe.live-cluster").count(), page.workers().length], [count, 1]);
       await page.screenshot({ path: `${pictures}/${name.replaceAll("/", "-")}-cluster.png` });
     }
+    const heights = await page.$$eval("iframe.live-cluster", (frames) => frames.map((frame) => frame.offsetHeight));
+    assert.ok(Math.max(...heights) <= 670, `each frame fits below the menu of a laptop: ${heights}`);
+    await page.click("#mdbook-theme-toggle");
+    await page.click("#mdbook-theme-navy");
+    const ink = await page.frameLocator("iframe.live-cluster >> nth=0").locator("body").evaluate((body) => getComputedStyle(body).color);
+    assert.equal(ink, "rgb(232, 234, 237)", "the frames follow the site's theme");
+    await page.locator("iframe.live-cluster >> nth=0").scrollIntoViewIfNeeded();
+    await page.screenshot({ path: `${pictures}/dark-cluster.png` });
+    await page.evaluate(() => localStorage.clear());
+    assert.ok(readFileSync(join(site, "playground.html")).length < 2e6, "the playground has no simulator of its own");
     await page.frameLocator("iframe.live-cluster >> nth=0").locator(".onward a").click();
     await page.locator("#told", { hasText: "the same as in the link" }).waitFor({ timeout: 300_000 });
     await page.click("#manual");

@@ -1,28 +1,22 @@
 // The live cluster. A click adds a step at the cursor, the program runs the scenario again from its start, and the playback goes on
 // from the cursor until all that the step has set off is over.
 /* global el, refill, colours */
-import { CHALLENGES, FREE_PLAY, solutionOf } from "./challenges.js";
-import { Goal } from "./goal.js";
 import { LiveLanes } from "./cart/lanes.js";
-import { Panel } from "./cart/panel.js";
-import { Recording } from "./cart/recording.js";
-import { Ring } from "./cart/picture.js";
-import { ACTIONS_MAX, Faults, actionsOf, isForbidden, scenarioOf, settingsOf, textOf } from "./cart/scenario.js";
+import { CHALLENGES, FREE_PLAY, isFreePlay } from "./challenges.js";
+import { Goal } from "./goal.js";
+import { isForbidden, textOf } from "./scenario.js";
 import { Story } from "./story.js";
+import { VIEWS } from "./views.js";
+import { seconds } from "./words.js";
 
 /** Simulated milliseconds that a second of playback shows, outside the folds. */
 const SPEED = 38;
 const LEGEND = [["client", "client"], ["read", "read"], ["write", "write"], ["hint", "hint"], ["repair", "repair"], ["lost", "✕ lost"]];
-const FIRST_STEPS = ["Split the network.", "Let Alice add the dvd.", "Let Bob get the cart."];
-const EXPLANATIONS = [
-  "N nodes are the replicas of the cart. A read waits for R answers, and a write for W.",
-  "The timeline shows each node’s cart with its vector clock, such as {A: 1}. Grey columns are quiet time, which is skipped.",
-];
 
 /** What stands in the place of the steps while there are none. */
-const invitation = (challenge) => [
-  challenge === FREE_PLAY ? ["Each click adds a step here. For a stale read, try:", el("ol", {}, FIRST_STEPS.map((step) => el("li", {}, step)))] : "Each click adds a step here.",
-  EXPLANATIONS.map((text) => el("p", {}, text)),
+const invitation = (challenge, { firstSteps, explanations }) => [
+  isFreePlay(challenge) ? ["Each click adds a step here. Try:", el("ol", {}, firstSteps.map((step) => el("li", {}, step)))] : "Each click adds a step here.",
+  explanations.map((text) => el("p", {}, text)),
 ];
 
 export class Cluster {
@@ -30,16 +24,17 @@ export class Cluster {
   constructor(root, ask, { hasChoice = true } = {}) {
     Object.assign(this, { root, ask, at: 0, isPlaying: false, undoable: [], queue: Promise.resolve(), waitingCount: 0 });
     this.goal = new Goal(this, hasChoice);
-    this.panel = new Panel(this);
-    this.ring = new Ring(this.panel);
     this.story = new Story(this);
     this.lanes = new LiveLanes(el("div", { class: "lanes" }), this);
     this.build();
-    new ResizeObserver(() => this.refresh()).observe(this.lanes.element);
-    matchMedia("(prefers-color-scheme: dark)").addEventListener("change", () => {
-      colours(true);
-      this.refresh();
-    });
+    this.showView(FREE_PLAY);
+    new ResizeObserver(() => this.refresh()).observe(root);
+    matchMedia("(prefers-color-scheme: dark)").addEventListener("change", () => this.recolour());
+  }
+
+  recolour() {
+    colours(true);
+    this.refresh();
   }
 
   build() {
@@ -49,12 +44,32 @@ export class Cluster {
     this.slider = el("input", { type: "range", min: 0, max: 1000, step: 5, "aria-label": "Time", oninput: () => this.rewindToShare(this.slider.value / 1000) });
     this.note = el("p", { class: "note", role: "status" }, "Starting the simulator …");
     const legend = el("ul", { class: "legend", "aria-hidden": "true" }, LEGEND.map(([kind, text]) => el("li", { style: `--line: var(--${kind})` }, text)));
-    refill(this.root, this.goal.element, el("div", { class: "picture" }, this.ring.element), this.panel.actions,
+    // Where the picture and the timeline do not fit side by side, they share one place.
+    const swap = button("Timeline", "Show the timeline or the cluster", () => {
+      swap.textContent = this.root.classList.toggle("with-timeline") ? "Cluster" : "Timeline";
+      this.refresh();
+    }, "swap");
+    const [picture, actions, settings] = ["Picture", "Actions", "Settings"].map((name) => el("section", { class: name.toLowerCase(), "aria-label": name }));
+    this.places = { picture, actions, settings };
+    refill(this.root, this.goal.element, picture, actions,
       el("section", { class: "story", "aria-label": "What happened" },
         el("div", { class: "bar" }, el("h2", {}, "Steps"), this.undoButton, button("Start over", "Delete all steps", () => this.begin(this.challenge))), this.story.list, this.note),
-      el("section", { class: "timeline", "aria-label": "Timeline" },
-        el("div", { class: "bar" }, button("‹", "Previous event", () => this.step(-1)), this.playButton, button("›", "Next event", () => this.step(1)), this.slider), this.lanes.element, legend),
-      this.panel.settings);
+      el("div", { class: "bar player" }, button("‹", "Previous event", () => this.step(-1)), this.playButton, button("›", "Next event", () => this.step(1)), this.slider, swap),
+      el("section", { class: "timeline", "aria-label": "Timeline" }, this.lanes.element, legend), settings);
+  }
+
+  showView({ rules }) {
+    if (this.view === VIEWS[rules.view]) return;
+    this.view = VIEWS[rules.view];
+    this.root.dataset.view = rules.view;
+    this.panel = new this.view.Panel(this);
+    this.picture = new this.view.Picture(this.panel);
+    refill(this.places.picture, this.picture.element);
+    for (const part of ["actions", "settings"]) refill(this.places[part], this.panel[part]);
+  }
+
+  get rules() {
+    return this.challenge.rules;
   }
 
   get challenge() {
@@ -91,23 +106,27 @@ export class Cluster {
     return this.queue;
   }
 
-  async open({ scenario, from, isWatched = false, isUndo = false }) {
-    const answer = await this.ask({ do: "record", name: scenario.name, text: textOf(scenario) });
+  async open({ scenario, from, isWatched = false, isUndo = false, isFresh = false }) {
+    const challenge = CHALLENGES.find(({ name }) => name === scenario.name);
+    const view = VIEWS[challenge.rules.view];
+    const answer = await this.ask({ do: view.request, name: scenario.name, text: textOf(scenario) });
     if (answer.panic !== undefined) throw new Error(`The program has a bug and stopped. Please report the steps that led to it. The error: ${answer.panic}`);
     if (answer.errors) throw new Error(answer.errors[0].message);
-    const recording = await Recording.open(scenario, answer);
+    const recording = await view.open(scenario, answer);
+    this.showView(challenge);
+    if (isFresh) this.panel.resetChoices(challenge);
     const before = this.recording?.scenario;
     const isWorthKeeping = before && (this.recording.actions.length > 0 || before.name === scenario.name) && textOf(before) !== textOf(scenario);
     if (isWorthKeeping && !isUndo) this.undoable.push({ scenario: before, isWatched: this.isWatched });
     Object.assign(this, { recording, isWatched, at: from === undefined ? recording.rest : recording.ticks(from), isJudged: false });
-    this.story.open(recording, invitation(this.challenge));
-    this.lanes.open(recording);
+    this.story.open(view, recording, invitation(challenge, view));
+    if (view.hasLanes) this.lanes.open(recording);
     if (matchMedia("(prefers-reduced-motion: reduce)").matches && !isWatched) this.at = recording.rest;
     Object.assign(this, { isPlaying: this.at < recording.rest, lastFrame: undefined });
   }
 
-  changed({ settings = settingsOf(this.recording.scenario), actions = this.recording.actions }) {
-    return scenarioOf(this.challenge, settings, actions);
+  changed({ settings = this.rules.settingsOf(this.recording.scenario), actions = this.recording.actions }) {
+    return this.rules.scenarioOf(this.challenge, settings, actions);
   }
 
   /** While the playback runs, an action waits for its end. That way quick clicks do what slow ones do. */
@@ -117,12 +136,14 @@ export class Cluster {
 
   act(action) {
     return this.rerun(() => {
-      const at = Math.ceil(this.recording.run.ms(this.nextTime));
+      const at = Math.ceil(this.recording.ms(this.nextTime));
       const past = this.recording.actions.filter((other) => other.at < at);
-      if (past.length >= ACTIONS_MAX) throw new Error(`The live cluster takes ${ACTIONS_MAX} steps. Start over, or go on in the editor.`);
+      if (past.length >= this.rules.actionsMax) throw new Error(`This view takes ${this.rules.actionsMax} steps. Start over, or go on in the editor.`);
       // The click may have come before the buttons knew of a new challenge or fault.
-      const isPossible = new Faults(past).allows(action) && !isForbidden(this.challenge, action);
-      return isPossible && { scenario: this.changed({ actions: [...past, { at, ...action }] }), from: at + 1e-3 };
+      const timed = { at, ...action };
+      if (!this.rules.isClickable(timed) || !this.rules.allows(past, timed) || isForbidden(this.challenge, timed)) return undefined;
+      const scenario = this.changed({ actions: [...past, timed] });
+      return { scenario, from: this.rules.actionsOf(scenario).at(-1).at + 1e-3 };
     });
   }
 
@@ -130,14 +151,14 @@ export class Cluster {
     return this.rerun(() => {
       const actions = this.recording.actions.filter((other) => other.at !== at || other.kind !== kind);
       const scenario = this.changed({ actions });
-      const idleCount = actions.length - actionsOf(scenario).length;
+      const idleCount = actions.length - this.rules.actionsOf(scenario).length;
       if (idleCount > 0) this.message = `${idleCount === 1 ? "One more step" : `${idleCount} more steps`} depended on that one, and went with it. Undo brings all back.`;
       return { scenario };
     });
   }
 
   set(name, value) {
-    return this.rerun(() => this.challenge.open.includes(name) && { scenario: this.changed({ settings: { ...settingsOf(this.recording.scenario), [name]: value } }) });
+    return this.rerun(() => this.challenge.open.includes(name) && { scenario: this.changed({ settings: { ...this.rules.settingsOf(this.recording.scenario), [name]: value } }) });
   }
 
   undo() {
@@ -145,8 +166,7 @@ export class Cluster {
   }
 
   begin(challenge) {
-    this.panel.resetChoices(challenge);
-    return this.load(scenarioOf(challenge, challenge.settings, []));
+    return this.rerun(() => ({ scenario: challenge.rules.scenarioOf(challenge, challenge.settings, []), isFresh: true }));
   }
 
   load(scenario) {
@@ -156,7 +176,7 @@ export class Cluster {
   watch() {
     return this.rerun(() => {
       const { challenge } = this;
-      return { scenario: scenarioOf(challenge, { ...challenge.settings, ...challenge.solvedWith }, solutionOf(challenge)), from: 0, isWatched: true };
+      return { scenario: this.rules.scenarioOf(challenge, { ...challenge.settings, ...challenge.solvedWith }, challenge.solution), from: 0, isWatched: true };
     });
   }
 
@@ -206,15 +226,15 @@ export class Cluster {
     const { recording, at, isStale } = this;
     this.isStale = false;
     this.root.classList.toggle("starting", !recording);
-    for (const part of [this.goal.element, this.panel.actions, this.panel.settings]) part.inert = !recording;
+    for (const part of [this.goal.element, this.places.actions, this.places.settings]) part.inert = !recording;
     if (!recording) {
       this.goal.show(FREE_PLAY);
-      this.panel.show(FREE_PLAY, FREE_PLAY.settings, new Faults());
+      this.panel.show(FREE_PLAY, FREE_PLAY.settings, []);
       if (this.message) this.note.textContent = this.message;
       return;
     }
-    this.ring.draw(recording, at);
-    this.lanes.draw(at, isStale);
+    this.picture.draw(recording, at);
+    if (this.view.hasLanes) this.lanes.draw(at, isStale);
     this.slider.value = (1000 * recording.scale.place(at)) / recording.scale.place(recording.rest);
     if (isStale) this.drawControls();
     this.story.draw(at);
@@ -225,11 +245,11 @@ export class Cluster {
     const past = recording.actionsBefore(this.nextTime);
     const laterCount = recording.actions.length - past.length;
     this.isJudged ||= this.at >= recording.rest;
-    this.goal.show(challenge, this.isJudged ? recording.summary : undefined, this.isWatched);
-    this.panel.show(challenge, settingsOf(recording.scenario), new Faults(past));
+    this.goal.show(challenge, this.isJudged ? recording : undefined, this.isWatched);
+    this.panel.show(challenge, this.rules.settingsOf(recording.scenario), past);
     this.undoButton.disabled = this.undoable.length === 0;
     this.playButton.textContent = isPlaying ? "❚❚ Stop time" : this.at < recording.rest ? "▶ Play" : "▶ Replay";
-    this.slider.setAttribute("aria-valuetext", recording.words.time(this.at));
+    this.slider.setAttribute("aria-valuetext", seconds(recording.ms(this.at)));
     const rewound = laterCount > 0 && `Rewound. An action now replaces the ${laterCount === 1 ? "later step" : `${laterCount} later steps`}.`;
     this.note.textContent = this.message || rewound || "";
   }

@@ -14,6 +14,17 @@ const { challenge, playground } = frameElement.dataset;
 const cluster = new Cluster(document.getElementById("cluster"), ask, { hasChoice: false });
 cluster.begin(CHALLENGES.find(({ name }) => name === challenge) ?? FREE_PLAY);
 
+// The site has a choice of themes, which the frame follows in place of the system's.
+const darkRules = [...document.styleSheets[0].cssRules].filter(({ media }) => media?.mediaText.includes("prefers-color-scheme: dark"));
+function followTheme() {
+  const isDark = parent.getComputedStyle(frameElement).colorScheme === "dark";
+  for (const { media } of darkRules) media.mediaText = isDark ? "all" : "not all";
+  document.documentElement.style.colorScheme = isDark ? "dark" : "light";
+  cluster.recolour();
+}
+followTheme();
+new MutationObserver(followTheme).observe(parent.document.documentElement, { attributeFilter: ["class"] });
+
 const openPlayground = async (event) => {
   event.preventDefault();
   parent.location.href = playground.split("#")[0] + await toLink({ ...clusterLink(await cluster.current()), program: DATA.program });

@@ -1,32 +1,35 @@
-// The choice of a challenge, its goal, and what the checker says of the run.
+// The choice of a challenge, its goal, and how far the run has come.
 /* global el, refill */
-import { CHALLENGES, FREE_PLAY } from "./challenges.js";
+import { CHALLENGES, isFreePlay } from "./challenges.js";
+import { VIEWS } from "./views.js";
 
-const counted = (count, one, many) => `${count} ${count === 1 ? one : many}`;
+const STORAGE_KEY = "dynamo-sim solved";
+const NUMBERED = CHALLENGES.filter((challenge) => !isFreePlay(challenge));
 
-/** What the checker has counted, as `[text, isHarm]`. */
-function findings({ metrics }) {
-  const count = (name) => metrics[name] ?? 0;
-  // As on the program's screens, a loss counts even if a later write has covered it up.
-  const lost = count("lost.writes") + count("shadowed.writes") - count("shadowed.lost") + count("masked.writes") + count("lost.initial_values");
-  const failed = ["timeout", "too_few_replicas", "no_coordinator", "refused"].reduce((sum, reason) => sum + count(`ops.failures.${reason}`), 0);
-  return [
-    [count("stale.reads"), "stale read", "stale reads"], [lost, "lost write", "lost writes"],
-    [count("resurrected.items"), "removed item came back", "removed items came back"], [failed, "failed operation", "failed operations"],
-  ].map(([number, one, many]) => [counted(number, one, many), number > 0]);
+/** Adds the names that earlier visits and other frames have stored, and stores them all. */
+function remember(solved) {
+  try {
+    for (const name of localStorage.getItem(STORAGE_KEY)?.split(" ") ?? []) solved.add(name);
+    if (solved.size > 0) localStorage.setItem(STORAGE_KEY, [...solved].join(" "));
+  } catch {
+    // The browser forbids storage, so the marks last as long as the page.
+  }
+  return solved;
 }
 
 export class Goal {
   /** `cluster` can `begin` a challenge and `watch` its solution. An embedded cluster has one challenge, and no choice. */
   constructor(cluster, hasChoice) {
-    this.solved = new Set();
+    this.solved = remember(new Set());
+    this.views = new Map(CHALLENGES.filter(isFreePlay).map((free) => [free.rules, el("button", { type: "button", onclick: () => this.challenge.rules !== free.rules && cluster.begin(free) }, VIEWS[free.rules.view].title)]));
     this.choices = new Map(CHALLENGES.map((challenge) => [challenge, el("button", { type: "button", onclick: () => cluster.begin(challenge) })]));
     this.text = el("p", { class: "aim" });
     this.verdict = el("div", { class: "verdict" });
     this.hintButton = el("button", { type: "button", onclick: () => this.showHint(!this.isHinting) }, "Hint");
     this.help = el("div", { class: "help" }, this.hintButton, el("button", { type: "button", onclick: () => cluster.watch() }, "Watch a solution"));
     this.box = el("div", { class: "goal", role: "status" }, this.text, this.verdict, this.help);
-    this.element = el("section", { class: "challenge", "aria-label": "Challenge" }, hasChoice && el("nav", { "aria-label": "Challenges" }, [...this.choices.values()]), this.box);
+    const choices = el("div", { class: "choices" }, el("nav", { class: "views", "aria-label": "Views" }, [...this.views.values()]), el("nav", { "aria-label": "Challenges" }, [...this.choices.values()]));
+    this.element = el("section", { class: "challenge", "aria-label": "Challenge" }, hasChoice && choices, this.box);
   }
 
   showHint(isHinting) {
@@ -34,15 +37,16 @@ export class Goal {
     this.draw();
   }
 
-  /** `summary` is the program's, or nothing while a run has not been played to its end. A solution that is watched earns no mark. */
-  show(challenge, summary, isWatched) {
-    if (challenge === this.challenge && summary === this.summary) return;
+  /** There is no `recording` until a run has been played to its end. A solution that is watched earns no mark. */
+  show(challenge, recording, isWatched) {
+    if (challenge === this.challenge && recording === this.recording) return;
     const isNew = challenge !== this.challenge;
     if (isNew) this.isHinting = false;
-    Object.assign(this, { challenge, summary, isWatched, isSolved: challenge !== FREE_PLAY && summary?.status === "held" });
+    const met = challenge.conditions.map(([, isMet]) => Boolean(recording && isMet(recording)));
+    Object.assign(this, { challenge, recording, isWatched, met, isSolved: !isFreePlay(challenge) && met.every(Boolean) });
     if (this.isSolved) {
       this.isHinting = false;
-      if (!isWatched) this.solved.add(challenge);
+      if (!isWatched) remember(this.solved.add(challenge.name));
     }
     this.draw();
     if (isNew) this.choices.get(challenge).scrollIntoView({ block: "nearest", inline: "nearest" });
@@ -50,26 +54,23 @@ export class Goal {
 
   draw() {
     const { challenge, isSolved } = this;
-    CHALLENGES.forEach((other, index) => {
-      const mark = index > 0 && el("span", { class: this.solved.has(other) ? "mark done" : "mark" }, this.solved.has(other) ? "✓" : String(index));
-      refill(this.choices.get(other), mark, other.title).setAttribute("aria-current", other === challenge);
-    });
+    for (const [rules, button] of this.views) button.setAttribute("aria-current", rules === challenge.rules);
+    for (const [other, button] of this.choices) {
+      const isDone = this.solved.has(other.name);
+      const mark = !isFreePlay(other) && el("span", { class: isDone ? "mark done" : "mark" }, isDone ? "✓" : String(NUMBERED.indexOf(other) + 1));
+      refill(button, mark, other.title).setAttribute("aria-current", other === challenge);
+      button.hidden = other.rules !== challenge.rules;
+    }
     this.box.classList.toggle("solved", isSolved);
-    this.help.hidden = challenge === FREE_PLAY;
+    this.help.hidden = isFreePlay(challenge);
     this.hintButton.setAttribute("aria-pressed", this.isHinting);
-    refill(this.text, challenge !== FREE_PLAY && el("b", {}, isSolved ? (this.isWatched ? "✓ A solution: " : "✓ Solved: ") : "Goal: "), challenge.goal);
+    refill(this.text, !isFreePlay(challenge) && el("b", {}, isSolved ? (this.isWatched ? "✓ A solution: " : "✓ Solved: ") : "Goal: "), challenge.goal);
     refill(this.verdict, this.isHinting ? el("span", { class: "tip" }, challenge.hint) : isSolved ? challenge.lesson : this.conditions());
   }
 
   conditions() {
-    const { challenge, summary } = this;
-    if (challenge === FREE_PLAY) {
-      if (!summary?.metrics["ops.count"]) return "The checker judges every read and write.";
-      return ["The checker counts:", findings(summary).map(([text, isHarm]) => el("span", { class: isHarm ? "bad" : null }, text))];
-    }
-    return challenge.conditions.map(([text, { metric }], index) => {
-      const isMet = summary && (metric ? summary.expect[index] : summary.steps.at(-1)).held;
-      return el("span", { class: isMet ? "met" : null }, `${isMet ? "✓" : "○"} ${text}`);
-    });
+    const { challenge, recording, met } = this;
+    if (isFreePlay(challenge)) return VIEWS[challenge.rules.view].findings(recording);
+    return challenge.conditions.map(([text], index) => el("span", { class: met[index] ? "met" : null }, `${met[index] ? "✓" : "○"} ${text}`));
   }
 }

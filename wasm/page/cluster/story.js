@@ -1,8 +1,6 @@
 // The steps in words, each with what came of it. A step can be deleted, and its time rewinds to just before it.
 /* global el, refill, announce */
-import { Notes, described } from "./cart/notes.js";
-
-export const seconds = (ms) => `${Number((ms / 1000).toFixed(3))} s`;
+import { seconds } from "./words.js";
 
 export class Story {
   /** `cluster` can `rewind` to a time and `remove` an action. */
@@ -11,8 +9,8 @@ export class Story {
     this.list = el("ol", { class: "steps", tabindex: 0, "aria-label": "Steps" });
   }
 
-  open(recording, invitation) {
-    Object.assign(this, { recording, invitation, notes: new Notes(recording).all(), drawn: undefined });
+  open(view, recording, invitation) {
+    Object.assign(this, { view, recording, invitation, notes: view.notes(recording), drawn: undefined });
   }
 
   draw(at) {
@@ -35,8 +33,8 @@ export class Story {
   }
 
   row(action, notes, isFuture) {
-    const text = described(action);
-    const button = (name, label, title, onclick) => el("button", { type: "button", class: name, title, "aria-label": `${title}: ${text}`, onclick }, label);
+    const text = this.view.described(action);
+    const button = (name, label, title, onclick) => el("button", { type: "button", class: name, title, "aria-label": `${title}: ${text}, at ${seconds(action.at)}`, onclick }, label);
     return el("li", { class: isFuture ? "future" : null },
       button("time", seconds(action.at), "Rewind to before this step", () => this.cluster.rewind(this.recording.ticks(action.at))),
       el("b", {}, text),

@@ -1,13 +1,11 @@
 // The playback's lanes at a fixed scale, in a window that follows the cursor.
 /* global Space, View, TOP, BOTTOM */
-import { LANES } from "./recording.js";
+import { LANES } from "./scenario.js";
 
 const PIXELS_PER_MS = 2.2;
-const LANE_HEIGHT = 40;
 const GUTTER = 42;
 /** The shares of the window's width between which the cursor stays. */
 const CURSOR_RANGE = [0.15, 0.86];
-const LANES_HEIGHT = TOP + LANE_HEIGHT * LANES.length + BOTTOM;
 
 class ClusterSpace extends Space {
   constructor(recording) {
@@ -26,9 +24,9 @@ class ClusterSpace extends Space {
     this.choose(0);
   }
 
-  resize(width) {
-    for (const sheet of [this.scene, this.glass]) sheet.resize(width, LANES_HEIGHT);
-    Object.assign(this, { width, height: LANES_HEIGHT, foot: LANES_HEIGHT - BOTTOM, lane: LANE_HEIGHT, band: 16, gutter: GUTTER });
+  resize(width, height) {
+    for (const sheet of [this.scene, this.glass]) sheet.resize(width, height);
+    Object.assign(this, { width, height, foot: height - BOTTOM, lane: (height - TOP - BOTTOM) / LANES.length, band: 16, gutter: GUTTER });
   }
 
   /** A name may take the whole gutter: no client has a badge. */
@@ -69,10 +67,10 @@ export class LiveLanes {
   /** `isWhole`: draw the scene too, even if the window has not moved. */
   draw(at, isWhole) {
     const { space, recording } = this;
-    const width = this.element.clientWidth;
+    const { clientWidth: width, clientHeight: height } = this.element;
     if (width <= GUTTER) return;
-    const isResized = width !== space.width;
-    if (isResized) space.resize(width);
+    const isResized = width !== space.width || height !== space.height;
+    if (isResized) space.resize(width, height);
     const rate = PIXELS_PER_MS / recording.ticks(1);
     const span = (width - GUTTER) / rate;
     const place = recording.scale.place(at);

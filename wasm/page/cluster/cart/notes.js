@@ -1,12 +1,13 @@
 // Words for the steps of the cart, and for what came of them.
 /* global BROUGHT_BY, ENDS_OF_HINTS */
-import { capitalized } from "./recording.js";
-import { NODES, SKEW_SECONDS } from "./scenario.js";
+import { AND } from "../words.js";
+import { TAKEN, capitalized } from "./recording.js";
+import { NODES, SKEW_SECONDS, SLOW_FACTOR } from "./scenario.js";
+import { returnedItems } from "./states.js";
 
 const [GET, PUT] = [0, 1];
 const [OK, TIMEOUT, TOO_FEW_REPLICAS, NO_COORDINATOR] = [1, 2, 3, 4];
 const [BY_WRITE, HINT_REPLACED] = [1, 2];
-const AND = new Intl.ListFormat("en-GB");
 
 export function described({ kind, client, via, item, node, side }) {
   const who = client && capitalized(client);
@@ -14,6 +15,7 @@ export function described({ kind, client, via, item, node, side }) {
     get: `${who} gets the cart via ${via}`, put: `${who} puts [${item}] via ${via}`,
     add: `${who} adds ${item} via ${via}`, remove: `${who} removes ${item} via ${via}`,
     crash: `${node} crashes`, restart: `${node} restarts`, pause: `${node} is paused`, resume: `${node} resumes`, wipe: `${node}’s disk is wiped`,
+    slow: `${node} becomes ${SLOW_FACTOR} times slower`, hasten: `${node} is fast again`,
     skew: `${node}’s clock jumps ${SKEW_SECONDS} s ahead`, unskew: `${node}’s clock is right again`,
     split: side && `The network splits: ${side.join(" ")} | ${NODES.filter((other) => !side.includes(other)).join(" ")}`, heal: "The network heals",
   }[kind];
@@ -22,7 +24,8 @@ export function described({ kind, client, via, item, node, side }) {
 /** Sentences on a run, as `{ at, text, isBad }`. Those on an operation also have its `action`. */
 export class Notes {
   constructor(recording) {
-    Object.assign(this, { recording, run: recording.run, words: recording.words });
+    Object.assign(this, { recording, run: recording.run, words: recording.words, returns: returnedItems(recording) });
+    this.messagesOf = Map.groupBy(recording.messages, (message) => this.run.messages.operation[message]);
   }
 
   all() {
@@ -52,6 +55,54 @@ export class Notes {
     return AND.format(lanes.map((lane) => `${owners.includes(lane) ? "" : "stand-in "}${this.words.lane(lane)}`));
   }
 
+  names(lanes) {
+    return AND.format([...new Set(lanes)].sort().map((lane) => this.words.lane(lane)));
+  }
+
+  /** The messages that were sent on a leg before an operation ended. */
+  sent(operation, leg) {
+    return (this.messagesOf.get(operation) ?? []).filter((message) => this.words.leg(message) === leg && this.run.messages.sent[message] <= this.run.endOf(operation));
+  }
+
+  took(operation) {
+    return `${Math.round(this.run.ms(this.run.operations.lasts[operation] - 1))} ms`;
+  }
+
+  /** Why an operation took longer than one round trip. */
+  delay(operation) {
+    const { run, recording } = this;
+    const { from, to, sent, fate } = run.messages;
+    const requests = ["forward", "read request", "write request"].flatMap((leg) => this.sent(operation, leg));
+    const isReplaced = (message) => requests.some((later) => from[later] === from[message] && sent[later] > sent[message]);
+    const silent = requests.filter((message) => fate[message] !== TAKEN && isReplaced(message)).map((message) => to[message]);
+    if (silent.length > 0) return ` It first waited in vain for ${this.names(silent)}.`;
+    const involved = [...run.operations.counted.of(operation), ...this.sent(operation, "client request").map((message) => to[message])];
+    const slow = recording.having("slow", involved, run.operations.begins[operation]);
+    return slow.length > 0 ? ` It had to wait for slow ${this.names(slow)}.` : "";
+  }
+
+  onForward(operation, { via }) {
+    const { versions, actors } = this.run;
+    const version = versions.operation.indexOf(operation + 1);
+    if (version < 0 || this.sent(operation, "forward").length === 0) return [];
+    const coordinator = actors[versions.actor[version]];
+    return [{ text: coordinator === via ? `${via} is no replica, but reached none, and coordinated the write itself.` : `${via} is no replica, so it forwarded the write, and ${coordinator} coordinated it.` }];
+  }
+
+  /** How far an operation that timed out came towards its quorum. */
+  shortfall(operation, needed, via) {
+    const { run, recording } = this;
+    const { from, fate, arrives } = run.messages;
+    const isRead = run.operations.kind[operation] === GET;
+    const [request] = this.sent(operation, isRead ? "read request" : "write request");
+    if (this.sent(operation, "client response").length === 0) return `: ${via} did not answer`;
+    const answers = this.sent(operation, isRead ? "read response" : "write ack").filter((message) => fate[message] === TAKEN && arrives[message] <= run.endOf(operation));
+    // A replica that coordinates answers itself without a message.
+    const heard = new Set([...answers.map((message) => from[message]), ...recording.owners.filter((lane) => lane === from[request])]);
+    const isKnown = request !== undefined && (heard.has(from[request]) || recording.scenario.cluster.replication.quorum === "strict");
+    return isKnown && heard.size < needed ? `: only ${heard.size} of ${needed} ${isRead ? "answered" : "acknowledged"}${heard.size > 0 ? ` (${this.names(heard)})` : ""}` : ": too few nodes answered in time";
+  }
+
   /** An update is a get and then a put, which the run lists as parts with the same step. */
   onOperation(whole) {
     const { step, part, kind, outcome, lasts } = this.run.operations;
@@ -59,7 +110,7 @@ export class Notes {
     const parts = [...step.keys()].filter((operation) => step[operation] === step[whole] && (part[operation] || kind[operation] <= PUT));
     return parts.filter((operation) => lasts[operation]).flatMap((operation) => {
       const notes = outcome[operation] === OK ? this.onSuccess(operation, parts.length > 1 && this.run.read(parts[0]).length > 1) : [{ text: this.failure(operation, action), isBad: true }];
-      return notes.map((note) => ({ ...note, action, at: this.run.endOf(operation) }));
+      return [...this.onForward(operation, action), ...notes].map((note) => ({ ...note, action, at: this.run.endOf(operation) }));
     });
   }
 
@@ -68,12 +119,14 @@ export class Notes {
     const who = words.client(operation);
     if (run.operations.kind[operation] === PUT) {
       const version = run.subject(operation);
-      return [{ text: `${who} ${isMerge ? "merged them and " : ""}wrote ${this.stamped(version)}; ${this.quorum(operation)} acknowledged.` }];
+      return [{ text: `${who} ${isMerge ? "merged them and " : ""}wrote ${this.stamped(version)}; ${this.quorum(operation)} acknowledged in ${this.took(operation)}.${this.delay(operation)}` }];
     }
     const read = run.read(operation);
     const what = read.length > 1 ? `${read.length} siblings, ${this.values(read)}` : this.values(read) || "no cart";
-    const note = { text: `${who} read ${what}; ${this.quorum(operation)} answered.` };
-    return run.operations.missed[operation] ? [note, { text: this.staleness(operation), isBad: true }] : [note];
+    const note = { text: `${who} read ${what}; ${this.quorum(operation)} answered in ${this.took(operation)}.${this.delay(operation)}` };
+    const returns = this.returns.filter((one) => one.operation === operation).map(({ item, removal }) => (
+      `The ${item} came back: ${this.write(removal)} had removed it, but ${this.values(read.filter((version) => this.recording.items(version).includes(item)))} still had it.`));
+    return [note, ...[...(run.operations.missed[operation] ? [this.staleness(operation)] : []), ...returns].map((text) => ({ text, isBad: true }))];
   }
 
   /** The checker says how long before the read the oldest missed write was acknowledged, which tells the write. */
@@ -91,7 +144,7 @@ export class Notes {
     const { r, w } = this.recording.scenario.cluster.replication;
     const [what, quorum] = kind[operation] === GET ? ["read", `R = ${r}`] : ["write", `W = ${w}`];
     const reason = {
-      [TIMEOUT]: `timed out.${kind[operation] === GET ? "" : " It may have been stored all the same."}`,
+      [TIMEOUT]: `timed out after ${this.took(operation)}${this.shortfall(operation, kind[operation] === GET ? r : w, via)}.${kind[operation] === GET ? "" : " It may have been stored all the same."}`,
       [TOO_FEW_REPLICAS]: `failed: too few replicas can be reached for ${quorum}.`,
       [NO_COORDINATOR]: `failed: ${via} is down, or reaches no node that may coordinate it.`,
     }[outcome[operation]];
@@ -122,13 +175,25 @@ export class Notes {
   }
 
   onLosses() {
-    const { at: madeAt, lost, acked, stamp } = this.run.versions;
+    const { at: madeAt, lost, acked } = this.run.versions;
     return [...madeAt.keys()].filter((version) => lost[version]).map((version) => {
       // A write can be lost before its client hears that it succeeded.
       const at = madeAt[version] + Math.max(lost[version], acked[version]) - 1;
-      const held = this.recording.copies.filter(({ from, to }) => from <= at && at < to).flatMap(({ versions }) => versions);
-      const winner = stamp && held.find((other) => stamp[other] > stamp[version]);
-      return { at, text: `Lost: no node keeps ${this.write(version)}.${winner >= 0 ? ` It loses to ${this.stamped(winner)}.` : ""}`, isBad: true };
+      return { at, text: `Lost: no node keeps ${this.write(version)}.${this.causeOfLoss(version, at)}`, isBad: true };
     });
+  }
+
+  causeOfLoss(version, at) {
+    const { run, words, recording } = this;
+    const held = recording.copies.filter(({ from, to }) => from <= at && at < to).flatMap(({ versions }) => versions);
+    if (recording.actions.some((action) => action.kind === "wipe" && recording.ticks(action.at) === at)) return " Its last copy was on that disk.";
+    if (run.scheme === "time") {
+      const winner = held.find((other) => run.versions.stamp[other] > run.versions.stamp[version]);
+      return winner === undefined ? "" : ` It loses to ${this.stamped(winner)}.`;
+    }
+    const covers = (other) => (other > version ? run.compared(version, other)?.says === "replaces" : ["obsolete", "equal"].includes(run.compared(other, version)?.says));
+    const winner = held.find(covers);
+    if (winner === undefined) return "";
+    return ` The clock ${words.clock(winner)} of ${this.write(winner)} covers its ${words.clock(version)}, although that writer had not seen it: a clock counts the writes of each coordinator, not of each client.`;
   }
 }

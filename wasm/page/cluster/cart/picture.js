@@ -1,7 +1,7 @@
 // The cluster at one moment: nodes at their tokens with what they hold, the clients, faults, and messages in flight.
 /* global svg, refill, hueOf */
-import { LANES, capitalized } from "./recording.js";
-import { CLIENTS, Faults, KEY_DEGREES, NODES, SKEW_SECONDS, tokenDegrees } from "./scenario.js";
+import { capitalized } from "./recording.js";
+import { CLIENTS, Faults, KEY_DEGREES, LANES, NODES, SKEW_SECONDS, tokenDegrees } from "./scenario.js";
 
 const [WIDTH, HEIGHT, CENTRE, RADIUS, DISC] = [400, 400, [200, 184], 126, 23];
 const CLIENT_PLACES = { alice: [366, 22], bob: [34, 376] };
@@ -25,7 +25,7 @@ function split({ side }) {
   });
 }
 
-export class Ring {
+export class Picture {
   /** A click on a node makes `panel` choose it; the panel also knows which node each client contacts. */
   constructor(panel) {
     this.panel = panel;
@@ -73,7 +73,7 @@ export class Ring {
 
   /** `rank` is the node's place among the replicas, or 0. */
   node(name, rank, faults, chips) {
-    const state = faults.get("crash", name) ? "down" : faults.get("pause", name) ? "paused" : "";
+    const state = faults.get("crash", name) ? "down" : faults.get("pause", name) ? "paused" : faults.get("slow", name) ? "slow" : "";
     const classes = ["node", state, rank > 0 && "replica", name === this.panel.node && "chosen"].filter(Boolean).join(" ");
     const shown = chips.length > CHIP.most ? [...chips.slice(0, CHIP.most - 1), { text: `${chips.length - CHIP.most + 1} more` }] : chips;
     return moved(placeOf(name), { class: classes, "data-node": name, onclick: () => this.panel.choose(name) },

@@ -1,16 +1,14 @@
 // A recorded run, prepared for the live cluster: fixed lanes, only the messages that concern the cart, and an axis of time that
 // folds what is quiet. It looks things up in the playback's model, and knows no rule of the protocol.
 /* global Run, Scale, Words */
-import { CLIENTS, NODES, actionsOf, isStep } from "./scenario.js";
+import { Faults, LANES, NODES, actionsOf, isStep } from "./scenario.js";
 
-/** From top to bottom. The program orders lanes by what happens in a run, so they would jump with each click. */
-export const LANES = [CLIENTS[0], ...NODES, CLIENTS[1]];
 /** A longer gap between two events is folded, and then takes as much room and time as `FOLD_MS` would. */
 const QUIET_MS = 20;
 const FOLD_MS = 17;
 /** A message that is dropped as it is sent takes no time, and is drawn for this long. */
 const DROPPED_MS = 8;
-const TAKEN = 1; // The fate of a message that its receiver has handled.
+export const TAKEN = 1; // The fate of a message that its receiver has handled.
 
 export const capitalized = (name) => name[0].toUpperCase() + name.slice(1);
 
@@ -94,6 +92,25 @@ export class Recording {
 
   ticks(ms) {
     return (ms * 1e6) / this.run.tick_ns;
+  }
+
+  ms(ticks) {
+    return this.run.ms(ticks);
+  }
+
+  items(version) {
+    return this.words.value(version).match(/\w+/g) ?? [];
+  }
+
+  /** The lanes of the cart's replicas. */
+  get owners() {
+    return this.run.preference(0, 0).owners;
+  }
+
+  /** Those of `lanes` that have a fault of this kind at a time. */
+  having(kind, lanes, time) {
+    const faults = new Faults(this.actionsBefore(time));
+    return lanes.filter((lane) => faults.get(kind, LANES[lane]));
   }
 
   /** The times at which something can be seen to happen, and the whole second after them at which the cursor comes to rest. */

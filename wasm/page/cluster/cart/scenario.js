@@ -1,17 +1,19 @@
-// The scenario of the live cluster, which is all the state that the page has of it: its settings, and its script as a list of actions.
-//
-// An action is `{ at, kind, … }`, with `at` in whole milliseconds. Most actions are a step of the script. No step ends a cut, a
-// pause or a skew, so the action that ends one sets `for` on the step that began it.
+// The scenario of the cart. Most actions are a step of its script. No step ends a cut, a pause, a slowdown or a skew, so the action
+// that ends one sets `for` on the step that began it.
+import { duration, isSide, milliseconds } from "../scenario.js";
 
 export const NODES = ["A", "B", "C", "D", "E"];
 export const CLIENTS = ["alice", "bob"];
+/** From top to bottom. The program orders lanes by what happens in a run, so they would jump with each click. */
+export const LANES = [CLIENTS[0], ...NODES, CLIENTS[1]];
 export const ITEMS = ["book", "dvd", "pen"];
 export const COUNTS = [1, 2, 3, 4, 5];
 export const QUORUMS = ["strict", "sloppy"];
 const OPERATIONS = ["get", "put", "add", "remove"];
 export const KEY_DEGREES = 10;
 export const SKEW_SECONDS = 60;
-export const ACTIONS_MAX = 200;
+export const SLOW_FACTOR = 4;
+const ACTIONS_MAX = 200;
 const KEY = "cart";
 /** How long a run goes on after its last action: time for each node to have compared its data with each peer. */
 const HORIZON_MS = 20_000;
@@ -21,11 +23,8 @@ const ANTI_ENTROPY = { every: "3s", pairs: "in_turn", depth: 3 };
 export const tokenDegrees = (node) => 36 + 72 * NODES.indexOf(node);
 
 /** The faults that last, each with the action that ends it. */
-const ENDED_BY = { crash: "restart", pause: "resume", skew: "unskew", split: "heal" };
+const ENDED_BY = { crash: "restart", pause: "resume", slow: "hasten", skew: "unskew", split: "heal" };
 const ENDS = Object.fromEntries(Object.entries(ENDED_BY).map(([fault, end]) => [end, fault]));
-
-const duration = (ms) => (ms % 1000 === 0 ? `${ms / 1000}s` : `${ms}ms`);
-const milliseconds = (text) => Number.parseInt(text, 10) * (text.endsWith("ms") ? 1 : 1000);
 
 /** The faults that are in force after some actions. */
 export class Faults {
@@ -62,6 +61,7 @@ function stepOf({ kind, client, via, item, node, side }) {
     case "put": return { client, put: { key: KEY, via, value: [item] } };
     case "add": case "remove": return { client, update: { key: KEY, via, [kind]: item } };
     case "split": return { cut: { between: [side, NODES.filter((other) => !side.includes(other))] } };
+    case "slow": return { slow: { nodes: node, network: SLOW_FACTOR } };
     case "skew": return { skew: { nodes: node, by: `${SKEW_SECONDS}s` } };
     default: return { [kind]: { nodes: node } };
   }
@@ -72,7 +72,7 @@ function actionOf({ client, get, put, update, cut, ...step }) {
   if (put) return { kind: "put", client, via: put.via, item: put.value[0] };
   if (update) return { kind: update.add ? "add" : "remove", client, via: update.via, item: update.add ?? update.remove };
   if (cut) return { kind: "split", side: cut.between[0] };
-  const kind = ["crash", "restart", "pause", "wipe", "skew"].find((name) => step[name]);
+  const kind = ["crash", "restart", "pause", "wipe", "slow", "skew"].find((name) => step[name]);
   return { kind, node: step[kind].nodes };
 }
 
@@ -100,7 +100,7 @@ export function actionsOf({ script }) {
   return actions.sort((a, b) => a.at - b.at);
 }
 
-export function settingsOf({ cluster }) {
+function settingsOf({ cluster }) {
   const { n, r, w, quorum } = cluster.replication;
   return {
     n, r, w, quorum, timestamps: cluster.versioning === "last_write_wins",
@@ -112,9 +112,8 @@ export function settingsOf({ cluster }) {
  * Delays are constant and each operation names its node, so no operation draws a random number. That is why a step cannot change
  * the past, not even the first step of a client, which renumbers the clients.
  */
-export function scenarioOf({ name, goal, conditions }, settings, actions) {
+function scenarioOf({ name, goal, expectations = [] }, settings, actions) {
   const { n, r, w, quorum } = settings;
-  const expectations = conditions.map(([, expectation]) => expectation);
   const scenario = {
     version: 1, name, about: goal, duration: "",
     cluster: {
@@ -136,48 +135,15 @@ export function scenarioOf({ name, goal, conditions }, settings, actions) {
   return { ...scenario, duration: duration(end), script: [...scenario.script, ...inspections] };
 }
 
-/** The scenario as a file, with a line for each step. */
-export function textOf(scenario) {
-  const line = (value) => JSON.stringify(value, null, 1).replace(/\n */g, " ").replaceAll("[ ", "[").replaceAll(" ]", "]");
-  const lines = (open, rows, close) => (rows.length ? `${open}\n    ${rows.join(",\n    ")}\n  ${close}` : open + close);
-  const field = ([name, value]) => `"${name}": ${line(value)}`;
-  const top = ([name, value]) => {
-    if (name === "cluster") return `"${name}": ${lines("{", Object.entries(value).map(field), "}")}`;
-    return Array.isArray(value) ? `"${name}": ${lines("[", value.map(line), "]")}` : field([name, value]);
-  };
-  return `{\n  ${Object.entries(scenario).map(top).join(",\n  ")}\n}\n`;
-}
-
-export const isForbidden = ({ forbidden }, { kind, item }) => forbidden.includes(kind) || forbidden.includes(`${kind} ${item}`);
-
-/** Whether these nodes can be one side of a split: each side needs a node. */
-export const isSide = (side) => side.length % NODES.length > 0 && String(side) === String(NODES.filter((node) => side.includes(node)));
-
 function isClickable({ at, kind, client, via, item, node, side }) {
   // A far later step would keep the simulator busy for a long time, and only the editor can stop it.
   if (!(at >= 0 && at <= ACTIONS_MAX * (HORIZON_MS + 1000))) return false;
   if (OPERATIONS.includes(kind)) return CLIENTS.includes(client) && NODES.includes(via) && (kind === "get" || ITEMS.includes(item));
-  return kind === "split" ? isSide(side) : kind === "heal" || NODES.includes(node);
+  return kind === "split" ? isSide(side, NODES) : kind === "heal" || ((kind in ENDED_BY || kind in ENDS || kind === "wipe") && NODES.includes(node));
 }
 
-const canonical = (value) => JSON.stringify(value, (_, part) => (part?.constructor === Object ? Object.fromEntries(Object.entries(part).sort()) : part));
-
-/** The scenario of a text, if clicks within the rules of one of the challenges could have made it. */
-export function recognized(text, challenges) {
-  try {
-    const read = JSON.parse(text);
-    const challenge = challenges.find(({ name }) => name === read.name);
-    const [settings, actions] = [settingsOf(read), actionsOf(read)];
-    const isAllowed = (action) => isClickable(action) && !isForbidden(challenge, action);
-    const isKept = (name) => challenge.open.includes(name) || settings[name] === challenge.settings[name];
-    const areOffered = [settings.n, settings.r, settings.w].every((count) => COUNTS.includes(count)) && QUORUMS.includes(settings.quorum);
-    if (!areOffered || actions.length > ACTIONS_MAX || !actions.every(isAllowed) || !Object.keys(settings).every(isKept)) return undefined;
-    const rebuilt = scenarioOf(challenge, settings, actions);
-    // A step that was typed into the editor makes the run longer, but may not make it shorter.
-    const isWhole = milliseconds(read.duration) <= milliseconds(rebuilt.duration);
-    return isWhole && canonical({ ...read, about: "", duration: "" }) === canonical({ ...rebuilt, about: "", duration: "" }) ? rebuilt : undefined;
-  } catch {
-    // It is no JSON, or has another shape.
-    return undefined;
-  }
-}
+export const RULES = {
+  view: "cart", actionsMax: ACTIONS_MAX, scenarioOf, settingsOf, actionsOf, isClickable,
+  allows: (past, action) => new Faults(past).allows(action),
+  areOffered: ({ n, r, w, quorum }) => [n, r, w].every((count) => COUNTS.includes(count)) && QUORUMS.includes(quorum),
+};

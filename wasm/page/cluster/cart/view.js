@@ -1,0 +1,29 @@
+// The view of one shopping cart: quorums, clocks and hints.
+/* global el */
+import { counted } from "../words.js";
+import { Notes, described } from "./notes.js";
+import { Panel } from "./panel.js";
+import { Picture } from "./picture.js";
+import { Recording } from "./recording.js";
+import { lostCount } from "./states.js";
+
+function findings(recording) {
+  const count = (name) => recording?.summary.metrics[name] ?? 0;
+  if (count("ops.count") === 0) return "The checker judges every read and write.";
+  const failed = ["timeout", "too_few_replicas", "no_coordinator", "refused"].reduce((sum, reason) => sum + count(`ops.failures.${reason}`), 0);
+  const counts = [
+    [count("stale.reads"), "stale read"], [lostCount(recording.summary.metrics), "lost write"],
+    [count("resurrected.items"), "removed item came back", "removed items came back"], [failed, "failed operation"],
+  ];
+  return ["The checker counts:", counts.map(([number, ...words]) => el("span", { class: number > 0 ? "bad" : null }, counted(number, ...words)))];
+}
+
+export const VIEW = {
+  title: "Cart", request: "record", open: Recording.open, hasLanes: true, Panel, Picture, described, findings,
+  notes: (recording) => new Notes(recording).all(),
+  firstSteps: ["Split the network.", "Let Alice add the dvd.", "Let Bob get the cart: it is stale."],
+  explanations: [
+    "N nodes are the replicas of the cart. A read waits for R answers, and a write for W.",
+    "The timeline shows each node’s cart with its vector clock, such as {A: 1}. Grey columns are quiet time, which is skipped.",
+  ],
+};

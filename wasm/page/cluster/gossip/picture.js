@@ -1,0 +1,47 @@
+// Gossip at one moment: the calls of the last step, and who knows what.
+/* global el, svg */
+import { StillPicture, hue, polar } from "../drawing.js";
+import { cutAfter } from "../scenario.js";
+import { NODES, isNews, knowledge } from "./scenario.js";
+
+const [RADIUS, DISC, SECTOR] = [132, 23, 360 / NODES.length];
+const placeOf = (node) => polar(SECTOR * (node + 0.5), RADIUS);
+
+/** An arrow, a little to the right of the line between two nodes, since they may call each other. A lost call gets half way. */
+function arrow({ from, to, arrives }, hasNews) {
+  const [[x, y], [toX, toY]] = [from, to].map(placeOf);
+  const length = Math.hypot(toX - x, toY - y);
+  const d = `M${DISC + 2} 5${arrives ? `H${length - DISC - 4}m-9 -5l9 5l-9 5` : `H${length / 2}m-5 -5l10 10m0 -10l-10 10`}`;
+  return svg("path", { class: `call ${arrives ? (hasNews ? "news" : "") : "stopped"}`, d, transform: `translate(${x} ${y}) rotate(${(Math.atan2(toY - y, toX - x) * 180) / Math.PI})` });
+}
+
+const walls = ({ side }) => NODES.map((name, node) => side.includes(name) !== side.includes(NODES.at(node - 1)) && svg("path", { class: "wall", d: `M0 0L${polar(SECTOR * node, 165)}` }));
+
+export class Picture extends StillPicture {
+  parts(at, past) {
+    const { recording } = this;
+    const [nodes, news, cut] = [knowledge(recording, at), past.filter(isNews), cutAfter(past)];
+    const [knownOf, colours] = [({ knows }) => String(knows.map((one) => one.at)), [String(news.map((one) => one.at))]];
+    for (const known of nodes.map(knownOf)) if (known && !colours.includes(known)) colours.push(known);
+    // Those that know everything are green.
+    const colourOf = (node) => node.knows.length > 0 && hue(2 + colours.indexOf(knownOf(node)));
+    const disc = (node, index) => svg("g", { class: node.isMember ? "member" : "member outside", style: colourOf(node), transform: `translate(${placeOf(index)})` },
+      svg("circle", { r: DISC }), svg("text", { class: "name", y: 6 }, node.name));
+    const row = (node) => el("tr", { style: colourOf(node) }, el("th", { scope: "row" }, node.name),
+      news.map((one) => (node.knows.includes(one) ? el("td", { class: "known" }, "✓") : el("td", { class: "unknown" }, "–"))));
+    return [
+      svg("svg", { class: "circle", viewBox: "-168 -168 336 336", role: "img", "aria-label": "The nodes and their calls" }, cut && walls(cut), past.length > 0 && this.calls(past.at(-1), at), nodes.map(disc)),
+      news.length === 0 ? el("p", {}, "A to E are the members, and all of them know it. F, G and H can join.") : el("table", {},
+        el("tr", {}, el("td", {}), news.map(({ node }) => el("th", { scope: "col" }, `${node} joins`))), nodes.filter(({ isMember }) => isMember).map(row)),
+    ];
+  }
+
+  calls(action, at) {
+    const [before, now] = [action.at - 0.5, at].map((time) => knowledge(this.recording, time));
+    const taught = (teacher, pupil) => [action, ...before[teacher].knows].some((news) => now[pupil].knows.includes(news) && !before[pupil].knows.includes(news));
+    const messages = this.recording.after(action, "gossip", at);
+    const isAnswered = ({ from, to }) => messages.some((other) => other.isAnswer && other.from === to && other.to === from);
+    const isTold = isNews(action) || this.recording.settings.mode !== "pull";
+    return messages.filter(({ isAnswer }) => !isAnswer).map((call) => arrow(call, (isTold && taught(call.from, call.to)) || (isAnswered(call) && taught(call.to, call.from))));
+  }
+}

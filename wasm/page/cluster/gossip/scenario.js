@@ -1,0 +1,101 @@
+// The scenario of gossip, and its challenge. All nodes gossip at each whole second, so a further round is a longer run.
+import { challengeOf, cutAfter, duration, isSide, milliseconds, possible } from "../scenario.js";
+
+export const FIRST_MEMBERS = [..."ABCDE"];
+export const SPARES = [..."FGH"];
+export const NODES = [...FIRST_MEMBERS, ...SPARES];
+export const MODES = [["push_pull", "push and pull"], ["push", "push"], ["pull", "pull"]];
+const ACTIONS_MAX = 100;
+const ROUND_MS = 1000;
+/** Time for a call and its answer, and so short that all actions fit between two rounds. */
+const ACTION_MS = 5;
+
+export const isNews = ({ kind }) => kind === "join";
+export const roundOf = (at) => Math.floor(at / ROUND_MS);
+
+function allows(past, { kind, node }) {
+  if (isNews({ kind })) return past.every((action) => action.node !== node);
+  return kind === "round" || Boolean(cutAfter(past)) === (kind === "heal");
+}
+
+function scenarioOf({ name, goal }, { mode }, actions) {
+  const script = [];
+  let at = 0;
+  for (const { kind, node, via, side } of possible(actions, allows)) {
+    at = kind === "round" ? (roundOf(at) + 1) * ROUND_MS : at + ACTION_MS;
+    if (isNews({ kind })) script.push({ at: duration(at), join: { node, via } });
+    if (kind === "split") script.push({ at: duration(at), cut: { between: [side, NODES.filter((other) => !side.includes(other))] } });
+    if (kind === "heal") {
+      const split = script.findLast(({ cut }) => cut);
+      split.for = duration(at - milliseconds(split.at));
+    }
+  }
+  return {
+    version: 1, name, about: goal, duration: duration(at + ACTION_MS), settle: "0s",
+    cluster: {
+      nodes: [...FIRST_MEMBERS, ...SPARES.map((node) => ({ name: node, member: false }))],
+      membership: { gossip_every: duration(ROUND_MS), rounds: "together", mode }, hints: "off", anti_entropy: "off",
+    },
+    network: { within_region: "1ms" },
+    script,
+  };
+}
+
+function actionsOf(scenario) {
+  const steps = scenario.script.flatMap((step) => {
+    const at = milliseconds(step.at);
+    if (!step.cut) return [{ at, kind: "join", ...step.join }];
+    return [{ at, kind: "split", side: step.cut.between[0] }, ...(step.for ? [{ at: at + milliseconds(step.for), kind: "heal" }] : [])];
+  });
+  const length = Math.min(roundOf(milliseconds(scenario.duration)), ACTIONS_MAX + 1);
+  return [...steps, ...Array.from({ length }, (_, index) => ({ at: (index + 1) * ROUND_MS, kind: "round" }))].sort((a, b) => a.at - b.at);
+}
+
+function isClickable({ kind, node, via, side }) {
+  if (isNews({ kind })) return SPARES.includes(node) && FIRST_MEMBERS.includes(via);
+  return kind === "split" ? isSide(side, NODES) : kind === "heal" || kind === "round";
+}
+
+export const RULES = {
+  view: "gossip", actionsMax: ACTIONS_MAX, scenarioOf, actionsOf, allows, isClickable,
+  settingsOf: ({ cluster }) => ({ mode: cluster.membership.mode }),
+  areOffered: ({ mode }) => MODES.some(([offered]) => offered === mode),
+};
+
+/** For each node at a time, the joins that it `knows`. As in the metrics, a spare counts once it has heard from the cluster. */
+export function knowledge(recording, time) {
+  const news = recording.actions.filter((action) => isNews(action) && action.at <= time);
+  return NODES.map((name, node) => {
+    const heard = recording.latest("view", time, node)?.news ?? [];
+    const knows = news.filter(({ at }) => heard.includes(at));
+    return { name, knows, knowsAll: knows.length === news.length, isMember: FIRST_MEMBERS.includes(name) || knows.length > 0 };
+  });
+}
+
+export const membersAfter = (recording, action) => knowledge(recording, recording.endOf(action)).filter(({ isMember }) => isMember);
+export const allAgreeAfter = (recording, action) => membersAfter(recording, action).every(({ knowsAll }) => knowsAll);
+
+const firstDivergence = (recording) => recording.actions.find((action) => {
+  const members = membersAfter(recording, action);
+  const isAhead = (one, other) => one.knows.some((news) => !other.knows.includes(news));
+  return members.some((one) => members.some((other) => isAhead(one, other) && isAhead(other, one)));
+});
+
+function agreeAgain(recording) {
+  const divergence = firstDivergence(recording);
+  return recording.actions.some((action) => action.at > divergence?.at && allAgreeAfter(recording, action));
+}
+
+const challenge = challengeOf(RULES, { mode: "push_pull" });
+
+export const CHALLENGES = [
+  challenge({ name: "gossip", title: "Free play", open: ["mode"], goal: "No node is in charge of the members. Tell one node of a change, and see the news spread." }),
+  challenge({
+    name: "rumours", title: "Two rumours", open: ["mode"],
+    goal: "Make two members each know of a change that the other does not. Then make all agree.",
+    conditions: [["Each of two members knows what the other does not", firstDivergence], ["Afterwards, all members know everything", agreeAgain]],
+    hint: "Tell A that F joins, and tell another node that G joins before it hears of F. Then step through the rounds.",
+    solution: [{ kind: "join", node: "F", via: "A" }, { kind: "join", node: "G", via: "D" }, ...Array(4).fill({ kind: "round" })],
+    lesson: "Neither view wins: nodes merge what they know, so changes that are made in different places all arrive everywhere.",
+  }),
+];

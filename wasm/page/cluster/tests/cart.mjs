@@ -1,0 +1,179 @@
+// The view of the cart, and what all views share: rewinding, links and the editor.
+import assert from "node:assert/strict";
+import { fromLink, toLink } from "../../link.js";
+import { CHALLENGES, FREE_PLAY } from "../challenges.js";
+import { recognized, textOf } from "../scenario.js";
+import { CLICK_MS_MAX, RANDOM_CLICKS, assertSameDigestInProgram, eventsBefore, open, seeded, sharedLink } from "./student.mjs";
+
+const STALE = /Bob read \[book\]; C and stand-in D answered in 130 ms\. It first waited in vain for A and B\.\s+Stale: Alice’s write of \[book, dvd\] was acknowledged 940 ms earlier/;
+
+export default {
+  async "a first visitor gets a stale read in three clicks, and nothing needs scrolling"() {
+    const { page, click, text, picture, close } = await open("", { reducedMotion: "no-preference" });
+    await click("Network Split", "Alice Add", "Bob Get");
+    await page.locator(".verdict .bad", { hasText: "1 stale read" }).waitFor();
+    // Alice begins at 2 s, and her get and put each take 5 + 10 + 10 + 5 ms. Bob begins at 3 s.
+    assert.match(await text(".steps"), STALE);
+    assert.deepEqual(await page.evaluate(() => [document.documentElement.scrollWidth, document.documentElement.scrollHeight]), [1280, 720]);
+    await picture("cluster");
+    await close();
+  },
+
+  async "the keyboard alone gets one too"() {
+    const { page, idle, text, close } = await open();
+    const focused = () => page.evaluate(() => `${document.activeElement.closest(".row")?.ariaLabel} ${document.activeElement.textContent}`);
+    for (const [wanted, key] of [["Network Split", "Tab"], ["Alice Add", "Shift+Tab"], ["Bob Get", "Tab"]]) {
+      for (let presses = 0; !(await focused()).startsWith(wanted); presses += 1) {
+        assert.ok(presses < 50, `${wanted} can be reached`);
+        await page.keyboard.press(key);
+      }
+      await page.keyboard.press("Enter");
+      await idle();
+    }
+    assert.match(await text(".steps"), STALE);
+    await close();
+  },
+
+  async "an action after a rewind replaces the later steps, and undo brings them back"() {
+    const { page, idle, click, text, close } = await open();
+    const steps = () => page.locator(".steps b").allTextContents();
+    await click("Node Crash", "Bob Add", "Node Restart");
+    await page.getByRole("button", { name: "Rewind to before this step: Bob" }).click();
+    await page.locator(".note", { hasText: "replaces the 2 later steps" }).waitFor();
+    await click("Alice Get");
+    assert.deepEqual(await steps(), ["A crashes", "Alice gets the cart via A"]);
+    assert.match(await text(".steps"), /The read failed: A is down/);
+    await click("Undo");
+    assert.deepEqual(await steps(), ["A crashes", "Bob adds pen via C", "A restarts"]);
+    await page.getByRole("button", { name: "Delete this step: A crashes" }).click();
+    await idle();
+    assert.deepEqual(await steps(), ["Bob adds pen via C"], "a restart goes with its crash");
+    assert.match(await text(".note"), /One more step depended on that one/);
+    await click("Settings 1", "Node Wipe", "Bob Get");
+    assert.match(await text("#said"), /Bob read no cart; A answered in 30 ms\. Stale: it misses even the first cart, \[book\]/);
+    await page.evaluate(() => ["nav button:nth-child(6)", ".split"].forEach((button) => document.querySelector(`#cluster ${button}`).click()));
+    await idle();
+    assert.deepEqual(await steps(), [], "a quick click cannot do what a challenge forbids");
+    await close();
+  },
+
+  async "a click shows its effect quickly, with 50 steps"() {
+    const { page, close } = await open();
+    const times = await page.evaluate(async () => {
+      const cluster = document.getElementById("cluster");
+      const buttons = ['[aria-label="Alice"] .add', ".split", '[aria-label="Bob"] .add', ".crash", '[aria-label="Bob"] .get', ".crash", ".split"];
+      const times = [];
+      for (let step = 0; step < 71; step += 1) {
+        const begin = performance.now();
+        cluster.querySelector(buttons[step % buttons.length]).click();
+        await new Promise((resolve) => { new MutationObserver(() => cluster.ariaBusy === "false" && resolve()).observe(cluster, { attributes: true }); });
+        // Until the frame with the effect has been painted.
+        await new Promise((resolve) => { requestAnimationFrame(() => setTimeout(resolve)); });
+        times.push(performance.now() - begin);
+      }
+      return times.slice(50);
+    });
+    assert.equal(await page.locator(".steps b").count(), 71);
+    const median = times.sort((a, b) => a - b)[10];
+    console.log(`        steps 51 to 71: median ${Math.round(median)} ms, slowest ${Math.round(times.at(-1))} ms`);
+    assert.ok(median <= CLICK_MS_MAX);
+    await close();
+  },
+
+  async "random clicks raise no error, change no past, and give the program's digest"() {
+    const opened = await open();
+    const { page, idle, click, text, close } = opened;
+    await page.evaluate(() => {
+      const send = Worker.prototype.postMessage;
+      Worker.prototype.postMessage = function (request) {
+        window.scenario = request.text;
+        send.call(this, request);
+      };
+    });
+    // Alice's first step renumbers the clients.
+    await click("Bob Put");
+    const below = seeded(Number(process.env.SEED ?? 1));
+    const places = [...Array(9).fill(".acts button"), ...Array(4).fill(".actions .row input"), ".settings input", ".settings input", ".steps .delete", ".story .bar button:first-of-type", "rewind"];
+    let comparedCount = 0;
+    for (let count = 1; count <= RANDOM_CLICKS; count += 1) {
+      const place = places[below(places.length)];
+      const before = await page.evaluate(() => window.scenario);
+      const targets = page.locator(`${place}:enabled`);
+      if (place === "rewind") await page.locator(".player input").fill(String(1000 - 5 * below(50)));
+      else if (await targets.count()) await targets.nth(below(await targets.count())).click();
+      await idle();
+      assert.match(await text(".note"), /^(Rewound.*|.* depended on that one.*)?$/);
+      assert.doesNotMatch(await text("#cluster"), /undefined|NaN|null/);
+      if (place === ".acts button") {
+        const ms = 1000 * Number.parseFloat(await page.locator(".steps .time").last().textContent()) - 1e-6;
+        const past = eventsBefore(before, ms);
+        assert.deepEqual(eventsBefore(await page.evaluate(() => window.scenario), ms), past);
+        comparedCount += past.length;
+      }
+      if (count % 20 > 0) continue;
+      const { metrics } = await assertSameDigestInProgram(opened);
+      await page.locator(".player input").press("End");
+      await page.locator(".play", { hasText: "Replay" }).waitFor();
+      assert.equal(await page.locator(".steps p", { hasText: "came back" }).count(), metrics["resurrected.items"] ?? 0);
+    }
+    assert.ok(comparedCount > 1000, `${comparedCount} events were compared`);
+    await opened.picture("random");
+    await close();
+  },
+
+  async "a link opens its steps, and one that breaks the rules of its challenge opens in the editor"() {
+    const first = await open("#challenge=stale");
+    await first.click("Network Split", "Alice Add", "Network Heal");
+    const [link, steps] = [await sharedLink(first), await first.text(".steps")];
+    await first.close();
+    const { page, text, close } = await open(link);
+    await page.locator("#told.good", { hasText: "the same as in the link" }).waitFor();
+    assert.equal(await text(".steps"), steps);
+    const shared = await fromLink(link);
+    await page.evaluate((hash) => { location.hash = hash; }, await toLink({ ...shared, text: shared.text.replace('"n": 3', '"n": 4') }));
+    await page.locator("#state", { hasText: "the link says digest" }).waitFor();
+    await close();
+  },
+
+  async "only what clicks could have made is taken for the live cluster's scenario"() {
+    const scenario = (settings, actions) => textOf(FREE_PLAY.rules.scenarioOf(FREE_PLAY, { ...FREE_PLAY.settings, ...settings }, actions));
+    const split = (at, side) => [{ at, kind: "split", side }];
+    assert.ok(recognized(scenario({ n: 5 }, split(1000, ["B", "D"])), CHALLENGES));
+    const others = [scenario({ n: 9 }, []), scenario({ quorum: "loose" }, []), scenario({}, split(1e12, ["A"])), scenario({}, split(1000, [])), scenario({}, split(1000, ["A", "A"]))];
+    for (const text of others) assert.equal(recognized(text, CHALLENGES), undefined, text);
+  },
+
+  async "the editor has the cluster's scenario, and gives changes back"() {
+    const { page, click, text, close } = await open();
+    await click("Alice Add", "Editor");
+    await page.locator("#state", { hasText: "digest" }).waitFor();
+    await page.locator(".control", { hasText: "W" }).first().locator("select").selectOption("3");
+    await click("Live cluster");
+    await page.locator(".steps", { hasText: "Alice wrote [book, dvd]; A, B and C acknowledged in 30 ms." }).waitFor();
+    await click("Editor");
+    await page.locator(".control", { hasText: "delay" }).locator("select").selectOption("5 ms");
+    await click("Live cluster");
+    assert.match(await text("#told"), /stay in the editor/);
+    await close();
+  },
+
+  async "each surprise has its reason"() {
+    const { click, text, close } = await open();
+    // A hop takes 5 ms from a client, 10 ms between nodes, and 40 ms to or from a slow one.
+    for (const [clicks, reason] of [
+      [["Alice Put", "Bob A", "Bob Put"], /Lost: .*\[dvd\]\. The clock \{A: 3\} of Bob’s write of \[pen\] covers its \{A: 2\}/],
+      [["Settings strict", "W 3", "Node B", "Node Crash", "Alice Put"], /only 2 of 3 acknowledged \(A and C\)/],
+      [["Settings strict", "R 3", "Node B", "Node Pause", "Alice E", "Alice Get"], /only 2 of 3 answered \(A and C\)/],
+      [["Node Pause", "Alice Get"], /timed out .*: A did not answer/],
+      [["Alice Add", "Bob Put", "Alice Get"], /The book came back: Bob’s write of \[pen\] had removed it, but \[book, dvd\] still had it/],
+      [["Alice E", "Alice Put"], /E is no replica, so it forwarded the write, and C coordinated it/],
+      [["Node C", "Node Slow", "Alice Get", "R 1"], /A answered in 10 ms\.$/],
+      [["Node C", "Node Slow", "Alice Get"], /A and B answered in 30 ms\.$/],
+      [["Node C", "Node Slow", "Alice Get", "R 3"], /in 90 ms\. It had to wait for slow C/],
+    ]) {
+      await click("Start over", ...clicks);
+      assert.match(await text(".steps"), reason);
+    }
+    await close();
+  },
+};

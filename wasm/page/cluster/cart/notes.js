@@ -75,10 +75,10 @@ export class Notes {
     const requests = ["forward", "read request", "write request"].flatMap((leg) => this.sent(operation, leg));
     const isReplaced = (message) => requests.some((later) => from[later] === from[message] && sent[later] > sent[message]);
     const silent = requests.filter((message) => fate[message] !== TAKEN && isReplaced(message)).map((message) => to[message]);
-    if (silent.length > 0) return ` It first waited in vain for ${this.names(silent)}.`;
+    if (silent.length > 0) return ` The coordinator first waited in vain for ${this.names(silent)}.`;
     const involved = [...run.operations.counted.of(operation), ...this.sent(operation, "client request").map((message) => to[message])];
     const slow = recording.having("slow", involved, run.operations.begins[operation]);
-    return slow.length > 0 ? ` It had to wait for slow ${this.names(slow)}.` : "";
+    return slow.length > 0 ? ` That includes the wait for slow ${this.names(slow)}.` : "";
   }
 
   onForward(operation, { via }) {
@@ -119,14 +119,28 @@ export class Notes {
     const who = words.client(operation);
     if (run.operations.kind[operation] === PUT) {
       const version = run.subject(operation);
-      return [{ text: `${who} ${isMerge ? "merged them and " : ""}wrote ${this.stamped(version)}; ${this.quorum(operation)} acknowledged in ${this.took(operation)}.${this.delay(operation)}` }];
+      return [{ text: `${who} ${isMerge ? "merged them and " : ""}wrote ${this.stamped(version)}; ${this.quorum(operation)} acknowledged in ${this.took(operation)}.${this.delay(operation)}` }, ...this.onWritten(version)];
     }
     const read = run.read(operation);
     const what = read.length > 1 ? `${read.length} siblings, ${this.values(read)}` : this.values(read) || "no cart";
     const note = { text: `${who} read ${what}; ${this.quorum(operation)} answered in ${this.took(operation)}.${this.delay(operation)}` };
     const returns = this.returns.filter((one) => one.operation === operation).map(({ item, removal }) => (
-      `The ${item} came back: ${this.write(removal)} had removed it, but ${this.values(read.filter((version) => this.recording.items(version).includes(item)))} still had it.`));
+      `The ${item} came back in this read: ${this.write(removal)} had removed it, but ${this.values(read.filter((version) => this.recording.items(version).includes(item)))} still had it.`));
     return [note, ...[...(run.operations.missed[operation] ? [this.staleness(operation)] : []), ...returns].map((text) => ({ text, isBad: true }))];
+  }
+
+  /** What a write has done that its writer did not ask for. */
+  onWritten(version) {
+    const { run, recording } = this;
+    const lacks = (item) => (other) => !recording.items(other).includes(item);
+    const removes = (item) => (other) => lacks(item)(other) && !run.parents(other).every(lacks(item));
+    const parents = run.parents(version);
+    const revived = recording.items(version).filter((item) => parents.some(removes(item)) && !parents.every(lacks(item)));
+    const siblings = recording.copies.find(({ versions }) => versions.includes(version))?.versions.filter((other) => other !== version) ?? [];
+    return [
+      revived.length > 0 && { text: `The merge is a union, so it brings back the ${AND.format(revived)}.`, isBad: true },
+      siblings.length > 0 && { text: `It is stored as a sibling of ${this.values(siblings)}, which its writer had not read.` },
+    ].filter(Boolean);
   }
 
   /** The checker says how long before the read the oldest missed write was acknowledged, which tells the write. */
@@ -143,10 +157,11 @@ export class Notes {
     const { kind, outcome } = this.run.operations;
     const { r, w } = this.recording.scenario.cluster.replication;
     const [what, quorum] = kind[operation] === GET ? ["read", `R = ${r}`] : ["write", `W = ${w}`];
+    const isDown = this.sent(operation, "client request").every((message) => this.run.messages.fate[message] !== TAKEN);
     const reason = {
       [TIMEOUT]: `timed out after ${this.took(operation)}${this.shortfall(operation, kind[operation] === GET ? r : w, via)}.${kind[operation] === GET ? "" : " It may have been stored all the same."}`,
       [TOO_FEW_REPLICAS]: `failed: too few replicas can be reached for ${quorum}.`,
-      [NO_COORDINATOR]: `failed: ${via} is down, or reaches no node that may coordinate it.`,
+      [NO_COORDINATOR]: `failed: ${via} ${isDown ? "is down" : "reaches no node that may coordinate it"}.`,
     }[outcome[operation]];
     return `The ${what} ${reason ?? "was refused."}`;
   }
@@ -176,11 +191,14 @@ export class Notes {
 
   onLosses() {
     const { at: madeAt, lost, acked } = this.run.versions;
-    return [...madeAt.keys()].filter((version) => lost[version]).map((version) => {
+    const writes = [...madeAt.keys()].filter((version) => lost[version]).map((version) => {
       // A write can be lost before its client hears that it succeeded.
       const at = madeAt[version] + Math.max(lost[version], acked[version]) - 1;
       return { at, text: `Lost: no node keeps ${this.write(version)}.${this.causeOfLoss(version, at)}`, isBad: true };
     });
+    if (lost[0] || !this.recording.summary.metrics["lost.initial_values"]) return writes;
+    const at = Math.max(...this.recording.copies.filter(({ versions }) => versions.includes(0)).map(({ to }) => to));
+    return [...writes, { at, text: `Lost: no node keeps ${this.write(0)}.${this.causeOfLoss(0, at)}`, isBad: true }];
   }
 
   causeOfLoss(version, at) {

@@ -38,7 +38,7 @@ function spread(recording, action) {
   const agreed = past.find((other) => other.at >= last.at && allAgreeAfter(recording, other));
   const unaware = past.filter(isNews).map(({ node }) => node).filter((node) => membersAfter(recording, action).every(({ name }) => name !== node));
   if (agreed) return `All members agree. That took ${counted(roundOf(agreed.at) - roundOf(last.at), "round")} from the last change.${unaware.length > 0 ? ` Nobody has reached the new ${AND.format(unaware)} yet.` : ""}`;
-  return `News has still to reach ${names(membersAfter(recording, action).filter(({ knowsAll }) => !knowsAll))}.`;
+  return `News has still to reach ${AND.format([...membersAfter(recording, action).filter(({ knowsAll }) => !knowsAll).map(({ name }) => name), ...unaware])}.`;
 }
 
 function textsOn(recording, action) {

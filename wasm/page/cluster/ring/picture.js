@@ -44,7 +44,7 @@ export class Picture extends StillPicture {
     return svg("svg", { class: "circle", viewBox: "-168 -168 336 336", role: "img", "aria-label": `The ring. The replicas of ${settings.key} are ${replicas}.` },
       ranges.map(({ from, to, owner }) => svg("path", { class: "range", style: hue(owner), d: arc(from, to, RADIUS.ranges) })),
       (settings.tokens <= 4 ? ranges : walk).map(({ to }) => svg("path", { class: "token", d: `M${polar(to, RADIUS.ranges - 10)}L${polar(to, RADIUS.ranges + 10)}` })),
-      names(settings.tokens <= 4 ? [...walk, ...ranges] : walk),
+      settings.tokens <= 4 && names([...walk, ...ranges]),
       keys.map((other, index) => svg("circle", { class: moved.has(index) ? "moved" : "stayed", r: moved.has(index) ? 3.4 : 1.8, transform: placed(degrees(other.angle), RADIUS.keys) })),
       svg("path", { class: "way", d: `${arc(angle, walk.at(-1).to, RADIUS.walk)}L${polar(walk.at(-1).to, RADIUS.ranges - 10)}` }),
       svg("path", { class: "yours", d: "M0 -8l7 8l-7 8l-7 -8Z", transform: placed(angle, RADIUS.walk) }),
@@ -62,8 +62,8 @@ export class Picture extends StillPicture {
       const change = gained.length - lost.length;
       return (own.length > 0 || change !== 0) && el("tr", { style: `${hue(node)}; --share: ${percent}%` },
         el("th", { scope: "row" }, name), el("td", { class: "share" }, `${Math.round(percent)} %`),
-        el("td", {}, String(this.recording.latest("stored", at, node).keys.length), " ", el("b", {}, change !== 0 && `${change > 0 ? "+" : "−"}${Math.abs(change)}`)));
+        el("td", {}, String(this.recording.latest("stored", at, node).keys.length), " ", el("b", {}, change !== 0 && `(${change > 0 ? "+" : "−"}${Math.abs(change)})`)));
     });
-    return el("table", {}, el("tr", {}, el("td", {}), ["replica of this share", "keys"].map((text) => el("th", { scope: "col" }, text))), rows);
+    return el("table", {}, el("tr", {}, el("td", {}), [`share (sum: ${100 * this.recording.settings.n}\u00a0%)`, "keys"].map((text) => el("th", { scope: "col" }, text))), rows);
   }
 }

@@ -52,7 +52,7 @@ const takesFromAll = (recording) => recording.actions.some((action) => {
   return action.kind === "join" && recording.latest("ring", action.at - 1).members.every((node) => changes[node].lost.length > 0);
 });
 
-const challenge = challengeOf(RULES, { tokens: 1, n: 3, key: "cart" });
+const challenge = challengeOf(RULES, { tokens: 1, n: 3, key: "photo" });
 
 export const CHALLENGES = [
   challenge({ name: "ring", title: "Free play", open: ["tokens", "n", "key"], goal: "A hundred keys lie on a ring. Type a key, add and remove nodes, and see which copies move." }),
@@ -62,6 +62,6 @@ export const CHALLENGES = [
     conditions: [["A node joins", ({ actions }) => actions.length > 0], ["Every other member gives up a key to it", takesFromAll]],
     hint: "A token takes keys only from the N nodes that follow it on the ring. Give each node more tokens.",
     solvedWith: { tokens: 16 }, solution: [{ kind: "join", node: "F" }],
-    lesson: "With many tokens (virtual nodes), a new node has many neighbours, so it relieves them all, and the shares are more even.",
+    lesson: "With many tokens (virtual nodes), a new node has many neighbours, so it relieves them all.",
   }),
 ];

@@ -5,7 +5,7 @@ import { CHALLENGES, FREE_PLAY } from "../challenges.js";
 import { recognized, textOf } from "../scenario.js";
 import { CLICK_MS_MAX, RANDOM_CLICKS, assertSameDigestInProgram, eventsBefore, open, seeded, sharedLink } from "./student.mjs";
 
-const STALE = /Bob read \[book\]; C and stand-in D answered in 130 ms\. It first waited in vain for A and B\.\s+Stale: Alice’s write of \[book, dvd\] was acknowledged 940 ms earlier/;
+const STALE = /Bob read \[book\]; C and stand-in D answered in 130 ms\. The coordinator first waited in vain for A and B\.\s+Stale: Alice’s write of \[book, dvd\] was acknowledged 940 ms earlier/;
 
 export default {
   async "a first visitor gets a stale read in three clicks, and nothing needs scrolling"() {
@@ -165,11 +165,13 @@ export default {
       [["Settings strict", "W 3", "Node B", "Node Crash", "Alice Put"], /only 2 of 3 acknowledged \(A and C\)/],
       [["Settings strict", "R 3", "Node B", "Node Pause", "Alice E", "Alice Get"], /only 2 of 3 answered \(A and C\)/],
       [["Node Pause", "Alice Get"], /timed out .*: A did not answer/],
-      [["Alice Add", "Bob Put", "Alice Get"], /The book came back: Bob’s write of \[pen\] had removed it, but \[book, dvd\] still had it/],
+      [["Alice Add", "Bob Put", "Alice Get"], /The book came back in this read: Bob’s write of \[pen\] had removed it, but \[book, dvd\] still had it/],
+      [["Alice Add", "Bob Put", "Alice Add"], /sibling of \[book, dvd\], which its writer had not read[^]*brings back the book/],
+      [["Settings 1", "Node Wipe", "Alice Remove"], /Lost: no node keeps the first cart \[book\]\. Its last copy was on that disk/],
       [["Alice E", "Alice Put"], /E is no replica, so it forwarded the write, and C coordinated it/],
       [["Node C", "Node Slow", "Alice Get", "R 1"], /A answered in 10 ms\.$/],
       [["Node C", "Node Slow", "Alice Get"], /A and B answered in 30 ms\.$/],
-      [["Node C", "Node Slow", "Alice Get", "R 3"], /in 90 ms\. It had to wait for slow C/],
+      [["Node C", "Node Slow", "Alice Get", "R 3"], /in 90 ms\. That includes the wait for slow C/],
     ]) {
       await click("Start over", ...clicks);
       assert.match(await text(".steps"), reason);

@@ -25,7 +25,7 @@ export class Picture extends StillPicture {
       const place = compared[level]?.places.find((other) => other.index === index);
       return `hash ${place ? (place.differs ? "descended" : "equal") : ""} ${trees[0][level][index] === trees[1][level][index] ? "" : "unequal"}`;
     };
-    const legend = [["unequal", "differs now"], ["descended", "found to differ"], ["equal", "found equal"]].map(([kind, text]) => el("span", { class: kind }, text));
+    const legend = [["unequal", "differs now"], ["descended", "differed before repair"], ["equal", "was equal"]].map(([kind, text]) => el("span", { class: kind }, text));
     return [trees.map((tree, node) => this.tree(node, tree, at, classOf)), el("p", { class: "marks" }, legend)];
   }
 

@@ -22,7 +22,7 @@ class Panel extends Controls {
 const total = (children, batches) => `${counted(hashCount(children), "hash", "hashes")} compared below the roots, ${counted(batches.flatMap(({ keys }) => keys).length, "key")} sent.`;
 
 function notesOn(recording, action) {
-  if (action.kind === "damage") return [{ at: action.at + 1e-3, text: `Every hash of ${action.node} from ${action.key} up to the root changes.` }];
+  if (action.kind === "damage") return [{ at: action.at + 1e-3, text: `${action.node} has lost it, so all its hashes from ${action.key} up to the root change.` }];
   const [children, batches] = ["children", "keys"].map((kind) => recording.after(action, kind));
   const levels = comparisons(recording, action).map(({ at, from, level, places }) => {
     const count = places.filter(({ differs }) => differs).length;
@@ -36,9 +36,9 @@ function notesOn(recording, action) {
 export const VIEW = {
   title: "Merkle", request: REQUEST, Panel, Picture,
   open: (scenario, answer) => new MechanismRecording(RULES, scenario, answer, { shown: ["roots", "children", "keys", "stored"], pace: 22 }),
-  described: ({ kind, node, key }) => (kind === "damage" ? `${node} loses ${key}` : "A and B compare their trees"),
+  described: ({ kind, node, key }) => (kind === "damage" ? `${key} is damaged on ${node}` : "A and B compare their trees"),
   notes: (recording) => recording.actions.flatMap((action) => notesOn(recording, action).map((note) => ({ ...note, action }))),
   findings: (recording) => (recording ? `In all, ${total(recording.all("children"), recording.all("keys"))}` : "…"),
   firstSteps: ["Click a key to damage it.", "Start an exchange.", "Damage two keys, far apart."],
-  explanations: ["A leaf is the hash of a key, and each box above is a hash of the two below it. The boxes show the first three digits.", "An exchange begins at the roots, and goes down only where the hashes differ."],
+  explanations: ["A leaf is the hash of a key and its version, and each box above is a hash of the two below it. The boxes show the first three digits.", "An exchange begins at the roots, and goes down only where the hashes differ."],
 };

@@ -347,7 +347,7 @@ impl Staleness {
     }
 
     /// Whether a version is the acknowledged one, or replaces it.
-    #[inline]
+    #[inline(always)]
     fn has_seen(&self, version: &Version, ack: &Ack) -> bool {
         if version.dot() == ack.dot || operation_of(version.write()) == ack.put {
             return true;

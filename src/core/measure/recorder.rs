@@ -159,16 +159,14 @@ impl Recorder {
 
     #[inline]
     fn each_open(&mut self, windows: u64, Slot { mut number, mut second }: Slot, mut visit: impl FnMut(&mut Tally)) {
-        let mut rest = windows;
-        while rest != 0 {
-            let window = rest.trailing_zeros() as usize;
-            rest &= rest - 1;
-            visit(&mut self.tallies[number as usize * self.windows.len() + window]);
-            if rest == 0
-                && let Some(of_region) = second.take()
-            {
-                (number, rest) = (of_region.get(), windows);
+        loop {
+            let (tallies, mut rest) = (&mut self.tallies[number as usize * self.windows.len()..], windows);
+            while rest != 0 {
+                visit(&mut tallies[rest.trailing_zeros() as usize]);
+                rest &= rest - 1;
             }
+            let Some(of_region) = second.take() else { return };
+            number = of_region.get();
         }
     }
 

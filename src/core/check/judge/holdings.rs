@@ -108,11 +108,11 @@ impl Origins {
     /// The replicas of a key that nothing has happened to.
     fn replicated(&self, key: KeyId) -> Replicated {
         let (first, nodes) = self.first(key);
-        let (mut replicated, mut sorted) = (Replicated::default(), SmallVec::<[NodeId; 8]>::from_slice(nodes));
-        sorted.sort_unstable();
-        replicated.holders.reserve_exact(nodes.len() + usize::from(self.owners(key) != nodes));
-        sorted.iter().for_each(|&node| replicated.holders.push(Holder { node, is_owner: true, held: first.into() }));
-        if self.owners(key) != nodes {
+        let (mut replicated, have_moved) = (Replicated::default(), self.owners(key) != nodes);
+        replicated.holders.reserve_exact(nodes.len() + usize::from(have_moved));
+        replicated.holders.extend(nodes.iter().map(|&node| Holder { node, is_owner: true, held: first.into() }));
+        replicated.holders.sort_unstable_by_key(|holder| holder.node);
+        if have_moved {
             replicated.set_owners(self.owners(key));
         }
         replicated

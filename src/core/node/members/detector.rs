@@ -311,6 +311,7 @@ impl Detector {
 
     /// Records that a message has arrived from the peer, which clears its failures and its suspicion. Returns whether
     /// the peer was suspected.
+    #[inline(always)]
     pub fn sign_of_life(&mut self, now: SimTime, peer: NodeId) -> bool {
         if mutant::is(Mutant::NEVER_REFUTES_SUSPICION) && !self.trusts(peer) {
             return false;

@@ -340,6 +340,7 @@ impl StorageQueue {
 
     /// Ends the access in `slot`. Returns the job if this was its last access; otherwise the job returns to the end of
     /// its queue.
+    #[inline(always)]
     pub fn finish(&mut self, now: SimTime, slot: u32) -> Option<Finished> {
         let mut queued = self.slots.remove(slot as usize);
         self.background_busy -= u32::from(queued.job.work.is_background());

@@ -95,6 +95,11 @@ const GAPS: &[Gap] = &[
         "a repair reads all data of its ranges, and Cassandra streams whole leaves; here it costs only what differs",
     ),
     gap(
+        &Store::ALL,
+        Sign::None,
+        "a write that too many replicas have failed has an error of its own; here it ends as early, but counts as a `timeout`",
+    ),
+    gap(
         BOTH,
         Sign::Run(reads_time_out_at_coordinators),
         "drivers retry some reads that time out at their coordinator; here they do not",

@@ -26,11 +26,9 @@ fn fault_of(scenario: &Json, gap: Option<&str>) -> Option<String> {
 fn known_differences_from_real_stores_are_fixed_or_get_a_notice() {
     let gaps = [
         ("hint-not-yet-flushed", "hints of its last 10 s"),
-        ("hints-for-a-removed-node", "hints for a node that has been removed"),
         ("each-quorum-read", "reads at `each_quorum`"),
         ("wiped-node-restarts", "lost its disk"),
         ("delete-without-context", "a delete without a context"),
-        ("sibling-limit", "100 siblings"),
     ];
     let files = json_files("tests/data/stores/operations");
     assert_eq!(files.len(), 34);

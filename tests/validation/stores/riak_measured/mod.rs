@@ -197,7 +197,7 @@ fn changes(table: &mut Table) {
         );
         table.ratio("stale reads at `r` = 1, %", &Runs::of(&scenario), &["r1"], &WHOLE, ["stale", "gets"]);
         let lasted = [timing("real", step, "moved after"), timing("predicted", step, "movement.time_ms") / 1e3];
-        table.row("the change lasts, s ●", lasted, metric(&scenario, "movement.time") / 1e3);
+        table.row("the change lasts, s ●", lasted, metric(&with(scenario, "settle", "60s"), "movement.time") / 1e3);
     }
 }
 

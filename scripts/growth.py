@@ -84,7 +84,7 @@ def scenario(draw: int, size: Size) -> Json:
         **({"store": store} if store in STORES else {}),
         "duration": f"{size.seconds}s",
         "cluster": cluster,
-        "clients": [{"name": "u", "count": size.sessions, "arrival": {loop: arrival}, "keys": KEYS[keys], **WORK[work]}],
+        "clients": [{"name": "u", "count": size.sessions, "arrival": {loop: arrival}, "keys": KEYS[keys]} | WORK[work]],
         "script": script(fault, size),
     }
 

@@ -5,7 +5,11 @@ async function through(stream, bytes) {
 }
 
 const to64 = (bytes) => btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(""));
-export const from64 = (text) => Uint8Array.from(atob(text), (letter) => letter.charCodeAt(0));
+
+export function from64(text) {
+  const letters = atob(text);
+  return new Uint8Array(letters.length).map((_, index) => letters.charCodeAt(index));
+}
 
 /** Bytes that were packed by gzip and written as base 64. */
 export const unpacked = (text) => through(new DecompressionStream("gzip"), from64(text));

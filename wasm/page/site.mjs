@@ -38,9 +38,15 @@ async function references(address) {
   return { ids: all("[id]").map((one) => one.id), links: all("a[href]").map(target), loads: all("link[href], [src]").map(target) };
 }
 
+/** On a busy machine, Chromium can crash if a page is left while its worker unpacks the simulator. */
+async function visit(address) {
+  await page.locator("p.live-cluster").first().waitFor({ state: "detached", timeout: 300_000 });
+  await page.goto(address);
+}
+
 const tests = {
   async "no link or anchor is broken, and nothing is loaded from elsewhere"() {
-    await page.goto(`${base}index.html`);
+    await visit(`${base}index.html`);
     const pages = new Map();
     for (const path of files.keys()) if (path.endsWith(".html")) pages.set(path, await page.evaluate(references, origin + path));
     assert.ok(pages.size > 70);
@@ -54,11 +60,11 @@ const tests = {
   },
 
   async "a search finds the pages on hinted handoff"() {
-    await page.goto(`${base}index.html?search=hinted+handoff`);
+    await visit(`${base}docs/glossary.html?search=hinted+handoff`);
     for (const name of ["course", "mechanisms", "glossary"]) await page.locator(`#mdbook-searchresults a[href*="${name}.html"]`).first().waitFor();
     await page.screenshot({ path: `${pictures}/search.png` });
     for (const words of ["consistent+hashing", "virtual+node", "eventual+consistency", "CAP+theorem"]) {
-      await page.goto(`${base}index.html?search=${words}`);
+      await visit(`${base}docs/glossary.html?search=${words}`);
       await page.locator("#mdbook-searchresults a[href*='course.html']").first().waitFor();
     }
   },
@@ -66,7 +72,7 @@ const tests = {
   async "the first page and the course have live clusters, which share one simulator"() {
     await page.emulateMedia({ reducedMotion: "reduce" });
     for (const [name, count, challenge, verdict] of [["index", 1, "live-cluster", "1 stale read"], ["docs/course", 11, "stale", "Solved"]]) {
-      await page.goto(`${base}${name}.html`);
+      await visit(`${base}${name}.html`);
       const cluster = page.frameLocator(`iframe[data-challenge=${challenge}]`);
       for (const button of [".split", "[aria-label=Alice] .add", "[aria-label=Bob] .get"]) await cluster.locator(button).click({ timeout: 300_000 });
       await cluster.locator(".goal", { hasText: verdict }).waitFor();
@@ -93,7 +99,7 @@ const tests = {
     for (const width of tried([400, 1280])) {
       await page.setViewportSize({ width, height: 1400 });
       for (const name of ["docs/reference/cluster", ...tried(["docs/course", "index", "gallery", "docs/scenarios"])]) {
-        await page.goto(`${base}${name}.html`);
+        await visit(`${base}${name}.html`);
         assert.ok(await page.$eval("main", (main) => main.scrollWidth <= main.clientWidth), `${name} at ${width}`);
         const clipped = await page.$$eval(".reference .table-wrapper", (tables) => tables.filter((table) => table.scrollWidth > table.clientWidth).length);
         assert.equal(clipped, 0, `tables of ${name} at ${width}`);
@@ -103,13 +109,13 @@ const tests = {
   },
 
   async "each experiment of the course runs from its link"() {
-    await page.goto(`${base}docs/course.html`);
+    await visit(`${base}docs/course.html`);
     const links = await page.$$eval("main details > p > a[href*='#run=']", (all) => all
       .filter((one) => one.closest("details").firstElementChild.textContent === "Result").map((one) => [one.firstElementChild.textContent, one.href]));
     assert.equal(links.length, 7);
     for (const [name, link] of tried(links)) {
-      await page.goto("about:blank");
-      await page.goto(link);
+      await visit("about:blank");
+      await visit(link);
       await page.frameLocator("#results iframe").locator("h1", { hasText: name }).waitFor({ state: "attached", timeout: 300_000 });
       await page.locator("#stop:disabled").waitFor({ timeout: 300_000 });
       assert.match(await page.textContent("#state"), /^passed .* s$/, name);

@@ -78,3 +78,10 @@ fn no_comment_begins_with_the_words_the_same() {
     let found = Vec::from_iter(sources().filter(|file| read(file).contains(concat!("// The", " same"))));
     assert!(found.is_empty(), "a comment begins with \"The same\"; name its subject: {found:?}");
 }
+
+/// Clippy cannot hold the core to this ban, because of its one exception.
+#[test]
+fn only_the_sets_of_the_judge_have_thread_local_state() {
+    let found = Vec::from_iter(rust_files_below("src").into_iter().filter(|file| read(file).contains("thread_local!")));
+    assert!(matches!(&found[..], [file] if file.ends_with("judge/past/tree.rs")), "{found:?}");
+}

@@ -292,6 +292,11 @@ fn mechanisms(rules: &mut Rules<'_>) {
         Versioning::Dotted(_) | Versioning::NewestSibling => {}
     }
     detector(rules);
+    periods_and_limits(rules);
+}
+
+fn periods_and_limits(rules: &mut Rules<'_>) {
+    let cluster = &rules.spec.cluster;
     let restarts = cluster
         .hints
         .as_on()

@@ -3,8 +3,6 @@
 //! An operation skips equal parts, and remembers its results for large ones, as with binary decision diagrams (Bryant
 //! 1986). It therefore costs what has changed since a similar operation, however many gaps the sets have.
 
-#![expect(clippy::disallowed_macros, reason = "remembered results change no answer, only its cost")]
-
 use std::cell::RefCell;
 use std::rc::Rc;
 

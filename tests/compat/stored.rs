@@ -30,6 +30,7 @@ const RELEASES: [&str; 16] = [
     "2e1e0a6",
     "191f355",
     "format-11",
+    "a26844c",
 ];
 const MERGE: &str = "merge stored.json shard-1-of-2 shard-2-of-2 -o merged";
 const RESUME: &str = "sweep stored.json --seeds 1..5000 --resume -o interrupted";
@@ -172,7 +173,7 @@ fn a_released_sweep_keeps_its_figures() {
 
 #[test]
 fn choose_and_drill_results_of_old_releases_can_still_be_reported() {
-    for release in ["46b460d", "a1474f7", "1aa1273", "2e1e0a6", "191f355"] {
+    for release in ["46b460d", "a1474f7", "1aa1273", "2e1e0a6", "191f355", "a26844c"] {
         let folder = Folder::of(release);
         folder.exits("report choose --text", 0, &["R=1"]);
         folder.exits("report drill --text", 0, &["node-down", "node-pause"]);

@@ -190,6 +190,7 @@ fn results_of_every_release_can_be_compared_and_missing_histograms_are_reported(
         ("1aa1273", true),
         ("2e1e0a6", true),
         ("191f355", true),
+        ("a26844c", true),
     ] {
         let old = stored(&format!("{release}/sweep"));
         let changes = old.compare(&sweep).unwrap();

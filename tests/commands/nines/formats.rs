@@ -35,9 +35,16 @@ fn nines_still_writes_every_json_key_and_csv_row_of_its_earlier_output_formats()
     let output = run(&["nines", scenario.to_str().unwrap(), "--out", "today"], directory.path());
     assert!(directory.path().join("today").exists(), "{}: {}", status(&output), text(&output.stderr));
     let today = names(&directory.path().join("today"));
-    for sample in
-        ["c970450/nines", "nines-2", "nines-3", "a1474f7/nines", "1aa1273/nines", "2e1e0a6/nines", "191f355/nines"]
-    {
+    for sample in [
+        "c970450/nines",
+        "nines-2",
+        "nines-3",
+        "a1474f7/nines",
+        "1aa1273/nines",
+        "2e1e0a6/nines",
+        "191f355/nines",
+        "a26844c/nines",
+    ] {
         let earlier = names(&released.join(sample));
         assert!(earlier.contains("get.no_quorum") && earlier.contains(".settings.trust.episodes"), "{earlier:?}");
         assert_eq!(Vec::from_iter(earlier.difference(&today)), [""; 0], "{sample}");

@@ -122,9 +122,11 @@ mod tests {
         (0..10).for_each(|_| spread.record(4_000_000));
         let constant = Buckets::of(&spread);
         assert_eq!([4_000_000, 4_000_001].map(|ns| Times { ok: &constant, failed: 0 }.count_from(ns, true)), [10, 0]);
-        // Among other values, the latency is known only to the precision of its histogram bucket.
         [1_000_000, 9_000_000].into_iter().for_each(|ns| spread.record(ns));
         let mixed = Times { ok: &Buckets::of(&spread), failed: 0 };
-        assert_eq!([true, false].map(|whole| mixed.count_from(4_000_001, whole)), [11, 1]);
+        assert_eq!([true, false].map(|whole| mixed.count_from(4_000_001, whole)), [1, 1]);
+        assert_eq!([true, false].map(|whole| mixed.count_from(4_000_000, whole)), [11, 11]);
+        // Few values are known only to the precision of their histogram bucket.
+        assert_eq!([true, false].map(|whole| mixed.count_from(1_000_001, whole)), [12, 11]);
     }
 }

@@ -388,7 +388,7 @@ fn metrics_of_other_harms() -> impl Iterator<Item = Metric> {
 /// The totals of failures, losses and rarer harms over all runs of all settings.
 fn totals(aggregate: &Aggregate) -> io::Result<Named<Value>> {
     let failures = FailureReason::ALL.iter().map(|reason| Metric::Failures(MetricOp::Ops, *reason));
-    let mut metrics: Vec<Metric> = failures.chain(LossCause::ALL.iter().map(|cause| Metric::Lost(*cause))).collect();
+    let mut metrics: Vec<Metric> = failures.chain(LossCause::EACH.map(LossCause::metric)).collect();
     metrics.extend([Metric::Unfinished(MetricOp::Ops), Metric::DivergentKeysEnd, Metric::MaskedKeys]);
     metrics.extend(metrics_of_other_harms());
     let mut totals = Vec::new();

@@ -384,7 +384,7 @@ impl Observer for Trace<'_> {
             }
             Observation::StepBegins { step } => self.on_step(now, *step),
             Observation::FaultBegins { step } => self.on_fault(now, *step, true),
-            Observation::FaultEnds { step } => self.on_fault(now, *step, false),
+            Observation::FaultEnds { step, .. } => self.on_fault(now, *step, false),
             Observation::Down { node, .. } => self.on_down((now, *node)),
             Observation::Up { node, .. } => self.on_up((now, *node)),
             Observation::DataLost { node, nodes, .. } => self.on_data_lost((now, *node), *nodes),
@@ -398,6 +398,7 @@ impl Observer for Trace<'_> {
             | Observation::Bucket { .. }
             | Observation::Due { .. }
             | Observation::Levels(_)
+            | Observation::MembersChanged(_)
             | Observation::SeriesBoundary { .. }
             | Observation::SeriesDrained { .. }
             | Observation::Handled(_)

@@ -9,7 +9,7 @@ use crate::measure::wording::share;
 /// returns the count of a metric.
 pub(super) fn loss_causes(of: impl Fn(&Metric) -> Option<f64>) -> String {
     let counted =
-        LossCause::ALL.iter().filter_map(|cause| Some((of(&Metric::Lost(*cause)).filter(|lost| *lost > 0.0)?, *cause)));
+        LossCause::EACH.iter().filter_map(|cause| Some((of(&cause.metric()).filter(|lost| *lost > 0.0)?, *cause)));
     let mut causes = Vec::from_iter(counted);
     causes.sort_by(|a, b| b.0.total_cmp(&a.0));
     Vec::from_iter(causes.into_iter().map(|(_, cause)| lost_to(cause))).join(" or")
@@ -26,6 +26,7 @@ fn lost_to(cause: LossCause) -> &'static str {
         LossCause::Unflushed => " in a crash before the flush",
         LossCause::Tombstone => " under a tombstone",
         LossCause::Cleanup => " in a cleanup",
+        LossCause::Banned => " with a node that was replaced and banned",
         LossCause::NeverStored => " without ever being stored",
         LossCause::Unexplained => " for no known cause",
     }

@@ -109,7 +109,7 @@ fn copy_counts_and_convergence_times_are_exact_to_the_millisecond() {
     );
     let length = run.end.ended_at.as_ms();
     assert!(length > 1_000.0, "it settles for a second after its last step: {length}");
-    has(&slow, &[], &[("divergent_keys.mean", 40.0 / length)]);
+    has(&slow, &[("duration", "1s")], &[("divergent_keys.mean", 40.0 / 1_000.0)]);
     // All have it before the client hears of it.
     let quick = script(r#"{ "at": "0ms", "client": "ann", "put": { "key": "K", "value": "v1", "via": "A" } }"#);
     has(&quick, &[], &[("copies.at_ack.mean", 3.0), ("vulnerability.max", 0.0), ("convergence.time", 0.0)]);
@@ -154,7 +154,8 @@ fn a_write_that_drops_below_w_copies_is_counted_but_not_lost() {
     );
     assert!(is_violated(&run, Property::Convergence));
     // From the ack, at 4 ms, to the end.
-    has(&script(ONE_LEFT), &[], &[("vulnerability.max", run.end.ended_at.as_ms() - 4.0)]);
+    let exposed = simulated(&script(ONE_LEFT), &[], &["vulnerability.max"]).answers[&query("vulnerability.max")];
+    assert_eq!(exposed, dynamo_sim::measure::MetricValue::AtLeast(run.end.ended_at.as_ms() - 4.0));
 }
 
 #[test]

@@ -39,7 +39,8 @@ fn a_hint_that_stays_although_its_owner_is_up_is_a_violation() {
 fn hints_drain_from_the_restart_of_their_owner() {
     let steps = r#"{ "at": "0s", "crash": ["B", "C"] }, { "at": "3s", "restart": "C" },
         { "at": "10ms", "client": "c", "put": { "key": "K", "value": "v", "via": "A", "w": 1 } },
-        { "at": "4s", "run": { "task": "hints", "node": "A" } }"#;
+        { "at": "4s", "run": { "task": "hints", "node": "A" } },
+        { "at": "4500ms", "restart": "B" }, { "at": "4600ms", "run": { "task": "hints", "node": "A" } }"#;
     assert_eq!(run_text(&three_owners(steps), &NO_SCANS).metric("hints.drain_time_ms"), 1_002.0);
 }
 

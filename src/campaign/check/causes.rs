@@ -29,6 +29,7 @@ impl Cause {
             Cause::Loss(LossCause::Unflushed) => "the nodes that held them went down before they had flushed them",
             Cause::Loss(LossCause::Tombstone) => "the tombstone of a delete that had not seen them replaced them",
             Cause::Loss(LossCause::Cleanup) => "a cleanup deleted their last copy",
+            Cause::Loss(LossCause::Banned) => "the only node that holds them was replaced, and is banned",
             Cause::Loss(LossCause::NeverStored) => "the level `any` acknowledged them without a copy",
             Cause::Loss(LossCause::Unexplained) => "none is known, which is a bug of the simulator",
             Cause::Failure(FailureReason::Timeout) | Cause::Unrecorded => return None,

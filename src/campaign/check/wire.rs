@@ -80,12 +80,12 @@ macro_rules! wire {
             }
         };
     };
-    ($type:ident::ALL) => {
+    ($type:ident::$all:ident) => {
         sent_as!(
             $type,
             usize,
-            |value| $type::ALL.iter().position(|one| one == value).expect("`ALL` has every variant"),
-            |at| $type::ALL.get(at).copied()
+            |value| $type::$all.iter().position(|one| one == value).expect("the list has every variant"),
+            |at| $type::$all.get(at).copied()
         );
     };
 }
@@ -130,7 +130,7 @@ wire!(Result<T, E>: Ok(value) | Err(error));
 wire!(CheckHarmKind::ALL);
 wire!(FailureReason::ALL);
 wire!(FaultKind::ALL);
-wire!(LossCause::ALL);
+wire!(LossCause::EACH);
 wire!(Property::ALL);
 
 sent_as!(bool, u128, |value| u128::from(*value), |number| Some(number != 0));

@@ -128,6 +128,7 @@ threats! {
     MergesByPolicy = "a policy merges the siblings of a set",
     AdmissionLimited = "coordinators admit a limited number of requests",
     TimestampsOfForwards = "a put that is forwarded again after `peer_timeout` gets a second, later timestamp",
+    ReplacedNodesBanned = "a replaced node is banned, with the writes that only it holds",
 }
 
 use Threat::*;
@@ -199,7 +200,8 @@ impl Property {
         match self {
             // The copies of a node that never comes back are gone.
             NoLostAcknowledgedWrites => {
-                &[ALIKE, MISORDERED, LOSS, &[HintsLimited, NoHints, TombstonesExpire, FaultsStay, AcksWithoutCopy]]
+                const STRANDED: &[Threat] = &[FaultsStay, AcksWithoutCopy, ReplacedNodesBanned];
+                &[ALIKE, MISORDERED, LOSS, &[HintsLimited, NoHints, TombstonesExpire], STRANDED]
             }
             NewestWriteWins => &[LOSS, UNREPAIRED, &[TombstonesExpire, NoHints, StrandedCopies], STRAYS],
             Regular => &[

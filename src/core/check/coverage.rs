@@ -202,7 +202,7 @@ impl Observer for Marker<'_> {
                     self.cuts.insert(*step, BTreeMap::new());
                 }
             }
-            Observation::FaultEnds { step } => {
+            Observation::FaultEnds { step, .. } => {
                 self.cuts.remove(step);
             }
             Observation::Down { node, .. } => {
@@ -240,6 +240,7 @@ impl Observer for Marker<'_> {
             | Observation::Bucket { .. }
             | Observation::Due { .. }
             | Observation::Levels(_)
+            | Observation::MembersChanged(_)
             | Observation::SeriesBoundary { .. }
             | Observation::SeriesDrained { .. }
             | Observation::LoadWindow { .. } => {}

@@ -77,7 +77,14 @@ pub fn range_of_seeds(expectation: &Expectation, setting: u32, runs: &dyn Runs) 
         && !matches!(expectation.over, Some(Over::Mean | Over::Median));
     let place = expectation.settings.binary_search(&setting).ok().filter(|_| is_by_seed && runs.seeds(setting) > 1)?;
     let one = Evaluation { expectation, number: 0, place, runs };
-    let known = Vec::from_iter((0..runs.seeds(setting)).filter_map(|seed| one.number(seed).ok()));
+    let is_unfinished = |seed| match &expectation.subject {
+        Subject::Metric { query, versus: None, .. } => {
+            matches!(runs.value(setting, seed, query), MetricValue::AtLeast(_))
+        }
+        _ => false,
+    };
+    let number = |seed| one.number(seed).ok().or(is_unfinished(seed).then_some(f64::INFINITY));
+    let known = Vec::from_iter((0..runs.seeds(setting)).filter_map(number));
     Some([known.iter().copied().reduce(f64::min)?, known.iter().copied().reduce(f64::max)?])
 }
 
@@ -215,7 +222,10 @@ impl Evaluation<'_> {
                 };
                 let (verdict, by) =
                     over_seeds(&numbers.iter().zip(0..).map(explained).collect::<Vec<_>>(), over, false);
-                let known: Vec<f64> = numbers.iter().flatten().copied().collect();
+                // The other seeds would show a value within the limit beside a verdict that it does not explain.
+                let is_partial = verdict.0 != Verdict::Held
+                    && by.map_or(numbers.iter().any(Result::is_err), |by| numbers[by as usize].is_err());
+                let known: Vec<f64> = numbers.iter().flatten().copied().filter(|_| !is_partial).collect();
                 let middle = (!known.is_empty()).then(|| median(&known));
                 let value = by.and_then(|by| numbers[by as usize].as_ref().ok().copied()).or(middle);
                 self.judgement(value, unit, verdict, by)
@@ -333,9 +343,10 @@ fn known(value: MetricValue, query: &Query) -> Result<f64, String> {
             Err(format!("too few samples: each run needs {}; raise `duration`", count(query.metric.samples_needed())))
         }
         MetricValue::Never => Ok(f64::INFINITY),
-        MetricValue::AtLeast(least) => {
+        MetricValue::AtLeast(least) if query.metric.distribution().is_some_and(|of| of.operations().is_some()) => {
             Err(format!("depends on unfinished operations; the finished ones give {}", shown(least, Unit::Ms)))
         }
+        MetricValue::AtLeast(least) => Err(format!("≥ {}, and not over when the run ended", shown(least, Unit::Ms))),
         MetricValue::NotJudged => Err("not measured: the run was not checked".into()),
         MetricValue::NothingToMeasure => Err("no data".into()),
     }

@@ -437,6 +437,8 @@ pub struct RunConfig {
     pub network: network::Config,
     pub node_names: Vec<String>,
     pub region_names: Vec<String>,
+    /// The name of each node's rack; empty if racks have no names.
+    pub rack_names: Vec<String>,
     /// The interned strings of the script's values, which refer to them by index.
     pub texts: Vec<String>,
     /// The keys that are known at the start, in the order of their ids.
@@ -619,6 +621,7 @@ impl RunConfig {
             network: network::Config::simple(nodes, Dist::Constant(1_000_000)),
             node_names: (0..nodes).map(|node| format!("n{}", node + 1)).collect(),
             region_names: vec!["region".into()],
+            rack_names: Vec::new(),
             texts: Vec::new(),
             keys: KnownKeys::default(),
             groups: Vec::new(),

@@ -98,7 +98,7 @@ impl Faults {
         env.record(u64::from(number), u64::from(step), 5 << 56);
         // Observers are notified first, so that they see the end of the fault before its consequences.
         if env.interest.faults {
-            env.observe(&Observation::FaultEnds { step });
+            env.observe(&Observation::FaultEnds { step, had_effect: self.hits(env, number) > 0 });
         }
         self.transition(env, script, number, Transition::Ends);
         env.on_connections_changed(script);
@@ -247,13 +247,20 @@ impl Faults {
         client_counter + begun.counters.iter().map(|&(node, before)| counter(env, fault, node) - before).sum::<u64>()
     }
 
+    /// Returns how often a fault has taken effect so far.
+    fn hits(&self, env: &Environment<'_>, number: u32) -> u64 {
+        let missed = env.processes.hits(number, |node| env.passed_over(node));
+        let own = self.begun[number as usize].hits + self.growth(env, number);
+        own + missed + env.transport.network.hits(FaultId(number))
+    }
+
     /// Returns, for each fault, when it began and ended and how often it took effect.
     pub fn results(&self, env: &Environment<'_>) -> Vec<FaultResult> {
-        let result = |(number, fault): (usize, &FaultRecord)| {
-            let number = number as u32;
-            let missed = env.processes.hits(number, |node| env.passed_over(node));
-            let hits = fault.hits + self.growth(env, number) + missed + env.transport.network.hits(FaultId(number));
-            FaultResult { step: fault.step, from: fault.from, to: fault.to, hits }
+        let result = |(number, fault): (usize, &FaultRecord)| FaultResult {
+            step: fault.step,
+            from: fault.from,
+            to: fault.to,
+            hits: self.hits(env, number as u32),
         };
         self.begun.iter().enumerate().map(result).collect()
     }
@@ -334,6 +341,7 @@ fn crash(env: &mut Environment<'_>, node: NodeId, disk: DiskFate, fault: u32) ->
             return 0;
         }
         let holder = &mut env.nodes[node.index()];
+        holder.gauge_age_of_hints(env.now);
         let lost = u64::from(holder.table().len()) + holder.wipe(&mut env.shared);
         notify_data_lost(env, node, Some(disk));
         return lost;
@@ -416,6 +424,7 @@ fn wipe(env: &mut Environment<'_>, node: NodeId, what: &WipeWhat, fault: u32) ->
         keys.retain(|_| stream.chance(*fraction));
     }
     if *what == WipeWhat::All {
+        holder.gauge_age_of_hints(env.now);
         holder.wipe(&mut env.shared);
     } else {
         holder.wipe_keys(&mut env.shared, &keys);

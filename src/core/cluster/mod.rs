@@ -31,7 +31,7 @@ mod processes;
 mod quiescence;
 mod reachability;
 mod reconnection;
-mod recovery;
+pub(crate) mod recovery;
 mod repairs;
 mod replication;
 mod sampled_keys;

@@ -14,6 +14,7 @@ use crate::network::{self, Leg, MessageFate};
 use crate::node::geography::Geography;
 use crate::node::message::Message;
 use crate::node::outputs::{Input, LocalMessage, Output};
+use crate::protocol::admin::Admin;
 use crate::protocol::config::Config;
 use crate::protocol::disk::DiskFate;
 use crate::protocol::node_event::NodeEvent;
@@ -168,6 +169,8 @@ pub enum Observation<'a> {
     },
     FaultEnds {
         step: u32,
+        /// Whether it has dropped, delayed or changed anything.
+        had_effect: bool,
     },
     /// A node has crashed or is paused.
     Down {
@@ -232,6 +235,8 @@ pub enum Observation<'a> {
     },
     /// A window or a bucket of the series is about to begin or end.
     Levels(&'a Levels),
+    /// A join, a leave or a replacement is complete.
+    MembersChanged(Admin),
 }
 
 /// The levels of the cluster since they were last reported.
@@ -252,7 +257,7 @@ pub(crate) struct ViewLevels {
     /// The lowest agreement in that time.
     pub agreement_min: f64,
     pub rings: u64,
-    /// The share that hold the newest view.
+    /// The share that know all announced changes.
     pub informed: f64,
 }
 

@@ -144,10 +144,10 @@ pub struct RunEnd {
     pub agreement_end: f64,
     /// The lowest such share that lasted any time.
     pub agreement_min: f64,
-    /// The share of running members that hold the newest view.
+    /// The share of running members that know all announced changes.
     pub informed_end: f64,
-    /// The number of gossip rounds and the time from the last membership change until all views were equal; `None` if
-    /// there was no change or the views still differ.
+    /// The number of gossip rounds and the time from the last membership change until all running members knew all
+    /// changes; `None` if there was no change or some still do not.
     pub gossip_convergence: Option<(u64, Span)>,
     pub notices: Vec<String>,
     /// The kinds of `notices`.

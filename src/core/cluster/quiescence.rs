@@ -108,7 +108,7 @@ impl Environment<'_> {
         self.quiescence.next_check_at = self.now + quiet_for;
         let lately = SimTime(self.now.0 - quiet_for.0 / 2);
         if self.quiescence.unsteady_count == 0
-            && self.views.groups() <= 1
+            && self.views.are_equal()
             && (0..self.members as u32).map(NodeId).all(|node| !self.is_about_to_suspect(node, lately))
         {
             self.quiescence.since = Some(self.now);

@@ -86,7 +86,12 @@ fn late_hints(config: &RunConfig, step: u32) -> Span {
         config.steps[step as usize].action,
         Action::Fault(Fault::Crash { .. } | Fault::Cut(_) | Fault::Link { .. })
     );
-    let timeout = match config.node.hints.filter(|_| loses_messages).map(|hints| hints.holder) {
+    if loses_messages { longest_hint_delay(config) } else { Span::ZERO }
+}
+
+/// How long a write that gets no answer takes to become a hint.
+pub(crate) fn longest_hint_delay(config: &RunConfig) -> Span {
+    let timeout = match config.node.hints.map(|hints| hints.holder) {
         Some(HintHolder::Coordinator) => config.node.profiles[0].put_timeout,
         Some(HintHolder::StandIn) => config.node.coordination.peer_timeout,
         None => None,

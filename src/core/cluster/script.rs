@@ -321,7 +321,7 @@ impl Script {
             self.notices.push(format!("{step}: the command changes nothing in the membership view of {node}"));
             self.end_command(env, number);
         } else {
-            env.views.announced(env.now);
+            env.views.announced(env.now, change, |node| env.nodes[node.index()].view().contains(change));
         }
     }
 
@@ -425,6 +425,12 @@ impl Listener for Script {
             }
         }
         env.connections += 1;
+        for node in command.change().nodes() {
+            env.views.set_departed(env.now, node, !env.serving[node.index()]);
+        }
+        if env.interest.faults {
+            env.observe(&Observation::MembersChanged(command));
+        }
         self.end_move(env, place);
     }
 

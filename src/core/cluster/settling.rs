@@ -53,7 +53,7 @@ pub(super) fn is_settled(env: &mut Environment<'_>, initial: &Rc<InitialValues>,
     placement.pending.is_empty()
         && env.stalls.is_empty()
         && env.losses.held().next().is_none()
-        && env.views.groups() <= 1
+        && env.views.are_equal()
         && (0..env.members as u32).map(NodeId).all(is_at_rest)
         && env.agenda.earliest(is_awaited).is_none()
         && (!is_repaired || initial.may_differ(tables, ring, &env.shared.keys).into_iter().all(agree))

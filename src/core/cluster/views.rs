@@ -1,22 +1,27 @@
 //! Measures how far the nodes' membership views agree. The counts are updated with every change of a view.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::observation::ViewLevels;
 use crate::kernel::ids::NodeId;
 use crate::kernel::time::{SimTime, Span};
 use crate::node::Node;
+use crate::ring::View;
 
 /// Counts how many running members hold each distinct membership view.
 pub(super) struct Views {
-    view_of: Vec<u128>,
-    /// Whether each node is included in the counts, because it is running and is or was a member.
-    is_counted: Vec<bool>,
+    nodes: Vec<ViewOfNode>,
+    /// By view: the running members, and the running nodes that have left, which may never learn of another change.
     holders: BTreeMap<u128, u64>,
+    departed_holders: BTreeMap<u128, u64>,
+    /// The joins, leaves and replacements. The later notes that a node is ready are none of them.
+    announced: Vec<u32>,
+    /// The running members that lack one of those.
+    uninformed: u64,
     last_change: Option<SimTime>,
-    agreed_at: Option<SimTime>,
-    /// The number of each view that a running member has held, in the order in which they arose.
-    numbers: BTreeMap<u128, usize>,
+    informed_at: Option<SimTime>,
+    /// Each view that a running node has held.
+    seen: BTreeSet<u128>,
     /// When the last of them arose.
     pub newest_at: SimTime,
     /// The lowest agreement in the run, and since the levels were last taken, both until `counted_to`.
@@ -25,23 +30,37 @@ pub(super) struct Views {
     counted_to: SimTime,
 }
 
+#[derive(Clone, Copy)]
+struct ViewOfNode {
+    hash: u128,
+    /// Whether it is running, and is or was a member.
+    is_counted: bool,
+    has_departed: bool,
+    is_informed: bool,
+}
+
 impl Views {
     pub fn new(nodes: &[Node], members: &[NodeId]) -> Views {
+        Views::of_hashes(nodes.iter().map(|node| node.view().hash()), members)
+    }
+
+    fn of_hashes(hashes: impl Iterator<Item = u128>, members: &[NodeId]) -> Views {
+        let node = |hash| ViewOfNode { hash, is_counted: false, has_departed: false, is_informed: true };
         let mut views = Views {
-            view_of: nodes.iter().map(|node| node.view().hash()).collect(),
-            is_counted: vec![false; nodes.len()],
+            nodes: hashes.map(node).collect(),
             holders: BTreeMap::new(),
+            departed_holders: BTreeMap::new(),
+            announced: Vec::new(),
+            uninformed: 0,
             last_change: None,
-            agreed_at: None,
-            numbers: BTreeMap::new(),
+            informed_at: None,
+            seen: BTreeSet::new(),
             newest_at: SimTime::ZERO,
             agreement_min: 1.0,
             recent_min: None,
             counted_to: SimTime::ZERO,
         };
-        for &node in members {
-            views.add(node);
-        }
+        members.iter().for_each(|&node| views.update(node, |own| own.is_counted = true));
         views
     }
 
@@ -56,83 +75,84 @@ impl Views {
 
     pub fn take_levels(&mut self, now: SimTime) -> ViewLevels {
         self.count_until(now);
-        let newest = self.holders.iter().max_by_key(|(view, _)| self.numbers[view]);
-        let informed = newest.map_or(1.0, |(_, holders)| *holders as f64 / self.holders.values().sum::<u64>() as f64);
+        let members = self.holders.values().sum::<u64>();
         ViewLevels {
             agreement: self.agreement(),
             agreement_min: self.recent_min.take().unwrap_or(1.0),
-            rings: self.groups(),
-            informed,
+            rings: self.rings(),
+            informed: if members == 0 { 1.0 } else { (members - self.uninformed) as f64 / members as f64 },
         }
     }
 
-    fn add(&mut self, node: NodeId) {
-        let next = self.numbers.len();
-        self.numbers.entry(self.view_of[node.index()]).or_insert(next);
-        *self.holders.entry(self.view_of[node.index()]).or_insert(0) += 1;
-        self.is_counted[node.index()] = true;
-    }
-
-    fn remove(&mut self, node: NodeId) {
-        let view = self.view_of[node.index()];
-        let holders = self.holders.get_mut(&view).expect("its view is counted");
-        *holders -= 1;
-        if *holders == 0 {
-            self.holders.remove(&view);
+    /// Changes what is known of a node, and with it the counts.
+    fn update(&mut self, node: NodeId, change: impl FnOnce(&mut ViewOfNode)) {
+        let old = self.nodes[node.index()];
+        change(&mut self.nodes[node.index()]);
+        let new = self.nodes[node.index()];
+        for (own, step) in [(new, 1), (old, -1)].into_iter().filter(|(own, _)| own.is_counted) {
+            let holders = if own.has_departed { &mut self.departed_holders } else { &mut self.holders };
+            let count = holders.entry(own.hash).or_insert(0);
+            *count = count.wrapping_add_signed(step);
+            if *count == 0 {
+                holders.remove(&own.hash);
+            }
+            if !own.has_departed && !own.is_informed {
+                self.uninformed = self.uninformed.wrapping_add_signed(step);
+            }
+            self.seen.insert(own.hash);
         }
-        self.is_counted[node.index()] = false;
     }
 
-    /// Records that a membership change was announced. The time to convergence is measured from `now`.
-    pub fn announced(&mut self, now: SimTime) {
-        self.last_change = Some(now);
-        self.agreed_at = None;
-        self.check_agreement(now);
-    }
-
-    /// Records the hash of a node's new view. A spare node is counted from the time it first receives a view.
-    pub fn changed(&mut self, now: SimTime, node: NodeId, view: u128) {
+    fn update_at(&mut self, now: SimTime, node: NodeId, change: impl FnOnce(&mut ViewOfNode)) {
         self.count_until(now);
-        if !self.numbers.contains_key(&view) {
+        self.update(node, change);
+        self.check_informed(now);
+    }
+
+    /// Records that a membership change was announced, and which nodes know it already. The time to convergence is
+    /// measured from `now`.
+    pub fn announced(&mut self, now: SimTime, change: u32, knows: impl Fn(NodeId) -> bool) {
+        self.announced.push(change);
+        (self.last_change, self.informed_at) = (Some(now), None);
+        for node in (0..self.nodes.len() as u32).map(NodeId) {
+            if self.nodes[node.index()].is_informed && !knows(node) {
+                self.update(node, |own| own.is_informed = false);
+            }
+        }
+        self.check_informed(now);
+    }
+
+    /// Records a node's new view. A spare node is counted from the time it first receives a view.
+    pub fn changed(&mut self, now: SimTime, node: NodeId, view: &View) {
+        if !self.seen.contains(&view.hash()) {
             self.newest_at = now;
         }
-        if self.is_counted[node.index()] {
-            self.remove(node);
-        }
-        self.view_of[node.index()] = view;
-        self.add(node);
-        self.check_agreement(now);
+        let is_informed =
+            self.nodes[node.index()].is_informed || self.announced.iter().rev().all(|change| view.contains(*change));
+        self.update_at(now, node, |own| (own.hash, own.is_counted, own.is_informed) = (view.hash(), true, is_informed));
     }
 
     /// Records a view that the simulator has imposed on a node, running or not. This affects neither whether the node
     /// is counted nor the time of convergence.
     pub fn replace(&mut self, node: NodeId, view: u128) {
-        let is_counted = self.is_counted[node.index()];
-        if is_counted {
-            self.remove(node);
-        }
-        self.view_of[node.index()] = view;
-        if is_counted {
-            self.add(node);
-        }
+        self.update(node, |own| own.hash = view);
     }
 
     /// Records that a node has stopped or started. Only running nodes count towards agreement.
     pub fn set_running(&mut self, now: SimTime, node: NodeId, is_running: bool, member: bool) {
-        self.count_until(now);
-        if is_running && member && !self.is_counted[node.index()] {
-            self.add(node);
-        } else if !is_running && self.is_counted[node.index()] {
-            self.remove(node);
-        }
-        self.check_agreement(now);
+        self.update_at(now, node, |own| own.is_counted = is_running && (member || own.is_counted));
     }
 
-    fn check_agreement(&mut self, now: SimTime) {
-        if self.holders.len() == 1 && self.last_change.is_some() {
-            self.agreed_at.get_or_insert(now);
-        } else {
-            self.agreed_at = None;
+    /// Records that a node has left the ring, or has entered it.
+    pub fn set_departed(&mut self, now: SimTime, node: NodeId, has_departed: bool) {
+        self.update_at(now, node, |own| own.has_departed = has_departed);
+    }
+
+    fn check_informed(&mut self, now: SimTime) {
+        if self.uninformed == 0 && !self.holders.is_empty() {
+            self.informed_at.get_or_insert(now);
+        } else if self.uninformed > 0 {
+            self.informed_at = None;
         }
     }
 
@@ -144,14 +164,20 @@ impl Views {
     }
 
     /// The number of distinct views among the running members.
-    pub fn groups(&self) -> u64 {
+    pub fn rings(&self) -> u64 {
         self.holders.len() as u64
     }
 
-    /// Returns the number of gossip rounds and the time from the last membership change until all views agreed; `None`
-    /// if there was no change or views still differ.
+    /// Whether gossip has nothing to tell any running node that is or was a member.
+    pub fn are_equal(&self) -> bool {
+        let mut views = self.holders.keys().chain(self.departed_holders.keys());
+        views.next().is_none_or(|first| views.all(|other| other == first))
+    }
+
+    /// Returns the number of gossip rounds and the time from the last membership change until all running members knew
+    /// all changes; `None` if there was no change or some still do not.
     pub fn convergence(&self, period: Option<Span>) -> Option<(u64, Span)> {
-        let (from, to) = (self.last_change?, self.agreed_at?);
+        let (from, to) = (self.last_change?, self.informed_at?);
         let took = to.since(from);
         let rounds = period.map_or(0, |period| to.0 / period.0 - from.0 / period.0);
         Some((rounds, took))
@@ -163,36 +189,34 @@ mod tests {
     use super::*;
 
     fn views(members: u32) -> Views {
-        let mut views = Views {
-            view_of: vec![7; 5],
-            is_counted: vec![false; 5],
-            holders: BTreeMap::new(),
-            last_change: None,
-            ..Views::new(&[], &[])
-        };
-        (0..members).for_each(|node| views.add(NodeId(node)));
-        views
+        Views::of_hashes([View::below(7).hash(); 5].into_iter(), &Vec::from_iter((0..members).map(NodeId)))
     }
 
     #[test]
     fn agreement_is_the_share_of_pairs_with_equal_views() {
         let mut views = views(4);
         assert_eq!(views.agreement(), 1.0);
-        views.announced(SimTime(500));
-        views.changed(SimTime(500), NodeId(0), 8);
+        views.announced(SimTime(500), 7, |_| false);
+        views.changed(SimTime(500), NodeId(0), &View::below(8));
         assert_eq!(views.agreement(), 3.0 / 6.0);
-        views.changed(SimTime(900), NodeId(1), 8);
+        views.changed(SimTime(900), NodeId(1), &View::below(8));
         assert_eq!(views.agreement(), 2.0 / 6.0);
-        views.changed(SimTime(1_100), NodeId(2), 8);
-        views.changed(SimTime(2_100), NodeId(3), 8);
-        assert_eq!((views.agreement(), views.groups()), (1.0, 1));
+        views.changed(SimTime(1_100), NodeId(2), &View::below(8));
+        views.changed(SimTime(2_100), NodeId(3), &View::below(8));
+        assert_eq!((views.agreement(), views.rings()), (1.0, 1));
         assert_eq!(views.convergence(Some(Span(1_000))), Some((2, Span(1_600))), "rounds at 1000 and 2000");
+        views.changed(SimTime(5_000), NodeId(0), &View::below(9));
+        assert_eq!(
+            views.convergence(Some(Span(1_000))),
+            Some((2, Span(1_600))),
+            "a node that is ready changes nothing"
+        );
     }
 
     #[test]
     fn a_stopped_node_does_not_count_for_agreement() {
         let mut views = views(3);
-        views.changed(SimTime(1), NodeId(2), 9);
+        views.changed(SimTime(1), NodeId(2), &View::below(9));
         assert!(views.agreement() < 1.0);
         views.set_running(SimTime(2), NodeId(2), false, true);
         assert_eq!(views.agreement(), 1.0);

@@ -24,11 +24,15 @@ impl Buckets {
         Buckets { cells, count: spread.count(), min, max: spread.max() }
     }
 
-    /// The cells of a histogram of any precision. The values of a coarser cell are spread evenly over its finer ones.
+    /// The cells of a histogram of any precision. The values of a coarser cell are spread evenly over its finer ones,
+    /// unless it is a spike.
     pub(super) fn refined<const B: u32, const MOST: u64>(spread: &DurationStats<B, MOST>) -> Buckets {
         let mut cells = Vec::new();
         for (least, greatest, count) in spread.histogram().cells() {
-            let [first, last] = [least, greatest.min(LARGEST)].map(Histogram::<11>::cell);
+            let spike =
+                (count > 1 && least < greatest).then(|| spread.histogram().spike_in(Histogram::<B>::cell(least)));
+            let ends = spike.flatten().map_or([least, greatest.min(LARGEST)], |value| [value; 2]);
+            let [first, last] = ends.map(Histogram::<11>::cell);
             let parts = (last + 1 - first) as u64;
             let before = |cell: usize| ((cell - first) as u64 * count + parts / 2) / parts;
             cells.extend((first..=last).map(|cell| (cell, before(cell + 1) - before(cell))).filter(|it| it.1 > 0));
@@ -42,6 +46,14 @@ impl Buckets {
         let least = Histogram::<11>::least;
         let cells = self.cells.iter().map(|(cell, count)| (least(*cell), least(*cell + 1) - 1, *count));
         histogram::quantile(cells, q, self.count).clamp(self.min, self.max)
+    }
+
+    /// The one value that a cell stands for, if it is a spike.
+    fn spike_in(&self, cell: usize) -> Option<u64> {
+        let count = |cell| self.cells.binary_search_by_key(&cell, |own| own.0).map_or(0, |at| self.cells[at].1);
+        let own = (Histogram::<11>::least(cell), Histogram::<11>::least(cell + 1) - 1, count(cell));
+        histogram::spike(own, count(cell.wrapping_sub(1)).max(count(cell + 1)))
+            .map(|value| value.clamp(self.min, self.max))
     }
 
     /// Adds all values of another.
@@ -91,9 +103,10 @@ impl Times<'_> {
     }
 
     /// How many failed or took at least so many nanoseconds. A cell is a thousandth wide, and the one that this time cuts
-    /// counts whole or not at all.
+    /// counts whole or not at all: a spike by its value, and any other as `counts_cut_cell` says.
     pub fn count_from(self, ns: u64, counts_cut_cell: bool) -> u64 {
         let cut = Histogram::<11>::cell(ns.min(LARGEST));
+        let counts_cut_cell = self.ok.spike_in(cut).map_or(counts_cut_cell, |value| value >= ns);
         let first = cut + usize::from(!counts_cut_cell && Histogram::<11>::least(cut) < ns);
         let slow = match () {
             () if ns <= self.ok.min => self.ok.count,

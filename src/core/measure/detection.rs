@@ -1,147 +1,208 @@
-//! The speed and accuracy of failure detection (Dynamo §4.8.3), and the time until hints are delivered.
-//!
-//! Based on the suspicions of nodes and their actual downtimes.
+//! The speed and accuracy of failure detection (Dynamo §4.8.3), from the suspicions of members and their real downtimes.
 
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
 use std::collections::BTreeMap;
-use std::collections::btree_map::Entry;
 
-use super::tally::DurationStats;
+use super::tally::Durations;
 use crate::kernel::ids::NodeId;
-use crate::kernel::time::{SimTime, Span};
+use crate::kernel::time::SimTime;
 
 /// Tracks all suspicions of a run.
 #[derive(Clone, Debug, Default)]
 pub struct Detection {
-    down_since: Vec<Option<SimTime>>,
-    /// Current suspicions: since when the peer is suspected while it is alive; `None` while it is down.
-    held: BTreeMap<(NodeId, NodeId), Option<SimTime>>,
-    /// The number of running observers that suspect each node.
-    suspecting: Vec<u64>,
+    nodes: Vec<NodeState>,
+    /// Current suspicions, by observer and peer. `None` if the peer is down, or one of the two is no member.
+    held: BTreeMap<(NodeId, NodeId), Option<Mistake>>,
     advanced_to: SimTime,
-    /// The current suspicions of running nodes.
-    false_now: u64,
+    /// Whether the window `all` is open. An idle `settle` would dilute the shares, or add its own mistakes to them.
+    is_measured: bool,
     /// Since they were last taken.
     recent: DetectionTotals,
-    /// Of the whole run, once it is over.
+    /// The crashes of the whole run, and everything else of the window `all`.
     pub totals: DetectionTotals,
+}
+
+#[derive(Clone, Copy, Debug, Default)]
+struct NodeState {
+    is_member: bool,
+    is_down: bool,
+    /// When it last went down or came up, or joined.
+    since: SimTime,
+    /// The running members that suspect it.
+    suspected_by: u64,
+}
+
+impl NodeState {
+    fn is_running_member(self) -> bool {
+        self.is_member && !self.is_down
+    }
+
+    /// Whether it has had the whole downtime of a peer to notice it.
+    fn has_watched(self, peer: NodeState) -> bool {
+        self.is_running_member() && peer.is_member && peer.is_down && self.since <= peer.since
+    }
+}
+
+/// The suspicion of a member that is running.
+#[derive(Clone, Copy, Debug)]
+struct Mistake {
+    since: SimTime,
+    is_measured: bool,
 }
 
 /// The suspicions in some time.
 #[derive(Clone, Debug, Default)]
 pub struct DetectionTotals {
-    /// Nanoseconds summed over the pairs of an observer and a running node: under suspicion, and all.
+    /// Nanoseconds summed over the ordered pairs of running members: under suspicion, and all.
     false_time: [u128; 2],
-    /// Nanoseconds summed over the pairs of observers of each node: in disagreement, and all.
+    /// Nanoseconds summed over each member and each pair of other running members: in disagreement, and all.
     disagreement_time: [u128; 2],
-    /// Crash to suspicion, in nanoseconds.
-    pub latency: DurationStats,
-    /// Length of the false suspicions that ended, in nanoseconds.
-    pub mistake: DurationStats,
+    /// From a crash to its suspicion.
+    pub(super) latency: Durations<11>,
+    /// The lengths of false suspicions.
+    pub(super) mistake: Durations<11>,
     /// Suspicions, and false ones among them.
     pub suspicions: [u64; 2],
 }
 
 impl Detection {
-    /// For a cluster of this many nodes.
-    pub fn new(node_count: u32) -> Detection {
-        let nodes = node_count as usize;
-        Detection { down_since: vec![None; nodes], suspecting: vec![0; nodes], ..Detection::default() }
+    pub fn new(node_count: u32, members: &[NodeId]) -> Detection {
+        let mut nodes = vec![NodeState::default(); node_count as usize];
+        members.iter().for_each(|member| nodes[member.index()].is_member = true);
+        Detection { nodes, ..Detection::default() }
+    }
+
+    fn count(&mut self, is_measured: bool, add: impl Fn(&mut DetectionTotals)) {
+        add(&mut self.recent);
+        if is_measured {
+            add(&mut self.totals);
+        }
     }
 
     fn advance(&mut self, now: SimTime) {
-        let span = u128::from(now.since(self.advanced_to).0);
-        self.advanced_to = now;
-        let alive = self.down_since.iter().filter(|down| down.is_none()).count() as u64;
-        let nodes = self.down_since.len() as u128;
-        let others = nodes.saturating_sub(1);
-        add(&mut self.recent.false_time, [span * u128::from(self.false_now), span * u128::from(alive) * others]);
-        let apart = self.suspecting.iter().map(|suspecting| suspecting * alive.saturating_sub(*suspecting));
-        add(
-            &mut self.recent.disagreement_time,
-            [span * u128::from(apart.sum::<u64>()), span * (nodes * others / 2) * nodes],
-        );
-    }
-
-    /// A node suspects a peer.
-    pub fn suspects(&mut self, now: SimTime, node: NodeId, peer: NodeId) {
-        self.advance(now);
-        let down_since = self.down_since[peer.index()];
-        // An existing suspicion continues.
-        let Entry::Vacant(place) = self.held.entry((node, peer)) else { return };
-        place.insert(down_since.is_none().then_some(now));
-        self.suspecting[peer.index()] += 1;
-        self.recent.suspicions[0] += 1;
-        self.false_now += u64::from(down_since.is_none());
-        match down_since {
-            Some(since) => self.recent.latency.record(now.since(since).0),
-            None => self.recent.suspicions[1] += 1,
-        }
-    }
-
-    /// A node trusts a peer again.
-    pub fn trusts(&mut self, now: SimTime, node: NodeId, peer: NodeId) {
-        self.advance(now);
-        self.end(now, node, peer);
-    }
-
-    fn end(&mut self, now: SimTime, node: NodeId, peer: NodeId) {
-        let Some(false_since) = self.held.remove(&(node, peer)) else { return };
-        self.suspecting[peer.index()] -= 1;
-        if let Some(since) = false_since {
-            self.false_now -= 1;
-            self.recent.mistake.record(now.since(since).0);
-        }
-    }
-
-    /// A node goes down. Its own suspicions end; suspicions of it are correct from now on.
-    pub fn down(&mut self, now: SimTime, node: NodeId) {
-        self.advance(now);
-        if self.down_since[node.index()].is_some() {
+        let span = u128::from(now.since(std::mem::replace(&mut self.advanced_to, now)).0);
+        if span == 0 {
             return;
         }
-        let own: Vec<NodeId> =
-            self.held.range((node, NodeId(0))..=(node, NodeId(u32::MAX))).map(|((_, peer), _)| *peer).collect();
-        for peer in own {
-            self.end(now, node, peer);
-        }
-        self.down_since[node.index()] = Some(now);
-        for ((_, peer), false_since) in &mut self.held {
-            if *peer == node
-                && let Some(since) = false_since.take()
-            {
-                self.false_now -= 1;
-                self.recent.mistake.record(now.since(since).0);
+        let running = self.nodes.iter().filter(|node| node.is_running_member()).count() as u64;
+        let (mut wrong, mut apart) = ([0; 2], [0; 2]);
+        for node in self.nodes.iter().filter(|node| node.is_member) {
+            let observers = running - u64::from(!node.is_down);
+            if !node.is_down {
+                add(&mut wrong, [node.suspected_by, observers]);
             }
+            let pairs = observers * observers.saturating_sub(1) / 2;
+            add(&mut apart, [node.suspected_by * (observers - node.suspected_by), pairs]);
+        }
+        self.count(self.is_measured, |totals| {
+            add(&mut totals.false_time, wrong.map(|pairs| span * u128::from(pairs)));
+            add(&mut totals.disagreement_time, apart.map(|pairs| span * u128::from(pairs)));
+        });
+    }
+
+    /// The window `all` opens or closes.
+    pub fn set_measured(&mut self, now: SimTime, is_open: bool) {
+        self.advance(now);
+        self.is_measured = is_open;
+    }
+
+    pub fn suspects(&mut self, now: SimTime, node: NodeId, peer: NodeId) {
+        if node == peer || self.held.contains_key(&(node, peer)) {
+            return;
+        }
+        self.advance(now);
+        let [observer, suspect] = [node, peer].map(|id| self.nodes[id.index()]);
+        self.nodes[peer.index()].suspected_by += u64::from(observer.is_running_member());
+        self.held.insert((node, peer), None);
+        self.review(now, (node, peer));
+        if observer.is_member && suspect.is_member {
+            self.count(self.is_measured, |totals| add(&mut totals.suspicions, [1, u64::from(!suspect.is_down)]));
+        }
+        if observer.has_watched(suspect) {
+            self.count(true, |totals| totals.latency.ended.record(now.since(suspect.since).0));
         }
     }
 
-    /// A node is up again. Suspicions of it are false from now on.
+    pub fn trusts(&mut self, now: SimTime, node: NodeId, peer: NodeId) {
+        self.advance(now);
+        let Some(mistake) = self.held.remove(&(node, peer)) else { return };
+        self.nodes[peer.index()].suspected_by -= u64::from(self.nodes[node.index()].is_running_member());
+        self.end_mistake(now, mistake);
+    }
+
+    fn end_mistake(&mut self, now: SimTime, mistake: Option<Mistake>) {
+        if let Some(Mistake { since, is_measured }) = mistake {
+            self.count(is_measured, |totals| totals.mistake.ended.record(now.since(since).0));
+        }
+    }
+
+    /// Begins or ends the mistake of a suspicion, by the present state of its two nodes.
+    fn review(&mut self, now: SimTime, pair @ (node, peer): (NodeId, NodeId)) {
+        let is_wrong = self.nodes[node.index()].is_member && self.nodes[peer.index()].is_running_member();
+        let mistake = self.held.get_mut(&pair).expect("the suspicion is held");
+        if is_wrong {
+            mistake.get_or_insert(Mistake { since: now, is_measured: self.is_measured });
+        } else {
+            let ended = mistake.take();
+            self.end_mistake(now, ended);
+        }
+    }
+
+    fn suspects_of(&self, node: NodeId) -> Vec<NodeId> {
+        self.held.range((node, NodeId(0))..=(node, NodeId(u32::MAX))).map(|((_, peer), _)| *peer).collect()
+    }
+
+    fn change(&mut self, now: SimTime, node: NodeId, new: NodeState) {
+        self.advance(now);
+        let old = std::mem::replace(&mut self.nodes[node.index()], NodeState { since: now, ..new });
+        for peer in self.suspects_of(node) {
+            let count = &mut self.nodes[peer.index()].suspected_by;
+            *count = *count + u64::from(new.is_running_member()) - u64::from(old.is_running_member());
+        }
+        let pairs = Vec::from_iter(self.held.keys().filter(|pair| pair.0 == node || pair.1 == node).copied());
+        pairs.into_iter().for_each(|pair| self.review(now, pair));
+    }
+
+    /// A node crashes, and forgets its suspicions, or is paused, and keeps them.
+    pub fn down(&mut self, now: SimTime, node: NodeId, has_crashed: bool) {
+        if has_crashed {
+            self.suspects_of(node).into_iter().for_each(|peer| self.trusts(now, node, peer));
+        }
+        let state = self.nodes[node.index()];
+        if !state.is_down {
+            self.change(now, node, NodeState { is_down: true, ..state });
+        }
+    }
+
     pub fn up(&mut self, now: SimTime, node: NodeId) {
-        self.advance(now);
-        self.down_since[node.index()] = None;
-        for ((_, peer), false_since) in &mut self.held {
-            if *peer == node {
-                self.false_now += u64::from(false_since.replace(now).is_none());
-            }
-        }
+        self.change(now, node, NodeState { is_down: false, ..self.nodes[node.index()] });
     }
 
-    /// The run is over.
-    pub fn finish(&mut self, now: SimTime) {
-        self.advance(now);
-        let held: Vec<(NodeId, NodeId)> = self.held.keys().copied().collect();
-        for (node, peer) in held {
-            self.end(now, node, peer);
-        }
+    pub fn set_member(&mut self, now: SimTime, node: NodeId, is_member: bool) {
+        self.change(now, node, NodeState { is_member, ..self.nodes[node.index()] });
+    }
+
+    /// The run is over. Returns the times that this cuts off: mistakes that last, and crashes that are not noticed yet.
+    pub fn finish(&mut self, now: SimTime) -> DetectionTotals {
         self.take_recent(now);
+        for Mistake { since, is_measured } in Vec::from_iter(self.held.values().flatten().copied()) {
+            self.count(is_measured, |totals| totals.mistake.unfinished.record(now.since(since).0));
+        }
+        let nodes = Vec::from_iter((0..).map(NodeId).zip(self.nodes.clone()));
+        for &(peer, down) in nodes.iter().filter(|(_, state)| state.is_down) {
+            for &(node, observer) in &nodes {
+                if observer.has_watched(down) && !self.held.contains_key(&(node, peer)) {
+                    self.count(true, |totals| totals.latency.unfinished.record(now.since(down.since).0));
+                }
+            }
+        }
+        self.take_recent(now)
     }
 
     /// The totals since the last call.
     pub fn take_recent(&mut self, now: SimTime) -> DetectionTotals {
         self.advance(now);
-        self.totals.add(&self.recent);
         std::mem::take(&mut self.recent)
     }
 }
@@ -163,7 +224,7 @@ impl DetectionTotals {
         self.mistake.add(&other.mistake);
     }
 
-    /// The share of time for which a running node is suspected, averaged over observers.
+    /// The share of time for which a running member is suspected, averaged over the others.
     pub fn false_positive(&self) -> Option<f64> {
         share(self.false_time)
     }
@@ -174,59 +235,9 @@ impl DetectionTotals {
         (all > 0).then(|| wrong as f64 / all as f64)
     }
 
-    /// The share of pairs of running nodes that disagree about a third one, averaged over nodes and time.
+    /// The share of pairs of running members that disagree about a third member, averaged over members and time.
     pub fn disagreement(&self) -> Option<f64> {
         share(self.disagreement_time)
-    }
-}
-
-/// Tracks how long hints remain after the recovery of their owner.
-#[derive(Clone, Debug)]
-pub struct Draining {
-    pending: Vec<u64>,
-    back_since: Vec<Option<SimTime>>,
-    /// The longest time from the recovery of an owner until all its hints were delivered.
-    pub longest: Option<Span>,
-}
-
-impl Draining {
-    /// For a cluster of this many nodes.
-    pub fn new(node_count: u32) -> Draining {
-        Draining { pending: vec![0; node_count as usize], back_since: vec![None; node_count as usize], longest: None }
-    }
-
-    /// A hint for this owner was stored and replaced others.
-    pub fn stored(&mut self, owner: NodeId, replaced: u32) {
-        let pending = &mut self.pending[owner.index()];
-        *pending = (*pending + 1).saturating_sub(u64::from(replaced));
-    }
-
-    /// A hint for this owner was delivered or deleted.
-    pub fn gone(&mut self, now: SimTime, owner: NodeId) {
-        let pending = &mut self.pending[owner.index()];
-        *pending = pending.saturating_sub(1);
-        if *pending == 0
-            && let Some(since) = self.back_since[owner.index()].take()
-        {
-            let took = now.since(since);
-            self.longest = Some(self.longest.map_or(took, |longest| longest.max(took)));
-        }
-    }
-
-    /// A fault has ended, so every owner may be reachable from now on.
-    pub fn heals(&mut self, now: SimTime) {
-        for (pending, back_since) in self.pending.iter().zip(&mut self.back_since) {
-            if *pending > 0 {
-                *back_since = Some(now);
-            }
-        }
-    }
-
-    /// The owner is up again.
-    pub fn up(&mut self, now: SimTime, owner: NodeId) {
-        if self.pending[owner.index()] > 0 {
-            self.back_since[owner.index()] = Some(now);
-        }
     }
 }
 
@@ -236,38 +247,45 @@ mod tests {
 
     const A: NodeId = NodeId(0);
     const B: NodeId = NodeId(1);
+    const C: NodeId = NodeId(2);
+
+    fn measured(members: &[NodeId]) -> Detection {
+        let mut detection = Detection::new(3, members);
+        detection.set_measured(SimTime::ZERO, true);
+        detection
+    }
 
     #[test]
     fn a_crash_is_found_and_a_mistake_is_timed() {
-        let mut detection = Detection::new(2);
+        let mut detection = measured(&[A, B]);
         detection.suspects(SimTime(100), A, B);
         detection.suspects(SimTime(120), A, B);
         detection.trusts(SimTime(140), A, B);
-        detection.down(SimTime(200), B);
+        detection.down(SimTime(200), B, true);
         detection.suspects(SimTime(230), A, B);
         detection.up(SimTime(300), B);
         detection.trusts(SimTime(310), A, B);
         detection.finish(SimTime(1_000));
-        assert_eq!((detection.totals.latency.count(), detection.totals.latency.max()), (1, 30));
-        assert_eq!(
-            (detection.totals.mistake.count(), detection.totals.mistake.max()),
-            (2, 40),
-            "the second lasted 10 after the recovery"
-        );
+        let DetectionTotals { latency, mistake, .. } = &detection.totals;
+        assert_eq!((latency.ended.count(), latency.ended.max()), (1, 30));
+        assert_eq!((mistake.ended.count(), mistake.ended.sum()), (2, 50), "the second lasted 10 after the recovery");
         assert_eq!(detection.totals.false_share(), Some(0.5));
-        assert_eq!(detection.totals.false_positive(), Some(50.0 / 1_900.0));
+        assert_eq!(detection.totals.false_positive(), Some(50.0 / 1_800.0));
     }
 
     #[test]
-    fn hints_drain_from_the_recovery_to_the_last_delivery() {
-        let mut draining = Draining::new(2);
-        draining.stored(B, 0);
-        draining.stored(B, 0);
-        draining.stored(B, 1);
-        draining.up(SimTime(50), B);
-        draining.gone(SimTime(60), B);
-        assert_eq!(draining.longest, None);
-        draining.gone(SimTime(75), B);
-        assert_eq!(draining.longest, Some(Span(25)));
+    fn a_node_counts_only_while_it_is_a_running_member() {
+        let mut detection = measured(&[A, B]);
+        detection.suspects(SimTime(0), C, A);
+        detection.set_member(SimTime(100), C, true);
+        detection.down(SimTime(200), C, false);
+        detection.up(SimTime(300), C);
+        detection.set_member(SimTime(400), C, false);
+        detection.finish(SimTime(1_000));
+        // For 200 there are six ordered pairs, and otherwise two.
+        assert_eq!(detection.totals.false_positive(), Some(200.0 / (200.0 * 6.0 + 800.0 * 2.0)));
+        // For 200 each of three has a pair of observers, and during its pause C has one.
+        assert_eq!(detection.totals.disagreement(), Some(200.0 / 700.0));
+        assert_eq!((detection.totals.mistake.ended.sum(), detection.totals.false_share()), (300, None));
     }
 }

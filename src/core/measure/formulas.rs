@@ -5,6 +5,7 @@ use std::cell::{Ref, RefCell};
 
 use super::freshness::Freshness;
 use super::judged::{Converged, Judged, JudgedTally, Recovery};
+use super::levels::ReplicaLevels;
 use super::load::Loads;
 use super::measured::{Measured, MetricValue, Scope};
 use super::metrics::{AntiEntropyCount, HintCount, LoadKind, LossCause, MessageClass, Metric, MetricOp};
@@ -187,11 +188,11 @@ impl<'a> At<'a> {
             Metric::StaleAge(_) => of_spread(&tally.stale_age, metric, 1e-6),
             Metric::FreshAt(after) => {
                 let [fresh, reads] = tally.freshness.around(after.0);
-                ratio(fresh as f64, reads as f64)
+                let is_short =
+                    (1..metric.samples_needed()).contains(&reads) && !setup.is_surely_fresh(&tally.freshness);
+                if is_short { TOO_FEW } else { ratio(fresh as f64, reads as f64) }
             }
-            Metric::Visibility(_) => {
-                visibility(&tally.freshness, metric.quantile().expect("it is one"), metric.samples_needed())
-            }
+            Metric::Visibility(_) => visibility(setup, &tally.freshness, metric),
             Metric::WithinVersions(versions) => {
                 ratio((tally.missed.count() - tally.missed.count_from(u64::from(versions.0) + 1)) as f64, reads)
             }
@@ -228,10 +229,11 @@ impl<'a> At<'a> {
             Metric::HintsHeldMax => count(self.peak(|it| it.hints_held, |it| it.hints_held_max)),
             Metric::HintsBytesMax => count(self.peak(|it| it.hints_bytes, |it| it.hints_bytes_max)),
             Metric::HintsAgeMax => {
-                let age = stats().hints_age_max;
-                when(setup.has_hints && age > 0, number(age as f64 / 1e6))
+                let age = self.final_stats().map(|it| it.hints_age_max).max().unwrap_or(0) as f64 / 1e6;
+                let is_over = self.final_stats().all(|it| it.hints_held == 0);
+                when(age > 0.0, if is_over { number(age) } else { MetricValue::AtLeast(age).into() })
             }
-            Metric::HintsDrainTime => option(run().recorder.draining.longest.map(Span::as_ms)),
+            Metric::HintsDrainTime => run().recorder.draining.time().into(),
             Metric::ReadRepairWrites => count(stats().repairs_sent),
             Metric::ReadRepairWritesPerRead => {
                 let reads = all.kinds[0].ok;
@@ -242,7 +244,10 @@ impl<'a> At<'a> {
             Metric::AntiEntropy(AntiEntropyCount::Keys) => count(stats().exchange_keys),
             Metric::AntiEntropy(AntiEntropyCount::TreesRebuilt) => count(stats().trees_rebuilt),
             Metric::AntiEntropyBytes => count(traffic(TrafficClass::AntiEntropy)[1]),
-            Metric::AntiEntropyFullScan => count(stats().full_scan_bytes),
+            // The keys that differ travel in any case.
+            Metric::AntiEntropyFullScan => count(
+                (traffic(TrafficClass::AntiEntropy)[1] + stats().full_scan_bytes).saturating_sub(stats().tree_bytes),
+            ),
             Metric::AntiEntropyWasted => {
                 let stats = stats();
                 ratio(stats.exchange_wasted as f64, stats.exchange_keys as f64)
@@ -266,9 +271,7 @@ impl<'a> At<'a> {
             Metric::Bytes(class) => ratio(per_class(window, class, 1) as f64, ops),
             Metric::QueueWait(_) => self.queue_wait(&stats(), metric),
             Metric::QueueLengthMax => {
-                let has_queues = self
-                    .levels()
-                    .map_or_else(|| stats().queue_tasks > 0, |_| end().nodes.iter().any(|it| it.queue_tasks > 0));
+                let has_queues = end().nodes.iter().any(|it| it.queue_tasks > 0);
                 when(has_queues, count(self.peak(|it| it.queue_length, |it| it.queue_length_max)))
             }
             Metric::QueueRefused => count(stats().queue_refused),
@@ -301,6 +304,11 @@ impl<'a> At<'a> {
                 let took = end().moves.iter().filter_map(|m| m.to.map(|to| to.since(m.from).as_ms()));
                 option(took.reduce(f64::max))
             }
+            Metric::GossipConvergenceRounds | Metric::GossipConvergenceTime
+                if run().has_moves() && end().gossip_convergence.is_none() =>
+            {
+                NEVER
+            }
             Metric::GossipConvergenceRounds => option(end().gossip_convergence.map(|(rounds, _)| rounds as f64)),
             Metric::GossipConvergenceTime => option(end().gossip_convergence.map(|(_, took)| took.as_ms())),
             Metric::GossipAgreementMin => when(run().has_views(), number(self.views().agreement_min)),
@@ -317,8 +325,8 @@ impl<'a> At<'a> {
             {
                 NOT_JUDGED
             }
-            Metric::DetectionLatency(_) => of_spread(&detection().latency, metric, 1e-6),
-            Metric::DetectionMistake(_) => of_spread(&detection().mistake, metric, 1e-6),
+            Metric::DetectionLatency(_) => of_times(detection().latency.both(), metric),
+            Metric::DetectionMistake(_) => of_times(detection().mistake.both(), metric),
             Metric::DetectionFalsePositive => option(detection().false_positive()),
             Metric::DetectionFalseShare => {
                 Weighted { weight: detection().suspicions[0] as f64, ..option(detection().false_share()) }
@@ -361,13 +369,12 @@ impl<'a> At<'a> {
                 Some(widening) => of_spread(widening, metric, 1e-6),
                 None => NOT_JUDGED,
             }),
-            Metric::LostWrites => self.judged(|judged| when(judged.acked > 0, count(judged.lost.iter().sum()))),
-            Metric::LostFraction => {
-                self.judged(|judged| ratio(judged.lost.iter().sum::<u64>() as f64, judged.acked as f64))
-            }
+            Metric::LostWrites => self.judged(|judged| when(judged.acked > 0, count(judged.all_lost()))),
+            Metric::LostFraction => self.judged(|judged| ratio(judged.all_lost() as f64, judged.acked as f64)),
             Metric::Lost(cause) => self.lost_by(cause),
             Metric::LostByCleanup => self.lost_by(LossCause::Cleanup),
             Metric::LostNeverStored => self.lost_by(LossCause::NeverStored),
+            Metric::LostByBan => self.lost_by(LossCause::Banned),
             Metric::LostInitialValues => {
                 self.judged(|judged| option(judged.lost_initial_values.map(|lost| lost as f64)))
             }
@@ -393,10 +400,8 @@ impl<'a> At<'a> {
                 self.judged(|judged| count(self.replicas().map_or(judged.divergent_max, |own| own.divergent_max)))
             }
             Metric::DivergentKeysMean => self.judged(|judged| {
-                number(
-                    self.replicas()
-                        .map_or(judged.divergent_mean, |own| own.divergent_sum as f64 / window.length.0.max(1) as f64),
-                )
+                let of_part = |own: &ReplicaLevels| own.divergent_sum as f64 / window.length.0 as f64;
+                when(seconds > 0.0, number(self.replicas().map_or(judged.divergent_mean, of_part)))
             }),
             Metric::DivergentKeysEnd => {
                 self.judged(|judged| count(self.replicas().map_or(judged.divergent_end, |own| own.divergent_end)))
@@ -412,7 +417,7 @@ impl<'a> At<'a> {
                 let [standing, below] = judged.standing_and_below_n;
                 ratio(below as f64, standing as f64)
             }),
-            Metric::Vulnerability(_) => self.judged(|judged| of_spread(self.vulnerability(judged), metric, 1e-6)),
+            Metric::Vulnerability(_) => self.judged(|judged| of_times(self.vulnerability(judged), metric)),
         }
     }
 
@@ -461,11 +466,11 @@ impl<'a> At<'a> {
         Ref::map(self.latencies.borrow(), |last| &*last.as_ref().expect("it has just been set").2)
     }
 
-    /// What only the judge of consistency can say, if the run had one.
     fn lost_by(&self, cause: LossCause) -> Weighted {
-        self.judged(|judged| when(judged.acked > 0, count(judged.lost[cause as usize])))
+        self.judged(|judged| when(judged.acked > 0, count(judged.lost_by(cause))))
     }
 
+    /// What only the judge of consistency can say, if the run had one.
     fn judged(&self, value: impl FnOnce(&'a Judged) -> Weighted) -> Weighted {
         self.run()
             .judged()
@@ -602,21 +607,37 @@ fn of_spread<const B: u32, const MOST: u64>(spread: &DurationStats<B, MOST>, met
     }
 }
 
-/// A statistic of latencies in which unfinished operations rank last. It is known if it falls among those that ended.
+/// Nothing is known of how long unfinished operations have taken, so those that ended give the lower bound.
 fn of_latencies(ended: &DurationStats, unfinished: u64, metric: &Metric) -> Weighted {
+    with_unfinished_last(ended, unfinished, metric, ended)
+}
+
+fn of_times<const B: u32>([ended, unfinished]: [&DurationStats<B>; 2], metric: &Metric) -> Weighted {
+    let mut so_far = Cow::Borrowed(ended);
+    if unfinished.count() > 0 {
+        so_far.to_mut().add(unfinished);
+    }
+    with_unfinished_last(ended, unfinished.count(), metric, &so_far)
+}
+
+/// A statistic of times in which the unfinished ones rank last. It is known if it falls among those that ended, and
+/// otherwise at least that of `so_far`.
+fn with_unfinished_last<const B: u32>(
+    ended: &DurationStats<B>,
+    unfinished: u64,
+    metric: &Metric,
+    so_far: &DurationStats<B>,
+) -> Weighted {
     if unfinished == 0 {
         return of_spread(ended, metric, 1e-6);
     }
     let all = ended.count() + unfinished;
-    match metric.quantile().map(|q| q * all as f64 / ended.count() as f64) {
+    let at_least = |ns: f64| Weighted::from(MetricValue::AtLeast(ns * 1e-6));
+    match metric.quantile().map(|q| (q, q * all as f64 / ended.count() as f64)) {
         Some(_) if all < metric.samples_needed() => TOO_FEW,
-        Some(among_ended) if among_ended <= 1.0 => number(ended.quantile(among_ended) as f64 * 1e-6),
-        _ => {
-            let least = metric
-                .quantile()
-                .map_or(ended.mean(), |q| if q < 1.0 { ended.quantile(q) } else { ended.max() } as f64);
-            MetricValue::AtLeast(least * 1e-6).into()
-        }
+        Some((_, among_ended)) if among_ended <= 1.0 => number(ended.quantile(among_ended) as f64 * 1e-6),
+        Some((q, _)) => at_least(if q < 1.0 { so_far.quantile(q) } else { so_far.max() } as f64),
+        None => Weighted { weight: all as f64, ..at_least(so_far.mean()) },
     }
 }
 
@@ -629,10 +650,12 @@ fn longer(one: MetricValue, other: MetricValue) -> MetricValue {
     if one.number() >= other.number() { one } else { other }
 }
 
-fn visibility(freshness: &Freshness, chance: f64, needed: u64) -> Weighted {
+/// Without a stale read, reads show only that writes are visible by the time of the earliest. Overlapping quorums show more.
+fn visibility(setup: &Setup, freshness: &Freshness, metric: &Metric) -> Weighted {
     match freshness.reads() {
         0 => NOTHING,
-        reads if reads < needed => TOO_FEW,
-        _ => freshness.visibility(chance).map_or(NEVER, |ns| number(ns / 1e6)),
+        _ if setup.is_surely_fresh(freshness) => number(0.0),
+        reads if reads < metric.samples_needed() => TOO_FEW,
+        _ => freshness.visibility(metric.quantile().expect("it is one")).map_or(NEVER, |ns| number(ns / 1e6)),
     }
 }

@@ -12,6 +12,9 @@ type Times = Histogram<6>;
 /// The number of independent parts.
 const PARTS: usize = 16;
 
+/// The share of fresh reads at a time rests on the reads that are nearest to it, until it has so many.
+pub const READS_AROUND: u64 = 1_000;
+
 /// The independent units of a confidence band.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Independent {
@@ -175,6 +178,12 @@ impl Freshness {
         self.cells.iter().map(|cell| cell[1]).sum()
     }
 
+    /// Whether no read was stale, nor would have been if it had begun earlier.
+    pub(super) fn are_all_fresh(&self) -> bool {
+        let has_threshold = self.never > 0 || self.thresholds.range().is_some_and(|(_, greatest)| greatest > 0);
+        !has_threshold && self.cells.iter().all(|[fresh, reads]| fresh == reads)
+    }
+
     /// Fresh reads and all reads that began about this long after the acknowledgement: the narrowest interval around
     /// that time with a thousand reads, at most a tenth of it to either side (50 us near zero).
     pub fn around(&self, after: Span) -> [u64; 2] {
@@ -232,7 +241,7 @@ impl Freshness {
             return (sum, middle..=middle);
         }
         let (mut below, mut above) = (middle, middle);
-        while sum[1] < 1_000 && (below > low || above < high) {
+        while sum[1] < READS_AROUND && (below > low || above < high) {
             let sides = [(below > low).then(|| below - 1), (above < high).then_some(above + 1)];
             below = sides[0].unwrap_or(below);
             above = sides[1].unwrap_or(above);

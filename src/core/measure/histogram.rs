@@ -3,7 +3,8 @@
 //!
 //! Its cells are those of an HDR histogram with values from 1 on: exact below 2^B, then 2^(B-1) cells per octave. With
 //! B = 11 that is a precision of three digits. Values within a cell count as evenly distributed: the upper end of the
-//! cell would be too high on average, and two settings whose quantiles share a cell would appear equal.
+//! cell would be too high on average, and two settings whose quantiles share a cell would appear equal. The
+//! exception is a [`spike`].
 
 /// Greater values are limited to this: a little more than an hour in nanoseconds.
 pub const LARGEST: u64 = 4_000_000_000_000;
@@ -161,7 +162,21 @@ impl<const B: u32> Histogram<B> {
         const { assert!((Self::HALF as usize / 4).is_multiple_of(BLOCK), "room is made in whole blocks") };
         let Some((place, rank)) = ranked(&self.counts, rank(q, count)) else { return least };
         let cell = self.first + place;
-        within((Self::least(cell), Self::least(cell + 1) - 1, self.counts[place]), rank).clamp(least, greatest)
+        let even = || within((Self::least(cell), Self::least(cell + 1) - 1, self.counts[place]), rank);
+        self.spike_in(cell).unwrap_or_else(even).clamp(least, greatest)
+    }
+
+    fn count_in(&self, cell: usize) -> u64 {
+        let listed = self.few.iter().filter(|(own, _)| *own == cell).map(|(_, count)| count);
+        listed.chain(self.counts.get(cell.wrapping_sub(self.first))).sum()
+    }
+
+    /// The one value that a cell stands for, if it is a [`spike`].
+    pub(super) fn spike_in(&self, cell: usize) -> Option<u64> {
+        let (least, greatest) = self.range?;
+        let own = (Self::least(cell), Self::least(cell + 1) - 1, self.count_in(cell));
+        let neighbours = self.count_in(cell.wrapping_sub(1)).max(self.count_in(cell + 1));
+        spike(own, neighbours).map(|value| value.clamp(least, greatest))
     }
 
     /// The number of values that are greater or equal.
@@ -173,7 +188,16 @@ impl<const B: u32> Histogram<B> {
             listed.chain(self.counts.iter().skip(first.saturating_sub(self.first))).sum::<u64>()
         };
         let above = from(cell + 1);
-        above + share_of(from(cell) - above, behind.saturating_sub(value), behind - least)
+        match self.spike_in(cell) {
+            Some(spike) => {
+                if spike >= value {
+                    from(cell)
+                } else {
+                    above
+                }
+            }
+            None => above + share_of(from(cell) - above, behind.saturating_sub(value), behind - least),
+        }
     }
 }
 
@@ -227,14 +251,31 @@ fn share_of(count: u64, part: u64, whole: u64) -> u64 {
 /// The quantile of `count` values in cells, given by their least and greatest value in ascending order, with their
 /// counts; 0 without values.
 pub fn quantile(cells: impl Iterator<Item = (u64, u64, u64)>, q: f64, count: u64) -> u64 {
-    let mut rank = rank(q, count);
-    for cell @ (.., here) in cells {
+    let (mut rank, mut cells, mut before) = (rank(q, count), cells, None::<(u64, u64, u64)>);
+    while let Some(cell @ (least, greatest, here)) = cells.next() {
         if here >= rank {
-            return within(cell, rank);
+            let below = before.filter(|other| other.1 + 1 == least);
+            let above = cells.next().filter(|other| other.0 == greatest + 1);
+            let neighbours = below.into_iter().chain(above).map(|other| other.2).max().unwrap_or(0);
+            return spike(cell, neighbours).unwrap_or_else(|| within(cell, rank));
         }
-        rank -= here;
+        (rank, before) = (rank - here, Some(cell));
     }
     0
+}
+
+/// The round number in a cell that holds far more values than the fuller of its neighbours. Such values come from
+/// constant delays or a timeout, which people write in round numbers. Spread over their cell, half of those that take
+/// exactly 10 ms would seem to take longer.
+pub(super) fn spike((least, greatest, count): (u64, u64, u64), neighbours: u64) -> Option<u64> {
+    if count < 8 || count <= 4 * neighbours || least > LARGEST {
+        return None;
+    }
+    // A round number has at most four digits, and no other of its kind in the cell.
+    let digits = least.checked_ilog10()?;
+    let steps = (digits.saturating_sub(3)..=digits).rev().map(|zeros| 10u64.pow(zeros));
+    let (step, value) = steps.map(|step| (step, least.next_multiple_of(step))).find(|(_, value)| *value <= greatest)?;
+    (value + step > greatest).then_some(value)
 }
 
 /// Which of `count` values, from 1, is the quantile.
@@ -290,16 +331,33 @@ mod tests {
     #[test]
     fn of_one_value_and_of_values_in_one_cell_nothing_is_made_up() {
         let mut histogram = Histogram::<11>::default();
-        histogram.record_n(1_000_000, 7);
+        histogram.record_n(1_000_000, 3);
         for q in [0.01, 0.5, 1.0] {
-            assert_eq!(histogram.quantile(q, 7), 1_000_000);
+            assert_eq!(histogram.quantile(q, 3), 1_000_000);
         }
-        histogram.record_n(1_000_100, 7);
-        assert!(histogram.quantile(0.25, 14) < histogram.quantile(0.75, 14), "within a cell order is kept");
-        assert_eq!((histogram.count_from(999_000), histogram.count_from(2_000_000)), (14, 0));
+        histogram.record_n(1_000_100, 3);
+        assert!(histogram.quantile(0.25, 6) < histogram.quantile(0.75, 6), "within a cell order is kept");
+        assert_eq!((histogram.count_from(999_000), histogram.count_from(2_000_000)), (6, 0));
         let (least, greatest) = Histogram::<11>::bounds(1_000_000);
         let middle = histogram.count_from(least.midpoint(greatest + 1));
-        assert_eq!(middle, 7, "half of a cell's values lie above its middle");
+        assert_eq!(middle, 3, "half of a cell's values lie above its middle");
+    }
+
+    #[test]
+    fn a_constant_among_other_values_keeps_its_value() {
+        for (constant, times) in [(10_000_000, 8), (10_250_000, 100), (28_000_000, 2 * FEW as u64)] {
+            let mut histogram = Histogram::<11>::default();
+            (0..times).for_each(|_| histogram.record(constant));
+            [constant / 2, constant * 2].into_iter().for_each(|other| histogram.record(other));
+            assert_eq!([0.3, 0.7].map(|q| histogram.quantile(q, times + 2)), [constant; 2]);
+            assert_eq!([constant, constant + 1].map(|from| histogram.count_from(from)), [times + 1, 1]);
+        }
+        let cell = (9_994_240, 10_002_431, 8);
+        assert_eq!([1, 2].map(|neighbours| spike(cell, neighbours)), [Some(10_000_000), None]);
+        assert_eq!(
+            [(1_000_341_504, 1_000_865_791, 8), (9_121_792, 9_129_983, 8)].map(|cell| spike(cell, 0)),
+            [None; 2]
+        );
     }
 
     #[test]

@@ -80,6 +80,8 @@ pub struct Judged {
     pub acked: u64,
     /// Lost writes among them, by cause.
     pub lost: [u64; LossCause::ALL.len()],
+    /// Further lost writes, which only a banned node holds.
+    pub lost_by_ban: u64,
     /// Acknowledged writes that are not lost only because an overwrite that had not seen them stands for them.
     pub overwritten: u64,
     /// Acknowledged writes that only crashed or paused nodes hold in the end.
@@ -102,7 +104,7 @@ pub struct Judged {
     pub converged: Converged,
     /// The maximum number of keys whose live replicas differ.
     pub divergent_max: u64,
-    /// The mean number over time.
+    /// The mean number over the time of the window `all`.
     pub divergent_mean: f64,
     /// The number at the end.
     pub divergent_end: u64,
@@ -121,8 +123,11 @@ pub struct Judged {
     /// Acknowledged writes that nothing acknowledged has replaced, and how many of them have fewer copies than N in
     /// the end.
     pub standing_and_below_n: [u64; 2],
-    /// From ack until N durable copies, in nanoseconds.
+    /// From ack until N durable copies, or else until the end of the run, in nanoseconds.
     pub vulnerability: DurationStats<9>,
+    /// Those of the writes that never had them, and if there are any, those of the others.
+    pub(super) still_vulnerable: DurationStats<9>,
+    pub(super) once_vulnerable: Option<DurationStats<9>>,
     /// Least widening that makes each key's history atomic, in nanoseconds; nothing if it was not asked.
     pub widening: Option<DurationStats<9>>,
 }
@@ -131,6 +136,20 @@ impl Judged {
     /// Counts of 0 for these windows and groups.
     pub fn new(windows: usize, groups: usize) -> Judged {
         Judged { groups, tallies: vec![JudgedTally::default(); windows * groups.max(1)], ..Judged::default() }
+    }
+
+    /// The lost writes with a cause.
+    pub fn lost_by(&self, cause: LossCause) -> u64 {
+        self.lost.get(cause as usize).copied().unwrap_or(self.lost_by_ban)
+    }
+
+    /// The lost writes of all causes.
+    pub fn all_lost(&self) -> u64 {
+        self.lost.iter().sum::<u64>() + self.lost_by_ban
+    }
+
+    pub(crate) fn count_lost(&mut self, cause: LossCause, writes: u64) {
+        *self.lost.get_mut(cause as usize).unwrap_or(&mut self.lost_by_ban) += writes;
     }
 
     pub(crate) fn count_by_bucket(&mut self, length: Span) {
@@ -155,7 +174,18 @@ impl Judged {
         let ns = until.since(acked_at).0;
         self.vulnerability.record(ns);
         if let Some(levels) = &mut self.levels {
-            levels.count_write(acked_at, &|own| own.vulnerability.record(ns));
+            levels.count_write(acked_at, &|own| own.vulnerability.ended.record(ns));
+        }
+    }
+
+    /// To be called after the last [`Judged::count_vulnerability`].
+    pub(crate) fn count_still_vulnerable(&mut self, acked_at: SimTime, end: SimTime) {
+        let ns = end.since(acked_at).0;
+        self.once_vulnerable.get_or_insert_with(|| self.vulnerability.clone());
+        self.still_vulnerable.record(ns);
+        self.vulnerability.record(ns);
+        if let Some(levels) = &mut self.levels {
+            levels.count_write(acked_at, &|own| own.vulnerability.unfinished.record(ns));
         }
     }
 

@@ -8,7 +8,7 @@ use super::intervals::Intervals;
 use super::judged::Judged;
 use super::load::Loads;
 use super::metrics::{Distribution, Metric};
-use super::tally::{DurationStats, Small};
+use super::tally::{DurationStats, Durations, Small};
 use crate::cluster::observation::{Levels, ViewLevels};
 use crate::kernel::ids::NodeId;
 use crate::kernel::time::SimTime;
@@ -63,6 +63,11 @@ impl LevelRecorder {
             }
         }
     }
+
+    /// Adds the times that the end of the run has cut off to all that was open until then.
+    pub fn add_at_the_end(&mut self, end: SimTime, detection: &DetectionTotals) {
+        self.intervals.at(SimTime(end.0.saturating_sub(1))).for_each(|own| own.detection.add(detection));
+    }
 }
 
 /// What the judge knows of a window or a bucket. A write counts where it is acknowledged.
@@ -73,7 +78,7 @@ pub(crate) struct ReplicaLevels {
     /// Divergent keys times nanoseconds.
     pub divergent_sum: u128,
     pub copies_at_ack: Small,
-    pub vulnerability: DurationStats<9>,
+    pub vulnerability: Durations<9>,
 }
 
 #[derive(Clone, Debug)]
@@ -125,7 +130,14 @@ impl<'a> At<'a> {
     }
 
     pub fn peak(&self, level: fn(&Peaks) -> u64, of_run: fn(&Stats) -> u64) -> u64 {
-        self.levels().map_or_else(|| of_run(&self.stats()), |own| own.peak(self.scope.nodes.as_deref(), level))
+        let whole_run = || self.final_stats().map(of_run).max().unwrap_or(0);
+        self.levels().map_or_else(whole_run, |own| own.peak(self.scope.nodes.as_deref(), level))
+    }
+
+    /// The totals of each node in scope when the run ended, which is after the window `all`.
+    pub fn final_stats(&self) -> impl Iterator<Item = &'a Stats> {
+        let is_asked = |node: u32| self.scope.nodes.as_ref().is_none_or(|nodes| nodes.contains(&NodeId(node)));
+        self.run().end().nodes.iter().zip(0..).filter(move |(_, node)| is_asked(*node)).map(|(stats, _)| stats)
     }
 
     pub fn views(&self) -> ViewLevels {
@@ -146,7 +158,9 @@ impl<'a> At<'a> {
         self.replicas().map_or(&judged.copies_at_ack, |own| &own.copies_at_ack)
     }
 
-    pub fn vulnerability(&self, judged: &'a Judged) -> &'a DurationStats<9> {
-        self.replicas().map_or(&judged.vulnerability, |own| &own.vulnerability)
+    /// The times that have ended, and those that have not.
+    pub fn vulnerability(&self, judged: &'a Judged) -> [&'a DurationStats<9>; 2] {
+        let ended = judged.once_vulnerable.as_ref().unwrap_or(&judged.vulnerability);
+        self.replicas().map_or([ended, &judged.still_vulnerable], |own| own.vulnerability.both())
     }
 }

@@ -12,16 +12,6 @@ use super::window::WindowTotals;
 use crate::cluster::config::RunConfig;
 use crate::cluster::outcome::RunEnd;
 
-/// The loads of the nodes by the work of one kind. Nodes without data and load do not count: routers and spares.
-pub fn loads(kind: LoadKind, stats: &[Stats], capacity: &[f64]) -> Vec<f64> {
-    let loads =
-        stats.iter().enumerate().map(|(node, stats)| (node, stats, work(kind, stats, capacity_of(capacity, node))));
-    let shares = |(node, stats, load): &(usize, &Stats, f64)| {
-        capacity_of(capacity, *node) > 0.0 && **stats != Stats::default() || *load > 0.0
-    };
-    loads.filter(shares).map(|(.., load)| load).collect()
-}
-
 fn capacity_of(capacity: &[f64], node: usize) -> f64 {
     capacity.get(node).copied().unwrap_or(1.0)
 }
@@ -51,6 +41,15 @@ pub struct Holdings {
 }
 
 impl Holdings {
+    /// Only says who holds data, which is quick.
+    pub fn of_initial_members(config: &RunConfig) -> Holdings {
+        let mut holds = vec![false; config.node_names.len()];
+        for node in config.ring.initial_members.iter().map(|node| node.index()) {
+            holds[node] = capacity_of(&config.node.capacity, node) > 0.0;
+        }
+        Holdings { holds, ..Holdings::default() }
+    }
+
     /// Of the ring after these changes of the membership.
     pub fn after(config: &ring::Config, per_region: &[u32], changes: &[Admin]) -> Holdings {
         if config.nodes.is_empty() || (config.initial_members.is_empty() && changes.is_empty()) {
@@ -157,11 +156,9 @@ mod tests {
             Stats::default(),
         ];
         let capacity = [1.0, 2.0, 0.0, 1.0];
-        assert_eq!(loads(LoadKind::Load, &stats, &capacity), [10.0, 20.0]);
-        assert_eq!(loads(LoadKind::LoadPerCapacity, &stats, &capacity), [10.0, 10.0]);
-        assert_eq!(loads(LoadKind::Coordinator, &stats, &capacity), [4.0, 0.0]);
         let holdings = Holdings { holds: vec![true, true, false, false], ..Holdings::default() };
-        let all = all_loads(LoadKind::Coordinator, &stats, &capacity, &[], &holdings);
-        assert_eq!(all, [(NodeId(0), 4.0), (NodeId(1), 0.0)]);
+        let loads = |kind| all_loads(kind, &stats, &capacity, &[], &holdings);
+        assert_eq!(loads(LoadKind::LoadPerCapacity), [(NodeId(0), 10.0), (NodeId(1), 10.0)]);
+        assert_eq!(loads(LoadKind::Coordinator), [(NodeId(0), 4.0), (NodeId(1), 0.0)]);
     }
 }

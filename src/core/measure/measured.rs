@@ -39,7 +39,7 @@ pub enum MetricValue {
     NotJudged,
     /// There was nothing to measure.
     NothingToMeasure,
-    /// A latency that unfinished operations decide. It is at least this, the value of those that ended.
+    /// A time that had not ended with the run, or a statistic that depends on such times. It is at least this.
     AtLeast(f64),
 }
 
@@ -54,6 +54,11 @@ impl MetricValue {
             | MetricValue::NothingToMeasure
             | MetricValue::AtLeast(_) => None,
         }
+    }
+
+    /// The number that files hold. A time that has not ended is infinite, so that it drops out of no statistic.
+    pub fn or_infinite(self) -> Option<f64> {
+        if let MetricValue::AtLeast(_) = self { Some(f64::INFINITY) } else { self.number() }
     }
 }
 
@@ -334,6 +339,14 @@ impl Measured {
     pub fn weighted(&self, metric: &Metric, scope: &Scope) -> Weighted {
         let own = self.value_at(metric, &self.at(scope, &RefCell::default()));
         Weighted { value: self.scaled(metric, own.value), ..own }
+    }
+
+    /// The reads from which `fresh_at` is estimated; `None` for other metrics, and where no read can be stale.
+    pub fn reads_behind(&self, metric: &Metric, scope: &Scope) -> Option<u64> {
+        let (Metric::FreshAt(after), freshness) = (metric, &self.tally(scope.window, scope.client).freshness) else {
+            return None;
+        };
+        (!self.setup.is_surely_fresh(freshness)).then(|| freshness.around(after.0)[1])
     }
 
     /// The samples of a distribution; `None` if the run has none, or has not measured it.

@@ -6,6 +6,7 @@
 pub mod buckets;
 mod cohorts;
 pub(crate) mod detection;
+mod draining;
 mod formulas;
 pub mod freshness;
 pub mod histogram;

@@ -3,10 +3,11 @@
 //! It observes operations, totals, faults and rare node events: suspicions, hints, tasks that had to wait. It does not
 //! need the node events of every write, and its memory does not grow with the number of operations.
 
-use super::detection::{Detection, Draining};
+use super::detection::Detection;
+use super::draining::Draining;
 use super::judged::Judged;
 use super::levels::LevelRecorder;
-use super::load::loads;
+use super::load::{Holdings, all_loads};
 use super::measured::{Measured, Scope};
 use super::metrics::{LoadKind, Metric};
 use super::outages::Outages;
@@ -19,6 +20,7 @@ use super::timeline::Timeline;
 use super::trials::{Decided, Trials};
 use super::window::{Traffic, WindowTotals, imbalance, traffic};
 use crate::cluster::config::RunConfig;
+use crate::cluster::inspector::Inspector;
 use crate::cluster::observation::{Finished, Interest, Observation, Observer, Totals};
 use crate::cluster::outcome::RunEnd;
 use crate::kernel::ids::{GroupId, NodeId, SessionId};
@@ -40,6 +42,8 @@ pub struct Recorder {
     pub(super) nodes: usize,
     pub(super) load_tolerance: f64,
     capacity: Vec<f64>,
+    /// The nodes that count even in a load window in which they serve nothing.
+    sharing_load: Holdings,
     /// By slot, then by window. Unless regions are measured, a slot is a group.
     pub(super) tallies: Vec<Tally>,
     /// Operations that are not in `tallies` yet, with their windows and slot. In a batch the cache misses of their histograms
@@ -76,14 +80,15 @@ impl Recorder {
             nodes: nodes as usize,
             load_tolerance: config.measure.load_tolerance,
             capacity: config.node.capacity.clone(),
+            sharing_load: Holdings::of_initial_members(config),
             tallies: vec![Tally::default(); windows * groups],
             untallied: Vec::new(),
             windows: vec![WindowTotals::default(); windows],
             open: 0,
             waits: vec![DurationStats::default(); windows * nodes as usize],
             timeline: Timeline::default(),
-            detection: Detection::new(nodes),
-            draining: Draining::new(nodes),
+            detection: Detection::new(nodes, &config.ring.initial_members),
+            draining: Draining::new(config),
             outages: Outages::default(),
             refusals: Refusals::default(),
             levels: None,
@@ -130,7 +135,8 @@ impl Recorder {
             window.closes(end.ended_at, &end.nodes, &self.last_traffic, &self.last_links);
         }
         self.refusals.correct(&mut self.windows, config.sample.into());
-        self.detection.finish(end.ended_at);
+        let cut_off = self.detection.finish(end.ended_at);
+        self.levels.iter_mut().for_each(|levels| levels.add_at_the_end(end.ended_at, &cut_off));
         if let Some(trials) = self.trials.take() {
             trials.finish().for_each(|decided| self.on_decided(&decided));
         }
@@ -275,7 +281,7 @@ impl Recorder {
         }
     }
 
-    fn on_node_event(&mut self, now: SimTime, node: NodeId, node_event: &NodeEvent) {
+    fn on_node_event(&mut self, now: SimTime, node: NodeId, node_event: &NodeEvent, nodes: Inspector<'_>) {
         if let (Some(trials), NodeEvent::Gathered { op, key, from }) = (&mut self.trials, node_event) {
             trials.gathered(*op, *key, from);
         }
@@ -287,12 +293,12 @@ impl Recorder {
         match node_event {
             NodeEvent::Suspected { peer } => self.detection.suspects(now, node, *peer),
             NodeEvent::Trusted { peer } => self.detection.trusts(now, node, *peer),
-            NodeEvent::HintStored { owner, replaced, version, .. } => {
-                self.draining.stored(*owner, *replaced);
+            NodeEvent::HintStored { owner, version, .. } => {
+                self.draining.on_stored(now, node, *owner);
                 self.refusals.on_asked((version.write(), *owner));
             }
             NodeEvent::HintDelivered { owner, .. } | NodeEvent::HintDropped { owner, expired: true, .. } => {
-                self.draining.gone(now, *owner);
+                self.draining.on_gone(now, nodes.of(node), *owner);
             }
             // The store was full, so the hint was never stored.
             NodeEvent::HintDropped { owner, version, expired: false, .. } => {
@@ -344,8 +350,10 @@ impl Recorder {
         let before = std::mem::replace(&mut self.load_before, totals.nodes.to_vec());
         let change = |node: usize| totals.nodes[node].since(&before.get(node).copied().unwrap_or_default());
         let changes: Vec<Stats> = (0..totals.nodes.len()).map(change).collect();
-        let loads = [LoadKind::Load, LoadKind::LoadPerCapacity, LoadKind::Coordinator]
-            .map(|kind| imbalance(&loads(kind, &changes, &self.capacity), self.load_tolerance));
+        let loads = [LoadKind::Load, LoadKind::LoadPerCapacity, LoadKind::Coordinator].map(|kind| {
+            let loads = all_loads(kind, &changes, &self.capacity, &[], &self.sharing_load);
+            imbalance(&Vec::from_iter(loads.iter().map(|(_, load)| *load)), self.load_tolerance)
+        });
         let bucket = self.series.as_mut().and_then(|series| series.open_totals());
         for window in self.windows.iter_mut().filter(|window| window.is_open()).chain(bucket) {
             for (sum, share) in window.imbalance.iter_mut().zip(loads) {
@@ -417,23 +425,35 @@ impl Observer for Recorder {
                 let decided = self.trials.as_mut().and_then(|trials| trials.finished(finished));
                 decided.iter().for_each(|decided| self.on_decided(decided));
             }
-            Observation::Node { node, note: node_event, .. } => self.on_node_event(now, *node, node_event),
+            Observation::Node { node, note: node_event, nodes } => self.on_node_event(now, *node, node_event, *nodes),
             Observation::FaultBegins { step } => {
                 self.timeline.fault_begins(*step);
                 self.outages.begins(now, *step);
+                self.draining.on_fault_begins(*step);
             }
-            Observation::FaultEnds { step } => {
+            Observation::FaultEnds { step, had_effect } => {
                 self.timeline.fault_ends(*step);
                 self.outages.ends(now, *step);
-                self.draining.heals(now);
+                self.draining.on_fault_ends(now, *step, *had_effect);
             }
-            Observation::Down { node, .. } => self.detection.down(now, *node),
+            Observation::Down { node, crashed, .. } => {
+                self.detection.down(now, *node, *crashed);
+                self.draining.on_down(*node);
+            }
             Observation::Up { node, .. } => {
                 self.detection.up(now, *node);
-                self.draining.up(now, *node);
+                self.draining.on_up(now, *node);
             }
-            // It does not ask for messages.
-            Observation::DataLost { node, .. } => self.trials.iter_mut().for_each(|trials| trials.lost(*node, None)),
+            Observation::MembersChanged(command) => {
+                for node in command.change().nodes() {
+                    self.detection.set_member(now, node, command.change().removes() != Some(node));
+                    self.sharing_load.holds[node.index()] = false;
+                }
+            }
+            Observation::DataLost { node, nodes, .. } => {
+                self.trials.iter_mut().for_each(|trials| trials.lost(*node, None));
+                self.draining.on_data_lost(now, nodes.of(*node));
+            }
             Observation::FirstValue { .. }
             | Observation::Over(_)
             | Observation::Due { .. }
@@ -450,12 +470,14 @@ impl Observer for Recorder {
                 self.follow_levels(now, observation);
                 self.sees(totals);
                 self.open |= 1 << window;
+                self.detection.set_measured(now, self.open & 1 == 1);
                 self.windows[*window as usize].opens(now, totals);
             }
             Observation::WindowCloses { window, totals } => {
                 self.follow_levels(now, observation);
                 self.sees(totals);
                 self.open &= !(1 << window);
+                self.detection.set_measured(now, self.open & 1 == 1);
                 self.windows[*window as usize].closes(now, totals.nodes, &self.last_traffic, totals.links);
             }
             Observation::Bucket { totals } => {

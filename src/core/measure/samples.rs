@@ -11,7 +11,7 @@ use super::tally::DurationStats;
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub enum Samples {
-    /// A histogram, and the number of failed operations, which rank after all its values.
+    /// A histogram, and the number of operations that failed or of times that had not ended, which rank after all its values.
     Histogram(Buckets, u64),
     /// How reads become fresh.
     Freshness(Box<Freshness>),
@@ -21,7 +21,7 @@ impl Samples {
     /// The histogram as that of a distribution, which may leave the failures out.
     pub fn times(&self, of: Distribution) -> Option<Times<'_>> {
         let Samples::Histogram(ok, failed) = self else { return None };
-        Some(Times { ok, failed: if of.has_failures() { *failed } else { 0 } })
+        Some(Times { ok, failed: if matches!(of, Distribution::LatencyOk(_)) { 0 } else { *failed } })
     }
 
     /// The number of samples of a distribution.
@@ -32,7 +32,7 @@ impl Samples {
         }
     }
 
-    /// A quantile in the unit of its metric, however few the samples. It is infinite where failures reach it.
+    /// A quantile in the unit of its metric, however few the samples. It is infinite where failures or unfinished times reach it.
     pub fn quantile(&self, of: Distribution, q: f64) -> f64 {
         let found = match self {
             Samples::Histogram(..) => self.times(of).and_then(|times| Some(of.in_unit(times.quantile(q)?))),
@@ -73,6 +73,10 @@ impl From<MetricValue> for Weighted {
     }
 }
 
+fn of_times<const B: u32>([ended, unfinished]: [&DurationStats<B>; 2]) -> Samples {
+    Samples::Histogram(Buckets::refined(ended), unfinished.count())
+}
+
 impl At<'_> {
     /// `None` if the run has not measured the distribution.
     pub fn samples_of(&self, distribution: Distribution) -> Option<Samples> {
@@ -93,9 +97,9 @@ impl At<'_> {
             Distribution::ClockEntries => Buckets::refined(&tally.clock_entries),
             Distribution::AtomicityWidening => Buckets::refined(judged()?.widening.as_ref()?),
             Distribution::CopiesAtAck => Buckets::refined(self.copies_at_ack(judged()?)),
-            Distribution::Vulnerability => Buckets::refined(self.vulnerability(judged()?)),
-            Distribution::DetectionLatency => Buckets::refined(&self.detection().latency),
-            Distribution::DetectionMistake => Buckets::refined(&self.detection().mistake),
+            Distribution::Vulnerability => return Some(of_times(self.vulnerability(judged()?))),
+            Distribution::DetectionLatency => return Some(of_times(self.detection().latency.both())),
+            Distribution::DetectionMistake => return Some(of_times(self.detection().mistake.both())),
             Distribution::QueueWait => {
                 let mut all = Buckets::refined(&self.waits_in_scope());
                 if let count @ 1.. = self.stats().queue_tasks.saturating_sub(all.count) {

@@ -2,10 +2,10 @@
 
 use std::cmp::Reverse;
 
+use super::freshness::Freshness;
 use super::measured::Scope;
 use super::window::WindowTotals;
-use crate::cluster::config::ClientPlace;
-use crate::cluster::config::RunConfig;
+use crate::cluster::config::{ClientPlace, RunConfig};
 use crate::kernel::ids::NodeId;
 use crate::kernel::ids::{GroupId, SessionId};
 use crate::kernel::time::Span;
@@ -26,6 +26,8 @@ pub(super) struct Setup {
     pub has_hints: bool,
     pub has_read_repair: bool,
     pub has_gossip: bool,
+    /// Whether R + W > N for all operations.
+    quorums_overlap: bool,
     /// By group, scripted clients included.
     pub places: Vec<ClientPlace>,
 }
@@ -47,7 +49,11 @@ impl Setup {
             ],
         };
         let pools = Vec::from_iter(pools.iter().filter_map(|&(workers, busy)| Some((workers?, busy))));
+        let profiles = || config.node.profiles.iter();
+        let least_w = profiles().map(|profile| u32::from(profile.copies_at_ack())).min().unwrap_or(0);
+        let greatest_n = profiles().map(|profile| u32::from(profile.n)).max().unwrap_or(0);
         Setup {
+            quorums_overlap: profiles().all(|profile| u32::from(profile.r) + least_w > greatest_n),
             has_limited_storage: takes_time && !pools.is_empty() || storage.throughput.is_some(),
             pools,
             has_cpu: config.node.cpu > Span::ZERO,
@@ -59,6 +65,11 @@ impl Setup {
             has_read_repair: config.node.read_repair.is_some(),
             has_gossip: config.node.membership.gossip_every.is_some(),
         }
+    }
+
+    /// Whether no read was stale, and none would have been at another time after a write, since quorums overlap.
+    pub fn is_surely_fresh(&self, freshness: &Freshness) -> bool {
+        self.quorums_overlap && freshness.are_all_fresh()
     }
 
     /// Whether the clients of a scope include sessions of a group.

@@ -33,6 +33,23 @@ pub enum CutSpec {
     },
 }
 
+impl CutSpec {
+    /// Whether it affects the direction between two endpoints, each of which says whether it is in a set.
+    pub(crate) fn affects(
+        &self,
+        sender: impl Fn(&EndpointSet) -> bool,
+        receiver: impl Fn(&EndpointSet) -> bool,
+    ) -> bool {
+        match self {
+            CutSpec::OneWay { from, to } => sender(from) && receiver(to),
+            CutSpec::Between(sides) => {
+                let sides = sides.iter().position(sender).zip(sides.iter().position(receiver));
+                sides.is_some_and(|(one, other)| one != other)
+            }
+        }
+    }
+}
+
 /// The effect of a link fault on each message.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Degrade {

@@ -39,7 +39,7 @@ use crate::kernel::ids::{NodeId, OpId, SegmentId};
 use crate::kernel::map::Map;
 use crate::kernel::time::SimTime;
 use crate::node::Context;
-use crate::node::message::KEY_BYTES;
+use crate::node::message::{HEADER_BYTES, KEY_BYTES};
 use crate::node::outputs::BackgroundTimer;
 use crate::protocol::node_event::NodeEvent;
 use crate::ring::Ring;
@@ -104,7 +104,7 @@ impl Exchanges {
             .collect();
         cx.stats.exchanges += 1;
         // The baseline for the statistics: without Merkle trees, every key and the hash of its versions would be sent.
-        cx.stats.full_scan_bytes += keys * (KEY_BYTES + HASH_BYTES);
+        cx.stats.full_scan_bytes += HEADER_BYTES + keys * (KEY_BYTES + HASH_BYTES);
         let op = cx.next_background_op();
         let number = self.open_exchange(cx, op, peer, (true, is_repair));
         self.send(cx, number, ExchangeMessage::Roots(roots));
@@ -159,7 +159,7 @@ impl Exchanges {
         let exchange = self.get_mut(number).expect("the caller found it");
         if level < ranges::depth(cx) {
             let message = exchange.descend(step, level, differing);
-            exchange.send(cx.out, message);
+            exchange.send(cx, message);
             return;
         }
         let with = (exchange.peer, exchange.op);
@@ -257,13 +257,13 @@ impl Exchanges {
     }
 
     fn send(&mut self, cx: &mut Context, number: u32, message: ExchangeMessage) {
-        self.get_mut(number).expect("the caller opened it").send(cx.out, message);
+        self.get_mut(number).expect("the caller opened it").send(cx, message);
     }
 
     /// Ends an exchange normally, and notifies the peer.
     fn end(&mut self, cx: &mut Context, number: u32) {
         let mut exchange = self.remove(cx, number, true);
-        exchange.send(cx.out, ExchangeMessage::Done);
+        exchange.send(cx, ExchangeMessage::Done);
         cx.out.record_change(|| NodeEvent::ExchangeOver { with: exchange.peer, op: exchange.op });
     }
 

@@ -122,6 +122,7 @@ impl Context<'_> {
         self.stands_in_for(key);
         self.disk.record_tombstones(self.shared, key, std::slice::from_ref(version));
         self.await_tombstones();
+        self.gauge_age_of_hints();
         let added = self.disk.hints.add(owner, key, version, self.disk.scheme, self.now);
         match added {
             Added::Stored { replaced } => {
@@ -140,6 +141,11 @@ impl Context<'_> {
         }
         self.gauge_hints();
         added
+    }
+
+    /// Counts the age of the hints, before some may be removed.
+    pub(super) fn gauge_age_of_hints(&mut self) {
+        self.stats.gauge_hint_age(self.disk.hints.oldest_at(), self.now);
     }
 
     /// Updates the statistics of the current and peak number and size of the stored hints.
@@ -165,9 +171,6 @@ impl Handoff {
     pub fn scan(&mut self, cx: &mut Context) {
         let Some(config) = cx.shared.config.hints else { return };
         expiry::expire(cx);
-        if let Some(oldest) = cx.disk.hints.oldest_at() {
-            cx.stats.hints_age_max = cx.stats.hints_age_max.max(cx.now.since(oldest).0);
-        }
         let hints = &cx.disk.hints;
         self.acked_by.retain(|at| hints.get(*at).is_some());
         for owner in cx.disk.hints.owners() {
@@ -275,7 +278,8 @@ impl Handoff {
         }
         self.acked_by.remove(&at);
         // The hint may have expired, or been replaced or wiped, since it was sent.
-        if let Some(version) = cx.disk.hints.get(at).map(|hint| hint.version.clone()) {
+        if let Some((version, created_at)) = cx.disk.hints.get(at).map(|hint| (hint.version.clone(), hint.created_at)) {
+            cx.stats.gauge_hint_age(Some(created_at), cx.now);
             cx.disk.hints.remove(at);
             cx.stats.hints_delivered += cx.disk.hints.weight(at.key);
             let redirected = by != Some(at.owner);

@@ -6,6 +6,7 @@
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
 use super::config::Stage;
+use crate::kernel::time::SimTime;
 
 /// The kind of a statistic, which decides how it is combined across nodes and how two snapshots are subtracted.
 enum Kind {
@@ -79,7 +80,7 @@ stats! {
     hints_bytes: Gauge,
     /// Most bytes of hints held at a time.
     hints_bytes_max: Maximum,
-    /// The age of the oldest hint that any scan of the hint store has seen, in nanoseconds.
+    /// The greatest age that a hint has reached, in nanoseconds.
     hints_age_max: Maximum,
     repairs_sent: Sum,
     /// Read repairs that changed the replica.
@@ -95,7 +96,7 @@ stats! {
     exchange_bytes: Sum,
     /// Bytes of keys sent by anti-entropy that changed the receiver.
     exchange_useful_bytes: Sum,
-    /// Bytes that anti-entropy would have sent if it compared key by key instead of using Merkle trees.
+    /// Bytes of the lists of keys and hashes that anti-entropy would have sent in the place of Merkle trees.
     full_scan_bytes: Sum,
     /// Merkle trees rebuilt because their range changed.
     trees_rebuilt: Sum,
@@ -184,6 +185,8 @@ stats! {
     queue_length_peak: Maximum,
     hints_held_peak: Maximum,
     hints_bytes_peak: Maximum,
+    /// Bytes of the messages that compare Merkle trees, with their headers.
+    tree_bytes: Sum,
 }
 
 impl Stats {
@@ -197,6 +200,11 @@ impl Stats {
         if length > self.queue_length_peak {
             (self.queue_length_peak, self.queue_length_max) = (length, self.queue_length_max.max(length));
         }
+    }
+
+    /// To be called before hints are removed, with the time at which the oldest was stored.
+    pub(crate) fn gauge_hint_age(&mut self, oldest_at: Option<SimTime>, now: SimTime) {
+        self.hints_age_max = self.hints_age_max.max(oldest_at.map_or(0, |at| now.since(at).0));
     }
 
     /// Changes the busy time of storage, and that of a stage if it has workers of its own.

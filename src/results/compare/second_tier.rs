@@ -135,8 +135,10 @@ impl SecondTier {
     /// refusals, or the few remaining stale reads are older. The total harm has its own test.
     fn is_offset_by_related_metric(&self, entry: &Candidate) -> bool {
         use Metric::*;
-        let is_detail =
-            matches!(entry.shift.metric, Failures(..) | Lost(_) | LostByCleanup | LostNeverStored | StaleAge(_));
+        let is_detail = matches!(
+            entry.shift.metric,
+            Failures(..) | Lost(_) | LostByCleanup | LostNeverStored | LostByBan | StaleAge(_)
+        );
         let mut relatives =
             self.large.iter().filter(|other| (&other.family, &other.shift.part) == (&entry.family, &entry.shift.part));
         is_detail

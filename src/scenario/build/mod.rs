@@ -106,6 +106,7 @@ fn build_as_given(spec: &Spec, seed: u64, files: &Files) -> Result<Built, Vec<St
         network,
         node_names: builder.name_table.nodes.iter().map(|node| node.name.clone()).collect(),
         region_names: builder.name_table.regions.clone(),
+        rack_names: builder.name_table.nodes.iter().map(|node| node.rack.clone()).collect(),
         texts: builder.texts.list,
         keys: builder.keys,
         groups,

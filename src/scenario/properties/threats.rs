@@ -50,9 +50,12 @@ impl Facts<'_> {
             }
             CopiesChange => any_action(self.spec, |action| matches!(action, Action::Replicate(_))),
             StrandedCopies => {
-                let bans = cluster.membership.replaced_nodes == ReplacedNodes::Banned;
                 self.changes_membership() && cluster.transfer.leftovers == Leftovers::Kept
-                    || bans && any_action(self.spec, |action| matches!(action, Action::Replace(_)))
+                    || self.has(ReplacedNodesBanned)
+            }
+            ReplacedNodesBanned => {
+                cluster.membership.replaced_nodes == ReplacedNodes::Banned
+                    && any_action(self.spec, |action| matches!(action, Action::Replace(_)))
             }
             CopiesBeyondOwners => self.demands.n() > cluster.replication.n && cluster.replication.per_region.is_none(),
             NoHintScans => hints.is_some_and(|hints| hints.scan_every.is_none()),

@@ -595,7 +595,7 @@ impl Observer for Recorder<'_> {
                 }
             }
             Observation::FaultBegins { step } => self.on_fault(now, step, true),
-            Observation::FaultEnds { step } => self.on_fault(now, step, false),
+            Observation::FaultEnds { step, .. } => self.on_fault(now, step, false),
             Observation::Down { node, crashed, .. } => self.on_down((now, node), crashed),
             Observation::Up { node, nodes } => {
                 self.on_up((now, node));
@@ -608,6 +608,7 @@ impl Observer for Recorder<'_> {
             | Observation::Bucket { .. }
             | Observation::Due { .. }
             | Observation::Levels(_)
+            | Observation::MembersChanged(_)
             | Observation::SeriesBoundary { .. }
             | Observation::SeriesDrained { .. }
             | Observation::Handled(_)

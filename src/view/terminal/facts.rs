@@ -62,7 +62,7 @@ pub(super) fn failures(of: impl Fn(Metric) -> Option<f64>) -> String {
 }
 
 pub(super) fn lost_writes(of: impl Fn(Metric) -> Option<f64>) -> String {
-    by_reason(LossCause::ALL.iter().map(|cause| (cause.word(), of(Metric::Lost(*cause)))))
+    by_reason(LossCause::EACH.iter().map(|cause| (cause.word(), of(cause.metric()))))
 }
 
 /// Failures, lost writes and stale reads. The short output gives only their reasons, since its headline has the counts.
@@ -76,7 +76,7 @@ fn losses(run: &SummaryOfRun, verbosity: Verbosity) -> Facts {
         facts.push(("failed".into(), failures(of) + &applied.unwrap_or_default()));
     }
     if verbosity == Verbosity::Answer {
-        let causes = LossCause::ALL.iter().filter(|cause| has_any(Metric::Lost(**cause))).count();
+        let causes = LossCause::EACH.iter().filter(|cause| has_any(cause.metric())).count();
         facts.extend((causes > 1).then(|| ("lost writes".into(), lost_writes(of))));
         return facts;
     }

@@ -106,8 +106,9 @@ fn pushed_news_at_most_doubles_in_a_round_and_the_lowest_agreement_is_that_of_so
     folder.ok(r#"run gossip-rounds --where mode=push --where nodes=64 --seed 1 --set expect=null -o out --set series=["gossip.informed","gossip.agreement.min"]"#);
     let [informed, agreement] =
         ["gossip.informed", "gossip.agreement.min"].map(|y| drawn(&folder, &format!("--x time --y {y}"), &[]));
-    assert_eq!(informed[4..7], [1.0, 1.0 / 64.0, 2.0 / 64.0]);
-    assert_near(&agreement[4..6], &[1.0, 62.0 / 64.0], 1e-6);
+    // The node that leaves has no data, so 63 members are left at once.
+    assert_near(&informed[4..7], &[1.0, 1.0 / 63.0, 2.0 / 63.0], 1e-4);
+    assert_near(&agreement[4..6], &[1.0, 61.0 / 63.0], 1e-6);
     let of_run = folder.json("out/summary.json")["metrics"]["gossip.agreement.min"].as_f64().unwrap();
     assert_near(&[agreement.into_iter().fold(1.0, f64::min)], &[of_run], 1e-5);
 }

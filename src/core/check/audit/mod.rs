@@ -375,6 +375,7 @@ impl Observer for Auditor<'_> {
             Observation::Bucket { .. } | Observation::LoadWindow { .. } | Observation::FirstValue { .. } => {}
             Observation::Due { .. }
             | Observation::Levels(_)
+            | Observation::MembersChanged(_)
             | Observation::SeriesBoundary { .. }
             | Observation::SeriesDrained { .. } => {}
             Observation::Placed { placement, nodes } => {
@@ -399,7 +400,7 @@ impl Observer for Auditor<'_> {
             Observation::Merged { .. } => {}
             Observation::RingFetched { group } => self.clients.on_ring_fetched(config, found, now, group),
             Observation::FaultBegins { step } => self.fault_log.on_fault(now, step, true),
-            Observation::FaultEnds { step } => self.fault_log.on_fault(now, step, false),
+            Observation::FaultEnds { step, .. } => self.fault_log.on_fault(now, step, false),
             Observation::Down { node, crashed, .. } => self.on_down(now, node, crashed),
             Observation::Up { node, .. } => {
                 self.fault_log.on_process(node, false);

@@ -1,7 +1,7 @@
 //! The causes of lost writes that a configuration allows. Any other cause explains nothing.
 
 use crate::measure::metrics::LossCause;
-use crate::protocol::config::{Config, Flush};
+use crate::protocol::config::{Config, Flush, ReplacedNodes};
 use crate::version::{NextCounter, Scheme};
 
 /// Whether a write may be lost for this cause. Causes that are faults are recorded only when the fault has happened.
@@ -24,6 +24,7 @@ pub(super) fn is_allowed(cause: LossCause, config: &Config) -> bool {
         }
         LossCause::Unflushed => config.storage.flush != Flush::BeforeAck || config.storage.buffer.is_some(),
         LossCause::NeverStored => config.profiles.iter().any(|profile| profile.copies_at_ack() == 0),
+        LossCause::Banned => config.membership.replaced_nodes == ReplacedNodes::Banned,
         LossCause::StandInCrash | LossCause::DiskLoss | LossCause::Cleanup => true,
     }
 }

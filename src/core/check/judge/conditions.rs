@@ -35,6 +35,8 @@ pub(super) struct Conditions {
     /// Since when each node is down, if it is.
     down_since: Vec<Option<SimTime>>,
     pub crashed: Vec<bool>,
+    /// Replaced nodes that no member listens to any more.
+    pub banned: BTreeSet<NodeId>,
     /// The steps whose faults are active, and since when.
     faults: Vec<(u32, SimTime)>,
     last_fault: Option<SimTime>,
@@ -56,7 +58,7 @@ pub(super) struct Conditions {
     lossless: bool,
     /// Scripted clients whose messages have fates given by the script.
     directed: BTreeSet<SessionId>,
-    /// The last heal, or the last write that was acknowledged.
+    /// The last end of a fault that had an effect, change of a view, or write that was acknowledged.
     pub last_change: SimTime,
     pub last_heal: Option<SimTime>,
     /// Since when an observer suspects a peer.
@@ -163,13 +165,18 @@ impl Judge<'_> {
         }
     }
 
-    pub(super) fn on_fault(&mut self, step: u32, begins: bool) {
-        if begins {
-            self.conditions.faults.push((step, self.now));
-        } else if let Some(place) = self.conditions.faults.iter().position(|&(on, _)| on == step) {
+    pub(super) fn on_fault_begins(&mut self, step: u32) {
+        self.conditions.faults.push((step, self.now));
+        self.conditions.last_fault = Some(self.now);
+    }
+
+    pub(super) fn on_fault_ends(&mut self, step: u32, had_effect: bool) {
+        if let Some(place) = self.conditions.faults.iter().position(|&(on, _)| on == step) {
             self.conditions.faults.swap_remove(place);
             self.conditions.last_heal = Some(self.now);
-            self.conditions.last_change = self.now;
+            if had_effect {
+                self.conditions.last_change = self.now;
+            }
             self.conditions.stalled_until =
                 self.conditions.stalled_until.max(Some(stalled_until(self.config, step, self.now)));
             self.recovers_from(step);
@@ -295,13 +302,7 @@ pub(in crate::check) fn stalled_until(config: &RunConfig, step: u32, end: SimTim
 
 /// Whether a step is a cut that drops messages from `from` to `to`.
 pub(in crate::check) fn lies_between(config: &RunConfig, step: u32, from: Endpoint, to: Endpoint) -> bool {
-    let stops = |cut: &CutSpec| match cut {
-        CutSpec::OneWay { from: these, to: those } => is_in(config, these, from) && is_in(config, those, to),
-        CutSpec::Between(sides) => {
-            let side = |end| sides.iter().position(|side| is_in(config, side, end));
-            matches!((side(from), side(to)), (Some(one), Some(other)) if one != other)
-        }
-    };
+    let stops = |cut: &CutSpec| cut.affects(|set| is_in(config, set, from), |set| is_in(config, set, to));
     matches!(&config.steps[step as usize].action, Action::Fault(Fault::Cut(cuts)) if cuts.iter().any(stops))
 }
 

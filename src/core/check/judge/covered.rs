@@ -78,7 +78,7 @@ impl Judge<'_> {
     #[cold]
     pub(super) fn look_for_lost_writes(&mut self, key: KeyId) {
         let Some(truth) = self.truth.key(key) else { return };
-        let there = truth.effects_of(self.replicas.anywhere(key, |_| true), self.tombstones_go);
+        let there = truth.effects_of(self.usable_copies(key), self.tombstones_go);
         // Without timestamps, a delete whose tombstone is gone has left nothing, and rightly so.
         let deleted_are_gone = self.tombstones_go && self.scheme != Scheme::LastWriteWins;
         let is_deleted = self.is_deleted(key);

@@ -277,11 +277,12 @@ impl Judge<'_> {
     }
 
     /// Acknowledged writes that no node has, directly or in a version that stands for them. What is on the disk of a
-    /// crashed or paused node is out of reach, and not lost.
+    /// crashed or paused node is out of reach, and not lost, unless the node is banned.
     fn check_for_lost_writes(&mut self, up: &[bool]) {
+        self.put_banned_copies_at_risk();
         let (mut lost, mut masked) = (BTreeMap::new(), BTreeMap::new());
         for (key, truth) in self.truth.all_touched() {
-            let there = truth.effects_of(self.replicas.anywhere(key, |_| true), self.tombstones_go);
+            let there = truth.effects_of(self.usable_copies(key), self.tombstones_go);
             let is_deleted = !truth.deletes().is_empty() && self.is_deleted(key);
             // A tombstone may be discarded on arrival, unseen. Under last write wins that is assumed if nothing befell it.
             let is_kept = |write: &&Write| {
@@ -293,7 +294,7 @@ impl Judge<'_> {
                     || self.scheme == Scheme::LastWriteWins && truth.cause(write.put) != LossCause::Unexplained
             };
             if up.contains(&false) {
-                let held = self.replicas.anywhere(key, |node| up[node.index()]);
+                let held = self.replicas.anywhere(key, |node| up[node.index()] && !self.is_banned(node));
                 let in_reach = truth.effects_of(held, self.tombstones_go);
                 let is_away = |write: &&Write| there.has(write.put) && !in_reach.has(write.put);
                 let away = truth.acked_without(&in_reach.seen).filter(is_kept).filter(is_away);
@@ -342,7 +343,7 @@ impl Judge<'_> {
     /// Takes the number of lost writes by key, cause and whether they followed a delete, with the first of them.
     fn report_lost(&mut self, lost: BTreeMap<(KeyId, LossCause, bool), (u32, Dot, OpId)>) {
         for ((key, cause, recreates), (count, dot, op)) in lost {
-            self.numbers.lost[cause as usize] += u64::from(count);
+            self.numbers.count_lost(cause, count.into());
             let (key, dot, session) = (self.key_name(key), self.dot_name(dot), self.session_name(op.session()));
             let example = || {
                 let more = if count > 1 {

@@ -10,6 +10,7 @@ use super::past::Event;
 use super::vulnerable::Gain;
 use crate::check::properties::Property;
 use crate::cluster::inspector::{Inspected, Inspector};
+use crate::cluster::observation::Observation;
 use crate::kernel::ids::{KeyId, NodeId};
 use crate::kernel::time::{SimTime, Span};
 use crate::measure::metrics::{LossCause, SessionGuarantee};
@@ -34,12 +35,28 @@ pub(super) struct Divergence {
     is_beyond_tolerance: bool,
     /// When it last came within the tolerance.
     converged_at: SimTime,
+    /// When the window `all` opened and when it closed, each with the sum until then.
+    window_all: [(SimTime, u128); 2],
 }
 
 impl Divergence {
     /// Keys times nanoseconds, until now.
     fn sum(&self, now: SimTime) -> u128 {
         self.sum + u128::from(self.keys) * u128::from(now.since(self.since).0)
+    }
+
+    pub fn follow_window_all(&mut self, now: SimTime, observation: &Observation<'_>) {
+        match observation {
+            Observation::WindowOpens { window: 0, .. } => self.window_all = [(now, self.sum(now)); 2],
+            Observation::WindowCloses { window: 0, .. } => self.window_all[1] = (now, self.sum(now)),
+            _ => {}
+        }
+    }
+
+    /// The mean number of keys in the window `all`. An idle `settle` would dilute that of the whole run.
+    pub fn mean(&self) -> f64 {
+        let [(from, before), (to, after)] = self.window_all;
+        (after - before) as f64 / to.since(from).0.max(1) as f64
     }
 }
 
@@ -549,8 +566,6 @@ impl Judge<'_> {
         use crate::measure::judged::Converged;
         self.numbers.divergent_end = self.divergence.keys;
         self.numbers.divergent_by_bucket.push(self.numbers.divergent_end);
-        let length = self.now.0.max(1);
-        self.numbers.divergent_mean = self.divergence.sum(self.now) as f64 / length as f64;
         self.numbers.converged = match self.divergence.is_beyond_tolerance {
             _ if self.numbers.acked == 0 => Converged::Nothing,
             false => Converged::After(Span(self.divergence.converged_at.0.saturating_sub(quiet_since.0))),

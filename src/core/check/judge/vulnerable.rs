@@ -201,12 +201,12 @@ impl Judge<'_> {
         gone.iter().flat_map(Chain::iter).for_each(|write| self.is_safe(write));
     }
 
-    /// Writes that never had N durable copies were vulnerable until the end.
+    /// Writes that never had N durable copies are still vulnerable.
     pub(super) fn end_vulnerable(&mut self) {
         let first = |write: &&Exposed| !write.again;
         let chains = self.replicas.keys.values_mut().iter().flat_map(|replicated| &replicated.exposed);
         for write in chains.flat_map(Chain::iter).filter(first) {
-            self.numbers.count_vulnerability(write.since, self.now);
+            self.numbers.count_still_vulnerable(write.since, self.now);
         }
     }
 }

@@ -122,6 +122,24 @@ pub(in crate::measure) enum Scaling {
     Unknown,
 }
 
+/// An edit of a scenario that no client or member notices. It moves only the metrics whose rows say so.
+#[doc(hidden)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum Edit {
+    /// A fault that has no effect.
+    VoidFault,
+    /// Spare nodes that never join.
+    Spares,
+    /// A longer `settle`, after all is calm.
+    Settle,
+    Inspection,
+    /// Another length of the buckets.
+    Buckets,
+    /// A fault that begins and ends long after all is calm. Only idle nodes notice it.
+    LateFault,
+}
+
 impl Metric {
     /// Whether a sampled run has no value for it.
     pub fn needs_full_load(&self) -> bool {

@@ -14,8 +14,8 @@ use std::fmt;
 
 pub use class::OpClass;
 use columns::{Breakdown, Period, Preference};
+pub use columns::{Edit, Kind, LevelStat};
 pub(super) use columns::{Feature, Presence, Scaling};
-pub use columns::{Kind, LevelStat};
 pub use direction::Direction;
 pub use distribution::{Distribution, Quantile};
 pub use parts::LossCause;
@@ -44,7 +44,7 @@ pub enum Narrowing {
 macro_rules! metrics {
     ($( $(#[doc = $doc:literal])+ $variant:ident $(($($part:ident: $ty:ty),+))? = $pattern:literal as $label:literal,
         $kind:expr, $unit:ident, $period:expr, $breakdown:ident, $preference:ident, $scaling:expr, $presence:expr,
-        $source:ident; )+) => {
+        $source:ident $(, moved by $($edit:ident)|+)?; )+) => {
         /// A metric: a path of the vocabulary.
         #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
         pub enum Metric {
@@ -140,6 +140,15 @@ macro_rules! metrics {
                 }
             }
 
+            /// Whether it rightly changes with an edit of the scenario that no client or member notices.
+            #[doc(hidden)]
+            pub fn is_moved_by(&self, edit: Edit) -> bool {
+                match self {
+                    $( Metric::$variant { .. } => [$($(Edit::$edit),+)?].contains(&edit), )+
+                    Metric::Percentile(of, _) => of.p99().is_moved_by(edit),
+                }
+            }
+
             /// The pattern of its path, and the parts that fill it.
             pub(super) fn fill(&self) -> (&'static str, Vec<String>) {
                 match self {
@@ -231,9 +240,10 @@ impl Metric {
         matches!(self.period(), Period::WholeRun | Period::WindowsOnRequest)
     }
 
-    /// How many samples it needs: a quantile q needs ten beyond it, everything else one.
+    /// How many samples it needs: a quantile q needs ten beyond it, `fresh_at` ten reads, everything else one.
     pub fn samples_needed(&self) -> u64 {
-        self.quantile().filter(|q| *q < 1.0).map_or(1, |q| (10.0 / q.min(1.0 - q) + 0.5) as u64)
+        let least = if matches!(self, Metric::FreshAt(_)) { 10 } else { 1 };
+        self.quantile().filter(|q| *q < 1.0).map_or(least, |q| (10.0 / q.min(1.0 - q) + 0.5) as u64)
     }
 }
 

@@ -1,5 +1,6 @@
 //! The free parts of a metric's path: which operation, which statistic, how long after.
 
+use super::Metric;
 use crate::kernel::time::Span;
 use crate::protocol::coverage::CoveragePoint;
 use crate::protocol::policy::ConsistencyLevel;
@@ -14,15 +15,17 @@ pub(super) trait PathPart: Sized {
     fn in_files() -> Vec<Self>;
 }
 
-/// Variants after `apart` are no part of a path: each has a metric of its own, at the end of the table.
+/// Variants after `apart` are no part of a path: each has a metric of its own, at the end of the table. Nor is
+/// the one after `later`, which `ALL` omits, because released programs index arrays by that list.
 macro_rules! part {
     (
         $(#[doc = $doc:literal])+ pub enum $name:ident $place:literal { $( $variant:ident = $word:literal ),+ $(,)? }
         $(apart { $( $other:ident = $other_word:literal ),+ })?
+        $(later { $later:ident = $later_word:literal })?
     ) => {
         $(#[doc = $doc])+
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-        pub enum $name { $( #[doc = $word] $variant, )+ $($( #[doc = $other_word] $other, )+)? }
+        pub enum $name { $( #[doc = $word] $variant, )+ $($( #[doc = $other_word] $other, )+)? $(#[doc = $later_word] $later)? }
 
         impl $name {
             /// All of them, in the order of results.
@@ -30,7 +33,7 @@ macro_rules! part {
 
             /// How a path writes it.
             pub const fn word(self) -> &'static str {
-                match self { $( $name::$variant => $word, )+ $($( $name::$other => $other_word, )+)? }
+                match self { $( $name::$variant => $word, )+ $($( $name::$other => $other_word, )+)? $($name::$later => $later_word)? }
             }
         }
 
@@ -76,7 +79,28 @@ part! {
         HintExpired = "hint_expired", DiskLoss = "disk_loss", Unflushed = "unflushed", Tombstone = "tombstone", Unexplained = "unexplained",
     }
     apart { Cleanup = "cleanup", NeverStored = "never_stored" }
+    later { Banned = "banned" }
 }
+
+impl LossCause {
+    /// All of them, with those that [`LossCause::ALL`] omits.
+    pub const EACH: [LossCause; LossCause::ALL.len() + 1] = {
+        let mut each = [LossCause::Banned; _];
+        each.split_at_mut(LossCause::ALL.len()).0.copy_from_slice(LossCause::ALL);
+        each
+    };
+
+    /// The metric that counts the writes which were lost for this cause.
+    pub fn metric(self) -> Metric {
+        match self {
+            LossCause::Cleanup => Metric::LostByCleanup,
+            LossCause::NeverStored => Metric::LostNeverStored,
+            LossCause::Banned => Metric::LostByBan,
+            cause => Metric::Lost(cause),
+        }
+    }
+}
+
 part! {
     /// Load of what.
     pub enum LoadKind "<load>" {

@@ -2,6 +2,7 @@
 //!
 //! A row has the metric's meaning, path and label. Its second line has its [`Kind`], [`Unit`], [`Period`], [`Breakdown`],
 //! [`Preference`], [`Scaling`] and [`Presence`], and whether the recorder or the judge computes it. No column has a default.
+//! Last come the [`Edit`]s that move it, if there are any. Each row needs an exact case in `tests/data/metrics/`.
 
 use super::*;
 
@@ -72,7 +73,7 @@ metrics! {
     /// Violations per million opportunities.
     SessionPerMillion(guarantee: SessionGuarantee) = "session.{}.per_million" as "{guarantee} violations per million",
         Share, Count, Windows, Client, HigherIsWorse, Same, Always, Judge;
-    /// Acknowledged writes that no node holds at the end, nor a version that stands for them.
+    /// Acknowledged writes that no node holds at the end, unless it is banned, nor a version that stands for them.
     LostWrites = "lost.writes" as "lost acknowledged writes",
         Count, Count, WholeRun, Run, HigherIsWorse, Sampled, Always, Judge;
     /// Share of acknowledged writes that are lost.
@@ -110,10 +111,10 @@ metrics! {
         Count, Count, Windows, Node, Descriptive, Sampled, Always, Recorder;
     /// End of a fault until each write acknowledged before then has N durable copies.
     RecoveryTime = "recovery.time" as "time until all copies are on disk",
-        PerRun, Ms, WholeRun, Step, HigherIsWorse, Same, Always, Judge;
-    /// Last heal, acknowledged write or change of a view until all live replicas are equal.
+        PerRun, Ms, WholeRun, Step, HigherIsWorse, Same, Always, Judge, moved by VoidFault | LateFault;
+    /// Last end of a fault with an effect, acknowledged write or change of a view until all live replicas are equal.
     ConvergenceTime = "convergence.time" as "time until all replicas agree",
-        PerRun, Ms, WholeRun, Run, HigherIsWorse, Same, Always, Judge;
+        PerRun, Ms, WholeRun, Run, HigherIsWorse, Same, Always, Judge, moved by LateFault;
     /// Maximum number of keys whose replicas differ.
     DivergentKeysMax = "divergent_keys.max" as "maximum divergent keys",
         Level(Max), Count, WindowsOnRequest, Run, Descriptive, Weighted, Always, Judge;
@@ -159,7 +160,7 @@ metrics! {
     /// Share of nodes 15 % or more from the mean, averaged over `load_window`s.
     LoadImbalanced(load: LoadKind) = "{}.imbalanced" as "nodes out of {load} balance",
         load.kind(), Fraction, load.period(), Node, Descriptive, Same, Always, Recorder;
-    /// Preference lists with too few failure domains.
+    /// Preference lists with fewer nodes than N, or fewer racks or regions than the placement asks for.
     SpreadViolations = "ring.spread_violations" as "preference lists in too few failure domains",
         PerRun, Count, WholeRun, Run, Descriptive, Same, Always, Recorder;
     /// Hints by their result.
@@ -174,8 +175,8 @@ metrics! {
     /// Age of the oldest hint.
     HintsAgeMax = "hints.age_max" as "age of the oldest hint",
         PerRun, Ms, WholeRun, Node, Descriptive, Same, With(Hints), Recorder;
-    /// Time from a node's recovery until no hint for it is left.
-    HintsDrainTime = "hints.drain_time" as "time until all hints are delivered",
+    /// The longest time from a node's recovery until no hint for it is left, be they delivered, expired or lost.
+    HintsDrainTime = "hints.drain_time" as "time until no hint is left",
         PerRun, Ms, WholeRun, AllNodes, Descriptive, Same, With(Hints), Recorder;
     /// Writes to stale replicas after reads.
     ReadRepairWrites = "read_repair.writes" as "read repairs",
@@ -189,7 +190,7 @@ metrics! {
     /// Bytes that anti-entropy sent.
     AntiEntropyBytes = "anti_entropy.bytes" as "anti-entropy traffic",
         Count, Bytes, Windows, Run, Descriptive, Unknown, With(AntiEntropy), Recorder;
-    /// Bytes that a comparison key by key would send.
+    /// Bytes that anti-entropy would have sent with lists of all keys in the place of Merkle trees.
     AntiEntropyFullScan = "anti_entropy.full_scan_bytes" as "traffic of a full scan",
         Count, Bytes, Windows, Run, Descriptive, Unknown, With(AntiEntropy), Recorder;
     /// Share of keys sent that were equal.
@@ -228,10 +229,10 @@ metrics! {
     /// Bytes of gossip.
     GossipBytes = "gossip.bytes" as "gossip traffic",
         Count, Bytes, Windows, Run, Descriptive, Same, With(Gossip), Recorder;
-    /// Rounds from the last change until all views are equal.
+    /// Rounds from the last announced change until every running member knows all changes.
     GossipConvergenceRounds = "gossip.convergence.rounds" as "gossip rounds until every node knows",
         PerRun, Count, WholeRun, Run, Descriptive, Same, Always, Recorder;
-    /// Time from the last change until all views are equal.
+    /// Time from the last announced change until every running member knows all changes.
     GossipConvergenceTime = "gossip.convergence.time" as "time until every node knows",
         PerRun, Ms, WholeRun, Run, Descriptive, Same, Always, Recorder;
     /// Pairs of nodes with equal views, at the worst moment.
@@ -243,19 +244,19 @@ metrics! {
     /// Groups of nodes with equal views at the end.
     GossipSplitRings = "gossip.split_rings" as "rings at the end",
         Level(End), Count, WindowsOnRequest, Run, HigherIsWorse, Same, Always, Recorder;
-    /// Time from a crash until the node is suspected.
+    /// Time from a crash or a pause until a member that has been running since suspects the node.
     DetectionLatency(stat: Stat) = "detection.latency.{}" as "{stat} time to detect a crash",
-        Distribution, Ms, WindowsOnRequest, AllNodes, Descriptive, Same, Always, Recorder;
+        Distribution, Ms, WindowsOnRequest, AllNodes, Descriptive, Same, Always, Recorder, moved by LateFault;
     /// Length of false suspicions.
     DetectionMistake(stat: Stat) = "detection.mistake.{}" as "{stat} length of false suspicions",
         Distribution, Ms, WindowsOnRequest, AllNodes, Descriptive, Same, Always, Recorder;
-    /// Share of live node-time under false suspicion.
+    /// Share of the time for which a running member suspects another, over all such pairs.
     DetectionFalsePositive = "detection.false_positive" as "time under false suspicion",
         Level(Mean), Fraction, WindowsOnRequest, AllNodes, Descriptive, Same, Always, Recorder;
     /// Share of suspicions that are false.
     DetectionFalseShare = "detection.false_share" as "suspicions that are false",
         Share, Fraction, WindowsOnRequest, AllNodes, Descriptive, Same, Always, Recorder;
-    /// Share of pairs of nodes that disagree on who is up.
+    /// Share of pairs of running members that disagree on whether a third member is up.
     DetectionDisagreement = "detection.disagreement" as "disagreement on who is up",
         Level(Mean), Fraction, WindowsOnRequest, AllNodes, Descriptive, Same, Always, Recorder;
     /// Forwarded requests per operation.
@@ -293,19 +294,19 @@ metrics! {
         Level(Mean), Count, Windows, Node, Descriptive, Unknown, Always, Recorder;
     /// How often faults took effect.
     FaultsHits = "faults.hits" as "effects of faults",
-        Count, Count, WholeRun, Step, Descriptive, Same, Always, Recorder;
+        Count, Count, WholeRun, Step, Descriptive, Same, Always, Recorder, moved by VoidFault | Spares | LateFault;
     /// Failed operations that were in progress during a fault.
     FaultsFailures = "faults.failures" as "failures in faults",
-        Count, Count, WholeRun, Step, HigherIsWorse, Sampled, Always, Recorder;
+        Count, Count, WholeRun, Step, HigherIsWorse, Sampled, Always, Recorder, moved by VoidFault | LateFault;
     /// Faults without effect.
     FaultsUnhit = "faults.unhit" as "faults without effect",
-        Count, Count, WholeRun, Run, Descriptive, Same, Always, Recorder;
+        Count, Count, WholeRun, Run, Descriptive, Same, Always, Recorder, moved by VoidFault | LateFault;
     /// How often a coverage point was reached.
     Marks(mark: CoveragePoint) = "marks.{}" as "coverage of {mark}",
         Count, Count, WholeRun, Run, Descriptive, Same, Always, Recorder;
     /// Events of the run.
     RunEvents = "run.events" as "simulated events",
-        Count, Count, WholeRun, Run, Descriptive, Same, Always, Recorder;
+        Count, Count, WholeRun, Run, Descriptive, Same, Always, Recorder, moved by VoidFault | Spares | Settle | Inspection | LateFault;
     /// Operations without a response or a timeout when the run ended.
     Unfinished(op: MetricOp) = "{}.unfinished" as "unfinished {op}s",
         Count, Count, Windows, Client, HigherIsWorse, Sampled, WithOperations(*op), Recorder;
@@ -374,7 +375,7 @@ metrics! {
         PerRun, Risk, WholeRun, Run, HigherIsWorse, Same, Always, Recorder;
     /// End of a fault or a change of the members until its nodes are trusted again and no hint for it is left.
     RecoveredAfter = "recovered.after" as "time until the cluster has recovered",
-        PerRun, Ms, WholeRun, Step, HigherIsWorse, Same, Always, Recorder;
+        PerRun, Ms, WholeRun, Step, HigherIsWorse, Same, Always, Recorder, moved by VoidFault | LateFault;
     /// The real keys and operations that a simulated one stands for.
     RunSample = "run.sample" as "real operations per simulated one",
         PerRun, Count, WholeRun, Run, Descriptive, Same, With(Sample), Recorder;
@@ -423,10 +424,13 @@ metrics! {
     /// Other acknowledged writes that no node held when a later write began, which stands for them in the end.
     MaskedWrites = "masked.writes" as "masked writes",
         Count, Count, WholeRun, Run, HigherIsWorse, Sampled, Always, Judge;
-    /// The share of the running members that hold the newest view.
+    /// The share of the running members that know all announced changes.
     GossipInformed = "gossip.informed" as "nodes that know the last change",
         Level(End), Fraction, WindowsOnRequest, Run, MoreIsBetter, Same, With(Moves), Recorder;
     /// The keys of the masked writes.
     MaskedKeys = "masked.keys" as "keys with masked writes",
         Count, Count, WholeRun, Run, Descriptive, Sampled, Always, Judge;
+    /// Acknowledged writes that only a replaced node holds, which the cluster has banned.
+    LostByBan = "lost.banned" as "lost writes: banned node",
+        Count, Count, WholeRun, Run, HigherIsWorse, Sampled, Always, Judge;
 }

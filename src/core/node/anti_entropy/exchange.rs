@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use crate::kernel::ids::{Endpoint, KeyId, NodeId, OpId, SegmentId};
 use crate::kernel::time::{SimTime, Span};
-use crate::node::message::Message;
-use crate::node::outputs::Outputs;
+use crate::node::Context;
+use crate::node::message::{HEADER_BYTES, Message};
 use crate::store::Tree;
 use crate::store::merkle::{self, Difference};
 use crate::version::Siblings;
@@ -129,11 +129,14 @@ impl Exchange {
         }
     }
 
-    pub fn send(&mut self, out: &mut Outputs, message: ExchangeMessage) {
+    pub fn send(&mut self, cx: &mut Context, message: ExchangeMessage) {
+        if let ExchangeMessage::Roots(_) | ExchangeMessage::Children { .. } | ExchangeMessage::Leaves { .. } = message {
+            cx.stats.tree_bytes += HEADER_BYTES + message.bytes();
+        }
         // The initiator uses odd attempt numbers and its peer even ones, so that no two messages share a random draw.
         let attempt = (self.sent.wrapping_mul(2) % ACK_ATTEMPT_BIT) | u16::from(self.is_begun_here);
         self.sent = self.sent.wrapping_add(1);
-        out.send(Endpoint::node(self.peer), self.op, attempt, Message::Exchange(Box::new(message)));
+        cx.out.send(Endpoint::node(self.peer), self.op, attempt, Message::Exchange(Box::new(message)));
     }
 
     /// Whether this node is waiting for the message with this step number in the descent of the trees.

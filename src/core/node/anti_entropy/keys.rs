@@ -42,7 +42,7 @@ impl Exchanges {
                 SendAction::EndOfTurn(EndOfTurn::Want) => {
                     exchange.phase = Phase::Receive { sends_afterwards: false };
                     let wanted = std::mem::take(&mut exchange.wanted);
-                    return exchange.send(cx.out, ExchangeMessage::Want(wanted));
+                    return exchange.send(cx, ExchangeMessage::Want(wanted));
                 }
                 SendAction::EndOfTurn(EndOfTurn::Done) => return self.end(cx, number),
             }
@@ -78,7 +78,7 @@ impl Exchanges {
             begun_at: exchange.begun_at,
             keys: items.iter().map(|(key, _)| *key).collect(),
         });
-        exchange.send(cx.out, ExchangeMessage::Keys { batch, items });
+        exchange.send(cx, ExchangeMessage::Keys { batch, items });
     }
 
     /// Submits a received batch of keys to storage, unless it is a duplicate. The batch is stored even if this node has

@@ -59,7 +59,7 @@ impl Exchanges {
         if *reads == 0 {
             let message = ExchangeMessage::Leaves { step: *step, leaves: std::mem::take(leaves) };
             exchange.phase = Phase::Receive { sends_afterwards: true };
-            exchange.send(cx.out, message);
+            exchange.send(cx, message);
         }
     }
 }

@@ -88,7 +88,7 @@ fn one_differing_key_costs_two_hashes_a_level_and_one_key() {
     // The node that compares the key lists cannot know which version is newer, so it sends its own and receives the
     // peer's.
     assert!(stats.exchange_keys <= 2 && stats.exchange_wasted == 0);
-    assert_eq!(stats.full_scan_bytes, 500 * 24);
+    assert_eq!(stats.full_scan_bytes, 48 + 500 * 24);
     assert!(stats.exchange_bytes < stats.full_scan_bytes);
     assert_eq!(open(&world), 0);
 }

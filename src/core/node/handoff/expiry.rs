@@ -11,12 +11,14 @@ use crate::version::Version;
 /// Drops the hints that have outlived their time to live.
 pub(super) fn expire(cx: &mut Context) {
     let Some(ttl) = cx.shared.config.hints.and_then(|hints| hints.ttl) else { return };
+    cx.gauge_age_of_hints();
     let expired = cx.disk.hints.expire(cx.now, ttl);
     report(cx, expired);
 }
 
 /// Drops the hints for a node that has left the ring.
 pub(super) fn expire_all_for(cx: &mut Context, owner: NodeId) {
+    cx.gauge_age_of_hints();
     let expired = cx.disk.hints.batch(owner, None, u32::MAX, |_| true);
     expired.iter().for_each(|(at, _)| _ = cx.disk.hints.remove(*at));
     report(cx, expired);

@@ -41,7 +41,7 @@ impl Node {
         moved
     }
 
-    /// The node's statistics, with busy times that count up to `now`.
+    /// The node's statistics, with busy times and the age of hints up to `now`.
     pub(crate) fn stats_at(&self, now: SimTime) -> Stats {
         let (mut stats, storage) = (self.stats, &self.memory.storage);
         for (slot, rest) in storage.in_progress(now) {
@@ -51,6 +51,7 @@ impl Node {
         stats.pipe_busy = stats.pipe_busy.saturating_sub(ahead(storage.pipe_free_at));
         stats.cpu_busy = stats.cpu_busy.saturating_sub(ahead(self.hardware.cpu_free_at));
         stats.admission_busy += self.memory.admission.time_in_places(&self.machines.requests, now);
+        stats.gauge_hint_age(self.disk.hints.oldest_at(), now);
         stats
     }
 }

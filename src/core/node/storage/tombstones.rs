@@ -109,6 +109,7 @@ fn drop_expired_hints(cx: &mut Context, key: KeyId) {
     if !cx.disk.hints.has_key(key) {
         return;
     }
+    cx.gauge_age_of_hints();
     let hints = cx.disk.hints.iter_key(key);
     let expired = hints.filter(|(_, hint)| cx.is_over(&hint.version)).map(|(at, hint)| (*at, hint.version.clone()));
     for (at, version) in expired.collect::<Vec<_>>() {

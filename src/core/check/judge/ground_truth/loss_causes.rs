@@ -9,7 +9,7 @@ use crate::version::Version;
 
 /// The order in which causes are reported. Being hidden by a newer version comes first, because such a write would be lost
 /// without any fault.
-const CAUSES: [LossCause; 10] = [
+const CAUSES: [LossCause; 11] = [
     LossCause::LastWriteWins,
     LossCause::Tombstone,
     LossCause::Truncation,
@@ -20,6 +20,7 @@ const CAUSES: [LossCause; 10] = [
     LossCause::Unflushed,
     LossCause::Cleanup,
     LossCause::NeverStored,
+    LossCause::Banned,
 ];
 
 /// Only the events of puts have a meaning in these sets.

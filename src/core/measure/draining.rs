@@ -1,0 +1,176 @@
+//! How long hints remain after their owner has recovered.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+
+use super::measured::MetricValue;
+use crate::cluster::config::{Action, Fault, RunConfig};
+use crate::cluster::inspector::Inspected;
+use crate::cluster::recovery::longest_hint_delay;
+use crate::kernel::ids::NodeId;
+use crate::kernel::time::{SimTime, Span};
+use crate::network::CutSpec;
+use crate::network::config::EndpointSet;
+
+/// What can keep hints from a node that is running.
+#[derive(Clone, Debug)]
+enum Obstacle {
+    Cut(Vec<CutSpec>),
+    Link(CutSpec),
+    /// These nodes are slow, or their disks fail.
+    At(Vec<NodeId>),
+}
+
+#[derive(Clone, Copy, Debug)]
+enum Recovery {
+    Up(NodeId),
+    /// The end of the obstacle of a step.
+    Heal(u32),
+}
+
+/// The hints for one owner.
+#[derive(Clone, Debug, Default)]
+struct Backlog {
+    holders: BTreeSet<NodeId>,
+    /// When the owner first recovered while they waited.
+    since: Option<SimTime>,
+}
+
+#[derive(Clone, Debug)]
+pub struct Draining {
+    /// By step.
+    obstacles: BTreeMap<u32, Obstacle>,
+    /// The steps whose obstacles are active.
+    active: Vec<u32>,
+    /// By node.
+    regions: Vec<u32>,
+    down: BTreeSet<NodeId>,
+    /// By owner.
+    backlogs: BTreeMap<NodeId, Backlog>,
+    /// The recoveries within `hint_delay`: a write that a fault has dropped becomes a hint only when it times out.
+    recent: VecDeque<(SimTime, Recovery)>,
+    hint_delay: Span,
+    longest: Option<Span>,
+}
+
+impl Draining {
+    pub fn new(config: &RunConfig) -> Draining {
+        let obstacle = |action: &Action| match action {
+            Action::Fault(Fault::Cut(cuts)) => Some(Obstacle::Cut(cuts.clone())),
+            Action::Fault(Fault::Link { ends, .. }) => Some(Obstacle::Link(ends.clone())),
+            Action::Fault(Fault::Slow { nodes, .. } | Fault::DiskError { nodes, .. }) => {
+                Some(Obstacle::At(nodes.clone()))
+            }
+            _ => None,
+        };
+        let steps = (0..).zip(&config.steps).filter(|_| config.node.hints.is_some());
+        Draining {
+            obstacles: steps.filter_map(|(number, step)| Some((number, obstacle(&step.action)?))).collect(),
+            active: Vec::new(),
+            regions: config.network.nodes.iter().map(|place| place.region).collect(),
+            down: BTreeSet::new(),
+            backlogs: BTreeMap::new(),
+            recent: VecDeque::new(),
+            hint_delay: longest_hint_delay(config),
+            longest: None,
+        }
+    }
+
+    /// Whether the obstacle of a step affects the way between an owner and one of its holders.
+    fn hinders(&self, step: u32, owner: NodeId) -> bool {
+        let is_in = |node: NodeId| {
+            move |set: &EndpointSet| set.nodes.contains(&node) || set.regions.contains(&self.regions[node.index()])
+        };
+        let separates = |ends: &CutSpec| {
+            let mut holders = self.backlogs[&owner].holders.iter().copied();
+            holders.any(|holder| ends.affects(is_in(holder), is_in(owner)) || ends.affects(is_in(owner), is_in(holder)))
+        };
+        match &self.obstacles[&step] {
+            Obstacle::Cut(cuts) => cuts.iter().any(separates),
+            Obstacle::Link(ends) => separates(ends),
+            Obstacle::At(nodes) => nodes.contains(&owner),
+        }
+    }
+
+    fn is_out_of_reach(&self, owner: NodeId) -> bool {
+        let cuts_off = |step: &u32| matches!(self.obstacles[step], Obstacle::Cut(_)) && self.hinders(*step, owner);
+        self.down.contains(&owner) || self.active.iter().any(cuts_off)
+    }
+
+    /// Starts the clock of an owner's hints, if it has just recovered.
+    fn start(&mut self, now: SimTime, owner: NodeId) {
+        while self.recent.front().is_some_and(|(at, _)| now.since(*at) > self.hint_delay) {
+            self.recent.pop_front();
+        }
+        if self.recent.is_empty() || self.backlogs[&owner].since.is_some() || self.is_out_of_reach(owner) {
+            return;
+        }
+        let latest = self.recent.iter().rfind(|(_, recovery)| match *recovery {
+            Recovery::Up(node) => node == owner,
+            Recovery::Heal(step) => self.hinders(step, owner),
+        });
+        self.backlogs.entry(owner).or_default().since = latest.map(|(at, _)| *at);
+    }
+
+    fn recover(&mut self, now: SimTime, recovery: Recovery) {
+        self.recent.push_back((now, recovery));
+        Vec::from_iter(self.backlogs.keys().copied()).into_iter().for_each(|owner| self.start(now, owner));
+    }
+
+    pub fn on_stored(&mut self, now: SimTime, holder: NodeId, owner: NodeId) {
+        if self.backlogs.entry(owner).or_default().holders.insert(holder) {
+            self.start(now, owner);
+        }
+    }
+
+    /// A holder has delivered, dropped or lost hints for an owner.
+    pub fn on_gone(&mut self, now: SimTime, holder: Inspected<'_>, owner: NodeId) {
+        let Some(backlog) = self.backlogs.get_mut(&owner) else { return };
+        if holder.hints().oldest_of(owner).is_none()
+            && backlog.holders.remove(&holder.id())
+            && backlog.holders.is_empty()
+        {
+            self.longest = self.longest.max(backlog.since.map(|since| now.since(since)));
+            self.backlogs.remove(&owner);
+        }
+    }
+
+    pub fn on_data_lost(&mut self, now: SimTime, holder: Inspected<'_>) {
+        Vec::from_iter(self.backlogs.keys().copied()).into_iter().for_each(|owner| self.on_gone(now, holder, owner));
+    }
+
+    pub fn on_down(&mut self, node: NodeId) {
+        self.down.insert(node);
+    }
+
+    pub fn on_up(&mut self, now: SimTime, node: NodeId) {
+        self.down.remove(&node);
+        self.recover(now, Recovery::Up(node));
+    }
+
+    pub fn on_fault_begins(&mut self, step: u32) {
+        self.active.extend(self.obstacles.contains_key(&step).then_some(step));
+    }
+
+    pub fn on_fault_ends(&mut self, now: SimTime, step: u32, had_effect: bool) {
+        let Some(place) = self.active.iter().position(|active| *active == step) else { return };
+        self.active.swap_remove(place);
+        // A cut that has dropped nothing may still have kept a clock from starting.
+        if had_effect || matches!(self.obstacles[&step], Obstacle::Cut(_)) {
+            self.recover(now, Recovery::Heal(step));
+        }
+    }
+
+    /// The longest time that an owner has waited for its hints, once the run is over.
+    pub fn time(&self) -> MetricValue {
+        let is_waiting = |(owner, backlog): (&NodeId, &Backlog)| {
+            backlog.since.is_some()
+                || self.down.contains(owner)
+                || self.active.iter().any(|step| self.hinders(*step, *owner))
+        };
+        match self.longest {
+            _ if self.backlogs.iter().any(is_waiting) => MetricValue::Never,
+            Some(took) => MetricValue::Number(took.as_ms()),
+            None => MetricValue::NothingToMeasure,
+        }
+    }
+}

@@ -2,6 +2,8 @@
 //!
 //! - An operation that failed or never ended is slower than any upper limit on a percentile. Otherwise a cluster that
 //!   refuses every request at once would be the fastest.
+//! - A mean latency meets no upper limit if most operations failed.
+//! - A limit on `fresh_at` is not met by fewer reads than could show one that breaks it.
 //! - In a scenario with cases, such as drills, a bound on what clients get holds for the clients of each region.
 //!
 //! The metrics of a run do not tell that, so each run keeps some further [facts](super::facts).
@@ -9,12 +11,14 @@
 use super::facts::{Fact, Facts, JudgedRun};
 use super::names::{REGION, scope};
 use super::pooled_latencies::{Percentile, Pool, Times};
+use super::reduction::failures_reach;
 use super::run_result::Checks;
 use super::{late_writes, sample, untested};
 use crate::check::expectation::{BoundKind, Expectation, Narrow, Query, Subject};
 use crate::check::{self, Finding, Judgement, Property, Runs, Verdict};
 use crate::cluster::config::RunConfig;
-use crate::measure::metrics::{MetricOp, Narrowing, OpClass, Unit};
+use crate::measure::freshness::READS_AROUND;
+use crate::measure::metrics::{Distribution, MetricOp, Narrowing, OpClass, Unit};
 use crate::measure::wording::{beside, count, counted, share};
 use crate::measure::{Measured, Metric, MetricValue};
 use crate::scenario::Loaded;
@@ -105,6 +109,8 @@ pub(crate) fn checks(loaded: &Loaded, expectations: &[Expectation]) -> Checks {
         let parts = parts(loaded, expectation);
         for Query { metric, narrow } in bounded(expectation).into_iter().chain(parts.iter().map(|part| &part.query)) {
             let counts = counted_op(metric).into_iter().flat_map(|op| [op.count(), op.success()]);
+            let query = Query { metric: metric.clone(), narrow: narrow.clone() };
+            checks.ask(matches!(metric, Metric::FreshAt(_)).then_some(Fact::Reads(query)));
             checks.ask(
                 counts.chain([metric.clone()]).map(|metric| Fact::ForBound(Query { metric, narrow: narrow.clone() })),
             );
@@ -117,7 +123,12 @@ pub(crate) fn checks(loaded: &Loaded, expectations: &[Expectation]) -> Checks {
 pub(super) fn value(config: &RunConfig, measured: &Measured, query: &Query) -> Option<MetricValue> {
     let scope = scope(config, &query.narrow)?;
     let value = measured.value(&query.metric, &scope);
-    let Some(percentile) = Percentile::from_query(query) else { return Some(value) };
+    let Some(percentile) = Percentile::from_query(query) else {
+        let class = query.metric.distribution().filter(|of| of.has_failures()).and_then(Distribution::operations);
+        let success = class.and_then(|class| measured.value(&class.success(), &scope).number());
+        let is_reached = success.is_some_and(|success| failures_reach(&query.metric, 1.0 - success));
+        return Some(if is_reached { MetricValue::Never } else { value });
+    };
     let pool = Pool::from_tally(measured.tally(scope.window, scope.client), &percentile.population);
     // A sample has no latencies, but it shows when failures alone reach the percentile.
     with_failures_last(&percentile, Times { ok: &pool.ok, failed: pool.failed })
@@ -146,10 +157,10 @@ pub(crate) fn apply(loaded: &Loaded, expectations: &[Expectation], runs: &dyn Ru
             replace(judgements, number, late_writes::judge_all(expectation, runs));
         }
         let Some(whole) = bounded(expectation) else { continue };
-        let of_all = Clients { runs, whole, own: whole }.judge(expectation);
+        let of_all = Clients { runs, expectation, whole, own: whole }.judge();
         let mut worst = of_all.clone();
         for part in parts(loaded, expectation).iter().filter(|part| part.is_binding) {
-            let own = Clients { runs, whole, own: &part.query }.judge(expectation);
+            let own = Clients { runs, expectation, whole, own: &part.query }.judge();
             let differing = worst.iter_mut().zip(own).zip(&of_all).filter(|((_, own), all)| own != *all);
             for ((worst, own), _) in differing.filter(|((worst, own), _)| is_no_better(own, worst, &whole.metric)) {
                 let because =
@@ -160,6 +171,12 @@ pub(crate) fn apply(loaded: &Loaded, expectations: &[Expectation], runs: &dyn Ru
         replace(judgements, number, worst);
     }
     sample::verdicts::qualify(loaded, expectations, runs, judgements);
+}
+
+/// The lowest and the highest value of a seed, as an expectation has judged them for all clients.
+pub(crate) fn range_of_seeds(expectation: &Expectation, setting: u32, runs: &dyn Runs) -> Option<[f64; 2]> {
+    let clients = bounded(expectation).map(|whole| Clients { runs, expectation, whole, own: whole });
+    check::evaluate::range_of_seeds(expectation, setting, clients.as_ref().map_or(runs, |clients| clients))
 }
 
 fn replace(judgements: &mut [Judgement], expectation: u32, new: Vec<Judgement>) {
@@ -177,14 +194,15 @@ fn is_no_better(one: &Judgement, other: &Judgement, metric: &Metric) -> bool {
 /// A view of the runs restricted to some clients. A run without these clients gives its value for all clients.
 struct Clients<'a> {
     runs: &'a dyn Runs,
+    expectation: &'a Expectation,
     whole: &'a Query,
     own: &'a Query,
 }
 
 impl Clients<'_> {
     /// The judgements of an expectation, one for each of its settings.
-    fn judge(&self, expectation: &Expectation) -> Vec<Judgement> {
-        let mut judgements = check::evaluate(std::slice::from_ref(expectation), self);
+    fn judge(&self) -> Vec<Judgement> {
+        let mut judgements = check::evaluate(std::slice::from_ref(self.expectation), self);
         judgements.iter_mut().filter(|one| one.verdict == Verdict::Broken && one.broken_by.is_none()).for_each(|one| {
             // A mean or median of runs has no single run that would explain it.
             if one.value == Some(f64::INFINITY) && Percentile::from_query(self.own).is_some() {
@@ -201,6 +219,20 @@ impl Clients<'_> {
         };
         of(self.own).or_else(|| of(self.whole)).unwrap_or(MetricValue::NothingToMeasure)
     }
+
+    /// The reads that `fresh_at` rests on and those that its limit needs, if they are too few and within the limit.
+    fn lacking_reads(&self, setting: u32, seed: u32) -> Option<[u64; 2]> {
+        let (Metric::FreshAt(_), Subject::Metric { bounds, .. }) = (&self.own.metric, &self.expectation.subject) else {
+            return None;
+        };
+        let place = self.expectation.settings.binary_search(&setting).ok()?;
+        let limit = bounds.iter().filter_map(|bound| self.expectation.bound_at(bound, place)).reduce(f64::max)?;
+        let needed =
+            ((1.0 / (1.0 - limit).max(0.0)).round() as u64).clamp(self.own.metric.samples_needed(), READS_AROUND);
+        let reads = JudgedRun { runs: self.runs, setting, seed }.reads(self.own)?;
+        let is_within = self.answer(setting, seed, &self.own.metric).number().is_none_or(|fresh| fresh >= limit);
+        ((1..needed).contains(&reads) && is_within).then_some([reads, needed])
+    }
 }
 
 impl Runs for Clients<'_> {
@@ -209,7 +241,8 @@ impl Runs for Clients<'_> {
     }
 
     fn value(&self, setting: u32, seed: u32, query: &Query) -> MetricValue {
-        self.answer(setting, seed, &query.metric)
+        self.lacking_reads(setting, seed)
+            .map_or_else(|| self.answer(setting, seed, &query.metric), |_| MetricValue::TooFewSamples)
     }
 
     fn finding(&self, setting: u32, seed: u32, property: Property) -> Finding {
@@ -219,9 +252,21 @@ impl Runs for Clients<'_> {
     /// Says how many operations a percentile lacked, or that failures have made it slower than the metric is.
     fn explain(&self, setting: u32, seed: u32, because: String) -> String {
         let metric = &self.own.metric;
-        let Some((percentile, op)) = Percentile::from_query(self.own).zip(counted_op(metric)) else { return because };
+        if let Some([reads, needed]) = self.lacking_reads(setting, seed) {
+            let (needed, reads) = (counted(needed, "read"), count(reads));
+            return format!(
+                "too few samples: the limit needs {needed} at that time after a write, and a run had {reads}; raise \
+                 `duration`, or read each write back with `write_then_read`"
+            );
+        }
+        let Some(op) = counted_op(metric) else { return because };
         let number = |metric: Metric| self.answer(setting, seed, &metric).number();
         let failed = number(op.success()).map(|success| 1.0 - success).filter(|failed| *failed > 0.0);
+        let Some(percentile) = Percentile::from_query(self.own) else {
+            return failed
+                .filter(|_| self.answer(setting, seed, metric) == MetricValue::Never)
+                .map_or(because, no_mean);
+        };
         match (self.answer(setting, seed, metric), failed) {
             (MetricValue::TooFewSamples, _) => number(op.count()).map_or(because, |had| {
                 let needed = counted(metric.samples_needed(), noun(op));
@@ -239,6 +284,11 @@ impl Runs for Clients<'_> {
 
 fn noun(op: OpClass) -> &'static str {
     if op == OpClass::Single(MetricOp::Ops) { "operation" } else { op.word() }
+}
+
+/// Why a mean latency meets no limit.
+pub(crate) fn no_mean(failed: f64) -> String {
+    format!("{} failed, and a failure counts as slow", share(failed))
 }
 
 /// `6% of gets failed, and it allows 1%`. `when` follows the verb.

@@ -1,5 +1,7 @@
 //! Resolves a scenario's expectations into the form that is judged, replacing axis names with setting numbers.
 
+use std::collections::BTreeSet;
+
 use super::facts::Facts;
 use super::names::REGION;
 use super::run_result::RunResult;
@@ -12,7 +14,7 @@ use crate::scenario::cases::exemption;
 use crate::scenario::expectations::{self as written, Resolved, counterpart, matches};
 use crate::scenario::input_error::InputError;
 use crate::scenario::name_table::NameTable;
-use crate::scenario::names::Selector;
+use crate::scenario::names::{Select, Selector};
 use crate::scenario::spec;
 use crate::scenario::sweep::points_of;
 use crate::scenario::{Loaded, Setting};
@@ -166,20 +168,33 @@ fn without_ignored_window(mut query: Query) -> Query {
     query
 }
 
-/// Names of the nodes that a selector selects.
+/// The names of the nodes that a selector selects, or its own words if a name is selected in some settings only.
 fn nodes(loaded: &Loaded, selector: Option<&Selector>) -> Result<Option<Vec<String>>, InputError> {
     let Some(selector) = selector else { return Ok(None) };
-    let mut names: Vec<String> = Vec::new();
+    let (mut names, mut others): (Vec<String>, BTreeSet<String>) = Default::default();
     // Settings may have different nodes. A name that a run does not know selects nothing in that run.
     for setting in &loaded.settings {
         let name_table = NameTable::of(&setting.spec);
         let chosen = name_table
             .nodes_of(selector)
             .ok_or_else(|| InputError::new("`node` is decided by chance or by the ring"))?;
-        let known =
-            chosen.into_iter().map(|node| name_table.nodes[node].name.clone()).filter(|name| !names.contains(name));
-        let known: Vec<String> = known.collect();
-        names.extend(known);
+        for (at, node) in name_table.nodes.into_iter().enumerate() {
+            if !chosen.contains(&at) {
+                others.insert(node.name);
+            } else if !names.contains(&node.name) {
+                names.push(node.name);
+            }
+        }
     }
-    Ok(Some(names))
+    let word = |part: &Select| match part {
+        Select::Node(name) => Some(name.to_string()),
+        Select::Rack(name) => Some(format!("rack:{name}")),
+        Select::Region(name) => Some(format!("{REGION}{name}")),
+        _ => None,
+    };
+    Ok(Some(if names.iter().any(|name| others.contains(name)) {
+        selector.0.iter().filter_map(word).collect()
+    } else {
+        names
+    }))
 }

@@ -23,6 +23,7 @@ pub(crate) enum Fact {
     Backlog,
     IsRough(Query),
     ForBound(Query),
+    Reads(Query),
 }
 
 pub(crate) trait Facts {
@@ -32,6 +33,8 @@ pub(crate) trait Facts {
     fn for_bound(&self, metric: &Metric, narrow: &Narrow) -> Option<MetricValue>;
     /// Whether a sampled run is too small for more than a rough value of the query.
     fn is_rough(&self, query: &Query) -> bool;
+    /// The reads from which `fresh_at` is estimated; `None` if no read can be stale, or the run did not keep it.
+    fn reads(&self, query: &Query) -> Option<u64>;
     /// What clients did that could have violated a property.
     fn opportunities(&self) -> Opportunities;
     fn late_write(&self) -> LateWrite;
@@ -67,6 +70,10 @@ impl Facts for FinishedRun<'_> {
     fn is_rough(&self, query: &Query) -> bool {
         let sampled = self.measured.filter(|measured| !measured.has_full_load()).zip(scope(self.config, &query.narrow));
         sampled.is_some_and(|(measured, scope)| sample::rough::is_rough(self.config, measured, &query.metric, &scope))
+    }
+
+    fn reads(&self, query: &Query) -> Option<u64> {
+        self.measured?.reads_behind(&query.metric, &scope(self.config, &query.narrow)?)
     }
 
     fn opportunities(&self) -> Opportunities {

@@ -279,8 +279,9 @@ impl Campaign {
     /// # Errors
     /// Rows stored outside memory cannot be read.
     pub fn judge(&self, aggregate: Aggregate) -> Result<Results, String> {
-        let kept = aggregate.kept(&self.wanted);
+        let mut kept = aggregate.kept(&self.wanted);
         let judgements = self.evaluate(&kept);
+        self.mark_violating(&mut kept, &judgements);
         let evidence = self.evidence(&aggregate).map_err(|error| error.to_string())?;
         let unrecovered = advice::warnings(&evidence);
         let contenders = Contender::all(&self.loaded, self.seeds.0)?;

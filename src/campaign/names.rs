@@ -2,8 +2,6 @@
 
 pub use dynamo_sim_data::narration::names::{group_names, step_name};
 
-use std::collections::BTreeSet;
-
 use crate::check::expectation::Narrow;
 use crate::cluster::config::RunConfig;
 use crate::kernel::ids::{GroupId, NodeId};
@@ -15,6 +13,15 @@ pub(crate) use crate::check::query::REGION;
 /// clients in no region.
 pub(crate) fn clients_in(config: &RunConfig, region: usize) -> GroupId {
     GroupId((config.groups.len() + config.scripted.len() + region) as u16)
+}
+
+/// Whether a word after `at` stands for a node: its name, its rack, its region, or `all`.
+fn selects(config: &RunConfig, word: &str, node: usize) -> bool {
+    match word.split_once(':') {
+        Some(("rack", rack)) => config.rack_names.get(node).is_some_and(|own| own == rack),
+        Some(("region", region)) => config.region_names[config.network.nodes[node].region as usize] == region,
+        _ => word == "all" || config.node_names[node] == word,
+    }
 }
 
 /// Resolves the names in `narrow` to indices of this run. `None` if the run lacks the window, clients or step, as some
@@ -32,9 +39,10 @@ pub fn scope(config: &RunConfig, narrow: &Narrow) -> Option<Scope> {
             None => GroupId(group_names(config).position(|group| group == name)? as u16),
         }),
     };
-    let node = |name: &String| config.node_names.iter().position(|node| node == name).map(|node| NodeId(node as u32));
-    let nodes = narrow.nodes.as_ref().map(|names| BTreeSet::from_iter(names.iter().filter_map(node)));
-    let nodes = nodes.map(|nodes| nodes.into_iter().collect());
+    let nodes = narrow.nodes.as_ref().map(|names| {
+        let is_named = |node: &usize| names.iter().any(|name| selects(config, name, *node));
+        (0..config.node_names.len()).filter(is_named).map(|node| NodeId(node as u32)).collect()
+    });
     let step = match narrow.step.as_deref() {
         None => None,
         Some(name) => Some(config.steps.iter().position(|step| step.name.as_deref() == Some(name))? as u32),

@@ -142,6 +142,8 @@ pub struct RunSummaries {
     queries: Vec<Query>,
     properties: Vec<Property>,
     runs: Vec<Arc<RunSummary>>,
+    /// The setting and the seed of each run that violates an expectation. A judgement names only the first.
+    pub(super) violating: BTreeSet<(u32, u64)>,
 }
 
 impl RunSummaries {
@@ -151,7 +153,27 @@ impl RunSummaries {
         sort::by_key(&mut runs, |run| (run.setting, run.seed));
         let (queries, properties) = (wanted.queries.iter().cloned(), wanted.properties.iter().copied());
         let written = queries.clone().filter(|query| Fact::carried_by(query).is_none()).collect();
-        RunSummaries { answered: queries.collect(), queries: written, properties: properties.collect(), runs }
+        RunSummaries {
+            answered: queries.collect(),
+            queries: written,
+            properties: properties.collect(),
+            runs,
+            violating: BTreeSet::new(),
+        }
+    }
+
+    /// The runs of each seed by themselves.
+    pub(super) fn by_seed(&self) -> impl Iterator<Item = RunSummaries> {
+        let mut seeds: BTreeMap<u64, Vec<Arc<RunSummary>>> = BTreeMap::new();
+        self.runs.iter().for_each(|run| seeds.entry(run.seed).or_default().push(Arc::clone(run)));
+        let RunSummaries { answered, queries, properties, .. } = self;
+        seeds.into_values().map(|runs| RunSummaries {
+            answered: answered.clone(),
+            queries: queries.clone(),
+            properties: properties.clone(),
+            runs,
+            violating: BTreeSet::new(),
+        })
     }
 
     /// In the order of settings, then of seeds.
@@ -193,7 +215,10 @@ impl RunSummaries {
             judgement.setting == run.setting
                 && (judgement.verdict != Verdict::Broken || judgement.broken_by.is_none_or(|by| Some(by) == index))
         };
-        Status::of(judgements.iter().filter(is_own), run.broken_step.is_some())
+        Status::of(
+            judgements.iter().filter(is_own),
+            run.broken_step.is_some() || self.violating.contains(&(run.setting, run.seed)),
+        )
     }
 
     /// The verdict on one run, as result files spell it.

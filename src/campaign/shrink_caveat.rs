@@ -1,5 +1,7 @@
 //! Warns when a shrunk scenario no longer fails, since the cause may be different random draws rather than a fix.
 
+use std::collections::BTreeSet;
+
 use super::{Campaign, RunResult, RunSummaries, bound_rule, sample, untested};
 use crate::check::{Judgement, Verdict};
 use crate::scenario::spec::{DistSpec, Spec};
@@ -20,6 +22,21 @@ impl Campaign {
             }
         }
         judgements
+    }
+
+    /// Marks each run that by itself violates an expectation which `judgements` blame on one run of its setting.
+    pub(crate) fn mark_violating(&self, kept: &mut RunSummaries, judgements: &[Judgement]) {
+        let blamed = |one: &Judgement| one.broken_by.map(|_| (one.expectation, one.setting));
+        let broken = BTreeSet::from_iter(judgements.iter().filter_map(blamed));
+        if broken.is_empty() {
+            return;
+        }
+        let of_seed = |runs: RunSummaries| {
+            let settings =
+                self.evaluate(&runs).into_iter().filter_map(|one| blamed(&one).filter(|it| broken.contains(it)));
+            settings.filter_map(move |(_, setting)| Some((setting, runs.of(setting).first()?.seed)))
+        };
+        kept.violating = kept.by_seed().flat_map(of_seed).collect();
     }
 
     /// Adds the same caveat to the steps of a run that did not come out as they expect.

@@ -8,7 +8,6 @@ use super::aggregate::{Distributions, Row};
 use super::pooled_latencies::{Percentile, Population};
 use super::reduction::{Gap, Reduced, Rule, RunPart, Statistic, reduce};
 use crate::check::expectation::{Narrow, Query};
-use crate::measure::metrics::HintCount;
 use crate::measure::metrics::{Distribution, MetricOp};
 use crate::measure::samples::Samples;
 use crate::measure::{Metric, MetricValue};
@@ -60,70 +59,19 @@ impl Slice {
             return;
         }
         let Query { metric, narrow } = &self.stored;
-        let (value, samples) = (row.value(metric, narrow), self.samples(row, latencies));
-        let of_samples = || {
-            let (samples, of, q) = (samples.as_ref()?, metric.distribution()?, metric.quantile()?);
-            Some(if samples.count(of) < metric.samples_needed() {
-                MetricValue::TooFewSamples
-            } else {
-                MetricValue::Number(samples.quantile(of, q))
-            })
-        };
-        let value = value.or_else(of_samples);
+        let samples = samples(&self.stored, self.is_of_a_fault, row, latencies);
+        let has_value = stored_value(&self.stored, row, samples.as_ref()).is_some();
         // Where runs store the P99 unasked, one without it has no samples.
-        let is_there = value.is_some() || self.is_beside_stored_p99 && row.value(&metric.row(), narrow).is_none();
+        let is_there = has_value || self.is_beside_stored_p99 && row.value(&metric.row(), narrow).is_none();
         (self.is_in_some_runs, self.is_missing_in_some_runs) =
-            (self.is_in_some_runs || value.is_some(), self.is_missing_in_some_runs || !is_there);
-        let number = |metric: Metric| row.value(&metric, narrow)?.number();
-        let failures = metric.distribution().and_then(Distribution::operations).and_then(|class| match &samples {
-            Some(Samples::Histogram(ok, failed)) => Some(Events { count: *failed, operations: ok.count + failed }),
-            _ => Some(events(1.0 - number(class.success())?, number(class.count())?)),
-        });
-        let sign = metric.sign_of_mechanism().filter(|sign| row.sample() == 1 || !sign.needs_full_load());
-        let mut run = RunPart {
-            weight: weight_from_counts(row, &self.stored).or_else(|| row.weight(metric, narrow)),
-            is_off: sign.is_some_and(|sign| row.number(&sign).is_none()),
-            failures,
-            samples,
-            ..RunPart::new(seed, value.unwrap_or(MetricValue::NothingToMeasure))
-        };
-        run.floor = floor(row, &self.stored, &run);
-        // Results omit the rate of a kind of operation that a run never drew.
-        if let (None, &(Metric::Rate(op) | Metric::Goodput(op) | Metric::Throughput(op))) = (value, metric)
-            && number(Metric::Count(op)).is_none()
-        {
-            run.weight = row.weight(&Metric::Throughput(MetricOp::Ops), narrow);
-            run.value = run.weight.map_or(run.value, |_| MetricValue::Number(0.0));
-        }
+            (self.is_in_some_runs || has_value, self.is_missing_in_some_runs || !is_there);
         let own = &mut self.settings[setting];
-        own.runs.push(run);
+        own.runs.push(RunPart::with_samples(&self.stored, seed, row, samples));
         own.sample = row.sample();
         if metric.is_additive() && narrow.window.is_none() {
             let settle = Narrow { window: Some("settle".into()), ..narrow.clone() };
             own.in_settle += row.value(metric, &settle).and_then(MetricValue::number).unwrap_or(0.0);
         }
-    }
-
-    fn samples(&self, row: &Row, latencies: &Distributions) -> Option<Samples> {
-        let (distribution, narrow) = (self.stored.metric.pooled_from()?, &self.stored.narrow);
-        if let Some(packed) = row.samples_of(distribution, narrow) {
-            return unpack_samples(packed);
-        }
-        if distribution == Distribution::Visibility && *narrow == Narrow::default() && latencies.freshness.reads() > 0 {
-            // Packing rounds, and a run must count the same before and after it is stored.
-            return unpack_samples(&pack_samples(&Samples::Freshness(Box::new(latencies.freshness.clone()))));
-        }
-        let own = Percentile::from_query(&Query { metric: distribution.p99(), narrow: narrow.clone() })?;
-        let times = latencies.times(&own).or_else(|| {
-            // Runs store the latencies of `during` unasked, and a fault's window often has the same operations.
-            let count = |window: &str| row.number_in(window, &Metric::Count(MetricOp::Ops));
-            (self.is_of_a_fault && count(narrow.window.as_deref()?)? == count("during")?).then_some(())?;
-            latencies.times(&Percentile {
-                population: Population { window: Some("during".into()), ..own.population },
-                ..own
-            })
-        })?;
-        Some(Samples::Histogram(times.ok.clone(), times.failed))
     }
 
     /// Whether the results have any data for this metric.
@@ -162,18 +110,77 @@ impl Slice {
     }
 }
 
-/// The stored value of a run counts a quick failure as fast, and omits what was still under way at the end.
+impl RunPart {
+    /// What a run has stored under a query. It keeps the samples only if pooling needs them.
+    pub(super) fn of_row(query: &Query, seed: u64, row: &Row, latencies: &Distributions) -> RunPart {
+        let mut run = RunPart::with_samples(query, seed, row, samples(query, false, row, latencies));
+        run.samples.take_if(|_| query.metric.quantile().is_none() && !matches!(query.metric, Metric::FreshAt(_)));
+        run
+    }
+
+    fn with_samples(query: &Query, seed: u64, row: &Row, samples: Option<Samples>) -> RunPart {
+        let (Query { metric, narrow }, value) = (query, stored_value(query, row, samples.as_ref()));
+        let number = |metric: Metric| row.value(&metric, narrow)?.number();
+        let failures = metric.distribution().and_then(Distribution::operations).and_then(|class| match &samples {
+            Some(Samples::Histogram(ok, failed)) => Some(Events { count: *failed, operations: ok.count + failed }),
+            _ => Some(events(1.0 - number(class.success())?, number(class.count())?)),
+        });
+        let sign = metric.sign_of_mechanism().filter(|sign| row.sample() == 1 || !sign.needs_full_load());
+        let mut run = RunPart {
+            weight: weight_from_counts(row, query).or_else(|| row.weight(metric, narrow)),
+            is_off: sign.is_some_and(|sign| row.number(&sign).is_none()),
+            failures,
+            samples,
+            ..RunPart::new(seed, value.unwrap_or(MetricValue::NothingToMeasure))
+        };
+        run.floor = floor(row, query, &run);
+        // Results omit the rate of a kind of operation that a run never drew.
+        if let (None, &(Metric::Rate(op) | Metric::Goodput(op) | Metric::Throughput(op))) = (value, metric)
+            && number(Metric::Count(op)).is_none()
+        {
+            run.weight = row.weight(&Metric::Throughput(MetricOp::Ops), narrow);
+            run.value = run.weight.map_or(run.value, |_| MetricValue::Number(0.0));
+        }
+        run
+    }
+}
+
+/// The value that a run has stored, or that its samples give.
+fn stored_value(Query { metric, narrow }: &Query, row: &Row, samples: Option<&Samples>) -> Option<MetricValue> {
+    row.value(metric, narrow).or_else(|| {
+        let (samples, of, q) = (samples?, metric.distribution()?, metric.quantile()?);
+        Some(if samples.count(of) < metric.samples_needed() {
+            MetricValue::TooFewSamples
+        } else {
+            MetricValue::Number(samples.quantile(of, q))
+        })
+    })
+}
+
+/// `is_of_a_fault` says that the query's window lies within the window `during`.
+fn samples(query: &Query, is_of_a_fault: bool, row: &Row, latencies: &Distributions) -> Option<Samples> {
+    let (distribution, narrow) = (query.metric.pooled_from()?, &query.narrow);
+    if let Some(packed) = row.samples_of(distribution, narrow) {
+        return unpack_samples(packed);
+    }
+    if distribution == Distribution::Visibility && *narrow == Narrow::default() && latencies.freshness.reads() > 0 {
+        // Packing rounds, and a run must count the same before and after it is stored.
+        return unpack_samples(&pack_samples(&Samples::Freshness(Box::new(latencies.freshness.clone()))));
+    }
+    let own = Percentile::from_query(&Query { metric: distribution.p99(), narrow: narrow.clone() })?;
+    let times = latencies.times(&own).or_else(|| {
+        // Runs store the latencies of `during` unasked, and a fault's window often has the same operations.
+        let count = |window: &str| row.number_in(window, &Metric::Count(MetricOp::Ops));
+        (is_of_a_fault && count(narrow.window.as_deref()?)? == count("during")?).then_some(())?;
+        latencies
+            .times(&Percentile { population: Population { window: Some("during".into()), ..own.population }, ..own })
+    })?;
+    Some(Samples::Histogram(times.ok.clone(), times.failed))
+}
+
+/// The stored percentile of a run counts a quick failure as fast.
 fn floor(row: &Row, Query { metric, narrow }: &Query, run: &RunPart) -> Option<f64> {
-    let never_if = |is_so: bool| is_so.then_some(f64::INFINITY);
     match (metric, &run.samples) {
-        (Metric::HintsDrainTime, _) => {
-            let (pending, settle) =
-                (Metric::Hints(HintCount::Pending), Narrow { window: Some("settle".into()), ..Narrow::default() });
-            never_if(row.value(&pending, &settle).or(row.value(&pending, narrow))?.number()? > 0.0)
-        }
-        (Metric::GossipConvergenceRounds | Metric::GossipConvergenceTime, _) => {
-            never_if(row.number(&Metric::GossipSplitRings)? > 1.0)
-        }
         _ if run.failures?.count == 0 || !metric.distribution()?.has_failures() => None,
         (_, Some(samples)) => Some(samples.quantile(metric.distribution()?, metric.quantile()?)),
         (&Metric::Latency(op, stat), None) => {

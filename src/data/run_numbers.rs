@@ -11,7 +11,7 @@ pub fn number(values: &Values, metric: &Metric) -> Option<f64> {
     found.ok().and_then(|index| values[index].1.number())
 }
 
-/// Looks up the value of each metric. This is fastest if the metrics are in the order of the vocabulary.
+/// Looks up the value of each metric as files hold it. This is fastest if the metrics are in the order of the vocabulary.
 pub fn numbers(values: &Values, metrics: &[Metric]) -> Vec<Option<f64>> {
     let mut next = 0;
     let found = metrics.iter().map(|metric| {
@@ -19,7 +19,7 @@ pub fn numbers(values: &Values, metrics: &[Metric]) -> Vec<Option<f64>> {
             next = values.binary_search_by(|(known, _)| known.cmp(metric)).ok()?;
         }
         next += 1;
-        values[next - 1].1.number()
+        values[next - 1].1.or_infinite()
     });
     found.collect()
 }

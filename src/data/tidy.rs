@@ -12,7 +12,8 @@ use crate::csv_lines::Lines;
 use crate::files::cells::unguarded;
 
 /// The columns after those of the setting.
-pub const SLICES: [&str; 9] = ["seed", "window", "client", "region", "node", "step", "metric", "unit", "value"];
+pub const SLICES: [&str; 10] =
+    ["seed", "window", "client", "region", "node", "step", "metric", "unit", "value", "at_least"];
 pub const SERIES: [&str; 13] = [
     "seed",
     "client",
@@ -50,7 +51,7 @@ fn whose(narrow: &Narrow) -> [String; 3] {
 }
 
 fn cell(value: MetricValue) -> String {
-    value.number().map(decimal).unwrap_or_default()
+    value.or_infinite().map(decimal).unwrap_or_default()
 }
 
 impl<'a> Tidy<'a> {
@@ -75,7 +76,8 @@ impl<'a> Tidy<'a> {
         for (metric, value) in values {
             let name =
                 self.metrics.entry(metric.clone()).or_insert_with(|| format!(",{metric},{},", metric.unit().name()));
-            [&start, name.as_bytes(), cell(*value).as_bytes(), b"\n"]
+            let least = if let MetricValue::AtLeast(least) = value { decimal(*least) } else { String::new() };
+            [&start, name.as_bytes(), cell(*value).as_bytes(), b",", least.as_bytes(), b"\n"]
                 .into_iter()
                 .for_each(|text| rows.extend_from_slice(text));
         }

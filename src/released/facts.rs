@@ -20,6 +20,7 @@ use crate::measure::{Metric, MetricValue};
 /// Names have no colon, so these clash with no real step or node.
 const STEP: &str = "for:bound";
 const ROUGH_NODE: &str = "is:rough";
+const READS_NODE: &str = "its:reads";
 
 /// The facts about a whole run, each with the metric that carries it.
 const CARRIERS: [(Fact, Metric); 3] = [
@@ -38,6 +39,9 @@ impl Fact {
             Fact::IsRough(query) => {
                 Query { narrow: Narrow { nodes: Some(vec![ROUGH_NODE.into()]), ..query.narrow }, ..query }
             }
+            Fact::Reads(query) => {
+                Query { narrow: Narrow { nodes: Some(vec![READS_NODE.into()]), ..query.narrow }, ..query }
+            }
             Fact::Opportunities | Fact::LateWrite | Fact::Backlog => {
                 let (_, metric) = CARRIERS.into_iter().find(|(fact, _)| *fact == self).expect("it has a carrier");
                 Query { metric, narrow: Narrow::default() }
@@ -52,6 +56,9 @@ impl Fact {
         let mut plain = Query { metric: query.metric.clone(), narrow: Narrow { step: None, ..query.narrow.clone() } };
         if plain.narrow.nodes.take_if(|nodes| *nodes == [ROUGH_NODE]).is_some() {
             return Some(Fact::IsRough(plain));
+        }
+        if plain.narrow.nodes.take_if(|nodes| *nodes == [READS_NODE]).is_some() {
+            return Some(Fact::Reads(plain));
         }
         let of_run = CARRIERS.into_iter().find(|(_, metric)| *metric == plain.metric);
         Some(of_run.map_or(Fact::ForBound(plain), |(fact, _)| fact))
@@ -70,6 +77,7 @@ impl Checks {
             None => run.value(query),
             Some(Fact::ForBound(query)) => run.for_bound(&query.metric, &query.narrow),
             Some(Fact::IsRough(query)) => Some(MetricValue::Number(run.is_rough(&query).into())),
+            Some(Fact::Reads(query)) => run.reads(&query).map(|reads| MetricValue::Number(reads as f64)),
             Some(Fact::Opportunities) => Some(MetricValue::Number(run.opportunities().to_bits().into())),
             Some(Fact::LateWrite) => LATE_WRITES
                 .iter()
@@ -122,6 +130,10 @@ impl<T: Answers> Facts for T {
 
     fn is_rough(&self, query: &Query) -> bool {
         self.answer(&Fact::IsRough(query.clone()).into_query()) == Some(MetricValue::Number(1.0))
+    }
+
+    fn reads(&self, query: &Query) -> Option<u64> {
+        self.answer(&Fact::Reads(query.clone()).into_query())?.number().map(|reads| reads as u64)
     }
 
     /// Runs of earlier builds have no answer, and count as having tested everything.

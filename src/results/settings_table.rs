@@ -69,7 +69,7 @@ record! {
     #[non_exhaustive]
     pub struct Cell {
         pub value: Option<f64> [Sparse],
-        /// Whether it is a time that was never reached.
+        /// Whether it is a time that had not ended with the runs.
         pub never: bool [Sparse],
         /// In place of a percentile that failed operations reach: their share.
         pub failed: Option<f64> [Sparse, Rounded],
@@ -84,6 +84,10 @@ record! {
         pub includes_failed: Option<f64> [Sparse, Rounded],
         /// The runs that the value omits because they had no such event.
         pub runs_without: Option<usize> [Sparse],
+        /// With `never`: what the time is at least, if the runs tell. This and the next field exist since format 12.
+        pub at_least: Option<f64> [Sparse],
+        /// The runs in which the time had not ended, unless that is so in all.
+        pub runs_unfinished: Option<usize> [Sparse],
     }
 }
 
@@ -93,7 +97,7 @@ record! {
 pub enum Average {
     Median,
     Mean,
-    /// The value on which the answer's verdict rests.
+    /// The value on which the answer's verdict rests, where the runs have no such number.
     Verdict,
     /// A pooled percentile with the relative width of its interval.
     Precise,
@@ -124,10 +128,13 @@ impl Column {
 
 impl Cell {
     pub(crate) fn from_reduced(metric: &Metric, reduced: &Reduced) -> Cell {
+        let runs_unfinished = Some(reduced.runs_unfinished).filter(|runs| *runs > 0);
         let Ok(value) = reduced.value else {
             let is = |gap| reduced.value == Err(gap);
             return Cell {
                 never: is(Gap::Never),
+                at_least: reduced.least,
+                runs_unfinished: runs_unfinished.filter(|_| is(Gap::Never)),
                 off: is(Gap::Off),
                 failed: is(Gap::Failures).then_some(reduced.failed),
                 ..Cell::default()
@@ -142,6 +149,7 @@ impl Cell {
             highest_seed: highest.filter(|value| value.is_finite()),
             includes_failed: Some(reduced.failed).filter(|share| includes_failed && *share >= FAILED_MIN),
             runs_without: Some(reduced.runs_without).filter(|runs| *runs > 0),
+            runs_unfinished,
             ..Cell::default()
         }
     }
@@ -173,7 +181,7 @@ pub(super) fn columns(loaded: &Loaded, results: &Results, ranked: Option<&Query>
     let mut all = Columns { loaded, results, columns: Vec::new(), shown: Vec::new(), hidden: Vec::new() };
     let latencies = &results.advice.latencies;
     all.precise();
-    all.bounded();
+    all.bounded()?;
     all.numbers(ranked.cloned())?;
     let essential = all.columns.len();
     all.numbers(results.kept.queries().iter().filter(|query| Fact::carried_by(query).is_none()).cloned())?;
@@ -264,8 +272,7 @@ impl Columns<'_> {
     /// Adds a column, unless it is there already or has no data. Returns it if it is new.
     fn add(&mut self, query: &Query, average: Average, cells: Vec<Cell>) -> Option<&mut Column> {
         let query = without_all(query);
-        let is_covered = is_harm(&query) && (average != Average::Verdict || query.metric.unit() == Unit::Count);
-        if is_covered || self.shown.contains(&query) || cells.iter().all(|cell| cell.size().is_none()) {
+        if self.shown.contains(&query) || cells.iter().all(|cell| cell.size().is_none()) {
             return None;
         }
         self.columns.push(column(&query, average, cells));
@@ -298,20 +305,27 @@ impl Columns<'_> {
         }
     }
 
-    fn bounded(&mut self) {
+    fn bounded(&mut self) -> io::Result<()> {
         let advice = &self.results.advice;
-        let Some(answer) = &advice.answer else { return };
-        for (at, requirement) in advice.requirements.iter().enumerate() {
-            let (Some(query), limit @ Some(_)) = (requirement.query(), requirement.bound.limit) else { continue };
-            let mut cells = vec![Cell::default(); answer.settings.len()];
-            for setting in &answer.settings {
+        let Some(answer) = &advice.answer else { return Ok(()) };
+        let bounds = advice.requirements.iter().enumerate();
+        let bounds = bounds.filter_map(|(at, one)| Some((without_all(one.query()?), (at, one.bound.limit?))));
+        // A count of a harm has the column of its share.
+        let (queries, bounds): (Vec<Query>, Vec<_>) =
+            bounds.filter(|(query, _)| !is_harm(query) || query.metric.unit() != Unit::Count).unzip();
+        for ((query, (at, limit)), mut own) in queries.iter().zip(bounds).zip(self.columns_of(&queries)?) {
+            // No run measures nines, and a sampled run knows only its failures.
+            let is_empty = own.cells.iter().all(|cell| *cell == Cell::default());
+            for setting in answer.settings.iter().filter(|_| is_empty) {
                 let BoundFit { value, failed, .. } = setting.bounds[at];
-                cells[setting.setting] = Cell { failed: failed.filter(|_| value.is_none()), ..Cell::from_value(value) };
+                own.cells[setting.setting] =
+                    Cell { failed: failed.filter(|_| value.is_none()), ..Cell::from_value(value) };
             }
-            if let Some(column) = self.add(query, Average::Verdict, cells) {
-                column.limit = limit;
+            if let Some(column) = self.add(query, if is_empty { Average::Verdict } else { own.average }, own.cells) {
+                column.limit = Some(limit);
             }
         }
+        Ok(())
     }
 
     fn harms(&mut self) {

@@ -4,8 +4,11 @@ use super::numbers::write::TidyTable;
 use crate::campaign::aggregate::Row;
 use crate::campaign::{Campaign, RunResult, RunSummaries, Status};
 use crate::check::Judgement;
+use crate::check::expectation::{Narrow, Query};
 use crate::cluster::config::RunConfig;
 use crate::encoding::Encoded;
+use crate::measure::metrics::Unit;
+use crate::measure::{MetricValue, Scope};
 use crate::results::files::pretty;
 use crate::results::summary::of_run::of_campaign;
 use crate::results::tables;
@@ -73,7 +76,11 @@ impl<'a> SingleRun<'a> {
             ("staleness.csv", tables::staleness(measured)),
             ("scenario.json", self.campaign.loaded.text.clone().into_bytes()),
         ];
-        let row = Row::of_clients(self.config, measured);
+        let mut row = Row::of_clients(self.config, measured);
+        // The summary only says that these times have not ended.
+        let times = measured.values_where(&Scope::default(), |metric| metric.unit() == Unit::Ms).into_iter();
+        let unfinished = times.filter(|(_, value)| matches!(value, MetricValue::AtLeast(_)));
+        row.asked.extend(unfinished.map(|(metric, value)| (Query { metric, narrow: Narrow::default() }, value)));
         let table = |kind: TidyTable| kind.of_run(&self.campaign.loaded, self.run.setting, self.run.seed, &row);
         files.extend((!row.parts.is_empty() || !row.asked.is_empty()).then(|| table(TidyTable::Slices)));
         files.push(super::numbers::distributions::file(self.config, measured, &row));

@@ -32,13 +32,13 @@ impl Caveats {
         let has_latencies = run.overview.as_ref().is_none_or(|overview| overview.sessions > 0 && overview.sample == 1);
         let assumed =
             if has_latencies { assumption_notices(&run.assumed_delays, run.assumes_one_worker) } else { Vec::new() };
-        let covered = CheckHarmKind::COVERED_LOSSES.iter().filter_map(|kind| run.harm(*kind)).sum();
+        let total = |kind| run.harm(kind).unwrap_or(0);
         let mut passed = run
             .expect
             .iter()
             .filter(|one| one.held == Verdict::Held && one.value.and_then(|it| it.number()) == Some(0.0));
         let losses = passed
-            .find_map(|one| uncounted_losses(&Metric::from_path(one.subject.as_ref()?.metric.as_ref()?)?, covered));
+            .find_map(|one| uncounted_losses(&Metric::from_path(one.subject.as_ref()?.metric.as_ref()?)?, &total));
         Caveats { assumed, warnings: Vec::from_iter(losses), ..Caveats::from_notices(run.typed_notices().into_iter()) }
     }
 
@@ -92,10 +92,12 @@ fn losses_beside_a_pass(sweep: &SummaryOfSweep) -> Option<String> {
         .filter(|one| sweep.answer.is_none() && one.held == Verdict::Held && one.value.number() == Some(0.0));
     let passed = passed.filter_map(|one| Some((one.setting, one.subject.as_ref()?.metric.as_ref()?)));
     chosen.chain(passed).find_map(|(setting, metric)| {
-        let covered =
-            sweep.settings.get(setting)?.other_damage().filter(|it| CheckHarmKind::COVERED_LOSSES.contains(&it.0));
-        let covered = Some(covered.map(|(_, total)| total).sum()).filter(|total| *total > 0)?;
-        uncounted_losses(&Metric::from_path(metric)?, covered)
+        let common = sweep.harms.iter().filter(|harm| harm.setting == setting);
+        let all = common
+            .map(|harm| (harm.kind.in_catalogue(), harm.total))
+            .chain(sweep.settings.get(setting)?.other_damage());
+        let all = Vec::from_iter(all);
+        uncounted_losses(&Metric::from_path(metric)?, &|kind| all.iter().find(|it| it.0 == kind).map_or(0, |it| it.1))
     })
 }
 

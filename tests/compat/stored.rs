@@ -13,7 +13,7 @@ use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
 use crate::common::{Folder, Table, copy, folder, root};
 
 /// The folders of `tests/released`. Some are named for their builds.
-const RELEASES: [&str; 16] = [
+const RELEASES: [&str; 17] = [
     "be0eea6",
     "1b82a3f",
     "0.2.0",
@@ -140,7 +140,7 @@ fn the_version_and_the_manifest_name_the_build_and_the_data() {
     for (command, out) in [("run data.json --seed 1", "one"), ("sweep data.json", "all")] {
         folder.exits(&format!("{command} -o {out}"), 0, &[]);
         let manifest = folder.json(&format!("{out}/manifest.json"));
-        assert_eq!([&manifest["format"], &manifest["build"], &manifest["data"]], [&json!(11), &json!(BUILD), &data]);
+        assert_eq!([&manifest["format"], &manifest["build"], &manifest["data"]], [&json!(12), &json!(BUILD), &data]);
     }
 }
 
@@ -294,7 +294,12 @@ fn released_shards_keep_their_verdicts_whatever_line_ends_the_scenario_has() {
     for file in ["crlf.json", "lf.json"] {
         let says = ["read_your_writes was violated", "do not record their data files"];
         folder.exits(&format!("merge {file} shard-1-of-1 -o merged"), 1, &says);
-        assert_same_values(&folder.table("merged/runs.csv"), &folder.table("runs.csv"));
+        // That release marked only the first run of a setting that violates the property.
+        let mut runs = folder.table("runs.csv");
+        for run in runs.iter_mut().filter(|run| run["session.read_your_writes.violations"] != "0") {
+            run.insert("status".into(), "broken".into());
+        }
+        assert_same_values(&folder.table("merged/runs.csv"), &runs);
         assert_eq!(folder.json("merged/manifest.json").get("data"), Some(&Json::Null));
     }
 }

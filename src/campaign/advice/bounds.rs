@@ -1,28 +1,29 @@
 //! The bounds of a scenario, and the verdict on one of them over some runs of a setting.
 //!
-//! A verdict is about a share of all operations, or the mean of anything else. A bound on a percentile is one on a share:
-//! that of the operations that are too slow or fail. It is not about each run, since enough seeds would break every bound on
-//! something that varies.
+//! `verdict` says which statistic of the runs a bound judges. A bound on a percentile of latency is one on a share: that of
+//! the operations that are too slow or fail.
 
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
-use super::estimate::{Estimate, Events, SEEDS_MIN, mean, pooled, slow_share_upper_limit};
+mod verdict;
+
+use super::estimate::Events;
 use super::evidence::{events, number};
-use super::harms::{HarmKind, missed_problem_note};
-use super::latency::Latency;
+use super::harms::HarmKind;
 use crate::campaign::aggregate::{Distributions, Row};
 use crate::campaign::bound_rule::{self, Part};
 use crate::campaign::facts::{Facts, SummarizedRun};
-use crate::campaign::harms::ruled_out_by;
-use crate::campaign::nines::{Risks, TOO_CLOSE, margin};
+use crate::campaign::harms::guarantees_of_zero;
+use crate::campaign::nines::Risks;
 use crate::campaign::pooled_latencies::Percentile;
+use crate::campaign::reduction::RunPart;
 use crate::campaign::refutation::is_refuted;
 use crate::campaign::run_result::{Checks, RunSummary};
 use crate::campaign::sample::rule::{Basis, Doubt, SampledQuery, doubts_affect_verdict};
 use crate::check::expectation::{BoundKind, Expectation, Narrow, Over, Query, Subject};
 use crate::check::{Finding, Property};
 use crate::encoding::{keyed, record};
-use crate::measure::metrics::{MetricOp, Unit};
+use crate::measure::metrics::{Kind, MetricOp, Unit};
 use crate::measure::wording;
 use crate::measure::{Metric, MetricValue};
 use crate::scenario::Loaded;
@@ -111,10 +112,11 @@ record! {
     #[non_exhaustive]
     pub struct BoundFit {
         pub fit: Fit,
-        /// The pooled share or percentile, or else the mean; for a property, the share of runs that violate it. A percentile
-        /// that failed operations reach has none.
+        /// The value that tables show, or the statistic that the bound's `over` names; for a property, the share of runs that
+        /// violate it. A latency that failed operations reach has none, nor has a time that is known only from below.
         pub value: Option<f64> [Rounded],
-        /// The ends of its interval, which is wider than one of 95 % so that all verdicts together are that sure.
+        /// The ends of its interval, which is wider than one of 95 % so that all verdicts together are that sure. If every
+        /// run is judged, they are the range of the runs.
         pub low: Option<f64> [Rounded],
         pub high: Option<f64> [Rounded],
         /// The runs whose own value breaks the bound.
@@ -198,9 +200,11 @@ pub struct Requirement {
     known: Vec<Reading>,
     /// The settings that it applies to, in order; `None` for all.
     settings: Option<Vec<u32>>,
-    /// By setting: the guarantee that rules out the harm that this bound limits, and the clients that have it. Empty for
-    /// any other bound.
-    ruled_out: Vec<Option<(Property, Narrow)>>,
+    /// By setting: the clients that have the guarantees which rule out the harm that this bound limits. Empty for any other
+    /// bound.
+    ruled_out: Vec<Option<Narrow>>,
+    /// The statistic of the runs that the expectation names.
+    over: Option<Over>,
     /// This bound, narrowed to each region and each group of clients.
     pub(super) parts: Vec<(Part, Requirement)>,
 }
@@ -238,14 +242,6 @@ pub struct InterimAnalysis {
     pub(super) scatter: Option<(f64, f64)>,
 }
 
-fn scatter(readings: &[Reading]) -> Option<(f64, f64)> {
-    let times = readings.iter().filter_map(|reading| match reading {
-        Reading::Slow { time_ns, .. } => Some(time_ns.map_or(f64::INFINITY, |ns| ns as f64 / 1e6)),
-        _ => None,
-    });
-    times.clone().reduce(f64::min).zip(times.reduce(f64::max))
-}
-
 /// Collects the expectations that act as bounds on every setting. Expectations with `where`, `versus` or `along`
 /// describe particular settings, and those that need to hold for only some seeds are demonstrations; both are skipped.
 pub fn requirements(loaded: &Loaded, expectations: &[Expectation]) -> Vec<Requirement> {
@@ -276,6 +272,7 @@ pub fn requirements(loaded: &Loaded, expectations: &[Expectation]) -> Vec<Requir
                     known: Vec::new(),
                     settings: None,
                     ruled_out: Vec::new(),
+                    over: None,
                     parts: Vec::new(),
                 });
             }
@@ -284,7 +281,7 @@ pub fn requirements(loaded: &Loaded, expectations: &[Expectation]) -> Vec<Requir
                 let settings = loaded.base.has_cases().then(|| expectation.settings.clone());
                 found.extend(limits.filter_map(|(kind, limit)| {
                     let requirement_for = |query: &Query| {
-                        let plain = Requirement::new(number, query, kind, limit)?;
+                        let plain = Requirement::new(number, query, kind, limit)?.over(expectation.over);
                         Some(Requirement { settings: settings.clone(), ruled_out: plain.ruled_out_in(loaded), ..plain })
                     };
                     let parts = bound_rule::parts(loaded, expectation).into_iter();
@@ -325,26 +322,55 @@ impl Requirement {
         // A lower bound on the maximum only asks for one slow operation per run, so it cannot be judged as a share.
         let percentile = Percentile::from_query(query).filter(|percentile| percentile.q < 1.0 || bound.is_upper);
         let target = Target::Metric { query: query.clone(), kind, limit, percentile, sampled: Vec::new() };
-        Some(Requirement { bound, target, known: Vec::new(), settings: None, ruled_out: Vec::new(), parts: Vec::new() })
+        Some(Requirement {
+            bound,
+            target,
+            known: Vec::new(),
+            settings: None,
+            ruled_out: Vec::new(),
+            over: None,
+            parts: Vec::new(),
+        })
     }
 
-    fn ruled_out_in(&self, loaded: &Loaded) -> Vec<Option<(Property, Narrow)>> {
-        let property = self.query().and_then(|query| ruled_out_by(&query.metric));
-        let Some(property) = property.filter(|_| self.bound.is_upper && self.allows(0.0)) else { return Vec::new() };
+    /// Judges the mean or the median of the runs, where it would otherwise judge each of them.
+    fn over(mut self, over: Option<Over>) -> Requirement {
+        let word = match over {
+            Some(Over::Mean) => " (mean)",
+            Some(Over::Median) => " (median)",
+            _ => return self,
+        };
+        if self.judges_each_run() && !self.forbids_any() {
+            self.bound.text += word;
+            self.over = over;
+        }
+        self
+    }
+
+    fn guarantees_of_zero(&self) -> Vec<Property> {
+        self.query().map_or_else(Vec::new, |query| guarantees_of_zero(&query.metric))
+    }
+
+    fn ruled_out_in(&self, loaded: &Loaded) -> Vec<Option<Narrow>> {
+        let properties = self.guarantees_of_zero();
+        if properties.is_empty() || !self.bound.is_upper || !self.allows(0.0) {
+            return Vec::new();
+        }
         let group = self.query().and_then(|query| query.narrow.client.as_deref());
         let clients = loaded.settings.iter().map(|setting| {
-            [None].into_iter().chain(group.map(Some)).find(|group| setting.spec.guarantees_to(*group, property))
+            let has_all = |group: &Option<&str>| properties.iter().all(|one| setting.spec.guarantees_to(*group, *one));
+            [None].into_iter().chain(group.map(Some)).find(has_all)
         });
-        clients
-            .map(|group| Some((property, Narrow { client: group?.map(String::from), ..Narrow::default() })))
-            .collect()
+        clients.map(|group| Some(Narrow { client: group?.map(String::from), ..Narrow::default() })).collect()
     }
 
     /// Whether a guarantee rules the harm out, and this run does not refute it. One run that does voids it for all.
     fn is_ruled_out(&self, run: &RunSummary, row: &Row, checks: &Checks) -> bool {
-        let Some(Some((property, clients))) = self.ruled_out.get(run.setting as usize) else { return false };
-        !is_refuted(*property, &|metric| row.value(metric, clients)?.number())
-            && (clients.client.is_some() || run.violated(checks).all(|one| one != *property))
+        let Some(Some(clients)) = self.ruled_out.get(run.setting as usize) else { return false };
+        self.guarantees_of_zero().into_iter().all(|property| {
+            !is_refuted(property, &|metric| row.value(metric, clients)?.number())
+                && (clients.client.is_some() || run.violated(checks).all(|one| one != property))
+        })
     }
 
     fn mark_samples(&mut self, loaded: &Loaded) {
@@ -459,6 +485,18 @@ impl Requirement {
         }
     }
 
+    /// Whether a run's reading lacks what pooling needs: its weight or its samples.
+    pub(super) fn needs_whole_row(&self) -> bool {
+        let pools = |query: &Query| matches!(query.metric.kind(), Kind::Share | Kind::Distribution);
+        self.percentile().is_none() && self.query().is_some_and(pools)
+    }
+
+    /// What a run adds to the pooled number, if its reading is not enough.
+    pub(super) fn part_of(&self, reading: Reading, seed: u64, row: &Row, latencies: &Distributions) -> Option<RunPart> {
+        let query = self.query().filter(|_| self.needs_whole_row() && reading.events().is_none())?;
+        Some(RunPart { value: self.as_metric(reading), ..RunPart::of_row(query, seed, row, latencies) })
+    }
+
     /// Whether a value is on the good side.
     pub fn allows(&self, value: f64) -> bool {
         let Target::Metric { ref query, kind, limit, .. } = self.target else { return value == 0.0 };
@@ -478,163 +516,6 @@ impl Requirement {
             Some(percentile) => (value <= (1.0 - percentile.q) * (1.0 + 1e-9)) == self.bound.is_upper,
             None => self.allows(value),
         }
-    }
-
-    /// The verdict over some runs. `tail` is the chance of error of each end of the interval. A bound is met only at the
-    /// last analysis, since stopping at the first quiet runs would nearly always miss the bad ones.
-    pub fn analyze(&self, readings: &[Reading], tail: f64, is_last: bool) -> InterimAnalysis {
-        if let Some(&Query { metric: Metric::Nines(kind), .. }) = self.query() {
-            return self.analyze_nines(margin(kind), readings.first().copied().unwrap_or(Reading::Unknown));
-        }
-        let is_guaranteed = are_guaranteed_zeros(readings);
-        if is_guaranteed || !readings.is_empty() && readings.iter().all(|reading| *reading == Reading::Exempt) {
-            let (value, note) = if is_guaranteed { (Some(0.0), "guaranteed") } else { (None, "does not apply") };
-            let (low, high, failed, note) = (value, value, None, note.into());
-            let verdict = BoundFit { fit: Fit::Meets, value, low, high, violated_runs: 0, note, failed };
-            return InterimAnalysis { verdict, is_stuck: false, is_open: false, part: None, scatter: None };
-        }
-        let values: Vec<f64> = readings.iter().filter_map(|reading| self.value(*reading)).collect();
-        let needed = self.percentile().map_or(0, |percentile| percentile.metric.samples_needed());
-        let is_violated = |reading: &&Reading| {
-            let is_short = reading.events().is_some_and(|events| events.operations < needed);
-            !is_short && self.value(**reading).is_some_and(|value| !self.allows_reading(value))
-        };
-        let violated_runs = readings.iter().filter(is_violated).count();
-        let doubt = self.doubt(readings, is_last);
-        let gap = doubt.map(Doubt::with_advice).or_else(|| self.gap(readings, values.len()));
-        let estimate = (!values.is_empty()).then(|| self.estimate(readings, &values, tail));
-        let interval = estimate.and_then(|estimate| estimate.interval).filter(|_| !self.forbids_any());
-        let sides = interval.map(|ends| [ends.0, ends.1].map(|end| self.allows_reading(end)));
-        let is_sure = |side: bool| values.len() >= SEEDS_MIN && sides == Some([side; 2]);
-        let is_open_above = readings.iter().any(|reading| matches!(reading, Reading::AtLeast(_)));
-        let holds = is_sure(true) || self.forbids_any() && values.len() >= SEEDS_MIN;
-        let fit = match () {
-            () if readings.contains(&Reading::Impossible) || self.forbids_any() && violated_runs > 0 => Fit::Fails,
-            () if is_sure(false) && (self.bound.is_upper || !is_open_above) => Fit::Fails,
-            () if holds && gap.is_none() && is_last => Fit::Meets,
-            () => Fit::Undecided,
-        };
-        let gap = gap.filter(|_| fit != Fit::Fails || doubt.is_none());
-        let note = if fit == Fit::Meets { missed_problem_note(values.len()) } else { gap.clone().unwrap_or_default() };
-        let (value, (low, high)) = (estimate.map(|estimate| estimate.value), interval.unzip());
-        InterimAnalysis {
-            verdict: BoundFit { fit, value, low, high, violated_runs, note, failed: None },
-            is_stuck: gap.is_some(),
-            is_open: sides.is_some_and(|[low, high]| low != high),
-            part: None,
-            scatter: scatter(readings),
-        }
-    }
-
-    /// Nines are computed, not sampled, so more seeds change nothing.
-    fn analyze_nines(&self, margin: f64, reading: Reading) -> InterimAnalysis {
-        let value = self.value(reading);
-        let most = value.map(|value| if matches!(reading, Reading::AtLeast(_)) { margin * value } else { value });
-        let (fit, note) = match [value, most].map(|end| end.map(|end| self.allows(end))) {
-            [Some(true), Some(true)] => (Fit::Meets, ""),
-            [Some(false), Some(false)] => (Fit::Fails, ""),
-            [None, _] => (Fit::Undecided, "the nines are inconclusive"),
-            _ => (Fit::Undecided, TOO_CLOSE),
-        };
-        let verdict =
-            BoundFit { fit, value, low: value, high: most, violated_runs: 0, note: note.into(), failed: None };
-        InterimAnalysis { verdict, is_stuck: fit == Fit::Undecided, is_open: false, part: None, scatter: None }
-    }
-
-    /// Converts the verdict on a percentile from a share of operations to milliseconds. The interval is adjusted to
-    /// contain the limit exactly when the verdict is open, so that interval and verdict agree.
-    pub(super) fn convert_to_latency(&self, analysis: &mut InterimAnalysis, latencies: &[Latency]) {
-        let (Some(percentile), Some(limit)) = (self.percentile(), self.bound.limit) else { return };
-        let latency = latencies.iter().find(|latency| latency.percentile == *percentile);
-        let interval = latency.and_then(|latency| {
-            let (low, high) = latency.joint_interval?;
-            Some(match () {
-                () if analysis.is_open => (low.min(limit), high.max(limit)),
-                () if latency.value < limit => (low, high.min(limit)),
-                () => (low.max(limit), high),
-            })
-        });
-        // A sampled run has no latencies, so the measured share is the share of failed operations.
-        let failed_in_sample = analysis.verdict.value.filter(|_| latency.is_none());
-        let finite = |time: Option<f64>| time.filter(|time| time.is_finite());
-        let (value, (low, high)) = (latency.map(|latency| latency.value), interval.unzip());
-        (analysis.verdict.value, analysis.verdict.low, analysis.verdict.high) =
-            (finite(value), finite(low), finite(high));
-        analysis.verdict.failed =
-            latency.filter(|one| one.value.is_infinite()).map(|one| one.failed.fraction()).or(failed_in_sample);
-    }
-
-    /// Whether one event breaks the bound, so that no interval can lie on its good side.
-    pub fn forbids_any(&self) -> bool {
-        match &self.target {
-            Target::Properties { .. } => true,
-            _ if self.is_about_nines() => false,
-            Target::Metric { percentile: Some(percentile), .. } => percentile.q == 1.0,
-            Target::Metric { query, kind, limit, .. } => match kind {
-                BoundKind::AtMost => *limit == 0.0,
-                BoundKind::Below => *limit <= 1.0 && query.metric.is_whole(),
-                _ => *limit >= 1.0 && query.metric.unit() == Unit::Fraction,
-            },
-        }
-    }
-
-    fn counts_failures(&self) -> bool {
-        self.query().is_some_and(|query| matches!(query.metric, Metric::Success(_) | Metric::MultiGetSuccess))
-    }
-
-    fn value(&self, reading: Reading) -> Option<f64> {
-        match reading {
-            Reading::Events(events) if self.counts_failures() => Some(1.0 - events.fraction()),
-            Reading::Events(events) | Reading::Slow { beyond: events, .. } => Some(events.fraction()),
-            Reading::Value(value) | Reading::AtLeast(value) => Some(value),
-            Reading::Absent | Reading::TooFewSamples | Reading::Unknown | Reading::NotStored => None,
-            Reading::GuaranteedZero => Some(0.0),
-            Reading::Sampled { value, .. } => value,
-            Reading::Impossible | Reading::Exempt => None,
-        }
-    }
-
-    fn estimate(&self, readings: &[Reading], values: &[f64], tail: f64) -> Estimate {
-        let events: Vec<Events> = readings.iter().filter_map(|reading| reading.events()).collect();
-        if events.len() == values.len() {
-            let Estimate { value, interval } = pooled(&events, tail);
-            let near: Vec<Events> = readings.iter().filter_map(|reading| reading.near()).collect();
-            let most = slow_share_upper_limit(value, &events, &near, tail).filter(|_| self.bound.is_upper);
-            let interval = interval.map(|(low, high)| (low, most.unwrap_or(high)));
-            return match self.counts_failures() {
-                true => Estimate { value: 1.0 - value, interval: interval.map(|(low, high)| (1.0 - high, 1.0 - low)) },
-                false => Estimate { value, interval },
-            };
-        }
-        let unit = self.query().map(|query| query.metric.unit());
-        let estimate = mean(values, tail);
-        let most = if unit == Some(Unit::Fraction) { 1.0 } else { f64::INFINITY };
-        Estimate { interval: estimate.interval.map(|(low, high)| (low.max(0.0), high.min(most))), ..estimate }
-    }
-
-    /// For sampled runs: the reason why they cannot show that the bound is met, if any.
-    fn doubt(&self, readings: &[Reading], is_last: bool) -> Option<Doubt> {
-        let bases = Vec::from_iter(readings.iter().filter_map(|reading| reading.basis()));
-        let doubt = match &self.target {
-            Target::Metric { query, kind, limit, .. } => Doubt::about_bound(&query.metric, (*kind, *limit), &bases),
-            Target::Properties { .. } => bases.first().map(|_| Doubt::NoneSeen),
-        };
-        // More seeds may still bring enough operations without a failure.
-        doubt.filter(|doubt| *doubt != Doubt::NoneSeen || is_last || self.forbids_any() || !self.counts_failures())
-    }
-
-    /// Why these runs cannot show that the bound holds, however many follow.
-    fn gap(&self, readings: &[Reading], known: usize) -> Option<String> {
-        let needed = self.query().map_or(1, |query| query.metric.samples_needed());
-        let gap = readings.iter().find_map(|reading| match reading {
-            Reading::Impossible => Some("cannot hold with this configuration".into()),
-            Reading::TooFewSamples => Some(format!("too few samples: a run needs {}", wording::count(needed))),
-            Reading::AtLeast(_) if self.bound.is_upper => Some("operations that never ended decide it".into()),
-            Reading::NotStored => Some("results of an earlier format lack its latencies; run the sweep again".into()),
-            Reading::Unknown => Some("some runs have no value for it".into()),
-            _ => None,
-        });
-        gap.or_else(|| (known == 0).then(|| "no data".into()))
     }
 }
 
@@ -678,66 +559,4 @@ fn counts(query: &Query, share: f64, row: &Row, for_bound: &dyn Fn(&Metric) -> O
         _ => return None,
     };
     Some(Events { count: (share * operations).round() as u64, operations: operations.round() as u64 })
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::campaign::advice::estimate::TAIL;
-
-    fn required(path: &str, kind: BoundKind, limit: f64) -> Requirement {
-        let query = Query { metric: Metric::from_path(path).expect("a metric"), narrow: Default::default() };
-        Requirement::new(0, &query, kind, limit).expect("it has a good side")
-    }
-
-    fn fit(requirement: &Requirement, readings: &[Reading]) -> [Fit; 2] {
-        [false, true].map(|is_last| requirement.analyze(readings, TAIL, is_last).verdict.fit)
-    }
-
-    fn runs(counts: &[u64]) -> Vec<Reading> {
-        counts.iter().map(|count| Reading::Events(Events { count: *count, operations: 10_000 })).collect()
-    }
-
-    #[test]
-    fn a_percentile_is_judged_by_the_share_of_operations_beyond_its_limit() {
-        let bound = required("get.latency.p99", BoundKind::Below, 20.0);
-        let (good, bad) = (runs(&[50, 55, 45, 60, 40, 52]), runs(&[200, 210, 190, 220, 180, 205]));
-        assert_eq!([fit(&bound, &good), fit(&bound, &bad)], [[Fit::Undecided, Fit::Meets], [Fit::Fails; 2]]);
-        let slower = required("get.latency.p99", BoundKind::Above, 20.0);
-        assert_eq!([fit(&slower, &good), fit(&slower, &bad)], [[Fit::Fails; 2], [Fit::Undecided, Fit::Meets]]);
-        assert_eq!(fit(&bound, &good[..4]), [Fit::Undecided; 2]);
-        // One ruined run of 40 makes it 2.5 % of all operations, where any average of percentiles would pass.
-        let analysis = bound.analyze(&[runs(&[0; 39]), runs(&[10_000])].concat(), TAIL, true);
-        assert_eq!(
-            (analysis.verdict.fit, analysis.verdict.value, analysis.verdict.violated_runs),
-            (Fit::Undecided, Some(0.025), 1)
-        );
-        for gap in [Reading::NotStored, Reading::Unknown] {
-            let analysis = bound.analyze(&[&good[..], &[gap]].concat(), TAIL, true);
-            assert!(analysis.is_stuck && analysis.verdict.fit == Fit::Undecided, "{gap:?}");
-        }
-        assert_eq!(fit(&bound, &[&good[..], &[Reading::Absent]].concat())[1], Fit::Meets);
-    }
-
-    #[test]
-    fn a_share_is_met_only_at_the_last_analysis_however_many_runs_have_events() {
-        let bounds =
-            [required("stale.fraction", BoundKind::Below, 0.001), required("ops.success", BoundKind::AtLeast, 0.999)];
-        for bound in bounds {
-            assert_eq!(fit(&bound, &runs(&[1; 20])), [Fit::Undecided, Fit::Meets]);
-            // 1 − 0.025^(1/20) = 1 / 5.94
-            let note = bound.analyze(&runs(&[1; 20]), TAIL, true).verdict.note;
-            assert_eq!(note, "based on 20 runs, a problem in under 1 run of 6 could be missed");
-        }
-    }
-
-    #[test]
-    fn one_event_breaks_a_bound_that_allows_none() {
-        let none = [Reading::Value(0.0); 40];
-        for bound in [required("lost.writes", BoundKind::Equals, 0.0), required("lost.writes", BoundKind::Below, 1.0)] {
-            assert_eq!(fit(&bound, &none), [Fit::Undecided, Fit::Meets]);
-            assert_eq!(fit(&bound, &[&none[..], &[Reading::Value(1.0)]].concat()), [Fit::Fails; 2]);
-            assert_eq!(fit(&bound, &[Reading::Value(1.0)]), [Fit::Fails; 2]);
-        }
-    }
 }

@@ -68,6 +68,18 @@ pub fn mean(values: &[f64], tail: f64) -> Estimate {
     Estimate { value, interval: half_width.map(|half_width| (value - half_width, value + half_width)) }
 }
 
+/// The median of at least one value. Its interval lies between two of them, and has no end if they are too few.
+pub(super) fn median(values: &[f64], tail: f64) -> Estimate {
+    let (mut sorted, count) = (values.to_vec(), values.len() as f64);
+    sorted.sort_unstable_by(f64::total_cmp);
+    let is_outside = |below: &usize| exact(*below as f64 / count, count, tail).1 <= 0.5;
+    let interval = match (0..values.len()).take_while(is_outside).last() {
+        Some(below) => (sorted[below], sorted[values.len() - 1 - below]),
+        None => (0.0, f64::INFINITY),
+    };
+    Estimate { value: crate::check::evaluate::median(values), interval: Some(interval) }
+}
+
 /// The effective sample size of these runs, in independent operations. The operations of one run are correlated, so the
 /// size is derived from the variance between runs. `None` for fewer than two runs.
 ///
@@ -118,6 +130,14 @@ mod tests {
         let runs = [0, 0, 0, 0, 0, 5, 0, 120].map(|count| Events { count, operations: 1_000 });
         assert_interval(pooled(&runs, TAIL), [0.015_625, 0.000_129_56, 0.102_98]);
         assert_eq!(pooled(&runs[7..], TAIL), Estimate { value: 0.12, interval: None });
+    }
+
+    #[test]
+    fn the_interval_of_a_median_is_that_of_the_sign_test() {
+        // Of 10 values, at most one lies below the median with the chance 11/1024, and at most two with 56/1024.
+        let values = [10.0, 1.0, 9.0, 2.0, 8.0, 3.0, 7.0, 4.0, 6.0, 5.0];
+        assert_interval(median(&values, TAIL), [5.5, 2.0, 9.0]);
+        assert_eq!(median(&values[..5], TAIL).interval, Some((0.0, f64::INFINITY)));
     }
 
     #[test]

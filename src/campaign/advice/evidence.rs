@@ -3,7 +3,7 @@
 use std::io;
 
 use super::bounds::{Reading, Requirement};
-use super::estimate::{Events, mean_and_error};
+use super::estimate::Events;
 use super::harms::HarmKind;
 use super::latency::{self, Latency};
 use super::ranking::RankBy;
@@ -11,7 +11,9 @@ use super::saturation::CapacityUse;
 use crate::campaign::aggregate::{Aggregate, Distributions, Row};
 use crate::campaign::harms::CheckHarmKind;
 use crate::campaign::pooled_latencies::Percentile;
+use crate::campaign::reduction::{Gap, Rule, RunPart, reduce};
 use crate::campaign::run_result::{Checks, RunSummary};
+use crate::check::expectation::Query;
 use crate::measure::Metric;
 use crate::measure::metrics::{MetricOp, OpClass, Stat};
 
@@ -47,9 +49,11 @@ pub struct Sample {
     pub readings: Vec<Reading>,
     /// The run's reading for each part (a region or a group of clients) of each requirement.
     pub(super) parts: Vec<Vec<Reading>>,
+    /// The weights and samples that some readings need for pooling, each with the number of its requirement and part.
+    pooling: Vec<((usize, Option<usize>), RunPart)>,
     pub(super) strain: CapacityUse,
     /// The metric that settings are ranked by.
-    pub rank: Option<f64>,
+    rank: Option<Box<RunPart>>,
     /// The name of a fault that outlasted the load, as in [`Row`].
     pub unrecovered: Option<String>,
     /// The number of real operations that each simulated operation stands for.
@@ -91,6 +95,10 @@ impl Sample {
         }
     }
 
+    pub(super) fn pooling(&self, bound: usize, part: Option<usize>) -> Option<&RunPart> {
+        self.pooling.iter().find(|(of, _)| *of == (bound, part)).map(|(_, own)| own)
+    }
+
     /// The counts of one harm; `None` if the run did not measure it or had no operation that it could affect.
     pub fn harm(&self, kind: HarmKind) -> Option<Events> {
         Some(self.harms[kind as usize]).filter(|events| events.operations > 0)
@@ -125,8 +133,7 @@ pub struct Evidence {
     pub settings: Vec<Vec<Sample>>,
     /// The pooled percentiles, by setting.
     pub latencies: Vec<Vec<Latency>>,
-    /// The metric that settings are ranked by, by setting: pooled if it is a percentile that the runs have stored, and
-    /// otherwise the mean.
+    /// The metric that settings are ranked by, by setting, as tables show it. A time that has not ended is infinite.
     pub ranks: Vec<Option<f64>>,
 }
 
@@ -164,14 +171,18 @@ impl Evidence {
 
     /// Reads the runs of `aggregate` that are not yet in the evidence. Returns the settings that gained runs.
     pub(crate) fn catch_up(&mut self, aggregate: &Aggregate, questions: Questions<'_>) -> io::Result<Vec<usize>> {
-        let (needs_latencies, none) = (!questions.percentiles().is_empty(), Distributions::default());
+        let rank = questions.rank_by.and_then(RankBy::query);
+        let mut queries = questions.requirements.iter().filter_map(Requirement::query).chain(rank);
+        let (needs_latencies, none) =
+            (queries.any(|query| query.metric.pooled_from().is_some()), Distributions::default());
+        let needs_whole_row = rank.is_some() || questions.requirements.iter().any(Requirement::needs_whole_row);
         let mut changed = Vec::new();
         for setting in 0..self.settings.len() {
             let known = self.settings[setting].len();
             for run in aggregate.runs_of(setting as u32) {
                 if self.settings[setting].binary_search_by_key(&run.seed, |sample| sample.seed).is_err() {
                     let latencies = needs_latencies.then(|| aggregate.latencies(run)).transpose()?;
-                    let row = if questions.rank_by.is_some() { aggregate.whole_row(run) } else { aggregate.row(run) }?;
+                    let row = if needs_whole_row { aggregate.whole_row(run) } else { aggregate.row(run) }?;
                     self.add(run, &row, latencies.as_deref().unwrap_or(&none), questions);
                 }
             }
@@ -214,21 +225,41 @@ impl Evidence {
         let Some(samples) = self.settings.get_mut(run.setting as usize) else { return };
         let Questions { checks, requirements, rank_by } = questions;
         let read = |requirement: &Requirement| requirement.read(run, row, latencies, checks);
-        let sample = Sample {
+        // A percentile of latency is pooled from the distributions of the setting.
+        let rank = |by: &Query| {
+            let own = RunPart::of_row(by, run.seed, row, latencies);
+            Box::new(RunPart { samples: own.samples.filter(|_| Percentile::from_query(by).is_none()), ..own })
+        };
+        let mut sample = Sample {
             readings: requirements.iter().map(read).collect(),
             parts: requirements.iter().map(|whole| whole.parts.iter().map(|(_, part)| read(part)).collect()).collect(),
             strain: CapacityUse::from_run(run, row, checks),
-            rank: rank_by.and_then(RankBy::query).and_then(|by| row.value(&by.metric, &by.narrow)?.number()),
+            rank: rank_by.and_then(RankBy::query).filter(|_| run.failed.is_none()).map(rank),
             ..Sample::from_run(run, row)
         };
+        for (bound, whole) in requirements.iter().enumerate() {
+            let parts = whole.parts.iter().enumerate().map(|(at, (_, part))| (Some(at), part, sample.parts[bound][at]));
+            for (at, requirement, reading) in [(None, whole, sample.readings[bound])].into_iter().chain(parts) {
+                sample
+                    .pooling
+                    .extend(requirement.part_of(reading, run.seed, row, latencies).map(|own| ((bound, at), own)));
+            }
+        }
         samples.insert(samples.partition_point(|other| other.seed < run.seed), sample);
     }
 
     fn rank(&mut self, setting: usize, all: Option<&Distributions>, questions: Questions<'_>) {
-        let percentile = questions.rank_by.and_then(RankBy::query).and_then(Percentile::from_query);
-        let pooled = percentile.zip(all).and_then(|(percentile, all)| Latency::value_of(&percentile, all));
-        let values: Vec<f64> = self.settings[setting].iter().filter_map(|sample| sample.rank).collect();
-        self.ranks[setting] = pooled.or_else(|| (!values.is_empty()).then(|| mean_and_error(&values).0));
+        let Some(query) = questions.rank_by.and_then(RankBy::query) else { return };
+        let pooled = Percentile::from_query(query).zip(all).and_then(|(one, all)| Latency::value_of(&one, all));
+        let runs = Vec::from_iter(self.settings[setting].iter().filter_map(|sample| sample.rank.as_deref().cloned()));
+        let reduced = || reduce(&query.metric, &runs, Rule { skips_intervals: true, ..Rule::default() }).value;
+        self.ranks[setting] = pooled.or_else(|| match reduced() {
+            Ok(value) => Some(value),
+            Err(Gap::Never | Gap::Failures) => Some(f64::INFINITY),
+            // A mechanism that is off costs nothing.
+            Err(Gap::Off) => runs.iter().find_map(|run| run.value.number()),
+            Err(Gap::NoData | Gap::TooFewSamples) => None,
+        });
     }
 }
 

@@ -106,17 +106,22 @@ impl<'a> PooledQuantile<'a> {
         self.times.quantile(q).map_or(f64::INFINITY, |sample| self.of.in_unit(sample))
     }
 
-    fn interval(&self, runs: &[Events], tail: f64) -> Option<(f64, f64)> {
-        let (least, most) = exact(1.0 - self.q, independent(runs, tail)?, tail);
-        (self.q < 1.0).then(|| (self.value(1.0 - most), self.value(1.0 - least)))
+    /// The upper end allows for bursts that the runs have missed, which would put the estimate too low. It is infinite if
+    /// they may have missed all, so that even the slowest sample is too fast.
+    fn interval(&self, tail: f64) -> Option<(f64, f64)> {
+        let (above, near) = (independent(&self.above, tail)?, independent(&self.near, tail)?);
+        let (least, most) = (exact(1.0 - self.q, above.min(near), tail).0, exact(1.0 - self.q, above, tail).1);
+        let is_bounded = exact(0.0, above.min(near), tail).1 <= 1.0 - self.q;
+        (self.q < 1.0)
+            .then(|| (self.value(1.0 - most), if is_bounded { self.value(1.0 - least) } else { f64::INFINITY }))
     }
 
-    pub fn reduced(&self) -> Reduced {
+    pub fn reduced(&self, tail: f64) -> Reduced {
         let end = |sample| if sample == u64::MAX { f64::INFINITY } else { self.of.in_unit(sample) };
         Reduced {
             range: (self.above.len() > 1).then(|| (end(self.range.0), end(self.range.1))),
             are_seeds_apart: self.are_seeds_apart,
-            ..Reduced::new((self.value(self.q), self.interval(&self.above, TAIL)), Statistic::Pooled)
+            ..Reduced::new((self.value(self.q), self.interval(tail)), Statistic::Pooled)
         }
     }
 }
@@ -140,17 +145,13 @@ impl<'a> Estimator<'a> {
     /// Computes the estimates and intervals. `tail` is the one-sided error probability of a verdict.
     pub fn finish(self, tail: f64) -> Vec<Latency> {
         let latency = |(percentile, pooled): (Percentile, PooledQuantile<'_>)| {
-            // A verdict allows for bursts that the runs have missed, which would put the estimate too low.
-            let with_bursts = |(low, high): (f64, f64)| {
-                (low, pooled.interval(&pooled.near, tail).map_or(high, |(_, end)| high.max(end)))
-            };
             let (reduced, failed) =
-                (pooled.reduced(), Events { count: pooled.times.failed, operations: pooled.times.operations() });
+                (pooled.reduced(TAIL), Events { count: pooled.times.failed, operations: pooled.times.operations() });
             Latency {
                 value: reduced.value.unwrap_or(f64::INFINITY),
                 failed,
                 interval: reduced.interval,
-                joint_interval: pooled.interval(&pooled.above, tail).map(with_bursts),
+                joint_interval: pooled.interval(tail),
                 reduced: reduced.with_failures(&percentile.metric, failed.fraction()),
                 percentile,
             }

@@ -69,7 +69,8 @@ impl<'a> Trial<'a> {
         let unsettled = unsettled(samples, is_last);
         let analysis = |(bound, requirement): (usize, &Requirement)| {
             let readings: Vec<Reading> = samples.iter().map(|sample| sample.readings[bound]).collect();
-            let mut whole = requirement.analyze(&readings, self.tail, is_last);
+            let pooling = Vec::from_iter(samples.iter().map(|sample| sample.pooling(bound, None)));
+            let mut whole = requirement.analyze_with(&readings, &pooling, self.tail, is_last);
             // Longer runs could only confirm a value that is beyond the limit already.
             let is_within = whole.verdict.value.is_some_and(|value| requirement.allows_reading(value));
             let is_of_clients = requirement.query().is_some_and(|query| query.metric.narrowing() == Narrowing::Client);
@@ -107,7 +108,8 @@ impl<'a> Trial<'a> {
         let analyses = parts.filter_map(|(at, (_, requirement))| {
             let readings: Vec<Reading> = samples.iter().map(|sample| sample.parts[bound][at]).collect();
             readings.iter().find(|reading| !matches!(reading, Reading::Absent | Reading::Exempt))?;
-            let mut analysis = requirement.analyze(&readings, self.tail, self.is_last(samples));
+            let pooling = Vec::from_iter(samples.iter().map(|sample| sample.pooling(bound, Some(at))));
+            let mut analysis = requirement.analyze_with(&readings, &pooling, self.tail, self.is_last(samples));
             latencies.inspect(|latencies| requirement.convert_to_latency(&mut analysis, latencies));
             Some(InterimAnalysis { part: Some(at), ..analysis })
         });
@@ -174,20 +176,38 @@ impl<'a> Trial<'a> {
         };
         let unit = query.metric.unit();
         let (shown, limit) = (|value: f64| beside(value, bound, unit), limit(bound, unit));
+        if requirement.judges_each_run() {
+            let worst = match if requirement.bound.is_upper { *high } else { *low } {
+                Some(worst) if worst.is_finite() => format!(", at worst {}", shown(worst)),
+                _ => ", and not over when some ended".into(),
+            };
+            return (*violated_runs > 0).then(|| format!("{}{clients}: {violated}{worst}", requirement.bound.text));
+        }
         let side = if requirement.bound.is_upper { "above" } else { "below" };
         if let Some((failed, percentile)) = failed.zip(requirement.percentile()).filter(|_| requirement.bound.is_upper)
         {
             let doubt = if *fit == Fit::Fails { "" } else { " so far" };
             return Some(format!("{name}: {}", bound_rule::failures(percentile, failed, doubt)));
         }
+        match (value, failed, low) {
+            (None, Some(failed), _) if requirement.percentile().is_none() => {
+                return Some(format!("{name}: {}", bound_rule::no_mean(*failed)));
+            }
+            (None, None, Some(least)) if requirement.percentile().is_none() => {
+                return Some(format!("{name} is at least {}, and not over when some runs ended", shown(*least)));
+            }
+            _ => {}
+        }
         let (value, is_open) =
             (value.unwrap_or(f64::INFINITY), analysis.is_open && seeds >= SEEDS_MIN && !is_unconfirmed);
+        // The interval of a percentile may reach the limit although all runs are far below it.
+        let has_seen_none =
+            *high == Some(bound) || high.is_none() && analysis.scatter.is_some_and(|(_, most)| most < CLOSE * bound);
         match fit {
             Fit::Fails if value == f64::INFINITY => Some(format!("{name}: never reached in some runs")),
             Fit::Fails if value == bound => Some(format!("{name} is exactly {limit}")),
             Fit::Fails => Some(format!("{name} {} is {side} {limit}", shown(value))),
-            // The interval of a percentile ends at the slowest operation that was seen, which may be far below the limit.
-            _ if is_open && *high == Some(bound) && requirement.percentile().is_some() && value < CLOSE * bound => {
+            _ if is_open && has_seen_none && requirement.percentile().is_some() && value < CLOSE * bound => {
                 Some(format!(
                     "{name} {} is below {limit} so far, but these runs may have missed rare slow operations",
                     shown(value)

@@ -121,6 +121,18 @@ impl Row {
         listed(self.lists(), metric, narrow).or_else(|| named(self.single(), metric, narrow).copied())
     }
 
+    /// Gives a number a value in the place of any that it has.
+    pub(crate) fn replace(&mut self, query: Query, value: MetricValue) {
+        let Query { metric, narrow } = &query;
+        let windows = self.windows.iter_mut().map(|(name, values)| (Some(&*name), None, values));
+        let parts = self.parts.iter_mut().map(|(part, values)| (part.window.as_ref(), part.clients.as_ref(), values));
+        for (window, clients, values) in [(None, None, &mut self.columns)].into_iter().chain(windows).chain(parts) {
+            let is_it = (window, clients) == (window_of(narrow), narrow.client.as_ref());
+            values.retain(|(own, _)| own != metric || !is_it || narrow.nodes.is_some() || narrow.step.is_some());
+        }
+        self.asked.insert(0, (query, value));
+    }
+
     /// All its numbers by part, each once.
     pub(crate) fn slices(&self) -> BTreeMap<Narrow, Values> {
         let mut all: BTreeMap<Narrow, Values> = BTreeMap::new();

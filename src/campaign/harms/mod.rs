@@ -267,11 +267,18 @@ impl CheckHarmKind {
     }
 }
 
+/// The properties whose guarantees together meet a bound of zero on a metric; none if no guarantee does.
+pub(crate) fn guarantees_of_zero(metric: &Metric) -> Vec<Property> {
+    // Whoever forbids lost items also means those of lost writes, which the metric omits.
+    let of_writes = (*metric == Metric::LostItems).then_some(Property::NoLostAcknowledgedWrites);
+    ruled_out_by(metric).into_iter().chain(of_writes).collect()
+}
+
 /// The property under whose guarantee a metric is zero.
 pub(crate) fn ruled_out_by(metric: &Metric) -> Option<Property> {
     use Metric::*;
     match metric {
-        Lost(_) | LostByCleanup | LostNeverStored | ShadowedLost => ruled_out_by(&LostWrites),
+        Lost(_) | LostByCleanup | LostNeverStored | LostByBan | ShadowedLost => ruled_out_by(&LostWrites),
         RegularViolations => Some(Property::Regular),
         LinearizableViolations => Some(Property::Linearizable),
         SessionViolations(guarantee) | SessionPerMillion(guarantee) => Property::from_name(guarantee.word()),
@@ -279,10 +286,16 @@ pub(crate) fn ruled_out_by(metric: &Metric) -> Option<Property> {
     }
 }
 
-/// Qualifies a bound on `metric` that was met, if it is about lost writes and later writes have covered up so many losses.
-pub(crate) fn uncounted_losses(metric: &Metric, covered: u64) -> Option<String> {
-    (covered > 0 && CheckHarmKind::of_metric(metric) == Some(CheckHarmKind::LostWrites)).then(|| {
-        let (writes, property) = (counted(covered, "lost write"), Property::NoLostAcknowledgedWrites.name());
-        format!("`{metric}` sees only the final state, and omits {writes}; the property `{property}` sees all")
-    })
+/// Qualifies a bound on `metric` that was met, if it is about losses and omits some. `total` counts each harm.
+pub(crate) fn uncounted_losses(metric: &Metric, total: &dyn Fn(CheckHarmKind) -> u64) -> Option<String> {
+    let covered: u64 = CheckHarmKind::COVERED_LOSSES.into_iter().map(total).sum();
+    let (omitted, why) = match CheckHarmKind::of_metric(metric)? {
+        CheckHarmKind::LostWrites => (covered, "sees only the final state, and omits"),
+        CheckHarmKind::LostItems => {
+            (covered + total(CheckHarmKind::LostWrites), "sees only merges, and omits the items of")
+        }
+        _ => return None,
+    };
+    let (writes, property) = (counted(omitted, "lost write"), Property::NoLostAcknowledgedWrites.name());
+    (omitted > 0).then(|| format!("`{metric}` {why} {writes}; the property `{property}` sees all"))
 }

@@ -8,8 +8,8 @@ use super::run::StoredRun;
 use crate::campaign::advice::estimate::{SEEDS_MIN, mean_and_error};
 use crate::campaign::aggregate::parts::Part;
 use crate::campaign::aggregate::{Row, Values};
+use crate::measure::Metric;
 use crate::measure::metrics::{Direction, MetricOp, Narrowing, Unit};
-use crate::measure::{Metric, MetricValue};
 
 /// Smaller differences in the time of an operation mean nothing.
 const LATENCY_RESOLUTION_MS: f64 = 0.5;
@@ -39,10 +39,7 @@ pub(super) fn numbers(row: &Row) -> Numbers {
 }
 
 fn add(numbers: &mut Vec<(Metric, f64)>, values: &Values) {
-    numbers.extend(values.iter().filter_map(|(metric, value)| match value {
-        MetricValue::AtLeast(_) => Some((metric.clone(), f64::INFINITY)),
-        value => Some((metric.clone(), value.number()?)),
-    }));
+    numbers.extend(values.iter().filter_map(|(metric, value)| Some((metric.clone(), value.or_infinite()?))));
     numbers.sort_by(|one, other| one.0.cmp(&other.0));
 }
 

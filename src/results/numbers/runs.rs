@@ -11,7 +11,7 @@ use crate::campaign::aggregate::{Distributions, Row, Values};
 use crate::check::expectation::{Narrow, Query};
 use crate::check::query::REGION;
 use crate::encoding::Named;
-use crate::measure::metrics::MetricOp;
+use crate::measure::metrics::{HintCount, MetricOp};
 use crate::measure::{Metric, MetricValue};
 use crate::results::error::{Cause, StoredError};
 use crate::results::journal::{FINISHED, finished};
@@ -24,6 +24,7 @@ type Visitor<'a> = dyn FnMut(usize, u64, &Row, &Distributions) + 'a;
 impl Numbers<'_> {
     pub(super) fn each_run(&self, visit: &mut Visitor<'_>) -> Result<(), StoredError> {
         let columns = BTreeMap::from_iter(Metric::all().into_iter().map(|metric| (metric.column(), metric)));
+        let corrected = |row| if self.manifest.format() < 12 { with_unfinished_times(row) } else { row };
         let mut rows = match self.files {
             Files::Sweep(_) if self.store.has(FINISHED) => {
                 let lines = BufReader::new(self.store.reader(FINISHED)?);
@@ -31,7 +32,7 @@ impl Numbers<'_> {
                     &self.store.path_of(FINISHED),
                     lines,
                     &mut |setting, seed, row, latencies| {
-                        visit(setting, seed, &with_counts_of_clients(row), &latencies);
+                        visit(setting, seed, &corrected(with_counts_of_clients(row)), &latencies);
                     },
                 );
             }
@@ -44,17 +45,22 @@ impl Numbers<'_> {
         };
         let first = 1 + self.settings().first().map_or(0, |axes| axes.len());
         self.each_line(TidyTable::Slices.file(), &mut |cells| {
-            let &[seed, window, group, region, nodes, step, metric, _, value] = cells.get(first..)? else {
+            let &[seed, window, group, region, nodes, step, metric, _, value, ref least @ ..] = cells.get(first..)?
+            else {
                 return None;
             };
-            let query = query_of(metric, [window, group, region, nodes, step]);
-            let value = value.parse().map_or(MetricValue::TooFewSamples, of_number);
-            rows.get_mut(&(cells[0].parse().ok()?, seed.parse().ok()?))?
-                .asked
-                .extend(query.map(|query| (query, value)));
+            let row = rows.get_mut(&(cells[0].parse().ok()?, seed.parse().ok()?))?;
+            let Some(query) = query_of(metric, [window, group, region, nodes, step]) else { return Some(()) };
+            match least.first().and_then(|least| least.parse().ok()) {
+                // The other files only say that it has not ended.
+                Some(least) => row.replace(query, MetricValue::AtLeast(least)),
+                None => row.asked.push((query, value.parse().map_or(MetricValue::TooFewSamples, of_number))),
+            }
             Some(())
         })?;
-        rows.iter().for_each(|((setting, seed), row)| visit(*setting, *seed, row, &Distributions::default()));
+        for ((setting, seed), row) in rows {
+            visit(setting, seed, &corrected(row), &Distributions::default());
+        }
         Ok(())
     }
 
@@ -130,6 +136,24 @@ fn of_summary(run: &SummaryOfRun, columns: &BTreeMap<String, Metric>) -> Row {
         asked: of_nodes.collect(),
         ..Row::default()
     }
+}
+
+/// Results before format 12 omit hints and gossip that were still under way when a run ended.
+fn with_unfinished_times(mut row: Row) -> Row {
+    let (pending, settle) =
+        (Metric::Hints(HintCount::Pending), Narrow { window: Some("settle".into()), ..Narrow::default() });
+    let hints = row.value(&pending, &settle).and_then(MetricValue::number).or(row.number(&pending));
+    let has_rings = row.number(&Metric::GossipSplitRings) > Some(1.0);
+    for (metric, is_unfinished) in [
+        (Metric::HintsDrainTime, hints > Some(0.0)),
+        (Metric::GossipConvergenceRounds, has_rings),
+        (Metric::GossipConvergenceTime, has_rings),
+    ] {
+        if is_unfinished {
+            row.replace(Query { metric, narrow: Narrow::default() }, MetricValue::Never);
+        }
+    }
+    row
 }
 
 /// Journals before format 12 have some numbers of groups and regions only as the counts that drills and tables need.

@@ -33,7 +33,7 @@ impl Column {
     pub(crate) fn join(self, all: &mut Vec<Column>) {
         let known = all.iter().position(|known| (&known.of, &known.narrowed) == (&self.of, &self.narrowed));
         let column = match known.map(|at| all.remove(at)) {
-            Some(known) if matches!(known.average, Average::Verdict | Average::Precise) => {
+            Some(known) if known.limit.is_some() || known.average == Average::Precise => {
                 Column { asked: true, is_hidden: false, in_settle: self.in_settle, ..known }
             }
             _ => self,

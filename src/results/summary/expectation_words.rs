@@ -1,9 +1,9 @@
 //! An expectation on a metric as a reader sees it: what was measured, the value, and the target.
 
-use crate::campaign::Campaign;
 use crate::campaign::advice::bounds::COMPARISONS;
+use crate::campaign::{Campaign, bound_rule};
 use crate::check::Judgement;
-use crate::check::evaluate::{Runs, range_of_seeds};
+use crate::check::evaluate::Runs;
 use crate::check::expectation::{BoundKind, Comparison, Over, Query, Subject, Within};
 use crate::encoding::record;
 use crate::measure::metrics::Unit;
@@ -37,17 +37,19 @@ record! {
 }
 
 impl SeedValue {
-    /// The lowest and the highest. Empty if the judgement shows what it judged: a mean, a median, or the seed that violated it.
+    /// The lowest and the highest. Empty if the judgement shows what it judged: a mean or a median.
     pub fn range(judgement: &Judgement, campaign: &Campaign, runs: &dyn Runs) -> Vec<SeedValue> {
-        let expectation =
-            campaign.expectations.get(judgement.expectation as usize).filter(|_| judgement.broken_by.is_none());
+        let expectation = campaign.expectations.get(judgement.expectation as usize);
         let end = |value: f64| {
             let words =
                 ExpectationWords::from_judgement(&Judgement { value: Some(value), ..judgement.clone() }, campaign)?;
             Some(SeedValue { value: value.is_finite().then_some(value), words: words.measured })
         };
+        // One region may have violated it, with a value beyond those of all clients.
+        let worst = judgement.broken_by.and(judgement.value);
         expectation
-            .and_then(|one| range_of_seeds(one, judgement.setting, runs))
+            .and_then(|one| bound_rule::range_of_seeds(one, judgement.setting, runs))
+            .map(|[low, high]| worst.map_or([low, high], |worst| [low.min(worst), high.max(worst)]))
             .into_iter()
             .flatten()
             .filter_map(end)

@@ -1,5 +1,7 @@
 //! The windows, clients, regions, nodes and steps that the name of a number may refer to.
 
+use std::collections::BTreeSet;
+
 use crate::check::expectation::Query;
 use crate::kernel::time::Span;
 use crate::measure::Metric;
@@ -24,6 +26,7 @@ pub(crate) struct Parts {
     scripted: Vec<String>,
     pub regions: Vec<String>,
     pub nodes: Vec<String>,
+    racks: Vec<String>,
     faults: Vec<String>,
     /// The faults that are windows. They lie within `during`.
     pub lasting_faults: Vec<String>,
@@ -58,6 +61,8 @@ impl Parts {
         join(&mut self.scripted, names.scripted.iter().map(String::as_str));
         join(&mut self.regions, names.regions.iter().map(String::as_str));
         join(&mut self.nodes, names.node_names());
+        let racks = BTreeSet::from_iter(names.racks.iter().map(|(rack, _)| rack.as_str()));
+        join(&mut self.racks, racks);
         let named = || spec.script.iter().filter_map(|step| Some((step.name.as_deref()?, step)));
         join(&mut self.faults, named().filter(|(_, step)| step.action.disturbs()).map(|(name, _)| name));
         let (faults, others): (Vec<_>, Vec<_>) =
@@ -109,7 +114,12 @@ impl Parts {
             })?;
         }
         narrow.region().iter().try_for_each(|name| known("region", name, &self.regions))?;
-        narrow.nodes.iter().flatten().try_for_each(|name| known("node", name, &self.nodes))?;
+        narrow.nodes.iter().flatten().try_for_each(|word| match word.split_once(':') {
+            Some(("rack", name)) => known("rack", name, &self.racks),
+            Some(("region", name)) => known("region", name, &self.regions),
+            _ if word == "all" => Ok(()),
+            _ => known("node", word, &self.nodes),
+        })?;
         narrow.step.iter().try_for_each(|name| known("fault", name, &self.faults))?;
         match metric {
             Metric::Nines(_) => Err(InputError::new(format!("no run measures `{metric}`")).hint("`nines` computes it")),

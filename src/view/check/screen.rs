@@ -92,11 +92,10 @@ impl Report<'_> {
 
     /// Qualifies a pass about lost writes.
     pub(in crate::view) fn caveat_of_losses(&self) -> Option<String> {
-        let covered = self.harms.iter().filter(|harm| CheckHarmKind::COVERED_LOSSES.contains(&harm.kind));
+        let total =
+            |kind: CheckHarmKind| self.harms.iter().filter(|harm| harm.kind == kind).map(|harm| harm.total).sum();
         let uncounted = self.expectations.iter().find_map(|one| match &one.subject {
-            Subject::Metric { query, .. } => {
-                uncounted_losses(&query.metric, covered.clone().map(|harm| harm.total).sum())
-            }
+            Subject::Metric { query, .. } => uncounted_losses(&query.metric, &total),
             Subject::Property { .. } => None,
         });
         uncounted.filter(|_| self.outcome.verdict == Status::Passed).or_else(|| self.no_disk_was_lost())

@@ -295,11 +295,12 @@ const askedLabel = (column) => [dotted(askedName(column)), summary.seeds?.length
 
 function askedCell(column, setting) {
   const [cell, form] = [column.cells[setting], formOf(DATA.file_columns[column.of] ?? column.of)];
-  const gap = cell.failed ? failing(cell.failed) : cell.never ? "never" : cell.off && "off";
+  const gap = cell.failed ? failing(cell.failed) : isNumber(cell.at_least) ? ["≥ ", shown(cell.at_least, form)] : cell.never ? "never" : cell.off && "off";
   const remarks = [
     isNumber(cell.lowest_seed) && ["seeds ", shown(cell.lowest_seed, form), " to ", isNumber(cell.highest_seed) ? shown(cell.highest_seed, form) : "failures"],
     cell.includes_failed && failing(cell.includes_failed),
     cell.runs_without && `none in ${plain(cell.runs_without)} of the runs`,
+    cell.runs_unfinished && `not over in ${plain(cell.runs_unfinished)} of the runs`,
   ];
   return el("td", { class: "number", "data-asked": askedName(column) }, gap || shown(cell.value ?? null, form), remarks.filter(Boolean).map((remark) => el("span", { class: "note" }, remark)));
 }

@@ -163,7 +163,8 @@ pub(super) fn of_run(out: &mut String, columns: &[Column], width: usize) {
         let cell = column.cells.first().copied().unwrap_or_default();
         let value =
             cell.value.map(|value| crate::measure::wording::quantity(value, unit(column)) + &remarks(column, &cell));
-        let value = value.or_else(|| gap(&cell)).unwrap_or("too little data".into());
+        let value = value.or_else(|| gap(&cell, |least| crate::measure::wording::quantity(least, unit(column))));
+        let value = value.unwrap_or("too little data".into());
         out.push_str(&format!("  {:room$}  {value}\n", name(column)));
     }
     settle_notes(out, columns, width);
@@ -218,10 +219,12 @@ fn unit(column: &Column) -> Unit {
 /// A number without its unit, which the heading has.
 fn cell(column: &Column, cell: Option<&Cell>) -> String {
     let cell = cell.copied().unwrap_or_default();
-    let Some(value) = cell.value else { return gap(&cell).unwrap_or("–".into()) };
+    let Some(value) = cell.value else {
+        return gap(&cell, |least| number(column, least)).unwrap_or("–".into()) + &remarks(column, &cell);
+    };
     match (column.limit, unit(column), cell.reach) {
-        (Some(limit), unit @ (Unit::Fraction | Unit::Risk), _) => beside(value, limit, unit),
-        (Some(limit), ..) => beside(value, limit, Unit::Ratio),
+        (Some(limit), unit @ (Unit::Fraction | Unit::Risk), _) => beside(value, limit, unit) + &remarks(column, &cell),
+        (Some(limit), ..) => beside(value, limit, Unit::Ratio) + &remarks(column, &cell),
         (_, _, Some(reach)) => format!("{} ±{}%", brief(value), significant(100.0 * reach, 2)),
         _ if column.average == Average::Precise => format!("{} ±∞", brief(value)),
         _ => number(column, value) + &remarks(column, &cell),
@@ -237,9 +240,10 @@ fn number(column: &Column, value: f64) -> String {
 }
 
 /// What stands in the place of a value.
-fn gap(cell: &Cell) -> Option<String> {
+fn gap(cell: &Cell, shown: impl Fn(f64) -> String) -> Option<String> {
     let word = [(cell.never, "never"), (cell.off, "off")].into_iter().find(|(is_so, _)| *is_so);
-    cell.failed.map(|failed| format!("{} fail", share(failed))).or(word.map(|(_, word)| word.into()))
+    let least = cell.at_least.map(|least| format!("≥ {}", shown(least)));
+    cell.failed.map(|failed| format!("{} fail", share(failed))).or(least).or(word.map(|(_, word)| word.into()))
 }
 
 /// What a value would hide, in brackets.
@@ -249,6 +253,7 @@ fn remarks(column: &Column, cell: &Cell) -> String {
         cell.lowest_seed.map(|lowest| format!("seeds {} to {}", number(column, lowest), highest())),
         cell.includes_failed.map(|failed| format!("{} fail", share(failed))),
         cell.runs_without.map(|runs| format!("none in {}", counted(runs, "run"))),
+        cell.runs_unfinished.map(|runs| format!("not over in {}", counted(runs, "run"))),
     ];
     all.into_iter()
         .flatten()

@@ -50,7 +50,8 @@ fn nines_still_writes_every_json_key_and_csv_row_of_its_earlier_output_formats()
         assert_eq!(Vec::from_iter(earlier.difference(&today)), [""; 0], "{sample}");
         // Nines of the same scenario are known by their summary, and replaced.
         copy(&released.join(sample), &directory.join("earlier"));
-        directory.ok(&format!("nines {} -o earlier", scenario.display()));
+        let own = Some(released.join(sample).with_file_name("failing.json")).filter(|path| path.exists());
+        directory.ok(&format!("nines {} -o earlier", own.as_ref().unwrap_or(&scenario).display()));
         assert_eq!(directory.json("earlier/nines.json")["format"], 3);
     }
 }

@@ -23,7 +23,7 @@ pub(super) fn content<'a>(
     is_tail: bool,
 ) -> Result<Content<'a>, Unanswered> {
     let all = numbers.samples(&figure.queries())?;
-    let (mut traces, mut failing, mut empty) = (Vec::new(), [Vec::new(), Vec::new()], Vec::new());
+    let (mut traces, mut failing, mut empty) = (Vec::new(), [const { Vec::new() }; 3], Vec::new());
     for (y, number) in figure.y.iter().enumerate() {
         let Source::Samples(of) = number.source else {
             unreachable!("a distribution shares its figure with no number")
@@ -33,7 +33,10 @@ pub(super) fn content<'a>(
             let name = [number.to_string(), subject.label(|_| true)].join(", ").trim_end_matches(", ").to_string();
             if let Samples::Histogram(ok, failed @ 1..) = samples {
                 let failed = share(*failed as f64 / (ok.count + failed) as f64);
-                failing[usize::from(of.has_failures())].push(format!("{name} ({failed} fail)"));
+                match of.operations() {
+                    Some(_) => failing[usize::from(of.has_failures())].push(format!("{name} ({failed} fail)")),
+                    None => failing[2].push(format!("{name} ({failed})")),
+                }
             }
             let point = |(x, q): (f64, f64)| Point {
                 x,
@@ -69,6 +72,7 @@ pub(super) fn content<'a>(
     let notes = [
         ("Failures are left out", &failing[0]),
         ("Failures rank last, so a line ends where they begin", &failing[1]),
+        ("Times that were not over with the run rank last, so a line ends where they begin", &failing[2]),
         ("Too few samples to draw", &empty),
     ];
     let notes = notes

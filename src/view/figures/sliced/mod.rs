@@ -10,7 +10,6 @@ mod zeros;
 
 use super::common::{distinct, file_name, listed, lower, run_subtitle};
 use crate::check::expectation::Narrow;
-use crate::measure::metrics::Distribution;
 use panels::Layout;
 
 use super::request::Request;
@@ -140,9 +139,6 @@ fn drawing(
         (_, settings) => settings.map(|all| all.about(&content.statistic)).unwrap_or_default(),
     };
     let (name, title) = name_and_title(&figure);
-    if figure.queries().iter().any(|query| query.metric.distribution() == Some(Distribution::Vulnerability)) {
-        content.notes.push("A write that never gets N copies counts with its time until the end of the run.".into());
-    }
     let warnings = std::mem::take(&mut content.warnings);
     content.notes.splice(..0, warnings.clone());
     let is_joined = allows_facets && of_columns.is_some() && content.style == SeriesStyle::Line;

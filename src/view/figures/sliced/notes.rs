@@ -25,7 +25,10 @@ pub(in crate::view::figures) fn of_marks(number: &Plotted, marks: &[(String, Red
                 add(&format!("A run has too few samples for {name}, which `--show` would pool"), "")
             }
             Err(Gap::NoData | Gap::TooFewSamples) => add(&format!("Too little data for {name}"), ""),
-            Err(Gap::Never) => add(NOT_REACHED, ""),
+            Err(Gap::Never) => add(
+                NOT_REACHED,
+                &one.least.map_or(String::new(), |least| format!("≥ {}", quantity(least, number.unit()))),
+            ),
             Err(Gap::Failures) => add(&format!("No {name}, because failures reach it"), &fail),
             Ok(_) if one.failed < FAILED_MIN => {}
             Ok(_) if !has_failures => add("Failures are left out", &fail),
@@ -42,6 +45,9 @@ pub(in crate::view::figures) fn of_marks(number: &Plotted, marks: &[(String, Red
         }
         if one.value.is_ok() && one.runs_without > 0 {
             add(&format!("Some runs have no {name}"), &counted(one.runs_without, "run"));
+        }
+        if one.value.is_ok() && one.runs_unfinished > 0 {
+            add(&format!("Some runs ended before {name} did, and rank last"), &counted(one.runs_unfinished, "run"));
         }
         if one.value.is_ok() && has_pooled && one.statistic == Statistic::Median {
             add("Medians of the runs, which stored too little to pool", "");

@@ -1,0 +1,397 @@
+//! The verdict on a bound over some runs of a setting.
+//!
+//! | kind of metric | the bound judges |
+//! |---|---|
+//! | share, rate, mean, percentile | the pooled value, with its interval |
+//! | count, level | the mean per run, with its interval |
+//! | maximum, minimum, one value per run | every run, or the statistic that `over` names |
+//!
+//! The first two are not about each run, since enough seeds would break every bound on something that varies.
+
+use super::{BoundFit, Fit, InterimAnalysis, Reading, Requirement, Target, are_guaranteed_zeros};
+use crate::campaign::advice::estimate::{Estimate, Events, SEEDS_MIN, mean, median, pooled, slow_share_upper_limit};
+use crate::campaign::advice::harms::missed_problem_note;
+use crate::campaign::advice::latency::Latency;
+use crate::campaign::nines::{TOO_CLOSE, margin};
+use crate::campaign::reduction::{Gap, Reduced, Rule, RunPart, Statistic, reduce};
+use crate::campaign::sample::rule::Doubt;
+use crate::check::expectation::{BoundKind, Over, Query};
+use crate::measure::metrics::{Kind, LevelStat, Unit};
+use crate::measure::wording;
+use crate::measure::{Metric, MetricValue};
+
+/// The number that a bound judges.
+#[derive(Clone, Copy, Default)]
+struct Judged {
+    value: Option<f64>,
+    interval: Option<(f64, f64)>,
+    /// In the place of a value that depends on times which had not ended: what it is at least.
+    least: Option<f64>,
+    /// In the place of a mean latency that failed operations reach: their share.
+    failed: Option<f64>,
+    /// The runs that it rests on.
+    runs: usize,
+    /// Whether it comes from the samples of all runs, so that one run need not have enough.
+    pools_samples: bool,
+}
+
+fn scatter(readings: &[Reading]) -> Option<(f64, f64)> {
+    let times = readings.iter().filter_map(|reading| match reading {
+        Reading::Slow { time_ns, .. } => Some(time_ns.map_or(f64::INFINITY, |ns| ns as f64 / 1e6)),
+        _ => None,
+    });
+    times.clone().reduce(f64::min).zip(times.reduce(f64::max))
+}
+
+impl Requirement {
+    /// The verdict over some runs. `tail` is the chance of error of each end of the interval. A bound is met only at the
+    /// last analysis, since stopping at the first quiet runs would nearly always miss the bad ones.
+    pub fn analyze(&self, readings: &[Reading], tail: f64, is_last: bool) -> InterimAnalysis {
+        self.analyze_with(readings, &[], tail, is_last)
+    }
+
+    /// As [`Requirement::analyze`], with the weights and samples of the runs in the order of their readings.
+    pub(in crate::campaign::advice) fn analyze_with(
+        &self,
+        readings: &[Reading],
+        parts: &[Option<&RunPart>],
+        tail: f64,
+        is_last: bool,
+    ) -> InterimAnalysis {
+        if let Some(&Query { metric: Metric::Nines(kind), .. }) = self.query() {
+            return self.analyze_nines(margin(kind), readings.first().copied().unwrap_or(Reading::Unknown));
+        }
+        let is_guaranteed = are_guaranteed_zeros(readings);
+        if is_guaranteed || !readings.is_empty() && readings.iter().all(|reading| *reading == Reading::Exempt) {
+            let (value, note) = if is_guaranteed { (Some(0.0), "guaranteed") } else { (None, "does not apply") };
+            let (low, high, failed, note) = (value, value, None, note.into());
+            let verdict = BoundFit { fit: Fit::Meets, value, low, high, violated_runs: 0, note, failed };
+            return InterimAnalysis { verdict, is_stuck: false, is_open: false, part: None, scatter: None };
+        }
+        let violated_runs = readings.iter().filter(|reading| self.is_violated_by(**reading)).count();
+        let (judged, is_by_run) = (self.judged(readings, parts, tail), self.judges_each_run());
+        let sides =
+            judged.interval.filter(|_| !is_by_run).map(|(low, high)| [low, high].map(|end| self.allows_reading(end)));
+        let has_seeds = judged.runs >= SEEDS_MIN;
+        let is_sure = |side: bool| has_seeds && sides == Some([side; 2]);
+        let is_refuted = readings.contains(&Reading::Impossible) || is_by_run && violated_runs > 0;
+        let doubt = self.doubt(readings, is_last);
+        let gap = doubt.map(Doubt::with_advice).or_else(|| self.gap(readings, &judged, is_refuted || is_sure(false)));
+        let is_within = judged.value.is_none_or(|value| self.allows_reading(value));
+        let fit = match () {
+            () if is_refuted || is_sure(false) => Fit::Fails,
+            () if (is_sure(true) || is_by_run && has_seeds) && is_within && gap.is_none() && is_last => Fit::Meets,
+            () => Fit::Undecided,
+        };
+        let gap = gap.filter(|_| fit != Fit::Fails || doubt.is_none());
+        let note = if fit == Fit::Meets { missed_problem_note(judged.runs) } else { gap.clone().unwrap_or_default() };
+        let (low, high) = judged.interval.filter(|_| !self.forbids_any()).unzip();
+        InterimAnalysis {
+            verdict: BoundFit { fit, value: judged.value, low, high, violated_runs, note, failed: judged.failed },
+            is_stuck: gap.is_some(),
+            is_open: sides.is_some_and(|[low, high]| low != high),
+            part: None,
+            scatter: scatter(readings),
+        }
+    }
+
+    fn is_violated_by(&self, reading: Reading) -> bool {
+        let needed = self.percentile().map_or(0, |percentile| percentile.metric.samples_needed());
+        let is_short = reading.events().is_some_and(|events| events.operations < needed);
+        let may_still_meet = matches!(reading, Reading::AtLeast(_)) && !self.bound.is_upper;
+        !is_short && !may_still_meet && self.value(reading).is_some_and(|value| !self.allows_reading(value))
+    }
+
+    /// Nines are computed, not sampled, so more seeds change nothing.
+    fn analyze_nines(&self, margin: f64, reading: Reading) -> InterimAnalysis {
+        let value = self.value(reading);
+        let most = value.map(|value| if matches!(reading, Reading::AtLeast(_)) { margin * value } else { value });
+        let (fit, note) = match [value, most].map(|end| end.map(|end| self.allows(end))) {
+            [Some(true), Some(true)] => (Fit::Meets, ""),
+            [Some(false), Some(false)] => (Fit::Fails, ""),
+            [None, _] => (Fit::Undecided, "the nines are inconclusive"),
+            _ => (Fit::Undecided, TOO_CLOSE),
+        };
+        let verdict =
+            BoundFit { fit, value, low: value, high: most, violated_runs: 0, note: note.into(), failed: None };
+        InterimAnalysis { verdict, is_stuck: fit == Fit::Undecided, is_open: false, part: None, scatter: None }
+    }
+
+    /// Converts the verdict on a percentile from a share of operations to milliseconds. The interval is adjusted to
+    /// contain the limit exactly when the verdict is open, so that interval and verdict agree.
+    pub(in crate::campaign::advice) fn convert_to_latency(
+        &self,
+        analysis: &mut InterimAnalysis,
+        latencies: &[Latency],
+    ) {
+        let (Some(percentile), Some(limit)) = (self.percentile(), self.bound.limit) else { return };
+        let latency = latencies.iter().find(|latency| latency.percentile == *percentile);
+        let interval = latency.and_then(|latency| {
+            let (low, high) = latency.joint_interval?;
+            Some(match () {
+                () if analysis.is_open => (low.min(limit), high.max(limit)),
+                () if latency.value < limit => (low, high.min(limit)),
+                () => (low.max(limit), high),
+            })
+        });
+        // A sampled run has no latencies, so the measured share is the share of failed operations.
+        let failed_in_sample = analysis.verdict.value.filter(|_| latency.is_none());
+        let finite = |time: Option<f64>| time.filter(|time| time.is_finite());
+        let (value, (low, high)) = (latency.map(|latency| latency.value), interval.unzip());
+        (analysis.verdict.value, analysis.verdict.low, analysis.verdict.high) =
+            (finite(value), finite(low), finite(high));
+        analysis.verdict.failed =
+            latency.filter(|one| one.value.is_infinite()).map(|one| one.failed.fraction()).or(failed_in_sample);
+    }
+
+    /// Whether one event breaks the bound, so that no interval can lie on its good side.
+    pub fn forbids_any(&self) -> bool {
+        match &self.target {
+            Target::Properties { .. } => true,
+            _ if self.is_about_nines() => false,
+            Target::Metric { percentile: Some(percentile), .. } => percentile.q == 1.0,
+            Target::Metric { query, kind, limit, .. } => match kind {
+                BoundKind::AtMost => *limit == 0.0,
+                BoundKind::Below => *limit <= 1.0 && query.metric.is_whole(),
+                _ => *limit >= 1.0 && query.metric.unit() == Unit::Fraction,
+            },
+        }
+    }
+
+    /// Whether one run beyond the limit breaks the bound.
+    pub(in crate::campaign::advice) fn judges_each_run(&self) -> bool {
+        let is_of_one_run = |metric: &Metric| {
+            matches!(metric.kind(), Kind::PerRun | Kind::Level(LevelStat::Max | LevelStat::Min))
+                || metric.quantile() == Some(1.0)
+        };
+        self.forbids_any()
+            || self.over.is_none()
+                && !self.is_about_nines()
+                && self.query().is_some_and(|query| is_of_one_run(&query.metric))
+    }
+
+    pub(super) fn as_metric(&self, reading: Reading) -> MetricValue {
+        match reading {
+            Reading::AtLeast(least) => MetricValue::AtLeast(least),
+            Reading::TooFewSamples => MetricValue::TooFewSamples,
+            Reading::Absent => MetricValue::NothingToMeasure,
+            _ => self.value(reading).map_or(MetricValue::NotJudged, MetricValue::Number),
+        }
+    }
+
+    fn counts_failures(&self) -> bool {
+        self.query().is_some_and(|query| matches!(query.metric, Metric::Success(_) | Metric::MultiGetSuccess))
+    }
+
+    fn value(&self, reading: Reading) -> Option<f64> {
+        match reading {
+            Reading::Events(events) if self.counts_failures() => Some(1.0 - events.fraction()),
+            Reading::Events(events) | Reading::Slow { beyond: events, .. } => Some(events.fraction()),
+            Reading::Value(value) | Reading::AtLeast(value) => Some(value),
+            Reading::Absent | Reading::TooFewSamples | Reading::Unknown | Reading::NotStored => None,
+            Reading::GuaranteedZero => Some(0.0),
+            Reading::Sampled { value, .. } => value,
+            Reading::Impossible | Reading::Exempt => None,
+        }
+    }
+
+    fn judged(&self, readings: &[Reading], parts: &[Option<&RunPart>], tail: f64) -> Judged {
+        let values = Vec::from_iter(readings.iter().filter_map(|reading| self.value(*reading)));
+        let events = Vec::from_iter(readings.iter().filter_map(|reading| reading.events()));
+        let plain = |Estimate { value, interval }| Judged {
+            value: Some(value),
+            interval,
+            runs: values.len(),
+            ..Judged::default()
+        };
+        let is_unfinished = readings.iter().any(|reading| matches!(reading, Reading::AtLeast(_)));
+        let of_runs = |estimate: Estimate| match is_unfinished {
+            true => Judged::at_least(estimate.value, estimate.interval.map_or(0.0, |(low, _)| low), values.len()),
+            false => plain(estimate),
+        };
+        let judged = match (self.query(), self.over) {
+            (Some(query), None) if events.is_empty() || events.len() < values.len() => {
+                let run = |(at, reading): (usize, &Reading)| {
+                    parts.get(at).copied().flatten().cloned().unwrap_or(RunPart::new(0, self.as_metric(*reading)))
+                };
+                let runs = Vec::from_iter(readings.iter().enumerate().map(run));
+                self.of_reduced(
+                    &reduce(&query.metric, &runs, Rule { tail: Some(tail), ..Rule::default() }),
+                    &runs,
+                    tail,
+                )
+            }
+            _ if values.is_empty() => Judged::default(),
+            (_, Some(Over::Median)) => of_runs(median(&values, tail)),
+            (None, _) | (_, Some(_)) => of_runs(mean(&values, tail)),
+            (Some(_), None) => plain(self.of_events(readings, &events, tail)),
+        };
+        let most =
+            if self.query().is_some_and(|query| query.metric.unit() == Unit::Fraction) { 1.0 } else { f64::INFINITY };
+        Judged { interval: judged.interval.map(|(low, high)| (low.max(0.0), high.min(most))), ..judged }
+    }
+
+    fn of_reduced(&self, reduced: &Reduced, runs: &[RunPart], tail: f64) -> Judged {
+        let values = Vec::from_iter(runs.iter().filter_map(|run| run.value.or_infinite()));
+        let pools_samples = !self.judges_each_run() && runs.iter().all(|run| run.samples.is_some() || !run.has_data());
+        let count = if pools_samples { runs.iter().filter(|run| run.has_data()).count() } else { values.len() };
+        let beyond_all = Some((f64::INFINITY, f64::INFINITY));
+        let judged = match (reduced.value, reduced.least) {
+            (Ok(value), _) => {
+                // Where pooling gives no interval, the spread of the runs does.
+                let spread = || {
+                    let Estimate { value: middle, interval } = mean(Some(&values).filter(|all| !all.is_empty())?, tail);
+                    let half = if middle.is_finite() { interval?.1 - middle } else { middle };
+                    Some((value - half, value + half))
+                };
+                let interval = reduced.interval.filter(|_| reduced.statistic != Statistic::Median);
+                let pools_samples = pools_samples && interval.is_some();
+                Judged { value: Some(value), interval: interval.or_else(spread), pools_samples, ..Judged::default() }
+            }
+            (Err(Gap::Never), Some(least)) => Judged { pools_samples, ..Judged::at_least(least, least, count) },
+            (Err(Gap::Never), None) => Judged { value: Some(f64::INFINITY), interval: beyond_all, ..Judged::default() },
+            (Err(Gap::Failures), _) => {
+                Judged { failed: Some(reduced.failed), interval: beyond_all, ..Judged::default() }
+            }
+            (Err(Gap::Off | Gap::NoData | Gap::TooFewSamples), _) => Judged::default(),
+        };
+        let range = || Some((values.iter().copied().reduce(f64::min)?, values.iter().copied().reduce(f64::max)?));
+        Judged { runs: count, interval: if self.judges_each_run() { range() } else { judged.interval }, ..judged }
+    }
+
+    /// The pooled share of the operations that failed, were stale or were too slow.
+    fn of_events(&self, readings: &[Reading], events: &[Events], tail: f64) -> Estimate {
+        let Estimate { value, interval } = pooled(events, tail);
+        let near: Vec<Events> = readings.iter().filter_map(|reading| reading.near()).collect();
+        let most = slow_share_upper_limit(value, events, &near, tail).filter(|_| self.bound.is_upper);
+        let interval = interval.map(|(low, high)| (low, most.unwrap_or(high)));
+        match self.counts_failures() {
+            true => Estimate { value: 1.0 - value, interval: interval.map(|(low, high)| (1.0 - high, 1.0 - low)) },
+            false => Estimate { value, interval },
+        }
+    }
+
+    /// For sampled runs: the reason why they cannot show that the bound is met, if any.
+    fn doubt(&self, readings: &[Reading], is_last: bool) -> Option<Doubt> {
+        let bases = Vec::from_iter(readings.iter().filter_map(|reading| reading.basis()));
+        let doubt = match &self.target {
+            Target::Metric { query, kind, limit, .. } => Doubt::about_bound(&query.metric, (*kind, *limit), &bases),
+            Target::Properties { .. } => bases.first().map(|_| Doubt::NoneSeen),
+        };
+        // More seeds may still bring enough operations without a failure.
+        doubt.filter(|doubt| *doubt != Doubt::NoneSeen || is_last || self.forbids_any() || !self.counts_failures())
+    }
+
+    /// Why these runs cannot show that the bound holds, however many follow.
+    fn gap(&self, readings: &[Reading], judged: &Judged, fails: bool) -> Option<String> {
+        let needed = self.query().map_or(1, |query| query.metric.samples_needed());
+        let is_undecided = |least: f64| !fails && (self.bound.is_upper || !self.allows(least));
+        let gap = readings.iter().find_map(|reading| match *reading {
+            Reading::Impossible => Some("cannot hold with this configuration".into()),
+            Reading::TooFewSamples if !judged.pools_samples => {
+                Some(format!("too few samples: a run needs {}", wording::count(needed)))
+            }
+            Reading::AtLeast(least) if self.judges_each_run() && is_undecided(least) => Some(self.unfinished_note()),
+            Reading::NotStored => Some("results of an earlier format lack its latencies; run the sweep again".into()),
+            Reading::Unknown => Some("some runs have no value for it".into()),
+            _ => None,
+        });
+        // More seeds may still show that the lower bound is beyond the limit.
+        let unfinished =
+            judged.least.filter(|least| is_undecided(*least) && self.allows(*least) == self.bound.is_upper);
+        gap.or(unfinished.map(|_| self.unfinished_note())).or_else(|| (judged.runs == 0).then(|| "no data".into()))
+    }
+
+    fn unfinished_note(&self) -> String {
+        match self.query().and_then(|query| query.metric.distribution()?.operations()) {
+            Some(_) => "operations that never ended decide it".into(),
+            None => "not over when some runs ended; raise `settle`".into(),
+        }
+    }
+}
+
+impl Judged {
+    /// `low` is the lower end of the interval of `least`.
+    fn at_least(least: f64, low: f64, runs: usize) -> Judged {
+        Judged { least: Some(least), interval: Some((low, f64::INFINITY)), runs, ..Judged::default() }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::campaign::advice::estimate::TAIL;
+
+    fn required(path: &str, kind: BoundKind, limit: f64) -> Requirement {
+        let query = Query { metric: Metric::from_path(path).expect("a metric"), narrow: Default::default() };
+        Requirement::new(0, &query, kind, limit).expect("it has a good side")
+    }
+
+    fn fit(requirement: &Requirement, readings: &[Reading]) -> [Fit; 2] {
+        [false, true].map(|is_last| requirement.analyze(readings, TAIL, is_last).verdict.fit)
+    }
+
+    fn runs(counts: &[u64]) -> Vec<Reading> {
+        counts.iter().map(|count| Reading::Events(Events { count: *count, operations: 10_000 })).collect()
+    }
+
+    #[test]
+    fn a_percentile_is_judged_by_the_share_of_operations_beyond_its_limit() {
+        let bound = required("get.latency.p99", BoundKind::Below, 20.0);
+        let (good, bad) = (runs(&[50, 55, 45, 60, 40, 52]), runs(&[200, 210, 190, 220, 180, 205]));
+        assert_eq!([fit(&bound, &good), fit(&bound, &bad)], [[Fit::Undecided, Fit::Meets], [Fit::Fails; 2]]);
+        let slower = required("get.latency.p99", BoundKind::Above, 20.0);
+        assert_eq!([fit(&slower, &good), fit(&slower, &bad)], [[Fit::Fails; 2], [Fit::Undecided, Fit::Meets]]);
+        assert_eq!(fit(&bound, &good[..4]), [Fit::Undecided; 2]);
+        // One ruined run of 40 makes it 2.5 % of all operations, where any average of percentiles would pass.
+        let analysis = bound.analyze(&[runs(&[0; 39]), runs(&[10_000])].concat(), TAIL, true);
+        assert_eq!(
+            (analysis.verdict.fit, analysis.verdict.value, analysis.verdict.violated_runs),
+            (Fit::Undecided, Some(0.025), 1)
+        );
+        for gap in [Reading::NotStored, Reading::Unknown] {
+            let analysis = bound.analyze(&[&good[..], &[gap]].concat(), TAIL, true);
+            assert!(analysis.is_stuck && analysis.verdict.fit == Fit::Undecided, "{gap:?}");
+        }
+        assert_eq!(fit(&bound, &[&good[..], &[Reading::Absent]].concat())[1], Fit::Meets);
+    }
+
+    #[test]
+    fn a_share_is_met_only_at_the_last_analysis_however_many_runs_have_events() {
+        let bounds =
+            [required("stale.fraction", BoundKind::Below, 0.001), required("ops.success", BoundKind::AtLeast, 0.999)];
+        for bound in bounds {
+            assert_eq!(fit(&bound, &runs(&[1; 20])), [Fit::Undecided, Fit::Meets]);
+            // 1 − 0.025^(1/20) = 1 / 5.94
+            let note = bound.analyze(&runs(&[1; 20]), TAIL, true).verdict.note;
+            assert_eq!(note, "based on 20 runs, a problem in under 1 run of 6 could be missed");
+        }
+    }
+
+    #[test]
+    fn a_maximum_or_a_time_of_a_run_is_judged_in_every_run_unless_over_names_a_statistic() {
+        let with = |last: Reading| [&[Reading::Value(1.0); 39][..], &[last]].concat();
+        for name in ["vulnerability.max", "convergence.time", "hints.held_max"] {
+            let bound = required(name, BoundKind::Below, 5.0);
+            assert_eq!(fit(&bound, &with(Reading::Value(4.0))), [Fit::Undecided, Fit::Meets]);
+            assert_eq!(fit(&bound, &with(Reading::AtLeast(4.0))), [Fit::Undecided; 2]);
+            for beyond in [Reading::Value(6.0), Reading::AtLeast(6.0), Reading::Value(f64::INFINITY)] {
+                assert_eq!(fit(&bound, &with(beyond)), [Fit::Fails; 2]);
+            }
+            let [of_mean, of_median] = [Over::Mean, Over::Median].map(|over| bound.clone().over(Some(over)));
+            assert_eq!(fit(&of_mean, &with(Reading::Value(6.0)))[1], Fit::Meets);
+            assert_eq!(fit(&of_mean, &with(Reading::Value(f64::INFINITY)))[1], Fit::Fails);
+            assert_eq!(fit(&of_median, &with(Reading::Value(f64::INFINITY)))[1], Fit::Meets);
+        }
+    }
+
+    #[test]
+    fn one_event_breaks_a_bound_that_allows_none() {
+        let none = [Reading::Value(0.0); 40];
+        for bound in [required("lost.writes", BoundKind::Equals, 0.0), required("lost.writes", BoundKind::Below, 1.0)] {
+            assert_eq!(fit(&bound, &none), [Fit::Undecided, Fit::Meets]);
+            assert_eq!(fit(&bound, &[&none[..], &[Reading::Value(1.0)]].concat()), [Fit::Fails; 2]);
+            assert_eq!(fit(&bound, &[Reading::Value(1.0)]), [Fit::Fails; 2]);
+        }
+    }
+}

@@ -4,6 +4,7 @@ mod claims;
 mod error_rates;
 mod intervals;
 mod ledger;
+mod metrics;
 mod order_statistics;
 mod pbs;
 mod placement_vectors;

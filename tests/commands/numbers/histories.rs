@@ -251,6 +251,72 @@ impl Case {
         }
     }
 
+    /// Bounds on both sides of the value of each setting, in each command that takes one.
+    fn bounds(&mut self) {
+        let (name, text) = (self.name, self.name.text());
+        let values = [0, 1].map(|setting| name.value(&self.runs[setting]));
+        let (is_time, more_is_better) =
+            (name.metric.starts_with("latency"), ["count", "success"].contains(&name.metric));
+        let numbers =
+            values.into_iter().filter_map(|value| if let Value::Number(it) = value { Some(it) } else { None });
+        let limit = numbers.reduce(f64::max).filter(|most| *most > 0.0).unwrap_or(1.0) * 0.99;
+        let bound =
+            format!("{text} {} {limit:.6}{}", if more_is_better { ">" } else { "<" }, if is_time { "ms" } else { "" });
+        let is_beyond = |value: Value| match value {
+            Value::Number(value) => (value > limit) != more_is_better,
+            Value::Failed(_) | Value::Unknown => true,
+        };
+        let options = ["--require", &bound, "--by", &text, "-o", "bounded", "--force"];
+        run(&[&["sweep", "plain.json"], &options[..]].concat(), self.folder.path());
+        let answer = self.folder.json("bounded/summary.json")["answer"].clone();
+        for (setting, value) in values.into_iter().enumerate() {
+            if values.iter().any(|value| *value != Value::Unknown) {
+                self.compare("--require", self.cell("bounded", name, setting), value);
+            }
+            let own = answer["settings"].as_array().unwrap().iter().find(|one| one["setting"] == setting).unwrap();
+            if let (Some(judged), Value::Number(_)) = (own["bounds"][0]["value"].as_f64(), value) {
+                self.compare("verdict", Value::Number(judged), value);
+            }
+        }
+        if let ([Value::Number(a), Value::Number(b)], [first, second]) =
+            (values, &answer["settings"].as_array().unwrap()[..])
+            && first["fit"] == second["fit"]
+            && !Value::Number(a).is_near(Value::Number(b))
+        {
+            let best = usize::from((b > a) == more_is_better);
+            self.wrong.extend((first["setting"] != best).then(|| format!("--by {text} ranks {a} and {b} wrongly")));
+        }
+        for (verb, seeds) in [("sweep", "--seeds"), ("choose", "--budget")] {
+            let options = ["--require", &bound, "--show", &text, "-o", "judged", "--force"];
+            run(&[&[verb, "plain.json", seeds, "6"], &options[..]].concat(), self.folder.path());
+            let summary = self.folder.json("judged/summary.json");
+            let met = summary["answer"]["settings"].as_array().unwrap().iter().filter(|one| one["fit"] == "meets");
+            let passed = summary["expect"].as_array().unwrap().iter().filter(|one| one["held"] == true);
+            for setting in met.chain(passed).map(|one| one["setting"].as_u64().unwrap() as usize) {
+                let shown = self.cell("judged", name, setting);
+                self.wrong.extend(is_beyond(shown).then(|| format!("{verb} meets {bound} beside {shown:?}")));
+            }
+        }
+    }
+
+    /// `summary.csv` has the pooled percentiles, and medians of the runs for all else.
+    fn files(&mut self) {
+        let whole = Name { window: "", group: "", ..self.name };
+        let pooled = Name { op: "get", metric: "latency.p50", ..whole };
+        for (setting, row) in self.folder.table("out/summary.csv").into_iter().enumerate() {
+            let number = |column: &str| row[column].parse().map_or(Value::Unknown, Value::Number);
+            if let expected @ Value::Number(_) = pooled.value(&self.runs[setting]) {
+                self.compare("summary.csv", number("pooled.get.latency.p50_ms"), expected);
+            }
+            let success = Name { metric: "success", ..whole };
+            let of_run = |run| if let Value::Number(share) = success.value(run) { Some(share) } else { None };
+            let mut shares = Vec::from_iter(self.runs[setting].chunks(1).filter_map(of_run));
+            shares.sort_by(f64::total_cmp);
+            let median = Value::Number(shares[(shares.len() - 1) / 2].midpoint(shares[shares.len() / 2]));
+            self.compare("median", number(&success.text()), median);
+        }
+    }
+
     /// Only the first runs are asked for the number. The results must then answer as if none had been.
     fn extended(&mut self) {
         let name = self.name.text();
@@ -277,7 +343,8 @@ fn all_views_of_a_drawn_number_agree_with_the_histories() {
     // In 194 a bucket has no operation of the group. In 312 one setting fails, and the other has too few samples.
     for draw in (1..=last).chain([194, 312]) {
         let mut case = Case::new(draw);
-        [Case::tables, Case::figures, Case::report, Case::extended].iter().for_each(|compare| compare(&mut case));
+        let views = [Case::tables, Case::figures, Case::report, Case::bounds, Case::files, Case::extended];
+        views.iter().for_each(|compare| compare(&mut case));
         wrong.extend(case.wrong.iter().map(|text| format!("draw {draw}: {text}")));
     }
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));

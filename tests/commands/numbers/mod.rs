@@ -1,10 +1,12 @@
 //! Asking for a number: by window, group and region, over time, and in a scenario's `show`.
 
+mod bounds;
 mod histories;
 mod one_value;
 mod series;
 mod show;
 mod slices;
+mod unfinished;
 mod views;
 
 use crate::common::{Folder, folder, one_line, printed, read, root, run, status};

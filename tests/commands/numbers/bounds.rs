@@ -1,0 +1,153 @@
+//! A bound and a ranking see the number that tables show.
+
+use serde_json::json;
+
+use super::{numbers, says};
+use crate::common::{Folder, copy_of};
+
+fn inputs() -> Folder {
+    copy_of(&["numbers"])
+}
+
+fn column(folder: &Folder, name: &str) -> Vec<f64> {
+    let summary = folder.json("out/summary.json");
+    let column = summary["columns"].as_array().unwrap().iter().find(|one| one["of"] == name).unwrap();
+    column["cells"].as_array().unwrap().iter().map(|cell| cell["value"].as_f64().unwrap()).collect()
+}
+
+#[test]
+fn a_maximum_is_judged_in_every_run() {
+    let folder = inputs();
+    says(&folder, "choose unequal.json --axis w=2 --require 'vulnerability.max<5s' -o out", 1, &["at worst 9,867 ms"]);
+    let longest = numbers(&folder, "out/runs.csv", &[], "vulnerability.max_ms").into_iter().fold(0.0, f64::max);
+    assert!((column(&folder, "vulnerability.max")[0] - longest).abs() < 1e-3 && longest > 5e3);
+}
+
+#[test]
+fn a_percentile_of_any_distribution_is_pooled() {
+    let command = "choose queue.json --set n=1 --set r=1 --set w=1 --budget 60 --require 'queue.wait.p99<100ms'";
+    says(&inputs(), command, 3, &["queue.wait.p99 117 ms"]);
+}
+
+#[test]
+fn a_mean_is_that_of_all_operations_with_and_without_a_bound_and_in_a_ranking() {
+    let folder = inputs();
+    says(&folder, "sweep unequal.json -o out --show get.latency.mean --require 'get.latency.mean<1s'", 0, &[]);
+    let of_runs = |name| numbers(&folder, "out/runs.csv", &[("w", "2")], name);
+    let (means, counts) = (of_runs("get.latency.mean_ms"), of_runs("get.count"));
+    let pooled = means.iter().zip(&counts).map(|(mean, count)| mean * count).sum::<f64>() / counts.iter().sum::<f64>();
+    assert!((column(&folder, "get.latency.mean")[1] - pooled).abs() < 1e-4);
+    says(&folder, "sweep unequal.json --require 'ops.success>90%' --by get.latency.mean", 0, &["W=1 has the lowest"]);
+}
+
+#[test]
+fn a_violated_expectation_has_the_range_of_all_seeds_and_each_run_that_violates_it_is_marked() {
+    let folder = inputs();
+    says(&folder, "sweep unequal.json --require 'convergence.time<20ms' -o out", 1, &["to 9.87 s"]);
+    let runs = folder.table("out/runs.csv");
+    for run in &runs {
+        assert_eq!(run["status"] == "broken", run["convergence.time_ms"].parse::<f64>().unwrap() >= 20.0, "{run:?}");
+    }
+    let broken = runs.iter().filter(|run| run["status"] == "broken").count() as f64;
+    assert!(broken > 2.0 && numbers(&folder, "out/summary.csv", &[], "broken").iter().sum::<f64>() == broken);
+}
+
+#[test]
+fn a_share_of_fresh_reads_meets_a_limit_only_with_enough_reads() {
+    let folder = inputs();
+    says(&folder, "run one-read.json --show fresh_at(0s)", 3, &["too little data", "needs 1,000 reads", "had 1;"]);
+    // Fifty reads come a second after a write each. They are all fresh, which shows 98 % and no more.
+    let group = |start: &str, kind: &str| {
+        json!({ "name": kind, "start": start, "arrival": { "open": { "rate": "0.5/s", "spacing": "even" } },
+            "keys": { "only": ["K"] }, "mix": { kind: 1 } })
+    };
+    let file = json!({ "version": 2, "duration": "100s", "cluster": { "nodes": 3, "replication": { "r": 1, "w": 1 } },
+        "clients": [group("0s", "put"), group("1s", "get")] });
+    folder.write("fifty.json", file.to_string());
+    says(&folder, "run fifty.json --set expect=[\"fresh_at(1s)>=98%\"]", 0, &[]);
+    says(&folder, "run fifty.json --set expect=[\"fresh_at(1s)>=99%\"]", 3, &["needs 100 reads", "had 50;"]);
+    says(&folder, "run fifty.json --set expect=[\"fresh_at(1s)>=99.9%\"] --set r=3", 0, &[]);
+}
+
+#[test]
+fn a_write_is_visible_at_once_where_no_read_can_be_stale() {
+    let folder = inputs();
+    says(&folder, "run full-quorum.json", 0, &["visibility.p99 0 ms"]);
+    says(&folder, "sweep full-quorum.json --seeds 3 --set duration=5s --show visibility.p999 -o out", 0, &[]);
+    assert_eq!(column(&folder, "visibility.p999"), [0.0]);
+}
+
+#[test]
+fn a_mean_latency_of_quick_failures_meets_no_limit() {
+    let down = r#"--set script=[{"at":"0s","crash":["n2","n3"]}] --set duration=5s"#;
+    let folder = inputs();
+    says(&folder, &format!("run full-quorum.json {down} --set expect=[\"get.latency.mean<2s\"]"), 1, &["100% failed"]);
+    says(
+        &folder,
+        &format!("choose full-quorum.json {down} --axis r=2 --require 'get.latency.mean<2s'"),
+        1,
+        &["100% failed"],
+    );
+}
+
+#[test]
+fn no_guarantee_meets_a_bound_on_lost_items_while_writes_are_lost() {
+    let said = says(&inputs(), "choose cart.json --require lost.items=0 --budget 5", 0, &["omits the items of"]);
+    assert!(!said.contains("guarantee"), "{said}");
+}
+
+#[test]
+fn writes_that_only_a_banned_node_holds_are_lost_even_if_it_runs() {
+    let folder = inputs();
+    for restart in ["", "--set script.1.for=80s"] {
+        says(
+            &folder,
+            &format!("run banned.json {restart}"),
+            1,
+            &["110 acknowledged writes (100%) were lost", "banned"],
+        );
+    }
+}
+
+#[test]
+fn a_percentile_of_a_constant_latency_is_that_constant() {
+    let folder = inputs();
+    says(&folder, "run at-its-limit.json", 0, &["get.latency.p99 10 ms"]);
+    says(&folder, "run at-its-limit.json --set expect=[\"get.latency.p99<10ms\"]", 1, &[]);
+    says(&folder, "sweep at-its-limit.json --seeds 5 --axis r=2,3", 0, &["meets the bound"]);
+}
+
+#[test]
+fn racks_and_regions_name_nodes_everywhere() {
+    let folder = inputs();
+    says(&folder, "run rack.json --show 'coordinator.share at n1 n4' --show 'coordinator.share at all' -o out", 0, &[]);
+    let shares = numbers(&folder, "out/slices.csv", &[("metric", "coordinator.share")], "value");
+    assert!(matches!(shares[..], [1.0, named, rack] if named == rack), "{shares:?}");
+    says(&folder, "run rack.json --show 'coordinator.share at rack:r9'", 2, &["unknown rack"]);
+    // With two racks, n4 is no longer in the first, and n3 is.
+    says(
+        &folder,
+        "sweep rack.json --seeds 1 --axis cluster.racks=2,3 --require 'ring.share at rack:r1 <= 0.6'",
+        0,
+        &[],
+    );
+}
+
+#[test]
+#[ignore = "slow"]
+fn the_interval_of_a_percentile_holds_the_truth_or_has_no_upper_end() {
+    let folder = inputs();
+    let mut file = folder.json("tail.json");
+    file["cluster"]["storage"] = json!({ "workers": 1, "read": { "exponential": { "mean": "1ms" } } });
+    (file["clients"][0]["rate"], file["warmup"], file["duration"]) = (json!("900/s"), json!("3s"), json!("8s"));
+    folder.write("busy.json", file.to_string());
+    // The time in an M/M/1 queue is exponential with the rate 1,000/s − 900/s.
+    let truth = 10.0 * 1000f64.ln();
+    let holds = |group: &u64| {
+        folder.ok(&format!("sweep busy.json -q --force -o out --seeds {}..{}", 8 * group + 1, 8 * group + 8));
+        let [low, high] = ["low", "high"].map(|end| format!("pooled.get.latency.p999_ms.{end}"));
+        (numbers(&folder, "out/summary.csv", &[], &low)[0]..=numbers(&folder, "out/summary.csv", &[], &high)[0])
+            .contains(&truth)
+    };
+    assert!((0..40).filter(holds).count() >= 34);
+}

@@ -1,0 +1,177 @@
+//! A time that the end of a run cuts off is not fast, in any view; and a time measures only what its label says.
+
+use rayon::prelude::*;
+use serde_json::{Value as Json, json};
+
+use super::{assert_near, numbers, says};
+use crate::common::{Dice, Folder, copy_of, folder, run};
+
+fn inputs() -> Folder {
+    copy_of(&["numbers"])
+}
+
+#[test]
+fn gossip_and_hints_that_are_not_over_meet_no_bound_on_screens_or_in_files() {
+    let folder = inputs();
+    let quorums = "--set n=3 --set r=2 --set w=2";
+    says(&folder, &format!("choose gossip-short.json {quorums} --require 'gossip.convergence.time<8.5s'"), 1, &[]);
+    says(&folder, "run drain-never.json -o out", 1, &["✗ hints.drain_time never"]);
+    assert_eq!(folder.json("out/summary.json")["metrics"].get("hints.drain_time_ms"), Some(&Json::Null));
+}
+
+#[test]
+fn a_write_that_never_gets_its_copies_gives_a_lower_bound_and_keeps_a_cdf_below_one() {
+    let folder = inputs();
+    says(&folder, "run vulnerable.json -o out", 3, &["vulnerability.max ≥ 4,977 ms"]);
+    says(&folder, "report out --text --show vulnerability.p50 --show vulnerability.max", 0, &["max ≥ 4,977 ms"]);
+    says(&folder, "run vulnerable.json --set expect=[\"vulnerability.max<4s\"]", 1, &["at least 4.97"]);
+    says(&folder, "plot out --y vulnerability -o cdf.csv --no-title", 0, &["not over with the run rank last"]);
+    // Each key is written once, so the writes without N copies at the end are those that never had them.
+    let lacking = folder.json("out/summary.json")["metrics"]["copies.below_n_end"].as_f64().unwrap();
+    assert_near(&[numbers(&folder, "cdf.csv", &[], "y").into_iter().fold(0.0, f64::max)], &[1.0 - lacking], 1e-3);
+}
+
+#[test]
+fn a_median_says_in_how_many_runs_a_time_never_ended() {
+    let folder = inputs();
+    says(&folder, "sweep never.json --where r=1 --show convergence.time -o out", 0, &["(not over in 3 runs)"]);
+    let times = numbers(&folder, "out/runs.csv", &[], "convergence.time_ms");
+    assert_eq!(times.iter().filter(|time| time.is_infinite()).count(), 3);
+}
+
+#[test]
+fn results_of_an_earlier_format_do_not_show_pending_hints_as_drained() {
+    let folder = inputs();
+    folder.ok("run drain-never.json --set expect=null -o out");
+    let mut summary = folder.json("out/summary.json");
+    summary["metrics"]["hints.drain_time_ms"] = json!(1050.0);
+    crate::common::forge(&folder.join("out"), "summary.json", &summary.to_string());
+    crate::common::reseal(&folder.join("out"), |manifest| manifest["format"] = json!(11));
+    says(&folder, "report out --text --show hints.drain_time", 0, &["hints.drain_time never"]);
+}
+
+#[test]
+fn gossip_rounds_do_not_count_streaming() {
+    let folder = inputs();
+    folder.ok("sweep gossip-data.json --seeds 3 -o out");
+    let [rounds, moves] =
+        ["gossip.convergence.rounds", "movement.time_ms"].map(|it| numbers(&folder, "out/summary.csv", &[], it));
+    // Push-pull gossip informs 32 nodes in about log3(32) rounds.
+    assert!(rounds.iter().all(|own| *own == rounds[0] && (3.0..=4.0).contains(own)), "{rounds:?}");
+    assert!(moves[2] > 10e3, "{moves:?}");
+}
+
+#[test]
+fn a_fault_without_effect_does_not_restart_the_clock_of_hints() {
+    for blip in ["", "--set script.blip=null"] {
+        says(
+            &inputs(),
+            &format!("run drain-blip.json {blip}"),
+            0,
+            &["hints.drain_time 26,669 ms", "of down 26,669 ms"],
+        );
+    }
+}
+
+#[test]
+fn a_full_scan_carries_the_same_values_as_the_trees() {
+    let folder = inputs();
+    folder.ok("sweep full-scan.json --where depth=10 --seeds 1 -o out");
+    let [trees, scan] =
+        ["bytes", "full_scan_bytes"].map(|it| numbers(&folder, "out/runs.csv", &[], &format!("anti_entropy.{it}")));
+    // A list of 4,096 keys with their hashes takes 98 kB, and the trees never take more.
+    assert!(
+        trees.iter().zip(&scan).all(|(trees, scan)| (0.0..98_400.0).contains(&(scan - trees))),
+        "{trees:?} {scan:?}"
+    );
+}
+
+#[test]
+fn an_observer_that_restarts_has_not_been_slow_to_detect() {
+    let folder = inputs();
+    for restart in ["", r#",{"at":"35s","for":"1s","crash":"n3"}"#] {
+        let script = format!(r#"--set script=[{{"at":"10s","crash":"n2"}}{restart}] --set duration=90s"#);
+        says(&folder, &format!("run detect.json {script}"), 0, &["detection.latency.max 18,920 ms"]);
+    }
+}
+
+/// Runs that end while hints, copies, gossip or suspicions are under way in some of their seeds.
+fn ending_early(dice: &mut Dice) -> Json {
+    let (kind, what) = dice.pick(&[("crash", json!("1 of all")), ("cut", json!([["n1"], ["n2", "n3"]]))]);
+    let fault = json!({ "at": "200ms", "for": format!("{}ms", dice.between(500, 1_800)), kind: what });
+    json!({ "version": 2, "duration": "2s", "settle": dice.pick(&["0s", "300ms", "5s"]),
+        "cluster": { "nodes": 5, "hints": { "scan_every": "500ms" }, "membership": { "gossip_every": "300ms" }, "storage": { "write": "1ms" } },
+        "clients": [{ "rate": "150/s", "stop": "1900ms", "keys": 200, "mix": { "get": 1, "put": 2 } }],
+        "script": [fault, { "at": "1s", "leave": "n5" }], "sweep": { "seeds": 6, "axes": { "w": [1, 2] } } })
+}
+
+/// What is wrong with the verdicts on a drawn time, and whether some run had cut it off.
+fn disagreements(draw: u64) -> (Vec<String>, bool) {
+    let mut dice = Dice::new(draw);
+    let names = "hints.drain_time hints.age_max vulnerability.max vulnerability.mean vulnerability.p90 convergence.time \
+                 recovery.time movement.time gossip.convergence.time detection.mistake.max detection.latency.mean";
+    let name = dice.pick(&Vec::from_iter(names.split_whitespace()));
+    let (limit, folder) = (dice.pick(&[300.0, 1e3, 1e5]), folder(&[("s.json", &ending_early(&mut dice).to_string())]));
+    let bound = format!("{name} < {limit}ms");
+    says(&folder, &format!("sweep s.json --show {name} -o plain"), 0, &[]);
+    let cells = |out: &str| {
+        let summary = folder.json(&format!("{out}/summary.json"));
+        summary["columns"].as_array().unwrap().iter().find(|one| one["of"] == name).unwrap()["cells"].clone()
+    };
+    let rounded = |out: &str| {
+        let numbers =
+            |cell: &Json| ["value", "at_least", "runs_unfinished"].map(|key| cell[key].as_f64().map(|it| it as f32));
+        Vec::from_iter(cells(out).as_array().unwrap().iter().map(numbers))
+    };
+    let (mut wrong, mut is_cut_off) = (Vec::new(), false);
+    for command in [&["sweep"][..], &["choose", "--budget", "6"]] {
+        let out = command[0];
+        run(
+            &[command, &["s.json", "--require", &bound, "--show", name, "--by", name, "-o", out]].concat(),
+            folder.path(),
+        );
+        let summary = folder.json(&format!("{out}/summary.json"));
+        let met = summary["answer"]["settings"].as_array().unwrap().iter().filter(|one| one["fit"] == "meets");
+        let passed = summary["expect"].as_array().unwrap().iter().filter(|one| one["held"] == true);
+        for setting in met.chain(passed).map(|one| one["setting"].as_u64().unwrap() as usize) {
+            let cell = &cells(out)[setting];
+            let is_within = cell["value"].as_f64().is_some_and(|value| value < limit)
+                && (cell["runs_unfinished"].is_null() || name.ends_with("p90"));
+            wrong.extend((!is_within).then(|| format!("draw {draw}: {out} meets {bound} beside {cell}")));
+        }
+    }
+    wrong.extend(
+        (rounded("sweep") != rounded("plain"))
+            .then(|| format!("draw {draw}: a bound changes {name}: {}", cells("sweep"))),
+    );
+    for setting in ["0", "1"] {
+        let column = format!("{name}_ms");
+        let has_any = folder.read("plain/runs.csv").contains(&column);
+        let of =
+            |file: &str| if has_any { numbers(&folder, file, &[("setting", setting)], &column) } else { Vec::new() };
+        let (mut runs, cell) = (of("plain/runs.csv"), &cells("plain")[setting.parse::<usize>().unwrap()]);
+        runs.sort_by(f64::total_cmp);
+        let unfinished = runs.iter().filter(|time| time.is_infinite()).count() as u64;
+        let counted = cell["runs_unfinished"].as_u64().unwrap_or(if cell["never"] == true { 6 } else { 0 });
+        let median = runs.first().map(|_| runs[(runs.len() - 1) / 2].midpoint(runs[runs.len() / 2]));
+        let is_median = |stored: &f64| median.is_some_and(|own| own == *stored || (own - stored).abs() < 1e-5);
+        if counted != unfinished || !of("plain/summary.csv").iter().all(is_median) {
+            wrong.push(format!(
+                "draw {draw}: {name} is {cell} and {:?}, but the runs have {runs:?}",
+                of("plain/summary.csv")
+            ));
+        }
+        is_cut_off |= unfinished > 0;
+    }
+    (wrong, is_cut_off)
+}
+
+/// `NUMBER_DRAWS=500` makes it a search.
+#[test]
+#[expect(clippy::disallowed_methods, reason = "the variable only says how many cases are drawn")]
+fn no_bound_is_met_by_a_drawn_time_that_a_table_shows_beyond_it() {
+    let last = std::env::var("NUMBER_DRAWS").map_or(16, |draws| draws.parse().unwrap());
+    let (wrong, are_cut_off): (Vec<_>, Vec<bool>) = (1..=last).into_par_iter().map(disagreements).unzip();
+    assert!(wrong.concat().is_empty(), "{}", wrong.concat().join("\n"));
+    assert!(are_cut_off.contains(&true) && are_cut_off.contains(&false));
+}

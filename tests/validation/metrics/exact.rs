@@ -1,0 +1,137 @@
+//! Small runs whose values follow from arithmetic, in `tests/data/metrics/`.
+//!
+//! A case has the arithmetic (`about`), its changes to `base.json` (`with`, where null removes a field) and its `values`:
+//! a number, `"0.5 ± 0.1"`, `"≥ 4"`, `"never"`, `"off"`, or `"none"` and `"too few"` for no value.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use dynamo_sim::measure::Metric;
+use rayon::prelude::*;
+use serde_json::{Value as Json, json};
+
+use crate::common::{folder, json_files, printed, read, read_json, root, run};
+
+/// Metrics whose exact cases are tests of their own: the start of the path, the file, and the test.
+const LINKED: [(&str, &str, &str); 4] = [
+    ("levels.", "protocol/policies/levels.rs", "a_retry_gets_a_level_of_its_own_and_a_hedge_does_not"),
+    ("<risk>", "commands/nines/known.rs", "estimates_match_the_exact_values"),
+    ("messages.transfer", "validation/metrics/recount.rs", "transfers_send_the_messages_and_bytes_that_are_counted"),
+    ("bytes.transfer", "validation/metrics/recount.rs", "transfers_send_the_messages_and_bytes_that_are_counted"),
+];
+
+/// Only a bug of the simulator makes these more than 0.
+const SIGNS_OF_BUGS: [&str; 2] = ["lost.truncation", "lost.unexplained"];
+
+fn cases() -> Vec<Json> {
+    let files = json_files(root().join("tests/data/metrics")).into_iter().filter(|path| !path.ends_with("base.json"));
+    files.flat_map(|path| read_json(path).as_array().unwrap().clone()).collect()
+}
+
+fn patch(file: &mut Json, changes: &Json) {
+    let Some(changes) = changes.as_object() else { return *file = changes.clone() };
+    if !file.is_object() {
+        *file = json!({});
+    }
+    for (field, value) in changes {
+        match value {
+            Json::Null => _ = file.as_object_mut().unwrap().remove(field),
+            _ => patch(&mut file[field], value),
+        }
+    }
+}
+
+fn agrees(cell: &Json, expected: &Json) -> bool {
+    let is_near = |key: &str, value: f64, by: Option<f64>| {
+        cell[key].as_f64().is_some_and(|found| (found - value).abs() <= by.unwrap_or(1e-6 + 2e-6 * value))
+    };
+    match expected.as_str() {
+        None => is_near("value", expected.as_f64().unwrap(), None),
+        Some("never") => *cell == json!({ "never": true }),
+        Some("off") => *cell == json!({ "off": true }),
+        Some("none" | "too few") => *cell == json!({}),
+        Some(text) => match text.split_once(" ± ") {
+            Some((value, by)) => is_near("value", value.parse().unwrap(), by.parse().ok()),
+            None => is_near("at_least", text.strip_prefix("≥ ").unwrap().parse().unwrap(), None),
+        },
+    }
+}
+
+fn wrong_values(case: &Json) -> Vec<String> {
+    let mut file = read_json(root().join("tests/data/metrics/base.json"));
+    patch(&mut file, &case["with"]);
+    let (folder, values) = (folder(&[("case.json", &file.to_string())]), case["values"].as_object().unwrap());
+    let shown = values.keys().flat_map(|name| ["--show", name]);
+    let output = run(&Vec::from_iter(["run", "case.json", "-o", "out"].into_iter().chain(shown)), folder.path());
+    if !output.status.success() {
+        return vec![format!("{}: {}", case["about"], printed(&output))];
+    }
+    let summary = folder.json("out/summary.json");
+    let name =
+        |column: &Json| format!("{} {}", column["of"].as_str().unwrap(), column["narrowed"].as_str().unwrap_or(""));
+    let wrong = values.iter().filter_map(|(asked, expected)| {
+        let cell =
+            &summary["columns"].as_array()?.iter().find(|column| name(column).trim() == asked).unwrap()["cells"][0];
+        (!agrees(cell, expected)).then(|| format!("{asked} is {cell}, not {expected}. {}", case["about"]))
+    });
+    wrong.collect()
+}
+
+#[test]
+fn each_exact_case_has_its_values() {
+    let wrong: Vec<String> = cases().par_iter().flat_map(wrong_values).collect();
+    assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+}
+
+/// Adds the exact values that expectations in the tests of mechanisms have.
+fn add_expected(json: &Json, all: &mut Vec<(String, Json)>) {
+    let exact = json.get("equals").or(json.get("close_to"));
+    all.extend(json["metric"].as_str().zip(exact).map(|(name, value)| (name.into(), value.clone())));
+    let inner = json.as_array().into_iter().flatten().chain(json.as_object().into_iter().flat_map(|all| all.values()));
+    inner.for_each(|inner| add_expected(inner, all));
+}
+
+/// By metric: the different values that cases give it.
+fn proved_values() -> BTreeMap<Metric, BTreeSet<String>> {
+    let mut all = Vec::from_iter(cases().iter().flat_map(|case| case["values"].as_object().unwrap().clone()));
+    json_files(root().join("tests/data/mechanisms")).iter().for_each(|path| add_expected(&read_json(path), &mut all));
+    let mut values: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
+    for (name, value) in all.iter().filter(|(_, value)| !matches!(value.as_str(), Some("none" | "too few" | "off"))) {
+        let metric = Metric::from_path(name.split(' ').next().unwrap()).unwrap_or_else(|| panic!("{name} is unknown"));
+        values.entry(metric.row()).or_default().insert(value.to_string());
+    }
+    values
+}
+
+/// Whether a path belongs to a row such as `<op>.latency.<stat>` or `fresh_at(T)`.
+fn is_of_row(metric: &Metric, row: &str) -> bool {
+    let parts = |path: &str| Vec::from_iter(path.split(['.', '(', '@', ')']).map(String::from));
+    let (own, wanted) = (parts(&metric.to_string()), parts(row));
+    let is_free = |part: &str| part.starts_with('<') || part == "T" || part == "K";
+    let has_own_row = Metric::rows().iter().any(|(other, ..)| other != row && *other == metric.to_string());
+    own.len() == wanted.len() && !has_own_row && own.iter().zip(&wanted).all(|(own, it)| own == it || is_free(it))
+}
+
+#[test]
+fn each_row_of_the_table_has_two_exact_values_and_each_of_its_kinds_has_one_above_zero() {
+    let proved = proved_values();
+    let is_linked = |path: &str| LINKED.iter().any(|(start, ..)| path.starts_with(start));
+    let mut lacking = Vec::new();
+    for (row, ..) in Metric::rows().into_iter().filter(|(row, ..)| !is_linked(row)) {
+        let values = proved.iter().filter(|(metric, _)| is_of_row(metric, &row)).flat_map(|(_, values)| values);
+        lacking.extend((BTreeSet::from_iter(values).len() < 2).then_some(row));
+    }
+    // These parts of a path choose another count, and not another statistic or kind of operation.
+    let of_its_own = |metric: &Metric| {
+        use Metric::*;
+        matches!(metric, Lost(_) | Hints(_) | AntiEntropy(_) | Messages(_) | Bytes(_) | SessionViolations(_))
+    };
+    for metric in Metric::all().into_iter().filter(of_its_own) {
+        let (path, is_proved) =
+            (metric.to_string(), proved.get(&metric).is_some_and(|all| all.iter().any(|it| it != "0")));
+        lacking.extend((!is_proved && !is_linked(&path) && !SIGNS_OF_BUGS.contains(&&path[..])).then_some(path));
+    }
+    assert!(lacking.is_empty(), "add cases to tests/data/metrics/ for {lacking:?}");
+    for (_, file, test) in LINKED {
+        assert!(read(root().join("tests").join(file)).contains(&format!("fn {test}(")), "{file} lacks {test}");
+    }
+}

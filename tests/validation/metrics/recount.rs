@@ -1,0 +1,146 @@
+//! Counts metrics again from what a run shows its observers, with code that the recorder and the judge do not share.
+
+use std::collections::BTreeMap;
+
+use dynamo_sim::cluster::observation::{Interest, Observation, Observer};
+use dynamo_sim::kernel::ids::{KeyId, OpId};
+use dynamo_sim::kernel::time::SimTime;
+use dynamo_sim::node::message::Message;
+use dynamo_sim::protocol::node_event::NodeEvent;
+use dynamo_sim::protocol::operation::operation_of;
+use dynamo_sim::workload::OpKind;
+
+use crate::common::{Folder, config, folder, read, root};
+
+/// The metrics of the run of a scenario, after an observer has watched the same run.
+fn metrics(text: &str, seed: u64, observer: &mut dyn Observer) -> serde_json::Value {
+    dynamo_sim::cluster::run(&config(text, &[], seed), &mut [observer]);
+    let folder: Folder = folder(&[("s.json", text)]);
+    folder.ok(&format!("run s.json --seed {seed} -o out"));
+    folder.json("out/summary.json")["metrics"].clone()
+}
+
+/// The messages of transfers, and their bytes.
+struct Transfers([u64; 2]);
+
+impl Observer for Transfers {
+    fn interest(&self) -> Interest {
+        Interest { messages: true, ..Interest::default() }
+    }
+
+    fn observe(&mut self, _: SimTime, observation: &Observation<'_>) {
+        if let Observation::Sent { message: message @ Message::Transfer(_), .. } = observation {
+            self.0 = [self.0[0] + 1, self.0[1] + message.bytes()];
+        }
+    }
+}
+
+#[test]
+fn transfers_send_the_messages_and_bytes_that_are_counted() {
+    for (keys, operations) in [(50, 2), (400, 4)] {
+        let text = format!(
+            r#"{{ "version": 2, "duration": "20s", "cluster": {{ "nodes": 5 }}, "script": [{{ "at": "1s", "leave": "n2" }}],
+              "clients": [{{ "arrival": "closed", "operations": {operations}, "keys": {keys}, "mix": {{ "get": 1 }} }}] }}"#
+        );
+        let mut transfers = Transfers([0; 2]);
+        let metrics = metrics(&text, 1, &mut transfers);
+        let counted = ["messages.transfer", "bytes.transfer"].map(|name| metrics[name].as_f64().unwrap());
+        assert_eq!(counted, transfers.0.map(|total| total as f64 / f64::from(operations)));
+        assert!(transfers.0[0] > 0);
+    }
+}
+
+#[derive(Default)]
+struct Write {
+    key: Option<KeyId>,
+    /// Its place among the writes, in the order in which they began.
+    place: usize,
+    /// For the write of an update: what it had read.
+    read: Option<Option<OpId>>,
+    /// How many writes had begun when it was acknowledged or first read.
+    settled: Option<usize>,
+    is_acked: bool,
+    was_gone: bool,
+}
+
+/// Follows the reference word for word, under last write wins and without deletes: which acknowledged writes did no node
+/// hold when another write began?
+#[derive(Default)]
+struct Masking {
+    writes: BTreeMap<OpId, Write>,
+    held: BTreeMap<KeyId, Vec<OpId>>,
+}
+
+impl Masking {
+    fn stands_for(&self, version: OpId, op: OpId) -> bool {
+        let Some(own) = self.writes.get(&version) else { return false };
+        version == op
+            || match own.read {
+                Some(read) => read.is_some_and(|read| self.stands_for(read, op)),
+                None => own.settled.is_none_or(|begun| self.writes[&op].place < begun),
+            }
+    }
+
+    fn is_held(&self, op: OpId) -> bool {
+        self.held[&self.writes[&op].key.unwrap()].iter().any(|version| self.stands_for(*version, op))
+    }
+
+    fn masked(&self) -> usize {
+        self.writes.iter().filter(|(op, write)| write.was_gone && self.is_held(**op)).count()
+    }
+}
+
+impl Observer for Masking {
+    fn interest(&self) -> Interest {
+        Interest { operations: true, changes: true, notes: true, ..Interest::default() }
+    }
+
+    fn observe(&mut self, _: SimTime, observation: &Observation<'_>) {
+        let begun = self.writes.len();
+        match *observation {
+            Observation::Started { op, kind: OpKind::Put, key, part, .. } => {
+                let acked = self.writes.iter().filter(|(_, own)| own.key == Some(key) && own.is_acked && !own.was_gone);
+                let gone = Vec::from_iter(acked.map(|(op, _)| *op).filter(|op| !self.is_held(*op)));
+                gone.iter().for_each(|op| self.writes.get_mut(op).unwrap().was_gone = true);
+                self.writes
+                    .insert(op, Write { key: Some(key), place: begun, read: part.then_some(None), ..Write::default() });
+            }
+            Observation::Node { note: NodeEvent::Coordinated { op, context, .. }, .. } => {
+                let read = &mut self.writes.get_mut(op).unwrap().read;
+                read.iter_mut().for_each(|read| *read = context.first().map(|version| operation_of(version.write())));
+            }
+            Observation::Node {
+                note:
+                    NodeEvent::Applied { key, .. }
+                    | NodeEvent::HintStored { key, .. }
+                    | NodeEvent::HintDelivered { key, .. },
+                nodes,
+                ..
+            } => {
+                let all = nodes.iter().flat_map(|node| node.versions(*key).iter().chain(node.hints().of_key(*key)));
+                self.held.insert(*key, all.map(|version| operation_of(version.write())).collect());
+            }
+            Observation::Finished(finished) if finished.kind != OpKind::Update => {
+                for version in finished.read.iter().chain(finished.written) {
+                    let Some(write) = self.writes.get_mut(&operation_of(version.write())) else { continue };
+                    write.settled.get_or_insert(begun);
+                    write.is_acked |= finished.written.is_some();
+                }
+            }
+            _ => {}
+        }
+    }
+}
+
+#[test]
+fn masked_writes_are_those_that_no_node_held_when_another_began() {
+    let text = read(root().join("tests/data/numbers/masked.json"));
+    let (mut counted, mut recounted) = (Vec::new(), Vec::new());
+    for seed in 1..=4 {
+        let mut masking = Masking::default();
+        counted.push(metrics(&text, seed, &mut masking)["masked.writes"].as_u64().unwrap());
+        recounted.push(masking.masked() as u64);
+    }
+    assert_eq!(counted, recounted);
+    assert!(recounted[0] > 100, "{recounted:?}");
+}

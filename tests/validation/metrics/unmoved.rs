@@ -1,0 +1,145 @@
+//! Draws scenarios, and edits them in ways that no client or member notices. Only the metrics that declare it may move.
+
+use std::collections::BTreeSet;
+
+use dynamo_sim::measure::Metric;
+use dynamo_sim::measure::metrics::Edit;
+use rayon::prelude::*;
+use serde_json::{Value as Json, json};
+
+use crate::common::{Dice, folder, read, root};
+
+const EDITS: [(Edit, &str); 6] = [
+    (Edit::VoidFault, "a fault without effect"),
+    (Edit::Spares, "idle spares"),
+    (Edit::Settle, "a longer `settle`"),
+    (Edit::Inspection, "an inspection"),
+    (Edit::Buckets, "other buckets"),
+    (Edit::LateFault, "a fault long after all is calm"),
+];
+
+fn scenario(dice: &mut Dice) -> Json {
+    let nodes = dice.between(4, 7);
+    // Only a step that follows another can fall into `settle`.
+    let mut script = vec![json!({ "name": "start", "at": "0s", "inspect": { "key": "k1" } })];
+    for number in 1..=dice.between(0, 3) {
+        let (node, other) = (format!("n{number}"), format!("n{nodes}"));
+        let (kind, fault) = dice.pick(&[
+            ("crash", json!(node)),
+            ("crash", json!({ "nodes": node, "disk": "lost" })),
+            ("pause", json!(node)),
+            ("cut", json!([[node], [other]])),
+            ("slow", json!({ "nodes": node, "storage": 5, "network": 3 })),
+            ("link", json!({ "between": [node, other], "loss": 0.3 })),
+        ]);
+        let [at, length] = [dice.between(200, 2_000), dice.between(50, 1_500)].map(|ms| format!("{ms}ms"));
+        script.push(json!({ "at": at, "for": length, kind: fault }));
+    }
+    if dice.between(0, 3) == 0 {
+        script.push(json!({ "at": "1s", "leave": "n2" }));
+    }
+    let (quorum, holder) = dice.pick(&[("sloppy", "stand_in"), ("sloppy", "stand_in"), ("strict", "coordinator")]);
+    json!({
+        "version": 2, "seed": dice.between(1, 1_000), "duration": "4s", "settle": "40s", "warmup": dice.pick(&["0s", "100ms"]),
+        "cluster": {
+            "nodes": nodes,
+            "replication": { "r": dice.between(1, 3), "w": dice.between(1, 3), "quorum": quorum },
+            "versioning": dice.pick(&["dotted", "vector_clock", "last_write_wins"]),
+            "hints": dice.pick(&[json!("off"), json!({ "scan_every": "1s", "holder": holder }),
+                json!({ "scan_every": "1s", "holder": holder, "throttle": "20kB/s" })]),
+            "anti_entropy": { "every": "500ms" },
+            "detector": dice.pick(&[json!("local"), json!("perfect"), json!({ "phi": { "threshold": 2 } })]),
+            "membership": { "gossip_every": "250ms" },
+            "storage": dice.pick(&[json!({}), json!({ "read": "1ms", "write": { "exponential": { "mean": "2ms" } } })]) },
+        "network": { "within_region": { "exponential": { "mean": "2ms" } }, "loss": dice.pick(&[0.0, 0.0, 0.02]) },
+        "clients": [{ "count": 4, "rate": "60/s", "keys": dice.pick(&[3, 100]), "mix": { "get": 2, "put": 1, "update": 1 } }],
+        "script": script
+    })
+}
+
+fn edited(file: &Json, edit: Edit, dice: &mut Dice) -> Json {
+    let (mut file, at) = (file.clone(), format!("{}ms", dice.between(100, 9_000)));
+    let mut add = |step: Json| file["script"].as_array_mut().unwrap().push(step);
+    match edit {
+        Edit::VoidFault => add(dice.pick(&[
+            json!({ "after": "start", "plus": at, "for": "10ms", "slow": { "nodes": "n3", "storage": 1 } }),
+            json!({ "after": "start", "plus": at, "for": "10ms", "skew": { "nodes": "n3", "by": "0s" } }),
+        ])),
+        Edit::Inspection => add(json!({ "after": "start", "plus": at, "inspect": { "key": "k1" } })),
+        Edit::LateFault => add(json!({ "after": "start", "plus": "35s", "for": "1s", "pause": "n3" })),
+        Edit::Spares => file["cluster"]["spares"] = dice.between(1, 3).into(),
+        Edit::Settle => file["settle"] = "70s".into(),
+        Edit::Buckets => file["measure"] = json!({ "bucket": dice.pick(&["70ms", "3s"]) }),
+        _ => unreachable!("{edit:?} is not drawn"),
+    }
+    file
+}
+
+fn metrics(file: &Json) -> Json {
+    let folder = folder(&[("s.json", &file.to_string())]);
+    folder.ok("run s.json -q -o out");
+    folder.json("out/summary.json")["metrics"].clone()
+}
+
+/// Each edit of a drawn scenario with the columns that it moves.
+fn moves(draw: u64) -> Vec<(Edit, Metric, String)> {
+    let mut dice = Dice::new(draw);
+    let file = scenario(&mut dice);
+    let before = metrics(&file);
+    let mut short = file.clone();
+    short["settle"] = "25s".into();
+    let is_calm = metrics(&short)["divergent_keys.end"] == 0;
+    let mut found = Vec::new();
+    // Spares change the random draws of gossip, which matter only while it has news.
+    let is_unnoticed = |edit: &Edit| match edit {
+        Edit::Settle | Edit::LateFault => is_calm,
+        Edit::Spares => before.get("movement.time_ms").is_none(),
+        _ => true,
+    };
+    for edit in EDITS.map(|(edit, _)| edit).into_iter().filter(is_unnoticed) {
+        let after = metrics(&edited(&file, edit, &mut dice));
+        let columns =
+            BTreeSet::from_iter([&before, &after].into_iter().flat_map(|all| all.as_object().unwrap().keys()));
+        for column in columns.into_iter().filter(|column| before.get(column) != after.get(column)) {
+            let text = format!("draw {draw}, {edit:?}: {column} goes from {} to {}", before[column], after[column]);
+            found.push((edit, Metric::from_column(column).unwrap(), text));
+        }
+    }
+    found
+}
+
+fn assert_only_declared_moves(draws: u64) -> Vec<(Edit, Metric, String)> {
+    let found: Vec<_> = (1..=draws).into_par_iter().flat_map(moves).collect();
+    let wrong = Vec::from_iter(found.iter().filter(|(edit, metric, _)| !metric.is_moved_by(*edit)).map(|it| &it.2[..]));
+    assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+    found
+}
+
+#[test]
+fn unnoticed_edits_move_only_the_metrics_that_declare_it() {
+    assert_only_declared_moves(6);
+}
+
+#[test]
+#[ignore = "slow"]
+fn unnoticed_edits_of_300_scenarios_move_exactly_the_metrics_that_declare_it() {
+    let found = assert_only_declared_moves(300);
+    let row = |metric: &Metric| std::mem::discriminant(metric);
+    for (metric, (edit, _)) in Metric::all().iter().flat_map(|metric| EDITS.map(|edit| (metric, edit))) {
+        let has_moved = found.iter().any(|one| one.0 == edit && row(&one.1) == row(metric));
+        assert!(has_moved || !metric.is_moved_by(edit), "{edit:?} never moves {metric}");
+    }
+}
+
+#[test]
+fn the_reference_names_what_each_edit_moves() {
+    let page = read(root().join("docs/reference/metrics.md"));
+    for (edit, words) in EDITS {
+        let line = page.lines().find(|line| line.starts_with(&format!("| {words} |"))).expect(words);
+        let named =
+            BTreeSet::from_iter(line.split('|').nth(2).unwrap().split('`').skip(1).step_by(2).map(String::from));
+        let moved = Metric::all().into_iter().filter(|metric| metric.is_moved_by(edit));
+        let family = |metric: Metric| metric.distribution().map_or(metric.to_string(), |of| of.path());
+        assert_eq!(named, moved.map(family).collect(), "{words}");
+    }
+}

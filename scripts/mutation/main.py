@@ -20,7 +20,7 @@ CORE = "src/core/lib.rs"
 WITHIN = [f"src/core/{layer}" for layer in ("node", "ring", "version", "cluster", "check/judge", "measure")]
 # The tests for mutants that `check` misses. Golden digests are not among them: any change fails those.
 TESTS = [f"protocol::{name}::" for name in ("mechanisms", "relations", "steps", "load", "overload", "unfinished")]
-TESTS += ["protocol::rare_branches::", "checker::", "commands::harms::", "commands::numbers::"]
+TESTS += ["protocol::rare_branches::", "checker::", "commands::harms::", "commands::numbers::", "validation::metrics::"]
 CPU_SECONDS_OF_TESTS = 400
 # A mutant stops after the first stage with a failing seed.
 STAGES = [2, 8, 24, 64, 128]

@@ -20,7 +20,9 @@ CORE = "src/core/lib.rs"
 WITHIN = [f"src/core/{layer}" for layer in ("node", "ring", "version", "cluster", "check/judge", "measure")]
 # The tests for mutants that `check` misses. Golden digests are not among them: any change fails those.
 TESTS = [f"protocol::{name}::" for name in ("mechanisms", "relations", "steps", "load", "overload", "unfinished")]
-TESTS += ["protocol::rare_branches::", "checker::", "commands::harms::", "commands::numbers::", "validation::metrics::"]
+TESTS += ["protocol::rare_branches::", "checker::", "commands::harms::", "commands::numbers::"]
+# These take seconds, so they come first.
+QUICK_TESTS = ["validation::metrics::", "validation::pbs::", "commands::predict", "commands::nines::"]
 CPU_SECONDS_OF_TESTS = 400
 # A mutant stops after the first stage with a failing seed.
 STAGES = [2, 8, 24, 64, 128]
@@ -138,8 +140,12 @@ def main() -> None:
         print("\n".join(f"{number:4} {site}" for number, site in sample.items()))
         return
     programs = build(sample)
-    units, suite = [programs["dynamo_sim_core"]], [programs["suite"], *TESTS]
-    if failure := first_failing_test(units, None) or first_failing_test(suite, None):
+    commands = [[programs["dynamo_sim_core"]], [programs["suite"], *QUICK_TESTS], [programs["suite"], *TESTS]]
+
+    def failing_test(mutant: int | None) -> str | None:
+        return next(filter(None, (first_failing_test(command, mutant) for command in commands)), None)
+
+    if failure := failing_test(None):
         sys.exit(f"a test fails without a mutation: {failure}")
     ends = [end for end in STAGES if end < options.seeds] + [options.seeds]
     clean = {}
@@ -159,7 +165,7 @@ def main() -> None:
                 break
             if digest != expected:
                 verdict = "SURVIVED"
-        if not failure and (failure := first_failing_test(units, number) or first_failing_test(suite, number)):
+        if not failure and (failure := failing_test(number)):
             verdict = "tests"
         tally[verdict] += 1
         print(f"{number:4} {verdict:9} {site}" + (f"   [{failure}]" if failure else ""), flush=True)

@@ -93,6 +93,7 @@ pub(super) fn cells(row: &Change) -> [String; 4] {
             format!("{} in {}", count((mean * row.seeds as f64).round() as u64), counted(runs, "run"))
         }
         (None, _) => "–".into(),
+        (Some(f64::INFINITY), _) => "not over".into(),
         (Some(number), None) if row.unit == "number" => brief(number),
         (Some(fraction), None) if row.unit == "fraction" => share(fraction),
         (Some(ms), None) => duration(ms),

@@ -13,7 +13,7 @@ use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
 use crate::common::{Folder, Table, copy, folder, root};
 
 /// The folders of `tests/released`. Some are named for their builds.
-const RELEASES: [&str; 17] = [
+const RELEASES: [&str; 18] = [
     "be0eea6",
     "1b82a3f",
     "0.2.0",
@@ -31,6 +31,7 @@ const RELEASES: [&str; 17] = [
     "191f355",
     "format-11",
     "a26844c",
+    "format-12",
 ];
 const MERGE: &str = "merge stored.json shard-1-of-2 shard-2-of-2 -o merged";
 const RESUME: &str = "sweep stored.json --seeds 1..5000 --resume -o interrupted";

@@ -201,20 +201,29 @@ impl Evaluation<'_> {
         let numbers: Vec<Result<f64, String>> = (0..seeds).map(|seed| self.number(seed)).collect();
         match self.expectation.over.unwrap_or(Over::Each) {
             Over::Mean | Over::Median => {
-                let all: Result<Vec<f64>, String> = numbers.into_iter().collect();
-                let middle = all.and_then(|all| self.middle(&all));
-                let (value, verdict) = match middle {
-                    Ok((value, error)) => (Some(value), holds(value, bounds, within, error, unit)),
-                    Err(because) => (None, (Verdict::NotJudged, because)),
+                // The statistic with each unfinished time at its lower bound, and with each at infinity.
+                let middle = |unfinished: fn(f64) -> f64| {
+                    let of_run = |(number, seed): (&Result<f64, String>, u32)| {
+                        number.clone().or_else(|because| self.lower_bound(seed).map(unfinished).ok_or(because))
+                    };
+                    self.middle(&numbers.iter().zip(0..).map(of_run).collect::<Result<Vec<_>, _>>()?)
+                };
+                let (value, verdict) = match (middle(|least| least), middle(|_| f64::INFINITY)) {
+                    (Ok((least, _)), Ok((most, _))) if least < most => {
+                        (None, self.by_lower_bound(least, bounds, within))
+                    }
+                    (Ok((value, error)), _) => (Some(value), holds(value, bounds, within, error, unit)),
+                    (Err(because), _) => (None, (Verdict::NotJudged, because)),
                 };
                 self.judgement(value, unit, verdict, None)
             }
             over => {
                 let judge = |(number, seed): (&Result<f64, String>, u32)| match number {
                     Ok(value) => holds(*value, bounds, within, None, unit),
-                    Err(because) => self
-                        .by_lower_bound(seed, bounds, within)
-                        .unwrap_or_else(|| (Verdict::NotJudged, because.clone())),
+                    Err(because) => match self.lower_bound(seed) {
+                        Some(least) => self.by_lower_bound(least, bounds, within),
+                        None => (Verdict::NotJudged, because.clone()),
+                    },
                 };
                 let explained = |(number, seed)| match judge((number, seed)) {
                     (Verdict::Held, _) => HELD,
@@ -233,17 +242,27 @@ impl Evaluation<'_> {
         }
     }
 
-    /// The verdict on a value of which only a lower bound is known, if every greater value has the same verdict.
-    fn by_lower_bound(&self, seed: u32, bounds: &[(BoundKind, f64)], within: Option<Within>) -> Option<SeedVerdict> {
+    /// What a time is at least that was not over when the run ended. A ratio or a difference has no such bound.
+    fn lower_bound(&self, seed: u32) -> Option<f64> {
         let Subject::Metric { query, versus: None, .. } = &self.expectation.subject else { return None };
         let MetricValue::AtLeast(least) = self.runs.value(self.setting(), seed, query) else { return None };
+        Some(least)
+    }
+
+    /// The verdict on a value of which only a lower bound is known. It has one only if every greater value has the same.
+    fn by_lower_bound(&self, least: f64, bounds: &[(BoundKind, f64)], within: Option<Within>) -> SeedVerdict {
         let unit = self.unit();
         let verdict = |value, bound: &(BoundKind, f64)| holds(value, &[*bound], within, None, unit).0;
         let always = |wanted, bound: &_| verdict(least, bound) == wanted && verdict(f64::INFINITY, bound) == wanted;
         if bounds.iter().any(|bound| least >= bound.1 && always(Verdict::Broken, bound)) {
-            return Some((Verdict::Broken, format!("measured at least {}", shown(least, unit))));
+            return (Verdict::Broken, format!("measured at least {}", shown(least, unit)));
         }
-        bounds.iter().all(|bound| always(Verdict::Held, bound)).then_some(HELD)
+        match &self.expectation.subject {
+            Subject::Metric { query, .. } if !bounds.iter().all(|bound| always(Verdict::Held, bound)) => {
+                (Verdict::NotJudged, not_over(least, query))
+            }
+            _ => HELD,
+        }
     }
 
     /// Mean or median of the seeds, and the standard error of the mean.
@@ -343,13 +362,20 @@ fn known(value: MetricValue, query: &Query) -> Result<f64, String> {
             Err(format!("too few samples: each run needs {}; raise `duration`", count(query.metric.samples_needed())))
         }
         MetricValue::Never => Ok(f64::INFINITY),
-        MetricValue::AtLeast(least) if query.metric.distribution().is_some_and(|of| of.operations().is_some()) => {
-            Err(format!("depends on unfinished operations; the finished ones give {}", shown(least, Unit::Ms)))
+        MetricValue::AtLeast(least) => Err(not_over(least, query)),
+        MetricValue::NotJudged if query.narrow.nodes.is_some() && !query.metric.has_nodes() => {
+            Err("measured only for all nodes together: remove `node`".into())
         }
-        MetricValue::AtLeast(least) => Err(format!("≥ {}, and not over when the run ended", shown(least, Unit::Ms))),
         MetricValue::NotJudged => Err("not measured: the run was not checked".into()),
         MetricValue::NothingToMeasure => Err("no data".into()),
     }
+}
+
+fn not_over(least: f64, query: &Query) -> String {
+    if query.metric.distribution().is_some_and(|of| of.operations().is_some()) {
+        return format!("depends on unfinished operations; the finished ones give {}", shown(least, Unit::Ms));
+    }
+    format!("≥ {}, and not over when the run ended", shown(least, Unit::Ms))
 }
 
 fn holds(

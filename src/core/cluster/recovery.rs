@@ -4,6 +4,8 @@
 //! Recovery does not wait for replicas that still differ and need a repair, nor for unflushed writes. Polling only
 //! reads the nodes' state, so it does not change the run.
 
+use std::collections::{BTreeMap, VecDeque};
+
 use crate::kernel::ids::{Endpoint, GroupId, NodeId};
 use crate::kernel::time::{SimTime, Span};
 use crate::protocol::admin::Admin;
@@ -29,13 +31,22 @@ pub(super) struct Recoveries {
     /// other causes, such as a lossy link.
     hinted_until: Vec<Option<SimTime>>,
     pending_count: usize,
+    /// The recoveries whose hints another fault holds up, with their `hinted_until`, by the owners of those hints. The
+    /// script does not wait for them, since the other fault may never end, but their results stay open.
+    held_up: BTreeMap<Vec<NodeId>, VecDeque<(u32, SimTime)>>,
 }
 
 impl Recoveries {
     pub fn new(config: &RunConfig) -> Recoveries {
         let is_wanted =
             config.awaits_recovery() || config.windows.iter().any(|window| window.span == WindowSpan::Recovery);
-        Recoveries { is_wanted, results: Vec::new(), hinted_until: Vec::new(), pending_count: 0 }
+        Recoveries {
+            is_wanted,
+            results: Vec::new(),
+            hinted_until: Vec::new(),
+            pending_count: 0,
+            held_up: BTreeMap::new(),
+        }
     }
 
     pub fn are_over(&self) -> bool {
@@ -55,6 +66,7 @@ impl Recoveries {
     /// Checks the recovery with the index `number`, and returns its step if the cluster has recovered. Otherwise
     /// schedules the next poll, unless that would be after `end_at`.
     pub fn poll(&mut self, env: &mut Environment<'_>, number: u32, end_at: Option<SimTime>) -> Option<u32> {
+        self.end_held_up(env);
         let RecoveryResult { step, from, .. } = self.results[number as usize];
         let (scope, waited) = (RecoveryScope::of(env, step), env.now.since(from));
         let hinted_until = &mut self.hinted_until[number as usize];
@@ -66,8 +78,12 @@ impl Recoveries {
             *hinted_until = Some(env.now);
         }
         let is_starting = env.processes.starting(env.now).any(|node| scope.nodes.contains(&node));
-        if !is_starting && hinted_until.is_some_and(|until| !scope.has_hint(until)) {
-            self.results[number as usize].to = Some(env.now);
+        if let Some(until) = hinted_until.filter(|until| !is_starting && !scope.has_hint(*until)) {
+            if is_any_hint_left(env, &scope.nodes, until) {
+                self.held_up.entry(scope.nodes).or_default().push_back((number, until));
+            } else {
+                self.results[number as usize].to = Some(env.now);
+            }
             self.pending_count -= 1;
             return Some(step);
         }
@@ -77,6 +93,26 @@ impl Recoveries {
         }
         None
     }
+
+    /// Needs no polls of its own, because the recovery from the other fault is polled until those hints are gone.
+    fn end_held_up(&mut self, env: &Environment<'_>) {
+        self.held_up.retain(|owners, waiting| {
+            while let Some(&(number, _)) = waiting.front().filter(|(_, until)| !is_any_hint_left(env, owners, *until)) {
+                self.results[number as usize].to = Some(env.now);
+                waiting.pop_front();
+            }
+            !waiting.is_empty()
+        });
+    }
+}
+
+/// Whether any member, running or not, holds a hint for one of `owners` that it stored by the time `until`.
+fn is_any_hint_left(env: &Environment<'_>, owners: &[NodeId], until: SimTime) -> bool {
+    (0..env.members).filter(|holder| env.serving[*holder]).any(|holder| {
+        let hints = env.nodes[holder].hints();
+        let mut own = hints.owners().into_iter().filter(|owner| owners.contains(owner));
+        own.any(|owner| hints.oldest_of(owner).is_some_and(|at| at <= until))
+    })
 }
 
 /// Returns how long after the end of a fault new hints may still appear. A write that the fault dropped becomes a hint

@@ -94,7 +94,7 @@ record! {
         pub measure: String,
         /// `fraction`, `ms`, `per_s`, `count` (the mean of a run), `number`, or `guarantee` for a row without values.
         pub unit: String,
-        /// Of all paired runs together.
+        /// Of all paired runs together. A time that never ended in one of them is infinite, and `null` in JSON.
         pub old: Option<f64>,
         pub new: Option<f64>,
         /// Of a harm: the paired runs that had any.

@@ -197,6 +197,8 @@ impl<'a> Pairs<'a> {
         let reached = |run: &StoredRun| time(run).filter(|ms| ms.is_finite());
         let mut found = self.means(subject, measure, "ms", &self.each(reached))?;
         found.resolution = RECOVERY_RESOLUTION_MS;
+        let is_open = |run: &StoredRun| time(run).is_some_and(f64::is_infinite);
+        found.has_unfinished = [0, 1].map(|side| self.pairs.iter().any(|pair| is_open(pair[side])));
         let longest_old = self.all[0].iter().filter_map(time).fold(RECOVERY_RESOLUTION_MS, f64::max);
         let outlier = self.outlier(reached, OUTLIER_FACTOR * longest_old);
         found.add_outlier(outlier, |ms| format!("{}, worst old {}", duration(ms), duration(longest_old)));

@@ -44,6 +44,8 @@ pub(super) struct Measurement {
     pub differences: Vec<f64>,
     /// The values must differ by more than this to be worse or better.
     pub resolution: f64,
+    /// For a time: whether it never ended in some old run, and in some new run. The test leaves those pairs out.
+    pub has_unfinished: [bool; 2],
     pub has_same_events: bool,
     /// The seed of the worst new run, and a description of that run.
     pub worst: Option<(u64, String)>,
@@ -65,6 +67,7 @@ pub(super) fn judge(table: Vec<&mut Measurement>, tolerance: f64) {
     let tail = TAIL / table.iter().filter(|row| row.differs()).count().max(1) as f64;
     for one in table {
         (one.row.verdict, one.row.reason) = one.verdict(tail, tolerance);
+        one.show_unfinished();
     }
 }
 
@@ -85,6 +88,17 @@ pub(super) fn by_share(old: f64, new: f64) -> String {
 impl Measurement {
     fn differs(&self) -> bool {
         self.differences.iter().any(|difference| *difference != 0.0)
+    }
+
+    /// The mean of only the runs that ended would make "never" look fast.
+    fn show_unfinished(&mut self) {
+        let row = &mut self.row;
+        for (value, has_unfinished) in [&mut row.old, &mut row.new].into_iter().zip(self.has_unfinished) {
+            *value = value.map(|mean| if has_unfinished { f64::INFINITY } else { mean });
+        }
+        if self.has_unfinished.contains(&true) && !row.reason.is_empty() {
+            row.reason += " where both runs got there";
+        }
     }
 
     fn verdict(&mut self, tail: f64, tolerance: f64) -> (ChangeVerdict, String) {

@@ -116,11 +116,12 @@ impl SecondTier {
             None if *is_client_visible && shift.mean < 0.0 && conditions.differences().is_none() => (Better, None),
             _ => (Changed, None),
         };
+        let mean = |side: usize| if shift.never_ended[side] > 0 { Some(f64::INFINITY) } else { shift.means[side] };
         Some(Change {
             measure: format!("{}{}", shift.metric, words(&shift.part)),
             unit: unit(&shift.metric).into(),
-            old: shift.means[0],
-            new: shift.means[1],
+            old: mean(0),
+            new: mean(1),
             seeds: shift.pairs,
             verdict,
             reason: Vec::from_iter(size(shift, verdict).into_iter().chain(doubt.map(String::from))).join(", "),
@@ -206,7 +207,9 @@ fn unit(metric: &Metric) -> &'static str {
 
 fn size(shift: &Shift, verdict: ChangeVerdict) -> Option<String> {
     match (shift.never_ended, shift.means) {
-        ([old, new], _) if old != new => Some(format!("never ended in {}, in old {old}", counted(new, "run"))),
+        ([0, new @ (1..)], _) => Some(format!("never ended in {}", counted(new, "run"))),
+        ([old @ (1..), 0], _) => Some(format!("never ended in {}", counted(old, "old run"))),
+        ([old @ (1..), new], _) => Some(format!("never ended in {} and {old} old", counted(new, "new run"))),
         _ if shift.metric.unit() == Unit::Fraction => None,
         (_, [Some(old), Some(new)]) if old > 0.0 && matches!(verdict, Worse | Better) => Some(by_share(old, new)),
         (_, [Some(old), Some(new)]) if old > 0.0 => Some(format!("{:+.0}%", 100.0 * (new / old - 1.0))),

@@ -142,7 +142,7 @@ fn the_interval_of_a_percentile_holds_the_truth_or_has_no_upper_end() {
     (file["clients"][0]["rate"], file["warmup"], file["duration"]) = (json!("900/s"), json!("3s"), json!("8s"));
     folder.write("busy.json", file.to_string());
     // The time in an M/M/1 queue is exponential with the rate 1,000/s − 900/s.
-    let truth = 10.0 * 1000f64.ln();
+    let truth = 30.0 * std::f64::consts::LN_10;
     let holds = |group: &u64| {
         folder.ok(&format!("sweep busy.json -q --force -o out --seeds {}..{}", 8 * group + 1, 8 * group + 8));
         let [low, high] = ["low", "high"].map(|end| format!("pooled.get.latency.p999_ms.{end}"));

@@ -175,3 +175,77 @@ fn no_bound_is_met_by_a_drawn_time_that_a_table_shows_beyond_it() {
     assert!(wrong.concat().is_empty(), "{}", wrong.concat().join("\n"));
     assert!(are_cut_off.contains(&true) && are_cut_off.contains(&false));
 }
+
+/// C is down until 1 s, and D keeps a hint for it, which it sends only when a step says so.
+fn with_a_waiting_hint(steps: &[Json]) -> Folder {
+    let first = [
+        json!({ "name": "first", "at": "100ms", "for": "900ms", "crash": "C" }),
+        json!({ "at": "200ms", "client": "a", "put": { "key": "K", "value": "v", "via": "A" } }),
+    ];
+    let file = json!({
+        "version": 2, "settle": "2s", "network": { "within_region": "1ms" }, "keys": { "K": { "at": "5deg" } },
+        "cluster": {
+            "nodes": ["A", "B", "C", "D"], "detector": "perfect", "anti_entropy": "off", "hints": { "scan_every": "never" },
+            "ring": { "tokens": { "A": ["10deg"], "B": ["100deg"], "C": ["200deg"], "D": ["300deg"] } } },
+        "script": ([&first[..], steps].concat()),
+        "expect": [{ "metric": "recovered.after", "step": "first", "below": "3s" }]
+    });
+    folder(&[("s.json", &file.to_string())])
+}
+
+#[test]
+fn a_second_fault_does_not_end_a_recovery() {
+    let send = json!({ "at": "3s", "run": { "task": "hints", "node": "D" } });
+    for node in ["C", "D"] {
+        let for_good = with_a_waiting_hint(&[json!({ "at": "1010ms", "crash": node })]);
+        says(&for_good, "run s.json", 1, &["never"]);
+        for kind in ["crash", "pause"] {
+            let for_a_time = with_a_waiting_hint(&[json!({ "at": "2s", "for": "500ms", kind: node }), send.clone()]);
+            // The hint is gone just after 3 s, which the poll at 3.1 s sees.
+            says(&for_a_time, "run s.json", 0, &["recovered.after of first 2.1 s"]);
+        }
+    }
+}
+
+#[test]
+fn a_mean_or_median_of_lower_bounds_is_one_of_all_runs() {
+    let folder = inputs();
+    folder.ok("sweep vulnerable.json --seeds 5 --set expect=null --show vulnerability.mean --long -o out");
+    let mut leasts =
+        numbers(&folder, "out/slices.csv", &[("metric", "vulnerability.mean"), ("window", "all")], "at_least");
+    leasts.sort_by(f64::total_cmp);
+    for (over, least) in [("mean", leasts.iter().sum::<f64>() / 5.0), ("median", leasts[2])] {
+        for (limit, status) in [(least - 0.01, 1), (least + 0.01, 3)] {
+            let expect = json!([{ "metric": "vulnerability.mean", "below": format!("{limit:.3}ms"), "over": over }]);
+            says(&folder, &format!("sweep vulnerable.json --seeds 5 --set expect={expect}"), status, &[]);
+        }
+    }
+}
+
+#[test]
+fn comparisons_and_the_data_of_figures_say_what_is_not_over() {
+    let file = json!({
+        "version": 2, "duration": "2s", "settle": "1s", "series": ["vulnerability.max"],
+        "cluster": { "nodes": 4, "detector": "perfect", "read_repair": "off", "hints": { "scan_every": "200ms" } },
+        "clients": [{ "rate": "200/s", "keys": 30, "mix": { "get": 1, "put": 1 } }],
+        "script": [{ "at": "300ms", "for": "500ms", "crash": "n2" }]
+    });
+    let folder = folder(&[("s.json", &file.to_string())]);
+    folder.ok("sweep s.json --seeds 8 -o old");
+    folder.ok("sweep s.json --seeds 8 --set cluster.hints.scan_every=never -o new");
+    let changes: Json = serde_json::from_str(&folder.exits("compare old new --format json", 1, &[])).unwrap();
+    let rows = Vec::from_iter(["rows", "also_changed"].iter().flat_map(|key| changes[key].as_array().unwrap()));
+    for name in ["all copies back after", "hints.age_max"] {
+        let row = rows.iter().find(|row| row["measure"] == name).expect(name);
+        assert!(row["old"].is_number() && row["new"].is_null(), "{row}");
+    }
+    says(&folder, "compare old new", 1, &["ms not over worse", "where both runs got there", "never ended in 8 runs"]);
+    says(
+        &folder,
+        "plot new --y vulnerability.max --x time -o time.svg",
+        0,
+        &["run: vulnerability.max from 0 s to 1 s"],
+    );
+    folder.ok("sweep s.json --seeds 2 --axis cluster.hints.scan_every=200ms,never -o both");
+    says(&folder, "plot both --y hints.drain_time --format csv", 0, &["Not reached by the end of the run"]);
+}

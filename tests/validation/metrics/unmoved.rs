@@ -42,7 +42,7 @@ fn scenario(dice: &mut Dice) -> Json {
     json!({
         "version": 2, "seed": dice.between(1, 1_000), "duration": "4s", "settle": "40s", "warmup": dice.pick(&["0s", "100ms"]),
         "cluster": {
-            "nodes": nodes,
+            "nodes": nodes, "racks": 2, "regions": dice.pick(&[json!(["east"]), json!(["east", "west"])]),
             "replication": { "r": dice.between(1, 3), "w": dice.between(1, 3), "quorum": quorum },
             "versioning": dice.pick(&["dotted", "vector_clock", "last_write_wins"]),
             "hints": dice.pick(&[json!("off"), json!({ "scan_every": "1s", "holder": holder }),
@@ -51,7 +51,7 @@ fn scenario(dice: &mut Dice) -> Json {
             "detector": dice.pick(&[json!("local"), json!("perfect"), json!({ "phi": { "threshold": 2 } })]),
             "membership": { "gossip_every": "250ms" },
             "storage": dice.pick(&[json!({}), json!({ "read": "1ms", "write": { "exponential": { "mean": "2ms" } } })]) },
-        "network": { "within_region": { "exponential": { "mean": "2ms" } }, "loss": dice.pick(&[0.0, 0.0, 0.02]) },
+        "network": { "between_regions": "5ms", "within_region": { "exponential": { "mean": "2ms" } }, "loss": dice.pick(&[0.0, 0.0, 0.02]) },
         "clients": [{ "count": 4, "rate": "60/s", "keys": dice.pick(&[3, 100]), "mix": { "get": 2, "put": 1, "update": 1 } }],
         "script": script
     })
@@ -90,10 +90,10 @@ fn moves(draw: u64) -> Vec<(Edit, Metric, String)> {
     short["settle"] = "25s".into();
     let is_calm = metrics(&short)["divergent_keys.end"] == 0;
     let mut found = Vec::new();
-    // Spares change the random draws of gossip, which matter only while it has news.
+    // Spares change the random draws of gossip, which matter only while it has news, such as heartbeats.
     let is_unnoticed = |edit: &Edit| match edit {
         Edit::Settle | Edit::LateFault => is_calm,
-        Edit::Spares => before.get("movement.time_ms").is_none(),
+        Edit::Spares => before.get("movement.time_ms").is_none() && file["cluster"]["detector"].is_string(),
         _ => true,
     };
     for edit in EDITS.map(|(edit, _)| edit).into_iter().filter(is_unnoticed) {

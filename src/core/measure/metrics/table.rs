@@ -300,7 +300,7 @@ metrics! {
         Count, Count, WholeRun, Step, HigherIsWorse, Sampled, Always, Recorder, moved by VoidFault | LateFault;
     /// Faults without effect.
     FaultsUnhit = "faults.unhit" as "faults without effect",
-        Count, Count, WholeRun, Run, Descriptive, Same, Always, Recorder, moved by VoidFault | LateFault;
+        Count, Count, WholeRun, Run, Descriptive, Same, Always, Recorder, moved by VoidFault | Spares | LateFault;
     /// How often a coverage point was reached.
     Marks(mark: CoveragePoint) = "marks.{}" as "coverage of {mark}",
         Count, Count, WholeRun, Run, Descriptive, Same, Always, Recorder;
@@ -366,10 +366,10 @@ metrics! {
         Level(Mean), Fraction, Windows, Node, Descriptive, Unknown, Always, Recorder;
     /// Bytes between racks of one region per client operation, those of clients in a rack included.
     BytesAcrossRacks = "bytes.across_racks" as "bytes between racks",
-        Share, PerOp, Windows, Run, Descriptive, Unknown, With(Racks), Recorder;
+        Share, PerOp, Windows, Run, Descriptive, Unknown, With(Racks), Recorder, moved by Spares;
     /// Bytes between regions per client operation, those of clients in a region included.
     BytesAcrossRegions = "bytes.across_regions" as "bytes between regions",
-        Share, PerOp, Windows, Run, Descriptive, Unknown, With(Racks), Recorder;
+        Share, PerOp, Windows, Run, Descriptive, Unknown, With(Racks), Recorder, moved by Spares;
     /// What `nines` computes from the failure rates. It belongs to a setting, and no run measures it.
     Nines(risk: RiskKind) = "{}" as "{risk}",
         PerRun, Risk, WholeRun, Run, HigherIsWorse, Same, Always, Recorder;

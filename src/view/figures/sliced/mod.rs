@@ -8,7 +8,7 @@ mod over_time;
 mod panels;
 mod zeros;
 
-use super::common::{distinct, file_name, listed, lower, run_subtitle};
+use super::common::{NOT_REACHED, distinct, file_name, listed, lower, run_subtitle};
 use crate::check::expectation::Narrow;
 use panels::Layout;
 
@@ -139,8 +139,11 @@ fn drawing(
         (_, settings) => settings.map(|all| all.about(&content.statistic)).unwrap_or_default(),
     };
     let (name, title) = name_and_title(&figure);
-    let warnings = std::mem::take(&mut content.warnings);
+    let mut warnings = std::mem::take(&mut content.warnings);
+    let unfinished = Vec::from_iter(content.notes.iter().filter(|note| note.starts_with(NOT_REACHED)).cloned());
     content.notes.splice(..0, warnings.clone());
+    // A table of the data has no notes, and lacks these rows.
+    warnings.extend(unfinished);
     let is_joined = allows_facets && of_columns.is_some() && content.style == SeriesStyle::Line;
     let layout = if is_joined {
         Layout::Joined

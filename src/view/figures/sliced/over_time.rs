@@ -8,7 +8,7 @@ use crate::results::numbers::series::{AllSeries, SeriesPoint, gaps};
 use crate::results::numbers::{FaultSpan, Files, Gap, Numbers, Reduced, Statistic, Unanswered};
 use crate::results::settings_table::FAILED_MIN;
 use crate::scenario::show::custom::{CustomFigure, Plotted, Source};
-use crate::view::figures::common::{axis, distinct, listed};
+use crate::view::figures::common::{NOT_REACHED, axis, distinct, listed};
 
 /// The units of the time axis with their milliseconds. The first unit that fits five times into the runs is used.
 const UNITS: [(&str, f64); 4] = [("days", 8.64e7), ("h", 3.6e6), ("min", 6e4), ("s", 1e3)];
@@ -94,12 +94,27 @@ pub(super) fn content<'a>(
         notes: notes.into_iter().flatten().collect(),
         warnings: Vec::new(),
     };
+    content.warnings.extend(unfinished(&lines, figure));
     let has_stall = add_outages(&mut content, numbers, &lines, &time);
     if !has_stall && lines.iter().flat_map(|line| &line.buckets).any(|one| one.reduced.value == Err(Gap::TooFewSamples))
     {
         content.warnings.extend(gaps(&series).map(|why| format!("There are gaps, because {why}.")));
     }
     Ok(content)
+}
+
+/// Names the stretches that have no value because a time that began in them never ended.
+fn unfinished(lines: &[Line], figure: &CustomFigure) -> Option<String> {
+    let is_open = |one: &Bucket| one.reduced.value == Err(Gap::Never);
+    let mut stretches = Vec::new();
+    for line in lines {
+        for own in line.buckets.chunk_by(|one, next| is_open(one) == is_open(next)).filter(|own| is_open(&own[0])) {
+            let [from, to] = [own[0].at_ms, own[own.len() - 1].to_ms].map(duration);
+            let name = format!("{} {}", figure.y[line.y], line.subject.label(|_| true));
+            stretches.push(format!("{} from {from} to {to}", name.trim_end()));
+        }
+    }
+    (!stretches.is_empty()).then(|| format!("{NOT_REACHED}: {}.", listed(&stretches)))
 }
 
 fn buckets(numbers: &Numbers, series: &AllSeries, number: &Plotted, subject: &Subject, end_ms: f64) -> Vec<Bucket> {

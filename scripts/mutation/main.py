@@ -21,6 +21,7 @@ WITHIN = [f"src/core/{layer}" for layer in ("node", "ring", "version", "cluster"
 # The tests for mutants that `check` misses. Golden digests are not among them: any change fails those.
 TESTS = [f"protocol::{name}::" for name in ("mechanisms", "relations", "steps", "load", "overload", "unfinished")]
 TESTS += ["protocol::rare_branches::", "checker::", "commands::harms::", "commands::numbers::"]
+TESTS += ["commands::drills::table::"]
 # These take seconds, so they come first.
 QUICK_TESTS = ["validation::metrics::", "validation::pbs::", "commands::predict", "commands::nines::"]
 CPU_SECONDS_OF_TESTS = 400

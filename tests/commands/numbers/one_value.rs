@@ -187,3 +187,15 @@ fn hints_that_are_still_pending_have_never_drained() {
     folder.ok("sweep s.json -o out --show hints.drain_time");
     assert_eq!(folder.json("out/summary.json")["columns"][1]["cells"][0]["never"], true);
 }
+
+#[test]
+fn files_have_tries_only_if_clients_retry() {
+    for (retries, tries) in [(0, None), (1, Some(1.0))] {
+        let file = serde_json::json!({
+            "version": 2, "duration": "1s", "cluster": { "nodes": 3 }, "clients": [{ "rate": "50/s", "retries": retries }]
+        });
+        let folder = crate::common::folder(&[("s.json", &file.to_string())]);
+        folder.ok("run s.json -o out");
+        assert_eq!(folder.json("out/summary.json")["metrics"]["ops.tries"].as_f64(), tries);
+    }
+}

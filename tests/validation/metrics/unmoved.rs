@@ -90,10 +90,14 @@ fn moves(draw: u64) -> Vec<(Edit, Metric, String)> {
     short["settle"] = "25s".into();
     let is_calm = metrics(&short)["divergent_keys.end"] == 0;
     let mut found = Vec::new();
-    // Spares change the random draws of gossip, which matter only while it has news, such as heartbeats.
+    // Spares change the random draws of gossip, which matter only while it has news.
+    let detector = &file["cluster"]["detector"];
+    let has_news = before.get("movement.time_ms").is_some()
+        || detector.get("phi").is_some()
+        || detector == "local" && before.get("detection.false_share").is_some();
     let is_unnoticed = |edit: &Edit| match edit {
         Edit::Settle | Edit::LateFault => is_calm,
-        Edit::Spares => before.get("movement.time_ms").is_none() && file["cluster"]["detector"].is_string(),
+        Edit::Spares => !has_news,
         _ => true,
     };
     for edit in EDITS.map(|(edit, _)| edit).into_iter().filter(is_unnoticed) {

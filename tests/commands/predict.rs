@@ -415,6 +415,19 @@ fn a_slow_link_delays_only_its_own_replica_and_direction() {
 }
 
 #[test]
+fn a_group_that_writes_is_predicted_from_its_own_writes() {
+    let text = r#"{ "version": 1, "duration": "1s", "cluster": { "nodes": 3, "regions": ["e", "w"] },
+        "network": { "within_region": "1ms", "between_regions": "20ms" },
+        "clients": [
+          { "name": "both", "location": "region:e", "w": 2, "mix": { "update": 1 }, "arrival": { "open": { "rate": "10/s" } } },
+          { "name": "fills", "location": "region:w", "w": 3, "mix": { "put": 1 }, "arrival": { "open": { "rate": "10/s" } } } ] }"#;
+    let config = config(text, &[], 1);
+    let setup = trial_setup(&config, &questions(&config)[0]).expect("it can be predicted");
+    // Region e has two of the three copies. From region w the second ack would take 40 ms.
+    assert_eq!(simulate(&setup.deployment, &[(1, 2)], 1_000, 1).writes(2).quantile(0.99).value, 2e6);
+}
+
+#[test]
 fn client_groups_with_different_quorums_are_predicted_separately() {
     let text = r#"{ "version": 1, "duration": "1s", "cluster": { "nodes": 5, "regions": ["e", "w"] },
         "network": { "within_region": "1ms", "between_regions": "20ms" },

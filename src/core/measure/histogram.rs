@@ -4,7 +4,7 @@
 //! Its cells are those of an HDR histogram with values from 1 on: exact below 2^B, then 2^(B-1) cells per octave. With
 //! B = 11 that is a precision of three digits. Values within a cell count as evenly distributed: the upper end of the
 //! cell would be too high on average, and two settings whose quantiles share a cell would appear equal. The
-//! exception is a [`spike`].
+//! exception is a cell that a constant fills: see `spike`.
 
 /// Greater values are limited to this: a little more than an hour in nanoseconds.
 pub const LARGEST: u64 = 4_000_000_000_000;

@@ -72,7 +72,7 @@ pub fn mean(values: &[f64], tail: f64) -> Estimate {
 pub(super) fn median(values: &[f64], tail: f64) -> Estimate {
     let (mut sorted, count) = (values.to_vec(), values.len() as f64);
     sorted.sort_unstable_by(f64::total_cmp);
-    let is_outside = |below: &usize| exact(*below as f64 / count, count, tail).1 <= 0.5;
+    let is_outside = |below: &usize| upper_limit(*below as f64 / count, count, tail) <= 0.5;
     let interval = match (0..values.len()).take_while(is_outside).last() {
         Some(below) => (sorted[below], sorted[values.len() - 1 - below]),
         None => (0.0, f64::INFINITY),
@@ -96,15 +96,23 @@ pub fn independent(runs: &[Events], tail: f64) -> Option<f64> {
 
 /// The Clopper-Pearson interval of a share that was observed in `independent` independent operations.
 pub fn exact(share: f64, independent: f64, tail: f64) -> (f64, f64) {
+    (lower_limit(share, independent, tail), upper_limit(share, independent, tail))
+}
+
+pub(super) fn lower_limit(share: f64, independent: f64, tail: f64) -> f64 {
     let count = share * independent;
-    let low = if share <= 0.0 { 0.0 } else { beta_p_inverse(count, independent - count + 1.0, tail) };
-    (low, if share >= 1.0 { 1.0 } else { beta_p_inverse(count + 1.0, independent - count, 1.0 - tail) })
+    if share <= 0.0 { 0.0 } else { beta_p_inverse(count, independent - count + 1.0, tail) }
+}
+
+pub(super) fn upper_limit(share: f64, independent: f64, tail: f64) -> f64 {
+    let count = share * independent;
+    if share >= 1.0 { 1.0 } else { beta_p_inverse(count + 1.0, independent - count, 1.0 - tail) }
 }
 
 /// The upper confidence limit for the share of slow operations. Uses the smaller of two effective sample sizes: that of
 /// the `slow` operations and that of the nearly slow ones in `near`.
 pub(super) fn slow_share_upper_limit(share: f64, slow: &[Events], near: &[Events], tail: f64) -> Option<f64> {
-    Some(exact(share, independent(slow, tail)?.min(independent(near, tail)?), tail).1)
+    Some(upper_limit(share, independent(slow, tail)?.min(independent(near, tail)?), tail))
 }
 
 /// Estimates a share from the operations of all runs together.

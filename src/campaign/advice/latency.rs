@@ -4,12 +4,13 @@
 
 use std::io;
 
-use super::estimate::{Events, TAIL, exact, independent};
+use super::estimate::{Events, TAIL, independent, lower_limit, upper_limit};
 use super::evidence::{OPS, STATS};
 use crate::campaign::aggregate::{Aggregate, Distributions};
 use crate::campaign::pooled_latencies::{Percentile, Times};
 use crate::campaign::reduction::{Reduced, Statistic};
 use crate::check::expectation::Query;
+use crate::kernel::math::pow;
 use crate::measure::Metric;
 use crate::measure::metrics::Distribution;
 
@@ -110,8 +111,8 @@ impl<'a> PooledQuantile<'a> {
     /// they may have missed all, so that even the slowest sample is too fast.
     fn interval(&self, tail: f64) -> Option<(f64, f64)> {
         let (above, near) = (independent(&self.above, tail)?, independent(&self.near, tail)?);
-        let (least, most) = (exact(1.0 - self.q, above.min(near), tail).0, exact(1.0 - self.q, above, tail).1);
-        let is_bounded = exact(0.0, above.min(near), tail).1 <= 1.0 - self.q;
+        let (least, most) = (lower_limit(1.0 - self.q, above.min(near), tail), upper_limit(1.0 - self.q, above, tail));
+        let is_bounded = pow(self.q, above.min(near)) <= tail;
         (self.q < 1.0)
             .then(|| (self.value(1.0 - most), if is_bounded { self.value(1.0 - least) } else { f64::INFINITY }))
     }

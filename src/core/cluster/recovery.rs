@@ -110,8 +110,7 @@ impl Recoveries {
 fn is_any_hint_left(env: &Environment<'_>, owners: &[NodeId], until: SimTime) -> bool {
     (0..env.members).filter(|holder| env.serving[*holder]).any(|holder| {
         let hints = env.nodes[holder].hints();
-        let mut own = hints.owners().into_iter().filter(|owner| owners.contains(owner));
-        own.any(|owner| hints.oldest_of(owner).is_some_and(|at| at <= until))
+        !hints.is_empty() && owners.iter().any(|owner| hints.oldest_of(*owner).is_some_and(|at| at <= until))
     })
 }
 
@@ -193,7 +192,7 @@ impl<'e, 'a> RecoveryScope<'e, 'a> {
     }
 
     fn has_hint(&self, until: SimTime) -> bool {
-        self.serving().any(|node| {
+        self.serving().filter(|node| !self.env.nodes[node.index()].hints().is_empty()).any(|node| {
             let hints = self.env.nodes[node.index()].hints();
             let owners = hints.owners().into_iter();
             let mut owners = owners.filter(|owner| Some(*owner) == self.removed || self.covers(node, *owner));

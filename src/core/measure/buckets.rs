@@ -43,9 +43,7 @@ impl Buckets {
 
     /// The value at or below which this share of all lies, in nanoseconds; 0 of nothing.
     pub fn quantile(&self, q: f64) -> u64 {
-        let least = Histogram::<11>::least;
-        let cells = self.cells.iter().map(|(cell, count)| (least(*cell), least(*cell + 1) - 1, *count));
-        histogram::quantile(cells, q, self.count).clamp(self.min, self.max)
+        histogram::quantile_among::<11>(&self.cells, q, self.count).unwrap_or(0).clamp(self.min, self.max)
     }
 
     /// The one value that a cell stands for, if it is a spike.
@@ -96,10 +94,9 @@ impl Times<'_> {
 
     /// The latency at or below which this share of all operations lies, in nanoseconds; `None` if failures reach it.
     pub fn quantile(self, q: f64) -> Option<u64> {
-        let least = Histogram::<11>::least;
-        let cells = self.ok.cells.iter().map(|(cell, count)| (least(*cell), least(*cell + 1) - 1, *count));
-        let found = histogram::quantile(cells.chain([(u64::MAX - 1, u64::MAX - 1, self.failed)]), q, self.operations());
-        (found < u64::MAX - 1).then(|| if q < 1.0 { found.clamp(self.ok.min, self.ok.max) } else { self.ok.max })
+        let found = histogram::quantile_among::<11>(&self.ok.cells, q, self.operations());
+        let found = found.or((self.failed == 0).then_some(0))?;
+        Some(if q < 1.0 { found.clamp(self.ok.min, self.ok.max) } else { self.ok.max })
     }
 
     /// How many failed or took at least so many nanoseconds. A cell is a thousandth wide, and the one that this time cuts

@@ -12,6 +12,8 @@ use crate::kernel::time::SimTime;
 #[derive(Clone, Debug, Default)]
 pub struct Detection {
     nodes: Vec<NodeState>,
+    /// Of the members that are running, and of those that are down.
+    sums: [Sums; 2],
     /// Current suspicions, by observer and peer. `None` if the peer is down, or one of the two is no member.
     held: BTreeMap<(NodeId, NodeId), Option<Mistake>>,
     advanced_to: SimTime,
@@ -44,6 +46,15 @@ impl NodeState {
     }
 }
 
+/// Sums over some members, so that an event need not visit each.
+#[derive(Clone, Copy, Debug, Default)]
+struct Sums {
+    members: u64,
+    /// Of their `suspected_by`, and of its squares.
+    suspicions: u64,
+    squares: u64,
+}
+
 /// The suspicion of a member that is running.
 #[derive(Clone, Copy, Debug)]
 struct Mistake {
@@ -68,9 +79,24 @@ pub struct DetectionTotals {
 
 impl Detection {
     pub fn new(node_count: u32, members: &[NodeId]) -> Detection {
-        let mut nodes = vec![NodeState::default(); node_count as usize];
-        members.iter().for_each(|member| nodes[member.index()].is_member = true);
-        Detection { nodes, ..Detection::default() }
+        let mut detection = Detection { nodes: vec![NodeState::default(); node_count as usize], ..Default::default() };
+        members.iter().for_each(|member| detection.update(*member, |state| state.is_member = true));
+        detection
+    }
+
+    fn update(&mut self, node: NodeId, edit: impl FnOnce(&mut NodeState)) {
+        let state = &mut self.nodes[node.index()];
+        let mut apply = |state: &NodeState, change: fn(u64, u64) -> u64| {
+            if state.is_member {
+                let sums = &mut self.sums[usize::from(state.is_down)];
+                sums.members = change(sums.members, 1);
+                sums.suspicions = change(sums.suspicions, state.suspected_by);
+                sums.squares = change(sums.squares, state.suspected_by * state.suspected_by);
+            }
+        };
+        apply(state, |sum, own| sum - own);
+        edit(state);
+        apply(state, |sum, own| sum + own);
     }
 
     fn count(&mut self, is_measured: bool, add: impl Fn(&mut DetectionTotals)) {
@@ -85,15 +111,13 @@ impl Detection {
         if span == 0 {
             return;
         }
-        let running = self.nodes.iter().filter(|node| node.is_running_member()).count() as u64;
-        let (mut wrong, mut apart) = ([0; 2], [0; 2]);
-        for node in self.nodes.iter().filter(|node| node.is_member) {
-            let observers = running - u64::from(!node.is_down);
-            if !node.is_down {
-                add(&mut wrong, [node.suspected_by, observers]);
-            }
+        let [running, down] = self.sums;
+        let others = running.members.saturating_sub(1);
+        let (wrong, mut apart) = ([running.suspicions, running.members * others], [0; 2]);
+        for (sums, observers) in [(running, others), (down, running.members)] {
+            // If s of the observers suspect a member, s × (observers − s) pairs disagree about it.
             let pairs = observers * observers.saturating_sub(1) / 2;
-            add(&mut apart, [node.suspected_by * (observers - node.suspected_by), pairs]);
+            add(&mut apart, [sums.suspicions * observers - sums.squares, sums.members * pairs]);
         }
         self.count(self.is_measured, |totals| {
             add(&mut totals.false_time, wrong.map(|pairs| span * u128::from(pairs)));
@@ -113,7 +137,7 @@ impl Detection {
         }
         self.advance(now);
         let [observer, suspect] = [node, peer].map(|id| self.nodes[id.index()]);
-        self.nodes[peer.index()].suspected_by += u64::from(observer.is_running_member());
+        self.update(peer, |state| state.suspected_by += u64::from(observer.is_running_member()));
         self.held.insert((node, peer), None);
         self.review(now, (node, peer));
         if observer.is_member && suspect.is_member {
@@ -127,7 +151,8 @@ impl Detection {
     pub fn trusts(&mut self, now: SimTime, node: NodeId, peer: NodeId) {
         self.advance(now);
         let Some(mistake) = self.held.remove(&(node, peer)) else { return };
-        self.nodes[peer.index()].suspected_by -= u64::from(self.nodes[node.index()].is_running_member());
+        let observer = self.nodes[node.index()];
+        self.update(peer, |state| state.suspected_by -= u64::from(observer.is_running_member()));
         self.end_mistake(now, mistake);
     }
 
@@ -155,10 +180,10 @@ impl Detection {
 
     fn change(&mut self, now: SimTime, node: NodeId, new: NodeState) {
         self.advance(now);
-        let old = std::mem::replace(&mut self.nodes[node.index()], NodeState { since: now, ..new });
+        let [was, is] = [self.nodes[node.index()], new].map(|state| u64::from(state.is_running_member()));
+        self.update(node, |state| *state = NodeState { since: now, ..new });
         for peer in self.suspects_of(node) {
-            let count = &mut self.nodes[peer.index()].suspected_by;
-            *count = *count + u64::from(new.is_running_member()) - u64::from(old.is_running_member());
+            self.update(peer, |state| state.suspected_by = state.suspected_by + is - was);
         }
         let pairs = Vec::from_iter(self.held.keys().filter(|pair| pair.0 == node || pair.1 == node).copied());
         pairs.into_iter().for_each(|pair| self.review(now, pair));

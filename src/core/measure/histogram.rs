@@ -157,7 +157,7 @@ impl<const B: u32> Histogram<B> {
     pub fn quantile(&self, q: f64, count: u64) -> u64 {
         let Some((least, greatest)) = self.range else { return 0 };
         if self.counts.is_empty() {
-            return quantile(self.cells(), q, count).clamp(least, greatest);
+            return quantile_among::<B>(&self.filled(), q, count).unwrap_or(0).clamp(least, greatest);
         }
         const { assert!((Self::HALF as usize / 4).is_multiple_of(BLOCK), "room is made in whole blocks") };
         let Some((place, rank)) = ranked(&self.counts, rank(q, count)) else { return least };
@@ -251,7 +251,23 @@ fn share_of(count: u64, part: u64, whole: u64) -> u64 {
 /// The quantile of `count` values in cells, given by their least and greatest value in ascending order, with their
 /// counts; 0 without values.
 pub fn quantile(cells: impl Iterator<Item = (u64, u64, u64)>, q: f64, count: u64) -> u64 {
-    let (mut rank, mut cells, mut before) = (rank(q, count), cells, None::<(u64, u64, u64)>);
+    of_rank(cells, rank(q, count))
+}
+
+/// The same for the filled cells of a `Histogram<B>`, by number and count; `None` if it lies beyond them all.
+pub(super) fn quantile_among<const B: u32>(cells: &[(usize, u64)], q: f64, count: u64) -> Option<u64> {
+    let (mut rank, mut at) = (rank(q, count), 0);
+    while cells.get(at)?.1 < rank {
+        (rank, at) = (rank - cells[at].1, at + 1);
+    }
+    // Only this cell and its neighbours need their bounds.
+    let (first, least) = (at.saturating_sub(1), Histogram::<B>::least);
+    let near = cells[first..].iter().map(|(cell, count)| (least(*cell), least(*cell + 1) - 1, *count));
+    Some(of_rank(near, if first < at { rank + cells[first].1 } else { rank }))
+}
+
+fn of_rank(mut cells: impl Iterator<Item = (u64, u64, u64)>, mut rank: u64) -> u64 {
+    let mut before = None::<(u64, u64, u64)>;
     while let Some(cell @ (least, greatest, here)) = cells.next() {
         if here >= rank {
             let below = before.filter(|other| other.1 + 1 == least);

@@ -254,7 +254,7 @@ pub fn quantile(cells: impl Iterator<Item = (u64, u64, u64)>, q: f64, count: u64
     of_rank(cells, rank(q, count))
 }
 
-/// The same for the filled cells of a `Histogram<B>`, by number and count; `None` if it lies beyond them all.
+/// A quantile from the filled cells of a `Histogram<B>`, by number and count; `None` if it lies beyond them all.
 pub(super) fn quantile_among<const B: u32>(cells: &[(usize, u64)], q: f64, count: u64) -> Option<u64> {
     let (mut rank, mut at) = (rank(q, count), 0);
     while cells.get(at)?.1 < rank {

@@ -266,15 +266,7 @@ pub fn requirements(loaded: &Loaded, expectations: &[Expectation]) -> Vec<Requir
                     scope: None,
                 };
                 let target = Target::Properties { asserted: properties.clone(), is_all: *is_all, in_doubt: Vec::new() };
-                found.push(Requirement {
-                    bound,
-                    target,
-                    known: Vec::new(),
-                    settings: None,
-                    ruled_out: Vec::new(),
-                    over: None,
-                    parts: Vec::new(),
-                });
+                found.push(Requirement::in_all_settings(bound, target));
             }
             Subject::Metric { query, bounds, .. } => {
                 let limits = bounds.iter().filter_map(|bound| Some((bound.kind, expectation.bound_at(bound, 0)?)));
@@ -299,6 +291,11 @@ pub fn requirements(loaded: &Loaded, expectations: &[Expectation]) -> Vec<Requir
 }
 
 impl Requirement {
+    fn in_all_settings(bound: Bound, target: Target) -> Requirement {
+        let (known, ruled_out, parts) = Default::default();
+        Requirement { bound, target, known, settings: None, ruled_out, over: None, parts }
+    }
+
     /// `None` for a comparison that has no good side, such as `close_to`.
     pub fn new(expectation: usize, query: &Query, kind: BoundKind, limit: f64) -> Option<Requirement> {
         let unit = query.metric.unit();
@@ -322,15 +319,7 @@ impl Requirement {
         // A lower bound on the maximum only asks for one slow operation per run, so it cannot be judged as a share.
         let percentile = Percentile::from_query(query).filter(|percentile| percentile.q < 1.0 || bound.is_upper);
         let target = Target::Metric { query: query.clone(), kind, limit, percentile, sampled: Vec::new() };
-        Some(Requirement {
-            bound,
-            target,
-            known: Vec::new(),
-            settings: None,
-            ruled_out: Vec::new(),
-            over: None,
-            parts: Vec::new(),
-        })
+        Some(Requirement::in_all_settings(bound, target))
     }
 
     /// Judges the mean or the median of the runs, where it would otherwise judge each of them.

@@ -99,8 +99,7 @@ export class Cluster {
         this.message = error.message;
       }
       this.waitingCount -= 1;
-      this.refresh();
-      this.draw();
+      this.redraw();
       this.root.setAttribute("aria-busy", this.waitingCount > 0);
     });
     return this.queue;
@@ -207,6 +206,12 @@ export class Cluster {
   refresh() {
     this.isStale = true;
     this.frame ??= requestAnimationFrame((now) => this.advance(now));
+  }
+
+  /** Draws everything now, so that the next click meets buttons that know of this one. */
+  redraw() {
+    this.refresh();
+    this.draw();
   }
 
   advance(now) {

@@ -26,7 +26,7 @@ export const row = (name, word, keys, ...rest) => el("div", { class: "row", role
 
 /** A view's subclass has the elements `actions` and `settings`, and `resetChoices`. */
 export class Controls {
-  /** `cluster` can `act`, `set` a setting, and `refresh` its picture after a choice that is no action. */
+  /** `cluster` can `act`, `set` a setting, and `redraw` itself after a choice that is no action. */
   constructor(cluster) {
     Object.assign(this, { cluster, updates: [] });
   }
@@ -40,7 +40,7 @@ export class Controls {
   choice(name, values, get, set) {
     const keys = new Keys(name, named(values), (value) => {
       set(value);
-      this.cluster.refresh();
+      this.cluster.redraw();
     });
     this.updates.push(() => keys.show((value) => value === get()));
     return keys;
@@ -65,7 +65,7 @@ export class Controls {
     const keys = new Keys("Nodes on one side of the split", named(nodes), (node, isChecked) => {
       const side = nodes.filter((other) => (other === node ? isChecked : this.side.includes(other)));
       if (isSide(side, nodes)) this.side = side;
-      this.cluster.refresh();
+      this.cluster.redraw();
     }, { type: "checkbox" });
     this.updates.push(({ challenge, past }) => {
       const cut = cutAfter(past);

@@ -46,7 +46,7 @@ export class Panel extends Controls {
 
   choose(node) {
     Object.assign(this, { node, tab: "Node" });
-    this.cluster.refresh();
+    this.cluster.redraw();
   }
 
   clientRow(client) {

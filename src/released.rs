@@ -9,7 +9,8 @@ mod verdicts;
 
 pub mod campaign {
     pub use self::play::{Kept, KeptRuns, Played, Wanted, play};
-    pub use crate::campaign::wars_ladder as ladder;
+    pub use crate::campaign::predict::ladder;
+    pub use crate::campaign::verdicts::expect;
     pub use crate::measure::buckets;
     pub use crate::scenario::swarm;
 
@@ -23,11 +24,10 @@ pub mod campaign {
     }
 
     pub mod play {
-        pub use crate::campaign::names::{group_names, scope, step_name};
-        pub use crate::campaign::run_result::{
-            Checks as Wanted, RunResult as Played, RunSummaries as KeptRuns, RunSummary as Kept, *,
-        };
-        pub use crate::campaign::simulate::{rehearse, simulate as play, simulate_observed as play_watched};
+        pub use crate::campaign::RunSummaries as KeptRuns;
+        pub use crate::campaign::runs::names::{group_names, scope, step_name};
+        pub use crate::campaign::runs::result::{Checks as Wanted, RunResult as Played, RunSummary as Kept, *};
+        pub use crate::campaign::runs::simulate::{rehearse, simulate as play, simulate_observed as play_watched};
     }
 
     pub mod seeds {
@@ -36,12 +36,12 @@ pub mod campaign {
 }
 
 pub mod edit {
+    pub use crate::campaign::predict::ladder as rungs;
     pub use crate::campaign::shrink::{faults, record, requests as operations, script as steps};
-    pub use crate::campaign::wars_ladder as rungs;
 }
 
 pub mod expect {
-    pub use crate::campaign::expect::{Inspection as Looked, inspections as looked_at};
+    pub use crate::campaign::verdicts::expect::{Inspection as Looked, inspections as looked_at};
 }
 
 pub mod history {
@@ -140,8 +140,9 @@ pub mod root {
     }
 
     pub mod report {
-        pub use crate::campaign::simulate::simulate as play;
-        pub use crate::campaign::{Campaign, Kept, Played, Wanted, expect, shrink};
+        pub use crate::campaign::runs::simulate::simulate as play;
+        pub use crate::campaign::verdicts::expect;
+        pub use crate::campaign::{Campaign, Kept, Played, Wanted, shrink};
         pub use crate::history::log as history_log;
         pub use crate::plot::{self, figure};
         pub use crate::results::{command, provenance, reader as results, tables};

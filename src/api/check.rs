@@ -9,7 +9,7 @@ use super::host::Abort;
 use super::{Error, Listing, Progress, Scenario, Status};
 use crate::campaign::Checks;
 use crate::campaign::check::{self, CheckHarm, Outcome, SEEDS, SeedResult, Simulator, UntriedFault};
-use crate::campaign::sample::rule::is_sample;
+use crate::campaign::verdicts::sampled::is_sample;
 use crate::check::Expectation;
 use crate::cluster::config::RunConfig;
 use crate::results::command;
@@ -17,8 +17,7 @@ use crate::results::files::pretty;
 use crate::scenario::json::Node;
 use crate::scenario::swarm::{Additions, Swarm};
 use crate::view::check::Report;
-use crate::view::check_wording as report;
-use crate::view::ci;
+use crate::view::{check_wording as report, ci};
 
 /// Options of [`Scenario::check_with`].
 #[derive(Clone, Copy, Debug, Default)]

@@ -6,11 +6,11 @@ use serde_json::{Value as Json, json};
 
 use super::{Error, Plan, Scenario, Sweep};
 use crate::campaign::advice::axes::{CANDIDATES, FITS, QUORUM_PATHS, Role, is_of_fits};
-use crate::campaign::advice::estimate::SEEDS_MIN;
 use crate::campaign::advice::precision::FIRST_ANALYSIS;
 use crate::campaign::advice::promise::{candidates, level_of, levels};
 use crate::campaign::advice::ranking::RankBy;
 use crate::campaign::advice::sampling::Sampling;
+use crate::campaign::statistics::estimate::SEEDS_MIN;
 use crate::campaign::{Campaign, MAX_RUNS, Replication};
 use crate::measure::wording::list;
 use crate::scenario::decode::Decode;

@@ -2,7 +2,7 @@
 
 use super::{Error, Job, Plan};
 use crate::campaign::aggregate::Record;
-use crate::campaign::simulate::simulate_while;
+use crate::campaign::runs::simulate::simulate_while;
 use crate::cluster::config::RunConfig;
 use crate::kernel::time::{SimTime, Span};
 use crate::scenario::build::run_config;

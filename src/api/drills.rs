@@ -169,7 +169,8 @@ impl Drills {
         let campaign = self.scenario.campaign()?;
         let (config, _) = campaign.config(0, campaign.seeds.0).map_err(|reason| self.scenario.error(reason))?;
         let since = clock();
-        let seen = crate::campaign::simulate::rehearse(&config, &campaign.wanted, |_| clock() - since > REHEARSAL);
+        let seen =
+            crate::campaign::runs::simulate::rehearse(&config, &campaign.wanted, |_| clock() - since > REHEARSAL);
         let seen = seen.min(config.duration.unwrap_or(seen)).as_ms() / 1e3;
         Ok((clock() - since) * self.operations / (self.rate * seen).max(1.0))
     }

@@ -9,7 +9,7 @@ use super::cost::Cost;
 use super::{Destination, Error, Host, Job, Plan, Shard, Threads};
 use crate::campaign::advice::sampling::Sampling;
 use crate::campaign::aggregate::Aggregate;
-use crate::campaign::rounds::Rounds;
+use crate::campaign::plan::rounds::Rounds;
 use crate::measure::wording::{self, counted};
 use crate::protocol::config::Quorum;
 use crate::results::files::pretty;

@@ -8,11 +8,11 @@ use serde_json::{Map, Value as Json, json};
 use super::{ComparedSeries, Error, Figure, FitForecast, FitWarning, FittedDelay, Host, InputFile, Progress, Scenario};
 #[cfg(not(target_family = "wasm"))]
 use super::{Layout, plan::may_write};
-use crate::campaign::abort::Abort;
 use crate::campaign::advice::axes::{BEST_FIT, FITS, is_of_fits};
 use crate::campaign::fit::{
     Batch, Delay, Driver, Effort, Ending, FitError, Fitted, Latencies, Problem, SERIES_MAX, known_pauses,
 };
+use crate::campaign::runs::abort::Abort;
 use crate::kernel::math::exp_m1;
 use crate::measure::wording::counted;
 #[cfg(not(target_family = "wasm"))]

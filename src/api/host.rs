@@ -7,8 +7,8 @@ use std::sync::mpsc::channel;
 use std::thread;
 use std::time::Duration;
 
-pub(super) use crate::campaign::abort::Abort;
-use crate::campaign::simulate::simulate_while;
+pub(super) use crate::campaign::runs::abort::Abort;
+use crate::campaign::runs::simulate::simulate_while;
 use crate::campaign::{Checks, RunResult};
 use crate::cluster::config::RunConfig;
 use crate::cluster::observation::Observer;

@@ -55,15 +55,16 @@ mod writer;
 pub use crate::campaign::Status;
 pub use crate::campaign::advice::answer::{Answer, Bound, BoundFit, Fit, SettingFit};
 pub use crate::campaign::advice::frontier::{DominatedSetting, Frontier, TradeOff};
-pub use crate::campaign::advice::harms::{Harm, HarmKind};
 pub use crate::campaign::advice::load_limit::LoadLimit;
 pub use crate::campaign::advice::precision::{LatencyEstimate, Precision, SettingPrecision};
 pub use crate::campaign::check::{CheckHarm, CheckHarmKind};
+pub use crate::campaign::fit::Warning as FitWarning;
 pub use crate::campaign::fit::{
-    ComparedQuantile, ComparedSeries, FittedDelay, Forecast as FitForecast, Warning as FitWarning,
-    WarningKind as FitWarningKind,
+    ComparedQuantile, ComparedSeries, FittedDelay, Forecast as FitForecast, WarningKind as FitWarningKind,
 };
-pub use crate::campaign::guarantees::PropertyGuarantee;
+pub use crate::campaign::harms::HarmKind;
+pub use crate::campaign::harms::guarantees::PropertyGuarantee;
+pub use crate::campaign::harms::total::Harm;
 pub use crate::check::Property;
 pub use crate::check::expectation::Query;
 pub use crate::check::query::QueryError;

@@ -9,9 +9,9 @@ use std::path::Path;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use super::{Error, Figure, Host, Progress, Scenario, Status};
-use crate::campaign::abort::Abort;
 use crate::campaign::nines::{BUDGET_MAX, Episode, Experiment, Goal, KnownRepairs, Row, Runner};
 pub use crate::campaign::nines::{Bias, Cause, Risk};
+use crate::campaign::runs::abort::Abort;
 use crate::measure::metrics::RiskKind;
 use crate::plot::Drawing;
 use crate::results::files::pretty;

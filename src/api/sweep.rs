@@ -11,16 +11,14 @@ use super::plan::is_same_path;
 use super::{Coverage, Destination, Error, Existing, Plan, Results, Scenario, Status, SweepWriter};
 use crate::campaign::advice::sampling::Sampling;
 use crate::campaign::aggregate::Aggregate;
-use crate::campaign::rounds::Rounds;
+use crate::campaign::plan::rounds::Rounds;
 use crate::campaign::{MAX_RUNS, RunSummary};
 use crate::results::journal::Codec;
 use crate::results::merge::{MergedRuns, join, withdraw_unpaired};
 use crate::results::ongoing::{self, OpenSweep, SET_ASIDE};
 use crate::results::provenance::Provenance;
-use crate::results::run_dir::RunDir;
-use crate::results::run_dir::StoredResults;
-use crate::results::untrusted;
-use crate::results::{journal, sweep};
+use crate::results::run_dir::{RunDir, StoredResults};
+use crate::results::{journal, sweep, untrusted};
 use crate::scenario::examples;
 
 /// A finished sweep. It dereferences to its [`Results`].

@@ -7,7 +7,7 @@ use super::{Destination, Error, Existing, Host, OutputError, Plan, Progress, Sha
 use crate::campaign::RunSummary;
 use crate::campaign::advice::sampling::Sampling;
 use crate::campaign::aggregate::{Aggregate, Record};
-use crate::campaign::rounds::Rounds;
+use crate::campaign::plan::rounds::Rounds;
 use crate::kernel::sort;
 use crate::protocol::plugin;
 use crate::results::files::replace;

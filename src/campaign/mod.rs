@@ -1,5 +1,19 @@
 //! Experiments with scenarios: one run or many, what is expected of them, and what they came to, as plain data.
 //!
+//! Each folder is a floor, and imports only from the floors below it:
+//!
+//! | floor | job |
+//! |---|---|
+//! | `check`, `shrink`, `fit`, `predict` | the searches and models behind these commands |
+//! | `plan` | the runs that a scenario asks for, and the results of them all |
+//! | `advice` | which settings meet the bounds, and which are best |
+//! | `nines` | durability and availability from failure rates |
+//! | `verdicts` | the verdicts on expectations |
+//! | `aggregate` | the numbers of many runs, added up as they finish |
+//! | `runs` | one run: what it is asked, and what is kept of it |
+//! | `harms` | what counts as bad, and what a configuration guarantees |
+//! | `statistics` | one value with an interval from the numbers of several runs |
+//!
 //! Nothing here opens a file, prints, or starts a thread. [`run`] is the whole way in one call:
 //!
 //! ```
@@ -25,347 +39,25 @@
 //! # Ok::<(), String>(())
 //! ```
 
-pub(crate) mod abort;
 pub mod advice;
 pub mod aggregate;
-pub(crate) mod backlog;
-pub(crate) mod bound_rule;
 pub mod check;
-pub mod expect;
-pub(crate) mod facts;
 pub(crate) mod fit;
-pub(crate) mod guarantees;
-pub(crate) mod harms;
-pub(crate) mod late_writes;
-pub(crate) mod names;
+pub mod harms;
 pub(crate) mod nines;
-pub(crate) mod notices;
-pub(crate) mod pooled_latencies;
+pub(crate) mod plan;
 pub mod predict;
-pub(crate) mod reduction;
-pub(crate) mod refutation;
-pub mod region_timeline;
-mod replication;
-pub(crate) mod rounds;
-pub(crate) mod ruling;
-pub(crate) mod run_result;
-pub mod sample;
-pub mod series;
+pub mod runs;
 pub mod shrink;
-mod shrink_caveat;
-pub mod simulate;
-pub(crate) mod slice;
 pub mod statistics;
-mod status;
-pub(crate) mod untested;
-pub mod wars_ladder;
+pub mod verdicts;
 
-use std::collections::BTreeSet;
-use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
-
-use crate::check::expectation::Subject;
-use crate::check::{Expectation, Judgement, Property};
-use crate::cluster::config::RunConfig;
-use crate::cluster::precomputed::Precomputed;
-use crate::kernel::mutant;
 #[doc(hidden)]
 pub use crate::released::campaign::*;
-use crate::scenario::input_error::InputError;
-use crate::scenario::source::Source;
-use crate::scenario::{Loaded, build, load};
-use advice::Advice;
-use advice::axes::Contender;
-use advice::bounds::Requirement;
-use advice::evidence::{Evidence, Questions};
-use advice::frontier::Frontier;
-use advice::ranking::RankBy;
-use advice::sampling::Sampling;
-use advice::trial::Trial;
-use aggregate::{Aggregate, Record};
-use nines::Risks;
-use notices::kind::{HasNotices, Notice, NoticeKind, NoticeKinds};
-use notices::load::overload;
-pub use replication::Replication;
-pub(crate) use replication::{ClientLevels, LEVEL_SEPARATOR, copies_label};
-pub use run_result::{Checks, RunResult, RunSummaries, RunSummary};
-pub use simulate::simulate;
-pub use status::Status;
-
-/// The maximum number of runs in one campaign. A larger request is assumed to be a typing error.
-pub const MAX_RUNS: u64 = 1_000_000;
-
-/// A validated plan to run each setting of a scenario with each seed.
-#[derive(Clone, Debug)]
-pub struct Campaign {
-    /// The scenario and its settings.
-    pub loaded: Loaded,
-    /// The scenario's expectations, resolved for its settings.
-    pub expectations: Vec<Expectation>,
-    /// The queries and properties that each run must evaluate for the expectations.
-    pub wanted: Checks,
-    /// First and last seed.
-    pub seeds: (u64, u64),
-    /// How many of these seeds each setting gets.
-    pub sampling: Sampling,
-    /// The expectations that are bounds for all settings.
-    pub requirements: Vec<Requirement>,
-    /// The metric or axis that ranks the settings in the answer; `None` to rank by cost.
-    pub(crate) rank_by: Option<RankBy>,
-    /// The computed durability and availability risks that expectations about nines need.
-    risks: Arc<Risks>,
-    /// Data computed for the first run and shared by the others, if there are several.
-    precomputed: Arc<Precomputed>,
-}
-
-/// The results of all runs of a campaign.
-#[derive(Clone, Debug)]
-pub struct Results {
-    /// The numbers of each run, and distributions by setting.
-    pub folded: Aggregate,
-    /// Each run with its digest and its verdicts.
-    pub kept: RunSummaries,
-    /// The verdicts on the expectations.
-    pub judgements: Vec<Judgement>,
-    /// The settings that no other dominates, if any compete.
-    pub frontier: Option<Frontier>,
-    /// The harms of each setting, and which settings meet the bounds.
-    pub advice: Advice,
-    /// Caveats about the runs, such as overloaded disks and links.
-    pub notices: Vec<String>,
-    /// The kinds of `notices`.
-    pub notice_kinds: NoticeKinds,
-}
-
-impl Campaign {
-    /// Plans the runs of a scenario. `seeds` gives the first and the last seed; `None` uses the scenario's own.
-    ///
-    /// # Errors
-    /// An expectation is not supported by this build, or there would be more than [`MAX_RUNS`] runs.
-    pub fn new(loaded: Loaded, seeds: Option<(u64, u64)>) -> Result<Campaign, String> {
-        let mut campaign = Campaign::without_nines(loaded, seeds)?;
-        campaign.risks = Arc::new(Risks::compute(&campaign.loaded, &campaign.expectations)?);
-        campaign.renew_requirements();
-        Ok(campaign)
-    }
-
-    /// Rebuilds `requirements` from the expectations.
-    pub(crate) fn renew_requirements(&mut self) {
-        self.requirements = advice::bounds::requirements(&self.loaded, &self.expectations);
-        self.requirements
-            .iter_mut()
-            .for_each(|requirement| requirement.set_risks(&self.risks, self.loaded.settings.len()));
-    }
-
-    /// Builds a campaign without estimates of nines and without bounds, for callers that only judge runs.
-    fn without_nines(loaded: Loaded, seeds: Option<(u64, u64)>) -> Result<Campaign, String> {
-        let seeds = seeds.unwrap_or_else(|| loaded.base.sweep.seeds.bounds(loaded.base.seed.0));
-        let runs = (seeds.1 - seeds.0).saturating_add(1).saturating_mul(loaded.settings.len() as u64);
-        if runs > MAX_RUNS {
-            return Err(format!("{runs} runs are more than {MAX_RUNS}"));
-        }
-        let expectations = expect::expectations(&loaded)?;
-        let mut campaign = Campaign {
-            wanted: bound_rule::checks(&loaded, &expectations),
-            requirements: Vec::new(),
-            risks: Arc::default(),
-            loaded,
-            expectations,
-            seeds,
-            sampling: Sampling::Fixed,
-            rank_by: None,
-            precomputed: Arc::default(),
-        };
-        // An invalid configuration is reported later, when its run is to be simulated.
-        if runs > 1
-            && let Ok((first, _)) = campaign.config(0, seeds.0)
-        {
-            campaign.precomputed = Arc::new(Precomputed::of(&first));
-        }
-        Ok(campaign)
-    }
-
-    /// The setting index and the seed of each run, in order.
-    pub fn jobs(&self) -> Vec<(usize, u64)> {
-        let (first, last) = self.seeds;
-        let settings = 0..self.loaded.settings.len();
-        settings.flat_map(|setting| (first..=last).map(move |seed| (setting, seed))).collect()
-    }
-
-    /// The number of seeds that a setting gets at most.
-    pub fn budget(&self) -> usize {
-        (self.seeds.1 - self.seeds.0) as usize + 1
-    }
-
-    /// Whether there is one run only.
-    pub fn is_single(&self) -> bool {
-        self.loaded.settings.len() == 1 && self.seeds.0 == self.seeds.1
-    }
-
-    /// Also checks the properties that `all` leaves out; the results of a single run list them.
-    pub fn with_unasserted(mut self) -> Campaign {
-        self.wanted = self.wanted.with_unasserted(&self.expectations);
-        self
-    }
-
-    /// The properties that the scenario has expectations about in the setting of this number.
-    pub(crate) fn expected_properties(&self, number: u32) -> BTreeSet<Property> {
-        let mut named = BTreeSet::new();
-        for expectation in &self.expectations {
-            if let Subject::Property { properties, .. } = &expectation.subject
-                && let Some(index) = expectation.settings.iter().position(|setting| *setting == number)
-            {
-                named.extend(&properties[index]);
-            }
-        }
-        named
-    }
-
-    /// Builds the configuration of one run, and returns it with the notices about it.
-    ///
-    /// # Errors
-    /// The setting passes validation but cannot be turned into a run.
-    pub fn config(&self, setting: usize, seed: u64) -> Result<(RunConfig, Vec<String>), String> {
-        let built = build::run_config(&self.loaded.settings[setting].spec, seed, &self.loaded.files);
-        let mut built = built.map_err(|wrong| wrong.join("\n"))?;
-        built.notices.extend(mutant::planted().map(mutant::notice));
-        built.config.precomputed = Arc::clone(&self.precomputed);
-        let (config, shown) = (&mut built.config, &self.loaded.shown);
-        [config.series, config.numbers] = [&shown.series, &[&shown.numbers[..], &shown.pooled].concat()]
-            .map(|all| all.iter().map(ToString::to_string).collect());
-        config.region_totals =
-            aggregate::parts::has_regions(config) || shown.numbers.iter().any(|query| query.narrow.region().is_some());
-        Ok((built.config, built.notices))
-    }
-
-    /// Configures the first run of each setting, so that errors are found before anything is simulated. Returns N, R
-    /// and W by setting, and the distinct notices about the scenario and the runs.
-    ///
-    /// # Errors
-    /// A setting passes validation but cannot be turned into a run.
-    pub fn first_runs(&self) -> Result<(Vec<Replication>, Vec<String>), String> {
-        let mut notices = [self.loaded.notices.clone(), self.risks.notices()].concat();
-        let mut known: BTreeSet<String> = notices.iter().cloned().collect();
-        let mut replication = Vec::new();
-        for setting in 0..self.loaded.settings.len() {
-            let (config, mut more) = self.config(setting, self.seeds.0)?;
-            more.extend(overload(&config));
-            replication.push(Replication::of_setting(&self.loaded.settings[setting].spec, &config));
-            notices.extend(more.into_iter().filter(|notice| known.insert(notice.clone())));
-        }
-        Ok((replication, notices))
-    }
-
-    /// The notices about the configuration of a setting's first run.
-    ///
-    /// # Errors
-    /// The setting passes validation but cannot be turned into a run.
-    pub(crate) fn configuration_notices(&self, setting: usize) -> Result<Vec<String>, InputError> {
-        let (config, built) = self.config(setting, self.seeds.0).map_err(InputError::new)?;
-        Ok(built.into_iter().chain(overload(&config)).collect())
-    }
-
-    /// Simulates one run.
-    ///
-    /// # Errors
-    /// The setting passes validation but cannot be turned into a run.
-    pub fn simulate_one(&self, setting: usize, seed: u64) -> Result<Record, String> {
-        let (config, _) = self.config(setting, seed)?;
-        Ok(Record::of(&config, &simulate(&config, self.loaded.settings[setting].number, &self.wanted, true)))
-    }
-
-    /// Judges the runs that were simulated.
-    ///
-    /// # Errors
-    /// Rows stored outside memory cannot be read.
-    pub fn judge(&self, aggregate: Aggregate) -> Result<Results, String> {
-        let mut kept = aggregate.kept(&self.wanted);
-        let judgements = self.evaluate(&kept);
-        self.mark_violating(&mut kept, &judgements);
-        let evidence = self.evidence(&aggregate).map_err(|error| error.to_string())?;
-        let unrecovered = advice::warnings(&evidence);
-        let contenders = Contender::all(&self.loaded, self.seeds.0)?;
-        let frontier = Frontier::ranked(&contenders, &evidence, self.rank_by.as_ref());
-        let mut advice = Advice::new(contenders, evidence, self.questions(), self.sampling, &self.trial());
-        let of_samples = sample::verdicts::notices(&self.loaded, &self.expectations, &judgements);
-        let mut notices = Vec::from_iter(of_samples.into_iter().map(|text| Notice::new(NoticeKind::Untested, text)));
-        notices.extend(
-            notices::sweep::of_settings(&self.loaded, &aggregate, &mut advice).map_err(|error| error.to_string())?,
-        );
-        notices.extend(unrecovered.into_iter().map(|text| Notice::new(NoticeKind::Unrecovered, text)));
-        let mut results = Results {
-            folded: aggregate,
-            kept,
-            judgements,
-            frontier,
-            advice,
-            notices: Vec::new(),
-            notice_kinds: Default::default(),
-        };
-        results.add_notices(notices);
-        Ok(results)
-    }
-
-    /// Extracts the per-run measurements on which the advice is based.
-    ///
-    /// # Errors
-    /// Rows stored outside memory cannot be read.
-    pub fn evidence(&self, aggregate: &Aggregate) -> std::io::Result<Evidence> {
-        Evidence::from_aggregate(aggregate, self.loaded.settings.len(), self.questions(), self.trial().tail)
-    }
-
-    /// The procedure that judges the settings by the bounds: after each round for `choose`, and once for any other
-    /// sweep.
-    pub fn trial(&self) -> Trial<'_> {
-        let analyses =
-            if self.sampling == Sampling::Choice { self.sampling.analyses(self.budget()) } else { Vec::new() };
-        Trial::new(&self.requirements, self.loaded.settings.len(), analyses)
-    }
-
-    fn questions(&self) -> Questions<'_> {
-        Questions { checks: &self.wanted, requirements: &self.requirements, rank_by: self.rank_by.as_ref() }
-    }
-}
-
-impl Results {
-    /// The overall verdict. A choice has passed if some setting meets its bounds, and is violated if all fail.
-    pub(crate) fn verdict(&self) -> Status {
-        match self.advice.answer.as_ref().filter(|_| self.advice.sampling == Sampling::Choice) {
-            _ if self.kept.failed().next().is_some() => Status::Failed,
-            Some(answer) => answer.status(),
-            None => Status::of(&self.judgements, self.kept.runs().iter().any(|run| run.broken_step.is_some())),
-        }
-    }
-
-    /// The overall verdict, as result files spell it.
-    pub fn status(&self) -> &'static str {
-        self.verdict().key()
-    }
-}
-
-/// Simulates all settings of a scenario, changed by `overrides` (paths and values, as `--set` takes them). `seeds`
-/// gives the first and the last seed; `None` uses the scenario's own. `progress` receives each run as it ends. Once
-/// `stop` is set, no further run begins and the finished runs are judged.
-///
-/// # Errors
-/// All problems of the scenario, each with its location, path and reason.
-pub fn run(
-    source: &dyn Source,
-    overrides: &[(String, String)],
-    seeds: Option<(u64, u64)>,
-    stop: &AtomicBool,
-    progress: &mut dyn FnMut(&Record),
-) -> Result<(Campaign, Results), String> {
-    let campaign = Campaign::new(load(source, overrides).map_err(|errors| errors.to_string())?, seeds)?;
-    let mut aggregate = Aggregate::default();
-    for (setting, seed) in campaign.jobs() {
-        if stop.load(Ordering::Relaxed) {
-            break;
-        }
-        let record = campaign.simulate_one(setting, seed)?;
-        progress(&record);
-        aggregate.add(record);
-    }
-    let results = campaign.judge(aggregate)?;
-    Ok((campaign, results))
-}
+pub use advice::replication::Replication;
+pub(crate) use advice::replication::{ClientLevels, LEVEL_SEPARATOR, copies_label};
+pub use plan::{Campaign, MAX_RUNS, Results, run};
+pub use runs::result::{Checks, RunResult, RunSummary};
+pub use runs::simulate::{self, simulate};
+pub use runs::status::Status;
+pub use runs::summaries::RunSummaries;

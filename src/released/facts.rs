@@ -6,11 +6,11 @@
 use std::collections::BTreeMap;
 
 use crate::campaign::aggregate::Distributions;
-use crate::campaign::backlog::Backlog;
-use crate::campaign::bound_rule::with_failures_last;
-use crate::campaign::facts::{Fact, Facts, JudgedRun, SummarizedRun};
-use crate::campaign::late_writes::LateWrite;
-use crate::campaign::pooled_latencies::Percentile;
+use crate::campaign::runs::backlog::Backlog;
+use crate::campaign::runs::facts::{Fact, Facts, JudgedRun, SummarizedRun};
+use crate::campaign::runs::for_bound::with_failures_last;
+use crate::campaign::runs::late_writes::LateWrite;
+use crate::campaign::statistics::latencies::Percentile;
 use crate::campaign::{Checks, RunResult, RunSummary};
 use crate::check::expectation::{Narrow, Query};
 use crate::check::opportunities::Opportunities;

@@ -1,8 +1,8 @@
 //! Carries notices through the released types, which hold them as lists of texts with a table of their kinds.
 
 use crate::campaign::Results;
-use crate::campaign::notices::ineffective_faults::BEGINNING;
-use crate::campaign::region_timeline::RegionTimeline;
+use crate::campaign::runs::notices::ineffective_faults::BEGINNING;
+use crate::campaign::runs::region_timeline::RegionTimeline;
 use crate::cluster::notice::{HasNotices, Notice, NoticeKind, NoticeKinds};
 use crate::encoding::{Encoded, Json, Mismatch, Named};
 use crate::results::summary::{SummaryOfRun, SummaryOfSweep};

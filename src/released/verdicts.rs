@@ -1,6 +1,6 @@
 //! Carries a [`Decision`] through a `Judgement`, and through results up to format 10, in the first words of its reason.
 
-use crate::campaign::ruling::{Decision, Ruling};
+use crate::campaign::verdicts::ruling::{Decision, Ruling};
 use crate::check::{Judgement, Verdict};
 use crate::results::compare::Change;
 

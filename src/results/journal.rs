@@ -24,7 +24,7 @@ use serde_json::Value as Json;
 use xxhash_rust::xxh3::Xxh3;
 
 use crate::campaign::aggregate::{Distributions, Record, Row, Rows, UnknownValues};
-use crate::campaign::run_result::RunSummary;
+use crate::campaign::runs::result::RunSummary;
 use crate::kernel::sort;
 use crate::results::error::{Cause, StoredError, system};
 use crate::results::files::{self, OutputError};
@@ -454,7 +454,7 @@ impl Rows for Shelf {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::campaign::run_result::Checks;
+    use crate::campaign::runs::result::Checks;
 
     #[test]
     fn a_damaged_line_gets_no_new_checksum() {

@@ -6,8 +6,8 @@ use std::io;
 use super::summary::SummaryOfSweep;
 use crate::campaign::Campaign;
 use crate::campaign::aggregate::Aggregate;
-use crate::campaign::notices::ineffective_faults;
-use crate::campaign::notices::kind::{HasNotices, Notice, NoticeKind, Weight, topic};
+use crate::campaign::runs::notices::ineffective_faults;
+use crate::campaign::runs::notices::kind::{HasNotices, Notice, NoticeKind, Weight, topic};
 use crate::kernel::sort;
 use crate::measure::wording::{count, counted, list};
 

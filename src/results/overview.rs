@@ -138,7 +138,8 @@ impl RunOverview {
         let groups = Vec::from_iter(groups.map(|(group, id)| (&group.name, GroupId(id))));
         let regions =
             config.region_names.iter().enumerate().filter(|_| config.region_totals && config.region_names.len() > 1);
-        let regions = Vec::from_iter(regions.map(|(at, name)| (name, crate::campaign::names::clients_in(config, at))));
+        let regions =
+            Vec::from_iter(regions.map(|(at, name)| (name, crate::campaign::runs::names::clients_in(config, at))));
         RunOverview {
             sessions: in_groups + config.scripted.len() as u64,
             events: measured.end().events,

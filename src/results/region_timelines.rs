@@ -6,7 +6,7 @@ use std::io;
 use super::reader::Table;
 use super::tables::{csv, texts};
 use crate::campaign::aggregate::Aggregate;
-use crate::campaign::region_timeline::RegionTimeline;
+use crate::campaign::runs::region_timeline::RegionTimeline;
 use crate::measure::number::decimal;
 
 pub(super) const TIMELINES: &str = "timelines.csv";

@@ -14,20 +14,19 @@ use std::io;
 use crate::campaign::Results;
 use crate::campaign::advice::answer::BoundFit;
 use crate::campaign::advice::axes::is_of_fits;
-use crate::campaign::advice::evidence::{ALL, STATS, pooled_in};
-use crate::campaign::advice::harms::HarmKind;
+use crate::campaign::advice::evidence::{ALL, pooled_in};
+use crate::campaign::advice::latency::STATS;
 use crate::campaign::advice::precision::LatencyEstimate;
 use crate::campaign::aggregate::Numbers;
-use crate::campaign::facts::Fact;
-use crate::campaign::pooled_latencies::Percentile;
-use crate::campaign::reduction::{Gap, Reduced, Rule, RunPart, Statistic, reduce};
+use crate::campaign::harms::HarmKind;
+use crate::campaign::runs::facts::Fact;
+use crate::campaign::statistics::latencies::Percentile;
+use crate::campaign::statistics::reduction::{Gap, Reduced, Rule, RunPart, Statistic, reduce};
 use crate::check::expectation::{Narrow, Query};
 use crate::encoding::{keyed, record};
 use crate::kernel::sort;
-use crate::measure::Metric;
-use crate::measure::MetricValue;
-use crate::measure::metrics::Distribution;
-use crate::measure::metrics::{MetricOp, Stat, Unit};
+use crate::measure::metrics::{Distribution, MetricOp, Stat, Unit};
+use crate::measure::{Metric, MetricValue};
 use crate::scenario::Loaded;
 
 /// A metric distinguishes settings if its greatest value is at least this multiple of its least.

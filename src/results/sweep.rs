@@ -1,30 +1,26 @@
 //! The files of a sweep, all made from what was aggregated.
 
-use std::collections::BTreeMap;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write};
 
 use serde_json::{Map, json};
 
 use super::notices::SettingNotices;
 use super::numbers::write::{TidyTable, add_faults};
-use super::summary::expectation_words::ExpectationWords;
-use super::summary::expectation_words::SeedValue;
+use super::summary::expectation_words::{ExpectationWords, SeedValue};
 use super::summary::script;
 use super::{cases, settings_table};
-use crate::campaign::ClientLevels;
 use crate::campaign::advice::answer::Answer;
 use crate::campaign::advice::axes::{Contender, Role};
 use crate::campaign::advice::sampling::Sampling;
 use crate::campaign::aggregate::{Aggregate, Numbers, headline};
-use crate::campaign::guarantees::guarantees;
+use crate::campaign::harms::guarantees::guarantees;
+use crate::campaign::harms::refutation::evidence;
 use crate::campaign::harms::{CheckHarmKind, ruled_out_by};
-use crate::campaign::refutation::evidence;
-use crate::campaign::ruling::Decision;
 use crate::campaign::statistics::{level, median_interval, neighbours, paired};
-use crate::campaign::{Campaign, Replication, Results, RunSummary};
-use crate::check::Judgement;
-use crate::check::Property;
+use crate::campaign::verdicts::ruling::Decision;
+use crate::campaign::{Campaign, ClientLevels, Replication, Results, RunSummary};
+use crate::check::{Judgement, Property};
 use crate::cluster::notice::HasNotices;
 use crate::encoding::{Encoded, Named};
 use crate::measure::Metric;

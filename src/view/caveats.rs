@@ -2,10 +2,9 @@
 
 use super::{ONE_WORKER, assumed_delays};
 use crate::campaign::advice::answer::Fit;
-use crate::campaign::advice::harms::{Harm, HarmKind, few_seeds};
-use crate::campaign::harms::CheckHarmKind;
-use crate::campaign::harms::uncounted_losses;
-use crate::campaign::notices::kind::{HasNotices, Notice, NoticeKind, Weight};
+use crate::campaign::harms::total::{Harm, few_seeds};
+use crate::campaign::harms::{CheckHarmKind, HarmKind, uncounted_losses};
+use crate::campaign::runs::notices::kind::{HasNotices, Notice, NoticeKind, Weight};
 use crate::check::Verdict;
 use crate::measure::Metric;
 use crate::measure::metrics::{Direction, Unit};

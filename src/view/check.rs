@@ -12,8 +12,8 @@ use crate::campaign::check::{
     CheckHarm, CheckHarmKind, Failure, Fix, Outcome, Seeds, Survey, UntriedFault, Violation, is_over_seeds,
 };
 use crate::campaign::harms::Among;
-use crate::campaign::refutation::wrong_rule;
-use crate::campaign::ruling::{Decision, Ruling};
+use crate::campaign::harms::refutation::wrong_rule;
+use crate::campaign::verdicts::ruling::{Decision, Ruling};
 use crate::check::expectation::{Expectation, Subject};
 use crate::check::{Property, Verdict};
 use crate::measure::wording::{capitalized, count, counted, share};

@@ -5,7 +5,7 @@ use std::fmt::Write;
 use serde_json::{Value as Json, json};
 
 use crate::campaign::check::{Failure, Outcome, Row, Seeds, Violation};
-use crate::campaign::ruling::Ruling;
+use crate::campaign::verdicts::ruling::Ruling;
 use crate::check::Property;
 use crate::measure::wording::{counted, times};
 use crate::results::summary::of_run::held;

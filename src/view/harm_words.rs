@@ -1,6 +1,6 @@
 //! Wording about harms that screens, pages and figures share: the causes of lost writes, and the worst settings.
 
-use crate::campaign::advice::harms::Harm;
+use crate::campaign::harms::total::Harm;
 use crate::measure::Metric;
 use crate::measure::metrics::LossCause;
 use crate::measure::wording::share;

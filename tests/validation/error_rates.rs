@@ -7,13 +7,13 @@
 use dynamo_sim::campaign::Campaign;
 use dynamo_sim::campaign::advice::axes::Contender;
 use dynamo_sim::campaign::advice::bounds::{Reading, Requirement};
-use dynamo_sim::campaign::advice::estimate::{Events, TAIL};
 use dynamo_sim::campaign::advice::evidence::{Evidence, Sample};
 use dynamo_sim::campaign::advice::frontier::dominators;
 use dynamo_sim::campaign::advice::latency::{Estimator, Latency};
 use dynamo_sim::campaign::advice::sampling::Sampling;
 use dynamo_sim::campaign::advice::trial::Trial;
 use dynamo_sim::campaign::aggregate::{Aggregate, Distributions};
+use dynamo_sim::campaign::statistics::estimate::{Events, TAIL};
 use dynamo_sim::check::expectation::{BoundKind, Narrow, Query};
 use dynamo_sim::kernel::math::{exp, normal_quantile, sqrt};
 use dynamo_sim::kernel::rng::{Purpose, Stream};

@@ -9,13 +9,14 @@ use super::axes::Contender;
 pub use super::bounds::{Bound, BoundFit, Fit};
 use super::bounds::{Reading, are_guaranteed_zeros, subject};
 use super::cases;
-use super::estimate::SEEDS_MIN;
+use super::cases::candidates;
 use super::evidence::{Evidence, Sample};
-use super::harms::few_seeds;
 use super::load_limit::{LoadLimit, load_limits};
 use super::ranking::{RankBy, Ranking};
 use super::trial::Trial;
-use crate::campaign::Status;
+use crate::campaign::harms::total::few_seeds;
+use crate::campaign::runs::status::Status;
+use crate::campaign::statistics::estimate::SEEDS_MIN;
 use crate::encoding::record;
 use crate::kernel::sort;
 use crate::measure::wording::{count, counted, list};
@@ -127,7 +128,7 @@ pub(super) fn answer(
             unconfirmed: verdict.next_analysis.is_some(),
         });
     }
-    cases::share_verdicts(contenders, &mut settings);
+    share_verdicts(contenders, &mut settings);
     let first_cases: BTreeSet<usize> = cases::candidates(contenders).iter().map(|settings| settings[0]).collect();
     sort::by(&mut settings, |a, b| {
         a.fit.cmp(&b.fit).then(ranking.compare(a.setting, b.setting)).then(a.setting.cmp(&b.setting))
@@ -148,7 +149,7 @@ pub(super) fn answer(
         settings,
         notes: std::iter::once(level.to_string()).chain(unranked).collect(),
         load_limits: Vec::new(),
-        warnings: super::warnings(evidence),
+        warnings: super::evidence::warnings(evidence),
     };
     answer.warnings.extend(failing_groups(&answer, trial, contenders, evidence));
     // With cases, a load limit would describe only one case, so none is reported.
@@ -277,4 +278,32 @@ fn choice_statement(
     let tied = others(Fit::Meets, Ordering::Equal, tied) + &unconfirmed.unwrap_or_default();
     let ahead = others(Fit::Undecided, Ordering::Less, &format!("{ahead} but undecided"));
     format!("{claim} {bounds}{tied}{ahead}")
+}
+
+/// Gives each setting the name of its candidate and the verdict of the candidate's worst case. `fits` is indexed by
+/// setting.
+fn share_verdicts(contenders: &[Contender], fits: &mut [SettingFit]) {
+    for settings in candidates(contenders) {
+        let Some(first_case) = &contenders[settings[0]].case else { continue };
+        let severity = |setting: &&usize| {
+            let fit = &fits[**setting];
+            let violated: usize = fit.bounds.iter().map(|bound| bound.violated_runs).sum();
+            (fit.fit, !fit.is_unconfirmed(), violated, std::cmp::Reverse(**setting))
+        };
+        let worst = *settings.iter().max_by_key(severity).expect("a candidate has a setting");
+        let SettingFit { fit, text, first_reason, unconfirmed, .. } = fits[worst].clone();
+        let others = settings.iter().filter(|setting| fits[**setting].fit == Fit::Fails).count().saturating_sub(1);
+        let others = if others > 0 { format!(" and {others} more") } else { String::new() };
+        let case = contenders[worst].case.as_ref().map_or("", |case| &case.label);
+        let in_case = |text: String| match text.is_empty() || fits[worst].is_unconfirmed() {
+            true => text,
+            false => format!("{case}{others}: {text}"),
+        };
+        let (text, first_reason) = (in_case(text), first_reason.map(in_case));
+        for setting in settings {
+            fits[setting].first_reason.clone_from(&first_reason);
+            fits[setting].unconfirmed = unconfirmed;
+            (fits[setting].name, fits[setting].fit, fits[setting].text) = (first_case.name.clone(), fit, text.clone());
+        }
+    }
 }

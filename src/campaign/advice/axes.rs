@@ -1,8 +1,8 @@
 //! What the axes of a sweep mean for a comparison: which settings compete, and what they are called.
 
-use super::load_limit::{LoadPoint, load_axis};
+use super::load_axis::{LoadPoint, load_axis};
 use super::promise::Promise;
-use crate::campaign::replication::{ClientLevels, Replication};
+use super::replication::{ClientLevels, Replication};
 use crate::cluster::config::RunConfig;
 use crate::scenario::effects::own_quorums;
 use crate::scenario::input_error::InputError;

@@ -6,8 +6,8 @@
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 
-use super::estimate::{SEEDS_MIN, mean_and_error};
 use crate::campaign::aggregate::Numbers;
+use crate::campaign::statistics::estimate::{SEEDS_MIN, mean_and_error};
 use crate::kernel::math::ln;
 use crate::measure::share::student;
 

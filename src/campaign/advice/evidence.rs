@@ -3,19 +3,21 @@
 use std::io;
 
 use super::bounds::{Reading, Requirement};
-use super::estimate::Events;
-use super::harms::HarmKind;
-use super::latency::{self, Latency};
+use super::latency::{self, Latency, OPS, STATS};
 use super::ranking::RankBy;
 use super::saturation::CapacityUse;
 use crate::campaign::aggregate::{Aggregate, Distributions, Row};
-use crate::campaign::harms::CheckHarmKind;
-use crate::campaign::pooled_latencies::Percentile;
-use crate::campaign::reduction::{Gap, Rule, RunPart, reduce};
-use crate::campaign::run_result::{Checks, RunSummary};
+use crate::campaign::harms::total::Harm;
+use crate::campaign::harms::{CheckHarmKind, HarmKind};
+use crate::campaign::runs::notices::recovery;
+use crate::campaign::runs::result::{Checks, RunSummary};
+use crate::campaign::statistics::estimate::Events;
+use crate::campaign::statistics::latencies::Percentile;
+use crate::campaign::statistics::reduction::{Gap, Rule, RunPart, reduce};
 use crate::check::expectation::Query;
 use crate::measure::Metric;
 use crate::measure::metrics::{MetricOp, OpClass, Stat};
+use crate::measure::wording::{count, counted};
 
 /// The name of the window that covers the whole run.
 pub const ALL: &str = "all";
@@ -23,15 +25,6 @@ pub const ALL: &str = "all";
 pub const BEFORE: &str = "before";
 
 pub(super) const WINDOWS: [&str; 2] = [ALL, BEFORE];
-pub(crate) const OPS: [OpClass; 4] = [
-    OpClass::Single(MetricOp::Get),
-    OpClass::Single(MetricOp::Put),
-    OpClass::Single(MetricOp::Update),
-    OpClass::MultiGet,
-];
-/// The percentiles by which latencies are compared, in order of preference.
-pub(crate) const STATS: [Stat; 3] = [Stat::P999, Stat::P99, Stat::P50];
-
 /// The measurements of one run that the advice uses.
 #[derive(Clone, Debug, Default)]
 pub struct Sample {
@@ -77,12 +70,12 @@ impl Sample {
         // in the latency during the change.
         let is_compared = |window| window == ALL || row.number(&Metric::FaultsHits).is_some();
         let latency = |window, op: OpClass, stat| {
-            number(row, Some(window), &op.latency(stat)).filter(|_| is_compared(window)).unwrap_or(f64::NAN)
+            row.number_during(Some(window), &op.latency(stat)).filter(|_| is_compared(window)).unwrap_or(f64::NAN)
         };
         Sample {
             seed: run.seed,
             failed: run.failed.is_some(),
-            harms: HarmKind::ALL.map(|kind| events(row, kind).unwrap_or_default()),
+            harms: HarmKind::ALL.map(|kind| row.events(kind).unwrap_or_default()),
             other_damage: CheckHarmKind::others()
                 .filter(|kind| kind.declaration().is_permanent)
                 .filter_map(|kind| Some(kind.events(&|metric| row.number(metric))?.count))
@@ -111,19 +104,6 @@ impl Sample {
         let of_op = &of_window[OPS.iter().position(|known| known == op)?];
         Some(of_op[STATS.iter().position(|known| known == stat)?]).filter(|time| !time.is_nan())
     }
-}
-
-/// A metric's value for the whole run, or for a window if the row stores it for that window.
-pub(super) fn number(row: &Row, window: Option<&str>, metric: &Metric) -> Option<f64> {
-    match window {
-        None | Some(ALL) => row.number(metric),
-        Some(window) => row.number_in(window, metric),
-    }
-}
-
-/// The counts of one harm over the whole run.
-pub(crate) fn events(row: &Row, kind: HarmKind) -> Option<Events> {
-    kind.in_catalogue().events(&|metric| row.number(metric))
 }
 
 /// The measurements of all runs of a sweep, on which the advice is based.
@@ -326,4 +306,33 @@ pub(super) fn percentile(stat: Stat) -> &'static str {
         Stat::P99 => "P99",
         _ => "P50",
     }
+}
+
+/// Warnings that all numbers of a sweep may be too optimistic, because runs ended before recovery from a fault.
+pub(crate) fn warnings(evidence: &Evidence) -> Vec<String> {
+    let runs = || evidence.settings.iter().flatten();
+    let faults: Vec<&str> = runs().filter_map(|run| run.unrecovered.as_deref()).collect();
+    let some = match faults.len() == runs().count() {
+        true => String::new(),
+        false => format!("in {} of {} ", count(faults.len() as u64), counted(runs().count(), "run")),
+    };
+    faults.first().map(|fault| some + &recovery::notice(fault)).into_iter().collect()
+}
+
+impl Harm {
+    /// Sums one kind of harm over the runs of a setting; `None` if no run had operations that could suffer it.
+    #[doc(hidden)]
+    pub fn of(setting: usize, kind: HarmKind, samples: &[Sample]) -> Option<Harm> {
+        let runs: Vec<Events> = samples.iter().filter_map(|sample| sample.harm(kind)).collect();
+        Harm::of_runs(setting, kind, &runs, samples.first()?.sample)
+    }
+}
+
+/// The total harms of a sweep, ordered by setting and then by kind.
+pub fn harms(evidence: &Evidence) -> Vec<Harm> {
+    let settings = evidence.settings.iter().enumerate();
+    settings
+        .flat_map(|(setting, samples)| HarmKind::ALL.map(|kind| Harm::of(setting, kind, samples)))
+        .flatten()
+        .collect()
 }

@@ -3,13 +3,11 @@
 use std::collections::BTreeMap;
 
 use super::answer::{Answer, Bound, BoundFit, Fit};
-use super::axes::{Contender, Role};
+use super::axes::Contender;
+use super::load_axis::LoadPoint;
 use crate::encoding::record;
 use crate::kernel::sort;
 use crate::measure::wording::list;
-use crate::scenario::quantity::AxisUnit;
-use crate::scenario::spec::Axis;
-use crate::scenario::sweep::{points_of, written_name};
 
 record! {
     /// The load at which one bound starts to fail, with all other axes fixed.
@@ -24,38 +22,6 @@ record! {
         pub beyond: Option<usize>,
         /// The limit as a sentence.
         pub text: String,
-    }
-}
-
-/// The position of a setting on the load axis.
-#[derive(Clone, PartialEq, Debug)]
-pub struct LoadPoint {
-    load: f64,
-    /// `2500/s`, or `clients=8` for a plain number.
-    label: String,
-    /// The setting's values on the other axes. Settings that share them form one curve over load.
-    line: String,
-}
-
-/// The index and unit of the numeric load axis that has the most values.
-pub fn load_axis(axes: &[Axis]) -> Option<(usize, AxisUnit)> {
-    let numeric = axes.iter().enumerate().filter(|(_, axis)| Role::of(axis) == Role::Load).filter_map(|(at, axis)| {
-        let labels: Vec<String> = points_of(axis).iter().map(|point| point.label()).collect();
-        Some((labels.len(), at, AxisUnit::of(&labels)?))
-    });
-    numeric.filter(|(count, ..)| *count > 1).max_by_key(|(count, ..)| *count).map(|(_, at, unit)| (at, unit))
-}
-
-impl LoadPoint {
-    /// Locates the setting with these labels, one for each axis, on the [`load_axis`].
-    pub fn from_labels(axes: &[Axis], labels: &[String], (at, unit): (usize, AxisUnit)) -> Option<LoadPoint> {
-        let named = |at: usize| format!("{}={}", written_name(&axes[at].name), labels[at]);
-        let others = (0..labels.len()).filter(|other| *other != at);
-        Some(LoadPoint {
-            load: unit.number(labels.get(at)?)?,
-            label: if unit == AxisUnit::PerSecond { labels[at].clone() } else { named(at) },
-            line: others.map(named).collect::<Vec<_>>().join(" "),
-        })
     }
 }
 

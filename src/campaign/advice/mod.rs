@@ -5,26 +5,25 @@ pub mod axes;
 pub mod bounds;
 pub(crate) mod cases;
 mod dominance;
-pub mod estimate;
 pub mod evidence;
 pub mod frontier;
-pub(crate) mod harms;
 pub mod latency;
+mod load_axis;
 pub(crate) mod load_limit;
+pub(crate) mod notices;
 pub(crate) mod precision;
 pub(crate) mod promise;
 pub(crate) mod ranking;
+pub(crate) mod replication;
 pub mod sampling;
 mod saturation;
 pub mod trial;
 
-use super::notices::recovery;
-use crate::measure::wording::{count, counted};
+use super::harms::total::Harm;
 use answer::Answer;
 use axes::Contender;
 use bounds::Requirement;
-use evidence::{Evidence, Latencies, Questions};
-use harms::{Harm, harms};
+use evidence::{Evidence, Latencies, Questions, harms};
 use latency::Latency;
 use precision::{Precision, SettingPrecision};
 use sampling::Sampling;
@@ -94,15 +93,4 @@ impl Advice {
             sampling,
         }
     }
-}
-
-/// Warnings that all numbers of a sweep may be too optimistic, because runs ended before recovery from a fault.
-pub(super) fn warnings(evidence: &Evidence) -> Vec<String> {
-    let runs = || evidence.settings.iter().flatten();
-    let faults: Vec<&str> = runs().filter_map(|run| run.unrecovered.as_deref()).collect();
-    let some = match faults.len() == runs().count() {
-        true => String::new(),
-        false => format!("in {} of {} ", count(faults.len() as u64), counted(runs().count(), "run")),
-    };
-    faults.first().map(|fault| some + &recovery::notice(fault)).into_iter().collect()
 }

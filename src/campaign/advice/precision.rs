@@ -6,8 +6,8 @@
 #![allow(missing_docs, reason = "a field whose name says it has no comment")]
 
 use super::bounds::Requirement;
-use super::evidence::{ALL, Latencies, STATS, Sample, pooled_in};
-use super::latency::Latency;
+use super::evidence::{ALL, Latencies, Sample, pooled_in};
+use super::latency::{Latency, STATS};
 use crate::encoding::record;
 use crate::measure::metrics::{MetricOp, OpClass};
 

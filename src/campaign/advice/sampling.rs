@@ -3,7 +3,7 @@
 //! Seeds are added in rounds, and a setting is judged only when its round is complete. So the runs of a sweep depend on
 //! neither the number of jobs nor interruptions.
 
-use super::estimate::SEEDS_MIN;
+use crate::campaign::statistics::estimate::SEEDS_MIN;
 
 /// The seeds added between interim analyses. With fewer, a streak of similar runs would stop the sweep too often.
 pub(crate) const PRECISION_STEP: usize = 10;

@@ -1,12 +1,12 @@
 //! Whether the runs of a setting are too short to stand for a longer time, because its queues have not settled.
 
-use super::estimate::{SEEDS_MIN, mean, mean_and_error};
 use super::evidence::Sample;
 use crate::campaign::aggregate::Row;
-use crate::campaign::backlog::Backlog;
-use crate::campaign::facts::{Facts, SummarizedRun};
-use crate::campaign::notices::load::{RESOURCES, STRAINED, whole_percent};
-use crate::campaign::run_result::{Checks, RunSummary};
+use crate::campaign::runs::backlog::Backlog;
+use crate::campaign::runs::facts::{Facts, SummarizedRun};
+use crate::campaign::runs::notices::load::{RESOURCES, STRAINED, whole_percent};
+use crate::campaign::runs::result::{Checks, RunSummary};
+use crate::campaign::statistics::estimate::{SEEDS_MIN, mean, mean_and_error};
 
 /// The utilization from which a resource counts as saturated. An M/M/1 queue at this load takes about 1,500 service
 /// times to reach its steady state: 1/(1 − √ρ)².

@@ -1,11 +1,11 @@
 //! Judges settings by bounds as their seeds grow, and says what decides each verdict.
 
 use super::bounds::{BoundFit, Fit, InterimAnalysis, Reading, Requirement, are_guaranteed_zeros, subject};
-use super::estimate::{SEEDS_MIN, TAIL};
 use super::evidence::Sample;
 use super::latency::Latency;
 use super::saturation::{strained, unsettled};
-use crate::campaign::bound_rule;
+use crate::campaign::statistics::estimate::{SEEDS_MIN, TAIL};
+use crate::campaign::verdicts::bound_rule;
 use crate::measure::metrics::Narrowing;
 use crate::measure::wording::{beside, count, counted, interval, limit};
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::campaign::pooled_latencies::{Percentile, Pool, Population, Times};
+use crate::campaign::statistics::latencies::{Percentile, Pool, Population, Times};
 use crate::measure::buckets::Buckets;
 use crate::measure::freshness::Freshness;
 use crate::measure::metrics::{MetricOp, OpClass};

@@ -1,6 +1,6 @@
 //! What each group of clients got in a run. Totals would hide a small group for which nothing works.
 
-use crate::campaign::names::scope;
+use crate::campaign::runs::names::scope;
 use crate::check::expectation::Narrow;
 use crate::cluster::config::RunConfig;
 use crate::encoding::record;

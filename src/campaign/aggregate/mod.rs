@@ -9,14 +9,16 @@ mod distributions;
 pub(crate) mod groups;
 pub(crate) mod parts;
 mod record;
+pub(crate) mod slice;
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::{fmt, io};
 
-use super::facts::SummarizedRun;
-use super::run_result::{Checks, RunSummaries, RunSummary};
+use super::runs::facts::SummarizedRun;
+use super::runs::result::{Checks, RunSummary};
+use super::runs::summaries::RunSummaries;
 use crate::kernel::sort;
 use crate::measure::Metric;
 use crate::measure::freshness::Freshness;

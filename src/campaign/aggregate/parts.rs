@@ -1,8 +1,7 @@
 //! The numbers of each window, group and region of a run, by which stored results are sliced.
 
-use super::Row;
-use super::Values;
-use crate::campaign::names::{REGION, clients_in};
+use super::{Row, Values};
+use crate::campaign::runs::names::{REGION, clients_in};
 use crate::cluster::config::{RunConfig, WindowSpan};
 use crate::kernel::ids::GroupId;
 use crate::measure::{Measured, Metric, Scope};

@@ -2,26 +2,26 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use dynamo_sim_data::packed_run::{OUTCOMES, Values};
+use crate::campaign::harms::HarmKind;
+use crate::campaign::statistics::estimate::Events;
+use dynamo_sim_data::packed_run::{OUTCOMES, Values, pack_samples};
 use dynamo_sim_data::run_numbers::{add_missing, number, numbers};
 
 use super::distributions::Distributions;
 use super::groups::{self, GroupCounts};
 use super::parts::{self, Part};
-use crate::campaign::facts::Fact;
-use crate::campaign::names::{REGION, scope};
-use crate::campaign::notices::recovery;
-use crate::campaign::pooled_latencies::{Percentile, Pool, Population};
-use crate::campaign::region_timeline::RegionTimeline;
-use crate::campaign::run_result::{RunResult, RunSummary};
-use crate::campaign::series::{RunSeries, resolved};
+use crate::campaign::runs::facts::Fact;
+use crate::campaign::runs::names::{REGION, scope};
+use crate::campaign::runs::notices::recovery;
+use crate::campaign::runs::region_timeline::RegionTimeline;
+use crate::campaign::runs::result::{RunResult, RunSummary};
+use crate::campaign::runs::series::{RunSeries, resolved};
+use crate::campaign::statistics::latencies::{Percentile, Pool, Population};
 use crate::check::expectation::{Narrow, Query};
 use crate::cluster::config::{Action, RunConfig, WindowSpan};
 use crate::measure::buckets::Buckets;
-use crate::measure::metrics::{Distribution, Kind};
-use crate::measure::metrics::{MetricOp, OpClass};
+use crate::measure::metrics::{Distribution, Kind, MetricOp, OpClass};
 use crate::measure::{Measured, Metric, MetricValue, Scope};
-use dynamo_sim_data::packed_run::pack_samples;
 
 /// The numbers of a run.
 #[derive(Clone, PartialEq, Debug, Default)]
@@ -159,6 +159,19 @@ impl Row {
     /// The numbers in these columns, which are in the order of the vocabulary.
     pub fn numbers(&self, metrics: &[Metric]) -> impl Iterator<Item = Option<f64>> {
         numbers(&self.columns, metrics).into_iter()
+    }
+
+    /// The counts of one harm over the whole run.
+    pub(crate) fn events(&self, kind: HarmKind) -> Option<Events> {
+        kind.in_catalogue().events(&|metric| self.number(metric))
+    }
+
+    /// A metric's value for the whole run, or for a window if the row stores it for that window.
+    pub(crate) fn number_during(&self, window: Option<&str>, metric: &Metric) -> Option<f64> {
+        match window {
+            None | Some("all") => self.number(metric),
+            Some(window) => self.number_in(window, metric),
+        }
     }
 
     /// The headline numbers of a window that was open.

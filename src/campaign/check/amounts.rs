@@ -4,10 +4,10 @@ use std::iter::Sum;
 use std::ops::Add;
 
 use super::causes::{Cause, Causes};
-use crate::campaign::advice::estimate::Events;
 use crate::campaign::harms::Among;
 use crate::campaign::harms::CheckHarmKind::{self, *};
-use crate::campaign::run_result::RunResult;
+use crate::campaign::runs::result::RunResult;
+use crate::campaign::statistics::estimate::Events;
 use crate::cluster::config::{Action as Step, RunConfig};
 use crate::measure::metrics::{FailureReason, LossCause, MetricOp};
 use crate::measure::{Measured, Metric, Scope};
@@ -131,3 +131,6 @@ impl Run<'_> {
             || self.number(Metric::Count(MetricOp::Delete)) > 0.0
     }
 }
+
+super::wire::wire!(Amount { events, operations });
+super::wire::wire!(Amounts { 0 });

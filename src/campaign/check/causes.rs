@@ -63,3 +63,6 @@ impl Causes {
         self.0.iter().rev().copied().filter(|(_, events)| *events > 0).max_by_key(|(_, events)| *events)
     }
 }
+
+super::wire::wire!(Causes { 0 });
+super::wire::wire!(Cause: Loss(cause) | Failure(reason) | LossyMerge | HoldersDown | SiblingUnion | Shadowed | Unrecorded);

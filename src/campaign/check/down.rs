@@ -116,3 +116,6 @@ fn changes(config: &RunConfig, end: &RunEnd) -> Vec<(SimTime, Change, NodeId)> {
     sort::ascending(&mut changes);
     changes
 }
+
+super::wire::wire!(Downtime { most, domains });
+super::wire::wire!(Domain: Rack(region, name) | Region(name) | Cluster);

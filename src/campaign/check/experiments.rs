@@ -12,7 +12,7 @@ use super::faults::is_fault;
 use super::harms::{CheckHarm, Fix, HarmedRun};
 use super::{Check, Seeds, Simulator};
 use crate::campaign::harms::CheckHarmKind;
-use crate::campaign::run_result::Checks;
+use crate::campaign::runs::result::Checks;
 use crate::cluster::config::{Action, Fault, RunConfig};
 use crate::kernel::dist::Dist;
 use crate::kernel::sort;

@@ -19,9 +19,9 @@ pub(crate) mod wire;
 
 use std::sync::Arc;
 
-use super::Campaign;
 pub use super::harms::CheckHarmKind;
-use super::run_result::{Checks, RunResult};
+use super::plan::Campaign;
+use super::runs::result::{Checks, RunResult};
 use crate::check::Property;
 use crate::cluster::config::RunConfig;
 use crate::scenario::Loaded;

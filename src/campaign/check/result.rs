@@ -3,13 +3,14 @@
 use std::collections::BTreeMap;
 
 use super::survey::Survey;
-use crate::campaign::Campaign;
-use crate::campaign::expect::asserted_in;
-use crate::campaign::facts::{Fact, Facts};
-use crate::campaign::names::step_name;
 use crate::campaign::nines::is_about_nines;
-use crate::campaign::run_result::{RunResult, RunSummaries, RunSummary};
-use crate::campaign::sample::verdicts::unconfirmed_properties;
+use crate::campaign::plan::Campaign;
+use crate::campaign::runs::facts::{Fact, Facts};
+use crate::campaign::runs::names::step_name;
+use crate::campaign::runs::result::{RunResult, RunSummary};
+use crate::campaign::runs::summaries::RunSummaries;
+use crate::campaign::verdicts::doubts::unconfirmed_properties;
+use crate::campaign::verdicts::expect::asserted_in;
 use crate::check::expectation::{Expectation, Over, Query, Subject};
 use crate::check::opportunities::Opportunities;
 use crate::check::{Finding, Property, Verdict, evaluate};
@@ -97,7 +98,7 @@ pub(super) fn judge_seed(
         .cloned()
         .collect();
     let mut judgements = evaluate(&of_metrics, &kept);
-    crate::campaign::bound_rule::apply(loaded, &of_metrics, &kept, &mut judgements);
+    crate::campaign::verdicts::bound_rule::apply(loaded, &of_metrics, &kept, &mut judgements);
     let all = runs.iter().zip(&loaded.settings);
     all.map(|((config, run), setting)| {
         let run = match run {
@@ -257,3 +258,9 @@ pub(super) fn has_quorum_at_end(config: &RunConfig, end: &RunEnd) -> bool {
     let members = &config.ring.initial_members;
     members.is_empty() || members.iter().filter(|node| !stopped.contains(node)).count() >= usize::from(needed)
 }
+
+super::wire::wire! { SeedResult {
+    seed, setting, digest, events, lasted, broken, has_failed, is_audited, number, properties, unjudged, marks, answers, findings,
+    opportunities, survey
+} }
+super::wire::wire!(Violation { what, example, violations });

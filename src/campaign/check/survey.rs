@@ -8,7 +8,7 @@ use super::faults::TriedFaults;
 use super::harms::{CheckHarm, HarmedRun, Harms};
 use super::result::{has_quorum_at_end, is_liveness};
 use crate::campaign::harms::CheckHarmKind;
-use crate::campaign::run_result::RunResult;
+use crate::campaign::runs::result::RunResult;
 use crate::check::assumptions::Guarantee;
 use crate::check::{Finding, Property};
 use crate::cluster::config::RunConfig;

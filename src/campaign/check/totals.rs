@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 
 use super::result::{SeedResult, Violation, is_over_seeds};
 use super::survey::Survey;
-use crate::campaign::ruling::Ruling;
-use crate::campaign::{Status, untested};
+use crate::campaign::runs::status::Status;
+use crate::campaign::verdicts::ruling::Ruling;
+use crate::campaign::verdicts::untested;
 use crate::check::expectation::{Expectation, Query};
 use crate::check::opportunities::Opportunities;
 use crate::check::{Finding, Property, Runs, Verdict, evaluate};
@@ -158,11 +159,11 @@ impl Seeds {
     }
 
     /// Judges the expectations over several seeds. With `coverage_needed`, an unreached coverage point fails the check.
-    pub(super) fn finish(&self, campaign: &crate::campaign::Campaign, coverage_needed: bool) -> Outcome {
+    pub(super) fn finish(&self, campaign: &crate::campaign::plan::Campaign, coverage_needed: bool) -> Outcome {
         let expectations = &campaign.expectations;
         let over_seeds: Vec<Expectation> = expectations.iter().filter(|item| is_over_seeds(item)).cloned().collect();
         let mut judgements = evaluate(&over_seeds, self);
-        crate::campaign::bound_rule::apply(&campaign.loaded, &over_seeds, self, &mut judgements);
+        crate::campaign::verdicts::bound_rule::apply(&campaign.loaded, &over_seeds, self, &mut judgements);
         let of_setting = |setting: u32| self.opportunities.get(&setting).copied().unwrap_or(Opportunities::ALL);
         untested::qualify_by(&campaign.loaded, &over_seeds, &of_setting, &mut judgements);
         // Violations were already reported run by run, so only report here that no run put a property to the test.

@@ -5,11 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::CheckHarmKind;
-use super::amounts::{Amount, Amounts};
-use super::causes::{Cause, Causes};
-use super::down::{Domain, Downtime};
-use super::result::{SeedResult, Violation};
+use crate::campaign::harms::CheckHarmKind;
 use crate::check::expectation::{Narrow, Query};
 use crate::check::opportunities::Opportunities;
 use crate::check::{Finding, Property};
@@ -35,7 +31,7 @@ pub(crate) struct Reader<'a> {
 }
 
 /// Implements [`Wire`] for a struct by its fields, or for an enum by its variants or by its list `ALL`. A field or a
-/// variant that is not listed does not compile. A type with private fields uses it in its own file.
+/// variant that is not listed does not compile. The types of a check use it in their own files.
 macro_rules! wire {
     ($type:ident { $($field:tt),+ }) => {
         const _: () = {
@@ -55,6 +51,8 @@ macro_rules! wire {
     };
     ($type:ident $(<$($of:ident),+>)?: $( $variant:ident $(($($part:ident),+))? $({ $($field:ident),+ })? )|+) => {
         const _: () = {
+            use $crate::campaign::check::wire::{Reader, Wire};
+
             enum Tag { $($variant),+ }
 
             impl$(<$($of: Wire),+>)? Wire for $type$(<$($of),+>)? {
@@ -109,20 +107,9 @@ macro_rules! sent_as {
 }
 
 sent_as!(Opportunities, u32, |all| all.to_bits(), |bits| Some(Opportunities::from_bits(bits)));
-wire! { SeedResult {
-    seed, setting, digest, events, lasted, broken, has_failed, is_audited, number, properties, unjudged, marks, answers, findings,
-    opportunities, survey
-} }
-wire!(Violation { what, example, violations });
 wire!(Query { metric, narrow });
 wire!(Narrow { window, client, nodes, step });
-wire!(Amount { events, operations });
-wire!(Amounts { 0 });
-wire!(Causes { 0 });
-wire!(Downtime { most, domains });
 wire!(Span { 0 });
-wire!(Cause: Loss(cause) | Failure(reason) | LossyMerge | HoldersDown | SiblingUnion | Shadowed | Unrecorded);
-wire!(Domain: Rack(region, name) | Region(name) | Cluster);
 wire!(Finding: Held | Violated { violations, example } | NotJudged(reason));
 wire!(MetricValue: Number(value) | TooFewSamples | Never | NotJudged | NothingToMeasure | AtLeast(value));
 wire!(Option<T>: None | Some(value));

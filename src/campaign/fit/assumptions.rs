@@ -3,9 +3,10 @@
 
 use std::collections::BTreeSet;
 
+use super::delay::Delay;
+use super::problem::Problem;
 use super::search::SearchResult;
 use super::warnings::{Warning, WarningKind, warning};
-use super::{Delay, Problem};
 use crate::measure::wording::brief;
 use crate::scenario::name_table::NameTable;
 use crate::scenario::spec::{Spec, ValueOrigin};

@@ -1,8 +1,11 @@
 //! Compares measured with simulated quantiles, and computes the tolerance of each.
 
+use super::delay::Delay;
 use super::forecast::Forecasts;
+use super::problem::{Driver, FitError, Problem};
 use super::result::{ComparedQuantile, ComparedSeries, Fitted, FittedDelay, percentile, range, spread_factor};
-use super::{Delay, Driver, FitError, Latencies, Problem, Solution, forecast, warnings};
+use super::sample::Latencies;
+use super::{Solution, forecast, warnings};
 use crate::kernel::math::{ln, normal_density, normal_quantile, pow, sqrt};
 use crate::kernel::sort;
 use crate::kernel::time::Span;

@@ -1,11 +1,11 @@
 //! Forecasts latencies at the consistency levels that were not measured, and advises which measurement would narrow the
 //! forecasts most.
 
+use super::problem::{Driver, FitError, Problem};
 use super::result::{Forecast, range, spread_factor};
 use super::sample::{Batch, Selection};
 use super::search::{Ending, SearchResult};
-use super::{Driver, FitError, Problem};
-use crate::campaign::abort::Abort;
+use crate::campaign::runs::abort::Abort;
 use crate::kernel::math::ln;
 use crate::scenario::files::latencies::word;
 use crate::scenario::levels::{QuorumOverride, Replicas};

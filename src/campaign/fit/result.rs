@@ -1,6 +1,6 @@
 //! What a fit has found, as plain data.
 
-use super::Warning;
+use super::warnings::Warning;
 use crate::kernel::time::Span;
 use crate::measure::number::plain;
 use crate::scenario::spec::DistSpec;

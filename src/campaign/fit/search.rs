@@ -4,8 +4,8 @@ use std::ops::Range;
 
 use super::descent::{Descent, Estimate, difference, loss, max_abs};
 use super::matrix::Matrix;
-use super::{Driver, FitError, Problem};
-use crate::campaign::abort::Abort;
+use super::problem::{Driver, FitError, Problem};
+use crate::campaign::runs::abort::Abort;
 use crate::kernel::math::{exp_m1, ln, normal_quantile};
 use crate::kernel::rng::{Purpose, Stream};
 
@@ -38,9 +38,9 @@ pub struct SearchResult {
     /// The Jacobian of the errors (in tolerances) near the best fit; empty if the search ended before computing it.
     pub(super) derivatives: Matrix,
     /// The first evaluation, whose delays have the medians of the scenario's own.
-    pub(super) start: Vec<super::Latencies>,
+    pub(super) start: Vec<super::sample::Latencies>,
     /// The latencies of the best fit for the comparison, if the search has come so far.
-    pub(super) compared: Option<Vec<super::Latencies>>,
+    pub(super) compared: Option<Vec<super::sample::Latencies>>,
 }
 
 impl SearchResult {
@@ -89,7 +89,7 @@ pub(super) fn search(problem: &Problem<'_>, driver: &dyn Driver) -> Result<Searc
     Ok(search.found)
 }
 
-fn errors(problem: &Problem<'_>, latencies: &[super::Latencies], tolerances: &[f64]) -> Vec<f64> {
+fn errors(problem: &Problem<'_>, latencies: &[super::sample::Latencies], tolerances: &[f64]) -> Vec<f64> {
     let logs =
         problem.measured.iter().zip(&problem.series_indices).flat_map(|(series, &(condition, selection_index))| {
             let simulated = move |fraction: f64| latencies[condition].log_quantile(selection_index, fraction);
@@ -133,7 +133,7 @@ impl Search<'_> {
     }
 
     /// Whether the best fit's largest error is no larger than that of `other`, or its total loss is less than half.
-    fn is_as_good_as(&mut self, other: &[super::Latencies]) -> Result<bool, FitError> {
+    fn is_as_good_as(&mut self, other: &[super::sample::Latencies]) -> Result<bool, FitError> {
         let latencies = self.driver.simulate(&self.problem.for_comparison(&self.best.parameters))?;
         let tolerances = &self.found.tolerances;
         let [best, other] = [&latencies[..], other].map(|latencies| {

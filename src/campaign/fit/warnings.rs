@@ -1,10 +1,12 @@
 //! What a fit has not achieved, and what its measurements leave open.
 
+use super::assumptions;
 use super::delay::Delay;
 use super::forecast::is_wide;
+use super::problem::Problem;
 use super::result::{ComparedSeries, Fitted, Forecast, percentile, spread_factor};
+use super::sample::Latencies;
 use super::search::{Ending, SearchResult};
-use super::{Latencies, Problem, assumptions};
 
 /// What a warning is about.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

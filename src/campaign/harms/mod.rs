@@ -3,9 +3,12 @@
 //! Every command reads this one table, and counts by [`CheckHarmKind::events`].
 //! A new row is counted by `check`, shown by `run`, `sweep`, `choose` and `drill`, and compared by `compare`.
 
+pub(crate) mod guarantees;
 mod headline;
+pub(crate) mod refutation;
+pub mod total;
 
-use super::advice::estimate::Events;
+use super::statistics::estimate::Events;
 use crate::check::Property;
 use crate::encoding::keyed;
 use crate::kernel::time::Span;

@@ -4,9 +4,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-use super::row::{Bias, Finding, Row, distinct_messages, independence};
-use super::{Episode, Experiment, KnownRepairs, Runner};
-use crate::campaign::abort::Abort;
+use super::row::{Bias, Finding, Row, TOO_CLOSE, distinct_messages, independence, margin};
+use super::runner::Runner;
+use super::{Episode, Experiment, KnownRepairs};
+use crate::campaign::runs::abort::Abort;
 use crate::check::expectation::{Query, Subject};
 use crate::check::{self, Expectation, Judgement, Property, Runs, Verdict};
 use crate::measure::metrics::RiskKind;
@@ -16,14 +17,6 @@ use crate::scenario::input_error::InputError;
 
 const IGNORES_W: &str = "`loss.chance` and `loss.share` are about data that all N owners have, but clients write with W < N; \
                          bound `loss.write_chance` to cover every acknowledged write";
-pub const TOO_CLOSE: &str = "the sum may be too low, and is near the limit";
-
-/// The safety factor for a risk that may be underestimated: it meets a bound only if this multiple of it does.
-/// Replacements that wait for each other lengthen an outage N times with constant waits, and more with varying ones.
-pub fn margin(kind: RiskKind) -> f64 {
-    if kind.is_loss() { 3.0 } else { 10.0 }
-}
-
 /// The computed risks of each setting that expectations about nines refer to, by setting number.
 #[derive(Clone, Debug, Default)]
 pub struct Risks(BTreeMap<u32, Row>);
@@ -36,7 +29,7 @@ fn asked(expectation: &Expectation) -> Vec<(u32, RiskKind)> {
     own.chain(others).filter_map(|(setting, query)| Some((setting, kind(query)?))).collect()
 }
 
-fn kind(query: &Query) -> Option<RiskKind> {
+pub(super) fn kind(query: &Query) -> Option<RiskKind> {
     if let Metric::Nines(kind) = query.metric { Some(kind) } else { None }
 }
 

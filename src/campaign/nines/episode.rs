@@ -9,7 +9,6 @@ use smallvec::SmallVec;
 
 use super::forcing::{Draw, START};
 use super::ranges::Ranges;
-use super::repairs::{CopyTimes, mean};
 use crate::kernel::time::Span;
 
 /// The outcome of an episode.
@@ -138,4 +137,12 @@ impl<'a> Account<'a> {
             (self.episode.length, self.episode.weight) = (Some((now - START).0 as f64), self.draw.weight_at(now));
         }
     }
+}
+
+/// Nanoseconds from the start of an empty node, indexed by [`Until`].
+pub type CopyTimes = [f64; 4];
+
+pub fn mean(values: impl Iterator<Item = f64>) -> f64 {
+    let (sum, count) = values.fold((0.0, 0.0), |(sum, count), value| (sum + value, count + 1.0));
+    sum / count
 }

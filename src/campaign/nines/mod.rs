@@ -15,6 +15,7 @@ mod quorums;
 mod ranges;
 mod repairs;
 mod row;
+mod runner;
 mod series;
 mod short_writes;
 mod story;
@@ -23,11 +24,8 @@ mod sum;
 mod tests;
 mod writes;
 
-use std::ops::Range;
-
-use crate::campaign::abort::Abort;
+use super::runs::abort::Abort;
 use crate::kernel::dist::Dist;
-use crate::kernel::rng::{Purpose, Stream};
 use crate::kernel::time::Span;
 use crate::measure::metrics::RiskKind;
 use crate::measure::models::cut_sets::{CUTS_MAX, OWNERS_MAX};
@@ -38,7 +36,7 @@ use crate::scenario::decode::defaults;
 use crate::scenario::files::Files;
 use crate::scenario::input_error::InputError;
 use crate::scenario::spec::{FailureDomain, Failures, Storage};
-pub use bound::{Risks, TOO_CLOSE, is_about_nines, margin};
+pub use bound::{Risks, is_about_nines};
 pub use check::Check;
 pub use episode::Episode;
 use model::Model;
@@ -46,40 +44,12 @@ use quorums::Case;
 pub use repairs::KnownRepairs;
 use repairs::Repairs;
 pub use row::{Bias, Cause, Finding, Risk, Row};
+pub use row::{TOO_CLOSE, margin};
 #[cfg(feature = "cli")]
 pub use row::{distinct_messages, independence};
+pub use runner::{BUDGET_MAX, Goal, Runner};
 use sum::{Estimate, Exposure};
 use writes::Writes;
-
-/// The first random stream ID for episodes, above those that `chaos` and the failures of ordinary runs use.
-const STREAMS: u64 = 1 << 60;
-/// The most episodes for one setting.
-pub const BUDGET_MAX: u64 = 1 << 32;
-
-/// Options for checking the analytic estimate with simulated episodes.
-#[derive(Clone, Copy, Debug)]
-pub struct Goal {
-    /// Whether to simulate episodes at all.
-    pub has_check: bool,
-    /// Half of the 95 % interval, as a share of the value.
-    pub precision: f64,
-    /// The most episodes for a setting.
-    pub budget: u64,
-    /// The seed from which the ring and the episodes are drawn.
-    pub seed: u64,
-}
-
-/// An executor of episodes, sequential or parallel.
-pub trait Runner: Sync {
-    /// Calls `episode` for each of `numbers`, and returns the results in order.
-    ///
-    /// # Errors
-    /// The work was aborted.
-    fn run(&self, numbers: Range<u64>, episode: &(dyn Fn(u64) -> Episode + Sync)) -> Result<Vec<Episode>, Abort>;
-
-    /// Whether the work was aborted, so that episodes in progress should stop.
-    fn is_stopped(&self) -> bool;
-}
 
 /// A setting prepared for estimating its risks, with its cut sets enumerated.
 pub struct Experiment<'a> {
@@ -284,9 +254,4 @@ impl<'a> Experiment<'a> {
 fn too_many_cuts() -> InputError {
     let reason = format!("too many ways to fail (`nines` allows {OWNERS_MAX} copies and {CUTS_MAX} cuts of the ring)");
     InputError::new(reason).field("cluster.replication.n").hint("use fewer copies or tokens, or a local level")
-}
-
-/// The random stream of an episode. Series 0 is for the pilots, which measure repair times.
-fn stream(seed: u64, series: u64, episode: u64) -> Stream {
-    Stream::new(seed, Purpose::Chaos, STREAMS | series << 40 | episode)
 }

@@ -1,10 +1,11 @@
 //! Computes how long a failure lasts: the wait for a replacement plus the copy time. Copy times are measured in pilots,
 //! which are simulations with one lost disk each.
 
+use super::episode::{CopyTimes, mean};
 use super::forcing::{Draw, REPAIRS_MAX, START};
 use super::model::{self, Model};
-use super::{Runner, stream};
-use crate::campaign::abort::Abort;
+use super::runner::{Runner, stream};
+use crate::campaign::runs::abort::Abort;
 use crate::kernel::sort;
 use crate::kernel::time::Span;
 use crate::scenario::build::failures::{Failure, FailureClass, domains};
@@ -33,9 +34,6 @@ pub enum Until {
     /// The node serves requests and has all its data.
     Whole,
 }
-
-/// Nanoseconds from the start of an empty node, indexed by [`Until`].
-pub type CopyTimes = [f64; 4];
 
 /// The measured repair times of a setting, in real (unscaled) nanoseconds.
 #[derive(Clone, Debug)]
@@ -247,9 +245,4 @@ fn pilots(
 /// The probability that a failure of this class hits a given node of its domain.
 fn chance(class: &FailureClass) -> f64 {
     if let FailureDomain::Burst(share) = class.failure_domain { share } else { 1.0 }
-}
-
-pub fn mean(values: impl Iterator<Item = f64>) -> f64 {
-    let (sum, count) = values.fold((0.0, 0.0), |(sum, count), value| (sum + value, count + 1.0));
-    sum / count
 }

@@ -2,7 +2,7 @@
 
 use super::check::Check;
 use super::sum::Estimate;
-use crate::campaign::Status;
+use crate::campaign::runs::status::Status;
 use crate::kernel::math;
 use crate::kernel::time::Span;
 use crate::measure::metrics::RiskKind;
@@ -210,4 +210,12 @@ pub fn distinct_messages(rows: &[Row], texts: impl Fn(&Row) -> Vec<String>) -> V
         false => format!("{}: {text}", settings.join(", ")),
     };
     found.into_iter().map(line).collect()
+}
+
+pub const TOO_CLOSE: &str = "the sum may be too low, and is near the limit";
+
+/// The safety factor for a risk that may be underestimated: it meets a bound only if this multiple of it does.
+/// Replacements that wait for each other lengthen an outage N times with constant waits, and more with varying ones.
+pub fn margin(kind: RiskKind) -> f64 {
+    if kind.is_loss() { 3.0 } else { 10.0 }
 }

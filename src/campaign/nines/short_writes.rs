@@ -7,8 +7,9 @@
 use std::collections::BTreeMap;
 
 use super::covers::{Covers, Form, Part, Width, choose};
+use super::episode::mean;
 use super::model::Model;
-use super::repairs::{Repairs, Until, mean};
+use super::repairs::{Repairs, Until};
 use crate::kernel::math;
 use crate::measure::metrics::RiskKind;
 use crate::protocol::config::Quorum;

@@ -2,9 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use super::episode::mean;
 use super::model::Model;
 use super::quorums::Case;
-use super::repairs::{Repairs, Until, mean};
+use super::repairs::{Repairs, Until};
 use super::row::Cause;
 use crate::measure::metrics::RiskKind;
 use crate::measure::models::cut_sets::{Burst, Cuts, Part, Site};

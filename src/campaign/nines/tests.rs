@@ -3,6 +3,7 @@
 use super::episode::Account;
 use super::forcing::{Draw, Forcing};
 use super::ranges::Ranges;
+use super::runner::stream;
 use super::series::Series;
 use super::*;
 use crate::kernel::ids::NodeId;

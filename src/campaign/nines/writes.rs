@@ -1,10 +1,10 @@
 //! The probability of losing an acknowledged write: the loss of fully replicated data, plus that of writes which some
 //! owners missed.
 
-use super::margin;
+use super::episode::mean;
 use super::model::Model;
-use super::repairs::{Repairs, Until, mean};
-use super::row::Cause;
+use super::repairs::{Repairs, Until};
+use super::row::{Cause, margin};
 use super::short_writes::ShortWrites;
 use super::sum::{CROWDED, Estimate, Exposure, MATTERS, OWN_N, neighbours};
 use crate::measure::metrics::RiskKind::{self, LostWrite};

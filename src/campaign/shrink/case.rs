@@ -1,7 +1,10 @@
 //! Defines the failure that is being shrunk, and tests whether a candidate scenario still has it.
 
 use super::search::Verdict;
-use crate::campaign::{RunResult, RunSummaries, bound_rule, expect, simulate};
+use crate::campaign::runs::result::RunResult;
+use crate::campaign::runs::simulate::simulate;
+use crate::campaign::runs::summaries::RunSummaries;
+use crate::campaign::verdicts::{bound_rule, expect};
 use crate::check::assumptions::Guarantee;
 use crate::check::expectation::Expectation;
 use crate::check::properties::{Finding, Property, PropertyGroup};

@@ -309,7 +309,7 @@ pub fn find(files: &dyn Source, single: &Spec, wanted: Option<Property>) -> Resu
     }
     let mut reasons = Vec::new();
     let ran = case::ran(files, &single).ok_or("this setting cannot be run")?;
-    let expectations = crate::campaign::expect::expectations(&ran.ready.loaded)?;
+    let expectations = super::verdicts::expect::expectations(&ran.ready.loaded)?;
     for judgement in ran.judgements.iter().filter(|judgement| judgement.verdict == Judged::Broken) {
         let number = judgement.expectation as usize;
         let found = match &expectations[number].subject {
@@ -317,7 +317,7 @@ pub fn find(files: &dyn Source, single: &Spec, wanted: Option<Property>) -> Resu
                 reasons.push(format!("{}: there is no violation to shrink", judgement.text));
                 continue;
             }
-            Subject::Property { .. } => crate::campaign::expect::asserted_in(&ran.played, [&expectations[number]])
+            Subject::Property { .. } => super::verdicts::expect::asserted_in(&ran.played, [&expectations[number]])
                 .into_iter()
                 .find_map(of_property),
             Subject::Metric { .. } => {

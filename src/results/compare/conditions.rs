@@ -9,7 +9,7 @@ use super::rule::{Measurement, Subject};
 use super::side::{Side, StoredSetting};
 use super::{Change, edits};
 use crate::campaign::harms::CheckHarmKind;
-use crate::campaign::sample::rule::{Doubt, is_sample};
+use crate::campaign::verdicts::sampled::{Doubt, is_sample};
 use crate::kernel::time::Span;
 use crate::measure::Metric;
 use crate::scenario::effects::Fingerprint;

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use super::groups::matched_groups;
-use crate::campaign::guarantees::{Origin, PropertyGuarantee, Reason, guarantees_of};
+use crate::campaign::harms::guarantees::{Origin, PropertyGuarantee, Reason, guarantees_of};
 use crate::check::Property;
 use crate::check::assumptions::Threat;
 use crate::protocol::config::Deletes;

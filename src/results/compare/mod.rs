@@ -22,8 +22,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::error::{Cause, StoredError};
 use crate::campaign::Status;
-use crate::campaign::advice::estimate::SEEDS_MIN;
-use crate::campaign::advice::harms::few_seeds;
+use crate::campaign::harms::total::few_seeds;
+use crate::campaign::statistics::estimate::SEEDS_MIN;
 use crate::encoding::{keyed, record};
 use crate::measure::wording::{counted, list};
 use crate::scenario::quantity::same_label;

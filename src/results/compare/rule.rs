@@ -5,8 +5,8 @@ use super::ChangeVerdict::{Better, Identical, NoChangeSeen, TooRare, Undecided, 
 use super::family::Family;
 use super::pairs::FAR_SLOWER;
 use super::{Change, ChangeVerdict};
-use crate::campaign::advice::estimate::{SEEDS_MIN, TAIL, mean_and_error};
 use crate::campaign::harms::CheckHarmKind;
+use crate::campaign::statistics::estimate::{SEEDS_MIN, TAIL, mean_and_error};
 use crate::measure::buckets::Buckets;
 use crate::measure::share::student;
 use crate::measure::wording::counted;

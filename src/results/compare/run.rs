@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 
 use super::shifts::{self, Numbers};
-use crate::campaign::advice::estimate::Events;
 use crate::campaign::aggregate::groups::GroupCounts;
 use crate::campaign::aggregate::{Distributions, Row};
+use crate::campaign::harms::refutation::evidence;
 use crate::campaign::harms::{Among, CheckHarmKind};
-use crate::campaign::pooled_latencies::Population;
-use crate::campaign::refutation::evidence;
-use crate::campaign::region_timeline::RegionTimeline;
+use crate::campaign::runs::region_timeline::RegionTimeline;
+use crate::campaign::statistics::estimate::Events;
+use crate::campaign::statistics::latencies::Population;
 use crate::check::Property;
 use crate::measure::Metric;
 use crate::measure::buckets::Buckets;

@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 
 use super::pairs::RECOVERY_RESOLUTION_MS;
 use super::run::StoredRun;
-use crate::campaign::advice::estimate::{SEEDS_MIN, mean_and_error};
 use crate::campaign::aggregate::parts::Part;
 use crate::campaign::aggregate::{Row, Values};
+use crate::campaign::statistics::estimate::{SEEDS_MIN, mean_and_error};
 use crate::measure::Metric;
 use crate::measure::metrics::{Direction, MetricOp, Narrowing, Unit};
 

@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use super::run::StoredRun;
 use crate::campaign::aggregate::parts::Part;
-use crate::campaign::guarantees::{PropertyGuarantee, guarantees};
-use crate::campaign::notices::kind::{HasNotices, Notice};
-use crate::campaign::refutation::withdraw;
+use crate::campaign::harms::guarantees::{PropertyGuarantee, guarantees};
+use crate::campaign::harms::refutation::withdraw;
+use crate::campaign::runs::notices::kind::{HasNotices, Notice};
 use crate::measure::Metric;
 use crate::measure::metrics::OpClass;
 use crate::results::command;

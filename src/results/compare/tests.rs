@@ -7,8 +7,8 @@ use super::rule::Measurement;
 use super::run::StoredRun;
 use super::second_tier::SecondTier;
 use super::*;
-use crate::campaign::advice::estimate::Events;
 use crate::campaign::harms::CheckHarmKind;
+use crate::campaign::statistics::estimate::Events;
 use crate::kernel::rng::{Purpose, Stream};
 use crate::results::reader::Results;
 

@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use dynamo_sim_data::packed::{Packer, Unpacker};
 use dynamo_sim_data::packed_run::{
-    Column, is_count, pack_freshness, pack_latency, pack_series, split, unpack_answers, unpack_freshness,
-    unpack_latency, unpack_series, unpack_values, with_json,
+    Column, freshness_as_samples, is_count, pack_freshness, pack_latency, pack_series, split, unpack_answers,
+    unpack_freshness, unpack_latency, unpack_series, unpack_values, with_json,
 };
 use serde_json::{Map, Value as Json, json};
 
@@ -16,20 +16,17 @@ use super::layout::Layout;
 use crate::campaign::Campaign;
 use crate::campaign::aggregate::parts::Part;
 use crate::campaign::aggregate::{Distributions, Record, Row, UnknownValues, Values, window_vocabulary};
-use crate::campaign::pooled_latencies::{Pool, Population};
-use crate::campaign::region_timeline::RegionTimeline;
-use crate::campaign::run_result::{Checks, RunSummary};
-use crate::campaign::series::RunSeries;
-use crate::check::expectation::Query;
-use crate::check::expectation::Subject;
+use crate::campaign::runs::region_timeline::RegionTimeline;
+use crate::campaign::runs::result::{Checks, RunSummary};
+use crate::campaign::runs::series::RunSeries;
+use crate::campaign::statistics::latencies::{Pool, Population};
+use crate::check::expectation::{Query, Subject};
 use crate::check::{Finding, Property};
 use crate::encoding::Encoded;
 use crate::measure::freshness::Freshness;
-use crate::measure::metrics::Distribution;
-use crate::measure::metrics::{MetricOp, OpClass};
+use crate::measure::metrics::{Distribution, MetricOp, OpClass};
 use crate::measure::{Metric, MetricValue};
 use crate::results::legacy_notices::kinds_from_legacy_text;
-use dynamo_sim_data::packed_run::freshness_as_samples;
 
 /// The metrics of the lines that this build writes.
 #[derive(Clone, Debug)]

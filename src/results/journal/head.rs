@@ -4,8 +4,8 @@ use serde_json::{Value as Json, json};
 use xxhash_rust::xxh3::xxh3_64;
 
 use crate::campaign::aggregate::window_vocabulary;
-use crate::campaign::facts::Fact;
-use crate::campaign::run_result::Checks;
+use crate::campaign::runs::facts::Fact;
+use crate::campaign::runs::result::Checks;
 use crate::check::expectation::{Narrow, Query};
 use crate::encoding::Encoded;
 use crate::measure::Metric;

@@ -7,8 +7,8 @@ use dynamo_sim_data::packed_run::Column;
 
 use super::head::{Schema, query_name};
 use crate::campaign::aggregate::Row;
-use crate::campaign::facts::Fact;
-use crate::campaign::run_result::Checks;
+use crate::campaign::runs::facts::Fact;
+use crate::campaign::runs::result::Checks;
 use crate::check::expectation::{Narrow, Query};
 use crate::check::{Finding, Property};
 use crate::measure::{Metric, MetricValue};

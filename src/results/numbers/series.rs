@@ -1,12 +1,12 @@
 //! Reads stored time series, and suggests a bucket length that would close their gaps.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::runs::query_of;
 use super::write::TidyTable;
 use super::{Numbers, Unanswered};
-use crate::campaign::advice::estimate::Events;
-use crate::campaign::reduction::{Reduced, Rule, RunPart, reduce};
+use crate::campaign::statistics::estimate::Events;
+use crate::campaign::statistics::reduction::{Reduced, Rule, RunPart, reduce};
 use crate::check::expectation::Query;
 use crate::kernel::time::Span;
 use crate::measure::metrics::Distribution;
@@ -14,7 +14,6 @@ use crate::measure::{Metric, MetricValue};
 use crate::results::command::assignments;
 use crate::scenario::scalars::duration_text;
 use crate::scenario::show::custom::check_series;
-use std::collections::BTreeSet;
 
 /// A series in one bucket of one run.
 #[derive(Clone, Copy, PartialEq, Debug)]

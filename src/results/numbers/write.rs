@@ -6,7 +6,7 @@ use std::io::{self, Write};
 use dynamo_sim_data::tidy::{self, Tidy};
 
 use crate::campaign::aggregate::{Aggregate, Row};
-use crate::campaign::series::FaultSpan;
+use crate::campaign::runs::series::FaultSpan;
 use crate::results::summary::SettingOfSweep;
 use crate::results::tables::{axes, of_setting};
 use crate::scenario::Loaded;

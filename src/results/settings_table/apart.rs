@@ -5,10 +5,10 @@ use std::io;
 
 use super::{Average, Cell, Column, DISTINCT_RATIO, column, spread, without_all};
 use crate::campaign::Results;
-use crate::campaign::advice::estimate::Events;
 use crate::campaign::advice::evidence::ALL;
-use crate::campaign::advice::harms::HarmKind;
-use crate::campaign::pooled_latencies::Percentile;
+use crate::campaign::harms::HarmKind;
+use crate::campaign::statistics::estimate::Events;
+use crate::campaign::statistics::latencies::Percentile;
 use crate::check::expectation::{Narrow, Query};
 use crate::encoding::record;
 use crate::measure::Metric;

@@ -3,10 +3,9 @@
 use std::io;
 
 use super::{Average, Cell, Column, column};
-use crate::campaign::aggregate::Aggregate;
-use crate::campaign::aggregate::Record;
-use crate::campaign::reduction::{Reduced, Rule, Statistic};
-use crate::campaign::slice::Slice;
+use crate::campaign::aggregate::slice::Slice;
+use crate::campaign::aggregate::{Aggregate, Record};
+use crate::campaign::statistics::reduction::{Reduced, Rule, Statistic};
 use crate::check::expectation::Query;
 use crate::scenario::Loaded;
 

@@ -1,7 +1,8 @@
 //! An expectation on a metric as a reader sees it: what was measured, the value, and the target.
 
+use crate::campaign::Campaign;
 use crate::campaign::advice::bounds::COMPARISONS;
-use crate::campaign::{Campaign, bound_rule};
+use crate::campaign::verdicts::bound_rule;
 use crate::check::Judgement;
 use crate::check::evaluate::Runs;
 use crate::check::expectation::{BoundKind, Comparison, Over, Query, Subject, Within};

@@ -12,8 +12,8 @@ pub(crate) mod violations;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::campaign::run_result::Checks;
-use crate::campaign::simulate::simulate;
+use crate::campaign::runs::result::Checks;
+use crate::campaign::runs::simulate::simulate;
 use crate::check::Property;
 use crate::cluster::config::RunConfig;
 use crate::kernel::ids::{Endpoint, KeyId, NodeId};

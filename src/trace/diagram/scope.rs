@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::labels::is_answer;
 use super::violations::{Violation, violations};
-use crate::campaign::run_result::RunResult;
+use crate::campaign::runs::result::RunResult;
 use crate::cluster::config::RunConfig;
 use crate::kernel::ids::{KeyId, NodeId};
 use crate::kernel::sort;

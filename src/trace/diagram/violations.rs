@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::campaign::run_result::RunResult;
+use crate::campaign::runs::result::RunResult;
 use crate::check::Finding;
 use crate::cluster::config::{Action, Inspect, RunConfig, Step};
 use crate::kernel::ids::{KeyId, NodeId, OpId};

@@ -300,7 +300,7 @@ impl Writer<'_> {
     /// Names processes and threads, and gives the threads their numbers.
     fn write_names(&mut self) {
         let config = self.names.config;
-        let clients = crate::campaign::names::group_names(config);
+        let clients = crate::campaign::runs::names::group_names(config);
         let processes = std::iter::once("faults").chain(config.node_names.iter().map(String::as_str)).chain(clients);
         let mut ids = FAULTS..;
         for (name, process) in processes.zip(&mut ids) {

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use super::{Case, Markdown, Suite};
 use crate::campaign::Status;
 use crate::campaign::check::{CheckHarm, Outcome, Seeds, is_over_seeds};
-use crate::campaign::ruling::Ruling;
+use crate::campaign::verdicts::ruling::Ruling;
 use crate::check::Verdict;
 use crate::check::expectation::{Expectation, Subject};
 use crate::measure::wording::counted;

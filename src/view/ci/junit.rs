@@ -6,7 +6,7 @@
 use std::fmt::Write;
 
 use crate::campaign::Status;
-use crate::campaign::ruling::Decision;
+use crate::campaign::verdicts::ruling::Decision;
 use crate::encoding::record;
 use crate::plot::escaped;
 use crate::results::provenance::program;

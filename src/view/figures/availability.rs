@@ -1,9 +1,8 @@
 //! How many operations succeed during the worst fault.
 
 use super::common::{OPERATIONS, axis, distinct, plural, series, window_words};
-use super::settings::in_window;
-use super::settings::{Setting, Settings};
-use crate::campaign::advice::harms::HarmKind;
+use super::settings::{Setting, Settings, in_window};
+use crate::campaign::harms::HarmKind;
 use crate::measure::metrics::{Metric, OpClass};
 use crate::plot::figure::{Axis, Figure, Form, Panel, Point, Scale, Series, SeriesStyle};
 use crate::results::numbers::{Reduced, Statistic};

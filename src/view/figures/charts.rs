@@ -6,7 +6,7 @@ use super::harms::pooled;
 use super::levels::{Latencies, Parameter};
 use super::settings::{Setting, Settings};
 use super::{HALVES, Request, drawings, metric, visibility};
-use crate::campaign::advice::harms::HarmKind;
+use crate::campaign::harms::HarmKind;
 use crate::plot::Drawing;
 use crate::plot::figure::{Figure, Form, Panel, Point, Scale, Series, SeriesStyle};
 use crate::results::reader::Results;

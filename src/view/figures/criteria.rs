@@ -4,7 +4,7 @@ use super::common::{capital, failed_share, metric_words, tail, window_words, wit
 use super::harms::{harm_text, pooled, share_text};
 use super::settings::{Setting, Settings};
 use crate::campaign::advice::answer::{Bound, BoundFit, Fit};
-use crate::campaign::advice::harms::HarmKind;
+use crate::campaign::harms::HarmKind;
 
 use crate::measure::Metric;
 use crate::measure::metrics::Unit;

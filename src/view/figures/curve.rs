@@ -1,16 +1,16 @@
 //! The throughput–latency curve of a sweep over load, with its bounds.
 
-use super::common::listed;
-use super::common::{Estimate, LINES_MAX, axis, distinct, metric_axis, metric_label, not_drawn_note};
-use super::common::{failing_settings_note, series, tail_latency, window_words, with_interval};
+use super::common::{
+    Estimate, LINES_MAX, axis, distinct, failing_settings_note, listed, metric_axis, metric_label, not_drawn_note,
+    series, tail_latency, window_words, with_interval,
+};
 use super::metric::scale_of;
 use super::settings::{Setting, Settings};
 use super::units::NumericAxis;
 use crate::campaign::advice::answer::Bound;
-use crate::campaign::advice::estimate::SEEDS_MIN;
+use crate::campaign::statistics::estimate::SEEDS_MIN;
 use crate::kernel::sort;
-use crate::measure::metrics::Unit;
-use crate::measure::metrics::{Metric, MetricOp};
+use crate::measure::metrics::{Metric, MetricOp, Unit};
 use crate::measure::wording::{limit, share};
 use crate::plot::figure::{Axis, Figure, Form, Panel, Point, Scale, Series, SeriesStyle, Shade};
 use crate::results::numbers::Statistic;

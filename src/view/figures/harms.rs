@@ -2,7 +2,8 @@
 
 use super::common::{Estimate, NAMES_MAX, capital, listed};
 use super::settings::{Setting, Settings};
-use crate::campaign::advice::harms::{Harm, HarmKind};
+use crate::campaign::harms::HarmKind;
+use crate::campaign::harms::total::Harm;
 use crate::kernel::sort;
 use crate::measure::wording::{count, counted, share, significant};
 use crate::plot::scorecard::{Cell, Column, Row, Scorecard};

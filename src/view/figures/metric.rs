@@ -1,14 +1,12 @@
 //! The standard figures of single metrics: convergence, balance, and those that have expectations.
 
-use super::Request;
-use super::common::{self, distinct, file_name};
-use super::common::{metric_axis, series};
+use super::common::{self, distinct, file_name, metric_axis, series};
 use super::harms::{kind_of, zero_note};
 use super::levels::Parameter;
 use super::settings::{Setting, Settings};
-use super::sliced;
 use super::units::NumericAxis;
-use crate::campaign::advice::harms::HarmKind;
+use super::{Request, sliced};
+use crate::campaign::harms::HarmKind;
 use crate::measure::Metric;
 use crate::plot::Drawing;
 use crate::plot::figure::{Axis, Figure, Form, Panel, Point, Scale, SeriesStyle};

@@ -27,7 +27,7 @@ mod trade_off;
 mod units;
 mod visibility;
 
-use crate::campaign::advice::harms::HarmKind;
+use crate::campaign::harms::HarmKind;
 use crate::plot::Drawing;
 use crate::plot::figure::Figure;
 use crate::results::reader::{Results, RunFiles, SweepFiles};

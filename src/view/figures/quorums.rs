@@ -5,7 +5,7 @@ use super::common::{Estimate, capital, distinct};
 use super::harms::{Zero, pooled, zero_note};
 use super::levels::{self, Group, Latencies, Parameter, has_named_levels};
 use super::settings::{Setting, Settings};
-use crate::campaign::advice::harms::HarmKind;
+use crate::campaign::harms::HarmKind;
 use crate::check::evaluate::median;
 use crate::measure::wording::significant;
 use crate::plot::apart;

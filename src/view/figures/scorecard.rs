@@ -6,7 +6,7 @@ use super::harms::{never_note, zero_note};
 use super::settings::{Setting, Settings};
 use crate::campaign::advice::answer::{Fit, SettingFit};
 use crate::campaign::advice::evidence::BEFORE;
-use crate::campaign::advice::harms::HarmKind;
+use crate::campaign::harms::HarmKind;
 use crate::kernel::sort;
 use crate::measure::wording::counted;
 use crate::plot::scorecard::{Row, Scorecard, Verdict};

@@ -1,7 +1,7 @@
 //! The data of a figure as one tidy table: a row for each plotted point, with the values of its setting.
 
 use super::settings::{guarantee, overlaps};
-use crate::campaign::advice::harms::HarmKind;
+use crate::campaign::harms::HarmKind;
 use crate::measure::wording::significant;
 use crate::plot::Drawing;
 use crate::plot::data::{Coordinate, Datum};

@@ -5,7 +5,7 @@ use super::common::axis;
 use super::harms::{ZERO_LABELS, Zero, pooled, zero_notes};
 use super::levels::{self, Group, Latencies, Parameter, has_named_levels};
 use super::settings::{Setting, Settings};
-use crate::campaign::advice::harms::HarmKind::StaleReads;
+use crate::campaign::harms::HarmKind::StaleReads;
 use crate::check::evaluate::median;
 use crate::kernel::sort;
 use crate::plot::facets::{Dot, Facet, Facets, Guide, Line, Naming, Row, Stroke};

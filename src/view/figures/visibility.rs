@@ -7,7 +7,7 @@ use super::common::{LINES_MAX, axis, finite, listed, run_subtitle, series};
 use super::harms::{ZERO_LABELS, Zero, zero_note};
 use super::levels::{self, Parameter, has_named_levels};
 use super::settings::{Setting, Settings};
-use crate::campaign::advice::harms::HarmKind::StaleReads;
+use crate::campaign::harms::HarmKind::StaleReads;
 use crate::kernel::math::ln;
 use crate::measure::share::percent;
 use crate::plot::Drawing;

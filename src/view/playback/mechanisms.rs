@@ -7,8 +7,8 @@ use std::rc::Rc;
 use serde_json::{Value as Json, json};
 
 use super::tokens::angle;
-use crate::campaign::run_result::Checks;
-use crate::campaign::simulate::simulate_observed;
+use crate::campaign::runs::result::Checks;
+use crate::campaign::runs::simulate::simulate_observed;
 use crate::cluster::config::RunConfig;
 use crate::cluster::inspector::Inspected;
 use crate::cluster::observation::{Header, Interest, NodeStep, Observation, Observer};

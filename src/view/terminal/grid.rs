@@ -3,7 +3,7 @@
 use super::harms::{caveat, is_guaranteed};
 use super::settings::SETTINGS_ON_A_SCREEN;
 use super::{align, answer, columns, table};
-use crate::campaign::advice::harms::HarmKind;
+use crate::campaign::harms::HarmKind;
 use crate::encoding::Named;
 use crate::measure::metrics::MetricOp;
 use crate::measure::wording::{brief, share, significant};

@@ -2,8 +2,8 @@
 
 use super::facts::{failures, lost_writes};
 use super::{DIM, align, paragraph, table};
-use crate::campaign::advice::harms::{Harm, HarmKind};
-use crate::campaign::harms::CheckHarmKind;
+use crate::campaign::harms::total::Harm;
+use crate::campaign::harms::{CheckHarmKind, HarmKind};
 use crate::measure::Metric;
 use crate::measure::metrics::MetricOp;
 use crate::measure::wording::{count, counted, interval, list, share};

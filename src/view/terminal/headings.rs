@@ -1,7 +1,7 @@
 //! The headings of a table of settings, and the note that says how its runs were aggregated.
 
 use super::wrapped;
-use crate::campaign::advice::harms::HarmKind;
+use crate::campaign::harms::HarmKind;
 use crate::measure::metrics::Unit;
 use crate::measure::wording::counted;
 use crate::results::settings_table::{Average, Column};

@@ -2,7 +2,7 @@
 
 use super::grid::Grids;
 use super::{DIM, RESET, Verbosity, YELLOW, notices, paragraph};
-use crate::campaign::notices::kind::{HasNotices, NoticeKind};
+use crate::campaign::runs::notices::kind::{HasNotices, NoticeKind};
 use crate::measure::wording::counted;
 use crate::results::summary::SummaryOfSweep;
 use crate::view::caveats::Caveats;

@@ -2,7 +2,7 @@
 
 use super::{BOLD, RESET, columns, paragraph, sign};
 use crate::campaign::Status;
-use crate::campaign::ruling::Decision;
+use crate::campaign::verdicts::ruling::Decision;
 use crate::check::Verdict;
 use crate::measure::wording::{count, counted};
 use crate::results::summary::{SummaryOfRun, SummaryOfSweep};

@@ -2,7 +2,7 @@
 
 use super::headings::Headings;
 use super::{DIM, Verbosity, align, answer, columns, paragraph, table};
-use crate::campaign::advice::harms::HarmKind;
+use crate::campaign::harms::HarmKind;
 use crate::measure::Metric;
 use crate::measure::metrics::Unit;
 use crate::measure::wording::{beside, brief, counted, share, significant};

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
-use dynamo_sim::campaign::sample::{Quantity, rough_quantities};
+use dynamo_sim::campaign::runs::rough::{Quantity, rough_quantities};
 use dynamo_sim::kernel::ids::GroupId;
 use dynamo_sim::measure::{Measured, Scope};
 use dynamo_sim::scenario::metrics;

@@ -8,17 +8,20 @@
 //!
 //! The first two are not about each run, since enough seeds would break every bound on something that varies.
 
-use super::{BoundFit, Fit, InterimAnalysis, Reading, Requirement, Target, are_guaranteed_zeros};
-use crate::campaign::advice::estimate::{Estimate, Events, SEEDS_MIN, mean, median, pooled, slow_share_upper_limit};
-use crate::campaign::advice::harms::missed_problem_note;
+use super::reading::{Reading, are_guaranteed_zeros};
+use super::requirement::{Requirement, Target};
+use super::{BoundFit, Fit};
 use crate::campaign::advice::latency::Latency;
+use crate::campaign::harms::total::missed_problem_note;
 use crate::campaign::nines::{TOO_CLOSE, margin};
-use crate::campaign::reduction::{Gap, Reduced, Rule, RunPart, Statistic, reduce};
-use crate::campaign::sample::rule::Doubt;
+use crate::campaign::statistics::estimate::{
+    Estimate, Events, SEEDS_MIN, mean, median, pooled, slow_share_upper_limit,
+};
+use crate::campaign::statistics::reduction::{Gap, Reduced, Rule, RunPart, Statistic, reduce};
+use crate::campaign::verdicts::sampled::Doubt;
 use crate::check::expectation::{BoundKind, Over, Query};
 use crate::measure::metrics::{Kind, LevelStat, Unit};
-use crate::measure::wording;
-use crate::measure::{Metric, MetricValue};
+use crate::measure::{Metric, MetricValue, wording};
 
 /// The number that a bound judges.
 #[derive(Clone, Copy, Default)]
@@ -317,10 +320,25 @@ impl Judged {
     }
 }
 
+/// The verdict on one bound from the runs so far.
+#[derive(Clone, PartialEq, Debug)]
+pub struct InterimAnalysis {
+    /// What is stored of it.
+    pub verdict: BoundFit,
+    /// Whether more seeds cannot make the bound hold.
+    pub is_stuck: bool,
+    /// Whether the interval has values on both sides of the limit.
+    pub is_open: bool,
+    /// The index in `Requirement::parts` of the region or client group that was judged; `None` for all clients.
+    pub(in crate::campaign::advice) part: Option<usize>,
+    /// For a percentile: its minimum and maximum over the single runs, in milliseconds.
+    pub(in crate::campaign::advice) scatter: Option<(f64, f64)>,
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::campaign::advice::estimate::TAIL;
+    use crate::campaign::statistics::estimate::TAIL;
 
     fn required(path: &str, kind: BoundKind, limit: f64) -> Requirement {
         let query = Query { metric: Metric::from_path(path).expect("a metric"), narrow: Default::default() };

@@ -1,6 +1,6 @@
 //! Expectations as rows: what was measured and where, the value, and the target.
 
-use crate::campaign::ruling::Decision;
+use crate::campaign::verdicts::ruling::Decision;
 use crate::check::Verdict;
 use crate::measure::metrics::Unit;
 use crate::measure::wording::{counted, quantity};

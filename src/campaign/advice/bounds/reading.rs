@@ -1,0 +1,214 @@
+//! What one run has measured of the quantity that a bound limits.
+
+#![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
+
+use super::requirement::{Requirement, Target};
+use crate::campaign::aggregate::{Distributions, Row};
+use crate::campaign::harms::HarmKind;
+use crate::campaign::harms::refutation::is_refuted;
+use crate::campaign::runs::facts::{Facts, SummarizedRun};
+use crate::campaign::runs::result::{Checks, RunSummary};
+use crate::campaign::statistics::estimate::Events;
+use crate::campaign::statistics::reduction::RunPart;
+use crate::campaign::verdicts::bound_rule;
+use crate::campaign::verdicts::sampled::Basis;
+use crate::check::Finding;
+use crate::check::expectation::{BoundKind, Query};
+use crate::measure::metrics::{Kind, MetricOp};
+use crate::measure::{Metric, MetricValue};
+
+/// One run's measurement of the quantity that a bound limits.
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub enum Reading {
+    /// A share with its counts. For a share of successes the events are the failures.
+    Events(Events),
+    /// For a bound on a percentile. `beyond` counts the operations that failed or were slower than the limit, and
+    /// `near` those slower than halfway between the median and the limit.
+    Slow {
+        beyond: Events,
+        near: u64,
+        /// The percentile itself, unless failures reach it.
+        time_ns: Option<u64>,
+    },
+    /// Any other number; for a property, 1 if it was violated.
+    Value(f64),
+    /// A lower bound on the value, such as a latency that depends on operations which never finished.
+    AtLeast(f64),
+    /// The run had nothing to measure.
+    Absent,
+    TooFewSamples,
+    /// The run failed, or did not keep the value.
+    Unknown,
+    /// An earlier format did not keep the latencies.
+    NotStored,
+    /// The configuration rules the property out.
+    Impossible,
+    /// The harm did not occur, and the configuration guarantees that it cannot.
+    GuaranteedZero,
+    /// From a run that the user scaled down with `sample`: the value, its counts if it is a share, and the evidence
+    /// behind it.
+    Sampled {
+        value: Option<f64>,
+        events: Option<Events>,
+        basis: Basis,
+    },
+    /// The bound does not apply to this case, which lacks the bound's window or cannot measure its metric.
+    Exempt,
+}
+
+impl Reading {
+    pub(super) fn events(self) -> Option<Events> {
+        match self {
+            Reading::Events(events) | Reading::Slow { beyond: events, .. } => Some(events),
+            Reading::Sampled { events, .. } => events,
+            _ => None,
+        }
+    }
+
+    pub(super) fn basis(self) -> Option<Basis> {
+        if let Reading::Sampled { basis, .. } = self { Some(basis) } else { None }
+    }
+
+    pub(super) fn near(self) -> Option<Events> {
+        if let Reading::Slow { beyond, near, .. } = self { Some(Events { count: near, ..beyond }) } else { None }
+    }
+}
+
+/// Whether a guarantee meets the bound, and no run contradicts it. No number of seeds is needed then.
+pub(in crate::campaign::advice) fn are_guaranteed_zeros(readings: &[Reading]) -> bool {
+    readings.contains(&Reading::GuaranteedZero)
+        && readings.iter().all(|reading| matches!(reading, Reading::GuaranteedZero | Reading::Absent))
+}
+
+/// The failures of a sampled run, if they alone reach a percentile of latency.
+fn failures_in_sample(
+    metric: &Metric,
+    row: &Row,
+    for_bound: &dyn Fn(&Metric) -> Option<MetricValue>,
+) -> Option<Reading> {
+    let op = bound_rule::counted_op(metric).filter(|_| for_bound(metric) == Some(MetricValue::Never))?;
+    let operations = for_bound(&op.count())?.number()? / row.sample() as f64;
+    let count = (operations * (1.0 - for_bound(&op.success())?.number()?)).round() as u64;
+    Some(Reading::Slow { beyond: Events { count, operations: operations as u64 }, near: count, time_ns: None })
+}
+
+/// Recovers the event and operation counts behind a share, if the run has them. `row` only has counts for all clients
+/// together.
+fn counts(query: &Query, share: f64, row: &Row, for_bound: &dyn Fn(&Metric) -> Option<MetricValue>) -> Option<Events> {
+    let number = |metric: Metric| match query.narrow.client {
+        Some(_) => for_bound(&metric)?.number(),
+        None => row.number_during(query.narrow.window.as_deref(), &metric),
+    };
+    let (share, operations) = match query.metric {
+        Metric::LostFraction => return row.events(HarmKind::LostWrites),
+        Metric::StaleFraction => {
+            (share, number(Metric::Count(MetricOp::Get))? * number(Metric::Success(MetricOp::Get))?)
+        }
+        Metric::Success(op) => (1.0 - share, number(Metric::Count(op))?),
+        Metric::MultiGetSuccess => (1.0 - share, number(Metric::MultiGetCount)?),
+        _ => return None,
+    };
+    Some(Events { count: (share * operations).round() as u64, operations: operations.round() as u64 })
+}
+
+impl Requirement {
+    /// Whether a guarantee rules the harm out, and this run does not refute it. One run that does voids it for all.
+    fn is_ruled_out(&self, run: &RunSummary, row: &Row, checks: &Checks) -> bool {
+        let Some(Some(clients)) = self.ruled_out.get(run.setting as usize) else { return false };
+        self.guarantees_of_zero().into_iter().all(|property| {
+            !is_refuted(property, &|metric| row.value(metric, clients)?.number())
+                && (clients.client.is_some() || run.violated(checks).all(|one| one != property))
+        })
+    }
+
+    /// Counts the operations of a run that failed or were slower than the percentile's limit. Operations in the
+    /// histogram bucket that contains the limit count against the bound.
+    pub fn beyond(&self, latencies: &Distributions) -> Option<Events> {
+        self.read_latencies(latencies)?.events()
+    }
+
+    /// Measures a bound on a percentile from a run's latencies; `None` for other bounds, or without latencies.
+    pub fn read_latencies(&self, latencies: &Distributions) -> Option<Reading> {
+        let Target::Metric { kind, limit, percentile: Some(percentile), .. } = &self.target else { return None };
+        let from = ((limit * 1e6).round() as u64)
+            .saturating_add(u64::from(matches!(kind, BoundKind::AtMost | BoundKind::Above)));
+        let times = latencies.times(percentile)?;
+        let beyond = Events { count: times.count_from(from, self.bound.is_upper), operations: times.operations() };
+        Some(Reading::Slow { beyond, near: times.count_near(from), time_ns: times.quantile(percentile.q) })
+    }
+
+    /// Extracts a run's measurement for this bound. `checks` lists the queries and properties that the run evaluated.
+    pub(in crate::campaign::advice) fn read(
+        &self,
+        run: &RunSummary,
+        row: &Row,
+        latencies: &Distributions,
+        checks: &Checks,
+    ) -> Reading {
+        let facts = SummarizedRun(checks, run);
+        match &self.target {
+            _ if self.settings.as_ref().is_some_and(|all| all.binary_search(&run.setting).is_err()) => Reading::Exempt,
+            _ if self.is_about_nines() => self.known.get(run.setting as usize).copied().unwrap_or(Reading::Unknown),
+            _ if run.failed.is_some() => Reading::Unknown,
+            Target::Metric { query, percentile, sampled, .. } => {
+                let sampled = sampled.get(run.setting as usize).and_then(Option::as_ref);
+                let basis = sampled.and_then(|query| query.basis(&facts));
+                let sampled_reading = |value, events| basis.map(|basis| Reading::Sampled { value, events, basis });
+                let for_bound = |metric: &Metric| facts.for_bound(metric, &query.narrow);
+                match facts.value(query).or_else(|| for_bound(&query.metric)) {
+                    _ if row.sample() > 1 && query.metric.needs_full_load() => {
+                        let unmeasured =
+                            self.settings.as_ref().map(|_| Reading::Exempt).or(sampled_reading(None, None));
+                        failures_in_sample(&query.metric, row, &for_bound).or(unmeasured).unwrap_or(Reading::Absent)
+                    }
+                    Some(MetricValue::NothingToMeasure) => Reading::Absent,
+                    _ if percentile.is_some() => self.read_latencies(latencies).unwrap_or(Reading::NotStored),
+                    Some(MetricValue::Number(0.0)) if self.is_ruled_out(run, row, checks) => Reading::GuaranteedZero,
+                    Some(MetricValue::Number(value)) => {
+                        let events = counts(query, value, row, &for_bound).map(|events| events.simulated(row.sample()));
+                        sampled_reading(Some(value), events)
+                            .unwrap_or(events.map_or(Reading::Value(value), Reading::Events))
+                    }
+                    Some(MetricValue::Never) => Reading::Value(f64::INFINITY),
+                    Some(MetricValue::AtLeast(least)) => Reading::AtLeast(least),
+                    Some(MetricValue::TooFewSamples) => Reading::TooFewSamples,
+                    Some(MetricValue::NotJudged) | None => Reading::Unknown,
+                }
+            }
+            Target::Properties { asserted, is_all, in_doubt } => {
+                let asserted = asserted.get(run.setting as usize).map_or(&[][..], Vec::as_slice);
+                let findings = checks.properties.iter().zip(&run.findings).filter(|(one, _)| asserted.contains(one));
+                let late = facts.late_write();
+                let findings = findings.filter(|(one, _)| !(*is_all && late.excuses(**one)));
+                let findings: Vec<&Finding> = findings.map(|(_, finding)| finding).collect();
+                match () {
+                    () if asserted.is_empty() && !is_all => Reading::Impossible,
+                    () if findings.iter().any(|one| matches!(one, Finding::Violated { .. })) => Reading::Value(1.0),
+                    () if findings.iter().any(|one| **one != Finding::Held) => Reading::Unknown,
+                    () if in_doubt.get(run.setting as usize) == Some(&true) => {
+                        Reading::Sampled { value: Some(0.0), events: None, basis: Basis::NoEvent }
+                    }
+                    () => Reading::Value(0.0),
+                }
+            }
+        }
+    }
+
+    /// Whether a run's reading lacks what pooling needs: its weight or its samples.
+    pub(in crate::campaign::advice) fn needs_whole_row(&self) -> bool {
+        let pools = |query: &Query| matches!(query.metric.kind(), Kind::Share | Kind::Distribution);
+        self.percentile().is_none() && self.query().is_some_and(pools)
+    }
+
+    /// What a run adds to the pooled number, if its reading is not enough.
+    pub(in crate::campaign::advice) fn part_of(
+        &self,
+        reading: Reading,
+        seed: u64,
+        row: &Row,
+        latencies: &Distributions,
+    ) -> Option<RunPart> {
+        let query = self.query().filter(|_| self.needs_whole_row() && reading.events().is_none())?;
+        Some(RunPart { value: self.as_metric(reading), ..RunPart::of_row(query, seed, row, latencies) })
+    }
+}

@@ -1,0 +1,242 @@
+//! The expectations that bound every setting, each with what is needed to judge it.
+
+use super::reading::Reading;
+use super::{Bound, sign};
+use crate::campaign::harms::guarantees_of_zero;
+use crate::campaign::nines::Risks;
+use crate::campaign::statistics::latencies::Percentile;
+use crate::campaign::verdicts::bound_rule;
+use crate::campaign::verdicts::bound_rule::Part;
+use crate::campaign::verdicts::sampled::{Doubt, SampledQuery, doubts_affect_verdict};
+use crate::check::Property;
+use crate::check::expectation::{BoundKind, Expectation, Narrow, Over, Query, Subject};
+use crate::measure::metrics::Unit;
+use crate::measure::{Metric, wording};
+use crate::scenario::Loaded;
+
+/// A bound, together with the data needed to judge it.
+#[derive(Clone, PartialEq, Debug)]
+pub struct Requirement {
+    /// What is stored of it.
+    pub bound: Bound,
+    pub(super) target: Target,
+    /// For a bound on nines: the computed value of each setting, which needs no run. Empty for other bounds.
+    pub(super) known: Vec<Reading>,
+    /// The settings that it applies to, in order; `None` for all.
+    pub(super) settings: Option<Vec<u32>>,
+    /// By setting: the clients that have the guarantees which rule out the harm that this bound limits. Empty for any other
+    /// bound.
+    pub(super) ruled_out: Vec<Option<Narrow>>,
+    /// The statistic of the runs that the expectation names.
+    pub(super) over: Option<Over>,
+    /// This bound, narrowed to each region and each group of clients.
+    pub(in crate::campaign::advice) parts: Vec<(Part, Requirement)>,
+}
+
+#[derive(Clone, PartialEq, Debug)]
+pub(super) enum Target {
+    Metric {
+        query: Query,
+        kind: BoundKind,
+        limit: f64,
+        percentile: Option<Percentile>,
+        /// By setting: the query, if the user has made that setting a sample.
+        sampled: Vec<Option<SampledQuery>>,
+    },
+    /// What is asserted in each setting.
+    Properties {
+        asserted: Vec<Vec<Property>>,
+        is_all: bool,
+        /// By setting: whether the setting is a scaled-down sample, in which the absence of a violation proves nothing.
+        in_doubt: Vec<bool>,
+    },
+}
+
+/// Collects the expectations that act as bounds on every setting. Expectations with `where`, `versus` or `along`
+/// describe particular settings, and those that need to hold for only some seeds are demonstrations; both are skipped.
+pub fn requirements(loaded: &Loaded, expectations: &[Expectation]) -> Vec<Requirement> {
+    let mut found = Vec::new();
+    for (number, (written, expectation)) in loaded.base.expect.iter().zip(expectations).enumerate() {
+        let is_particular = written.where_.is_some() || written.versus.is_some() || written.along.is_some();
+        if is_particular || matches!(expectation.over, Some(Over::Some | Over::Share(_))) {
+            continue;
+        }
+        match &expectation.subject {
+            Subject::Property { must_break: true, .. } => {}
+            Subject::Property { properties, is_all, .. } => {
+                let text = if *is_all { "all properties".into() } else { written.property.clone().unwrap_or_default() };
+                let bound = Bound {
+                    text,
+                    expectation: number,
+                    metric: None,
+                    window: None,
+                    limit: None,
+                    is_upper: true,
+                    comparison: None,
+                    scope: None,
+                };
+                let target = Target::Properties { asserted: properties.clone(), is_all: *is_all, in_doubt: Vec::new() };
+                found.push(Requirement::in_all_settings(bound, target));
+            }
+            Subject::Metric { query, bounds, .. } => {
+                let limits = bounds.iter().filter_map(|bound| Some((bound.kind, expectation.bound_at(bound, 0)?)));
+                let settings = loaded.base.has_cases().then(|| expectation.settings.clone());
+                found.extend(limits.filter_map(|(kind, limit)| {
+                    let requirement_for = |query: &Query| {
+                        let plain = Requirement::new(number, query, kind, limit)?.over(expectation.over);
+                        Some(Requirement { settings: settings.clone(), ruled_out: plain.ruled_out_in(loaded), ..plain })
+                    };
+                    let parts = bound_rule::parts(loaded, expectation).into_iter();
+                    let parts =
+                        parts.filter_map(|part| requirement_for(&part.query).map(|requirement| (part, requirement)));
+                    Some(Requirement { parts: parts.collect(), ..requirement_for(query)? })
+                }));
+            }
+        }
+    }
+    if doubts_affect_verdict(loaded) {
+        found.iter_mut().for_each(|requirement| requirement.mark_samples(loaded));
+    }
+    found
+}
+
+impl Requirement {
+    fn in_all_settings(bound: Bound, target: Target) -> Requirement {
+        let (known, ruled_out, parts) = Default::default();
+        Requirement { bound, target, known, settings: None, ruled_out, over: None, parts }
+    }
+
+    /// `None` for a comparison that has no good side, such as `close_to`.
+    pub fn new(expectation: usize, query: &Query, kind: BoundKind, limit: f64) -> Option<Requirement> {
+        let unit = query.metric.unit();
+        let (comparison, sign) = (Some(kind), sign(kind)?);
+        let kind = match kind {
+            BoundKind::Below | BoundKind::AtMost | BoundKind::Above | BoundKind::AtLeast => kind,
+            BoundKind::Equals if limit == 0.0 => BoundKind::AtMost,
+            BoundKind::Equals if limit == 1.0 && unit == Unit::Fraction => BoundKind::AtLeast,
+            BoundKind::Equals | BoundKind::CloseTo => return None,
+        };
+        let bound = Bound {
+            text: format!("{} {sign} {}", subject(query), wording::limit(limit, unit)),
+            expectation,
+            metric: Some(query.metric.column()),
+            window: query.narrow.window.clone(),
+            limit: Some(limit),
+            is_upper: matches!(kind, BoundKind::Below | BoundKind::AtMost),
+            comparison,
+            scope: scope(query),
+        };
+        // A lower bound on the maximum only asks for one slow operation per run, so it cannot be judged as a share.
+        let percentile = Percentile::from_query(query).filter(|percentile| percentile.q < 1.0 || bound.is_upper);
+        let target = Target::Metric { query: query.clone(), kind, limit, percentile, sampled: Vec::new() };
+        Some(Requirement::in_all_settings(bound, target))
+    }
+
+    /// Judges the mean or the median of the runs, where it would otherwise judge each of them.
+    pub(super) fn over(mut self, over: Option<Over>) -> Requirement {
+        let word = match over {
+            Some(Over::Mean) => " (mean)",
+            Some(Over::Median) => " (median)",
+            _ => return self,
+        };
+        if self.judges_each_run() && !self.forbids_any() {
+            self.bound.text += word;
+            self.over = over;
+        }
+        self
+    }
+
+    pub(super) fn guarantees_of_zero(&self) -> Vec<Property> {
+        self.query().map_or_else(Vec::new, |query| guarantees_of_zero(&query.metric))
+    }
+
+    fn ruled_out_in(&self, loaded: &Loaded) -> Vec<Option<Narrow>> {
+        let properties = self.guarantees_of_zero();
+        if properties.is_empty() || !self.bound.is_upper || !self.allows(0.0) {
+            return Vec::new();
+        }
+        let group = self.query().and_then(|query| query.narrow.client.as_deref());
+        let clients = loaded.settings.iter().map(|setting| {
+            let has_all = |group: &Option<&str>| properties.iter().all(|one| setting.spec.guarantees_to(*group, *one));
+            [None].into_iter().chain(group.map(Some)).find(has_all)
+        });
+        clients.map(|group| Some(Narrow { client: group?.map(String::from), ..Narrow::default() })).collect()
+    }
+
+    fn mark_samples(&mut self, loaded: &Loaded) {
+        let specs = loaded.settings.iter().map(|setting| &setting.spec);
+        match &mut self.target {
+            Target::Metric { query, sampled, .. } => {
+                sampled.extend(specs.map(|spec| SampledQuery::new(loaded, spec, query)))
+            }
+            Target::Properties { is_all: true, .. } => {}
+            Target::Properties { asserted, in_doubt, .. } => {
+                in_doubt.extend(specs.zip(asserted).map(|(spec, named)| Doubt::of_properties(spec, named).is_some()));
+            }
+        }
+    }
+
+    /// Whether it is a bound on nines, which no run measures.
+    pub(crate) fn is_about_nines(&self) -> bool {
+        self.query().is_some_and(|query| matches!(query.metric, Metric::Nines(_)))
+    }
+
+    /// Stores the computed nines of the first `settings` settings, if this is a bound on nines.
+    pub(crate) fn set_risks(&mut self, risks: &Risks, settings: usize) {
+        let Some(&Query { metric: Metric::Nines(kind), .. }) = self.query() else { return };
+        let reading = |setting: u32| match risks.value(setting, kind) {
+            Some((value, true)) => Reading::AtLeast(value),
+            Some((value, false)) => Reading::Value(value),
+            None => Reading::Unknown,
+        };
+        self.known = (0..settings as u32).map(reading).collect();
+    }
+
+    /// The percentile of latency that it limits, if it does.
+    pub fn percentile(&self) -> Option<&Percentile> {
+        match &self.target {
+            Target::Metric { percentile, .. } => percentile.as_ref(),
+            Target::Properties { .. } => None,
+        }
+    }
+
+    /// What is measured; `None` for a property.
+    pub fn query(&self) -> Option<&Query> {
+        match &self.target {
+            Target::Metric { query, .. } => Some(query),
+            Target::Properties { .. } => None,
+        }
+    }
+
+    /// Whether a value is on the good side.
+    pub fn allows(&self, value: f64) -> bool {
+        let Target::Metric { ref query, kind, limit, .. } = self.target else { return value == 0.0 };
+        let slack = query.metric.unit().slack(limit);
+        match kind {
+            BoundKind::Below => value < limit,
+            BoundKind::Above => value > limit,
+            BoundKind::AtLeast => value >= limit - slack,
+            BoundKind::AtMost | BoundKind::Equals | BoundKind::CloseTo => value <= limit + slack,
+        }
+    }
+
+    /// Whether a measurement satisfies the bound. For a percentile, `value` is the share of operations beyond the
+    /// limit.
+    pub fn allows_reading(&self, value: f64) -> bool {
+        match self.percentile() {
+            Some(percentile) => (value <= (1.0 - percentile.q) * (1.0 + 1e-9)) == self.bound.is_upper,
+            None => self.allows(value),
+        }
+    }
+}
+
+/// Formats a metric with the window, client group, nodes or fault that it is narrowed to.
+pub fn subject(query: &Query) -> String {
+    query.to_string()
+}
+
+/// The clients, nodes or step that a query is narrowed to, in words.
+pub(super) fn scope(query: &Query) -> Option<String> {
+    let narrow = crate::check::expectation::Narrow { window: None, ..query.narrow.clone() };
+    narrow.to_string().strip_prefix(' ').map(String::from)
+}

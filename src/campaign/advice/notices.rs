@@ -1,0 +1,90 @@
+//! Notices about all runs of a sweep: overload, and changes of membership that did not complete.
+
+use std::io;
+
+use crate::campaign::advice::Advice;
+use crate::campaign::advice::answer::{Fit, SettingFit};
+use crate::campaign::advice::cases::candidates;
+use crate::campaign::aggregate::Aggregate;
+use crate::campaign::runs::notices::kind::{Notice, NoticeKind};
+use crate::campaign::runs::notices::load::{QUEUEING, RESOURCES, STRAINED, whole_percent};
+use crate::measure::Metric;
+use crate::scenario::sweep::describe;
+use crate::scenario::{Loaded, Setting};
+
+/// The notices about a whole sweep. A notice about overload names the worst setting, and the answer gets a warning if
+/// its recommended setting is overloaded.
+///
+/// # Errors
+/// Rows stored outside memory cannot be read.
+pub(crate) fn of_settings(loaded: &Loaded, aggregate: &Aggregate, advice: &mut Advice) -> io::Result<Vec<Notice>> {
+    let greatest = |runs: &Vec<Option<f64>>| runs.iter().flatten().copied().fold(0.0, f64::max);
+    let mut shares: Vec<Vec<f64>> = Vec::new();
+    aggregate
+        .of_metrics(&RESOURCES.map(|(metric, _)| metric), |_, all| shares.push(all.iter().map(greatest).collect()))?;
+    warn_of_busy_choice(advice, &shares);
+    let kind = if advice.chosen().is_empty() { NoticeKind::Saturated } else { NoticeKind::OfOtherSettings };
+    let notice = |(shares, (_, what)): (Vec<f64>, (Metric, &str))| {
+        let strained: Vec<(f64, &Setting)> =
+            shares.into_iter().zip(&loaded.settings).filter(|(share, _)| *share >= STRAINED).collect();
+        let (share, worst) = strained.iter().max_by(|a, b| a.0.total_cmp(&b.0))?;
+        let setting =
+            if worst.values.is_empty() { String::new() } else { format!(" with {}", describe(&worst.values)) };
+        let others = match strained.len() {
+            1 => String::new(),
+            all => format!(", and at least {} in {all} settings", whole_percent(STRAINED)),
+        };
+        Some(format!(
+            "the busiest {what} was in use {} of the time{setting}{others}: {QUEUEING}",
+            whole_percent(*share)
+        ))
+    };
+    let mut notices =
+        Vec::from_iter(shares.into_iter().zip(RESOURCES).filter_map(notice).map(|text| Notice::new(kind, text)));
+    // With cases, the table of cases already reports this for each case.
+    let incomplete = if loaded.base.has_cases() { None } else { incomplete_changes(aggregate)? };
+    notices.extend(incomplete.map(|text| Notice::new(NoticeKind::Untested, text)));
+    Ok(notices)
+}
+
+/// Warns in the answer if a recommended setting is close to saturation. `shares` has the utilization by resource, then
+/// by setting.
+fn warn_of_busy_choice(Advice { answer, contenders, .. }: &mut Advice, shares: &[Vec<f64>]) {
+    let Some(answer) = answer else { return };
+    // Each case gets the utilization of its candidate's worst case.
+    let mut strains = vec![None; contenders.len()];
+    for cases in candidates(contenders) {
+        let worst = |shares: &Vec<f64>| cases.iter().filter_map(|case| shares.get(*case).copied()).fold(0.0, f64::max);
+        let strain =
+            shares.iter().map(worst).zip(RESOURCES.map(|(_, what)| what)).find(|(share, _)| *share >= STRAINED);
+        cases.iter().for_each(|case| strains[*case] = strain);
+    }
+    let warning = |best: &SettingFit| {
+        let (share, what) = strains[best.setting]?;
+        let mut others = answer
+            .settings
+            .iter()
+            .filter(|one| one.fit != Fit::Fails && contenders[one.setting].load == contenders[best.setting].load);
+        let relief = match others.find(|one| strains[one.setting].is_none()) {
+            Some(one) => format!("the first under {} is {}", whole_percent(STRAINED), one.name),
+            None => format!("no setting that may meet the bounds is under {}", whole_percent(STRAINED)),
+        };
+        Some(format!("with {} the busiest {what} is {} busy; {relief}", best.name, whole_percent(share)))
+    };
+    let warnings =
+        Vec::from_iter(answer.settings.iter().filter(|one| answer.best.contains(&one.setting)).filter_map(warning));
+    answer.warnings.splice(..0, warnings);
+}
+
+fn incomplete_changes(aggregate: &Aggregate) -> io::Result<Option<String>> {
+    let mut runs = 0;
+    aggregate.of_metrics(&[Metric::MovementTime], |_, times| {
+        runs = times.iter().flatten().filter(|time| **time == Some(f64::INFINITY)).count();
+    })?;
+    Ok((runs > 0).then(|| {
+        format!(
+            "a join, leave or replace was not complete at the end of {runs} of {} runs (`movement.time` is inf)",
+            aggregate.count()
+        )
+    }))
+}

@@ -1,0 +1,154 @@
+//! N, R, W and the consistency levels of a setting, for tables and advice.
+
+use super::promise::Overlap;
+use crate::cluster::config::RunConfig;
+use crate::protocol::config::{Quorum, QuorumSettings};
+use crate::protocol::level::Level;
+use crate::scenario::levels::{self, Answers, QuorumOverride, Replicas};
+use crate::scenario::name_table::NameTable;
+use crate::scenario::spec::{ClientGroup, Spec};
+
+/// Joins the levels of clients that differ in a label, as in `W=1&quorum`.
+pub(crate) const LEVEL_SEPARATOR: &str = "&";
+
+/// N, R and W of a setting as its runs have them.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Replication {
+    /// The number of replicas of a key.
+    pub n: u8,
+    /// Answers that a read waits for.
+    pub r: u8,
+    /// Answers that a write waits for.
+    pub w: u8,
+    /// Whether the quorum is strict or sloppy.
+    pub quorum: Quorum,
+    /// Members at the start.
+    pub nodes: usize,
+    /// The consistency levels of reads and of writes, where they are not plain counts.
+    pub levels: [Option<Level>; 2],
+    /// Which reads are guaranteed to overlap with which writes.
+    pub overlap: Overlap,
+}
+
+impl Replication {
+    /// The N, R and W of operations that do not override them.
+    pub fn of(config: &RunConfig) -> Replication {
+        Replication::of_profile(&config.node.profiles[0], &config.node.per_region, config.ring.initial_members.len())
+    }
+
+    /// The N, R and W that the clients of a setting use.
+    pub(crate) fn of_setting(spec: &Spec, config: &RunConfig) -> Replication {
+        ClientLevels::from_spec(spec).replication(config.ring.initial_members.len())
+    }
+
+    /// The default N, R and W of a setting, with the consistency levels as the scenario names them. A run keeps only
+    /// the count of a level such as `quorum`.
+    pub(crate) fn of_cluster(spec: &Spec, config: &RunConfig) -> Replication {
+        let written = &spec.cluster.replication;
+        Replication { levels: [written.read_level, written.write_level], ..Replication::of(config) }
+    }
+
+    pub(crate) fn of_profile(profile: &QuorumSettings, per_region: &[u32], nodes: usize) -> Replication {
+        let QuorumSettings { n, r, w, quorum, read_level, write_level, .. } = *profile;
+        let (levels, overlap) = ([read_level, write_level], Overlap::from_quorums(profile, per_region));
+        Replication { n, r, w, quorum, nodes, levels, overlap }
+    }
+
+    /// R and W: the names of their levels, or their counts.
+    pub(crate) fn labels(&self) -> [String; 2] {
+        [levels::label(self.r.into(), self.levels[0]), levels::label(self.w.into(), self.levels[1])]
+    }
+}
+
+/// N as operators give it: `3 per region`, where several regions have equally many copies.
+pub(crate) fn copies_label(n: u8, per_region: &[u32]) -> String {
+    match per_region {
+        [each, _, ..] if per_region.iter().all(|own| own == each) && per_region.iter().sum::<u32>() == u32::from(n) => {
+            format!("{each} per region")
+        }
+        _ => n.to_string(),
+    }
+}
+
+/// Whether a group of clients reads, and whether it writes.
+pub(super) fn reads_and_writes(group: &ClientGroup) -> [bool; 2] {
+    [group.reads(), group.writes()]
+}
+
+/// The levels at which a setting's client groups read and write. The cluster's default levels count only if a group
+/// inherits them, or if no group reads or writes.
+pub(crate) struct ClientLevels {
+    /// The largest N of any group.
+    n: u8,
+    /// Sloppy if any group uses a sloppy quorum.
+    quorum: Quorum,
+    pub per_region: Vec<u32>,
+    /// The levels of reads and of writes, in the order of the groups. Neither list is empty.
+    sides: [Vec<UsedLevel>; 2],
+}
+
+#[derive(Clone, Copy, PartialEq)]
+struct UsedLevel {
+    answers: Answers,
+    /// The level as the scenario names it, even if it amounts to a count.
+    written: Option<Level>,
+    /// An inherited level is listed apart from an equal one of a group, so that each value of an axis has its own label.
+    is_inherited: bool,
+}
+
+impl ClientLevels {
+    pub fn from_spec(spec: &Spec) -> ClientLevels {
+        let (cluster, replicas) = (&spec.cluster.replication, Replicas::of(spec, &NameTable::of(spec)));
+        let sides = [0, 1].map(|side| {
+            let used = |own: QuorumOverride| {
+                let (count, level) = [own.r, own.w][side];
+                let is_inherited = count.is_none() && level.is_none();
+                let written = if is_inherited { [cluster.read_level, cluster.write_level][side] } else { level };
+                UsedLevel { answers: replicas.answers(own)[side], written, is_inherited }
+            };
+            let groups = spec.clients.iter().filter(|group| reads_and_writes(group)[side]);
+            let mut all = Vec::new();
+            for level in groups.flat_map(QuorumOverride::all_of_group).map(used) {
+                all.extend((!all.contains(&level)).then_some(level));
+            }
+            if all.is_empty() { vec![used(QuorumOverride::default())] } else { all }
+        });
+        let n = spec.clients.iter().map(|group| group.n.unwrap_or(cluster.n)).max().unwrap_or(cluster.n);
+        let quorums = spec.clients.iter().map(|group| group.quorum.unwrap_or(cluster.quorum));
+        let quorum = quorums.max_by_key(|quorum| *quorum == Quorum::Sloppy).unwrap_or(cluster.quorum);
+        ClientLevels { n: n as u8, quorum, per_region: replicas.per_region, sides }
+    }
+
+    /// Where groups differ, R and W are those that wait for the fewest answers.
+    pub fn replication(&self, nodes: usize) -> Replication {
+        let weakest = |side: &Vec<UsedLevel>| *side.iter().min_by_key(|one| one.answers.count).expect("it has one");
+        let levels = self.sides.each_ref().map(weakest);
+        let ([r, w], levels) = (levels.map(|one| one.answers.count as u8), levels.map(|one| one.written));
+        Replication { n: self.n, r, w, quorum: self.quorum, nodes, levels, overlap: self.overlap() }
+    }
+
+    /// N, R and W: `2`, `quorum`, or `1&quorum` where groups differ.
+    pub fn labels(&self) -> [String; 3] {
+        let [r, w] = self.sides.each_ref().map(|side| {
+            let all: Vec<String> = side.iter().map(|one| levels::label(one.answers.count, one.written)).collect();
+            if all.iter().all(|label| *label == all[0]) { all[0].clone() } else { all.join(LEVEL_SEPARATOR) }
+        });
+        [copies_label(self.n, &self.per_region), r, w]
+    }
+
+    /// The weakest overlap of any group's reads with any group's writes.
+    pub fn overlap(&self) -> Overlap {
+        let of_pair = |read: Answers, write: Answers| {
+            let counts = QuorumSettings::new((self.n, read.count as u8, write.count as u8), self.quorum, None);
+            Overlap::from_quorums(
+                &QuorumSettings { read_level: read.level, write_level: write.level, ..counts },
+                &self.per_region,
+            )
+        };
+        let [reads, writes] = &self.sides;
+        let occurs = |overlap: &Overlap| {
+            reads.iter().any(|read| writes.iter().any(|write| of_pair(read.answers, write.answers) == *overlap))
+        };
+        [Overlap::None, Overlap::WithinRegion].into_iter().find(occurs).unwrap_or(Overlap::Always)
+    }
+}

@@ -1,0 +1,209 @@
+//! Collects what the runs of a sweep have stored of one number.
+
+use dynamo_sim_data::packed_run::{pack_samples, unpack_samples};
+
+use super::{Distributions, Row};
+use crate::campaign::harms::HarmKind;
+use crate::campaign::harms::total::Harm;
+use crate::campaign::statistics::estimate::Events;
+use crate::campaign::statistics::latencies::{Percentile, Population};
+use crate::campaign::statistics::reduction::{Gap, Reduced, Rule, RunPart, Statistic, reduce};
+use crate::check::expectation::{Narrow, Query};
+use crate::measure::metrics::{Distribution, MetricOp};
+use crate::measure::samples::Samples;
+use crate::measure::{Metric, MetricValue};
+use crate::scenario::show::parts::Parts;
+
+#[derive(Clone, Debug)]
+pub(crate) struct Slice {
+    pub query: Query,
+    /// The query under which the runs store the metric.
+    pub stored: Query,
+    /// Whether the query's window lies within the window `during`.
+    is_of_a_fault: bool,
+    /// Whether it is a further percentile of a distribution whose P99 is stored unasked.
+    is_beside_stored_p99: bool,
+    /// Whether some run has an entry for the number, and whether some run has none.
+    pub is_in_some_runs: bool,
+    pub is_missing_in_some_runs: bool,
+    pub settings: Vec<SliceOfSetting>,
+}
+
+#[derive(Clone, Debug, Default)]
+pub(crate) struct SliceOfSetting {
+    pub runs: Vec<RunPart>,
+    /// The median from `windows.csv`, for results that lack the values of single runs.
+    pub stored_median: Option<Reduced>,
+    sample: u64,
+    /// The number of events, summed over the runs, that the count omits because they fall into the window `settle`.
+    in_settle: f64,
+}
+
+impl Slice {
+    pub fn new(query: &Query, parts: &Parts, settings: usize) -> Slice {
+        let stored = parts.stored_name(query);
+        Slice {
+            query: query.clone(),
+            is_of_a_fault: stored.narrow.window.as_ref().is_some_and(|window| parts.lasting_faults.contains(window)),
+            stored,
+            is_beside_stored_p99: query.metric != query.metric.row()
+                && parts.stores(&Query { metric: query.metric.row(), ..query.clone() }),
+            is_in_some_runs: false,
+            is_missing_in_some_runs: false,
+            settings: vec![SliceOfSetting::default(); settings],
+        }
+    }
+
+    pub fn add(&mut self, setting: usize, seed: u64, row: &Row, latencies: &Distributions) {
+        // A run in which the simulator failed has no numbers, and is reported as such.
+        if row.columns.is_empty() || setting >= self.settings.len() {
+            return;
+        }
+        let Query { metric, narrow } = &self.stored;
+        let samples = samples(&self.stored, self.is_of_a_fault, row, latencies);
+        let has_value = stored_value(&self.stored, row, samples.as_ref()).is_some();
+        // Where runs store the P99 unasked, one without it has no samples.
+        let is_there = has_value || self.is_beside_stored_p99 && row.value(&metric.row(), narrow).is_none();
+        (self.is_in_some_runs, self.is_missing_in_some_runs) =
+            (self.is_in_some_runs || has_value, self.is_missing_in_some_runs || !is_there);
+        let own = &mut self.settings[setting];
+        own.runs.push(RunPart::with_samples(&self.stored, seed, row, samples));
+        own.sample = row.sample();
+        if metric.is_additive() && narrow.window.is_none() {
+            let settle = Narrow { window: Some("settle".into()), ..narrow.clone() };
+            own.in_settle += row.value(metric, &settle).and_then(MetricValue::number).unwrap_or(0.0);
+        }
+    }
+
+    /// Whether the results have any data for this metric.
+    pub fn is_stored(&self) -> bool {
+        self.is_in_some_runs || self.settings.iter().any(|own| own.stored_median.is_some())
+    }
+
+    /// The number of each setting. If some setting lacks the parts to pool, all have medians, and so stay comparable.
+    pub fn reduced(&self, rule: Rule) -> Vec<Reduced> {
+        let of =
+            |own: &SliceOfSetting| own.stored_median.unwrap_or_else(|| reduce(&self.query.metric, &own.runs, rule));
+        let all = Vec::from_iter(self.settings.iter().map(of));
+        let has_medians = all.iter().any(|one| one.statistic == Statistic::Median && one.value != Err(Gap::NoData));
+        let has_others = all.iter().any(|one| one.statistic != Statistic::Median);
+        let has_seeds = self.settings.iter().any(|own| own.runs.len() > 1);
+        if has_medians && has_others && has_seeds { self.reduced(Rule { medians: true, ..rule }) } else { all }
+    }
+
+    /// The stale reads of `stale.fraction`, or the failures behind a success rate.
+    pub fn harm(&self, setting: usize) -> Option<Harm> {
+        let (own, is_stale) = (self.settings.get(setting)?, self.query.metric == Metric::StaleFraction);
+        let runs = own.runs.iter().filter_map(|run| {
+            let share = run.value.number()?;
+            Some(events(if is_stale { share } else { 1.0 - share }, run.weight? * own.sample as f64))
+        });
+        let kind = if is_stale { HarmKind::StaleReads } else { HarmKind::FailedOperations };
+        Harm::of_runs(setting, kind, &Vec::from_iter(runs), own.sample)
+    }
+
+    /// The largest mean count that a setting omits because it falls into `settle`, among the settings where that
+    /// exceeds a quarter of the reported count.
+    pub fn in_settle(&self) -> Option<f64> {
+        let total = |own: &SliceOfSetting| own.runs.iter().filter_map(|run| run.value.number()).sum::<f64>();
+        let large = self.settings.iter().filter(|own| own.in_settle > 0.25 * total(own));
+        large.map(|own| own.in_settle / own.runs.len().max(1) as f64).reduce(f64::max)
+    }
+}
+
+impl RunPart {
+    /// What a run has stored under a query. It keeps the samples only if pooling needs them.
+    pub(crate) fn of_row(query: &Query, seed: u64, row: &Row, latencies: &Distributions) -> RunPart {
+        let mut run = RunPart::with_samples(query, seed, row, samples(query, false, row, latencies));
+        run.samples.take_if(|_| query.metric.quantile().is_none() && !matches!(query.metric, Metric::FreshAt(_)));
+        run
+    }
+
+    fn with_samples(query: &Query, seed: u64, row: &Row, samples: Option<Samples>) -> RunPart {
+        let (Query { metric, narrow }, value) = (query, stored_value(query, row, samples.as_ref()));
+        let number = |metric: Metric| row.value(&metric, narrow)?.number();
+        let failures = metric.distribution().and_then(Distribution::operations).and_then(|class| match &samples {
+            Some(Samples::Histogram(ok, failed)) => Some(Events { count: *failed, operations: ok.count + failed }),
+            _ => Some(events(1.0 - number(class.success())?, number(class.count())?)),
+        });
+        let sign = metric.sign_of_mechanism().filter(|sign| row.sample() == 1 || !sign.needs_full_load());
+        let mut run = RunPart {
+            weight: weight_from_counts(row, query).or_else(|| row.weight(metric, narrow)),
+            is_off: sign.is_some_and(|sign| row.number(&sign).is_none()),
+            failures,
+            samples,
+            ..RunPart::new(seed, value.unwrap_or(MetricValue::NothingToMeasure))
+        };
+        run.floor = floor(row, query, &run);
+        // Results omit the rate of a kind of operation that a run never drew.
+        if let (None, &(Metric::Rate(op) | Metric::Goodput(op) | Metric::Throughput(op))) = (value, metric)
+            && number(Metric::Count(op)).is_none()
+        {
+            run.weight = row.weight(&Metric::Throughput(MetricOp::Ops), narrow);
+            run.value = run.weight.map_or(run.value, |_| MetricValue::Number(0.0));
+        }
+        run
+    }
+}
+
+/// The value that a run has stored, or that its samples give.
+fn stored_value(Query { metric, narrow }: &Query, row: &Row, samples: Option<&Samples>) -> Option<MetricValue> {
+    row.value(metric, narrow).or_else(|| {
+        let (samples, of, q) = (samples?, metric.distribution()?, metric.quantile()?);
+        Some(if samples.count(of) < metric.samples_needed() {
+            MetricValue::TooFewSamples
+        } else {
+            MetricValue::Number(samples.quantile(of, q))
+        })
+    })
+}
+
+/// `is_of_a_fault` says that the query's window lies within the window `during`.
+fn samples(query: &Query, is_of_a_fault: bool, row: &Row, latencies: &Distributions) -> Option<Samples> {
+    let (distribution, narrow) = (query.metric.pooled_from()?, &query.narrow);
+    if let Some(packed) = row.samples_of(distribution, narrow) {
+        return unpack_samples(packed);
+    }
+    if distribution == Distribution::Visibility && *narrow == Narrow::default() && latencies.freshness.reads() > 0 {
+        // Packing rounds, and a run must count the same before and after it is stored.
+        return unpack_samples(&pack_samples(&Samples::Freshness(Box::new(latencies.freshness.clone()))));
+    }
+    let own = Percentile::from_query(&Query { metric: distribution.p99(), narrow: narrow.clone() })?;
+    let times = latencies.times(&own).or_else(|| {
+        // Runs store the latencies of `during` unasked, and a fault's window often has the same operations.
+        let count = |window: &str| row.number_in(window, &Metric::Count(MetricOp::Ops));
+        (is_of_a_fault && count(narrow.window.as_deref()?)? == count("during")?).then_some(())?;
+        latencies
+            .times(&Percentile { population: Population { window: Some("during".into()), ..own.population }, ..own })
+    })?;
+    Some(Samples::Histogram(times.ok.clone(), times.failed))
+}
+
+/// The stored percentile of a run counts a quick failure as fast.
+fn floor(row: &Row, Query { metric, narrow }: &Query, run: &RunPart) -> Option<f64> {
+    match (metric, &run.samples) {
+        _ if run.failures?.count == 0 || !metric.distribution()?.has_failures() => None,
+        (_, Some(samples)) => Some(samples.quantile(metric.distribution()?, metric.quantile()?)),
+        (&Metric::Latency(op, stat), None) => {
+            metric.quantile().and(row.value(&Metric::LatencyOk(op, stat), narrow)?.number())
+        }
+        _ => None,
+    }
+}
+
+fn events(share: f64, operations: f64) -> Events {
+    Events { count: (share * operations).round() as u64, operations: operations.round() as u64 }
+}
+
+/// The weights that follow from counts, which results of all formats have. They count simulated operations.
+fn weight_from_counts(row: &Row, Query { metric, narrow }: &Query) -> Option<f64> {
+    let number = |metric: Metric| row.value(&metric, narrow)?.number();
+    let real = match metric.counted_among() {
+        Some((class, false)) => number(class.count())?,
+        Some((class, true)) => number(class.count())? * number(class.success())?,
+        // As the harm counts them.
+        None if *metric == Metric::LostFraction => row.events(HarmKind::LostWrites)?.operations as f64,
+        None => return None,
+    };
+    Some((real / row.sample() as f64).round())
+}

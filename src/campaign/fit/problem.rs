@@ -1,0 +1,257 @@
+//! The inputs of a fit, and the batches of runs that try its parameters.
+
+use std::ops::Range;
+
+use super::delay::Delay;
+use super::sample::{Batch, Latencies, Selection};
+use super::shape::{Form, Shape};
+use crate::campaign::runs::abort::Abort;
+use crate::kernel::time::Span;
+use crate::scenario::build::typical;
+use crate::scenario::files::Files;
+use crate::scenario::files::latencies::{Series, Vantage, word};
+use crate::scenario::input_error::InputError;
+use crate::scenario::spec::{DistSpec, Spec, ValueOrigin};
+use crate::workload::OpKind;
+
+/// The maximum number of free delays. Each adds up to five evaluations to every round of the search.
+const FREE_MAX: usize = 8;
+
+/// The maximum number of measured series.
+pub const SERIES_MAX: usize = 24;
+
+/// Why a fit has no result.
+#[derive(Debug)]
+pub(crate) enum FitError {
+    /// The scenario does not match the measurements.
+    Input(InputError),
+    Aborted(Abort),
+}
+
+impl From<InputError> for FitError {
+    fn from(error: InputError) -> FitError {
+        FitError::Input(error)
+    }
+}
+
+/// Runs the batches of a fit and receives progress reports.
+pub trait Driver {
+    /// The result of each batch, in order.
+    ///
+    /// # Errors
+    /// A batch failed, or the work was stopped.
+    fn simulate(&self, batches: &[Batch<'_>]) -> Result<Vec<Latencies>, FitError>;
+
+    /// Called after each round of the search with the largest remaining error, as the logarithm of a ratio.
+    fn report(&self, error: f64);
+}
+
+/// The scenario with the consistency level and the load under which some series were measured.
+pub(super) struct Condition {
+    pub(super) spec: Spec,
+    pub(super) selections: Vec<Selection>,
+}
+
+/// How much a fit may simulate.
+#[derive(Clone, Copy)]
+pub struct Effort {
+    /// The requests of each series in one evaluation.
+    pub samples: usize,
+    /// The most evaluations.
+    pub budget: usize,
+}
+
+/// The inputs of a fit: a scenario, the measured series and the free delays.
+pub struct Problem<'a> {
+    pub(super) spec: &'a Spec,
+    pub(super) files: &'a Files,
+    pub(super) measured: &'a [Series],
+    pub(super) conditions: Vec<Condition>,
+    /// For each measured series: the index of its condition, and its index among that condition's selections.
+    pub(super) series_indices: Vec<(usize, usize)>,
+    pub(super) free: Vec<(Delay, Shape)>,
+    pub(super) samples: usize,
+    pub(super) budget: usize,
+}
+
+impl<'a> Problem<'a> {
+    /// Matches the measured series and the names of the free delays with a scenario. `specs` has the scenario as each
+    /// series was measured.
+    ///
+    /// # Errors
+    /// The scenario has no such requests or delays, or there are too many.
+    pub fn new(
+        (spec, files): (&'a Spec, &'a Files),
+        (measured, specs): (&'a [Series], Vec<Spec>),
+        names: &[String],
+        Effort { samples, budget }: Effort,
+    ) -> Result<Problem<'a>, InputError> {
+        if spec.clients.is_empty() {
+            return Err(InputError::new("the scenario has no `clients`, whose latencies could be compared"));
+        }
+        let (mut conditions, mut series_indices) = (Vec::<Condition>::new(), Vec::new());
+        for (series, spec) in measured.iter().zip(specs) {
+            let selection = selection(series, &spec)?;
+            let number = conditions.iter().position(|own| own.spec == spec).unwrap_or(conditions.len());
+            if number == conditions.len() {
+                conditions.push(Condition { spec, selections: Vec::new() });
+            }
+            series_indices.push((number, conditions[number].selections.len()));
+            conditions[number].selections.push(selection);
+        }
+        let free = free_delays(spec, files, measured, names)?;
+        Ok(Problem { spec, files, measured, conditions, series_indices, free, samples, budget })
+    }
+
+    /// The maximum number of batches: those of a search that uses its whole budget, plus those of the final
+    /// comparisons.
+    pub fn runs_max(&self) -> u64 {
+        ((self.budget + if self.free.is_empty() { 0 } else { 3 }) * self.conditions.len()) as u64
+    }
+
+    /// The range of each free delay's parameters in the parameter vector.
+    pub(super) fn parameter_ranges(&self) -> Vec<Range<usize>> {
+        let next = |end: &mut usize, (_, shape): &(Delay, Shape)| {
+            *end += shape.form as usize;
+            Some(*end - shape.form as usize..*end)
+        };
+        self.free.iter().scan(0, next).collect()
+    }
+
+    pub(super) fn parameter_count(&self) -> usize {
+        self.free.iter().map(|(_, shape)| shape.form as usize).sum()
+    }
+
+    /// The centre of the prior, but with hardly any pauses in the delays that a search has `moved`.
+    pub(super) fn without_pauses(&self, moved: &[f64]) -> Vec<f64> {
+        let mut parameters = vec![0.0; moved.len()];
+        for ((_, shape), own) in self.free.iter().zip(self.parameter_ranges()) {
+            if moved[own.clone()].iter().any(|parameter| *parameter != 0.0) {
+                shape.remove_pauses(&mut parameters[own]);
+            }
+        }
+        parameters
+    }
+
+    /// The distributions of the free delays for these parameters.
+    pub(super) fn delays(&self, parameters: &[f64]) -> Vec<DistSpec<Span>> {
+        self.free.iter().zip(self.parameter_ranges()).map(|((_, shape), own)| shape.delay(&parameters[own])).collect()
+    }
+
+    /// The free delays as they are written to the result. A delay that the search has not moved keeps its form from the
+    /// scenario.
+    pub(super) fn results(&self, parameters: &[f64]) -> Vec<DistSpec<Span>> {
+        let mut delays = self.delays(parameters);
+        for ((value, (delay, _)), own) in delays.iter_mut().zip(&self.free).zip(self.parameter_ranges()) {
+            if parameters[own].iter().all(|parameter| *parameter == 0.0) {
+                value.clone_from(delay.get(self.spec));
+            }
+        }
+        delays
+    }
+
+    pub(super) fn with_delays(&self, spec: &Spec, delays: &[DistSpec<Span>]) -> Spec {
+        let mut spec = spec.clone();
+        self.free.iter().zip(delays).for_each(|((delay, _), value)| delay.set(&mut spec, value.clone()));
+        spec.derive_peer_timeout(self.files);
+        spec
+    }
+
+    /// The batches that validate these parameters, with more requests and different random draws than the search.
+    pub(super) fn for_comparison(&self, parameters: &[f64]) -> Vec<Batch<'_>> {
+        self.batches(&self.results(parameters), 2, 4 * self.samples)
+    }
+
+    /// A batch for each condition.
+    pub(super) fn batches(&self, delays: &[DistSpec<Span>], number: u64, size: usize) -> Vec<Batch<'_>> {
+        let conditions = self.conditions.iter().map(|own| (self.with_delays(&own.spec, delays), &own.selections));
+        conditions.map(|(spec, selections)| Batch { spec, files: self.files, selections, number, size }).collect()
+    }
+}
+
+fn free_delays(
+    spec: &Spec,
+    files: &Files,
+    measured: &[Series],
+    names: &[String],
+) -> Result<Vec<(Delay, Shape)>, InputError> {
+    let mut free = Vec::new();
+    for name in names {
+        let named = Delay::named(name, spec)?;
+        free.extend(named.into_iter().filter(|delay| !free.contains(delay)).collect::<Vec<_>>());
+    }
+    if free.len() > FREE_MAX {
+        return Err(InputError::new(format!("{} delays are free", free.len())).allowed(format!("at most {FREE_MAX}")));
+    }
+    // A load generator's latencies include its own overhead, which the other free delays would otherwise absorb.
+    let is_timed_at_client = measured.iter().any(|series| series.vantage == Vantage::Client);
+    let is_known = spec.origin_of(&Delay::Client.to_string()) == Some(ValueOrigin::Measured);
+    if is_timed_at_client && !is_known && !free.is_empty() && !free.contains(&Delay::Client) {
+        free.push(Delay::Client);
+    }
+    let fastest = measured.iter().map(|series| series.points[0].1.0).min().unwrap_or(1) as f64;
+    let slowest = |series: &Series| {
+        series.max.map_or(10.0 * series.points[series.points.len() - 1].1.0 as f64, |max| max.0 as f64)
+    };
+    let longest = measured.iter().map(slowest).fold(0.0, f64::max);
+    let has_storage = free.iter().any(|delay| delay.is_storage());
+    let shape = |delay: Delay| {
+        let form = match delay {
+            Delay::Client => Form::Constant,
+            Delay::Read | Delay::Write => Form::WithPauses,
+            // At least one delay needs pauses, to explain a knee in the measured distribution.
+            Delay::WithinRegion if !has_storage => Form::WithPauses,
+            _ => Form::Smooth,
+        };
+        Ok((delay, Shape::around(&typical(delay.get(spec), files)?, form, fastest, longest)))
+    };
+    free.iter().copied().map(shape).collect()
+}
+
+/// The simulated requests that correspond to a measured series.
+fn selection(series: &Series, spec: &Spec) -> Result<Selection, InputError> {
+    let source = &series.source;
+    let names = || spec.clients.iter().map(|group| group.name.0.as_str());
+    let group = series.client.as_deref().map(|client| {
+        let reason = || format!("the scenario has no group of clients {client:?}");
+        let unknown = || InputError::new(reason()).in_file(source).suggest(client, names());
+        names().position(|name| name == client).ok_or_else(unknown)
+    });
+    let group = group.transpose()?;
+    let makes = |kind: OpKind| {
+        let mut groups = spec.clients.iter().enumerate().filter(|(number, _)| group.is_none_or(|own| own == *number));
+        groups.any(|(_, group)| {
+            let mix = group.shares();
+            let cycles = mix.update + mix.remove;
+            let weight = match kind {
+                OpKind::Get => mix.get + mix.write_then_read + cycles,
+                OpKind::Put => mix.put + mix.write_then_read + cycles,
+                OpKind::Update => cycles,
+                OpKind::Delete => mix.delete,
+            };
+            weight > 0.0
+        })
+    };
+    let kind = match series.kind {
+        // Load generators call a plain write an update.
+        Some(OpKind::Update) if !makes(OpKind::Update) => OpKind::Put,
+        Some(kind) => kind,
+        None if makes(OpKind::Get) != makes(OpKind::Put) => {
+            if makes(OpKind::Get) {
+                OpKind::Get
+            } else {
+                OpKind::Put
+            }
+        }
+        None => {
+            return Err(
+                InputError::new("are these reads or writes? Name the file as get=FILE or put=FILE").in_file(source)
+            );
+        }
+    };
+    if !makes(kind) {
+        let error = InputError::new(format!("{source} has {}s, and the scenario makes none", word(kind)));
+        return Err(error.hint(format!("add `{}` to the clients' `mix`", word(kind))));
+    }
+    Ok(Selection { kind, group, vantage: series.vantage })
+}

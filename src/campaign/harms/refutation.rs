@@ -1,0 +1,53 @@
+//! Evidence wins: a property that any run of a setting has violated is not guaranteed there, whatever the rules say.
+
+use super::guarantees::{Origin, PropertyGuarantee, Reason};
+use super::{CheckHarmKind, ruled_out_by};
+use crate::check::Property;
+use crate::cluster::notice::{Notice, NoticeKind};
+use crate::measure::Metric;
+use crate::measure::metrics::SessionGuarantee;
+
+const VIOLATED: &str = "a run has violated it";
+
+/// The counts of events that some property rules out. Runs have most of them even if nothing asks for the property.
+pub(crate) fn evidence() -> impl Iterator<Item = (Property, Metric)> {
+    let harms = CheckHarmKind::ALL.into_iter().map(|kind| kind.declaration().metric.clone());
+    let sessions = SessionGuarantee::ALL.iter().map(|guarantee| Metric::SessionViolations(*guarantee));
+    let all = harms.chain(sessions).chain([Metric::DivergentKeysEnd, Metric::LinearizableViolations]);
+    // The rules guarantee linearizability only where it implies that no read is stale.
+    all.filter_map(|metric| Some((ruled_out_by(&metric)?, metric)))
+        .chain([(Property::Linearizable, Metric::StaleReads)])
+}
+
+/// Whether these counts of one or more runs show a violation of the property.
+pub(crate) fn is_refuted(property: Property, count: &dyn Fn(&Metric) -> Option<f64>) -> bool {
+    evidence().any(|(own, metric)| own == property && count(&metric) > Some(0.0))
+}
+
+/// Withdraws the guarantees that runs have violated, and returns a notice for each rule that was wrong.
+pub(crate) fn withdraw(guarantees: &mut [PropertyGuarantee], is_violated: &dyn Fn(Property) -> bool) -> Vec<Notice> {
+    let mut notices = Vec::new();
+    for one in guarantees.iter_mut().filter(|one| one.guaranteed) {
+        let Some(property) = Property::from_name(&one.property).filter(|it| is_violated(*it)) else { continue };
+        (one.guaranteed, one.because) = (false, VIOLATED.into());
+        one.reasons.push(Reason { kind: "Violated".into(), origin: Origin::Runs, text: VIOLATED.into() });
+        notices.push(Notice::new(NoticeKind::Other, wrong_rule(property)));
+    }
+    notices
+}
+
+pub(crate) fn wrong_rule(property: Property) -> String {
+    match property {
+        // The rules leave queues to the run.
+        Property::Convergence => {
+            "replicas still differed at the end, although `settle` usually suffices for anti-entropy".into()
+        }
+        _ => format!("a run violated `{}`, which the simulator wrongly expected to hold here", property.name()),
+    }
+}
+
+impl PropertyGuarantee {
+    pub(crate) fn is_withdrawn(&self) -> bool {
+        self.reasons.iter().any(|reason| reason.origin == Origin::Runs)
+    }
+}

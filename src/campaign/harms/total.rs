@@ -1,0 +1,95 @@
+//! One harm in all runs of a setting. It is a total, since a median hides a harm that comes in fewer than half of the runs.
+
+#![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
+
+use super::HarmKind;
+use crate::campaign::statistics::estimate::{Events, RUNS_WITH_EVENTS_MIN, TAIL, pooled};
+use crate::encoding::record;
+use crate::measure::share::exact;
+use crate::measure::wording::{count, counted, share};
+
+record! {
+    /// One kind of harm in all runs of a setting.
+    #[derive(Clone, Copy, PartialEq, Debug)]
+    #[non_exhaustive]
+    pub struct Harm {
+        pub setting: usize,
+        pub kind: HarmKind,
+        pub total: u64,
+        /// The operations that it could have happened to.
+        pub operations: u64,
+        /// The runs that had any.
+        pub runs_with: usize,
+        /// The runs that had such operations.
+        pub runs: usize,
+        /// `total` over `operations`.
+        pub fraction: f64 [Rounded],
+        /// The lower end of its 95 % interval.
+        pub low: f64 [Rounded],
+        /// The upper end. If `total` is 0 it bounds the share of runs with any, since one bad run may harm all its operations.
+        pub high: f64 [Rounded],
+    }
+    and {
+        /// The total and the runs that had any, in words.
+        text: String,
+    }
+}
+
+impl Harm {
+    /// `sample` is the number of real operations that a simulated one stands for.
+    pub(crate) fn of_runs(setting: usize, kind: HarmKind, runs: &[Events], sample: u64) -> Option<Harm> {
+        let Events { count: total, operations } = Events::sum(runs);
+        if runs.is_empty() {
+            return None;
+        }
+        let simulated: Vec<Events> = runs.iter().map(|run| run.simulated(sample)).collect();
+        let (fraction, interval) = match total {
+            0 => (0.0, Some((0.0, unseen(runs.len())))),
+            _ => Some(pooled(&simulated, TAIL)).map(|estimate| (estimate.value, estimate.interval))?,
+        };
+        let (low, high) = interval.unwrap_or((0.0, 1.0));
+        let runs_with = runs.iter().filter(|run| run.count > 0).count();
+        Some(Harm { setting, kind, total, operations, runs_with, runs: runs.len(), fraction, low, high })
+    }
+
+    /// Whether so few runs had this harm that the interval may miss a rare bad run.
+    pub fn is_rough(&self) -> bool {
+        (1..RUNS_WITH_EVENTS_MIN).contains(&self.runs_with)
+    }
+
+    /// Describes the harm, as in `25,687 lost writes in 42 of 100 runs`. For a count of zero, gives an upper bound on
+    /// the share of affected runs.
+    pub fn text(&self) -> String {
+        self.qualified_text("")
+    }
+
+    /// The text with a `qualifier`, such as ` each`, after the number of runs from which a zero is bounded.
+    pub(crate) fn qualified_text(&self, qualifier: &str) -> String {
+        let runs = counted(self.runs, "run");
+        match self.total {
+            // A single run gives no useful upper bound.
+            0 if self.runs == 1 => format!("0 in {runs}"),
+            0 => format!("0 in {runs}{qualifier}; up to {} of runs may have some", share(self.high)),
+            total => {
+                let rough = if self.is_rough() { "; too few runs for a reliable interval" } else { "" };
+                format!("{} in {} of {runs}{rough}", self.kind.counted(total), count(self.runs_with as u64))
+            }
+        }
+    }
+}
+
+/// The upper 95 % confidence limit for the share of runs with a problem that none of `runs` runs showed.
+pub fn unseen(runs: usize) -> f64 {
+    exact(0.0, runs as f64).1
+}
+
+/// A warning that rare problems may be missed, if a verdict rests on fewer than 20 runs.
+pub(crate) fn few_seeds(runs: usize) -> Option<String> {
+    (runs < 20).then(|| format!("Only {}: rare problems may be missed", counted(runs, "seed")))
+}
+
+/// A sentence that says how rare a problem must be for `runs` runs to have missed it.
+pub fn missed_problem_note(runs: usize) -> String {
+    let (basis, one_in) = (counted(runs, "run"), (1.0 / unseen(runs)).round() as u64);
+    format!("based on {basis}, a problem in under 1 run of {} could be missed", count(one_in))
+}

@@ -1,0 +1,83 @@
+//! Warns when a shrunk scenario no longer fails, since the cause may be different random draws rather than a fix.
+
+use std::collections::BTreeSet;
+
+use super::Campaign;
+use crate::campaign::runs::result::RunResult;
+use crate::campaign::runs::summaries::RunSummaries;
+use crate::campaign::verdicts::{bound_rule, doubts, untested};
+use crate::check::{Judgement, Verdict};
+use crate::scenario::spec::{DistSpec, Spec};
+
+impl Campaign {
+    /// Judges the expectations. Where a shrunk failure is gone and other draws may be the cause, the verdict says so.
+    pub fn evaluate(&self, kept: &RunSummaries) -> Vec<Judgement> {
+        let mut judgements = self.risks.evaluate(&self.expectations, kept);
+        bound_rule::apply(&self.loaded, &self.expectations, kept, &mut judgements);
+        untested::qualify(&self.loaded, &self.expectations, kept, &mut judgements);
+        doubts::skip_sampled_cases(&self.loaded, &self.expectations, &mut judgements);
+        for judgement in judgements.iter_mut().filter(|judgement| judgement.verdict != Verdict::Held) {
+            if let [run] = kept.of(judgement.setting)
+                && run.failed.is_none()
+                && let Some(caveat) = self.caveat(run.seed, run.digest)
+            {
+                judgement.because = format!("{}; {caveat}", judgement.because);
+            }
+        }
+        judgements
+    }
+
+    /// Marks each run that by itself violates an expectation which `judgements` blame on one run of its setting.
+    pub(crate) fn mark_violating(&self, kept: &mut RunSummaries, judgements: &[Judgement]) {
+        let blamed = |one: &Judgement| one.broken_by.map(|_| (one.expectation, one.setting));
+        let broken = BTreeSet::from_iter(judgements.iter().filter_map(blamed));
+        if broken.is_empty() {
+            return;
+        }
+        let of_seed = |runs: RunSummaries| {
+            let settings =
+                self.evaluate(&runs).into_iter().filter_map(|one| blamed(&one).filter(|it| broken.contains(it)));
+            settings.filter_map(move |(_, setting)| Some((setting, runs.of(setting).first()?.seed)))
+        };
+        kept.violating = kept.by_seed().flat_map(of_seed).collect();
+    }
+
+    /// Adds the same caveat to the steps of a run that did not come out as they expect.
+    pub fn explain_steps(&self, run: &mut RunResult) {
+        let Some(caveat) = self.caveat(run.seed, run.end.digest) else { return };
+        let broken = run.end.steps.iter_mut().filter_map(|step| step.broken.as_mut());
+        broken.filter(|reasons| !reasons.is_empty()).for_each(|reasons| reasons.push(caveat.clone()));
+    }
+
+    /// Why this run may not be the one that `shrink` saw.
+    fn caveat(&self, seed: u64, digest: u128) -> Option<String> {
+        const ADVICE: &str =
+            "so this does not show that the failure is fixed: look for it with `check` on the original scenario";
+        let spec = &self.loaded.base;
+        // With an override, an axis or another seed, the user expects a different run anyway.
+        if seed != spec.seed.0 || self.loaded.is_overridden() || !spec.sweep.axes.is_empty() {
+            return None;
+        }
+        match spec.digest {
+            Some(shrunk) if shrunk.0 == digest => None,
+            Some(shrunk) => Some(format!(
+                "the file was shrunk by another build, or edited since (it was shrunk with digest {shrunk}, this run has \
+                 {digest:032x}), {ADVICE}"
+            )),
+            None if is_shrunk_with_chance(spec) => Some(format!(
+                "the file relies on random draws and has no digest; if it was shrunk by another build, the draws differ \
+                 here, {ADVICE}"
+            )),
+            None => None,
+        }
+    }
+}
+
+/// Recognises the files that version 0.1.0 shrank, which name no digest even where they depend on the seed.
+fn is_shrunk_with_chance(spec: &Spec) -> bool {
+    let borrows = |draws: &str| draws.starts_with("session ") || draws.starts_with("scripted ");
+    let has_draws = spec.script.iter().filter_map(|step| step.draws.as_deref()).any(borrows);
+    let has_own_delays = spec.script.iter().filter_map(|step| step.action.operation()).all(|op| op.legs.is_some());
+    let draws_delays = !matches!(spec.network.within_region, DistSpec::Constant(_)) && !has_own_delays;
+    has_draws || spec.about.starts_with("Broken: ") && (draws_delays || !spec.clients.is_empty())
+}

@@ -1,0 +1,319 @@
+//! Predicts staleness and latency, and compares the prediction with simulated runs.
+//!
+//! The prediction comes from the WARS model (`measure::models::wars`). The simulated values are read through the same
+//! metrics that expectations use, and the caller supplies the simulator.
+
+pub mod ladder;
+
+use super::plan::Campaign;
+use super::runs::names::group_names;
+use super::runs::result::{Checks, RunResult};
+use crate::check::expectation::{Narrow, Query};
+use crate::cluster::config::RunConfig;
+use crate::kernel::math;
+use crate::kernel::time::Span;
+use crate::measure::Metric;
+use crate::measure::metrics::{After, MetricOp, Stat, VisibilityQuantile};
+use crate::measure::models::scene::{Question, questions, trial_setup};
+use crate::measure::models::wars::{Estimate, Prediction, all_pairs, play};
+use crate::measure::number::plain;
+use crate::protocol::config::Quorum;
+#[doc(hidden)]
+pub use crate::released::predict::*;
+use crate::scenario::build::run_config;
+use crate::scenario::source::{Edited, Source};
+use crate::scenario::{self, Setting};
+use ladder::{Rung, below};
+
+/// The maximum number of trials, which bounds memory.
+pub const TRIALS_MAX: u64 = 20_000_000;
+
+/// What is predicted and compared.
+#[derive(Clone, PartialEq, Debug)]
+pub struct PredictionOptions {
+    /// Trials of the model.
+    pub trials: usize,
+    /// The seed of the trials.
+    pub seed: u64,
+    /// The metrics to predict, in order.
+    pub metrics: Vec<Metric>,
+    /// Whether to predict for every R and W up to N.
+    pub all: bool,
+}
+
+/// The metrics that a prediction is about, with `fresh_at` at these times beside 0.
+pub fn metrics(after: &[Span]) -> Vec<Metric> {
+    let mut times = vec![Span::ZERO];
+    times.extend(after.iter().copied().filter(|after| *after != Span::ZERO));
+    let fresh = times.into_iter().map(|after| Metric::FreshAt(After(after)));
+    let visible = [VisibilityQuantile::P90, VisibilityQuantile::P99, VisibilityQuantile::P999].map(Metric::Visibility);
+    let latency = |op| [Stat::P50, Stat::P99, Stat::P999].map(|stat| Metric::Latency(op, stat));
+    fresh.chain(visible).chain(latency(MetricOp::Get)).chain(latency(MetricOp::Put)).collect()
+}
+
+/// What is simulated to compare a prediction with.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Comparison {
+    /// Nothing is simulated.
+    Nothing,
+    /// The scenario as it is.
+    Scenario,
+    /// The scenario, and a series of variants that lead from the model to the scenario by adding one mechanism each.
+    Ladder,
+}
+
+/// Simulates a list of runs, each with its setting number, and returns the results in the same order.
+pub type BatchSimulator<'a> = dyn Fn(&[(u32, RunConfig)], &Checks) -> Result<Vec<RunResult>, String> + 'a;
+
+/// Predicts all settings of a scenario, and compares them with runs.
+///
+/// # Errors
+/// There is nothing to predict, a setting cannot be turned into a run, or `simulate` fails.
+pub fn predictions(
+    source: &dyn Source,
+    campaign: &Campaign,
+    options: &PredictionOptions,
+    comparison: Comparison,
+    simulate: &BatchSimulator<'_>,
+) -> Result<Vec<Row>, String> {
+    let Campaign { loaded, seeds, .. } = campaign;
+    let mut rows = Vec::new();
+    for (index, setting) in loaded.settings.iter().enumerate() {
+        let (config, _) = campaign.config(index, seeds.0)?;
+        let values: Vec<(String, String)> =
+            setting.values.iter().map(|value| (value.axis.clone(), value.value.label())).collect();
+        for question in questions(&config) {
+            rows.push(Row::predict(setting.number, values.clone(), &config, &question, options));
+        }
+    }
+    if rows.is_empty() {
+        return Err("there are no `clients`, so there is nothing to predict".into());
+    }
+    if let Some(reason) = rows[0].notes.first().filter(|_| rows.iter().all(|row| row.predicted.is_none())) {
+        return Err(reason.clone());
+    }
+    if comparison == Comparison::Nothing {
+        return Ok(rows);
+    }
+    let wanted = Checks { queries: rows.iter().flat_map(|row| row.queries(options)).collect(), ..Checks::default() };
+    let mut configs = Vec::new();
+    for (index, setting) in loaded.settings.iter().enumerate() {
+        for seed in seeds.0..=seeds.1 {
+            configs.push((setting.number, campaign.config(index, seed)?.0));
+        }
+    }
+    let results = simulate(&configs, &wanted)?;
+    for row in &mut rows {
+        row.compare(&runs_of(&results, row.setting), options);
+    }
+    if comparison == Comparison::Ladder {
+        let ladder = Ladder { source, campaign, wanted, results: &results, simulate };
+        for setting in &loaded.settings {
+            ladder.climb(setting, &mut rows, options)?;
+        }
+    }
+    Ok(rows)
+}
+
+/// The runs of a setting.
+fn runs_of(results: &[RunResult], setting: u32) -> Vec<&RunResult> {
+    results.iter().filter(|run| run.setting == setting).collect()
+}
+
+/// The data to run variants of a scenario without some mechanisms.
+struct Ladder<'a> {
+    source: &'a dyn Source,
+    campaign: &'a Campaign,
+    wanted: Checks,
+    /// The runs of the unchanged scenario.
+    results: &'a [RunResult],
+    simulate: &'a BatchSimulator<'a>,
+}
+
+impl Ladder<'_> {
+    /// Simulates each rung of a setting's ladder, skipping rungs that equal the previous one.
+    fn climb(&self, setting: &Setting, rows: &mut [Row], options: &PredictionOptions) -> Result<(), String> {
+        let mut own = rows.iter_mut().filter(|row| row.setting == setting.number);
+        let Some(row) = own.next() else { return Ok(()) };
+        if own.next().is_some() {
+            row.notes.push("no ladder: client groups differ in N, R or W".into());
+            return Ok(());
+        }
+        let Campaign { loaded, seeds: (first, last), .. } = self.campaign;
+        let (first, last) = (*first, *last);
+        let spec = setting.spec.single(first);
+        let mut before: Option<RunConfig> = None;
+        for missing in 0..=Rung::ALL.len() {
+            let brings = match missing.checked_sub(1) {
+                None => "its conditions".to_string(),
+                Some(rung) => format!("+ {}", Rung::ALL[rung].brings()),
+            };
+            let text = below(&spec, missing).to_string();
+            let configs = match self.configs(&text, first, last) {
+                Ok(configs) => configs,
+                Err(reason) => {
+                    row.notes.push(format!("the ladder skips \"{brings}\": {}", reason.trim()));
+                    continue;
+                }
+            };
+            let (_, first_config) = &configs[0];
+            if before.as_ref() == Some(first_config) {
+                continue;
+            }
+            let whole = run_config(&setting.spec, first, &loaded.files);
+            if whole.is_ok_and(|whole| whole.config == *first_config) {
+                row.climb(&brings, &runs_of(self.results, setting.number), options);
+            } else {
+                let results = (self.simulate)(&configs, &self.wanted)?;
+                row.climb(&brings, &results.iter().collect::<Vec<_>>(), options);
+            }
+            before = configs.into_iter().next().map(|(_, config)| config);
+        }
+        Ok(())
+    }
+
+    /// The runs of a variant, one for each seed.
+    fn configs(&self, text: &str, first: u64, last: u64) -> Result<Vec<(u32, RunConfig)>, String> {
+        let edited = Edited { name: self.source.name(), text, of: self.source };
+        let loaded = scenario::load(&edited, &[]).map_err(|errors| errors.to_string())?;
+        let campaign = Campaign::new(loaded, Some((first, last)))?;
+        (first..=last).map(|seed| campaign.config(0, seed).map(|(config, _)| (0, config))).collect()
+    }
+}
+
+/// Values in the order of [`PredictionOptions::metrics`], in the metrics' units; `None` where a value is unknown.
+pub type Numbers = Vec<Option<Estimate>>;
+
+/// The predicted and the simulated values of a setting, or of one of its client groups.
+#[derive(Clone, PartialEq, Debug)]
+pub struct Row {
+    /// Number of the setting.
+    pub setting: u32,
+    /// Axes and their values.
+    pub values: Vec<(String, String)>,
+    /// The group that reads, if groups differ in N, R or W.
+    pub client: Option<String>,
+    /// N, R and W.
+    pub question: Question,
+    /// The model's prediction; `None` if the model does not apply.
+    pub predicted: Option<Numbers>,
+    /// The prediction for every R and W, if requested.
+    pub all: Vec<(usize, usize, Numbers)>,
+    /// The simulated values, if any runs were simulated.
+    pub simulated: Option<Numbers>,
+    /// The rungs from the model to the scenario: the mechanism that each adds, and the simulated values.
+    pub ladder: Vec<(String, Numbers)>,
+    /// Caveats about the prediction.
+    pub notes: Vec<String>,
+}
+
+impl Row {
+    /// Predicts the metrics of a setting for the N, R and W in `asks`.
+    pub fn predict(
+        setting: u32,
+        values: Vec<(String, String)>,
+        config: &RunConfig,
+        asks: &Question,
+        options: &PredictionOptions,
+    ) -> Row {
+        let client = asks.client.and_then(|client| group_names(config).nth(client.index()).map(String::from));
+        let mut row = Row {
+            setting,
+            values,
+            client,
+            question: asks.clone(),
+            predicted: None,
+            all: Vec::new(),
+            simulated: None,
+            ladder: Vec::new(),
+            notes: Vec::new(),
+        };
+        match trial_setup(config, asks) {
+            Err(reason) => row.notes.push(format!("no prediction: {reason}")),
+            Ok(asked) => {
+                let own = (usize::from(asks.r), usize::from(asks.w));
+                let pairs = if options.all { all_pairs(asked.deployment.n) } else { vec![own] };
+                let outcome = play(&asked.deployment, &pairs, options.trials, options.seed);
+                // A quantile needs as many trials as it would need operations.
+                let has_enough = |metric: &Metric| options.trials as u64 >= metric.samples_needed();
+                let number = |r, w, metric| has_enough(metric).then(|| predicted(&outcome, r, w, metric)).flatten();
+                let numbers = |(r, w)| options.metrics.iter().map(|metric| number(r, w, metric)).collect();
+                row.predicted = Some(numbers(own));
+                if options.all {
+                    row.all = pairs.iter().map(|&(r, w)| (r, w, numbers((r, w)))).collect();
+                }
+                if asked.loss > 0.0 {
+                    row.notes.push(format!(
+                        "the model ignores message loss, which is up to {}% here",
+                        plain(asked.loss * 100.0)
+                    ));
+                }
+            }
+        }
+        let sloppy = |config: &RunConfig| config.node.profiles.iter().any(|profile| profile.quorum == Quorum::Sloppy);
+        if asks.r + asks.w > asks.n && sloppy(config) && row.predicted.is_some() {
+            row.notes.push("with r + w > n the model predicts no stale reads, but it ignores the sloppy quorum".into());
+        }
+        row
+    }
+
+    /// The queries that runs must evaluate for this row.
+    pub fn queries(&self, options: &PredictionOptions) -> Vec<Query> {
+        let narrow = Narrow { client: self.client.clone(), ..Narrow::default() };
+        options.metrics.iter().map(|metric| Query { metric: metric.clone(), narrow: narrow.clone() }).collect()
+    }
+
+    /// Stores the values that the runs of the row's setting measured.
+    pub fn compare(&mut self, runs: &[&RunResult], options: &PredictionOptions) {
+        self.simulated = Some(shown(runs, &self.queries(options)));
+    }
+
+    /// Appends a rung to the ladder, with the values that its runs measured.
+    pub fn climb(&mut self, brings: &str, runs: &[&RunResult], options: &PredictionOptions) {
+        self.ladder.push((brings.to_string(), shown(runs, &self.queries(options))));
+    }
+}
+
+/// The mean of each query over the runs, with its standard error if there are several runs.
+fn shown(runs: &[&RunResult], queries: &[Query]) -> Numbers {
+    let one = |query: &Query| {
+        let values: Option<Vec<f64>> = runs.iter().map(|run| run.answers.get(query)?.number()).collect();
+        let values = values.filter(|values| !values.is_empty())?;
+        let count = values.len() as f64;
+        let mean = values.iter().sum::<f64>() / count;
+        let squares: f64 = values.iter().map(|value| (value - mean) * (value - mean)).sum();
+        Some(Estimate { value: mean, error: math::sqrt(squares / (count - 1.0) / count) })
+    };
+    queries.iter().map(one).collect()
+}
+
+/// The model's estimate of a metric, in the metric's unit.
+fn predicted(outcome: &Prediction, r: usize, w: usize, metric: &Metric) -> Option<Estimate> {
+    let ms = |ns: Estimate| Estimate { value: ns.value / 1e6, error: ns.error / 1e6 };
+    Some(match metric {
+        Metric::FreshAt(After(after)) => outcome.waits(r, w).share_up_to(after.0),
+        Metric::Visibility(quantile) => {
+            let q = match quantile {
+                VisibilityQuantile::P90 => 0.9,
+                VisibilityQuantile::P99 => 0.99,
+                VisibilityQuantile::P999 => 0.999,
+            };
+            ms(outcome.waits(r, w).quantile(q))
+        }
+        Metric::Latency(op, stat) => {
+            let sample = match op {
+                MetricOp::Get => outcome.reads(r),
+                MetricOp::Put => outcome.writes(w),
+                _ => return None,
+            };
+            let q = match stat {
+                Stat::P50 => 0.5,
+                Stat::P99 => 0.99,
+                Stat::P999 => 0.999,
+                _ => return None,
+            };
+            ms(sample.quantile(q))
+        }
+        _ => return None,
+    })
+}

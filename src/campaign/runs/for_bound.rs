@@ -1,0 +1,40 @@
+//! A metric of one run as a bound judges it: with the operations that failed as the slowest.
+
+use super::names::scope;
+use crate::campaign::statistics::latencies::{Percentile, Pool, Times};
+use crate::campaign::statistics::reduction::failures_reach;
+use crate::check::expectation::Query;
+use crate::cluster::config::RunConfig;
+use crate::measure::metrics::Distribution;
+use crate::measure::{Measured, MetricValue};
+
+/// A metric as a bound judges it; `None` if the run lacks its window or clients.
+pub(super) fn value(config: &RunConfig, measured: &Measured, query: &Query) -> Option<MetricValue> {
+    let scope = scope(config, &query.narrow)?;
+    let value = measured.value(&query.metric, &scope);
+    let Some(percentile) = Percentile::from_query(query) else {
+        let class = query.metric.distribution().filter(|of| of.has_failures()).and_then(Distribution::operations);
+        let success = class.and_then(|class| measured.value(&class.success(), &scope).number());
+        let is_reached = success.is_some_and(|success| failures_reach(&query.metric, 1.0 - success));
+        return Some(if is_reached { MetricValue::Never } else { value });
+    };
+    let pool = Pool::from_tally(measured.tally(scope.window, scope.client), &percentile.population);
+    // A sample has no latencies, but it shows when failures alone reach the percentile.
+    with_failures_last(&percentile, Times { ok: &pool.ok, failed: pool.failed })
+        .filter(|ranked| measured.has_full_load() || *ranked == MetricValue::Never)
+        .or(Some(value))
+}
+
+/// Computes a percentile with failed operations ranked slowest. `None` if no operation failed, in which case the plain
+/// metric applies.
+pub(crate) fn with_failures_last(percentile: &Percentile, times: Times<'_>) -> Option<MetricValue> {
+    let (times, needed) =
+        (Some(percentile.among(times)).filter(|times| times.failed > 0)?, percentile.metric.samples_needed());
+    // Whether the failures would reach the percentile even if all missing samples were fast.
+    let are_too_many = times.failed as f64 > (1.0 - percentile.q) * needed as f64 * (1.0 + 1e-9);
+    Some(match times.quantile(percentile.q) {
+        _ if times.operations() < needed && !are_too_many => MetricValue::TooFewSamples,
+        Some(ns) => MetricValue::Number(ns as f64 * 1e-6),
+        None => MetricValue::Never,
+    })
+}

@@ -1,0 +1,39 @@
+//! Exempts runs with [late writes](Threat::OF_LATE_WRITES) from the properties that such writes can violate.
+//!
+//! Nearly every write can time out, so these properties are not guaranteed. But most runs have no late write, and
+//! `"all"` still asserts the properties in those runs.
+
+use crate::check::Property;
+use crate::check::assumptions::Threat;
+use crate::check::judge::Violations;
+use crate::cluster::config::RunConfig;
+use crate::version::Scheme;
+
+/// Whether a run had a late write.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum LateWrite {
+    None,
+    Some,
+    /// Plain vector clocks let it do more harm.
+    WithVectorClocks,
+}
+
+impl LateWrite {
+    pub(super) fn in_run(config: &RunConfig, violations: Option<&Violations>) -> LateWrite {
+        match (violations.is_some_and(Violations::has_late_write), config.node.versioning.scheme) {
+            (false, _) => LateWrite::None,
+            (true, Scheme::VectorClock { .. }) => LateWrite::WithVectorClocks,
+            (true, Scheme::Dotted | Scheme::LastWriteWins) => LateWrite::Some,
+        }
+    }
+
+    /// Whether `"all"` skips `property` in such a run.
+    pub fn excuses(self, property: Property) -> bool {
+        let acted: &[Threat] = match self {
+            LateWrite::None => return false,
+            LateWrite::Some => &[Threat::WritesAbandoned, Threat::CoordinatedTwice],
+            LateWrite::WithVectorClocks => &Threat::OF_LATE_WRITES,
+        };
+        property.threats().any(|threat| acted.contains(&threat))
+    }
+}

@@ -1,0 +1,16 @@
+//! One run: what it is asked, how it is simulated, and what is kept of it.
+
+pub(crate) mod abort;
+pub(crate) mod backlog;
+pub(crate) mod facts;
+pub(crate) mod for_bound;
+pub(crate) mod late_writes;
+pub(crate) mod names;
+pub(crate) mod notices;
+pub mod region_timeline;
+pub(crate) mod result;
+pub mod rough;
+pub mod series;
+pub mod simulate;
+pub(crate) mod status;
+pub(crate) mod summaries;

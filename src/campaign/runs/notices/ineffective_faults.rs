@@ -1,0 +1,41 @@
+//! Warns of faults that affected nothing and therefore tested nothing.
+
+use std::collections::BTreeSet;
+use std::mem::discriminant;
+
+use super::kind::NoticeKind;
+use crate::campaign::runs::names::step_name;
+use crate::cluster::config::RunConfig;
+use crate::cluster::notice::Notice;
+use crate::cluster::outcome::RunEnd;
+use crate::measure::wording::list;
+use crate::scenario::Setting;
+
+pub(crate) const BEGINNING: &str = "faults that had no effect: ";
+const NAMED_MAX: usize = 5;
+
+pub(crate) fn notice(config: &RunConfig, end: &RunEnd) -> Option<Notice> {
+    let idle = || end.faults.iter().filter(|fault| fault.hits == 0);
+    let are_few =
+        2 * idle().count() < end.faults.len() && idle().all(|fault| config.steps[fault.step as usize].name.is_none());
+    let kind = if are_few { NoticeKind::FewIneffectiveFaults } else { NoticeKind::IneffectiveFaults };
+    let mut names: Vec<String> = idle().map(|fault| step_name(config, fault.step)).collect();
+    names.dedup();
+    (!names.is_empty())
+        .then(|| Notice::new(kind, format!("{BEGINNING}{}", list(names.iter().map(String::as_str), NAMED_MAX))))
+}
+
+/// Whether each fault that is `idle` in one setting had an effect in all runs of another. The first setting is then a
+/// deliberate control.
+pub(crate) fn have_effect_elsewhere(settings: &[Setting], idle: &[BTreeSet<String>]) -> bool {
+    let kind_of = |setting: &Setting, name: &str| {
+        let mut steps = setting.spec.script.iter().enumerate();
+        let found =
+            steps.find(|(at, step)| step.name.as_ref().map_or(format!("step-{at}"), ToString::to_string) == name);
+        found.map(|(_, step)| discriminant(&step.action))
+    };
+    let all = || settings.iter().zip(idle);
+    let acts =
+        |name: &String, kind| all().any(|(other, idle)| !idle.contains(name) && kind_of(other, name) == Some(kind));
+    all().all(|(setting, idle)| idle.iter().all(|name| kind_of(setting, name).is_some_and(|kind| acts(name, kind))))
+}

@@ -1,0 +1,361 @@
+//! Notices about overload, predicted before a run or measured after it, and about what the measurements hide.
+
+use dynamo_sim_data::files::trace::count_within;
+
+use super::kind::{Notice, NoticeKind};
+use super::phases::{Phase, phases};
+use crate::cluster::config::{RunConfig, WindowSpan};
+use crate::kernel::ids::{GroupId, NodeId};
+use crate::kernel::time::{SimTime, Span};
+use crate::measure::metrics::MetricOp;
+use crate::measure::wording::{count, counted};
+use crate::measure::{Measured, Metric, Scope};
+use crate::protocol::config::{Fanout, Quorum, Storage};
+use crate::scenario::spec::Store;
+use crate::workload::config::{Arrival, GroupConfig, OperationKind};
+
+/// The utilization from which a disk or a link makes requests wait long.
+pub(crate) const STRAINED: f64 = 0.8;
+
+/// The resources that can be overloaded, each with the metric for the utilization of its busiest instance.
+pub(crate) const RESOURCES: [(Metric, &str); 4] = [
+    (Metric::StorageUtilization, "disk"),
+    (Metric::CpuUtilization, "CPU"),
+    (Metric::NetworkUtilization, "link"),
+    (Metric::AdmissionUtilization, "coordinator"),
+];
+
+pub(crate) const QUEUEING: &str = "latencies are those of its queue";
+
+/// An overload shorter than this is absorbed by queues.
+const BRIEF: Span = Span::from_secs(1);
+
+/// A latency counts as a stall if it exceeds this many typical cycles of a closed-loop session.
+const STALL_CYCLES: f64 = 10.0;
+
+/// The notices after a run: overloaded resources, stalls that closed-loop clients hide, and idle client groups.
+pub(crate) fn after(config: &RunConfig, measured: &Measured) -> Vec<Notice> {
+    let disk = strained(config, measured, |scope| {
+        let (node, share) = measured.busiest_storage(scope)?;
+        Some((format!("the disk of {}", config.node_names[node.index()]), share))
+    });
+    let cpu = strained(config, measured, |scope| {
+        let (node, share) = measured.busiest_cpu(scope)?;
+        Some((format!("the CPU of {}", config.node_names[node.index()]), share))
+    });
+    let link = strained(config, measured, |scope| {
+        Some(("the busiest link".into(), measured.value(&Metric::NetworkUtilization, scope).number()?))
+    });
+    let stalls = config.groups.iter().zip(0..).filter_map(|(group, id)| hidden_stall(group, GroupId(id), measured));
+    let waits = config.groups.iter().zip(0..).filter_map(|(group, id)| waiting_rows(group, GroupId(id), measured));
+    let idle = Vec::from_iter(idle_groups(config, measured).map(|text| Notice::new(NoticeKind::Untested, text)));
+    let others = full_coordinators(config, measured)
+        .into_iter()
+        .chain(stand_in_load(config, measured))
+        .chain(unrecovered_losses(config, measured));
+    [disk, cpu, link]
+        .into_iter()
+        .flatten()
+        .chain(others.chain(stalls).chain(waits).map(Notice::from))
+        .chain(idle)
+        .chain(Store::gaps_of_run(config, measured).into_iter().map(|text| Notice::new(NoticeKind::Gap, text)))
+        .collect()
+}
+
+/// A notice if a resource was too busy over the whole run, or else in its worst window.
+fn strained(
+    config: &RunConfig,
+    measured: &Measured,
+    busiest: impl Fn(&Scope) -> Option<(String, f64)>,
+) -> Option<Notice> {
+    let of = |window| busiest(&Scope { window, ..Scope::default() }).filter(|(_, share)| *share >= STRAINED);
+    let ((what, share), in_window) = of(0).map(|found| (found, String::new())).or_else(|| {
+        let windows = config.windows.iter().zip(0..).filter(|(window, _)| window.span != WindowSpan::Settle);
+        let lasting = windows.filter(|(_, number)| measured.length_of(*number) >= BRIEF);
+        let found = lasting.filter_map(|(window, number)| Some((of(number)?, format!(" in window {}", window.name))));
+        found.max_by(|one, other| one.0.1.total_cmp(&other.0.1))
+    })?;
+    let kind = if in_window.is_empty() { NoticeKind::Saturated } else { NoticeKind::Other };
+    Some(Notice::new(kind, format!("{what} was in use {} of the time{in_window}: {QUEUEING}", whole_percent(share))))
+}
+
+/// A notice if requests hit their coordinator's admission limit, or would hit it at the full load that a sample stands
+/// for.
+fn full_coordinators(config: &RunConfig, measured: &Measured) -> Option<String> {
+    let limit = config.node.coordination.admission.limit?;
+    let cause =
+        format!("a coordinator takes {} at a time (`cluster.coordination.admission.limit`)", count(limit.into()));
+    if !measured.has_full_load() {
+        let windows = (0..).take(config.windows.len()).filter(|window| measured.length_of(*window) >= BRIEF);
+        let mut shares =
+            windows.filter_map(|window| measured.busiest_coordinator(&Scope { window, ..Scope::default() }));
+        let is_full = shares.any(|(_, share)| share >= STRAINED);
+        return is_full.then(|| {
+            format!("at the full load requests would wait for admission or be refused, which a sample does not show: {cause}")
+        });
+    }
+    let stats = measured.stats(&Scope::default());
+    let wait = measured.value(&Metric::AdmissionWaitMean, &Scope::default()).number();
+    let wait = wait.map_or_else(String::new, |ms| format!(", {ms:.1} ms on average"));
+    let what = match (stats.admission_waited, stats.admission_refused) {
+        (0, 0) => return None,
+        (0, refused) => format!("admission was refused to {}", counted(refused, "request")),
+        (waited, 0) => format!("{} waited for admission{wait}", counted(waited, "request")),
+        (waited, refused) => format!(
+            "{} waited for admission{wait}, and it was refused to {}",
+            counted(waited, "request"),
+            count(refused)
+        ),
+    };
+    Some(format!("{what}: {cause}"))
+}
+
+/// A notice for each client group that began no operation, since properties hold trivially for such a group.
+fn idle_groups(config: &RunConfig, measured: &Measured) -> impl Iterator<Item = String> {
+    let is_idle = |id: u16| measured.tally(0, Some(GroupId(id))).kinds.iter().all(|kind| kind.started == 0);
+    let is_meant_for_warmup = |group: &GroupConfig| group.start < config.warmup && config.groups.len() > 1;
+    let idle = config.groups.iter().zip(0..).filter(move |(group, id)| is_idle(*id) && !is_meant_for_warmup(group));
+    idle.map(|(group, _)| {
+        format!("clients {} began no operation in the measured time, so nothing is known of them", group.name)
+    })
+}
+
+/// Real stores use TCP, so a reader does not expect the loss of a packet to fail an operation.
+fn unrecovered_losses(config: &RunConfig, measured: &Measured) -> Option<String> {
+    let network = &config.network;
+    let is_lossy = network.loss > 0.0 || network.links.iter().any(|link| link.loss > Some(0.0));
+    let has_failures =
+        || measured.value(&Metric::Success(MetricOp::Ops), &Scope::default()).number().is_some_and(|share| share < 1.0);
+    (is_lossy && !network.recovers_losses() && has_failures()).then(|| {
+        "the network loses messages and nothing sends them again, which makes operations time out; \
+         --set 'network.connections={\"recovers_losses\":true}' retransmits them, as TCP does"
+            .into()
+    })
+}
+
+/// Replicas that are only busy miss the peer timeout, and the stand-ins that are asked for them add to the load.
+fn stand_in_load(config: &RunConfig, measured: &Measured) -> Option<String> {
+    let all = Scope::default();
+    let stats = measured.stats(&all);
+    let share = stats.asked_after_timeout as f64 / (stats.gets_coordinated + stats.puts_coordinated) as f64;
+    let is_strained = measured.busiest_storage(&all).is_some_and(|(_, busy)| busy >= STRAINED);
+    let timeout = config.node.coordination.peer_timeout.filter(|_| is_strained && share >= 0.01)?;
+    Some(format!(
+        "replicas missed `cluster.coordination.peer_timeout` {timeout}, so {:.0} stand-ins per 100 requests added to the load \
+         of the disks, which can keep a cluster overloaded below its capacity: raise it, or use a strict quorum",
+        100.0 * share
+    ))
+}
+
+/// Coordinated omission: a closed session sends nothing while it waits, so a stall has too few samples to show in a percentile.
+fn hidden_stall(group: &GroupConfig, id: GroupId, measured: &Measured) -> Option<String> {
+    let Arrival::Closed { think } = &group.arrival else { return None };
+    let latency = measured.tally(0, Some(id)).latency(MetricOp::Ops as usize, None, false);
+    let cycle = think.mean() + latency.quantile(0.5) as f64;
+    let stall = (STALL_CYCLES * cycle) as u64;
+    let stalled = latency.histogram().cells().filter(|(least, ..)| *least > stall && cycle > 0.0);
+    let omitted: f64 = stalled.map(|(least, _, count)| count as f64 * (least as f64 / cycle - 1.0)).sum();
+    let share = omitted / (omitted + latency.count() as f64);
+    // Require twice the share that lies above the percentile, so that open-loop clients would surely show the stall.
+    let hides = |(q, _): &(f64, &str)| share >= 2.0 * (1.0 - q) && latency.quantile(*q) <= stall;
+    let (_, percentile) = [(0.99, "p99"), (0.999, "p99.9")].into_iter().find(hides)?;
+    Some(format!(
+        "closed clients {} sent nothing while they waited, for up to {:.0} ms, and left out about {omitted:.0} slow operations: \
+         their {percentile} hides the stall (coordinated omission), which an `open` arrival would show",
+        group.name,
+        latency.max() as f64 / 1e6
+    ))
+}
+
+/// A client of a trace is one sequential session. If it stands for a whole service, its rows queue even in an idle cluster.
+fn waiting_rows(group: &GroupConfig, id: GroupId, measured: &Measured) -> Option<String> {
+    // A short trace is a script, whose rows may be meant to wait.
+    const ROWS_MIN: usize = 100;
+    const SHARE_MIN: f64 = 0.1;
+    let Arrival::Trace(trace) = &group.arrival else { return None };
+    let median = measured.tally(0, Some(id)).latency(MetricOp::Ops as usize, None, false).quantile(0.5);
+    let waiting = count_within(&trace.rows, Span((median as f64 * trace.speed) as u64));
+    let share = waiting as f64 / trace.rows.len() as f64;
+    (!group.trace_overlaps && waiting >= ROWS_MIN && share >= SHARE_MIN).then(|| {
+        format!(
+            "rows of clients {} wait for their session, which counts as latency: {} follow the previous row of their client \
+             within the median latency. If a client of the trace is a whole service, set `\"trace_overlaps\": true`",
+            group.name,
+            whole_percent(share)
+        )
+    })
+}
+
+pub(crate) fn whole_percent(share: f64) -> String {
+    format!("{:.0}%", 100.0 * share)
+}
+
+/// A pool of a node's storage workers, which serves reads, writes or both.
+struct Pool {
+    workers: u32,
+    /// Whether the pool serves reads, and whether it serves writes.
+    serves: [bool; 2],
+}
+
+impl Pool {
+    fn all_of(config: &RunConfig) -> Vec<Pool> {
+        let storage = &config.node.storage;
+        let pools = match storage.stages {
+            None => vec![(config.workers_of_a_node(), [true, true])],
+            Some(stages) => vec![(storage.workers, [true, false]), (stages.write_workers, [false, true])],
+        };
+        pools.into_iter().filter_map(|(workers, serves)| Some(Pool { workers: workers?, serves })).collect()
+    }
+
+    fn name(&self) -> &'static str {
+        match self.serves {
+            [true, true] => "the disks",
+            [true, false] => "the workers for reads",
+            [false, _] => "the workers for writes",
+        }
+    }
+
+    /// Names the scenario field that sets the number of workers, with its value.
+    fn field(&self, storage: &Storage) -> String {
+        let field = if self.serves[0] || storage.workers == Some(self.workers) { "workers" } else { "write_workers" };
+        let lanes = if storage.workers_per_partition { " in all their partitions" } else { "" };
+        format!("`cluster.storage.{field}` {}{lanes}", self.workers)
+    }
+}
+
+/// Predicts overload: a notice if open-loop clients need most or all of the disk time of the busiest pool in the worst
+/// phase of the run.
+pub(crate) fn overload(config: &RunConfig) -> Option<String> {
+    let storage = &config.node.storage;
+    // Requests served from memory use no disk, and their share is not known before the run.
+    let pools = Pool::all_of(config);
+    if pools.is_empty() || storage.cache.is_some() || storage.buffer.is_some() {
+        return None;
+    }
+    let capacity = |node: &NodeId| config.node.capacity.get(node.index()).copied().unwrap_or(1.0);
+    let nodes = |phase: &Phase| phase.up.iter().map(capacity).sum::<f64>();
+    let needed = |phase: &Phase, pool: &Pool| -> f64 {
+        let open = config.groups.iter().zip(&phase.rates).filter(|(_, rate)| **rate > 0.0);
+        open.map(|(group, rate)| rate * disk_time(config, group, phase, pool)).sum()
+    };
+    let phases = phases(config);
+    let longest = phases.iter().map(|phase| phase.lasts).max()?;
+    let lasting = phases.iter().filter(|phase| phase.lasts >= BRIEF.min(Span(longest.0 / 10)));
+    let share = |phase, pool: &Pool| needed(phase, pool) / (nodes(phase) * f64::from(pool.workers));
+    let shares = lasting.flat_map(|phase| pools.iter().map(move |pool| (share(phase, pool), phase, pool)));
+    let strained = shares.filter(|(share, ..)| *share >= STRAINED && share.is_finite());
+    let (share, phase, pool) = strained.reduce(|worst, next| if next.0 > worst.0 { next } else { worst })?;
+    let offered: f64 = phase.rates.iter().sum();
+    let each = Span::from_us((needed(phase, pool) / offered * 1e6).round() as u64);
+    let calls_stand_ins = config.node.coordination.peer_timeout.is_some()
+        && config.node.profiles.iter().any(|profile| profile.quorum == Quorum::Sloppy)
+        && phase.up.len() > usize::from(config.node.n);
+    let (subject, workers) = (pool.name(), pool.field(storage));
+    // The mean over all operations says little of a stage that serves only some.
+    let each = if pool.serves == [true; 2] { format!("each takes {each} of disk time, and ") } else { String::new() };
+    let more = "; stand-ins for replicas that miss `cluster.coordination.peer_timeout` come on top";
+    Some(format!(
+        "{}clients offer {offered:.0} operations a second, {} of what {subject} can do ({:.0}): {each}there \
+         are {} nodes with {workers}{}",
+        when(config, phase),
+        whole_percent(share),
+        offered / share,
+        nodes(phase),
+        if calls_stand_ins { more } else { "" }
+    ))
+}
+
+/// The words that say when a phase applies; empty for the start of a healthy run.
+fn when(config: &RunConfig, phase: &Phase) -> String {
+    let from = if phase.from == SimTime::ZERO { String::new() } else { format!("from {}, ", Span(phase.from.0)) };
+    match phase.down[..] {
+        [] => from,
+        [node] => format!("{from}while {} is down, ", config.node_names[node.index()]),
+        ref down => format!("{from}while {} nodes are down, ", down.len()),
+    }
+}
+
+/// The mean seconds of a pool's time that an operation takes, summed over its running replicas.
+fn disk_time(config: &RunConfig, group: &GroupConfig, phase: &Phase, pool: &Pool) -> f64 {
+    let storage = &config.node.storage;
+    let transfer = storage.transfer_ns(group.value_size.mean());
+    let [read, write] = [&storage.read, &storage.write].map(|time| (time.mean() + transfer) / 1e9);
+    let profile = config.node.profiles[usize::from(group.profile.0)];
+    let (n, up) = (f64::from(profile.n), phase.up.len() as f64);
+    let reached = match profile.quorum {
+        Quorum::Sloppy => n.min(up),
+        Quorum::Strict => (n * up / (up + phase.down.len() as f64)).min(up),
+    };
+    let asked = match config.node.reads.ask {
+        Fanout::All => profile.n,
+        Fanout::Needed => profile.r,
+        Fanout::AtLeast(count) => count.max(profile.r),
+    };
+    let [reads, writes] = pool.serves.map(f64::from);
+    let (read, write) = (reads * read * reached.min(asked.into()), writes * write * reached);
+    let of_one = |kind| match kind {
+        OperationKind::Get => read,
+        OperationKind::Put | OperationKind::Delete => write,
+        OperationKind::Update | OperationKind::Remove | OperationKind::WriteThenRead => read + write,
+    };
+    group.operations_of_arrival().map(|(kind, count)| count * of_one(kind)).sum()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::campaign::runs::result::Checks;
+    use crate::campaign::runs::simulate::simulate;
+    use crate::scenario::build::run_config;
+    use crate::scenario::load;
+    use crate::scenario::source::Memory;
+
+    const SCENARIO: &str = r#"{ "version": 1, "duration": "20s",
+      "cluster": { "nodes": 6, "storage": { "read": "1ms", "write": "2ms" } },
+      "network": { "within_region": "1ms" },
+      "clients": [ { "name": "u", "count": 9, "arrival": { "open": { "rate": "RATE/s" } },
+        "mix": { "get": 0.5, "put": 0.5 } } ]MORE }"#;
+
+    fn config(rate: u32) -> RunConfig {
+        let text = SCENARIO.replace("RATE", &rate.to_string()).replace("MORE", "");
+        let loaded = load(&Memory::new("x.json", &text), &[]).unwrap_or_else(|errors| panic!("{errors}"));
+        run_config(&loaded.settings[0].spec, 1, &loaded.files).expect("it makes a run").config
+    }
+
+    #[test]
+    fn offered_load_is_compared_with_disk_capacity() {
+        // Three replicas take 1 or 2 ms each: 4.5 ms of 6 s a second.
+        assert_eq!(overload(&config(1_000)), None, "75%");
+        let said = overload(&config(2_000)).expect("150%");
+        assert!(said.contains("offer 2000 operations a second, 150% of"), "{said}");
+        assert!(said.contains("(1333): each takes 4.5ms"), "{said}");
+    }
+
+    #[test]
+    #[ignore = "slow"]
+    fn predicted_overload_occurs_in_the_run() {
+        let wanted = Checks::default();
+        let run = |rate| {
+            let config = config(rate);
+            let run = simulate(&config, 0, &wanted, true);
+            let (_, busy) =
+                run.measured.as_ref().and_then(|all| all.busiest_storage(&Scope::default())).expect("disks");
+            (busy, run.end.notices.iter().any(|notice| notice.contains("was in use")))
+        };
+        let (busy, is_said) = run(400);
+        assert!((0.3..0.5).contains(&busy) && !is_said, "30% in the mean of the nodes: {busy}");
+        let (busy, is_said) = run(2_000);
+        assert!(busy > 0.99 && is_said, "{busy}");
+        let text = SCENARIO.replace("RATE", "400").replace(
+            "MORE",
+            r#", "sweep": { "axes": [
+          { "name": "rate", "path": "clients.u.arrival.open.rate", "values": ["400/s", "2000/s"] } ] }"#,
+        );
+        let results = crate::campaign::run(&Memory::new("x.json", &text), &[], None, &false.into(), &mut |_| ());
+        let said = results.expect("it runs").1.notices;
+        assert_eq!(
+            said,
+            ["the busiest disk was in use 100% of the time with rate=2000/s: latencies are those of its queue"]
+        );
+    }
+}

@@ -1,0 +1,59 @@
+//! Whether a run was long enough for the cluster to recover from its faults.
+
+use crate::campaign::runs::names::step_name;
+use crate::cluster::config::RunConfig;
+use crate::cluster::outcome::FaultResult;
+use crate::kernel::time::SimTime;
+use crate::measure::{Measured, MetricValue, Scope};
+use crate::protocol::config::Flush;
+
+/// The name of a fault or membership change from which the cluster had not recovered when the load ended: it was still
+/// active, or its hints or transfers were pending. Faults that are meant to be permanent are ignored.
+pub(crate) fn fault_outlasting_load(config: &RunConfig, measured: &Measured) -> Option<String> {
+    let end = measured.end();
+    let load_ends = end.load_ended_at.filter(|_| !config.groups.is_empty())?;
+    if config.after_recovery.is_some() && end.load_ended_at < config.duration {
+        return None;
+    }
+    let is_on = |to: Option<SimTime>| to.is_none_or(|to| to >= load_ends);
+    let faults = || end.faults.iter().filter(|fault| fault.from < load_ends && fault.hits > 0);
+    let is_meant_to_end =
+        |fault: &&FaultResult| fault.to.is_some() || config.steps[fault.step as usize].lasts.is_some();
+    let not_over = faults().filter(is_meant_to_end).find(|fault| is_on(fault.to)).map(|fault| fault.step);
+    let membership_changes = || end.moves.iter().filter(|change| !end.failed_joins.contains(&change.step));
+    let moving =
+        || membership_changes().find(|change| change.from < load_ends && is_on(change.to)).map(|change| change.step);
+    let hinted = || {
+        // Hints may be for a node that stays down, or for one that was only slow long after the fault.
+        let (last, over) =
+            faults().map(|fault| (fault, fault.to.unwrap_or(SimTime(u64::MAX)))).max_by_key(|(_, to)| *to)?;
+        let after = |to: SimTime| over < to && to <= load_ends;
+        let were_delivered = measured.timeline().iter().any(|row| after(row.to) && row.hints_pending == 0);
+        let was_whole = matches!(measured.recovery_from(last), Some(MetricValue::Number(ms)) if over.as_ms() + ms < load_ends.as_ms());
+        let are_pending = measured.stats(&Scope::default()).hints_held > 0;
+        (last.to.is_some() && are_pending && !were_delivered && !was_whole).then_some(last.step)
+    };
+    let recovering = || end.recoveries.iter().find(|recovery| is_on(recovery.to)).map(|recovery| recovery.step);
+    let lagging = || if config.after_recovery.is_some() { recovering() } else { hinted() };
+    not_over.or_else(moving).or_else(lagging).map(|step| step_name(config, step))
+}
+
+/// The notice for a fault that outlasted the load.
+pub(crate) fn notice(fault: &str) -> String {
+    format!(
+        "the load ends before the cluster has recovered from `{fault}`, so what follows is not measured, such as the stale \
+         reads of a node that returns: raise `duration`"
+    )
+}
+
+/// Whether the run ended with copies still missing after a fault, while a mechanism that may restore them was still
+/// active.
+pub(crate) fn is_cut_short(config: &RunConfig, measured: &Measured, fault: &FaultResult) -> bool {
+    let (end, storage) = (measured.end(), &config.node.storage);
+    let Some(over) = fault.to.filter(|_| measured.recovery_from(fault) == Some(MetricValue::Never)) else {
+        return false;
+    };
+    let awaits_flush = matches!(storage.flush, Flush::Every(period) if end.ended_at.since(over) <= period);
+    let is_moving = end.moves.iter().any(|change| change.to.is_none() && !end.failed_joins.contains(&change.step));
+    over >= end.ended_at || end.hints_pending > 0 || config.has_anti_entropy() || awaits_flush || is_moving
+}

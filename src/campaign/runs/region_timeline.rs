@@ -1,0 +1,203 @@
+//! The notices of one run of a sweep and, if it has cases or bounds on a region, what the clients of each region saw
+//! over time.
+
+#![allow(missing_docs, reason = "a field whose name says it has no comment")]
+
+use super::names::clients_in;
+use super::result::RunResult;
+use crate::cluster::config::{RunConfig, WindowSpan};
+use crate::cluster::notice::NoticeKinds;
+use crate::encoding::record;
+use crate::kernel::time::SimTime;
+use crate::measure::Measured;
+use crate::measure::metrics::MetricOp;
+use crate::measure::regions::RegionBucket;
+
+/// A timeline bucket belongs to an outage if its failure rate is at least this fraction of the worst bucket's.
+const OUTAGE_EDGE: f64 = 0.1;
+
+record! {
+    /// One run by region. Times are in nanoseconds, and counts are of simulated operations.
+    #[derive(Clone, PartialEq, Eq, Debug, Default)]
+    #[non_exhaustive]
+    pub struct RegionTimeline {
+        pub bucket: u64,
+        pub load_ends: u64,
+        /// When faults and changes of the members began and ended.
+        pub faults: Vec<(u64, u64)>,
+        /// When the recoveries from faults and changes of the members began and ended.
+        pub recoveries: Vec<(u64, u64)>,
+        /// Those with clients; none unless the run measures regions.
+        pub regions: Vec<RegionSeries>,
+        pub notices: Vec<String> [Sparse],
+        pub(crate) notice_kinds: NoticeKinds [Sparse],
+    }
+}
+
+record! {
+    /// What the clients of one region saw. The lists have one entry per timeline bucket.
+    #[derive(Clone, PartialEq, Eq, Debug, Default)]
+    #[non_exhaustive]
+    pub struct RegionSeries {
+        /// Empty for clients that are in none.
+        pub name: String,
+        pub windows: Vec<RegionWindow>,
+        pub operations: Vec<u64>,
+        pub failed: Vec<u64>,
+        pub reads: Vec<u64>,
+        pub stale: Vec<u64>,
+        /// The stale reads that missed only writes of other regions. Journals before format 9 lack them.
+        pub stale_remote: Vec<u64> [Later],
+        pub read_p99: Vec<Option<u64>>,
+    }
+}
+
+record! {
+    /// The clients of a region in a window.
+    #[derive(Clone, PartialEq, Eq, Debug, Default)]
+    #[non_exhaustive]
+    pub struct RegionWindow {
+        pub window: String,
+        pub operations: u64,
+        pub failed: u64,
+        /// Those that were answered.
+        pub reads: u64,
+        pub stale: u64,
+        /// Of answered operations, however few.
+        pub read_p99: Option<u64>,
+        pub write_p99: Option<u64>,
+    }
+}
+
+/// The failures of a region as a severity and a duration. A share of the whole run would depend on the run's length.
+#[derive(Clone, Copy, PartialEq, Debug, Default)]
+#[non_exhaustive]
+pub struct Outage {
+    /// The number of failed operations in the whole run.
+    pub failed: u64,
+    /// The share of operations that failed during the outage.
+    pub share: f64,
+    pub buckets: u64,
+}
+
+impl RegionTimeline {
+    /// `None` if the run has no notices and does not measure regions.
+    pub(crate) fn from_run(config: &RunConfig, run: &RunResult) -> Option<RegionTimeline> {
+        let (measured, notices) = (run.measured.as_ref()?, run.end.notices.clone());
+        let notice_kinds = run.end.notice_kinds.clone();
+        if !config.by_region {
+            return (!notices.is_empty()).then(|| RegionTimeline {
+                notices,
+                notice_kinds,
+                ..RegionTimeline::default()
+            });
+        }
+        let end = measured.end();
+        let load_ends = end.load_ended_at.unwrap_or(end.ended_at).0;
+        // A permanent crash is shown as ending when its node is replaced.
+        let replaced = end.moves.iter().map(|change| change.to).max().flatten();
+        let faults = end.faults.iter().map(|fault| (fault.from, fault.to.or(replaced.filter(|at| *at > fault.from))));
+        let faults = faults.chain(end.moves.iter().map(|change| (change.from, change.to)));
+        let span = |(from, to): (SimTime, Option<SimTime>)| (from.0, to.map_or(end.ended_at.0, |to| to.0));
+        let timelines = measured.timelines_by_region().iter().enumerate();
+        let regions = timelines.filter(|(_, timeline)| !timeline.is_empty());
+        Some(RegionTimeline {
+            notices,
+            notice_kinds,
+            bucket: config.measure.bucket.0,
+            load_ends,
+            faults: faults.map(span).collect(),
+            recoveries: end.recoveries.iter().map(|recovery| span((recovery.from, recovery.to))).collect(),
+            regions: regions
+                .map(|(region, timeline)| RegionSeries::from_buckets(config, measured, region, timeline))
+                .collect(),
+        })
+    }
+
+    /// The outage of the region in which most operations failed.
+    pub fn outage(&self) -> Outage {
+        self.regions.iter().map(RegionSeries::outage).max_by_key(|outage| outage.failed).unwrap_or_default()
+    }
+
+    /// The windows of all regions.
+    pub fn windows(&self) -> impl Iterator<Item = &RegionWindow> {
+        self.regions.iter().flat_map(|region| &region.windows)
+    }
+
+    /// Whether the lists of each region are equally long, which those of a damaged file may not be.
+    pub(crate) fn is_sound(&self) -> bool {
+        let is_even = |region: &RegionSeries| {
+            let others = [region.failed.len(), region.reads.len(), region.stale.len(), region.read_p99.len()];
+            others == [region.operations.len(); 4]
+        };
+        self.regions.iter().all(is_even)
+    }
+}
+
+impl RegionSeries {
+    fn from_buckets(config: &RunConfig, measured: &Measured, region: usize, timeline: &[RegionBucket]) -> RegionSeries {
+        let client = Some(clients_in(config, region));
+        let windows = config.windows.iter().zip(0..).filter(|(window, _)| window.span != WindowSpan::Settle);
+        let windows = windows.filter(|(_, number)| measured.was_open(*number)).map(|(window, number)| {
+            let tally = measured.tally(number, client);
+            // Bypass the metric, which needs 1000 operations and would miss a short stall.
+            let [read_p99, write_p99] = [MetricOp::Get, MetricOp::Put].map(|op| {
+                let latency = tally.latency(op as usize, Some(0), false);
+                (latency.count() > 0 && measured.has_full_load()).then(|| latency.quantile(0.99))
+            });
+            let [operations, ok] = tally.started_and_ok(MetricOp::Ops as usize);
+            let (window, reads, stale) = (window.name.clone(), tally.missed.count(), tally.stale);
+            RegionWindow { window, operations, failed: operations - ok, reads, stale, read_p99, write_p99 }
+        });
+        let each = |count: fn(&RegionBucket) -> u64| timeline.iter().map(count).collect();
+        RegionSeries {
+            name: config.region_names.get(region).cloned().unwrap_or_default(),
+            windows: windows.collect(),
+            operations: each(|bucket| bucket.operations),
+            failed: each(|bucket| bucket.failed),
+            reads: each(|bucket| bucket.reads),
+            stale: each(|bucket| bucket.stale),
+            stale_remote: each(|bucket| bucket.stale_remote),
+            read_p99: timeline.iter().map(|bucket| bucket.read_p99.filter(|_| measured.has_full_load())).collect(),
+        }
+    }
+
+    fn outage(&self) -> Outage {
+        let buckets = || self.failed.iter().copied().zip(self.operations.iter().copied());
+        let share = |(failed, operations): (u64, u64)| failed as f64 / operations.max(1) as f64;
+        let edge = OUTAGE_EDGE * buckets().map(share).fold(0.0, f64::max);
+        let is_within = |bucket: &(u64, u64)| bucket.0 > 0 && share(*bucket) >= edge;
+        let within = || buckets().filter(is_within);
+        let sums = (within().map(|bucket| bucket.0).sum(), within().map(|bucket| bucket.1).sum());
+        // Closed clients begin nothing while they wait for an operation that will fail.
+        let lasting = buckets().scan(false, |is_on, bucket| {
+            *is_on = if bucket.1 == 0 { *is_on } else { is_within(&bucket) };
+            Some(*is_on)
+        });
+        Outage {
+            failed: self.failed.iter().sum(),
+            share: share(sums),
+            buckets: lasting.filter(|is_on| *is_on).count() as u64,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn outage(operations: &[u64], failed: &[u64]) -> Outage {
+        RegionSeries { operations: operations.into(), failed: failed.into(), ..RegionSeries::default() }.outage()
+    }
+
+    #[test]
+    fn an_outage_leaves_out_its_faint_edges() {
+        assert_eq!(outage(&[100; 5], &[0, 60, 40, 1, 0]), Outage { failed: 101, share: 0.5, buckets: 2 });
+        assert_eq!(outage(&[100; 3], &[0; 3]), Outage::default());
+    }
+
+    #[test]
+    fn an_outage_lasts_while_closed_clients_wait() {
+        assert_eq!(outage(&[100, 4, 0, 4, 0, 100], &[0, 4, 0, 4, 0, 0]), Outage { failed: 8, share: 1.0, buckets: 4 });
+    }
+}

@@ -1,0 +1,338 @@
+//! Estimates the errors of a sampled run, and names the numbers that may be off by more than 15 %.
+//!
+//! An error is two standard deviations of a count, plus the bias of keys that get fewer operations than real ones.
+
+use super::notices::kind::{Notice, NoticeKind};
+use crate::cluster::config::{Action, Fault, RunConfig};
+use crate::kernel::ids::GroupId;
+use crate::kernel::math::{exp, sqrt};
+use crate::kernel::weights::Stratum;
+use crate::measure::metrics::{AntiEntropyCount, MetricOp, Stat};
+use crate::measure::{Measured, Metric, Scope};
+use crate::protocol::config::{Deliver, HintHolder, KeptHints};
+use crate::protocol::disk::DiskFate;
+use crate::protocol::stats::Stats;
+use crate::scenario::build::sample::has_starved_keys;
+use crate::version::Scheme;
+use crate::workload::config::{Arrival, ContextRule, GroupConfig, KeyChoice, OperationKind};
+
+const TOLERANCE: f64 = 0.15;
+/// The error of one source's part of a transfer, in simulated keys. It arises because the last batch does not wait.
+const STREAM_ERROR_KEYS: f64 = 8.0;
+
+/// A group of metrics that share one estimate of their sampling error.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[non_exhaustive]
+pub enum Quantity {
+    /// The number of operations of some group.
+    Operations,
+    /// The failed operations of some group.
+    Failures,
+    /// `stale.reads` and its share.
+    StaleReads,
+    /// `lost.writes` and its share.
+    LostWrites,
+    /// The counts of hints.
+    Hints,
+    /// The time that hints take, as in `recovered.after`.
+    Recovery,
+    /// `divergent_keys.max` and `.end`.
+    DifferingKeys,
+    /// The keys that anti-entropy sends, and the time until all copies are restored.
+    Repair,
+    /// The size and the time of a change of the members.
+    Movement,
+}
+
+impl Quantity {
+    /// The group of a metric; `None` if its error follows from its own event count, or if sampling does not affect it.
+    fn from_metric(metric: &Metric) -> Option<Quantity> {
+        use Metric::*;
+        Some(match metric {
+            Rate(_) | Goodput(_) | Throughput(_) => Quantity::Operations,
+            Success(_) | MultiGetSuccess => Quantity::Failures,
+            Hints(_) | HintsHeldMax | HintsBytesMax | HintsReplaced | HintsPastWindow => Quantity::Hints,
+            RecoveredAfter | HintsDrainTime | HintsAgeMax => Quantity::Recovery,
+            DivergentKeysMax | DivergentKeysMean | DivergentKeysEnd | DivergentKeysLasting | CopiesBelowNEnd => {
+                Quantity::DifferingKeys
+            }
+            RecoveryTime | ConvergenceTime | AntiEntropy(AntiEntropyCount::Keys) => Quantity::Repair,
+            MovementKeys | MovementScanned | MovementDuplicates | MovementBytes | MovementTime => Quantity::Movement,
+            _ => return None,
+        })
+    }
+
+    fn words(self) -> &'static str {
+        match self {
+            Quantity::Operations => "operation counts",
+            Quantity::Failures => "failures",
+            Quantity::StaleReads => "stale reads",
+            Quantity::LostWrites => "lost writes",
+            Quantity::Hints => "hints",
+            Quantity::Recovery => "recovery time",
+            Quantity::DifferingKeys => "differing keys",
+            Quantity::Repair => "repairs",
+            Quantity::Movement => "data movement",
+        }
+    }
+}
+
+/// The numbers of a run that may be off by more than 15 % because it is a sample. A zero is never among them.
+pub fn rough_quantities(config: &RunConfig, measured: &Measured) -> Vec<Quantity> {
+    if measured.has_full_load() {
+        return Vec::new();
+    }
+    let run = SampledRun::new(config, measured);
+    let (stats, [operations, failures]) = (&run.stats, run.errors_of_groups());
+    let hinted = [stats.hints_created, stats.hints_past_window].map(|count| run.error_of_events(count as f64));
+    let held = run.error_of_hints(stats.hints_delivered + stats.hints_held);
+    let errors = [
+        (Quantity::Operations, operations),
+        (Quantity::Failures, failures),
+        (Quantity::StaleReads, run.error_of_events(run.number(&Metric::StaleReads))),
+        (Quantity::LostWrites, run.error_of_events(run.number(&Metric::LostWrites))),
+        (Quantity::Hints, hinted.into_iter().fold(held, f64::max)),
+        (Quantity::Recovery, run.error_of_recovery() + run.error_of_idleness()),
+        (Quantity::DifferingKeys, run.error_of_differing_keys()),
+        (Quantity::Repair, run.error_of_repair()),
+        (Quantity::Movement, run.error_of_movement()),
+    ];
+    errors.into_iter().filter(|(_, error)| *error > TOLERANCE).map(|(quantity, _)| quantity).collect()
+}
+
+pub(crate) fn notice(config: &RunConfig, measured: &Measured) -> Option<Notice> {
+    let rough = rough_quantities(config, measured);
+    let kind = if rough.contains(&Quantity::Recovery) { NoticeKind::RoughRecovery } else { NoticeKind::Other };
+    let words = Vec::from_iter(rough.into_iter().map(Quantity::words)).join(", ");
+    (!words.is_empty())
+        .then(|| Notice::new(kind, format!("sample: too small for more than a rough measure of {words}")))
+}
+
+pub(crate) fn is_rough(config: &RunConfig, measured: &Measured, metric: &Metric, scope: &Scope) -> bool {
+    use Metric::*;
+    let metric = &metric.row();
+    if let Some(quantity) = Quantity::from_metric(metric) {
+        let rough = rough_quantities(config, measured);
+        // All copies are back only when the hints have arrived.
+        return rough.contains(&quantity) || quantity == Quantity::Repair && rough.contains(&Quantity::Recovery);
+    }
+    let events = match *metric {
+        _ if measures_staleness(metric) => StaleReads,
+        LostFraction => LostWrites,
+        SessionPerMillion(guarantee) => SessionViolations(guarantee),
+        ReadRepairWritesPerRead => ReadRepairWrites,
+        _ => metric.clone(),
+    };
+    let grows_with_writes_of_a_key = match events {
+        Siblings(_) | SiblingsShare(_) | SiblingsBytes(_) | ClockEntries(_) | ReadsMismatched => true,
+        Count(_) | MultiGetCount | Failures(..) | FaultsFailures | Unfinished(_) | MultiGetUnfinished => false,
+        _ => events.counts_sampled_events(),
+    };
+    let count = measured.value(&events, scope).number().filter(|_| events.counts_sampled_events());
+    grows_with_writes_of_a_key && has_starved_keys(config)
+        || count.is_some_and(|count| SampledRun::new(config, measured).error_of_events(count) > TOLERANCE)
+}
+
+/// Whether a metric describes the stale reads of a run.
+pub(crate) fn measures_staleness(metric: &Metric) -> bool {
+    use Metric::*;
+    let metric = metric.row();
+    matches!(metric, StaleReads | StaleFraction | StaleVersions(_) | StaleAge(_))
+        || matches!(metric, FreshAt(_) | Visibility(_) | WithinVersions(_) | WithinVersionsAt(..))
+}
+
+struct SampledRun<'a> {
+    config: &'a RunConfig,
+    measured: &'a Measured,
+    /// The counters of all nodes, summed over the whole run.
+    stats: Stats,
+    sample: f64,
+    /// The seconds of load during the longest fault. `after_s` has those after the fault.
+    during_s: f64,
+    after_s: f64,
+}
+
+impl<'a> SampledRun<'a> {
+    fn new(config: &'a RunConfig, measured: &'a Measured) -> SampledRun<'a> {
+        let (end, mut stats) = (measured.end(), Stats::default());
+        end.nodes.iter().for_each(|own| stats.add(own));
+        let load_ends = end.load_ended_at.unwrap_or(end.ended_at);
+        let spans = end.faults.iter().map(|fault| {
+            let to = fault.to.unwrap_or(load_ends).min(load_ends);
+            (to.since(fault.from.min(to)), load_ends.since(to))
+        });
+        let (during, after) = spans.max().unwrap_or_default();
+        let (sample, during_s, after_s) = (config.sample.into(), during.as_secs(), after.as_secs());
+        SampledRun { config, measured, stats, sample, during_s, after_s }
+    }
+
+    fn number(&self, metric: &Metric) -> f64 {
+        self.measured.value(metric, &Scope::default()).number().unwrap_or(0.0)
+    }
+
+    /// The relative error of a real count of independent events.
+    fn error_of_events(&self, count: f64) -> f64 {
+        if count > 0.0 { 2.0 * sqrt(self.sample / count) } else { 0.0 }
+    }
+
+    /// The greatest errors of any group's number of operations and share of failures.
+    fn errors_of_groups(&self) -> [f64; 2] {
+        (0..self.config.groups.len()).fold([0.0; 2], |[operations, failures], group| {
+            let tally = self.measured.tally(0, Some(GroupId(group as u16)));
+            let [all, ok] = tally.started_and_ok(MetricOp::Ops as usize).map(|count| count as f64 * self.sample);
+            let of_share = self.error_of_events(all - ok) * sqrt(ok / all.max(1.0));
+            [operations.max(self.error_of_events(all.max(1.0))), failures.max(of_share)]
+        })
+    }
+
+    /// The relative error of a scaled-up count of keys that were written within `written_s` seconds (`None` for all
+    /// keys), and that no operation repaired in the following `mended_s` seconds.
+    fn error_of_keys(&self, count: f64, written_s: Option<f64>, mended_s: f64) -> f64 {
+        let (mut real, mut simulated, mut variance, mut squares) = (0.0, 0.0, 0.0, 0.0);
+        for stratum in self.config.keys.strata() {
+            let chance = |pace: f64| {
+                let written = written_s.map_or(1.0, |seconds| 1.0 - exp(-stratum.write_rate * pace * seconds));
+                written * exp(-stratum.operation_rate * pace * mended_s)
+            };
+            let weight = stratum.weight as f64;
+            let (keys, in_sample) = (f64::from(stratum.count) * weight, chance(weight / self.sample));
+            real += keys * chance(1.0);
+            simulated += keys * in_sample;
+            variance += keys * weight * in_sample * (1.0 - in_sample);
+            squares += keys * weight * in_sample;
+        }
+        if count == 0.0 || simulated == 0.0 {
+            return self.error_of_events(count);
+        }
+        // Even if all keys are written, their division among the nodes is uneven by about one key.
+        let one_key = squares / simulated;
+        let noise = match self.config.groups.iter().any(|group| group.keys == KeyChoice::New) {
+            true => self.error_of_events(count),
+            false => 2.0 * sqrt(count * variance / simulated + one_key * one_key) / count,
+        };
+        (simulated / real - 1.0).abs() + noise
+    }
+
+    /// The error of a real number of stored hints.
+    fn error_of_hints(&self, count: u64) -> f64 {
+        let Some(hints) = self.config.node.hints.filter(|hints| hints.keeps == KeptHints::Newest) else {
+            return self.error_of_events(count as f64);
+        };
+        // A key has a hint at each holder and for each sibling, and each of those gets only a part of its writes.
+        let holders = if hints.holder == HintHolder::Coordinator { self.config.node_names.len() } else { 1 };
+        let seconds = hints.window.map_or(self.during_s, |window| window.as_secs().min(self.during_s));
+        self.error_of_keys(count as f64, Some(seconds / holders as f64 / self.siblings()), 0.0)
+    }
+
+    /// About how many siblings a key can gather from puts that have not read it.
+    fn siblings(&self) -> f64 {
+        const UNBOUNDED: f64 = 1e6;
+        let keeps_siblings = self.config.node.versioning.scheme != Scheme::LastWriteWins;
+        let puts =
+            |group: &&GroupConfig| keeps_siblings && group.mix.iter().any(|(kind, _)| *kind == OperationKind::Put);
+        let most = |group: &GroupConfig| match group.context {
+            ContextRule::LastSeen => f64::from(group.sessions),
+            _ => UNBOUNDED,
+        };
+        let writers = || self.config.groups.iter().filter(puts);
+        let of_its_keys =
+            |group: &GroupConfig| writers().filter(|other| other.first_key == group.first_key).map(most).sum();
+        writers().map(of_its_keys).fold(1.0, f64::max)
+    }
+
+    /// The relative error of the time to deliver hints, which the node with the most hints determines.
+    fn error_of_recovery(&self) -> f64 {
+        let Some((hints, throttle)) = self.config.node.hints.and_then(|hints| Some((hints, hints.throttle?))) else {
+            return 0.0;
+        };
+        let senders = if hints.throttle_is_shared { self.config.ring.initial_members.len().max(2) - 1 } else { 1 };
+        let throttled_ms = 1e3 * self.stats.hints_bytes_max as f64 * senders as f64 / throttle;
+        let share = throttled_ms / self.number(&Metric::RecoveredAfter).max(throttled_ms).max(1.0);
+        self.error_of_hints(self.stats.hints_held_max) * self.unevenness_of_sizes() * share
+    }
+
+    /// The relative error from hints that wait for their range to be idle. In a sample they are sent too early, by the
+    /// time between two simulated requests for the range.
+    fn error_of_idleness(&self) -> f64 {
+        let took_s = self.number(&Metric::RecoveredAfter) / 1e3;
+        match self.config.node.hints.map(|hints| hints.deliver) {
+            Some(Deliver::Idle(wait)) if took_s > 0.0 && self.stats.hints_delivered > 0 => {
+                let rate = self.number(&Metric::Rate(MetricOp::Ops)) / self.sample;
+                (f64::from(self.config.layout().segments()) / rate).min(2.0 * wait.idle.as_secs()) / took_s
+            }
+            _ => 0.0,
+        }
+    }
+
+    /// How much more a sum of bytes scatters than a count of writes, since groups write values of different sizes.
+    fn unevenness_of_sizes(&self) -> f64 {
+        let [mut writes, mut bytes, mut squares] = [0.0; 3];
+        for group in &self.config.groups {
+            let Arrival::Open { rate, .. } = group.arrival else { continue };
+            let (rate, size) = (rate * write_share(group), group.value_size.mean());
+            [writes, bytes, squares] = [writes + rate, bytes + rate * size, squares + rate * size * size];
+        }
+        (sqrt(writes * squares) / bytes).max(1.0)
+    }
+
+    /// The relative error of a scaled-up count of keys that are still out of date `after_s` seconds after the fault.
+    fn error_of_keys_behind(&self, count: f64, after_s: f64) -> f64 {
+        let loses_data = self.config.steps.iter().any(|step| {
+            matches!(step.action, Action::Fault(Fault::Wipe { .. } | Fault::Crash { disk: DiskFate::Lost, .. }))
+        });
+        self.error_of_keys(count, (!loses_data).then_some(self.during_s), after_s)
+    }
+
+    fn error_of_differing_keys(&self) -> f64 {
+        // Until a fault has ended, the maximum may count only writes in flight, which nobody needs a notice about.
+        let has_ended = self.measured.end().faults.iter().any(|fault| fault.to.is_some());
+        let most = if has_ended { self.number(&Metric::DivergentKeysMax) } else { 0.0 };
+        let at_end = self.error_of_keys_behind(self.number(&Metric::DivergentKeysEnd), self.after_s);
+        at_end.max(self.error_of_keys_behind(most, 0.0))
+    }
+
+    fn error_of_repair(&self) -> f64 {
+        let took_s = self.number(&Metric::RecoveryTime) / 1e3;
+        if self.stats.exchange_keys + self.stats.hints_delivered == 0 && took_s.is_finite() && took_s > 0.0 {
+            // Only client operations repaired the keys. The last of all real keys would take longer than the last
+            // sampled one.
+            return f64::INFINITY;
+        }
+        self.error_of_keys_behind(self.stats.exchange_keys as f64, took_s.min(self.after_s) / 2.0)
+    }
+
+    fn error_of_movement(&self) -> f64 {
+        let moves = &self.measured.end().moves;
+        if moves.is_empty() {
+            return 0.0;
+        }
+        // Streams give all keys the mean weight of the preloaded ones, which is wrong for keys that the run adds.
+        let adds_keys =
+            |group: &GroupConfig| write_share(group) > 0.0 && (!group.preload || group.keys == KeyChoice::New);
+        let weights = self.config.keys.strata().iter().map(|stratum| stratum.weight as f64);
+        let mut weights = weights.chain(self.config.bulk.map(|bulk| bulk.weight));
+        let are_unequal = weights.any(|weight| (weight / self.sample - 1.0).abs() > TOLERANCE);
+        if are_unequal && self.config.groups.iter().any(adds_keys) {
+            return f64::INFINITY;
+        }
+        let sources: u64 = moves.iter().map(|change| change.nodes_affected.saturating_sub(1)).sum();
+        STREAM_ERROR_KEYS * sources as f64 / self.stats.moved_keys.max(1) as f64 + self.error_of_moved_siblings()
+    }
+
+    /// The relative error from siblings: they enlarge written keys, whose share differs between the sample and reality.
+    fn error_of_moved_siblings(&self) -> f64 {
+        let strata = self.config.keys.strata();
+        let written_share = |size: fn(&Stratum) -> f64| {
+            let written: f64 = strata.iter().filter(|stratum| stratum.write_rate > 0.0).map(size).sum();
+            written / strata.iter().map(size).sum::<f64>().max(1.0)
+        };
+        let real = written_share(|stratum| f64::from(stratum.count) * stratum.weight as f64);
+        let siblings = self.number(&Metric::Siblings(Stat::Mean)).max(1.0);
+        (written_share(|stratum| stratum.count.into()) - real).abs() * (siblings - 1.0)
+    }
+}
+
+fn write_share(group: &GroupConfig) -> f64 {
+    let writes = group.mix.iter().filter(|(kind, _)| *kind != OperationKind::Get).map(|(_, weight)| weight);
+    writes.sum::<f64>() / group.mix.iter().map(|(_, weight)| weight).sum::<f64>()
+}

@@ -1,0 +1,66 @@
+//! The series of one run, with the faults that figures shade.
+
+use super::names::{scope, step_name};
+use crate::check::expectation::Query;
+use crate::cluster::config::RunConfig;
+use crate::encoding::record;
+use crate::kernel::time::SimTime;
+use crate::measure::series::BucketValue;
+use crate::measure::{Measured, Scope};
+
+record! {
+    /// When a fault or a change of the members lasted.
+    #[derive(Clone, PartialEq, Eq, Debug)]
+    #[non_exhaustive]
+    pub struct FaultSpan {
+        pub(crate) step: String,
+        pub(crate) from_ns: u64,
+        pub(crate) to_ns: u64,
+    }
+}
+
+/// What a run has recorded over time.
+#[derive(Clone, PartialEq, Debug)]
+#[non_exhaustive]
+pub struct RunSeries {
+    pub(crate) bucket_ns: u64,
+    /// The end of the last bucket.
+    pub(crate) until_ns: u64,
+    pub(crate) faults: Vec<FaultSpan>,
+    pub(crate) values: Vec<(Query, Vec<BucketValue>)>,
+}
+
+/// Parses query names and resolves their scopes, skipping queries whose window, clients or nodes this run lacks.
+/// Settings of a sweep may differ in those.
+pub(crate) fn resolved<'a>(config: &'a RunConfig, names: &'a [String]) -> impl Iterator<Item = (Query, Scope)> {
+    let queries = names.iter().filter_map(|name| name.parse::<Query>().ok());
+    let scoped = queries.filter_map(|query| scope(config, &query.narrow).map(|scope| (query, scope)));
+    scoped.filter(|(_, scope)| scope.nodes.as_ref().is_none_or(|nodes| !nodes.is_empty()))
+}
+
+impl FaultSpan {
+    pub(crate) fn all(config: &RunConfig, measured: &Measured) -> Vec<FaultSpan> {
+        let end = measured.end();
+        let until = config.series_until().map_or(end.ended_at, |until| until.min(end.ended_at));
+        let span = |step, from: SimTime, to: Option<SimTime>| FaultSpan {
+            step: step_name(config, step),
+            from_ns: from.0,
+            to_ns: to.unwrap_or(until).0,
+        };
+        let faults = end.faults.iter().map(|one| span(one.step, one.from, one.to));
+        faults.chain(end.moves.iter().map(|one| span(one.step, one.from, one.to))).collect()
+    }
+}
+
+impl RunSeries {
+    pub(crate) fn from_run(config: &RunConfig, measured: &Measured) -> Option<RunSeries> {
+        let end = measured.end();
+        let until = config.series_until()?.min(end.ended_at);
+        Some(RunSeries {
+            bucket_ns: config.measure.bucket.0,
+            until_ns: until.0,
+            faults: FaultSpan::all(config, measured),
+            values: resolved(config, &config.series).map(|(query, _)| query).zip(measured.series().to_vec()).collect(),
+        })
+    }
+}

@@ -1,0 +1,187 @@
+//! One run from its configuration to its numbers: a function of plain data, without files.
+
+use super::facts::{Fact, FinishedRun};
+use super::names::step_name;
+use super::notices::kind::{HasNotices, Notice, NoticeKind};
+use super::notices::{load, recovery, throttles};
+use super::result::{Checks, RunResult};
+use super::rough;
+use super::series::resolved;
+use crate::check::Marker;
+use crate::check::audit::Auditor;
+use crate::check::expectation::Query;
+use crate::check::judge::{Judge, Wants};
+use crate::check::properties::{self, Property};
+use crate::cluster::Simulation;
+use crate::cluster::config::RunConfig;
+use crate::cluster::observation::Observer;
+use crate::kernel::time::SimTime;
+use crate::measure::{Metric, Recorder};
+
+/// Simulates a run and measures it.
+pub fn simulate(config: &RunConfig, setting: u32, wanted: &Checks, keeps_all: bool) -> RunResult {
+    simulate_observed(config, setting, wanted, keeps_all, Vec::new())
+}
+
+/// Simulates and measures a run, with additional observers.
+pub fn simulate_observed(
+    config: &RunConfig,
+    setting: u32,
+    wanted: &Checks,
+    keeps_all: bool,
+    others: Vec<&mut dyn Observer>,
+) -> RunResult {
+    simulate_while(config, setting, wanted, keeps_all, others, &mut |_| true).expect("nothing stops it")
+}
+
+/// The number of events between two checks of whether to continue.
+const SLICE: u64 = 1_024;
+
+/// Simulates a run while `should_continue` returns true. `should_continue` receives the virtual time, first right after
+/// the set-up. Returns `None` if the run was stopped.
+pub(crate) fn simulate_while(
+    config: &RunConfig,
+    setting: u32,
+    wanted: &Checks,
+    keeps_all: bool,
+    others: Vec<&mut dyn Observer>,
+    should_continue: &mut dyn FnMut(SimTime) -> bool,
+) -> Option<RunResult> {
+    let mut built_in = Observers::new(config, wanted, keeps_all);
+    let mut end = {
+        let mut observers = built_in.all();
+        for other in others {
+            observers.push(other);
+        }
+        let mut simulation = Simulation::new(config, &mut observers);
+        should_continue(SimTime::ZERO).then_some(())?;
+        while simulation.steps(SLICE) {
+            should_continue(simulation.now()).then_some(())?;
+        }
+        simulation.finish()
+    };
+    let Observers { recorder, judge, auditor, marker } = built_in;
+    // At this point, all notices are about steps that did not have their intended effect.
+    let of_steps = end.notices.drain(..).map(|text| Notice::new(NoticeKind::Untested, text));
+    let mut notices = Vec::from_iter(of_steps);
+    notices.extend(super::notices::ineffective_faults::notice(config, &end));
+    end.add_notices(notices);
+    let (mut violations, judged) = judge.map(Judge::finish).unzip();
+    let marks = marker.map(|marker| marker.finish(&end));
+    let measured = recorder.map(|recorder| recorder.finish(config, &end, judged).with_marks(marks.clone()));
+    if let (Some(violations), Some(auditor)) = (&mut violations, auditor) {
+        violations.merge(auditor.finish(measured.as_ref()));
+    }
+    end.violations.extend(violations.iter().flat_map(|found| found.sites()));
+    if let Some(measured) = measured.as_ref().filter(|_| keeps_all || asks_for_numbers(wanted)) {
+        end.add_notices(load::after(config, measured));
+        end.add_notices(rough::notice(config, measured));
+        end.notices.extend(throttles::escaped(config, measured));
+        let unrecovered = recovery::fault_outlasting_load(config, measured);
+        end.add_notices(unrecovered.map(|fault| Notice::new(NoticeKind::Unrecovered, recovery::notice(&fault))));
+    }
+    let answers = wanted.answers(&FinishedRun { config, measured: measured.as_ref(), violations: violations.as_ref() });
+    let rings = properties::Rings::of(config);
+    Some(RunResult {
+        setting,
+        seed: config.seed,
+        answers,
+        findings: wanted
+            .properties
+            .iter()
+            .map(|property| (*property, properties::judge(*property, &rings, violations.as_ref())))
+            .collect(),
+        marks,
+        measured: measured.filter(|_| keeps_all),
+        broken_step: end
+            .steps
+            .iter()
+            .find(|step| step.broken.as_ref().is_some_and(|broken| !broken.is_empty()))
+            .map(|step| step_name(config, step.step)),
+        end,
+    })
+}
+
+/// Simulates the start of a run as [`simulate`] would, until `enough` returns true. `enough` is called about every
+/// thousand events. Returns the simulated time reached.
+pub fn rehearse(config: &RunConfig, wanted: &Checks, mut enough: impl FnMut(SimTime) -> bool) -> SimTime {
+    let mut built_in = Observers::new(config, wanted, true);
+    let mut observers = built_in.all();
+    let mut simulation = Simulation::new(config, &mut observers);
+    while simulation.steps(SLICE) && !enough(simulation.now()) {}
+    simulation.now()
+}
+
+/// The observers that measure and judge a run.
+struct Observers<'a> {
+    /// `None` if no metric is needed.
+    recorder: Option<Recorder>,
+    judge: Option<Judge<'a>>,
+    auditor: Option<Auditor<'a>>,
+    marker: Option<Marker<'a>>,
+}
+
+impl<'a> Observers<'a> {
+    fn new(config: &'a RunConfig, wanted: &Checks, keeps_all: bool) -> Observers<'a> {
+        let asks = |properties: &[Property]| properties.iter().any(|one| wanted.properties.contains(one));
+        let asks_of_histories =
+            |query: &Query| matches!(query.metric, Metric::LinearizableViolations | Metric::LinearizableUndecided);
+        let series = Vec::from_iter(resolved(config, &config.series).map(|(query, scope)| (query.metric, scope)));
+        let numbers = Vec::from_iter(resolved(config, &config.numbers).map(|(query, _)| query));
+        let queries = || wanted.queries.iter().chain(&numbers);
+        let wants = Wants {
+            messages: asks(&[Property::CutsHold, Property::CrashesHold]),
+            answers: asks(&[Property::AnswersCountOnce]),
+            histories: asks(&[Property::Linearizable]) || queries().any(asks_of_histories),
+            widening: queries().any(|query| matches!(query.metric.row(), Metric::AtomicityWidening(_))),
+        };
+        let is_audited = is_judged(config) && wanted.properties.iter().any(|property| Auditor::checks(*property));
+        let recounts = is_audited && asks(&[Property::MetricsMatchHistory]);
+        let mut judge = is_judged(config).then(|| Judge::new(config, wants));
+        if let Some(judge) = judge.as_mut().filter(|_| asks(&[Property::MergesKeepItems])) {
+            judge.watch_all_merges();
+        }
+        if let Some(judge) = judge.as_mut().filter(|_| series.iter().any(|(metric, _)| metric.needs_judge())) {
+            judge.count_by_bucket();
+        }
+        let over_time = Vec::from_iter(resolved(config, &config.series).map(|(query, _)| query));
+        let in_windows = queries().filter(|query| query.narrow.window.is_some()).chain(&over_time);
+        let levels =
+            Vec::from_iter(in_windows.map(|query| query.metric.clone()).filter(Metric::has_windows_on_request));
+        if let Some(judge) = &mut judge {
+            judge.measure_levels(&levels);
+            let is_of_a_region = |query: &Query| {
+                query.narrow.region().is_some() && query.metric.needs_judge() && Fact::carried_by(query).is_none()
+            };
+            if queries().chain(&over_time).any(is_of_a_region) {
+                judge.count_by_region();
+            }
+        }
+        let counts_marks = wanted.marks || numbers.iter().any(|query| matches!(query.metric, Metric::Marks(_)));
+        Observers {
+            auditor: is_audited.then(|| Auditor::new(config)),
+            recorder: (keeps_all || recounts || asks_for_numbers(wanted))
+                .then(|| Recorder::new(config).with_series(config, series).with_levels(&levels)),
+            judge,
+            marker: counts_marks.then(|| Marker::new(config)),
+        }
+    }
+
+    fn all<'w>(&'w mut self) -> Vec<&'w mut (dyn Observer + 'w)> {
+        let mut all: Vec<&mut dyn Observer> = Vec::new();
+        all.extend(self.recorder.as_mut().map(|recorder| recorder as &mut dyn Observer));
+        all.extend(self.judge.as_mut().map(|judge| judge as &mut dyn Observer));
+        all.extend(self.auditor.as_mut().map(|auditor| auditor as &mut dyn Observer));
+        all.extend(self.marker.as_mut().map(|marker| marker as &mut dyn Observer));
+        all
+    }
+}
+
+/// Whether the judge is enabled and the run has clients whose operations it can judge.
+fn is_judged(config: &RunConfig) -> bool {
+    config.measure.judge && (!config.groups.is_empty() || !config.scripted.is_empty())
+}
+
+fn asks_for_numbers(wanted: &Checks) -> bool {
+    wanted.queries.iter().any(|query| !matches!(Fact::carried_by(query), Some(Fact::LateWrite | Fact::Opportunities)))
+}

@@ -1,0 +1,160 @@
+//! Estimates over independent runs with their confidence intervals. `tail` is the chance that the truth lies beyond one
+//! given end of an interval.
+
+#![allow(missing_docs, reason = "a field whose name says it has no comment")]
+
+use crate::kernel::math::{beta_p_inverse, normal_quantile, sqrt};
+use crate::measure::share::{design_effect, student};
+
+/// The tail of a 95 % interval.
+pub const TAIL: f64 = 0.025;
+
+/// With fewer seeds, latencies of two values (a timeout or not) give wrong verdicts far more often than the level says.
+pub const SEEDS_MIN: usize = 5;
+
+/// Events in fewer runs than this say little about how bad a bad run can be.
+pub const RUNS_WITH_EVENTS_MIN: usize = 10;
+
+/// A value and its confidence interval. One run gives no interval.
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub struct Estimate {
+    pub value: f64,
+    pub interval: Option<(f64, f64)>,
+}
+
+/// The number of operations that an event affected, and the total number of operations.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct Events {
+    pub count: u64,
+    pub operations: u64,
+}
+
+impl Events {
+    /// Adds up the counts of several runs.
+    pub fn sum(runs: &[Events]) -> Events {
+        let (count, operations) = (runs.iter().map(|run| run.count), runs.iter().map(|run| run.operations));
+        Events { count: count.sum(), operations: operations.sum() }
+    }
+
+    /// Scales the counts down to the simulated operations, each of which stands for `sample` real ones. Confidence
+    /// intervals must use the simulated counts.
+    pub(crate) fn simulated(self, sample: u64) -> Events {
+        Events { count: self.count / sample.max(1), operations: self.operations / sample.max(1) }
+    }
+
+    /// The share of operations that were affected; 0 if there were no operations.
+    pub fn fraction(self) -> f64 {
+        self.count as f64 / self.operations.max(1) as f64
+    }
+}
+
+/// The mean of a non-empty slice and its standard error, which is 0 for a single value.
+pub fn mean_and_error(values: &[f64]) -> (f64, f64) {
+    let count = values.len() as f64;
+    let mean = values.iter().sum::<f64>() / count;
+    let squares: f64 = values.iter().map(|value| (value - mean) * (value - mean)).sum();
+    (mean, sqrt(squares / (count - 1.0).max(1.0) / count))
+}
+
+/// The arithmetic mean of at least one value.
+pub fn mean(values: &[f64], tail: f64) -> Estimate {
+    let (value, error) = match values {
+        // Rounding must not move a constant across a limit that it lies on.
+        [first, rest @ ..] if rest.iter().all(|value| value == first) => (*first, 0.0),
+        _ if values.contains(&f64::INFINITY) => (f64::INFINITY, 0.0),
+        _ => mean_and_error(values),
+    };
+    let half_width = (values.len() > 1).then(|| student(tail, values.len() - 1) * error);
+    Estimate { value, interval: half_width.map(|half_width| (value - half_width, value + half_width)) }
+}
+
+/// The median of at least one value. Its interval lies between two of them, and has no end if they are too few.
+pub(crate) fn median(values: &[f64], tail: f64) -> Estimate {
+    let (mut sorted, count) = (values.to_vec(), values.len() as f64);
+    sorted.sort_unstable_by(f64::total_cmp);
+    let is_outside = |below: &usize| upper_limit(*below as f64 / count, count, tail) <= 0.5;
+    let interval = match (0..values.len()).take_while(is_outside).last() {
+        Some(below) => (sorted[below], sorted[values.len() - 1 - below]),
+        None => (0.0, f64::INFINITY),
+    };
+    Estimate { value: crate::check::evaluate::median(values), interval: Some(interval) }
+}
+
+/// The effective sample size of these runs, in independent operations. The operations of one run are correlated, so the
+/// size is derived from the variance between runs. `None` for fewer than two runs.
+///
+/// Source: Korn and Graubard 1998, as in [`crate::measure::share::of_clusters`], but for any confidence level.
+pub fn independent(runs: &[Events], tail: f64) -> Option<f64> {
+    let parts: Vec<[u64; 2]> =
+        runs.iter().filter(|run| run.operations > 0).map(|run| [run.count, run.operations]).collect();
+    (parts.len() > 1).then(|| {
+        let widened = -normal_quantile(tail) / student(tail, parts.len() - 1);
+        let operations = Events::sum(runs).operations as f64;
+        (operations / design_effect(&parts).unwrap_or(1.0) * widened * widened).min(operations)
+    })
+}
+
+/// The Clopper-Pearson interval of a share that was observed in `independent` independent operations.
+pub fn exact(share: f64, independent: f64, tail: f64) -> (f64, f64) {
+    (lower_limit(share, independent, tail), upper_limit(share, independent, tail))
+}
+
+pub(crate) fn lower_limit(share: f64, independent: f64, tail: f64) -> f64 {
+    let count = share * independent;
+    if share <= 0.0 { 0.0 } else { beta_p_inverse(count, independent - count + 1.0, tail) }
+}
+
+pub(crate) fn upper_limit(share: f64, independent: f64, tail: f64) -> f64 {
+    let count = share * independent;
+    if share >= 1.0 { 1.0 } else { beta_p_inverse(count + 1.0, independent - count, 1.0 - tail) }
+}
+
+/// The upper confidence limit for the share of slow operations. Uses the smaller of two effective sample sizes: that of
+/// the `slow` operations and that of the nearly slow ones in `near`.
+pub(crate) fn slow_share_upper_limit(share: f64, slow: &[Events], near: &[Events], tail: f64) -> Option<f64> {
+    Some(upper_limit(share, independent(slow, tail)?.min(independent(near, tail)?), tail))
+}
+
+/// Estimates a share from the operations of all runs together.
+pub fn pooled(runs: &[Events], tail: f64) -> Estimate {
+    let value = Events::sum(runs).fraction();
+    Estimate { value, interval: independent(runs, tail).map(|independent| exact(value, independent, tail)) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[track_caller]
+    fn assert_interval(estimate: Estimate, wanted: [f64; 3]) {
+        let (low, high) = estimate.interval.expect("there are several runs");
+        for (found, wanted) in [estimate.value, low, high].into_iter().zip(wanted) {
+            assert!((found / wanted - 1.0).abs() < 1e-4, "{estimate:?} should have {wanted}");
+        }
+    }
+
+    #[test]
+    fn a_harm_that_comes_in_bursts_has_a_wide_interval() {
+        let runs = [0, 0, 0, 0, 0, 5, 0, 120].map(|count| Events { count, operations: 1_000 });
+        assert_interval(pooled(&runs, TAIL), [0.015_625, 0.000_129_56, 0.102_98]);
+        assert_eq!(pooled(&runs[7..], TAIL), Estimate { value: 0.12, interval: None });
+    }
+
+    #[test]
+    fn the_interval_of_a_median_is_that_of_the_sign_test() {
+        // Of 10 values, at most one lies below the median with the chance 11/1024, and at most two with 56/1024.
+        let values = [10.0, 1.0, 9.0, 2.0, 8.0, 3.0, 7.0, 4.0, 6.0, 5.0];
+        assert_interval(median(&values, TAIL), [5.5, 2.0, 9.0]);
+        assert_eq!(median(&values[..5], TAIL).interval, Some((0.0, f64::INFINITY)));
+    }
+
+    #[test]
+    fn variance_between_runs_decides_the_effective_sample_size() {
+        // The squares about the mean of 5 add up to 1,370, so the design effect is 10/9 · 1,370 / 49.75 = 30.597.
+        let runs = [0, 3, 1, 0, 2, 40, 1, 0, 2, 1].map(|count| Events { count, operations: 1_000 });
+        let effective_size = independent(&runs, TAIL).expect("there are several runs");
+        assert!((effective_size - 245.34).abs() < 0.01, "{effective_size}");
+        let (low, high) = exact(0.01, effective_size, TAIL);
+        assert!((low - 0.001_626).abs() < 1e-6 && (high - 0.031_981).abs() < 1e-6, "{low} {high}");
+    }
+}

@@ -1,0 +1,131 @@
+//! The latencies of some operations, in one run or in all runs of a setting, with failures ranked last.
+//!
+//! A percentile of each run would hide the bad runs in any average, and an operation that fails at once would count as fast.
+
+use crate::check::expectation::{Narrow, Query};
+use crate::measure::Metric;
+use crate::measure::buckets::Buckets;
+pub(crate) use crate::measure::buckets::Times;
+use crate::measure::metrics::{Distribution, MetricOp, OpClass};
+use crate::measure::tally::Tally;
+
+/// A set of operations whose latencies are pooled, and the instant from which their latency is measured.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[non_exhaustive]
+pub struct Population {
+    /// `None` for the whole run.
+    pub window: Option<String>,
+    /// `None` for all groups of clients.
+    pub client: Option<String>,
+    /// The kind of operation.
+    pub op: MetricOp,
+    /// Whether latency counts from the actual sending rather than from the intended start.
+    pub from_sent: bool,
+    /// Whether the operations are whole multi-gets rather than single gets.
+    pub is_multi_get: bool,
+}
+
+impl Population {
+    /// The operations of one class by all clients, timed from their intended start.
+    pub(crate) fn for_all_clients(class: impl Into<OpClass>, window: Option<&str>) -> Population {
+        let single = class.into().single();
+        Population {
+            window: window.filter(|name| *name != "all").map(String::from),
+            client: None,
+            op: single.unwrap_or(MetricOp::Get),
+            from_sent: false,
+            is_multi_get: single.is_none(),
+        }
+    }
+
+    pub(crate) fn class(&self) -> OpClass {
+        if self.is_multi_get { OpClass::MultiGet } else { self.op.into() }
+    }
+
+    /// Whether the population covers all clients and the whole run. Every journal stores these populations.
+    pub(crate) fn is_whole(&self) -> bool {
+        *self == Population::for_all_clients(self.class(), None)
+    }
+
+    pub(crate) fn narrow(&self) -> Narrow {
+        Narrow { window: self.window.clone(), client: self.client.clone(), ..Narrow::default() }
+    }
+}
+
+/// The latencies of a population.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+#[non_exhaustive]
+pub struct Pool {
+    /// The latency histogram of the operations that succeeded.
+    pub ok: Buckets,
+    /// The number of operations that failed or never ended.
+    pub failed: u64,
+}
+
+impl Pool {
+    pub(crate) fn from_tally(tally: &Tally, population: &Population) -> Pool {
+        let (kind, from_sent) = (population.class().index(), population.from_sent);
+        let failed = tally.latency(kind, Some(1), from_sent).count() + tally.unfinished(kind);
+        Pool { ok: Buckets::of(&tally.latency(kind, Some(0), from_sent)), failed }
+    }
+}
+
+/// A percentile of the latency of a population, or its maximum.
+#[derive(Clone, PartialEq, Debug)]
+pub struct Percentile {
+    pub(crate) population: Population,
+    pub(crate) metric: Metric,
+    /// The quantile, such as 0.99.
+    pub(crate) q: f64,
+}
+
+impl Percentile {
+    /// The percentile that a query asks for; `None` if the query is not about a latency percentile.
+    pub fn from_query(query: &Query) -> Option<Percentile> {
+        let (distribution, q) = (query.metric.distribution()?, query.metric.quantile()?);
+        let (op, from_sent) = (distribution.operations()?, matches!(distribution, Distribution::LatencySent(_)));
+        let client = query.narrow.client.clone();
+        let population =
+            Population { client, from_sent, ..Population::for_all_clients(op, query.narrow.window.as_deref()) };
+        Some(Percentile { population, metric: query.metric.clone(), q })
+    }
+
+    /// Restricts `times` to the operations that this percentile covers. `latency_ok` leaves out failures.
+    pub(crate) fn among<'a>(&self, times: Times<'a>) -> Times<'a> {
+        if matches!(self.metric.distribution(), Some(Distribution::LatencyOk(_))) {
+            Times { failed: 0, ..times }
+        } else {
+            times
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::measure::tally::DurationStats;
+
+    #[test]
+    fn failures_rank_behind_the_slowest_success() {
+        let mut spread = DurationStats::<11>::default();
+        (1..=95).for_each(|ns| spread.record(ns));
+        let times = Times { ok: &Buckets::of(&spread), failed: 5 };
+        assert_eq!([0.5, 0.95, 0.96, 1.0].map(|q| times.quantile(q)), [Some(50), Some(95), None, None]);
+        assert_eq!([0, 91, 96].map(|ns| times.count_from(ns, true)), [100, 10, 5]);
+        assert_eq!(Times { ok: &Buckets::default(), failed: 3 }.quantile(0.5), None);
+    }
+
+    #[test]
+    fn a_constant_latency_is_on_the_right_side_of_a_bound_that_it_equals() {
+        let mut spread = DurationStats::<11>::default();
+        (0..10).for_each(|_| spread.record(4_000_000));
+        let constant = Buckets::of(&spread);
+        assert_eq!([4_000_000, 4_000_001].map(|ns| Times { ok: &constant, failed: 0 }.count_from(ns, true)), [10, 0]);
+        [1_000_000, 9_000_000].into_iter().for_each(|ns| spread.record(ns));
+        let mixed = Times { ok: &Buckets::of(&spread), failed: 0 };
+        assert_eq!([true, false].map(|whole| mixed.count_from(4_000_001, whole)), [1, 1]);
+        assert_eq!([true, false].map(|whole| mixed.count_from(4_000_000, whole)), [11, 11]);
+        // Few values are known only to the precision of their histogram bucket.
+        assert_eq!([true, false].map(|whole| mixed.count_from(1_000_001, whole)), [12, 11]);
+    }
+}

@@ -1,0 +1,345 @@
+//! Reduces the runs of a setting to one value, by the kind of the metric. Tables, figures, reports, bounds and rankings
+//! have no other rule.
+
+use super::estimate::{Events, TAIL, exact, independent, mean, pooled};
+use super::medians::median_interval;
+use super::quantile::PooledQuantile;
+use crate::kernel::time::Span;
+use crate::measure::buckets::Times;
+use crate::measure::metrics::{Distribution, Kind, Unit};
+use crate::measure::samples::Samples;
+use crate::measure::{Metric, MetricValue};
+
+/// A value with its interval, if it has one.
+pub(crate) type Estimate = (f64, Option<(f64, f64)>);
+
+/// What one run knows of a number.
+#[derive(Clone, Debug)]
+pub(crate) struct RunPart {
+    pub seed: u64,
+    pub value: MetricValue,
+    /// Of a percentile of latency that counts a quick failure as fast: the least that the run counts with.
+    pub floor: Option<f64>,
+    /// The denominator of a share, a rate or a mean.
+    pub weight: Option<f64>,
+    /// Of a latency: the failed operations, and all.
+    pub failures: Option<Events>,
+    pub samples: Option<Samples>,
+    /// Whether the mechanism that the metric measures was off.
+    pub is_off: bool,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) enum Statistic {
+    Median,
+    Mean,
+    Pooled,
+}
+
+/// Why a number has no value.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Gap {
+    Off,
+    NoData,
+    TooFewSamples,
+    /// A time that had not ended with the run.
+    Never,
+    /// Failed operations reach a latency.
+    Failures,
+}
+
+/// A number of one setting.
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub(crate) struct Reduced {
+    pub value: Result<f64, Gap>,
+    pub statistic: Statistic,
+    /// The confidence interval of a pooled value or a median, or the range of the seeds around a mean.
+    pub interval: Option<(f64, f64)>,
+    /// The lowest and the highest value of a seed.
+    pub range: Option<(f64, f64)>,
+    /// Whether a pooled value hides seeds that are far from it.
+    pub are_seeds_apart: bool,
+    /// Of a latency: the share of operations that failed.
+    pub failed: f64,
+    /// The runs that a mean or median omits because they had no such event, such as a recovery.
+    pub runs_without: usize,
+    /// In the place of a time that had not ended: what it is at least, if the runs tell.
+    pub least: Option<f64>,
+    /// The runs in which a time had not ended, unless that is so in all.
+    pub runs_unfinished: usize,
+}
+
+#[derive(Clone, Copy, Default, Debug)]
+pub(crate) struct Rule {
+    /// Whether the user wants the median of the runs, whatever the kind.
+    pub medians: bool,
+    /// Whether to save the time for the confidence intervals of shares.
+    pub skips_intervals: bool,
+    /// For a verdict: the chance of error of each end of an interval. A mean then has a confidence interval too.
+    pub tail: Option<f64>,
+}
+
+impl RunPart {
+    pub fn new(seed: u64, value: MetricValue) -> RunPart {
+        RunPart { seed, value, floor: None, weight: None, failures: None, samples: None, is_off: false }
+    }
+
+    /// Its value, or what that is at least.
+    pub fn least(&self) -> Option<f64> {
+        if let MetricValue::AtLeast(least) = self.value { Some(least) } else { self.value.number() }
+    }
+
+    pub fn has_data(&self) -> bool {
+        self.samples.is_some()
+            || self.floor.is_some()
+            || !matches!(self.value, MetricValue::NothingToMeasure | MetricValue::NotJudged)
+    }
+}
+
+impl Reduced {
+    pub fn gap(gap: Gap, statistic: Statistic) -> Reduced {
+        Reduced { value: Err(gap), ..Reduced::new((0.0, None), statistic) }
+    }
+
+    pub fn new((value, interval): Estimate, statistic: Statistic) -> Reduced {
+        let value = if value.is_finite() { Ok(value) } else { Err(Gap::Never) };
+        Reduced {
+            value,
+            statistic,
+            interval,
+            range: None,
+            are_seeds_apart: false,
+            failed: 0.0,
+            runs_without: 0,
+            least: None,
+            runs_unfinished: 0,
+        }
+    }
+
+    pub fn estimate(&self) -> Option<Estimate> {
+        Some((self.value.ok()?, self.interval))
+    }
+
+    /// The share of failures from a success rate.
+    pub fn complement(self) -> Reduced {
+        let [interval, range] = [self.interval, self.range].map(|ends| ends.map(|(low, high)| (1.0 - high, 1.0 - low)));
+        Reduced { value: self.value.map(|share| 1.0 - share), interval, range, ..self }
+    }
+
+    /// Gives a latency the share of its operations that failed, which takes the place of a value that they reach.
+    pub fn with_failures(self, metric: &Metric, failed: f64) -> Reduced {
+        let is_unknown = self.value == Err(Gap::Never) && self.least.is_none();
+        let is_reached = failed > 0.0 && (is_unknown || failures_reach(metric, failed));
+        Reduced { failed, ..if is_reached { Reduced::gap(Gap::Failures, self.statistic) } else { self } }
+    }
+}
+
+/// Whether so many operations failed that a latency has no value. A mean counts as the median does.
+pub(crate) fn failures_reach(metric: &Metric, failed: f64) -> bool {
+    let has_failures = metric.distribution().is_some_and(Distribution::has_failures);
+    failed == 1.0 || has_failures && failed > 1.0 - metric.quantile().unwrap_or(0.5) + 1e-12
+}
+
+pub(crate) fn reduce(metric: &Metric, runs: &[RunPart], rule: Rule) -> Reduced {
+    let statistic = match metric.kind() {
+        _ if rule.medians => Statistic::Median,
+        Kind::Count | Kind::Level(_) => Statistic::Mean,
+        Kind::Share | Kind::Distribution => Statistic::Pooled,
+        _ => Statistic::Median,
+    };
+    let with_data = Vec::from_iter(runs.iter().filter(|run| run.has_data()));
+    let reduced = match statistic {
+        _ if !runs.is_empty() && runs.iter().all(|run| run.is_off) => Reduced::gap(Gap::Off, statistic),
+        _ if with_data.is_empty() => Reduced::gap(Gap::NoData, statistic),
+        Statistic::Pooled => {
+            of_samples(metric, &with_data, rule).or_else(|| of_weights(metric, &with_data, rule)).unwrap_or_else(|| {
+                of_values(
+                    metric,
+                    runs,
+                    if metric.quantile() == Some(1.0) { statistic } else { Statistic::Median },
+                    rule,
+                )
+            })
+        }
+        _ => of_values(metric, runs, statistic, rule),
+    };
+    let failed = Events::sum(&Vec::from_iter(runs.iter().filter_map(|run| run.failures))).fraction();
+    // Operations that never ended count as failed, and are reported so.
+    let unfinished = runs.iter().filter(|run| failed == 0.0 && run.value.or_infinite() == Some(f64::INFINITY)).count();
+    Reduced {
+        runs_unfinished: if unfinished < runs.len() { unfinished } else { 0 },
+        are_seeds_apart: reduced.are_seeds_apart && unfinished == 0,
+        ..reduced.with_failures(metric, failed)
+    }
+}
+
+fn range(values: &[f64]) -> Option<(f64, f64)> {
+    let [low, high] = [f64::min, f64::max].map(|end| values.iter().copied().reduce(end));
+    low.zip(high).filter(|_| values.len() > 1)
+}
+
+/// From the value of each run. Only a maximum can be pooled that way.
+fn of_values(metric: &Metric, runs: &[RunPart], statistic: Statistic, rule: Rule) -> Reduced {
+    // Results omit a count of which a run had no occasion. Lasting divergence is omitted where it is unknown.
+    let is_count = metric.kind() == Kind::Count && *metric != Metric::DivergentKeysLasting;
+    // Each value, and what it is at least.
+    let mut pairs = Vec::new();
+    for run in runs {
+        pairs.extend(match run.value {
+            _ if run.failures.is_some_and(|all| failures_reach(metric, all.fraction())) && run.has_data() => {
+                Some((f64::INFINITY, f64::INFINITY))
+            }
+            MetricValue::TooFewSamples => return Reduced::gap(Gap::TooFewSamples, statistic),
+            MetricValue::AtLeast(least) => Some((f64::INFINITY, least)),
+            MetricValue::NothingToMeasure if is_count => Some((0.0, 0.0)),
+            value => value.number().into_iter().chain(run.floor).reduce(f64::max).map(|value| (value, value)),
+        });
+    }
+    let (values, leasts): (Vec<f64>, Vec<f64>) = pairs.into_iter().unzip();
+    let estimate = |values: &[f64]| {
+        let (median, range) = (median_interval(values)?, range(values));
+        Some(match statistic {
+            Statistic::Median => (median.median, range.and(Some((median.low, median.high)))),
+            Statistic::Mean => {
+                let mean = mean(values, rule.tail.unwrap_or(TAIL));
+                (mean.value, if rule.tail.is_some() { mean.interval } else { range })
+            }
+            Statistic::Pooled => (range.map_or(values[0], |(_, highest)| highest), None),
+        })
+    };
+    let Some(own) = estimate(&values) else { return Reduced::gap(Gap::NoData, statistic) };
+    let least = own.0.is_infinite().then(|| estimate(&leasts)).flatten().map(|(least, _)| least);
+    Reduced {
+        range: range(&values),
+        runs_without: if statistic == Statistic::Pooled { 0 } else { runs.len() - values.len() },
+        least: least.filter(|least| least.is_finite()),
+        ..Reduced::new(own, statistic)
+    }
+}
+
+/// The sum of the numerators over the sum of the denominators; `None` if a run lacks its weight.
+fn of_weights(metric: &Metric, runs: &[&RunPart], rule: Rule) -> Option<Reduced> {
+    metric.quantile().is_none().then_some(())?;
+    let is_unfinished = runs.iter().any(|run| matches!(run.value, MetricValue::AtLeast(_)));
+    let runs = runs.iter().filter_map(|run| Some((run.least()?, run.weight)));
+    let (values, weights): (Vec<f64>, Vec<f64>) =
+        runs.map(|(value, weight)| Some((value, weight?))).collect::<Option<_>>()?;
+    let (pairs, whole, count) = (|| values.iter().zip(&weights), weights.iter().sum::<f64>(), values.len() as f64);
+    let value = (whole > 0.0).then(|| pairs().map(|(value, weight)| value * weight).sum::<f64>() / whole)?;
+    if is_unfinished {
+        return Some(Reduced { least: Some(value), ..Reduced::gap(Gap::Never, Statistic::Pooled) });
+    }
+    let is_fraction = metric.unit() == Unit::Fraction && values.iter().all(|share| *share <= 1.0);
+    let nearest_end = if is_fraction { value.min(1.0 - value) } else { value };
+    let tail = rule.tail.unwrap_or(TAIL);
+    // Without any event, nothing tells how events cluster in runs. A verdict comes with a note on that.
+    let interval = if rule.skips_intervals || nearest_end <= 0.0 && rule.tail.is_none() {
+        None
+    } else if is_fraction {
+        let events =
+            pairs().map(|(share, all)| Events { count: (share * all).round() as u64, operations: all.round() as u64 });
+        pooled(&Vec::from_iter(events), tail).interval
+    } else {
+        // The variance of a ratio estimator is that of these residuals (Cochran, "Sampling Techniques", §6.4).
+        let residuals = pairs().map(|(own, weight)| value + (own - value) * weight * count / whole);
+        mean(&Vec::from_iter(residuals), tail).interval.map(|(low, high)| (low.max(0.0), high))
+    };
+    // Closed clients send most in their fast seeds, which then outweigh the others.
+    let are_seeds_apart = (values.iter().sum::<f64>() / count - value).abs() > 0.25 * nearest_end + 1e-12;
+    Some(Reduced { range: range(&values), are_seeds_apart, ..Reduced::new((value, interval), Statistic::Pooled) })
+}
+
+/// From the samples of all runs together; `None` if a run lacks them, or if the metric needs none.
+fn of_samples(metric: &Metric, parts: &[&RunPart], rule: Rule) -> Option<Reduced> {
+    // Stored samples are rounded, so a single run keeps the value that its expectations see.
+    if let [RunPart { value: MetricValue::Number(value), failures: None | Some(Events { count: 0, .. }), .. }] = parts {
+        return Some(Reduced::new((*value, None), Statistic::Pooled));
+    }
+    let runs: Vec<(u64, &Samples)> =
+        parts.iter().map(|run| Some((run.seed, run.samples.as_ref()?))).collect::<Option<_>>()?;
+    let all = Samples::pooled(&runs);
+    // The runs know what their samples do not: that their quorums overlap.
+    let is_in_all = |value: f64| parts.iter().all(|run| run.value == MetricValue::Number(value));
+    if let (Metric::FreshAt(after), Samples::Freshness(freshness)) = (metric, &all) {
+        let [fresh, reads] = Some(freshness.around(after.0)).filter(|[_, reads]| *reads > 0)?;
+        let (value, band) = (fresh as f64 / reads as f64, freshness.band(after.0).map(|(low, high, _)| (low, high)));
+        let band = rule.tail.map_or(band, |tail| fresh_share_interval(&runs, after.0, value, tail));
+        return Some(match reads < metric.samples_needed() && !is_in_all(1.0) {
+            true => Reduced::gap(Gap::TooFewSamples, Statistic::Pooled),
+            false => Reduced::new((value, band), Statistic::Pooled),
+        });
+    }
+    let (of, q) = (metric.distribution()?, metric.quantile()?);
+    if of == Distribution::Visibility && is_in_all(0.0) {
+        return Some(Reduced::new((0.0, None), Statistic::Pooled));
+    }
+    if all.count(of) < metric.samples_needed() {
+        return Some(Reduced::gap(Gap::TooFewSamples, Statistic::Pooled));
+    }
+    let Some(times) = all.times(of) else { return Some(Reduced::new((all.quantile(of, q), None), Statistic::Pooled)) };
+    let mut quantile = PooledQuantile::new(metric, times)?;
+    runs.iter().filter_map(|(_, run)| run.times(of)).for_each(|run| quantile.add(run));
+    let reduced = quantile.reduced(rule.tail.unwrap_or(TAIL));
+    let is_unfinished = reduced.value == Err(Gap::Never) && of.operations().is_none();
+    Some(Reduced {
+        least: is_unfinished.then(|| least_quantile(parts, of, times, q)).filter(|least| least.is_finite()),
+        ..reduced
+    })
+}
+
+/// The interval of a pooled share of fresh reads, with each run as one independent part.
+fn fresh_share_interval(runs: &[(u64, &Samples)], after: Span, share: f64, tail: f64) -> Option<(f64, f64)> {
+    let reads = runs.iter().filter_map(|(_, run)| match run {
+        Samples::Freshness(own) => Some(own.around(after)),
+        _ => None,
+    });
+    let fresh = Vec::from_iter(reads.map(|[count, operations]| Events { count, operations }));
+    Some(exact(share, independent(&fresh, tail)?, tail))
+}
+
+/// What a pooled quantile is at least, if unfinished times reach it. The samples do not say how long those had lasted.
+fn least_quantile(runs: &[&RunPart], of: Distribution, times: Times<'_>, q: f64) -> f64 {
+    let of_runs = runs.iter().map(|run| run.least().unwrap_or(0.0));
+    let among_ended = (q * times.operations() as f64 - times.failed as f64) / times.ok.count as f64;
+    let of_ended = if among_ended > 0.0 { of.in_unit(times.ok.quantile(among_ended)) } else { 0.0 };
+    of_runs.reduce(if q < 1.0 { f64::min } else { f64::max }).unwrap_or(0.0).max(of_ended)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use MetricValue::{AtLeast, Never, NothingToMeasure, Number, TooFewSamples};
+
+    fn of(name: &str, runs: &[(MetricValue, f64)]) -> Reduced {
+        let run = |&(value, weight)| RunPart { weight: (weight > 0.0).then_some(weight), ..RunPart::new(0, value) };
+        reduce(&Metric::from_path(name).unwrap(), &Vec::from_iter(runs.iter().map(run)), Rule::default())
+    }
+
+    #[test]
+    fn each_kind_of_metric_has_its_statistic() {
+        let runs = [(Number(1.0), 8.0), (Number(2.0), 1.0), (Number(9.0), 1.0)];
+        let names =
+            ["hints.created", "hints.held_max", "ops.rate", "siblings.mean", "siblings.max", "convergence.time"];
+        assert_eq!(names.map(|name| of(name, &runs).value), [4.0, 4.0, 1.9, 1.9, 9.0, 2.0].map(Ok));
+        assert!(of("ops.rate", &runs).are_seeds_apart);
+    }
+
+    #[test]
+    fn no_run_is_left_out_silently() {
+        let beside_a_four = |name, other| of(name, &[(Number(4.0), 1.0), (other, 0.0)]);
+        assert_eq!(beside_a_four("stale.age.p99", TooFewSamples).value, Err(Gap::TooFewSamples));
+        assert_eq!(beside_a_four("convergence.time", Never).value, Err(Gap::Never));
+        assert_eq!(beside_a_four("stale.reads", NothingToMeasure).value, Ok(2.0));
+        assert_eq!(beside_a_four("recovery.time", NothingToMeasure).runs_without, 1);
+        assert_eq!(beside_a_four("ops.rate", Number(2.0)).statistic, Statistic::Median);
+    }
+
+    #[test]
+    fn a_time_that_has_not_ended_gives_a_lower_bound_or_is_counted() {
+        let runs = [(Number(4.0), 3.0), (Number(6.0), 1.0), (AtLeast(2.0), 1.0)];
+        let seen = |name| (of(name, &runs).value, of(name, &runs).least, of(name, &runs).runs_unfinished);
+        assert_eq!(seen("vulnerability.max"), (Err(Gap::Never), Some(6.0), 1));
+        assert_eq!(seen("vulnerability.mean"), (Err(Gap::Never), Some(4.0), 1));
+        assert_eq!(seen("hints.age_max"), (Ok(6.0), None, 1));
+    }
+}

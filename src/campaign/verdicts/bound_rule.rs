@@ -1,0 +1,270 @@
+//! The rule by which every command judges a bound.
+//!
+//! - An operation that failed or never ended is slower than any upper limit on a percentile. Otherwise a cluster that
+//!   refuses every request at once would be the fastest.
+//! - A mean latency meets no upper limit if most operations failed.
+//! - A limit on `fresh_at` is not met by fewer reads than could show one that breaks it.
+//! - In a scenario with cases, such as drills, a bound on what clients get holds for the clients of each region.
+//!
+//! The metrics of a run do not tell that, so each run keeps some further [facts](crate::campaign::runs::facts).
+
+use super::{doubts, excused, untested};
+use crate::campaign::runs::facts::{Fact, Facts, JudgedRun};
+use crate::campaign::runs::names::REGION;
+use crate::campaign::runs::result::Checks;
+use crate::campaign::statistics::latencies::Percentile;
+use crate::check::expectation::{BoundKind, Expectation, Narrow, Query, Subject};
+use crate::check::{self, Finding, Judgement, Property, Runs, Verdict};
+use crate::measure::freshness::READS_AROUND;
+use crate::measure::metrics::{MetricOp, Narrowing, OpClass, Unit};
+use crate::measure::wording::{beside, count, counted, share};
+use crate::measure::{Metric, MetricValue};
+use crate::scenario::Loaded;
+use crate::scenario::name_table::NameTable;
+
+/// The query of an expectation that is a plain bound on latency, success or freshness. An expectation with a range,
+/// `close_to` or `versus` is judged by the stored metric instead.
+fn bounded(expectation: &Expectation) -> Option<&Query> {
+    let Subject::Metric { query, versus: None, bounds, .. } = &expectation.subject else { return None };
+    let good_side = match query.metric.is_more_better() {
+        true => [BoundKind::Above, BoundKind::AtLeast],
+        false => [BoundKind::Below, BoundKind::AtMost],
+    };
+    // A count or a rate of all clients sets no limit for some of them.
+    let is_of_each_operation = matches!(
+        query.metric.row(),
+        Metric::Success(_)
+            | Metric::Latency(..)
+            | Metric::LatencyOk(..)
+            | Metric::LatencySent(..)
+            | Metric::MultiGetSuccess
+            | Metric::MultiGetLatency(_)
+            | Metric::StaleFraction
+            | Metric::FreshAt(_)
+            | Metric::Visibility(_)
+            | Metric::WithinVersions(_)
+            | Metric::WithinVersionsAt(..)
+    );
+    (is_of_each_operation && bounds.iter().all(|bound| good_side.contains(&bound.kind))).then_some(query)
+}
+
+/// A region or a client group for which a bound is also measured separately.
+#[derive(Clone, PartialEq, Debug)]
+pub(crate) struct Part {
+    /// The query of the bound, for these clients.
+    pub query: Query,
+    /// `in region eu`, `of clients batch`.
+    pub words: String,
+    /// Whether the bound must hold for these clients alone. Otherwise a violation only gives a warning.
+    pub is_binding: bool,
+}
+
+/// The regions and the groups of clients that a bound is also measured for.
+pub(crate) fn parts(loaded: &Loaded, expectation: &Expectation) -> Vec<Part> {
+    let Some(query) = bounded(expectation).filter(|query| query.narrow.client.is_none()) else { return Vec::new() };
+    let part = |client: String, words: String, is_binding: bool| {
+        let narrow = Narrow { client: Some(client), ..query.narrow.clone() };
+        Part { query: Query { narrow, ..query.clone() }, words, is_binding }
+    };
+    let mut regions: Vec<String> = Vec::new();
+    for setting in loaded.settings.iter().filter(|_| loaded.base.has_cases()) {
+        let mut own = NameTable::of(&setting.spec).regions;
+        own.retain(|region| !regions.contains(region));
+        regions.extend(own);
+    }
+    let mut parts = Vec::new();
+    if regions.len() > 1 {
+        parts.extend(regions.iter().map(|name| part(format!("{REGION}{name}"), format!("in region {name}"), true)));
+        parts.push(part(REGION.into(), "of clients in no region".into(), true));
+    }
+    if loaded.base.clients.len() > 1 {
+        let groups = loaded.base.clients.iter().map(|group| &group.name);
+        parts.extend(groups.map(|name| part(name.to_string(), format!("of clients {name}"), false)));
+    }
+    parts
+}
+
+/// The kind of operation whose counts make a share, or whose failures rank last in a percentile.
+pub(crate) fn counted_op(metric: &Metric) -> Option<OpClass> {
+    match metric.row() {
+        Metric::Success(op) | Metric::Latency(op, _) | Metric::LatencySent(op, _) => Some(op.into()),
+        Metric::MultiGetSuccess | Metric::MultiGetLatency(_) => Some(OpClass::MultiGet),
+        Metric::StaleFraction => Some(MetricOp::Get.into()),
+        _ => None,
+    }
+}
+
+/// The queries and properties that each run must evaluate for these expectations.
+pub(crate) fn checks(loaded: &Loaded, expectations: &[Expectation]) -> Checks {
+    let mut checks = Checks::of(expectations);
+    checks.ask(doubts::facts(loaded, &checks.queries));
+    if checks.queries.iter().any(|query| query.metric.narrowing() == Narrowing::Client) {
+        checks.ask([Fact::Backlog]);
+    }
+    checks.ask(expectations.iter().any(excused::is_all).then_some(Fact::LateWrite));
+    checks.ask(expectations.iter().any(untested::names_a_property).then_some(Fact::Opportunities));
+    for expectation in expectations {
+        let parts = parts(loaded, expectation);
+        for Query { metric, narrow } in bounded(expectation).into_iter().chain(parts.iter().map(|part| &part.query)) {
+            let counts = counted_op(metric).into_iter().flat_map(|op| [op.count(), op.success()]);
+            let query = Query { metric: metric.clone(), narrow: narrow.clone() };
+            checks.ask(matches!(metric, Metric::FreshAt(_)).then_some(Fact::Reads(query)));
+            checks.ask(
+                counts.chain([metric.clone()]).map(|metric| Fact::ForBound(Query { metric, narrow: narrow.clone() })),
+            );
+        }
+    }
+    checks
+}
+
+/// Judges the bounds among these expectations again, by this module's rule. The runs must have evaluated [`checks`].
+pub(crate) fn apply(loaded: &Loaded, expectations: &[Expectation], runs: &dyn Runs, judgements: &mut [Judgement]) {
+    for (expectation, number) in expectations.iter().zip(0..) {
+        if excused::is_all(expectation) {
+            replace(judgements, number, excused::judge_all(expectation, runs));
+        }
+        let Some(whole) = bounded(expectation) else { continue };
+        let of_all = Clients { runs, expectation, whole, own: whole }.judge();
+        let mut worst = of_all.clone();
+        for part in parts(loaded, expectation).iter().filter(|part| part.is_binding) {
+            let own = Clients { runs, expectation, whole, own: &part.query }.judge();
+            let differing = worst.iter_mut().zip(own).zip(&of_all).filter(|((_, own), all)| own != *all);
+            for ((worst, own), _) in differing.filter(|((worst, own), _)| is_no_better(own, worst, &whole.metric)) {
+                let because =
+                    if own.because.is_empty() { String::new() } else { format!("{}: {}", part.words, own.because) };
+                *worst = Judgement { because, ..own };
+            }
+        }
+        replace(judgements, number, worst);
+    }
+    doubts::qualify(loaded, expectations, runs, judgements);
+}
+
+/// The lowest and the highest value of a seed, as an expectation has judged them for all clients.
+pub(crate) fn range_of_seeds(expectation: &Expectation, setting: u32, runs: &dyn Runs) -> Option<[f64; 2]> {
+    let clients = bounded(expectation).map(|whole| Clients { runs, expectation, whole, own: whole });
+    check::evaluate::range_of_seeds(expectation, setting, clients.as_ref().map_or(runs, |clients| clients))
+}
+
+fn replace(judgements: &mut [Judgement], expectation: u32, new: Vec<Judgement>) {
+    for (judgement, new) in judgements.iter_mut().filter(|one| one.expectation == expectation).zip(new) {
+        *judgement = Judgement { expectation, ..new };
+    }
+}
+
+fn is_no_better(one: &Judgement, other: &Judgement, metric: &Metric) -> bool {
+    let badness = |of: &Judgement| of.value.map(|value| if metric.is_more_better() { -value } else { value });
+    // On a tie the region wins, because naming it is more informative, as when failures reach both percentiles.
+    (one.verdict, badness(one)) >= (other.verdict, badness(other))
+}
+
+/// A view of the runs restricted to some clients. A run without these clients gives its value for all clients.
+struct Clients<'a> {
+    runs: &'a dyn Runs,
+    expectation: &'a Expectation,
+    whole: &'a Query,
+    own: &'a Query,
+}
+
+impl Clients<'_> {
+    /// The judgements of an expectation, one for each of its settings.
+    fn judge(&self) -> Vec<Judgement> {
+        let mut judgements = check::evaluate(std::slice::from_ref(self.expectation), self);
+        judgements.iter_mut().filter(|one| one.verdict == Verdict::Broken && one.broken_by.is_none()).for_each(|one| {
+            // A mean or median of runs has no single run that would explain it.
+            if one.value == Some(f64::INFINITY) && Percentile::from_query(self.own).is_some() {
+                one.because = "failed operations reach the percentile".into();
+            }
+        });
+        judgements
+    }
+
+    fn answer(&self, setting: u32, seed: u32, metric: &Metric) -> MetricValue {
+        let run = JudgedRun { runs: self.runs, setting, seed };
+        let of = |clients: &Query| {
+            run.for_bound(metric, &clients.narrow).filter(|value| *value != MetricValue::NothingToMeasure)
+        };
+        of(self.own).or_else(|| of(self.whole)).unwrap_or(MetricValue::NothingToMeasure)
+    }
+
+    /// The reads that `fresh_at` rests on and those that its limit needs, if they are too few and within the limit.
+    fn lacking_reads(&self, setting: u32, seed: u32) -> Option<[u64; 2]> {
+        let (Metric::FreshAt(_), Subject::Metric { bounds, .. }) = (&self.own.metric, &self.expectation.subject) else {
+            return None;
+        };
+        let place = self.expectation.settings.binary_search(&setting).ok()?;
+        let limit = bounds.iter().filter_map(|bound| self.expectation.bound_at(bound, place)).reduce(f64::max)?;
+        let needed =
+            ((1.0 / (1.0 - limit).max(0.0)).round() as u64).clamp(self.own.metric.samples_needed(), READS_AROUND);
+        let reads = JudgedRun { runs: self.runs, setting, seed }.reads(self.own)?;
+        let is_within = self.answer(setting, seed, &self.own.metric).number().is_none_or(|fresh| fresh >= limit);
+        ((1..needed).contains(&reads) && is_within).then_some([reads, needed])
+    }
+}
+
+impl Runs for Clients<'_> {
+    fn seeds(&self, setting: u32) -> u32 {
+        self.runs.seeds(setting)
+    }
+
+    fn value(&self, setting: u32, seed: u32, query: &Query) -> MetricValue {
+        self.lacking_reads(setting, seed)
+            .map_or_else(|| self.answer(setting, seed, &query.metric), |_| MetricValue::TooFewSamples)
+    }
+
+    fn finding(&self, setting: u32, seed: u32, property: Property) -> Finding {
+        self.runs.finding(setting, seed, property)
+    }
+
+    /// Says how many operations a percentile lacked, or that failures have made it slower than the metric is.
+    fn explain(&self, setting: u32, seed: u32, because: String) -> String {
+        let metric = &self.own.metric;
+        if let Some([reads, needed]) = self.lacking_reads(setting, seed) {
+            let (needed, reads) = (counted(needed, "read"), count(reads));
+            return format!(
+                "too few samples: the limit needs {needed} at that time after a write, and a run had {reads}; raise \
+                 `duration`, or read each write back with `write_then_read`"
+            );
+        }
+        let Some(op) = counted_op(metric) else { return because };
+        let number = |metric: Metric| self.answer(setting, seed, &metric).number();
+        let failed = number(op.success()).map(|success| 1.0 - success).filter(|failed| *failed > 0.0);
+        let Some(percentile) = Percentile::from_query(self.own) else {
+            return failed
+                .filter(|_| self.answer(setting, seed, metric) == MetricValue::Never)
+                .map_or(because, no_mean);
+        };
+        match (self.answer(setting, seed, metric), failed) {
+            (MetricValue::TooFewSamples, _) => number(op.count()).map_or(because, |had| {
+                let needed = counted(metric.samples_needed(), noun(op));
+                format!("too few samples: each run needs {needed}, and one had {}; raise `duration`", count(had as u64))
+            }),
+            (MetricValue::Never, Some(failed)) => failures(&percentile, failed, ""),
+            (MetricValue::Never, None) => "failed operations reach the percentile".into(),
+            (MetricValue::Number(_), Some(failed)) => {
+                format!("{because}, with the {} that failed counted as slowest", share(failed))
+            }
+            _ => because,
+        }
+    }
+}
+
+fn noun(op: OpClass) -> &'static str {
+    if op == OpClass::Single(MetricOp::Ops) { "operation" } else { op.word() }
+}
+
+/// Why a mean latency meets no limit.
+pub(crate) fn no_mean(failed: f64) -> String {
+    format!("{} failed, and a failure counts as slow", share(failed))
+}
+
+/// `6% of gets failed, and it allows 1%`. `when` follows the verb.
+pub(crate) fn failures(percentile: &Percentile, failed: f64, when: &str) -> String {
+    let operation = noun(percentile.population.class());
+    let allowed = 1.0 - percentile.q;
+    format!(
+        "{} of {operation}s failed{when}, and it allows {}",
+        beside(failed, allowed, Unit::Fraction),
+        share(allowed)
+    )
+}

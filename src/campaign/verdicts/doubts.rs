@@ -1,0 +1,131 @@
+//! Applies the [rule](super::sampled) of samples to the verdicts on expectations.
+
+use super::excused::is_all;
+use super::expect::asserted_in;
+use super::sampled::{Basis, Doubt, SampledQuery, doubts_affect_verdict, is_sample};
+use crate::campaign::runs::facts::{Fact, JudgedRun};
+use crate::campaign::runs::result::RunResult;
+use crate::check::expectation::{BoundKind, Expectation, Query, Subject};
+use crate::check::{Finding, Judgement, Runs, Verdict};
+use crate::measure::wording::list;
+use crate::scenario::drills::BASELINE;
+use crate::scenario::{Loaded, Setting};
+
+/// The most cases that a notice names.
+const NAMED_MAX: usize = 6;
+
+/// The facts that the rule needs for the expectations' queries in `written`.
+pub(crate) fn facts<'a>(loaded: &Loaded, written: impl IntoIterator<Item = &'a Query>) -> Vec<Fact> {
+    let has_sample = loaded.settings.iter().any(|setting| is_sample(&setting.spec));
+    written
+        .into_iter()
+        .filter(|query| has_sample && !query.metric.needs_full_load())
+        .cloned()
+        .map(Fact::IsRough)
+        .collect()
+}
+
+/// Withdraws the passes that a sample cannot support, and explains the verdicts that lack a value.
+pub(crate) fn qualify(loaded: &Loaded, expectations: &[Expectation], runs: &dyn Runs, judgements: &mut [Judgement]) {
+    for judgement in judgements {
+        let doubt = doubt(loaded, &expectations[judgement.expectation as usize], judgement.setting, runs);
+        let doubt = match (judgement.verdict, doubt) {
+            (Verdict::Held, Some(doubt)) | (Verdict::NotJudged, Some(doubt @ Doubt::NoQueues)) => doubt,
+            _ => continue,
+        };
+        (judgement.verdict, judgement.because) = match doubts_affect_verdict(loaded) {
+            true => (Verdict::NotJudged, doubt.with_advice()),
+            false => (judgement.verdict, doubt.words().into()),
+        };
+    }
+}
+
+/// The named properties that a sampled run did not violate but cannot confirm, each with the reason.
+pub(crate) fn unconfirmed_properties<'a>(
+    loaded: &Loaded,
+    expectations: impl Iterator<Item = &'a Expectation>,
+    run: &RunResult,
+) -> Vec<(String, String)> {
+    let Some(setting) = sampled(loaded, run.setting).filter(|_| doubts_affect_verdict(loaded)) else {
+        return Vec::new();
+    };
+    let named = asserted_in(run, expectations.filter(|one| !is_all(one)));
+    let kept = named.into_iter().filter(|one| run.findings.get(one) == Some(&Finding::Held));
+    kept.filter_map(|one| Some((one.name().into(), Doubt::of_properties(&setting.spec, &[one])?.with_advice())))
+        .collect()
+}
+
+/// Leaves out the sampled cases that cannot judge an expectation, provided that a case besides the baseline can.
+pub(crate) fn skip_sampled_cases(loaded: &Loaded, expectations: &[Expectation], judgements: &mut Vec<Judgement>) {
+    let can_judge = |&number: &u32| sampled(loaded, number).is_none() && case_name(loaded, number) != BASELINE;
+    for (expectation, number) in expectations.iter().zip(0..).filter(|_| loaded.base.has_cases()) {
+        if needs_full_load(expectation) && expectation.settings.iter().any(can_judge) {
+            let is_open = |one: &Judgement| one.expectation == number && one.verdict == Verdict::NotJudged;
+            judgements.retain(|one| !is_open(one) || sampled(loaded, one.setting).is_none());
+        }
+    }
+}
+
+/// For each expectation, names the sampled cases that were left out of its verdict, or passed in spite of a doubt.
+pub(crate) fn notices(loaded: &Loaded, expectations: &[Expectation], judgements: &[Judgement]) -> Vec<String> {
+    let notice = |(expectation, number): (&Expectation, u32)| {
+        let own: Vec<&Judgement> = judgements.iter().filter(|one| one.expectation == number).collect();
+        let is_in_doubt = |setting: &u32| match own.iter().find(|one| one.setting == *setting) {
+            Some(one) => one.verdict == Verdict::Held && !one.because.is_empty(),
+            None => needs_full_load(expectation),
+        };
+        let samples = expectation.settings.iter().copied().filter(|setting| sampled(loaded, *setting).is_some());
+        let mut names: Vec<String> = samples.filter(is_in_doubt).map(|setting| case_name(loaded, setting)).collect();
+        names.sort_unstable();
+        names.dedup();
+        let (text, cases) = (&own.first()?.text, list(names.iter().map(String::as_str), NAMED_MAX));
+        let is_rough = own.iter().any(|one| one.because == Doubt::Rough.words());
+        (!names.is_empty()).then(|| match needs_full_load(expectation) {
+            true => format!("{text}: not judged in {cases}, since {}", Doubt::NoQueues.words()),
+            false if is_rough => format!("{text}: {} ({cases})", Doubt::Rough.words()),
+            false => format!("{text}: {}, which can miss rare events ({cases})", Doubt::NoneSeen.words()),
+        })
+    };
+    expectations.iter().zip(0..).filter(|_| loaded.base.has_cases()).filter_map(notice).collect()
+}
+
+fn sampled(loaded: &Loaded, number: u32) -> Option<&Setting> {
+    loaded.settings.get(number as usize).filter(|setting| is_sample(&setting.spec))
+}
+
+fn case_name(loaded: &Loaded, setting: u32) -> String {
+    let mut values = loaded.base.sweep.axes.iter().zip(&loaded.settings[setting as usize].values);
+    values.find(|(axis, _)| axis.cases).map_or_else(String::new, |(_, point)| point.value.label())
+}
+
+fn needs_full_load(expectation: &Expectation) -> bool {
+    matches!(&expectation.subject, Subject::Metric { query, .. } if query.metric.needs_full_load())
+}
+
+fn doubt(loaded: &Loaded, expectation: &Expectation, setting: u32, runs: &dyn Runs) -> Option<Doubt> {
+    let index = || expectation.settings.iter().position(|number| *number == setting);
+    let bases = |setting: u32, query: &Query| -> Option<Vec<Basis>> {
+        let query = SampledQuery::new(loaded, &sampled(loaded, setting)?.spec, query)?;
+        let of_seed = |seed| query.basis(&JudgedRun { runs, setting, seed });
+        Some((0..runs.seeds(setting)).filter_map(of_seed).collect())
+    };
+    match &expectation.subject {
+        Subject::Property { properties, must_break: false, is_all: false } => {
+            Doubt::of_properties(&sampled(loaded, setting)?.spec, &properties[index()?])
+        }
+        Subject::Property { .. } => None,
+        // A ratio or a difference can be off in either direction.
+        Subject::Metric { query, versus: Some(versus), .. } => {
+            let sides = [(setting, query), (versus.settings[index()?]?, &versus.query)];
+            sides.into_iter().find_map(|(at, query)| {
+                Doubt::about_bound(&query.metric, (BoundKind::CloseTo, 0.0), &bases(at, query)?)
+            })
+        }
+        Subject::Metric { query, bounds, .. } => {
+            let (bases, index) = (bases(setting, query)?, index()?);
+            bounds.iter().find_map(|bound| {
+                Doubt::about_bound(&query.metric, (bound.kind, expectation.bound_at(bound, index)?), &bases)
+            })
+        }
+    }
+}

@@ -1,0 +1,33 @@
+//! Judges `"all"` without the properties that a [late write](crate::campaign::runs::late_writes) excuses.
+
+use crate::campaign::runs::facts::{Facts, JudgedRun};
+use crate::check;
+use crate::check::expectation::{Expectation, Query, Subject};
+use crate::check::{Finding, Judgement, Property, Runs};
+use crate::measure::MetricValue;
+
+pub(super) fn is_all(expectation: &Expectation) -> bool {
+    matches!(expectation.subject, Subject::Property { is_all: true, .. })
+}
+
+/// Judges `"all"` in each of its settings, without the properties that a run is excused from.
+pub(super) fn judge_all(expectation: &Expectation, runs: &dyn Runs) -> Vec<Judgement> {
+    check::evaluate(std::slice::from_ref(expectation), &Excused(runs))
+}
+
+struct Excused<'a>(&'a dyn Runs);
+
+impl Runs for Excused<'_> {
+    fn seeds(&self, setting: u32) -> u32 {
+        self.0.seeds(setting)
+    }
+
+    fn value(&self, setting: u32, seed: u32, query: &Query) -> MetricValue {
+        self.0.value(setting, seed, query)
+    }
+
+    fn finding(&self, setting: u32, seed: u32, property: Property) -> Finding {
+        let (finding, run) = (self.0.finding(setting, seed, property), JudgedRun { runs: self.0, setting, seed });
+        if finding != Finding::Held && run.late_write().excuses(property) { Finding::Held } else { finding }
+    }
+}

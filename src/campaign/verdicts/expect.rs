@@ -1,0 +1,199 @@
+//! Resolves a scenario's expectations into the form that is judged, replacing axis names with setting numbers.
+
+use std::collections::BTreeSet;
+
+use crate::campaign::runs::facts::Facts;
+use crate::campaign::runs::names::REGION;
+use crate::campaign::runs::result::RunResult;
+use crate::check::assumptions::Guarantee;
+use crate::check::expectation::{Bound, Expectation, Narrow, Query, Subject, Versus};
+use crate::check::properties::{Finding, Property};
+#[doc(hidden)]
+pub use crate::released::expect::*;
+use crate::scenario::cases::exemption;
+use crate::scenario::expectations::{self as written, Resolved, counterpart, matches};
+use crate::scenario::input_error::InputError;
+use crate::scenario::name_table::NameTable;
+use crate::scenario::names::{Select, Selector};
+use crate::scenario::sweep::points_of;
+use crate::scenario::{Loaded, Setting, spec};
+
+/// All expectations of a scenario that was read without errors, in their order.
+///
+/// # Errors
+/// Which expectation this build cannot ask, and why.
+pub fn expectations(loaded: &Loaded) -> Result<Vec<Expectation>, String> {
+    let numbered = loaded.base.expect.iter().enumerate();
+    numbered
+        .map(|(number, expectation)| resolve(loaded, expectation).map_err(|why| format!("expect.{number}: {why}")))
+        .collect()
+}
+
+fn resolve(loaded: &Loaded, expectation: &spec::Expectation) -> Result<Expectation, InputError> {
+    let named = loaded.settings.iter().filter(|setting| matches(&setting.values, expectation.where_.as_ref()));
+    let settings: Vec<&Setting> = named.filter(|setting| exemption(expectation, &setting.spec).is_none()).collect();
+    let axes = &loaded.base.sweep.axes;
+    let axis = expectation.along.as_ref().and_then(|along| axes.iter().find(|axis| axis.name == *along));
+    let points = axis.map_or_else(Vec::new, |axis| {
+        let all = points_of(axis);
+        let value = |setting: &&Setting| {
+            let value = setting.values.iter().find(|value| value.axis == axis.name.0)?;
+            all.iter().position(|point| point.same_as(&value.value)).map(|point| point as u32)
+        };
+        settings.iter().map(|setting| value(setting).expect("each setting is at a point of each axis")).collect()
+    });
+    let subject = match &expectation.property {
+        Some(name) => property(name, expectation, &settings),
+        None => metric(loaded, expectation, &settings)?,
+    };
+    let numbers = settings.iter().map(|setting| setting.number).collect();
+    Ok(Expectation { subject, settings: numbers, points, over: expectation.over, claim: expectation.claim.clone() })
+}
+
+/// Resolves the properties to assert in each setting. `all` asserts those that the configuration guarantees. A named
+/// property is asserted wherever it can hold.
+fn property(name: &str, expectation: &spec::Expectation, settings: &[&Setting]) -> Subject {
+    let must_break = expectation.must == Some(spec::Must::Break);
+    let is_all = name == "all";
+    let asserted = |setting: &&Setting| {
+        let threats = setting.spec.threats();
+        let can_hold =
+            |property: Property| !matches!(property.standing_under(|it| threats.has(it)), Guarantee::CannotHold(_));
+        let here = Property::ALL.iter().filter(|property| match is_all {
+            true => threats.is_asserted(**property),
+            false => property.name() == name && (must_break || can_hold(**property)),
+        });
+        here.copied().collect()
+    };
+    Subject::Property { properties: settings.iter().map(asserted).collect(), is_all, must_break }
+}
+
+/// The properties that these expectations hold a run to.
+pub(crate) fn asserted_in<'a>(
+    run: &RunResult,
+    expectations: impl IntoIterator<Item = &'a Expectation>,
+) -> Vec<Property> {
+    let (late, mut asserted) = (run.late_write(), Vec::new());
+    for expectation in expectations {
+        if let Subject::Property { properties, must_break: false, is_all } = &expectation.subject
+            && let Some(index) = expectation.settings.iter().position(|setting| *setting == run.setting)
+        {
+            asserted.extend(properties[index].iter().filter(|one| !(*is_all && late.excuses(**one))));
+        }
+    }
+    asserted
+}
+
+/// A property that a run was checked for.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Inspection {
+    /// The property that was checked.
+    pub property: Property,
+    /// Whether the property held, was violated or could not be judged.
+    pub finding: Finding,
+    /// Why it is not asserted, if it is not.
+    pub not_asserted: Option<&'static str>,
+}
+
+impl Inspection {
+    /// Whether the property was violated in a run that does not assert it.
+    pub fn is_violated_unasserted(&self) -> bool {
+        self.not_asserted.is_some() && matches!(self.finding, Finding::Violated { .. })
+    }
+}
+
+/// The properties that a run was checked for, in the order of the reference: which of them are asserted, and why the
+/// others are not.
+pub fn inspections(loaded: &Loaded, expectations: &[Expectation], run: &RunResult) -> Vec<Inspection> {
+    let asserted = asserted_in(run, expectations);
+    let setting = loaded.settings.iter().find(|setting| setting.number == run.setting);
+    let guarantees = setting.map(|setting| setting.spec.guarantees());
+    let why_not = |property: &Property| match guarantees.as_ref().map(|guarantee| guarantee(*property)) {
+        Some(Guarantee::NotGuaranteed(reason) | Guarantee::CannotHold(reason)) => reason,
+        Some(Guarantee::Guaranteed) | None => "no expectation asserts it here",
+    };
+    let inspection = |(property, finding): (&Property, &Finding)| Inspection {
+        property: *property,
+        finding: finding.clone(),
+        not_asserted: (!asserted.contains(property)).then(|| why_not(property)),
+    };
+    run.findings.iter().map(inspection).collect()
+}
+
+fn metric(loaded: &Loaded, expectation: &spec::Expectation, settings: &[&Setting]) -> Result<Subject, InputError> {
+    let resolved = written::resolve(expectation).map_err(|wrong| InputError::new(format!("{wrong:?}")))?;
+    let Resolved { metric, versus: other, bounds, within } =
+        resolved.ok_or_else(|| InputError::new("neither a metric nor a property"))?;
+    let region = expectation.region.as_ref().map(|region| format!("{REGION}{region}"));
+    let narrow = Narrow {
+        window: expectation.window.as_ref().map(ToString::to_string),
+        client: expectation.client.as_ref().map(ToString::to_string).or(region),
+        nodes: nodes(loaded, expectation.node.as_ref())?,
+        step: expectation.step.as_ref().map(ToString::to_string),
+    };
+    let query = Query { metric, narrow };
+    let versus = match &expectation.versus {
+        None => None,
+        Some(versus) => {
+            let mut narrow = query.narrow.clone();
+            if let Some(window) = &versus.window {
+                narrow.window = Some(window.to_string());
+            }
+            if let Some(client) = &versus.client {
+                narrow.client = Some(client.to_string());
+            }
+            if versus.node.is_some() {
+                narrow.nodes = nodes(loaded, versus.node.as_ref())?;
+            }
+            let metric = match other {
+                Some(other) => other,
+                None => query.metric.clone(),
+            };
+            let there =
+                |setting: &&Setting| counterpart(&setting.values, versus, &loaded.settings).map(|other| other.number);
+            Some(Box::new(Versus {
+                query: without_ignored_window(Query { metric, narrow }),
+                settings: settings.iter().map(there).collect(),
+                comparison: versus.as_,
+            }))
+        }
+    };
+    let bounds = bounds.into_iter().map(|bound| Bound { kind: bound.kind, values: bound.values.as_slice().to_vec() });
+    Ok(Subject::Metric { query: without_ignored_window(query), versus, bounds: bounds.collect(), within })
+}
+
+fn without_ignored_window(mut query: Query) -> Query {
+    query.narrow.window.take_if(|window| written::is_ignored(window, &query.metric));
+    query
+}
+
+/// The names of the nodes that a selector selects, or its own words if a name is selected in some settings only.
+fn nodes(loaded: &Loaded, selector: Option<&Selector>) -> Result<Option<Vec<String>>, InputError> {
+    let Some(selector) = selector else { return Ok(None) };
+    let (mut names, mut others): (Vec<String>, BTreeSet<String>) = Default::default();
+    // Settings may have different nodes. A name that a run does not know selects nothing in that run.
+    for setting in &loaded.settings {
+        let name_table = NameTable::of(&setting.spec);
+        let chosen = name_table
+            .nodes_of(selector)
+            .ok_or_else(|| InputError::new("`node` is decided by chance or by the ring"))?;
+        for (at, node) in name_table.nodes.into_iter().enumerate() {
+            if !chosen.contains(&at) {
+                others.insert(node.name);
+            } else if !names.contains(&node.name) {
+                names.push(node.name);
+            }
+        }
+    }
+    let word = |part: &Select| match part {
+        Select::Node(name) => Some(name.to_string()),
+        Select::Rack(name) => Some(format!("rack:{name}")),
+        Select::Region(name) => Some(format!("{REGION}{name}")),
+        _ => None,
+    };
+    Ok(Some(if names.iter().any(|name| others.contains(name)) {
+        selector.0.iter().filter_map(word).collect()
+    } else {
+        names
+    }))
+}

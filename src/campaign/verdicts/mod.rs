@@ -1,0 +1,9 @@
+//! The verdicts on a scenario's expectations, with the rules that `check::evaluate` cannot apply from metrics alone.
+
+pub(crate) mod bound_rule;
+pub(crate) mod doubts;
+pub(crate) mod excused;
+pub mod expect;
+pub(crate) mod ruling;
+pub mod sampled;
+pub(crate) mod untested;

@@ -1,0 +1,56 @@
+//! The verdict on an expectation, with the cases that the released `Verdict` has no variant for.
+
+use crate::campaign::runs::status::Status;
+use crate::check::Verdict;
+use crate::encoding::keyed;
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Decision {
+    Passed,
+    /// No run could have violated the property, and the scenario lets that pass.
+    NotTested,
+    Inconclusive,
+
+    Violated,
+}
+
+keyed!(Decision, Decision::ALL, Decision::key);
+
+impl Decision {
+    const ALL: [Decision; 4] = [Decision::Passed, Decision::NotTested, Decision::Inconclusive, Decision::Violated];
+
+    fn key(self) -> &'static str {
+        match self {
+            Decision::Passed => "passed",
+            Decision::NotTested => "not_tested",
+            Decision::Inconclusive => "inconclusive",
+
+            Decision::Violated => "violated",
+        }
+    }
+
+    /// What counts for the exit status.
+    pub fn verdict(self) -> Verdict {
+        match self {
+            Decision::Passed | Decision::NotTested => Verdict::Held,
+            Decision::Inconclusive => Verdict::NotJudged,
+            Decision::Violated => Verdict::Broken,
+        }
+    }
+
+    /// `None` if nothing was tested.
+    pub fn status(self) -> Option<Status> {
+        (self != Decision::NotTested).then(|| Status::of_verdict(self.verdict()))
+    }
+}
+
+/// The decision on one expectation in one setting.
+#[derive(Clone, PartialEq, Debug)]
+pub(crate) struct Ruling {
+    /// The expectation in words.
+    pub text: String,
+    pub setting: u32,
+    pub decision: Decision,
+    /// The sentence for users; empty for a plain pass.
+    pub because: String,
+}

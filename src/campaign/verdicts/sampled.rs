@@ -1,0 +1,167 @@
+//! The rule by which all commands decide what a sampled run can judge.
+//!
+//! A sample can violate a bound. It cannot meet a bound with a metric that it does not measure, with a rough value, or
+//! with a count of zero that no guarantee backs.
+
+use crate::campaign::harms::ruled_out_by;
+use crate::campaign::runs::facts::Facts;
+use crate::campaign::runs::rough::measures_staleness;
+use crate::check::Property;
+use crate::check::expectation::{BoundKind, Query};
+use crate::kernel::time::Span;
+use crate::measure::{Metric, MetricValue};
+use crate::scenario::Loaded;
+use crate::scenario::spec::{DistSpec, Spec};
+
+/// The rule of three: if no event was seen, up to three are expected at 95 % confidence.
+const UNSEEN_EVENTS: f64 = 3.0;
+
+/// Why a sample does not show that a bound is met.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Doubt {
+    NoQueues,
+    NoneSeen,
+    Rough,
+    Overload,
+}
+
+/// The evidence behind a value of one sampled run.
+#[derive(Clone, Copy, PartialEq, Debug)]
+#[non_exhaustive]
+pub enum Basis {
+    /// Enough events, or a guarantee.
+    Sound,
+    /// No evidence: the value depends on queues, which a sample does not have.
+    NoQueues,
+    /// Only few events, or keys that get too few writes.
+    Rough,
+    /// Only the absence of an event that the configuration allows.
+    NoEvent,
+    /// This number of simulated operations, none of which failed.
+    NoFailure(f64),
+    /// Only a part of the load, while the full load may overload the cluster.
+    LightLoad,
+}
+
+impl Doubt {
+    /// The reason why the sampled runs of one setting cannot show that a bound is met, if any.
+    pub fn about_bound(metric: &Metric, (kind, limit): (BoundKind, f64), runs: &[Basis]) -> Option<Doubt> {
+        let is_lower = matches!(kind, BoundKind::AtLeast | BoundKind::Above);
+        let is_upper = matches!(kind, BoundKind::AtMost | BoundKind::Below);
+        // A bound that demands some harm is met as soon as a sample shows that harm.
+        let asks_for_harm = if metric.is_more_better() { is_upper } else { is_lower };
+        let without_failure = |run: &Basis| if let Basis::NoFailure(count) = run { Some(*count) } else { None };
+        match runs.iter().map(without_failure).sum::<Option<f64>>() {
+            _ if runs.contains(&Basis::NoQueues) => Some(Doubt::NoQueues),
+            _ if runs.is_empty() || asks_for_harm => None,
+            _ if runs.contains(&Basis::Rough) => Some(Doubt::Rough),
+            _ if runs.contains(&Basis::LightLoad) => Some(Doubt::Overload),
+            // Faults fail the same share of a sample's operations, so enough of them do show a limit below 100 %.
+            Some(operations) => (!is_lower || (1.0 - limit) * operations < UNSEEN_EVENTS).then_some(Doubt::NoneSeen),
+            None => runs.iter().all(|run| *run == Basis::NoEvent).then_some(Doubt::NoneSeen),
+        }
+    }
+
+    /// The doubt about properties that an expectation names, and that no run has violated.
+    pub fn of_properties(spec: &Spec, named: &[Property]) -> Option<Doubt> {
+        (is_sample(spec) && !named.iter().all(|one| spec.guarantees_to(None, *one))).then_some(Doubt::NoneSeen)
+    }
+
+    pub const fn words(self) -> &'static str {
+        match self {
+            Doubt::NoQueues => "a sample does not measure latency or load",
+            Doubt::NoneSeen => "none seen in a sample",
+            Doubt::Overload => "a sample does not show whether the full load is too much",
+            Doubt::Rough => "only a rough number in a sample",
+        }
+    }
+
+    pub fn with_advice(self) -> String {
+        format!("{}; `--set sample=null` simulates all operations", self.words())
+    }
+}
+
+/// A query in a setting that is a sample.
+#[derive(Clone, PartialEq, Debug)]
+pub(crate) struct SampledQuery {
+    query: Query,
+    sample: f64,
+    is_ruled_out: bool,
+    may_overload: bool,
+}
+
+impl SampledQuery {
+    /// `None` at full load.
+    pub fn new(loaded: &Loaded, spec: &Spec, query: &Query) -> Option<SampledQuery> {
+        let sample = spec.sample.filter(|_| is_sample(spec))?.into();
+        let is_ruled_out =
+            property_of(&query.metric).is_some_and(|one| spec.guarantees_to(query.narrow.client.as_deref(), one));
+        // A drill that is sampled automatically is accompanied by one at full load, which would show an overload.
+        let may_overload =
+            doubts_affect_verdict(loaded) && counts_outcomes(&query.metric) && has_limited_capacity(spec);
+        Some(SampledQuery { query: query.clone(), sample, is_ruled_out, may_overload })
+    }
+
+    /// The evidence behind a run's value; `None` if the run had nothing to measure.
+    pub fn basis(&self, run: &dyn Facts) -> Option<Basis> {
+        let Query { metric, narrow } = &self.query;
+        if metric.needs_full_load() {
+            return Some(Basis::NoQueues);
+        }
+        let is_flawless = run.value(&self.query)?.number()? == if metric.is_more_better() { 1.0 } else { 0.0 };
+        let no_failure = |count: Metric| {
+            let real = run.for_bound(&count, narrow).and_then(MetricValue::number);
+            Basis::NoFailure(real.unwrap_or(0.0) / self.sample)
+        };
+        Some(match *metric {
+            _ if self.may_overload => Basis::LightLoad,
+            Metric::Success(op) if is_flawless => no_failure(Metric::Count(op)),
+            Metric::MultiGetSuccess if is_flawless => no_failure(Metric::MultiGetCount),
+            _ if is_flawless && self.is_ruled_out => Basis::Sound,
+            _ if is_flawless && (metric.counts_sampled_events() || property_of(metric).is_some()) => Basis::NoEvent,
+            _ if run.is_rough(&self.query) => Basis::Rough,
+            _ => Basis::Sound,
+        })
+    }
+}
+
+pub(crate) fn is_sample(spec: &Spec) -> bool {
+    spec.sample.is_some_and(|sample| sample > 1)
+}
+
+/// Whether a doubt makes a verdict inconclusive. A case that is sampled automatically, such as a long drill, has no
+/// full-size run to fall back on, so it gets a notice instead.
+pub(crate) fn doubts_affect_verdict(loaded: &Loaded) -> bool {
+    !loaded.base.has_cases() || loaded.base.sample.is_some()
+}
+
+fn property_of(metric: &Metric) -> Option<Property> {
+    ruled_out_by(if measures_staleness(metric) { &Metric::StaleReads } else { metric })
+}
+
+fn counts_outcomes(metric: &Metric) -> bool {
+    use Metric::*;
+    matches!(
+        metric,
+        Success(_)
+            | Failures(..)
+            | Unfinished(_)
+            | Throughput(_)
+            | Goodput(_)
+            | FaultsFailures
+            | MultiGetSuccess
+            | MultiGetUnfinished
+    )
+}
+
+/// Whether operations can have to wait for each other anywhere.
+fn has_limited_capacity(Spec { cluster, network, clients, .. }: &Spec) -> bool {
+    let storage = &cluster.storage;
+    cluster.cpu != Span::ZERO
+        || cluster.coordination.admission.limit.0.is_some()
+        || storage.throughput.0.is_some()
+        || [&storage.read, &storage.write].iter().any(|time| **time != DistSpec::Constant(Span::ZERO))
+        || network.bandwidth.0.is_some()
+        || network.links.iter().any(|link| link.bandwidth.is_some())
+        || clients.iter().any(|group| group.one_at_a_time)
+}

@@ -1,4 +1,6 @@
 #![doc = include_str!("../docs/rust.md")]
+// See `released::adapter`.
+#![cfg_attr(test, deny(deprecated))]
 
 pub use api::*;
 pub use dynamo_sim_core::{ring, store, version};

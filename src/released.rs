@@ -1,14 +1,23 @@
 //! The paths and names that released versions had. New code uses the items that these point to.
 //!
-//! Each public module here is named after the module that re-exports its contents. The private ones are the adapter:
-//! they convert between today's values and the released types, which cannot grow.
+//! Each module here but the adapter is named after the module that re-exports its contents.
 
-mod facts;
-mod notices;
-mod verdicts;
+#![allow(deprecated, reason = "these are the released entry points")]
+
+#[cfg_attr(test, deprecated = "today's code has today's types; only released functions convert")]
+pub(crate) mod adapter;
+
+/// The type of the released field `Campaign::wanted`.
+pub type CampaignChecks = adapter::runs::Wanted;
+
+/// Where a collection of runs keeps their released shape, once a released method has lent it out.
+#[expect(clippy::disallowed_types, reason = "a cache of one value, and no global state")]
+pub(crate) type KeptCache = std::sync::OnceLock<Vec<std::sync::Arc<adapter::runs::Kept>>>;
 
 pub mod campaign {
     pub use self::play::{Kept, KeptRuns, Played, Wanted, play};
+    pub use self::play::{Kept as RunSummary, Played as RunResult, Wanted as Checks, play as simulate};
+    pub use super::adapter::campaigns::run;
     pub use crate::campaign::predict::ladder;
     pub use crate::campaign::verdicts::expect;
     pub use crate::measure::buckets;
@@ -17,6 +26,7 @@ pub mod campaign {
     pub mod fold {
         pub use crate::campaign::aggregate::{Aggregate as Folded, *};
         pub use crate::measure::buckets::Buckets as Cells;
+        pub use crate::released::adapter::runs::KeptRecord as Record;
     }
 
     pub mod frontier {
@@ -26,12 +36,16 @@ pub mod campaign {
     pub mod play {
         pub use crate::campaign::RunSummaries as KeptRuns;
         pub use crate::campaign::runs::names::{group_names, scope, step_name};
-        pub use crate::campaign::runs::result::{Checks as Wanted, RunResult as Played, RunSummary as Kept, *};
-        pub use crate::campaign::runs::simulate::{rehearse, simulate as play, simulate_observed as play_watched};
+        pub use crate::released::adapter::runs::{Kept, Played, Wanted, play, play_watched, rehearse};
+    }
+
+    pub mod simulate {
+        pub use super::play::{play as simulate, play_watched as simulate_observed, rehearse};
     }
 
     pub mod seeds {
-        pub use crate::campaign::check::{SeedResult as Seen, Simulator as Play, Violation as Broken, *};
+        pub use crate::campaign::check::{SeedResult as Seen, Violation as Broken, *};
+        pub use crate::released::adapter::searches::Play;
     }
 }
 
@@ -41,7 +55,8 @@ pub mod edit {
 }
 
 pub mod expect {
-    pub use crate::campaign::verdicts::expect::{Inspection as Looked, inspections as looked_at};
+    pub use super::adapter::runs::looked_at;
+    pub use crate::campaign::verdicts::expect::Inspection as Looked;
 }
 
 pub mod history {
@@ -53,11 +68,12 @@ pub mod paths {
 }
 
 pub mod predict {
-    pub use crate::campaign::predict::{BatchSimulator as PlayEach, Comparison as Simulate, PredictionOptions as Wish};
+    pub use super::adapter::searches::{PlayEach, predictions};
+    pub use crate::campaign::predict::{Comparison as Simulate, PredictionOptions as Wish};
 }
 
 pub mod results {
-    pub use crate::results::single_run as single;
+    pub use super::root::report::single;
 }
 
 pub mod scenario {
@@ -73,7 +89,8 @@ pub mod shrink {
 }
 
 pub mod shrink_case {
-    pub use crate::campaign::shrink::case::{Candidate as Ready, CandidateResult as Ran};
+    pub use super::adapter::searches::{Ran, broken_step};
+    pub use crate::campaign::shrink::case::Candidate as Ready;
 }
 
 pub mod statistics {
@@ -86,31 +103,11 @@ pub mod view {
 
 /// A method cannot have an alias, so each old name forwards to the new one.
 mod methods {
-    use crate::campaign::Campaign;
-    use crate::campaign::aggregate::Record;
-    use crate::campaign::check::{Check, Seeds, Simulator, Together};
     use crate::check::Property;
     use crate::check::assumptions::Guarantee;
     use crate::kernel::time::SimTime;
     use crate::scenario::spec::Spec;
     use crate::trace::Trace;
-
-    impl Campaign {
-        pub fn play_one(&self, setting: usize, seed: u64) -> Result<Record, String> {
-            self.simulate_one(setting, seed)
-        }
-    }
-
-    impl Check<'_> {
-        pub fn play(
-            &self,
-            simulate: &Simulator<'_>,
-            together: &Together<'_>,
-            each: &mut dyn FnMut(&Seeds, bool) -> bool,
-        ) -> Result<Seeds, String> {
-            self.simulate(simulate, together, each)
-        }
-    }
 
     impl Spec {
         pub fn standing(&self, property: Property) -> Guarantee {
@@ -140,11 +137,11 @@ pub mod root {
     }
 
     pub mod report {
-        pub use crate::campaign::runs::simulate::simulate as play;
         pub use crate::campaign::verdicts::expect;
         pub use crate::campaign::{Campaign, Kept, Played, Wanted, shrink};
         pub use crate::history::log as history_log;
         pub use crate::plot::{self, figure};
+        pub use crate::released::adapter::runs::play;
         pub use crate::results::{command, provenance, reader as results, tables};
         pub use crate::view::{figures, page, playback};
         pub use run_dir::{Manifest, May, OutputError, RunDir};
@@ -154,6 +151,7 @@ pub mod root {
         }
 
         pub mod journal {
+            pub use crate::released::adapter::files::read;
             pub use crate::results::{journal::*, provenance::Header};
         }
 
@@ -189,10 +187,11 @@ pub mod root {
         }
 
         pub mod single {
-            pub use crate::results::single_run::{SingleRun as Single, *};
+            pub use crate::released::adapter::files::Single;
         }
 
         pub mod summary {
+            pub use crate::released::adapter::files::summary;
             pub use crate::results::summary::of_run::{RunDescription as About, *};
         }
 

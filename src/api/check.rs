@@ -3,12 +3,13 @@
 //! Seeds run in parallel but are judged in order, so the result does not depend on the number of threads.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use super::check_plan::{Distribute, SeedWork};
 use super::host::Abort;
 use super::{Error, Listing, Progress, Scenario, Status};
-use crate::campaign::Checks;
 use crate::campaign::check::{self, CheckHarm, Outcome, SEEDS, SeedResult, Simulator, UntriedFault};
+use crate::campaign::runs::result::Checks;
 use crate::campaign::verdicts::sampled::is_sample;
 use crate::check::Expectation;
 use crate::cluster::config::RunConfig;
@@ -83,15 +84,15 @@ impl Scenario {
         let loaded = self.affordable(swarm.loaded(first)?)?;
         // The built-in profile draws a different cluster for each seed, so summed harms would describe no real cluster.
         let is_built_in = swarm.is_built_in();
-        let check = check::Check::new(swarm, loaded, (first, last)).map_err(|reason| self.error(reason))?;
+        let check = check::Check::from_swarm(swarm, loaded, (first, last)).map_err(|reason| self.error(reason))?;
         let host = &*self.host;
         check
             .notices
             .iter()
             .filter(|_| !options.defers_notices)
             .for_each(|notice| host.say(&format!("{}: note: {notice}", self.argument())));
-        let simulate = |config: &RunConfig, setting, wanted: &Checks| {
-            host.simulate(config, setting, wanted, !is_built_in, None).map_err(why)
+        let simulate = |config: &RunConfig, setting, checks: &Arc<Checks>| {
+            host.simulate(config, setting, checks, !is_built_in, None).map_err(why)
         };
         let seeds =
             self.judge_seeds(&check, &simulate, additions, options.fail_fast.unwrap_or(u64::MAX).max(1), distribute)?;

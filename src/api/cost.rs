@@ -73,7 +73,7 @@ impl Cost {
 /// reached (`None` if the run finished).
 fn rehearse(plan: &Plan, config: &RunConfig, clock: &dyn Fn() -> f64) -> (f64, f64, Option<SimTime>) {
     let (since, mut begun, mut last) = (clock(), None, (0.0, SimTime::ZERO));
-    let result = simulate_while(config, 0, &plan.campaign.wanted, true, Vec::new(), &mut |now| {
+    let result = simulate_while(config, 0, &plan.campaign.checks, true, Vec::new(), &mut |now| {
         last = (clock(), now);
         last.0 - *begun.get_or_insert(last.0) < REHEARSAL || now == SimTime::ZERO
     });

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use serde_json::Value as Json;
 
 use super::{Error, Policies, Scenario, Source};
-use crate::campaign::{Campaign, Checks};
+use crate::campaign::Campaign;
 use crate::cluster::config::RunConfig;
 use crate::kernel::ids::GroupId;
 use crate::measure::metrics::MetricOp;
@@ -100,7 +100,7 @@ impl Scenario {
         if let Some(rates) = given.clone().collect() {
             return Ok(rates);
         }
-        let run = self.host.simulate(config, 0, &Checks::default(), true, None)?;
+        let run = self.host.simulate(config, 0, &Default::default(), true, None)?;
         let measured = run.measured.expect("it has kept its numbers");
         let of_group = |number: u16| {
             let scope = Scope { client: Some(GroupId(number)), ..Scope::default() };
@@ -170,7 +170,7 @@ impl Drills {
         let (config, _) = campaign.config(0, campaign.seeds.0).map_err(|reason| self.scenario.error(reason))?;
         let since = clock();
         let seen =
-            crate::campaign::runs::simulate::rehearse(&config, &campaign.wanted, |_| clock() - since > REHEARSAL);
+            crate::campaign::runs::simulate::rehearse(&config, &campaign.checks, |_| clock() - since > REHEARSAL);
         let seen = seen.min(config.duration.unwrap_or(seen)).as_ms() / 1e3;
         Ok((clock() - since) * self.operations / (self.rate * seen).max(1.0))
     }

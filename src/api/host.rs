@@ -2,14 +2,15 @@
 
 use std::any::Any;
 use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::mpsc::channel;
 use std::thread;
 use std::time::Duration;
 
 pub(super) use crate::campaign::runs::abort::Abort;
+use crate::campaign::runs::result::{Checks, RunResult};
 use crate::campaign::runs::simulate::simulate_while;
-use crate::campaign::{Checks, RunResult};
 use crate::cluster::config::RunConfig;
 use crate::cluster::observation::Observer;
 use crate::kernel::time::{SimTime, Span};
@@ -114,7 +115,7 @@ impl dyn Host + '_ {
         &self,
         config: &RunConfig,
         setting: u32,
-        wanted: &Checks,
+        checks: &Arc<Checks>,
         keeps_all: bool,
         other: Option<&mut dyn Observer>,
     ) -> Result<RunResult, Abort> {
@@ -134,7 +135,7 @@ impl dyn Host + '_ {
             !self.is_stopped()
         };
         let others = other.into_iter().collect();
-        self.guarded(|| simulate_while(config, setting, wanted, keeps_all, others, &mut goes_on))?.ok_or(Abort::Stopped)
+        self.guarded(|| simulate_while(config, setting, checks, keeps_all, others, &mut goes_on))?.ok_or(Abort::Stopped)
     }
 
     /// Works on the items in parallel, and gives each result to `take` on this thread as it comes. The first error of

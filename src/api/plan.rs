@@ -5,7 +5,8 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use super::{Error, Host, OutputError, Scenario};
-use crate::campaign::{Campaign, Replication, RunSummary};
+use crate::campaign::runs::result::RunSummary;
+use crate::campaign::{Campaign, Replication};
 use crate::protocol::plugin;
 use crate::results::files::is_provisional;
 use crate::results::provenance::{DataHashes, Provenance};

@@ -6,7 +6,7 @@ use std::cell::Cell;
 use super::trace::instant;
 use super::{Error, Scenario};
 use crate::campaign::Campaign;
-use crate::campaign::predict::{self, Numbers, PredictionOptions, Row, TRIALS_MAX, metrics, predictions};
+use crate::campaign::predict::{self, Numbers, PredictionOptions, Row, TRIALS_MAX, metrics, predict_settings};
 use crate::kernel::time::Span;
 use crate::measure::Metric;
 
@@ -87,8 +87,8 @@ impl Scenario {
             Comparison::Ladder => predict::Comparison::Ladder,
         };
         let (campaign, host, aborted) = (self.campaign()?, &*self.host, Cell::new(None));
-        let rows = predictions(self.sharing_source(), &campaign, &resolved, simulate, &|configs, wanted| {
-            let runs = host.map(configs, |(setting, config)| host.simulate(config, *setting, wanted, false, None));
+        let rows = predict_settings(self.sharing_source(), &campaign, &resolved, simulate, &|configs, checks| {
+            let runs = host.map(configs, |(setting, config)| host.simulate(config, *setting, checks, false, None));
             runs.into_iter().collect::<Result<_, _>>().map_err(|abort| {
                 aborted.set(Some(Error::from(abort)));
                 String::new()

@@ -3,7 +3,8 @@
 use super::host::Abort;
 use super::selection::Selection;
 use super::{Error, Scenario, Status};
-use crate::campaign::{Checks, RunResult, RunSummaries};
+use crate::campaign::RunSummaries;
+use crate::campaign::runs::result::RunResult;
 use crate::check::Judgement;
 #[cfg(feature = "cli")]
 use crate::cluster::notice::{HasNotices, NoticeKind};
@@ -29,17 +30,17 @@ impl Scenario {
         let selection = self.select(1)?;
         let (campaign, setting) = (&selection.campaign, selection.setting().number);
         let stored_digest = self.stored_digest(setting, selection.seed)?;
-        let mut run = self.host.simulate(&selection.config, setting, &campaign.wanted, true, None)?;
+        let mut run = self.host.simulate(&selection.config, setting, &campaign.checks, true, None)?;
         let policies = selection.setting().spec.policy_names();
         if !policies.is_empty() {
-            let again = self.host.simulate(&selection.config, setting, &Checks::default(), false, None)?;
+            let again = self.host.simulate(&selection.config, setting, &Default::default(), false, None)?;
             if again.end.digest != run.end.digest {
                 let what = "is not deterministic: two runs of this seed differ";
                 return Err(Error::Bug(plugin::failure(&Vec::from_iter(policies).join("` or `"), what)));
             }
         }
-        campaign.explain_steps(&mut run);
-        let mut judgements = campaign.evaluate(&RunSummaries::new(&campaign.wanted, [run.kept()]));
+        campaign.add_caveat_to_steps(run.seed, &mut run.end);
+        let mut judgements = campaign.evaluate(&RunSummaries::collect(&campaign.checks, [run.kept()]));
         judgements.retain(|judgement| judgement.setting == setting);
         Ok(Replay { selection, run, judgements, stored_digest })
     }

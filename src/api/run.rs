@@ -6,8 +6,9 @@ use std::ops::Deref;
 
 use super::host::Abort;
 use super::{Destination, Error, History, HistoryFormat, Plan, Results, Scenario};
+use crate::campaign::Campaign;
 use crate::campaign::aggregate::{Aggregate, Record};
-use crate::campaign::{Campaign, RunResult, RunSummary};
+use crate::campaign::runs::result::{RunResult, RunSummary};
 use crate::cluster::config::RunConfig;
 use crate::cluster::observation::Observer;
 use crate::history::log::HistoryLog;
@@ -85,7 +86,7 @@ impl Simulation {
             let runs = plan.run_count();
             return Err(plan.scenario.error(format!("{runs} runs: `sweep` simulates them, or `seed` picks one")));
         }
-        let campaign = Campaign::clone(&plan.campaign).with_unasserted();
+        let campaign = Campaign::clone(&plan.campaign).with_all_properties();
         let (config, _) = campaign.config(0, campaign.seeds.0).map_err(|reason| plan.scenario.error(reason))?;
         Ok(Simulation { plan: plan.clone(), campaign, config })
     }
@@ -96,20 +97,20 @@ impl Simulation {
 
     /// Simulates the run. Returns its result, and the writer that received its history.
     fn run<W: Write>(&self, history: Option<W>) -> Result<(RunResult, Option<std::io::Result<W>>), Error> {
-        let Campaign { loaded, wanted, seeds: (seed, _), .. } = &self.campaign;
+        let Campaign { loaded, checks, seeds: (seed, _), .. } = &self.campaign;
         let (host, setting) = (&*self.plan.scenario.host, loaded.settings[0].number);
         let mut log = history.map(|out| HistoryLog::new(&self.config, out));
         let observer = log.as_mut().map(|log| log as &mut dyn Observer);
-        let mut run = match host.simulate(&self.config, setting, wanted, true, observer) {
+        let mut run = match host.simulate(&self.config, setting, checks, true, observer) {
             Ok(run) => run,
             Err(Abort::Stopped) => return Err(Error::interrupted()),
             Err(Abort::Panic(why)) => {
                 return Err(Error::Bug(
-                    self.plan.bug_of(&RunSummary::failed(setting, *seed, wanted, why)).unwrap_or_default(),
+                    self.plan.bug_of(&RunSummary::failed(setting, *seed, checks, why)).unwrap_or_default(),
                 ));
             }
         };
-        self.campaign.explain_steps(&mut run);
+        self.campaign.add_caveat_to_steps(run.seed, &mut run.end);
         Ok((run, log.map(HistoryLog::finish)))
     }
 
@@ -143,7 +144,7 @@ impl Run {
     pub fn csv(&self) -> Result<Vec<u8>, Error> {
         let single = self.simulation.judged(&self.run);
         let (mut aggregate, mut table) = (Aggregate::default(), Vec::new());
-        aggregate.add(Record::of(single.config, &self.run));
+        aggregate.insert(Record::of(single.config, &self.run));
         tables::runs(&single.campaign.loaded, &aggregate, &single.kept, &single.judgements, &mut table)
             .map_err(Error::stored)?;
         Ok(table)

@@ -303,7 +303,7 @@ impl Scenario {
     pub(super) fn campaign(&self) -> Result<Campaign, Error> {
         self.refuse_a_choice()?;
         let (loaded, seeds) = self.loaded()?;
-        Campaign::new(loaded, seeds).map_err(|reason| self.error(reason))
+        Campaign::from_scenario(loaded, seeds).map_err(|reason| self.error(reason))
     }
 
     pub(super) fn refuse_a_choice(&self) -> Result<(), Error> {

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::{Destination, Error, Existing, Job, Plan, Shard};
-use crate::campaign::RunSummary;
+use crate::campaign::runs::result::RunSummary;
 use crate::protocol::plugin;
 use crate::results::journal::{self, Codec};
 use crate::results::provenance::Provenance;
@@ -56,7 +56,7 @@ impl SpotCheck {
 
     /// Compares a run that a [`Worker`](super::Worker) has simulated with the stored one.
     pub fn verify(&self, run: &str) -> Result<(), Error> {
-        let record = Codec::new(&self.plan.campaign).record(run.as_bytes());
+        let record = Codec::for_campaign(&self.plan.campaign).decode_own(run.as_bytes());
         let record = record.filter(|run| self.digests.contains_key(&(run.kept.setting, run.kept.seed)));
         self.compare(&record.ok_or_else(|| Error::stored("a run is damaged, or is not one to repeat".into()))?.kept)
     }

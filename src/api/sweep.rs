@@ -9,10 +9,11 @@ use std::sync::Arc;
 
 use super::plan::is_same_path;
 use super::{Coverage, Destination, Error, Existing, Plan, Results, Scenario, Status, SweepWriter};
+use crate::campaign::MAX_RUNS;
 use crate::campaign::advice::sampling::Sampling;
 use crate::campaign::aggregate::Aggregate;
 use crate::campaign::plan::rounds::Rounds;
-use crate::campaign::{MAX_RUNS, RunSummary};
+use crate::campaign::runs::result::RunSummary;
 use crate::results::journal::Codec;
 use crate::results::merge::{MergedRuns, join, withdraw_unpaired};
 use crate::results::ongoing::{self, OpenSweep, SET_ASIDE};
@@ -56,12 +57,13 @@ impl Scenario {
 impl Plan {
     /// Simulates all settings with all seeds in memory, like [`Scenario::sweep`].
     pub fn sweep(&self) -> Result<Sweep, Error> {
-        let (mut aggregate, mut texts, codec) = (Aggregate::default(), BTreeMap::new(), Codec::new(&self.campaign));
+        let (mut aggregate, mut texts, codec) =
+            (Aggregate::default(), BTreeMap::new(), Codec::for_campaign(&self.campaign));
         let mut rounds = Rounds::default();
         while let jobs @ [_, ..] = &self.round(None, &aggregate, &mut rounds)?[..] {
             self.simulate(jobs, aggregate.count(), &mut rounds, |record| {
-                texts.insert((record.kept.setting, record.kept.seed), codec.text(&record));
-                aggregate.add(record);
+                texts.insert((record.kept.setting, record.kept.seed), codec.encode(&record));
+                aggregate.insert(record);
                 Ok(())
             })?;
         }
@@ -107,10 +109,10 @@ impl Plan {
         let mut writer = SweepWriter::open(self, &destination, Some(shard))?;
         writer.simulate_pending()?;
         let OpenSweep { mut directory, journal, folded: aggregate, .. } = writer.open_sweep;
-        let kept = aggregate.kept(&self.campaign.wanted);
+        let kept = aggregate.for_verdicts(&self.campaign.checks);
         directory.stream(journal::COMPLETE, |out| journal.sorted(out).map_err(|error| error.to_string()))?;
         ongoing::close(&mut directory, &self.campaign, &self.scenario.set, Some(shard.pair()), &kept.digests())?;
-        Ok(ShardResult { runs: aggregate.count(), failed: kept.failed().count(), was_complete: false })
+        Ok(ShardResult { runs: aggregate.count(), failed: kept.failures().count(), was_complete: false })
     }
 
     pub(super) fn refuse_shards(&self) -> Result<(), Error> {
@@ -134,7 +136,7 @@ impl Plan {
         let merged = join(Arc::make_mut(&mut plan.campaign), shards, coverage);
         let MergedRuns { aggregate, provenance, notices } = merged.map_err(|error| self.stored_error(error.into()))?;
         plan.notices.extend(notices);
-        aggregate.runs().for_each(|run| plan.report_bug(run));
+        aggregate.summaries().for_each(|run| plan.report_bug(run));
         // Preparing a shard's directory for output would delete the shard's journal before it is read.
         if shards.iter().any(|shard| is_same_path(shard, destination.path())) {
             return Err(Error::input(format!("--out: {} is one of the shards", destination.path.display())));
@@ -169,7 +171,7 @@ impl Plan {
             sweep.write(&mut directory, long_table)?;
             let provenance = directory.provenance().clone();
             if provenance.keeps_journal() {
-                let (codec, texts) = (Codec::new(&self.campaign), sweep.results.folded.texts());
+                let (codec, texts) = (Codec::for_campaign(&self.campaign), sweep.results.folded.texts());
                 directory.stream(journal::FINISHED, |out| {
                     journal::write(out, &provenance, &codec, texts).map_err(|error| error.to_string())
                 })?;
@@ -188,12 +190,12 @@ impl Plan {
         store: impl FnOnce(sweep::Sweep<'_>) -> Result<Results, Error>,
     ) -> Result<Sweep, Error> {
         let Plan { campaign, notices, replication, .. } = self;
-        let mut judged = campaign.judge(aggregate).map_err(|reason| self.stored_error(reason))?;
+        let mut judged = campaign.conclude(aggregate).map_err(|reason| self.stored_error(reason))?;
         withdraw_unpaired(campaign, &mut judged);
         let failure = |run: &RunSummary| {
             (run.setting, run.seed, run.failed.clone().unwrap_or_default(), self.replay_command(run.setting, run.seed))
         };
-        let failed: Vec<_> = judged.kept.failed().map(failure).collect();
+        let failed: Vec<_> = judged.kept.failures().map(failure).collect();
         let results = store(sweep::Sweep { campaign, results: &judged, replication, failed: &failed, notices })?;
         Ok(Sweep { results, reused: 0 })
     }

@@ -4,10 +4,10 @@ use std::path::Path;
 
 use super::host::Abort;
 use super::{Destination, Error, Existing, Host, OutputError, Plan, Progress, Shard, Sweep};
-use crate::campaign::RunSummary;
 use crate::campaign::advice::sampling::Sampling;
 use crate::campaign::aggregate::{Aggregate, Record};
 use crate::campaign::plan::rounds::Rounds;
+use crate::campaign::runs::result::RunSummary;
 use crate::kernel::sort;
 use crate::protocol::plugin;
 use crate::results::files::replace;
@@ -62,7 +62,7 @@ impl Plan {
 
     /// Makes a worker that simulates runs for a sweep begun with [`begin_sweep`](Plan::begin_sweep).
     pub fn worker(&self) -> Worker {
-        Worker { plan: self.clone(), codec: Codec::new(&self.campaign) }
+        Worker { plan: self.clone(), codec: Codec::for_campaign(&self.campaign) }
     }
 
     /// All runs, seed by seed, so that an interrupted sweep has runs of all settings. If the sweep adds seeds
@@ -114,17 +114,17 @@ impl Plan {
 
     /// Simulates one run of a sweep. A panic is recorded as the result of the run.
     pub(super) fn record(&self, host: &dyn Host, job: Job) -> Result<Record, Error> {
-        let (wanted, Job { setting, seed }) = (&self.campaign.wanted, job);
+        let (checks, Job { setting, seed }) = (&self.campaign.checks, job);
         let Some(number) = self.campaign.loaded.settings.get(setting).map(|setting| setting.number) else {
             return Err(self.scenario.error(format!("no setting {setting}")));
         };
         let record = host.guarded(|| {
             let (config, _) = self.campaign.config(setting, seed)?;
-            Ok(host.simulate(&config, number, wanted, true, None).map(|run| Record::of(&config, &run)))
+            Ok(host.simulate(&config, number, checks, true, None).map(|run| Record::of(&config, &run)))
         });
         match record.unwrap_or_else(|abort| Ok(Err(abort))).map_err(|reason| self.scenario.error(reason))? {
             Ok(record) => Ok(record),
-            Err(Abort::Panic(why)) => Ok(Record::failed(RunSummary::failed(number, seed, wanted, why))),
+            Err(Abort::Panic(why)) => Ok(Record::failed(RunSummary::failed(number, seed, checks, why))),
             Err(Abort::Stopped) => Err(Error::interrupted()),
         }
     }
@@ -159,7 +159,7 @@ impl Plan {
 impl Worker {
     /// Simulates a run, and returns the line that [`SweepWriter::add`] takes.
     pub fn simulate(&self, job: Job, host: &dyn Host) -> Result<String, Error> {
-        Ok(self.codec.text(&self.plan.record(host, job)?))
+        Ok(self.codec.encode(&self.plan.record(host, job)?))
     }
 }
 
@@ -179,7 +179,7 @@ impl SweepWriter {
             Ok(Some(open_sweep)) => open_sweep,
             // The earlier files stay until the new ones are written.
             Ok(None) if earlier.is_some() && !journal::has_runs(&path.join(journal::NAME)) => {
-                OpenSweep::begin(path, &plan.campaign, &header, OverwritePolicy::Overwrite)?
+                OpenSweep::create(path, &plan.campaign, &header, OverwritePolicy::Overwrite)?
             }
             Ok(None) if earlier.is_some() => {
                 let reason = interrupted_sweep(path, &Provenance::of(&plan.campaign, None));
@@ -189,7 +189,7 @@ impl SweepWriter {
                 let reason = format!("nothing to resume: {} holds no interrupted sweep", path.display());
                 return Err(plan.stored_error(reason));
             }
-            Ok(None) => OpenSweep::begin(path, &plan.campaign, &header, destination.may())?,
+            Ok(None) => OpenSweep::create(path, &plan.campaign, &header, destination.may())?,
             Err(Refusal::Output(error)) => return Err(error.into()),
             Err(Refusal::Journal(reason)) => return Err(plan.stored_error(reason)),
         };
@@ -197,7 +197,7 @@ impl SweepWriter {
             plan.report_damage(path, line, "the runs from there on are repeated");
         }
         plan.report_set_aside(&open_sweep.directory);
-        open_sweep.folded.runs().for_each(|run| plan.report_bug(run));
+        open_sweep.folded.summaries().for_each(|run| plan.report_bug(run));
         let (continuation, plan, long_table) = (continuation(plan, destination), plan.clone(), destination.long_table);
         let mut writer = SweepWriter {
             plan,
@@ -256,7 +256,7 @@ impl SweepWriter {
         while self.missing > 0 {
             let (jobs, done) = (self.pending(), self.open_sweep.folded.count());
             let ended = self.plan.simulate(&jobs, done, &mut self.rounds, |record| {
-                self.open_sweep.add(record)?;
+                self.open_sweep.record(record)?;
                 self.missing -= 1;
                 Ok(())
             });

@@ -9,8 +9,10 @@
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
 mod codec;
+mod facts;
 pub(super) mod finished;
 mod format1;
+mod formats_to_13;
 mod head;
 mod layout;
 
@@ -24,7 +26,6 @@ use serde_json::Value as Json;
 use xxhash_rust::xxh3::Xxh3;
 
 use crate::campaign::aggregate::{Distributions, Record, Row, Rows, UnknownValues};
-use crate::campaign::runs::result::RunSummary;
 use crate::kernel::sort;
 use crate::results::error::{Cause, StoredError, system};
 use crate::results::files::{self, OutputError};
@@ -179,21 +180,11 @@ pub(super) fn has_zeroed_header(path: &Path) -> bool {
 }
 
 /// Reads a journal and passes each run to `each`, with the offset of its line. `None` if even the first line is
-/// incomplete.
+/// incomplete. `differs` says why its runs are not the wanted ones.
 ///
 /// # Errors
 /// The file cannot be read, or a line is damaged.
-pub fn read(
-    path: &Path,
-    check: impl FnOnce(&Header) -> Result<(), String>,
-    codec: &mut Codec,
-    each: impl FnMut(Record, u64) -> bool,
-) -> Result<Option<Lines>, String> {
-    Ok(read_with(path, |found| check(&found.header).err(), Damage::Refuse, codec, each)?)
-}
-
-/// As [`read`], with a choice of what happens at a damaged line. `differs` says why its runs are not the wanted ones.
-pub(super) fn read_with(
+pub(crate) fn read_with(
     path: &Path,
     differs: impl FnOnce(&Provenance) -> Option<String>,
     damage: Damage,
@@ -343,14 +334,14 @@ impl Journal {
         Ok(())
     }
 
-    /// Appends a run, given its text from [`Codec::text`]. Returns the offset of its line.
+    /// Appends a run, given its text from [`Codec::encode`]. Returns the offset of its line.
     ///
     /// # Errors
     /// The file cannot be written.
-    pub fn add(&mut self, run: &RunSummary, text: &str) -> Result<u64, OutputError> {
+    pub(crate) fn append(&mut self, setting: u32, seed: u64, text: &str) -> Result<u64, OutputError> {
         let at = self.lines.whole;
         self.write(text.strip_suffix('}').expect("a run is an object").into())?;
-        self.lines.runs.push((run.setting, run.seed, at, (self.lines.whole - at) as usize));
+        self.lines.runs.push((setting, seed, at, (self.lines.whole - at) as usize));
         Ok(at)
     }
 
@@ -454,7 +445,6 @@ impl Rows for Shelf {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::campaign::runs::result::Checks;
 
     #[test]
     fn a_damaged_line_gets_no_new_checksum() {
@@ -462,8 +452,7 @@ mod tests {
         let path = directory.path().join(NAME);
         let mut journal = Journal::begin(&path, &Header::new("00ff".into(), (1, 3), None)).expect("it can be written");
         for seed in [3, 1, 2] {
-            let run = RunSummary::failed(0, seed, &Checks::default(), String::new());
-            journal.add(&run, &format!("{{\"seed\":{seed}}}")).expect("it can be written");
+            journal.append(0, seed, &format!("{{\"seed\":{seed}}}")).expect("it can be written");
         }
         let whole = std::fs::read_to_string(&path).expect("it is there");
         assert!(journal.sorted(&mut std::io::sink()).is_ok());

@@ -79,7 +79,7 @@ pub(crate) fn join(
     if coverage == Coverage::Complete {
         check_all_shards_present(&parts)?;
     }
-    let (mut codec, mut aggregate, mut notices) = (Codec::new(campaign), Aggregate::default(), Vec::new());
+    let (mut codec, mut aggregate, mut notices) = (Codec::for_campaign(campaign), Aggregate::default(), Vec::new());
     for part in &parts {
         notices.extend(part.read(campaign, &mut codec, &mut aggregate, parts.len() <= OPEN_FILES_MAX)?);
     }
@@ -222,7 +222,7 @@ fn unknown(codec: &Codec, aggregate: &Aggregate) -> Vec<String> {
 /// Withdraws the comparisons that partial results cannot support: those of settings with different seeds.
 pub fn withdraw_unpaired(campaign: &Campaign, results: &mut Results) {
     let Results { kept, judgements, .. } = results;
-    let seeds = |setting: u32| kept.of(setting).iter().map(|run| run.seed);
+    let seeds = |setting: u32| kept.of_setting(setting).iter().map(|run| run.seed);
     for judgement in judgements {
         let expectation = &campaign.expectations[judgement.expectation as usize];
         let Subject::Metric { versus: Some(versus), .. } = &expectation.subject else { continue };

@@ -11,7 +11,7 @@ pub(crate) mod file_store;
 pub(crate) mod files;
 mod histograms;
 pub mod journal;
-mod legacy_notices;
+pub(crate) mod legacy_text;
 mod line_ends;
 mod lock;
 pub(crate) mod manifest;

@@ -57,7 +57,6 @@ impl SettingNotices {
         let settings = campaign.loaded.settings.len();
         let mut all = SettingNotices {
             own: vec![Vec::new(); settings],
-
             chosen,
             idle_only_in_controls: false,
             groups: Vec::new(),
@@ -81,7 +80,7 @@ impl SettingNotices {
         aggregate.visit(|run, row| {
             let Some(timeline) = &row.course else { return };
             let (notices, setting) = (&timeline.typed_notices(), run.setting as usize);
-            ineffective[setting].extend(timeline.ineffective_faults().map(String::from));
+            ineffective[setting].extend(timeline.ineffective_faults.iter().cloned());
             for (key, notice) in group_keys(notices).into_iter().zip(notices) {
                 // A sweep has one notice of each of these kinds for all its runs.
                 if !matches!(notice.kind, NoticeKind::Unrecovered | NoticeKind::Saturated) {

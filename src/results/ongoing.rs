@@ -58,7 +58,7 @@ pub struct OpenSweep {
     /// The journal of all finished runs.
     pub journal: Journal,
     rows: Arc<dyn Rows>,
-    codec: Codec,
+    pub(crate) codec: Codec,
 }
 
 /// Why an interrupted sweep cannot go on.
@@ -90,7 +90,7 @@ impl OpenSweep {
     ///
     /// # Errors
     /// As [`RunDir::prepare`].
-    pub fn begin(
+    pub(crate) fn create(
         path: &Path,
         campaign: &Campaign,
         header: &Header,
@@ -100,7 +100,7 @@ impl OpenSweep {
         let directory = RunDir::prepare_for(path, &runs, may)?;
         directory.remove(REPORT)?;
         let journal_path = path.join(journal::NAME);
-        let codec = Codec::new(campaign);
+        let codec = Codec::for_campaign(campaign);
         let journal = Journal::begin_for(&journal_path, &runs, &codec)?;
         Ok(OpenSweep {
             directory,
@@ -111,25 +111,12 @@ impl OpenSweep {
         })
     }
 
-    /// Resumes an interrupted sweep; `None` if the directory has none.
+    /// Resumes an interrupted sweep; `None` if the directory has none. [`Lines::damaged_line`] of its
+    /// journal tells whether runs were dropped.
     ///
     /// # Errors
     /// The directory cannot be written, or the journal is damaged or belongs to different runs. Nothing is changed in
     /// that case.
-    pub fn resume(path: &Path, campaign: &Campaign, header: &Header) -> Result<Option<OpenSweep>, Refusal> {
-        OpenSweep::resume_with(
-            path,
-            campaign,
-            header,
-            &Resumption { damage: Damage::Refuse, file: "SCENARIO", set: &[] },
-        )
-    }
-
-    /// Resumes an interrupted sweep with options; `None` if the directory has none. [`Lines::damaged_line`] of its
-    /// journal tells whether runs were dropped.
-    ///
-    /// # Errors
-    /// As [`OpenSweep::resume`].
     pub(crate) fn resume_with(
         path: &Path,
         campaign: &Campaign,
@@ -143,7 +130,7 @@ impl OpenSweep {
         let runs = Provenance::with_data(header.clone(), campaign);
         // Nothing is overwritten before the journal is known to belong to the same runs.
         let directory = RunDir::prepare_for(path, &runs, OverwritePolicy::Overwrite)?;
-        let (mut codec, mut aggregate) = (Codec::new(campaign), Aggregate::default());
+        let (mut codec, mut aggregate) = (Codec::for_campaign(campaign), Aggregate::default());
         let differs = |found: &Provenance| {
             other_runs(found, &runs).map(|why| match found.build() == Build::current() {
                 true => why,
@@ -173,12 +160,12 @@ impl OpenSweep {
     ///
     /// # Errors
     /// The journal cannot be written.
-    pub fn add(&mut self, record: Record) -> Result<(), OutputError> {
-        let text = self.codec.text(&record);
+    pub(crate) fn record(&mut self, record: Record) -> Result<(), OutputError> {
+        let text = self.codec.encode(&record);
         self.keep(record, &text)
     }
 
-    /// Adds a run that another process has simulated, in the form that [`Codec::text`] writes. Returns whether the run
+    /// Adds a run that another process has simulated, given as its line of a journal. Returns whether the run
     /// belongs to this sweep and is new.
     ///
     /// # Errors
@@ -197,7 +184,7 @@ impl OpenSweep {
         text: &str,
         is_wanted: impl Fn(u32, u64) -> bool,
     ) -> Result<bool, OutputError> {
-        let record = self.codec.record(text.as_bytes()).filter(|run| is_wanted(run.kept.setting, run.kept.seed));
+        let record = self.codec.decode_own(text.as_bytes()).filter(|run| is_wanted(run.kept.setting, run.kept.seed));
         let Some(record) = record.filter(|run| !self.folded.has(run.kept.setting, run.kept.seed)) else {
             return Ok(false);
         };
@@ -205,8 +192,8 @@ impl OpenSweep {
     }
 
     fn keep(&mut self, record: Record, text: &str) -> Result<(), OutputError> {
-        let at = self.journal.add(&record.kept, text)?;
-        self.folded.add_stored(record, Arc::clone(&self.rows), at);
+        let at = self.journal.append(record.kept.setting, record.kept.seed, text)?;
+        self.folded.insert_stored(record, Arc::clone(&self.rows), at);
         Ok(())
     }
 }
@@ -249,7 +236,7 @@ pub(super) fn fold(
 ) -> Result<Option<Lines>, StoredError> {
     let rows = Shelf::open(journal_path, codec, stays_open);
     let rows = rows.map_err(|error| Cause::System(std::io::Error::other(error.reason)).at(journal_path))?;
-    let each = |record, at| aggregate.add_stored(record, Arc::clone(&rows) as Arc<dyn Rows>, at);
+    let each = |record, at| aggregate.insert_stored(record, Arc::clone(&rows) as Arc<dyn Rows>, at);
     let lines = journal::read_with(journal_path, differs, damage, codec, each)?;
     aggregate.note_unknown_columns(codec.unknown_columns());
     Ok(lines)

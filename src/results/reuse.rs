@@ -51,9 +51,9 @@ impl EarlierRuns {
         }
         stored.check(journal::FINISHED).ok()?;
         let (journal_path, mut codec, mut offsets) =
-            (path.join(journal::FINISHED), Codec::new(campaign), BTreeMap::new());
+            (path.join(journal::FINISHED), Codec::for_campaign(campaign), BTreeMap::new());
         let note = |record: Record, at| offsets.insert((record.kept.setting, record.kept.seed), at).is_none();
-        journal::read(&journal_path, |_| Ok(()), &mut codec, note).ok()?;
+        journal::read_with(&journal_path, |_| None, journal::Damage::Refuse, &mut codec, note).ok()?;
         // Runs that lack a number which is now asked for are simulated again.
         offsets.retain(|_, _| has_all);
         Some(EarlierRuns { shelf: Shelf::open(&journal_path, &codec, true).ok()?, offsets })
@@ -76,7 +76,13 @@ pub(crate) fn digests(path: &Path, campaign: &Campaign, wanted: Option<&Provenan
     let mut digests = BTreeMap::new();
     let note = |Record { kept, .. }, _| digests.insert((kept.setting, kept.seed), kept.digest).is_none();
     // What is wrong with the journal is reported when the sweep opens it.
-    let _ = journal::read_with(path, |found| found.differs(wanted?), Damage::Drop, &mut Codec::new(campaign), note);
+    let _ = journal::read_with(
+        path,
+        |found| found.differs(wanted?),
+        Damage::Drop,
+        &mut Codec::for_campaign(campaign),
+        note,
+    );
     digests
 }
 

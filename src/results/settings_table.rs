@@ -19,7 +19,6 @@ use crate::campaign::advice::latency::STATS;
 use crate::campaign::advice::precision::LatencyEstimate;
 use crate::campaign::aggregate::Numbers;
 use crate::campaign::harms::HarmKind;
-use crate::campaign::runs::facts::Fact;
 use crate::campaign::statistics::latencies::Percentile;
 use crate::campaign::statistics::reduction::{Gap, Reduced, Rule, RunPart, Statistic, reduce};
 use crate::check::expectation::{Narrow, Query};
@@ -183,7 +182,7 @@ pub(super) fn columns(loaded: &Loaded, results: &Results, ranked: Option<&Query>
     all.bounded()?;
     all.numbers(ranked.cloned())?;
     let essential = all.columns.len();
-    all.numbers(results.kept.queries().iter().filter(|query| Fact::carried_by(query).is_none()).cloned())?;
+    all.numbers(results.kept.queries().iter().cloned())?;
     asked::note_settle(loaded, &mut all.columns, &results.folded)?;
     all.harms();
     if !loaded.base.has_cases() {

@@ -2,7 +2,8 @@
 
 use super::numbers::write::TidyTable;
 use crate::campaign::aggregate::Row;
-use crate::campaign::{Campaign, RunResult, RunSummaries, Status};
+use crate::campaign::runs::result::RunResult;
+use crate::campaign::{Campaign, RunSummaries};
 use crate::check::Judgement;
 use crate::check::expectation::{Narrow, Query};
 use crate::cluster::config::RunConfig;
@@ -15,7 +16,7 @@ use crate::results::tables;
 
 /// The only run of a campaign.
 #[derive(Debug)]
-pub struct SingleRun<'a> {
+pub(crate) struct SingleRun<'a> {
     /// The scenario.
     pub campaign: &'a Campaign,
     /// Caveats about the scenario.
@@ -38,23 +39,9 @@ impl<'a> SingleRun<'a> {
         config: &'a RunConfig,
         run: &'a RunResult,
     ) -> SingleRun<'a> {
-        let kept = RunSummaries::new(&campaign.wanted, [run.kept()]);
+        let kept = RunSummaries::collect(&campaign.checks, [run.kept()]);
         let judgements = campaign.evaluate(&kept);
         SingleRun { campaign, notices, config, run, kept, judgements }
-    }
-
-    fn verdict(&self) -> Status {
-        Status::of(&self.judgements, self.run.has_broken_step())
-    }
-
-    /// The process exit status for the run's verdict.
-    pub fn exit_status(&self) -> u8 {
-        self.verdict().exit_code()
-    }
-
-    /// `held`, `broken` or `inconclusive`.
-    pub fn status(&self) -> &'static str {
-        self.verdict().key()
     }
 
     /// `summary.json`.

@@ -17,9 +17,9 @@ use crate::campaign::aggregate::{Aggregate, Numbers, headline};
 use crate::campaign::harms::guarantees::guarantees;
 use crate::campaign::harms::refutation::evidence;
 use crate::campaign::harms::{CheckHarmKind, ruled_out_by};
+use crate::campaign::runs::result::RunSummary;
 use crate::campaign::statistics::{level, median_interval, neighbours, paired};
-use crate::campaign::verdicts::ruling::Decision;
-use crate::campaign::{Campaign, ClientLevels, Replication, Results, RunSummary};
+use crate::campaign::{Campaign, ClientLevels, Replication, Results};
 use crate::check::{Judgement, Property};
 use crate::cluster::notice::HasNotices;
 use crate::encoding::{Encoded, Named};
@@ -157,7 +157,7 @@ impl Sweep<'_> {
         let settings = loaded.settings.iter().zip(self.replication).zip(&advice.contenders);
         let settings = settings.map(|((one, of), contender)| SettingOfSweep {
             name: contender.name.clone(),
-            runs: kept.of(one.number).len(),
+            runs: kept.of_setting(one.number).len(),
             script: script::of_setting(self.campaign, aggregate, one.number as usize),
             ..setting(one, of)
         });
@@ -208,7 +208,7 @@ impl Sweep<'_> {
             cases: cases::tables(loaded, &advice.contenders, aggregate)?,
             totals: totals(aggregate)?,
             has_step_expectations: has_step_expectations(loaded),
-            violated_steps: kept.runs().iter().filter_map(|run| violated(run)).collect(),
+            violated_steps: kept.all().iter().filter_map(|run| violated(run)).collect(),
         };
         own.add_to(&mut summary, loaded.typed(self.notices), &short_names(&advice.contenders), &runs);
         summary.add_notices(self.results.typed_notices());
@@ -231,8 +231,8 @@ impl Sweep<'_> {
                 }
             },
         )?;
-        for run in self.results.kept.runs() {
-            violated.extend(run.violated(&self.campaign.wanted).map(|property| (run.setting as usize, property)));
+        for run in self.results.kept.all() {
+            violated.extend(run.violated().map(|property| (run.setting as usize, property)));
         }
         Ok(violated)
     }
@@ -448,14 +448,14 @@ fn expectation(judgement: &Judgement, campaign: &Campaign, runs: &crate::campaig
         value: Value::of(judgement.value, judgement.unit),
         unit: Some(judgement.unit),
         held: judgement.verdict,
-        decision: Some(Decision::from_released(judgement.verdict, &judgement.because)),
+        decision: Some(campaign.decision(judgement, runs)),
         because: judgement.because.clone(),
         claim: judgement.claim.clone(),
         expectation: judgement.expectation as usize,
         subject: campaign.expectations.get(judgement.expectation as usize).map(ExpectationSubject::from_expectation),
         words: ExpectationWords::from_judgement(judgement, campaign),
         seeds_range: SeedValue::range(judgement, campaign, runs),
-        seed: judgement.broken_by.and_then(|at| Some(runs.of(judgement.setting).get(at as usize)?.seed)),
+        seed: judgement.broken_by.and_then(|at| Some(runs.of_setting(judgement.setting).get(at as usize)?.seed)),
     }
 }
 

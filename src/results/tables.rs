@@ -200,17 +200,22 @@ pub fn runs(
     header.extend(aggregate.unknown_columns().map(String::from));
     let mut lines = Lines::new(out, header);
     let mut unread = None;
-    aggregate.each(|run, row| {
+    let visited = aggregate.visit(|run, row| {
         let mut cells = of_setting(&loaded.settings[run.setting as usize]);
         let digest = if run.failed.is_some() { String::new() } else { format!("{:032x}", run.digest) };
-        cells.extend([run.seed.to_string(), digest, kept.status(run, &judgements[run.setting as usize]).to_string()]);
+        cells.extend([
+            run.seed.to_string(),
+            digest,
+            kept.verdict(run, &judgements[run.setting as usize]).key().to_string(),
+        ]);
         push_numbers(&mut cells, &columns, &numbers(&row.columns, &columns));
         match aggregate.unknown_numbers(run) {
             Ok(numbers) => cells.extend(numbers.into_iter().map(|number| number.map_or(String::new(), decimal))),
             Err(why) => return unread = Some(why.to_string()),
         }
         lines.write(cells);
-    })?;
+    });
+    visited.map_err(|error| error.to_string())?;
     unread.map_or_else(|| lines.finish().map_err(|error| error.to_string()), Err)
 }
 
@@ -240,7 +245,7 @@ pub(super) fn summary_rows(
     header.extend(columns.iter().flat_map(median_columns));
     let mut rows = vec![header];
     for setting in &loaded.settings {
-        let runs = kept.of(setting.number);
+        let runs = kept.of_setting(setting.number);
         let verdicts = runs.iter().map(|run| kept.verdict(run, &judgements[run.setting as usize]));
         let broken = verdicts.filter(|verdict| *verdict == Status::Violated).count();
         let seeds = runs.iter().filter(|run| run.failed.is_none()).count();

@@ -6,6 +6,8 @@
 //! on averages of runs and may have been reached too early, so they are recomputed from the journal. Before format 7
 //! the table of cases was not stored, so it is also computed from the journal.
 
+use std::sync::Arc;
+
 use super::journal::{self, Codec, Damage};
 use super::manifest::ManifestFile;
 use super::reader::{Row as Buckets, RunFiles, SweepFiles};
@@ -28,7 +30,6 @@ use crate::campaign::harms::guarantees::guarantees;
 use crate::campaign::harms::refutation::evidence;
 use crate::campaign::runs::result::{Checks, RunSummary};
 use crate::campaign::verdicts::expect::expectations;
-use crate::campaign::verdicts::ruling::Decision;
 use crate::campaign::{Campaign, ClientLevels, Replication, Status};
 use crate::check::expectation::{Narrow, Query};
 use crate::check::{Finding, Verdict};
@@ -36,7 +37,7 @@ use crate::encoding::Encoded;
 use crate::measure::metrics::{MetricOp, Stat, Unit};
 use crate::measure::{Metric, MetricValue};
 use crate::protocol::config::QuorumSettings;
-use crate::results::legacy_notices::kinds_from_legacy_text;
+use crate::results::legacy_text::{decision_from_legacy_text, kinds_from_legacy_text};
 
 use crate::scenario::source::Memory;
 use crate::scenario::{Draft, Loaded};
@@ -46,7 +47,7 @@ use crate::scenario::{Draft, Loaded};
 struct Setup {
     contenders: Vec<Contender>,
     requirements: Vec<Requirement>,
-    checks: Checks,
+    checks: Arc<Checks>,
 }
 
 /// Parses the stored scenario and passes it to `then`. The `Loaded` is `None` if the scenario needs data files, which
@@ -59,7 +60,7 @@ fn with_scenario<T>(text: &str, manifest: &ManifestFile, then: impl FnOnce(Optio
 
 pub(super) fn run(run: &mut RunFiles) {
     for one in &mut run.values.expect {
-        one.decision.get_or_insert_with(|| Decision::from_released(one.held, &one.because));
+        one.decision.get_or_insert_with(|| decision_from_legacy_text(one.held, &one.because));
     }
     if run.origin.format() < 8 {
         run.values
@@ -86,7 +87,7 @@ fn add_from_scenario(run: &mut RunFiles) {
 
 pub(super) fn sweep(sweep: &mut SweepFiles) {
     for one in &mut sweep.values.expect {
-        one.decision.get_or_insert_with(|| Decision::from_released(one.held, &one.because));
+        one.decision.get_or_insert_with(|| decision_from_legacy_text(one.held, &one.because));
     }
     if sweep.origin.format() < 5 {
         add_guarantees_and_advice(sweep);
@@ -168,7 +169,7 @@ fn add_names_and_cases(sweep: &mut SweepFiles) {
         return;
     }
     let cases = loaded.and_then(|loaded| {
-        let mut campaign = Campaign::new(loaded, Some(sweep.origin.provenance().header.seeds)).ok()?;
+        let mut campaign = Campaign::from_scenario(loaded, Some(sweep.origin.provenance().header.seeds)).ok()?;
         let aggregate = journal_runs(sweep, &mut campaign)?;
         let contenders: Vec<_> = sweep.values.settings.iter().map(|setting| contender(&axes, setting)).collect();
         cases::tables(&campaign.loaded, &contenders, &aggregate).ok()
@@ -198,7 +199,7 @@ fn contender(axes: &[AxisRole], setting: &SettingOfSweep) -> Contender {
 fn journal_runs(sweep: &SweepFiles, campaign: &mut Campaign) -> Option<Aggregate> {
     StoredResults::read(&sweep.path).and_then(|stored| stored.check(journal::FINISHED)).ok()?;
     let (journal_path, mut codec, mut aggregate) =
-        (sweep.path.join(journal::FINISHED), Codec::new(campaign), Aggregate::default());
+        (sweep.path.join(journal::FINISHED), Codec::for_campaign(campaign), Aggregate::default());
     ongoing::fold(&journal_path, &mut codec, |_| None, Damage::Refuse, &mut aggregate, true).ok()?;
     codec.assert_only_what_was_checked(campaign);
     Some(aggregate)
@@ -240,7 +241,7 @@ fn add_guarantees_and_advice(sweep: &mut SweepFiles) {
 /// answer.
 fn recomputed_advice(sweep: &SweepFiles, loaded: Loaded, order: &str) -> Option<Advice> {
     let origin = sweep.origin.provenance();
-    let mut campaign = Campaign::new(loaded, Some(origin.header.seeds)).ok()?;
+    let mut campaign = Campaign::from_scenario(loaded, Some(origin.header.seeds)).ok()?;
     if campaign.requirements.is_empty() && origin.sampling == Sampling::Fixed {
         return None;
     }
@@ -248,12 +249,12 @@ fn recomputed_advice(sweep: &SweepFiles, loaded: Loaded, order: &str) -> Option<
     (campaign.sampling, campaign.rank_by) =
         (origin.sampling, metric.and_then(|by| by.parse().ok()).map(RankBy::Metric));
     let aggregate = journal_runs(sweep, &mut campaign)?;
-    Some(campaign.judge(aggregate).ok()?.advice)
+    Some(campaign.conclude(aggregate).ok()?.advice)
 }
 
 /// Puts harms, frontier and answer into the summary.
 fn add_advice(sweep: &mut SweepFiles, Setup { contenders, requirements, checks }: Setup) {
-    let questions = Questions { checks: &checks, requirements: &requirements, rank_by: None };
+    let questions = Questions { requirements: &requirements, rank_by: None };
     let is_needed = |metric: &Metric| match metric {
         Metric::Latency(_, stat) if [Stat::P50, Stat::P99, Stat::P999].contains(stat) => true,
         Metric::Count(_) | Metric::Success(_) | Metric::Failures(MetricOp::Ops, _) | Metric::Unfinished(_) => true,
@@ -285,7 +286,11 @@ fn add_advice(sweep: &mut SweepFiles, Setup { contenders, requirements, checks }
 impl Setup {
     fn from_scenario(loaded: &Loaded) -> Option<Setup> {
         let (contenders, expectations) = (Contender::all(loaded, loaded.base.seed.0).ok()?, expectations(loaded).ok()?);
-        Some(Setup { contenders, requirements: requirements(loaded, &expectations), checks: Checks::of(&expectations) })
+        Some(Setup {
+            contenders,
+            requirements: requirements(loaded, &expectations),
+            checks: Checks::of(&expectations).into(),
+        })
     }
 
     /// Without its data files the bounds of a scenario are unknown, but not its axes.
@@ -302,7 +307,7 @@ impl Setup {
 fn stored_run(
     cells: Buckets<'_>,
     columns: &[(String, Metric)],
-    checks: &Checks,
+    checks: &Arc<Checks>,
     passed: &[bool],
 ) -> Option<(RunSummary, Row)> {
     let setting: u32 = cells.text("setting").parse().ok()?;
@@ -323,7 +328,9 @@ fn stored_run(
         seed: cells.text("seed").parse().ok()?,
         digest: 0,
         broken_step: None,
+        checks: Arc::clone(checks),
         answers: checks.queries.iter().map(answer).collect(),
+        facts: Vec::new(),
         findings: vec![finding; checks.properties.len()],
         failed: (cells.text("status") == "failed").then(String::new),
     };

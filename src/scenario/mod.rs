@@ -533,3 +533,5 @@ pub fn schema() -> Json {
     schema["$defs"] = defs;
     schema
 }
+
+dynamo_sim_core::has_notices!(Loaded);

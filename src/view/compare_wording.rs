@@ -103,7 +103,8 @@ pub(super) fn cells(row: &Change) -> [String; 4] {
     };
     let separator = match row.reason.as_str() {
         "" => "",
-        _ if row.reason_is_a_size() => " ",
+        // A size continues the verdict, as in "worse by 20%".
+        size if size.starts_with("by ") => " ",
         _ => "; ",
     };
     let verdict = format!("{}{separator}{}", row.verdict.words(), row.reason);

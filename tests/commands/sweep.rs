@@ -11,7 +11,7 @@ use std::path::Path;
 use std::process::Output;
 
 use dynamo_sim::campaign::Campaign;
-use dynamo_sim::campaign::aggregate::{Record, Rows};
+use dynamo_sim::campaign::fold::{Record, Rows};
 #[cfg(unix)]
 use dynamo_sim::campaign::statistics::MedianInterval;
 use dynamo_sim::campaign::statistics::{median_interval, paired};

@@ -7,7 +7,7 @@
 use std::path::Path;
 use std::process::Command;
 
-use dynamo_sim::campaign::aggregate::{Record, Row};
+use dynamo_sim::campaign::fold::{Record, Row};
 use dynamo_sim::campaign::{Checks, simulate};
 use dynamo_sim::cluster;
 use dynamo_sim::cluster::config::RunConfig;

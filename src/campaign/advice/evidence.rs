@@ -10,7 +10,7 @@ use crate::campaign::aggregate::{Aggregate, Distributions, Row};
 use crate::campaign::harms::total::Harm;
 use crate::campaign::harms::{CheckHarmKind, HarmKind};
 use crate::campaign::runs::notices::recovery;
-use crate::campaign::runs::result::{Checks, RunSummary};
+use crate::campaign::runs::result::RunSummary;
 use crate::campaign::statistics::estimate::Events;
 use crate::campaign::statistics::latencies::Percentile;
 use crate::campaign::statistics::reduction::{Gap, Rule, RunPart, reduce};
@@ -120,8 +120,6 @@ pub struct Evidence {
 /// Specifies what to extract from each run besides its harms and latencies.
 #[derive(Clone, Copy, Debug)]
 pub struct Questions<'a> {
-    /// The queries and properties that each run evaluated, in the order of the run's answers.
-    pub checks: &'a Checks,
     /// The bounds.
     pub requirements: &'a [Requirement],
     /// The metric or axis that ranks the settings; `None` to rank by cost.
@@ -203,8 +201,8 @@ impl Evidence {
     /// Adds a run, if there is such a setting.
     pub(crate) fn add(&mut self, run: &RunSummary, row: &Row, latencies: &Distributions, questions: Questions<'_>) {
         let Some(samples) = self.settings.get_mut(run.setting as usize) else { return };
-        let Questions { checks, requirements, rank_by } = questions;
-        let read = |requirement: &Requirement| requirement.read(run, row, latencies, checks);
+        let Questions { requirements, rank_by } = questions;
+        let read = |requirement: &Requirement| requirement.read(run, row, latencies);
         // A percentile of latency is pooled from the distributions of the setting.
         let rank = |by: &Query| {
             let own = RunPart::of_row(by, run.seed, row, latencies);
@@ -213,7 +211,7 @@ impl Evidence {
         let mut sample = Sample {
             readings: requirements.iter().map(read).collect(),
             parts: requirements.iter().map(|whole| whole.parts.iter().map(|(_, part)| read(part)).collect()).collect(),
-            strain: CapacityUse::from_run(run, row, checks),
+            strain: CapacityUse::from_run(run, row),
             rank: rank_by.and_then(RankBy::query).filter(|_| run.failed.is_none()).map(rank),
             ..Sample::from_run(run, row)
         };

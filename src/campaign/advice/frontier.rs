@@ -12,7 +12,6 @@ use super::evidence::{Evidence, Latencies, Questions, Sample, WINDOWS, percentil
 use super::ranking::{RankBy, Ranking};
 use crate::campaign::aggregate::{Aggregate, Numbers};
 use crate::campaign::harms::HarmKind;
-use crate::campaign::runs::result::Checks;
 use crate::campaign::statistics::estimate::{Events, RUNS_WITH_EVENTS_MIN, SEEDS_MIN, TAIL};
 use crate::encoding::{keyed, record};
 use crate::kernel::math::exp;
@@ -85,7 +84,7 @@ keyed!(&'static str, WINDOWS, std::convert::identity::<&str>);
 /// # Errors
 /// A row cannot be read.
 pub fn frontier(loaded: &Loaded, aggregate: &Aggregate) -> Result<Option<Frontier>, String> {
-    let questions = Questions { checks: &Checks::default(), requirements: &[], rank_by: None };
+    let questions = Questions { requirements: &[], rank_by: None };
     let evidence = Evidence::from_aggregate(aggregate, loaded.settings.len(), questions, TAIL)
         .map_err(|error| error.to_string())?;
     let seed = aggregate.seeds().first().copied().unwrap_or(loaded.base.seed.0);

@@ -3,9 +3,9 @@
 use super::evidence::Sample;
 use crate::campaign::aggregate::Row;
 use crate::campaign::runs::backlog::Backlog;
-use crate::campaign::runs::facts::{Facts, SummarizedRun};
+use crate::campaign::runs::facts::Facts;
 use crate::campaign::runs::notices::load::{RESOURCES, STRAINED, whole_percent};
-use crate::campaign::runs::result::{Checks, RunSummary};
+use crate::campaign::runs::result::RunSummary;
 use crate::campaign::statistics::estimate::{SEEDS_MIN, mean, mean_and_error};
 
 /// The utilization from which a resource counts as saturated. An M/M/1 queue at this load takes about 1,500 service
@@ -29,8 +29,8 @@ pub(super) struct CapacityUse {
 }
 
 impl CapacityUse {
-    pub fn from_run(run: &RunSummary, row: &Row, checks: &Checks) -> CapacityUse {
-        let growth = match SummarizedRun(checks, run).backlog() {
+    pub fn from_run(run: &RunSummary, row: &Row) -> CapacityUse {
+        let growth = match run.backlog() {
             // Closed clients keep a cluster busy without any queue growing.
             Backlog::ClosedClients => return CapacityUse::default(),
             Backlog::Grew(requests) => Some(requests),

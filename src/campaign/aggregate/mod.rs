@@ -16,9 +16,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::{fmt, io};
 
-use super::runs::facts::SummarizedRun;
+use super::runs::facts::{Fact, FactValue, Facts};
+use super::runs::for_bound::with_failures_last;
 use super::runs::result::{Checks, RunSummary};
 use super::runs::summaries::RunSummaries;
+use super::statistics::latencies::Percentile;
 use crate::kernel::sort;
 use crate::measure::Metric;
 use crate::measure::freshness::Freshness;
@@ -27,7 +29,8 @@ pub use dynamo_sim_data::packed_run::{OUTCOMES, UnknownValues, Values};
 pub use dynamo_sim_data::run_numbers::Numbers;
 use dynamo_sim_data::run_numbers::{Columns, add_metrics, numbers};
 
-pub use record::{Record, Row, headline, window_vocabulary};
+pub(crate) use record::Record;
+pub use record::{Row, headline, window_vocabulary};
 
 /// Storage outside memory from which the rows of runs can be read back.
 pub trait Rows: fmt::Debug + Send + Sync {
@@ -110,11 +113,12 @@ pub struct Aggregate {
     /// Whether any row has client groups. This flag and `has_notices` let callers skip reading the rows.
     pub(crate) has_groups: bool,
     pub(crate) has_notices: bool,
+    pub(crate) released: crate::released::KeptCache,
 }
 
 impl Aggregate {
     /// Adds a run. Returns whether it was new; one that is there already changes nothing.
-    pub fn add(&mut self, record: Record) -> bool {
+    pub(crate) fn insert(&mut self, record: Record) -> bool {
         let Record { kept, row, distributions } = record;
         let row = Arc::new(row);
         let run = (kept.setting, kept.seed);
@@ -127,7 +131,7 @@ impl Aggregate {
 
     /// Adds a run whose row of metrics stays in `rows` at position `at`, to be read again on demand. Returns whether
     /// the run was new.
-    pub fn add_stored(&mut self, record: Record, rows: Arc<dyn Rows>, at: u64) -> bool {
+    pub(crate) fn insert_stored(&mut self, record: Record, rows: Arc<dyn Rows>, at: u64) -> bool {
         self.take(record.kept, &record.row, &record.distributions, Place::There(rows, at))
     }
 
@@ -138,6 +142,7 @@ impl Aggregate {
         }
         self.settings.entry(setting).or_default().add(distributions, seed);
         self.whole_runs.take();
+        self.released.take();
         self.has_groups |= !row.groups.is_empty();
         self.has_notices |= row.course.is_some();
         add_metrics(&mut self.columns, &row.columns);
@@ -163,7 +168,7 @@ impl Aggregate {
     }
 
     /// The runs in the order of settings, then of seeds.
-    pub fn runs(&self) -> impl Iterator<Item = &RunSummary> {
+    pub(crate) fn summaries(&self) -> impl Iterator<Item = &RunSummary> {
         self.runs.values().map(|(kept, _)| &**kept)
     }
 
@@ -256,10 +261,6 @@ impl Aggregate {
     ///
     /// # Errors
     /// A row cannot be read.
-    pub fn each(&self, visit: impl FnMut(&RunSummary, &Row)) -> Result<(), String> {
-        self.visit(visit).map_err(|error| error.to_string())
-    }
-
     pub(crate) fn visit(&self, mut visit: impl FnMut(&RunSummary, &Row)) -> io::Result<()> {
         for (kept, location) in self.runs.values() {
             match location {
@@ -353,16 +354,33 @@ impl Aggregate {
     }
 
     /// The summaries of all runs, by which expectations are judged.
-    pub fn kept(&self, wanted: &Checks) -> RunSummaries {
+    pub(crate) fn for_verdicts(&self, checks: &Checks) -> RunSummaries {
         let complete = |(kept, _): &(Arc<RunSummary>, Place)| {
             // Where the latencies cannot be read, the bound stays inconclusive.
-            match SummarizedRun(wanted, kept).is_incomplete().then(|| self.latencies(kept)) {
-                Some(Ok(latencies)) => Arc::new(SummarizedRun(wanted, kept).completed(&latencies)),
+            match kept.facts.contains(&FactValue::NotStored).then(|| self.latencies(kept)) {
+                Some(Ok(latencies)) => Arc::new(completed(kept, &latencies)),
                 Some(Err(_)) | None => Arc::clone(kept),
             }
         };
-        RunSummaries::new(wanted, self.runs.values().map(complete))
+        RunSummaries::collect(checks, self.runs.values().map(complete))
     }
+
+    /// Replaces the summary of each run by another one of the same run.
+    pub(crate) fn revise(&mut self, revised: &dyn Fn(&RunSummary) -> RunSummary) {
+        self.runs.values_mut().for_each(|(kept, _)| *kept = Arc::new(revised(kept)));
+    }
+}
+
+/// The summary of a run of an earlier build, with the values for bounds that follow from its metrics and latencies.
+fn completed(run: &RunSummary, latencies: &Distributions) -> RunSummary {
+    let complete = |(fact, value): (&Fact, &FactValue)| match (fact, value) {
+        (Fact::ForBound(query), FactValue::NotStored) => {
+            let ranked = Percentile::from_query(query).and_then(|one| with_failures_last(&one, latencies.times(&one)?));
+            ranked.or_else(|| run.value(query)).map_or(*value, FactValue::ForBound)
+        }
+        _ => *value,
+    };
+    RunSummary { facts: run.checks.facts.iter().zip(&run.facts).map(complete).collect(), ..run.clone() }
 }
 
 #[cfg(test)]
@@ -383,7 +401,7 @@ mod tests {
     #[test]
     fn columns_are_those_of_the_rows_in_whatever_order_they_came() {
         let record = |setting: u32, seed: u64| {
-            let kept = RunSummary { seed, ..RunSummary::failed(setting, seed, &Checks::default(), String::new()) };
+            let kept = RunSummary { seed, ..RunSummary::failed(setting, seed, &Arc::default(), String::new()) };
             let count = MetricValue::Number((10 * u64::from(setting) + seed) as f64);
             let few = (Metric::StaleReads, MetricValue::TooFewSamples);
             let windows = if seed == 1 { &["late"][..] } else { &["early", "late"] };
@@ -397,17 +415,17 @@ mod tests {
         };
         let mut aggregate = Aggregate::default();
         for (setting, seed) in [(1, 2), (0, 1), (1, 1), (0, 2)] {
-            assert!(aggregate.add(record(setting, seed)));
+            assert!(aggregate.insert(record(setting, seed)));
         }
-        assert!(!aggregate.add(record(1, 2)), "it is there");
+        assert!(!aggregate.insert(record(1, 2)), "it is there");
         let columns =
             aggregate.some_columns(&aggregate.metrics(), |row, metric| row.number(metric)).expect("all is in memory");
         assert_eq!(columns, [vec![vec![None; 2]; 2], vec![vec![Some(1.0), Some(2.0)], vec![Some(11.0), Some(12.0)]]]);
         let windows: Vec<(&str, u64)> =
             aggregate.windows(0).iter().map(|(name, window)| (*name, window.seeds)).collect();
         assert_eq!(windows, [("late", 2), ("early", 1)], "in the order in which they are met");
-        assert!(aggregate.add_stored(record(2, 1), Arc::new(UnreadableRows), 7));
-        assert_eq!(aggregate.each(|_, _| {}), Err("no row at 7".into()));
+        assert!(aggregate.insert_stored(record(2, 1), Arc::new(UnreadableRows), 7));
+        assert_eq!(aggregate.visit(|_, _| {}).map_err(|error| error.to_string()), Err("no row at 7".into()));
     }
 
     #[test]

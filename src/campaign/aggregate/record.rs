@@ -79,7 +79,7 @@ impl Row {
     }
 
     fn add_expected(&mut self, config: &RunConfig, result: &RunResult, measured: &Measured) {
-        for (query, value) in result.answers.iter().filter(|(query, _)| Fact::carried_by(query).is_none()) {
+        for (query, value) in &result.answers {
             self.expected.push((query.clone(), *value));
             // The run's distributions have the latencies of expectations, and the freshness of the whole run.
             let is_there = Percentile::from_query(query).is_some()
@@ -217,7 +217,7 @@ fn named<'a, T: 'a>(all: impl IntoIterator<Item = &'a (Query, T)>, metric: &Metr
 
 /// A run that has just finished.
 #[derive(Clone, Debug)]
-pub struct Record {
+pub(crate) struct Record {
     /// The summary of the run, which stays in memory.
     pub kept: RunSummary,
     /// Its numbers.
@@ -293,7 +293,9 @@ fn pools(
     measured: &Measured,
     groups: &[GroupCounts],
 ) -> BTreeMap<Population, Pool> {
-    let asked = result.answers.keys().filter_map(Percentile::from_query).map(|percentile| percentile.population);
+    let bounded =
+        result.facts.keys().filter_map(|fact| if let Fact::ForBound(query) = fact { Some(query) } else { None });
+    let asked = result.answers.keys().chain(bounded).filter_map(Percentile::from_query).map(|one| one.population);
     let mut slices = vec![("before", None), ("during", None), ("after", None)];
     if config.region_names.len() > 1 && (config.by_region || config.region_totals) {
         let window = if config.by_region || config.has_faults() { "during" } else { "all" };

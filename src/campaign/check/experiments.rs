@@ -12,7 +12,6 @@ use super::faults::is_fault;
 use super::harms::{CheckHarm, Fix, HarmedRun};
 use super::{Check, Seeds, Simulator};
 use crate::campaign::harms::CheckHarmKind;
-use crate::campaign::runs::result::Checks;
 use crate::cluster::config::{Action, Fault, RunConfig};
 use crate::kernel::dist::Dist;
 use crate::kernel::sort;
@@ -87,7 +86,7 @@ impl Check<'_> {
             Variation::Without(kind) => disable_faults(&mut config, Some(kind)),
             Variation::Control => config.seed = !config.seed,
         }
-        Amounts::from_run(&setting.spec, &config, &simulate(&config, setting.number, &Checks::default()).ok()?)
+        Amounts::from_run(&setting.spec, &config, &simulate(&config, setting.number, &Default::default()).ok()?)
     }
 
     /// Looks for the causes of each kind of harm in its worst setting. Returns the number of runs that this took.

@@ -48,7 +48,7 @@ const SEEDS_FOR_COVERAGE: u64 = 1_000;
 const BATCH: usize = 64;
 
 /// Simulates one run, given its configuration and setting number. Returns the failure message if the simulator fails.
-pub type Simulator<'a> = dyn Fn(&RunConfig, u32, &Checks) -> Result<RunResult, String> + Sync + 'a;
+pub(crate) type Simulator<'a> = dyn Fn(&RunConfig, u32, &Arc<Checks>) -> Result<RunResult, String> + Sync + 'a;
 
 /// Applies a judging function to a batch of seeds in parallel, and returns the results in the order of the seeds.
 pub type Together<'a> = dyn Fn(&[u64], &(dyn Fn(u64) -> Result<Vec<SeedResult>, String> + Sync)) -> Vec<Result<Vec<SeedResult>, String>>
@@ -68,7 +68,7 @@ impl<'a> Check<'a> {
     ///
     /// # Errors
     /// An expectation that this build cannot ask, or more than [`MAX_RUNS`](super::MAX_RUNS) runs.
-    pub fn new(swarm: Swarm<'a>, loaded: Loaded, seeds: (u64, u64)) -> Result<Check<'a>, String> {
+    pub(crate) fn from_swarm(swarm: Swarm<'a>, loaded: Loaded, seeds: (u64, u64)) -> Result<Check<'a>, String> {
         let campaign = Campaign::without_nines(loaded, Some(seeds))?;
         // The notices of the built-in profile are about the random setting of the first seed.
         let mut notices = if swarm.is_built_in() { Vec::new() } else { campaign.loaded.notices.clone() };
@@ -93,7 +93,7 @@ impl<'a> Check<'a> {
     ///
     /// # Errors
     /// A seed's scenario cannot be turned into a run.
-    pub fn simulate(
+    pub(crate) fn judge_seeds(
         &self,
         simulate: &Simulator<'_>,
         together: &Together<'_>,
@@ -140,14 +140,15 @@ impl<'a> Check<'a> {
         let mut campaign = Campaign::without_nines(loaded, Some((seed, seed))).map_err(of_seed)?;
         campaign.precomputed = Arc::clone(&self.campaign.precomputed);
         // Properties that are not asserted are measured as well.
-        campaign.wanted.properties.extend(Property::ALL);
-        campaign.wanted.properties.retain(|property| is_audited || !audit::tests_the_simulator(*property));
-        campaign.wanted.marks = true;
+        let checks = Arc::make_mut(&mut campaign.checks);
+        checks.properties.extend(Property::ALL);
+        checks.properties.retain(|property| is_audited || !audit::tests_the_simulator(*property));
+        checks.marks = true;
         let mut runs = Vec::with_capacity(campaign.loaded.settings.len());
         let mut surveys = Vec::new();
         for (index, setting) in campaign.loaded.settings.iter().enumerate() {
             let (config, _) = campaign.config(index, seed).map_err(of_seed)?;
-            let mut outcome = simulate(&config, setting.number, &campaign.wanted);
+            let mut outcome = simulate(&config, setting.number, &campaign.checks);
             // All numbers of all settings would not fit into memory.
             surveys.push(outcome.as_mut().ok().and_then(|run| Survey::take(setting, &config, run)));
             runs.push((config, outcome));

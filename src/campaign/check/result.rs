@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::survey::Survey;
 use crate::campaign::nines::is_about_nines;
 use crate::campaign::plan::Campaign;
-use crate::campaign::runs::facts::{Fact, Facts};
+use crate::campaign::runs::facts::{Fact, FactValue, Facts};
 use crate::campaign::runs::names::step_name;
 use crate::campaign::runs::result::{RunResult, RunSummary};
 use crate::campaign::runs::summaries::RunSummaries;
@@ -64,6 +64,7 @@ pub struct SeedResult {
     pub(super) marks: Option<Coverage>,
     /// The run's values for the expectations that are judged over several seeds.
     pub(super) answers: BTreeMap<Query, MetricValue>,
+    pub(super) facts: BTreeMap<Fact, FactValue>,
     pub(super) findings: BTreeMap<Property, Finding>,
     /// The opportunities that the run had to violate a property which an expectation names.
     pub(super) opportunities: Opportunities,
@@ -84,12 +85,12 @@ pub(super) fn judge_seed(
     seed: u64,
     runs: Vec<(RunConfig, Result<RunResult, String>)>,
 ) -> Vec<SeedResult> {
-    let Campaign { loaded, expectations, wanted, .. } = campaign;
+    let Campaign { loaded, expectations, checks, .. } = campaign;
     let kept = |((_, run), setting): (&(RunConfig, Result<RunResult, String>), &Setting)| match run {
         Ok(run) => run.kept(),
-        Err(why) => RunSummary::failed(setting.number, seed, wanted, why.clone()),
+        Err(why) => RunSummary::failed(setting.number, seed, checks, why.clone()),
     };
-    let kept = RunSummaries::new(wanted, runs.iter().zip(&loaded.settings).map(kept));
+    let kept = RunSummaries::collect(checks, runs.iter().zip(&loaded.settings).map(kept));
     let is_per_run = |expectation: &&Expectation| !is_over_seeds(expectation) && !is_about_nines(expectation);
     let of_metrics: Vec<Expectation> = expectations
         .iter()
@@ -119,6 +120,7 @@ pub(super) fn judge_seed(
             unjudged: Vec::new(),
             marks: run.marks.clone(),
             answers: BTreeMap::new(),
+            facts: BTreeMap::new(),
             findings: BTreeMap::new(),
             opportunities: run.opportunities(),
             survey: None,
@@ -170,6 +172,7 @@ impl SeedResult {
             unjudged: Vec::new(),
             marks: None,
             answers: BTreeMap::new(),
+            facts: BTreeMap::new(),
             findings: BTreeMap::new(),
             opportunities: Opportunities::ALL,
             survey: None,
@@ -203,11 +206,10 @@ impl SeedResult {
         }
     }
 
-    /// Stores the values and findings that expectations over several seeds need.
+    /// Stores the values, facts and findings that expectations over several seeds need.
     fn keep(&mut self, run: &RunResult, expectations: &[Expectation]) {
         for expectation in expectations.iter().filter(|expectation| is_over_seeds(expectation)) {
-            let facts = run.answers.iter().filter(|(query, _)| Fact::carried_by(query).is_some());
-            self.answers.extend(facts.map(|(query, value)| (query.clone(), *value)));
+            self.facts.clone_from(&run.facts);
             match &expectation.subject {
                 Subject::Metric { query, versus, .. } => {
                     let queries = [Some(query), versus.as_ref().map(|versus| &versus.query)];
@@ -260,7 +262,7 @@ pub(super) fn has_quorum_at_end(config: &RunConfig, end: &RunEnd) -> bool {
 }
 
 super::wire::wire! { SeedResult {
-    seed, setting, digest, events, lasted, broken, has_failed, is_audited, number, properties, unjudged, marks, answers, findings,
-    opportunities, survey
+    seed, setting, digest, events, lasted, broken, has_failed, is_audited, number, properties, unjudged, marks, answers, facts,
+    findings, opportunities, survey
 } }
 super::wire::wire!(Violation { what, example, violations });

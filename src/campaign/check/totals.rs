@@ -4,12 +4,14 @@ use std::collections::BTreeMap;
 
 use super::result::{SeedResult, Violation, is_over_seeds};
 use super::survey::Survey;
+use crate::campaign::runs::facts::{Fact, FactValue, RunsWithFacts};
 use crate::campaign::runs::status::Status;
-use crate::campaign::verdicts::ruling::Ruling;
+use crate::campaign::verdicts::ruling::{Decision, Ruling};
 use crate::campaign::verdicts::untested;
+use crate::campaign::verdicts::untested::Tested;
 use crate::check::expectation::{Expectation, Query};
 use crate::check::opportunities::Opportunities;
-use crate::check::{Finding, Property, Runs, Verdict, evaluate};
+use crate::check::{Finding, Judgement, Property, Runs, evaluate};
 use crate::measure::MetricValue;
 use crate::protocol::coverage::CoveragePoint;
 
@@ -68,7 +70,7 @@ pub struct Seeds {
 }
 
 /// The values and findings of one run that expectations over several seeds need.
-type RunAnswers = (BTreeMap<Query, MetricValue>, BTreeMap<Property, Finding>);
+type RunAnswers = (BTreeMap<Query, MetricValue>, BTreeMap<Fact, FactValue>, BTreeMap<Property, Finding>);
 
 /// The overall verdict of a check.
 #[derive(Debug)]
@@ -127,7 +129,7 @@ impl Seeds {
             }
             let had = self.opportunities.entry(run.number).or_default();
             *had = had.union(run.opportunities);
-            self.kept.entry(run.number).or_default().push((run.answers, run.findings));
+            self.kept.entry(run.number).or_default().push((run.answers, run.facts, run.findings));
             if !run.broken.is_empty() {
                 is_broken = true;
                 let SeedResult { seed, setting, digest, broken, .. } = run;
@@ -165,7 +167,17 @@ impl Seeds {
         let mut judgements = evaluate(&over_seeds, self);
         crate::campaign::verdicts::bound_rule::apply(&campaign.loaded, &over_seeds, self, &mut judgements);
         let of_setting = |setting: u32| self.opportunities.get(&setting).copied().unwrap_or(Opportunities::ALL);
-        untested::qualify_by(&campaign.loaded, &over_seeds, &of_setting, &mut judgements);
+        let rule = |expectations: &[Expectation], mut judgements: Vec<Judgement>| {
+            let tested = Tested { expectations, of_setting: &of_setting };
+            tested.qualify(&campaign.loaded, &mut judgements);
+            Vec::from_iter(judgements.into_iter().map(|one| Ruling {
+                decision: tested.decision(&one),
+                text: one.text,
+                setting: one.setting,
+                because: one.because,
+            }))
+        };
+        let mut rulings = rule(&over_seeds, judgements);
         // Violations were already reported run by run, so only report here that no run put a property to the test.
         let named = Vec::from_iter(
             expectations.iter().filter(|item| !is_over_seeds(item) && untested::names_a_property(item)).cloned(),
@@ -176,22 +188,20 @@ impl Seeds {
             let expectation = &named[judgement.expectation as usize];
             judgement.text = untested::property_in(expectation, judgement.setting).map_or("", Property::name).into();
         }
-        untested::qualify_by(&campaign.loaded, &named, &of_setting, &mut of_named);
-        judgements
-            .extend(of_named.into_iter().filter(|item| item.verdict != Verdict::Broken && !item.because.is_empty()));
+        let is_reported = |ruling: &Ruling| ruling.decision != Decision::Violated && !ruling.because.is_empty();
+        rulings.extend(rule(&named, of_named).into_iter().filter(is_reported));
         let missing: Vec<CoveragePoint> =
             self.marks.iter().filter(|(_, (runs, _))| *runs == 0).map(|(mark, _)| *mark).collect();
-        let verdict = |wanted: Verdict| judgements.iter().any(|judgement| judgement.verdict == wanted);
+        let any = |decision: Decision| rulings.iter().any(|ruling| ruling.decision == decision);
         let status = if self.failed_runs > 0 {
             Status::Failed
-        } else if self.failing_seeds > 0 || verdict(Verdict::Broken) || (coverage_needed && !missing.is_empty()) {
+        } else if self.failing_seeds > 0 || any(Decision::Violated) || (coverage_needed && !missing.is_empty()) {
             Status::Violated
-        } else if !self.unjudged.is_empty() || verdict(Verdict::NotJudged) {
+        } else if !self.unjudged.is_empty() || any(Decision::Inconclusive) {
             Status::Inconclusive
         } else {
             Status::Passed
         };
-        let rulings = judgements.into_iter().map(Ruling::from).collect();
         Outcome { status: status.exit_code(), verdict: status, rulings, missing, coverage_needed }
     }
 }
@@ -210,12 +220,19 @@ impl Runs for Seeds {
 
     fn value(&self, setting: u32, seed: u32, query: &Query) -> MetricValue {
         let run = self.kept.get(&setting).and_then(|runs| runs.get(seed as usize));
-        run.and_then(|(answers, _)| answers.get(query)).copied().unwrap_or(MetricValue::NothingToMeasure)
+        run.and_then(|(answers, ..)| answers.get(query)).copied().unwrap_or(MetricValue::NothingToMeasure)
     }
 
     fn finding(&self, setting: u32, seed: u32, property: Property) -> Finding {
         let run = self.kept.get(&setting).and_then(|runs| runs.get(seed as usize));
-        run.and_then(|(_, findings)| findings.get(&property)).cloned().unwrap_or(Finding::NotJudged("no run"))
+        run.and_then(|(.., findings)| findings.get(&property)).cloned().unwrap_or(Finding::NotJudged("no run"))
+    }
+}
+
+impl RunsWithFacts for Seeds {
+    fn fact(&self, setting: u32, seed: u32, fact: &Fact) -> Option<FactValue> {
+        let (_, facts, _) = self.kept.get(&setting)?.get(seed as usize)?;
+        facts.get(fact).copied()
     }
 }
 

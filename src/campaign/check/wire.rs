@@ -6,6 +6,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::campaign::harms::CheckHarmKind;
+use crate::campaign::runs::backlog::Backlog;
+use crate::campaign::runs::facts::{Fact, FactValue};
+use crate::campaign::runs::late_writes::LateWrite;
 use crate::check::expectation::{Narrow, Query};
 use crate::check::opportunities::Opportunities;
 use crate::check::{Finding, Property};
@@ -110,6 +113,12 @@ sent_as!(Opportunities, u32, |all| all.to_bits(), |bits| Some(Opportunities::fro
 wire!(Query { metric, narrow });
 wire!(Narrow { window, client, nodes, step });
 wire!(Span { 0 });
+wire!(Fact: Opportunities | LateWrite | Backlog | IsRough(query) | ForBound(query) | Reads(query));
+wire! { FactValue:
+    Opportunities(had) | LateWrite(late) | Backlog(backlog) | IsRough(is) | ForBound(value) | Reads(reads) | Absent | NotStored
+}
+wire!(LateWrite: None | Some | WithVectorClocks);
+wire!(Backlog: Grew(requests) | ClosedClients | Unknown);
 wire!(Finding: Held | Violated { violations, example } | NotJudged(reason));
 wire!(MetricValue: Number(value) | TooFewSamples | Never | NotJudged | NothingToMeasure | AtLeast(value));
 wire!(Option<T>: None | Some(value));

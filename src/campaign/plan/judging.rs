@@ -1,12 +1,16 @@
-//! Warns when a shrunk scenario no longer fails, since the cause may be different random draws rather than a fix.
+//! Judges the runs of a campaign by all rules of verdicts.
+//!
+//! If a shrunk scenario no longer fails, the verdict warns that the cause may be other random draws rather than a fix.
 
 use std::collections::BTreeSet;
 
 use super::Campaign;
-use crate::campaign::runs::result::RunResult;
 use crate::campaign::runs::summaries::RunSummaries;
+use crate::campaign::verdicts::ruling::Decision;
+use crate::campaign::verdicts::untested::Tested;
 use crate::campaign::verdicts::{bound_rule, doubts, untested};
 use crate::check::{Judgement, Verdict};
+use crate::cluster::outcome::RunEnd;
 use crate::scenario::spec::{DistSpec, Spec};
 
 impl Campaign {
@@ -14,10 +18,11 @@ impl Campaign {
     pub fn evaluate(&self, kept: &RunSummaries) -> Vec<Judgement> {
         let mut judgements = self.risks.evaluate(&self.expectations, kept);
         bound_rule::apply(&self.loaded, &self.expectations, kept, &mut judgements);
-        untested::qualify(&self.loaded, &self.expectations, kept, &mut judgements);
+        let of_setting = &|setting| untested::opportunities(kept, setting);
+        Tested { expectations: &self.expectations, of_setting }.qualify(&self.loaded, &mut judgements);
         doubts::skip_sampled_cases(&self.loaded, &self.expectations, &mut judgements);
         for judgement in judgements.iter_mut().filter(|judgement| judgement.verdict != Verdict::Held) {
-            if let [run] = kept.of(judgement.setting)
+            if let [run] = kept.of_setting(judgement.setting)
                 && run.failed.is_none()
                 && let Some(caveat) = self.caveat(run.seed, run.digest)
             {
@@ -25,6 +30,12 @@ impl Campaign {
             }
         }
         judgements
+    }
+
+    /// The decision on one of the judgements of these runs.
+    pub(crate) fn decision(&self, judgement: &Judgement, kept: &RunSummaries) -> Decision {
+        let of_setting = &|setting| untested::opportunities(kept, setting);
+        Tested { expectations: &self.expectations, of_setting }.decision(judgement)
     }
 
     /// Marks each run that by itself violates an expectation which `judgements` blame on one run of its setting.
@@ -37,15 +48,15 @@ impl Campaign {
         let of_seed = |runs: RunSummaries| {
             let settings =
                 self.evaluate(&runs).into_iter().filter_map(|one| blamed(&one).filter(|it| broken.contains(it)));
-            settings.filter_map(move |(_, setting)| Some((setting, runs.of(setting).first()?.seed)))
+            settings.filter_map(move |(_, setting)| Some((setting, runs.of_setting(setting).first()?.seed)))
         };
         kept.violating = kept.by_seed().flat_map(of_seed).collect();
     }
 
     /// Adds the same caveat to the steps of a run that did not come out as they expect.
-    pub fn explain_steps(&self, run: &mut RunResult) {
-        let Some(caveat) = self.caveat(run.seed, run.end.digest) else { return };
-        let broken = run.end.steps.iter_mut().filter_map(|step| step.broken.as_mut());
+    pub(crate) fn add_caveat_to_steps(&self, seed: u64, end: &mut RunEnd) {
+        let Some(caveat) = self.caveat(seed, end.digest) else { return };
+        let broken = end.steps.iter_mut().filter_map(|step| step.broken.as_mut());
         broken.filter(|reasons| !reasons.is_empty()).for_each(|reasons| reasons.push(caveat.clone()));
     }
 

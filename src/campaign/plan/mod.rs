@@ -5,7 +5,6 @@ pub(crate) mod rounds;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
 
 use super::advice::Advice;
 use super::advice::axes::Contender;
@@ -16,12 +15,11 @@ use super::advice::ranking::RankBy;
 use super::advice::replication::Replication;
 use super::advice::sampling::Sampling;
 use super::advice::trial::Trial;
-use super::aggregate::{Aggregate, Record};
+use super::aggregate::Aggregate;
 use super::nines::Risks;
 use super::runs::notices::kind::{HasNotices, Notice, NoticeKind, NoticeKinds};
 use super::runs::notices::load::overload;
 use super::runs::result::Checks;
-use super::runs::simulate::simulate;
 use super::runs::status::Status;
 use super::runs::summaries::RunSummaries;
 use super::verdicts::{bound_rule, doubts, expect};
@@ -32,8 +30,7 @@ use crate::cluster::config::RunConfig;
 use crate::cluster::precomputed::Precomputed;
 use crate::kernel::mutant;
 use crate::scenario::input_error::InputError;
-use crate::scenario::source::Source;
-use crate::scenario::{Loaded, build, load};
+use crate::scenario::{Loaded, build};
 
 /// The maximum number of runs in one campaign. A larger request is assumed to be a typing error.
 pub const MAX_RUNS: u64 = 1_000_000;
@@ -45,8 +42,10 @@ pub struct Campaign {
     pub loaded: Loaded,
     /// The scenario's expectations, resolved for its settings.
     pub expectations: Vec<Expectation>,
-    /// The queries and properties that each run must evaluate for the expectations.
-    pub wanted: Checks,
+    /// What each run must evaluate for the expectations.
+    pub(crate) checks: Arc<Checks>,
+    /// `checks` in the shape of released versions. Only their functions fill it and read it.
+    pub wanted: crate::released::CampaignChecks,
     /// First and last seed.
     pub seeds: (u64, u64),
     /// How many of these seeds each setting gets.
@@ -85,7 +84,7 @@ impl Campaign {
     ///
     /// # Errors
     /// An expectation is not supported by this build, or there would be more than [`MAX_RUNS`] runs.
-    pub fn new(loaded: Loaded, seeds: Option<(u64, u64)>) -> Result<Campaign, String> {
+    pub(crate) fn from_scenario(loaded: Loaded, seeds: Option<(u64, u64)>) -> Result<Campaign, String> {
         let mut campaign = Campaign::without_nines(loaded, seeds)?;
         campaign.risks = Arc::new(Risks::compute(&campaign.loaded, &campaign.expectations)?);
         campaign.renew_requirements();
@@ -109,7 +108,8 @@ impl Campaign {
         }
         let expectations = expect::expectations(&loaded)?;
         let mut campaign = Campaign {
-            wanted: bound_rule::checks(&loaded, &expectations),
+            checks: Arc::new(bound_rule::checks(&loaded, &expectations)),
+            wanted: Default::default(),
             requirements: Vec::new(),
             risks: Arc::default(),
             loaded,
@@ -146,8 +146,8 @@ impl Campaign {
     }
 
     /// Also checks the properties that `all` leaves out; the results of a single run list them.
-    pub fn with_unasserted(mut self) -> Campaign {
-        self.wanted = self.wanted.with_unasserted(&self.expectations);
+    pub(crate) fn with_all_properties(mut self) -> Campaign {
+        Arc::make_mut(&mut self.checks).add_unasserted(&self.expectations);
         self
     }
 
@@ -208,24 +208,15 @@ impl Campaign {
         Ok(built.into_iter().chain(overload(&config)).collect())
     }
 
-    /// Simulates one run.
-    ///
-    /// # Errors
-    /// The setting passes validation but cannot be turned into a run.
-    pub fn simulate_one(&self, setting: usize, seed: u64) -> Result<Record, String> {
-        let (config, _) = self.config(setting, seed)?;
-        Ok(Record::of(&config, &simulate(&config, self.loaded.settings[setting].number, &self.wanted, true)))
-    }
-
     /// Judges the runs that were simulated.
     ///
     /// # Errors
     /// Rows stored outside memory cannot be read.
-    pub fn judge(&self, aggregate: Aggregate) -> Result<Results, String> {
-        let mut kept = aggregate.kept(&self.wanted);
+    pub(crate) fn conclude(&self, aggregate: Aggregate) -> Result<Results, String> {
+        let mut kept = aggregate.for_verdicts(&self.checks);
         let judgements = self.evaluate(&kept);
         self.mark_violating(&mut kept, &judgements);
-        let evidence = self.evidence(&aggregate).map_err(|error| error.to_string())?;
+        let evidence = self.evidence_in(&aggregate).map_err(|error| error.to_string())?;
         let unrecovered = advice::evidence::warnings(&evidence);
         let contenders = Contender::all(&self.loaded, self.seeds.0)?;
         let frontier = Frontier::ranked(&contenders, &evidence, self.rank_by.as_ref());
@@ -253,7 +244,7 @@ impl Campaign {
     ///
     /// # Errors
     /// Rows stored outside memory cannot be read.
-    pub fn evidence(&self, aggregate: &Aggregate) -> std::io::Result<Evidence> {
+    pub(crate) fn evidence_in(&self, aggregate: &Aggregate) -> std::io::Result<Evidence> {
         Evidence::from_aggregate(aggregate, self.loaded.settings.len(), self.questions(), self.trial().tail)
     }
 
@@ -266,7 +257,7 @@ impl Campaign {
     }
 
     fn questions(&self) -> Questions<'_> {
-        Questions { checks: &self.wanted, requirements: &self.requirements, rank_by: self.rank_by.as_ref() }
+        Questions { requirements: &self.requirements, rank_by: self.rank_by.as_ref() }
     }
 }
 
@@ -274,9 +265,9 @@ impl Results {
     /// The overall verdict. A choice has passed if some setting meets its bounds, and is violated if all fail.
     pub(crate) fn verdict(&self) -> Status {
         match self.advice.answer.as_ref().filter(|_| self.advice.sampling == Sampling::Choice) {
-            _ if self.kept.failed().next().is_some() => Status::Failed,
+            _ if self.kept.failures().next().is_some() => Status::Failed,
             Some(answer) => answer.status(),
-            None => Status::of(&self.judgements, self.kept.runs().iter().any(|run| run.broken_step.is_some())),
+            None => Status::of(&self.judgements, self.kept.all().iter().any(|run| run.broken_step.is_some())),
         }
     }
 
@@ -286,29 +277,4 @@ impl Results {
     }
 }
 
-/// Simulates all settings of a scenario, changed by `overrides` (paths and values, as `--set` takes them). `seeds`
-/// gives the first and the last seed; `None` uses the scenario's own. `progress` receives each run as it ends. Once
-/// `stop` is set, no further run begins and the finished runs are judged.
-///
-/// # Errors
-/// All problems of the scenario, each with its location, path and reason.
-pub fn run(
-    source: &dyn Source,
-    overrides: &[(String, String)],
-    seeds: Option<(u64, u64)>,
-    stop: &AtomicBool,
-    progress: &mut dyn FnMut(&Record),
-) -> Result<(Campaign, Results), String> {
-    let campaign = Campaign::new(load(source, overrides).map_err(|errors| errors.to_string())?, seeds)?;
-    let mut aggregate = Aggregate::default();
-    for (setting, seed) in campaign.jobs() {
-        if stop.load(Ordering::Relaxed) {
-            break;
-        }
-        let record = campaign.simulate_one(setting, seed)?;
-        progress(&record);
-        aggregate.add(record);
-    }
-    let results = campaign.judge(aggregate)?;
-    Ok((campaign, results))
-}
+dynamo_sim_core::has_notices!(Results);

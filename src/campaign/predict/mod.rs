@@ -5,6 +5,8 @@
 
 pub mod ladder;
 
+use std::sync::Arc;
+
 use super::plan::Campaign;
 use super::runs::names::group_names;
 use super::runs::result::{Checks, RunResult};
@@ -63,13 +65,13 @@ pub enum Comparison {
 }
 
 /// Simulates a list of runs, each with its setting number, and returns the results in the same order.
-pub type BatchSimulator<'a> = dyn Fn(&[(u32, RunConfig)], &Checks) -> Result<Vec<RunResult>, String> + 'a;
+pub(crate) type BatchSimulator<'a> = dyn Fn(&[(u32, RunConfig)], &Arc<Checks>) -> Result<Vec<RunResult>, String> + 'a;
 
 /// Predicts all settings of a scenario, and compares them with runs.
 ///
 /// # Errors
 /// There is nothing to predict, a setting cannot be turned into a run, or `simulate` fails.
-pub fn predictions(
+pub(crate) fn predict_settings(
     source: &dyn Source,
     campaign: &Campaign,
     options: &PredictionOptions,
@@ -95,19 +97,20 @@ pub fn predictions(
     if comparison == Comparison::Nothing {
         return Ok(rows);
     }
-    let wanted = Checks { queries: rows.iter().flat_map(|row| row.queries(options)).collect(), ..Checks::default() };
+    let queries = rows.iter().flat_map(|row| row.queries(options)).collect();
+    let checks = Arc::new(Checks { queries, ..Checks::default() });
     let mut configs = Vec::new();
     for (index, setting) in loaded.settings.iter().enumerate() {
         for seed in seeds.0..=seeds.1 {
             configs.push((setting.number, campaign.config(index, seed)?.0));
         }
     }
-    let results = simulate(&configs, &wanted)?;
+    let results = simulate(&configs, &checks)?;
     for row in &mut rows {
-        row.compare(&runs_of(&results, row.setting), options);
+        row.set_simulated(&runs_of(&results, row.setting), options);
     }
     if comparison == Comparison::Ladder {
-        let ladder = Ladder { source, campaign, wanted, results: &results, simulate };
+        let ladder = Ladder { source, campaign, checks, results: &results, simulate };
         for setting in &loaded.settings {
             ladder.climb(setting, &mut rows, options)?;
         }
@@ -124,7 +127,7 @@ fn runs_of(results: &[RunResult], setting: u32) -> Vec<&RunResult> {
 struct Ladder<'a> {
     source: &'a dyn Source,
     campaign: &'a Campaign,
-    wanted: Checks,
+    checks: Arc<Checks>,
     /// The runs of the unchanged scenario.
     results: &'a [RunResult],
     simulate: &'a BatchSimulator<'a>,
@@ -162,10 +165,10 @@ impl Ladder<'_> {
             }
             let whole = run_config(&setting.spec, first, &loaded.files);
             if whole.is_ok_and(|whole| whole.config == *first_config) {
-                row.climb(&brings, &runs_of(self.results, setting.number), options);
+                row.add_rung(&brings, &runs_of(self.results, setting.number), options);
             } else {
-                let results = (self.simulate)(&configs, &self.wanted)?;
-                row.climb(&brings, &results.iter().collect::<Vec<_>>(), options);
+                let results = (self.simulate)(&configs, &self.checks)?;
+                row.add_rung(&brings, &results.iter().collect::<Vec<_>>(), options);
             }
             before = configs.into_iter().next().map(|(_, config)| config);
         }
@@ -176,7 +179,7 @@ impl Ladder<'_> {
     fn configs(&self, text: &str, first: u64, last: u64) -> Result<Vec<(u32, RunConfig)>, String> {
         let edited = Edited { name: self.source.name(), text, of: self.source };
         let loaded = scenario::load(&edited, &[]).map_err(|errors| errors.to_string())?;
-        let campaign = Campaign::new(loaded, Some((first, last)))?;
+        let campaign = Campaign::from_scenario(loaded, Some((first, last)))?;
         (first..=last).map(|seed| campaign.config(0, seed).map(|(config, _)| (0, config))).collect()
     }
 }
@@ -264,12 +267,12 @@ impl Row {
     }
 
     /// Stores the values that the runs of the row's setting measured.
-    pub fn compare(&mut self, runs: &[&RunResult], options: &PredictionOptions) {
+    pub(crate) fn set_simulated(&mut self, runs: &[&RunResult], options: &PredictionOptions) {
         self.simulated = Some(shown(runs, &self.queries(options)));
     }
 
     /// Appends a rung to the ladder, with the values that its runs measured.
-    pub fn climb(&mut self, brings: &str, runs: &[&RunResult], options: &PredictionOptions) {
+    pub(crate) fn add_rung(&mut self, brings: &str, runs: &[&RunResult], options: &PredictionOptions) {
         self.ladder.push((brings.to_string(), shown(runs, &self.queries(options))));
     }
 }

@@ -11,6 +11,6 @@ pub mod region_timeline;
 pub(crate) mod result;
 pub mod rough;
 pub mod series;
-pub mod simulate;
+pub(crate) mod simulate;
 pub(crate) mod status;
 pub(crate) mod summaries;

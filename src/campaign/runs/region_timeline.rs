@@ -4,6 +4,7 @@
 #![allow(missing_docs, reason = "a field whose name says it has no comment")]
 
 use super::names::clients_in;
+use super::notices::ineffective_faults;
 use super::result::RunResult;
 use crate::cluster::config::{RunConfig, WindowSpan};
 use crate::cluster::notice::NoticeKinds;
@@ -31,6 +32,8 @@ record! {
         pub regions: Vec<RegionSeries>,
         pub notices: Vec<String> [Sparse],
         pub(crate) notice_kinds: NoticeKinds [Sparse],
+        /// The names of the faults that had no effect.
+        pub(crate) ineffective_faults: Vec<String> [Sparse],
     }
 }
 
@@ -85,10 +88,12 @@ impl RegionTimeline {
     pub(crate) fn from_run(config: &RunConfig, run: &RunResult) -> Option<RegionTimeline> {
         let (measured, notices) = (run.measured.as_ref()?, run.end.notices.clone());
         let notice_kinds = run.end.notice_kinds.clone();
+        let ineffective_faults = ineffective_faults::names(config, &run.end);
         if !config.by_region {
             return (!notices.is_empty()).then(|| RegionTimeline {
                 notices,
                 notice_kinds,
+                ineffective_faults,
                 ..RegionTimeline::default()
             });
         }
@@ -104,6 +109,7 @@ impl RegionTimeline {
         Some(RegionTimeline {
             notices,
             notice_kinds,
+            ineffective_faults,
             bucket: config.measure.bucket.0,
             load_ends,
             faults: faults.map(span).collect(),
@@ -181,6 +187,8 @@ impl RegionSeries {
         }
     }
 }
+
+dynamo_sim_core::has_notices!(RegionTimeline);
 
 #[cfg(test)]
 mod tests {

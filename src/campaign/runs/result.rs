@@ -1,6 +1,9 @@
-//! The queries that each run must answer, the result of one run, and the summaries that are kept of many runs.
+//! What each run is asked, its result, and the summary that is kept of it.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use super::facts::{Fact, FactValue, Facts};
 
 use crate::check::expectation::{Expectation, Query, Subject};
 use crate::check::properties::{Finding, Property};
@@ -8,11 +11,13 @@ use crate::cluster::outcome::RunEnd;
 use crate::measure::{Measured, Metric, MetricValue};
 use crate::protocol::coverage::Coverage;
 
-/// The queries and properties that each run must evaluate for the expectations.
+/// The queries, facts and properties that each run must evaluate for the expectations.
 #[derive(Clone, PartialEq, Debug, Default)]
-pub struct Checks {
+pub(crate) struct Checks {
     /// The metrics to measure, each with its window and scope.
     pub queries: BTreeSet<Query>,
+    /// What verdicts need beside these metrics.
+    pub facts: BTreeSet<Fact>,
     /// The properties to check.
     pub properties: BTreeSet<Property>,
     /// Whether coverage points are counted.
@@ -22,43 +27,46 @@ pub struct Checks {
 impl Checks {
     /// Collects the queries and properties that these expectations need.
     pub fn of(expectations: &[Expectation]) -> Checks {
-        let mut wanted = Checks::default();
+        let mut checks = Checks::default();
         for expectation in expectations {
             match &expectation.subject {
                 Subject::Metric { query, versus, .. } => {
                     let is_of_coverage = |query: &Query| matches!(query.metric, Metric::Marks(_));
-                    wanted.marks |=
+                    checks.marks |=
                         is_of_coverage(query) || versus.as_ref().is_some_and(|versus| is_of_coverage(&versus.query));
-                    wanted.queries.insert(query.clone());
-                    wanted.queries.extend(versus.as_ref().map(|versus| versus.query.clone()));
+                    checks.queries.insert(query.clone());
+                    checks.queries.extend(versus.as_ref().map(|versus| versus.query.clone()));
                 }
-                Subject::Property { properties, .. } => wanted.properties.extend(properties.iter().flatten()),
+                Subject::Property { properties, .. } => checks.properties.extend(properties.iter().flatten()),
             }
         }
-        wanted
+        checks
     }
 
     /// If an expectation names `all`, also checks the properties that `all` does not assert.
-    pub fn with_unasserted(mut self, expectations: &[Expectation]) -> Checks {
+    pub fn add_unasserted(&mut self, expectations: &[Expectation]) {
         if expectations.iter().any(|one| matches!(one.subject, Subject::Property { is_all: true, .. })) {
             self.properties.extend(Property::ALL);
         }
-        self
     }
 }
 
 /// The result of one finished run.
 #[derive(Clone, Debug)]
-pub struct RunResult {
+pub(crate) struct RunResult {
     /// Number of its setting.
     pub setting: u32,
     /// Its seed.
     pub seed: u64,
     /// The final state of the simulation.
     pub end: RunEnd,
-    /// The value of each query in [`Checks`].
+    /// What it was asked.
+    pub checks: Arc<Checks>,
+    /// The value of each query of `checks`.
     pub answers: BTreeMap<Query, MetricValue>,
-    /// The finding for each property in [`Checks`].
+    /// The value of each fact of `checks`.
+    pub facts: BTreeMap<Fact, FactValue>,
+    /// The finding for each property of `checks`.
     pub findings: BTreeMap<Property, Finding>,
     /// The counts of coverage points, if they were requested.
     pub marks: Option<Coverage>,
@@ -70,7 +78,7 @@ pub struct RunResult {
 
 /// The small part of a run's result that stays in memory during a sweep.
 #[derive(Clone, PartialEq, Debug)]
-pub struct RunSummary {
+pub(crate) struct RunSummary {
     /// Number of its setting.
     pub setting: u32,
     /// Its seed.
@@ -79,30 +87,33 @@ pub struct RunSummary {
     pub digest: u128,
     /// The name of the first script step whose own expectations were violated.
     pub broken_step: Option<String>,
-    /// The answers to the queries of [`Checks`], in its order.
+    /// What it was asked. The three lists below are in its order.
+    pub checks: Arc<Checks>,
     pub answers: Vec<MetricValue>,
-    /// The findings for the properties of [`Checks`], in its order.
+    pub facts: Vec<FactValue>,
     pub findings: Vec<Finding>,
     /// The error message if the simulator failed in this run, which then has no other results.
     pub failed: Option<String>,
 }
 
 impl RunSummary {
-    /// The properties among `checks` that it has violated.
-    pub(crate) fn violated(&self, checks: &Checks) -> impl Iterator<Item = Property> {
-        let findings = checks.properties.iter().zip(&self.findings);
+    /// The properties that it has violated.
+    pub(crate) fn violated(&self) -> impl Iterator<Item = Property> {
+        let findings = self.checks.properties.iter().zip(&self.findings);
         findings.filter(|(_, finding)| matches!(finding, Finding::Violated { .. })).map(|(property, _)| *property)
     }
 
     /// The summary of a run in which the simulator failed.
-    pub fn failed(setting: u32, seed: u64, wanted: &Checks, why: String) -> RunSummary {
+    pub fn failed(setting: u32, seed: u64, checks: &Arc<Checks>, why: String) -> RunSummary {
         RunSummary {
             setting,
             seed,
             digest: 0,
             broken_step: None,
-            answers: vec![MetricValue::NothingToMeasure; wanted.queries.len()],
-            findings: vec![Finding::NotJudged("the run failed"); wanted.properties.len()],
+            checks: Arc::clone(checks),
+            answers: vec![MetricValue::NothingToMeasure; checks.queries.len()],
+            facts: vec![FactValue::Absent; checks.facts.len()],
+            findings: vec![Finding::NotJudged("the run failed"); checks.properties.len()],
             failed: Some(why),
         }
     }
@@ -116,7 +127,9 @@ impl RunResult {
             seed: self.seed,
             digest: self.end.digest,
             broken_step: self.broken_step.clone(),
+            checks: Arc::clone(&self.checks),
             answers: self.answers.values().copied().collect(),
+            facts: self.facts.values().copied().collect(),
             findings: self.findings.values().cloned().collect(),
             failed: None,
         }
@@ -125,5 +138,25 @@ impl RunResult {
     /// Whether a script step's own expectations were violated.
     pub fn has_broken_step(&self) -> bool {
         self.broken_step.is_some()
+    }
+}
+
+impl Facts for RunResult {
+    fn value(&self, query: &Query) -> Option<MetricValue> {
+        self.answers.get(query).copied()
+    }
+
+    fn fact(&self, fact: &Fact) -> Option<FactValue> {
+        self.facts.get(fact).copied()
+    }
+}
+
+impl Facts for RunSummary {
+    fn value(&self, query: &Query) -> Option<MetricValue> {
+        self.checks.queries.iter().zip(&self.answers).find(|(asked, _)| *asked == query).map(|(_, value)| *value)
+    }
+
+    fn fact(&self, fact: &Fact) -> Option<FactValue> {
+        self.checks.facts.iter().zip(&self.facts).find(|(asked, _)| *asked == fact).map(|(_, value)| *value)
     }
 }

@@ -1,7 +1,9 @@
 //! One run from its configuration to its numbers: a function of plain data, without files.
 
-use super::facts::{Fact, FinishedRun};
-use super::names::step_name;
+use std::sync::Arc;
+
+use super::facts::Fact;
+use super::names::{scope, step_name};
 use super::notices::kind::{HasNotices, Notice, NoticeKind};
 use super::notices::{load, recovery, throttles};
 use super::result::{Checks, RunResult};
@@ -16,22 +18,22 @@ use crate::cluster::Simulation;
 use crate::cluster::config::RunConfig;
 use crate::cluster::observation::Observer;
 use crate::kernel::time::SimTime;
-use crate::measure::{Metric, Recorder};
+use crate::measure::{Metric, MetricValue, Recorder};
 
 /// Simulates a run and measures it.
-pub fn simulate(config: &RunConfig, setting: u32, wanted: &Checks, keeps_all: bool) -> RunResult {
-    simulate_observed(config, setting, wanted, keeps_all, Vec::new())
+pub(crate) fn simulate(config: &RunConfig, setting: u32, checks: &Arc<Checks>, keeps_all: bool) -> RunResult {
+    simulate_observed(config, setting, checks, keeps_all, Vec::new())
 }
 
 /// Simulates and measures a run, with additional observers.
-pub fn simulate_observed(
+pub(crate) fn simulate_observed(
     config: &RunConfig,
     setting: u32,
-    wanted: &Checks,
+    checks: &Arc<Checks>,
     keeps_all: bool,
     others: Vec<&mut dyn Observer>,
 ) -> RunResult {
-    simulate_while(config, setting, wanted, keeps_all, others, &mut |_| true).expect("nothing stops it")
+    simulate_while(config, setting, checks, keeps_all, others, &mut |_| true).expect("nothing stops it")
 }
 
 /// The number of events between two checks of whether to continue.
@@ -42,12 +44,12 @@ const SLICE: u64 = 1_024;
 pub(crate) fn simulate_while(
     config: &RunConfig,
     setting: u32,
-    wanted: &Checks,
+    checks: &Arc<Checks>,
     keeps_all: bool,
     others: Vec<&mut dyn Observer>,
     should_continue: &mut dyn FnMut(SimTime) -> bool,
 ) -> Option<RunResult> {
-    let mut built_in = Observers::new(config, wanted, keeps_all);
+    let mut built_in = Observers::new(config, checks, keeps_all);
     let mut end = {
         let mut observers = built_in.all();
         for other in others {
@@ -73,20 +75,27 @@ pub(crate) fn simulate_while(
         violations.merge(auditor.finish(measured.as_ref()));
     }
     end.violations.extend(violations.iter().flat_map(|found| found.sites()));
-    if let Some(measured) = measured.as_ref().filter(|_| keeps_all || asks_for_numbers(wanted)) {
+    if let Some(measured) = measured.as_ref().filter(|_| keeps_all || !checks.queries.is_empty()) {
         end.add_notices(load::after(config, measured));
         end.add_notices(rough::notice(config, measured));
         end.notices.extend(throttles::escaped(config, measured));
         let unrecovered = recovery::fault_outlasting_load(config, measured);
         end.add_notices(unrecovered.map(|fault| Notice::new(NoticeKind::Unrecovered, recovery::notice(&fault))));
     }
-    let answers = wanted.answers(&FinishedRun { config, measured: measured.as_ref(), violations: violations.as_ref() });
+    let answer = |query: &Query| Some(measured.as_ref()?.value(&query.metric, &scope(config, &query.narrow)?));
+    let fact = |fact: &Fact| (fact.clone(), fact.value(config, measured.as_ref(), violations.as_ref()));
     let rings = properties::Rings::of(config);
     Some(RunResult {
         setting,
         seed: config.seed,
-        answers,
-        findings: wanted
+        checks: Arc::clone(checks),
+        answers: checks
+            .queries
+            .iter()
+            .map(|one| (one.clone(), answer(one).unwrap_or(MetricValue::NothingToMeasure)))
+            .collect(),
+        facts: checks.facts.iter().map(fact).collect(),
+        findings: checks
             .properties
             .iter()
             .map(|property| (*property, properties::judge(*property, &rings, violations.as_ref())))
@@ -104,8 +113,8 @@ pub(crate) fn simulate_while(
 
 /// Simulates the start of a run as [`simulate`] would, until `enough` returns true. `enough` is called about every
 /// thousand events. Returns the simulated time reached.
-pub fn rehearse(config: &RunConfig, wanted: &Checks, mut enough: impl FnMut(SimTime) -> bool) -> SimTime {
-    let mut built_in = Observers::new(config, wanted, true);
+pub(crate) fn rehearse(config: &RunConfig, checks: &Checks, mut enough: impl FnMut(SimTime) -> bool) -> SimTime {
+    let mut built_in = Observers::new(config, checks, true);
     let mut observers = built_in.all();
     let mut simulation = Simulation::new(config, &mut observers);
     while simulation.steps(SLICE) && !enough(simulation.now()) {}
@@ -122,20 +131,20 @@ struct Observers<'a> {
 }
 
 impl<'a> Observers<'a> {
-    fn new(config: &'a RunConfig, wanted: &Checks, keeps_all: bool) -> Observers<'a> {
-        let asks = |properties: &[Property]| properties.iter().any(|one| wanted.properties.contains(one));
+    fn new(config: &'a RunConfig, checks: &Checks, keeps_all: bool) -> Observers<'a> {
+        let asks = |properties: &[Property]| properties.iter().any(|one| checks.properties.contains(one));
         let asks_of_histories =
             |query: &Query| matches!(query.metric, Metric::LinearizableViolations | Metric::LinearizableUndecided);
         let series = Vec::from_iter(resolved(config, &config.series).map(|(query, scope)| (query.metric, scope)));
         let numbers = Vec::from_iter(resolved(config, &config.numbers).map(|(query, _)| query));
-        let queries = || wanted.queries.iter().chain(&numbers);
+        let queries = || checks.queries.iter().chain(&numbers);
         let wants = Wants {
             messages: asks(&[Property::CutsHold, Property::CrashesHold]),
             answers: asks(&[Property::AnswersCountOnce]),
             histories: asks(&[Property::Linearizable]) || queries().any(asks_of_histories),
             widening: queries().any(|query| matches!(query.metric.row(), Metric::AtomicityWidening(_))),
         };
-        let is_audited = is_judged(config) && wanted.properties.iter().any(|property| Auditor::checks(*property));
+        let is_audited = is_judged(config) && checks.properties.iter().any(|property| Auditor::checks(*property));
         let recounts = is_audited && asks(&[Property::MetricsMatchHistory]);
         let mut judge = is_judged(config).then(|| Judge::new(config, wants));
         if let Some(judge) = judge.as_mut().filter(|_| asks(&[Property::MergesKeepItems])) {
@@ -150,17 +159,15 @@ impl<'a> Observers<'a> {
             Vec::from_iter(in_windows.map(|query| query.metric.clone()).filter(Metric::has_windows_on_request));
         if let Some(judge) = &mut judge {
             judge.measure_levels(&levels);
-            let is_of_a_region = |query: &Query| {
-                query.narrow.region().is_some() && query.metric.needs_judge() && Fact::carried_by(query).is_none()
-            };
+            let is_of_a_region = |query: &Query| query.narrow.region().is_some() && query.metric.needs_judge();
             if queries().chain(&over_time).any(is_of_a_region) {
                 judge.count_by_region();
             }
         }
-        let counts_marks = wanted.marks || numbers.iter().any(|query| matches!(query.metric, Metric::Marks(_)));
+        let counts_marks = checks.marks || numbers.iter().any(|query| matches!(query.metric, Metric::Marks(_)));
         Observers {
             auditor: is_audited.then(|| Auditor::new(config)),
-            recorder: (keeps_all || recounts || asks_for_numbers(wanted))
+            recorder: (keeps_all || recounts || !checks.queries.is_empty())
                 .then(|| Recorder::new(config).with_series(config, series).with_levels(&levels)),
             judge,
             marker: counts_marks.then(|| Marker::new(config)),
@@ -180,8 +187,4 @@ impl<'a> Observers<'a> {
 /// Whether the judge is enabled and the run has clients whose operations it can judge.
 fn is_judged(config: &RunConfig) -> bool {
     config.measure.judge && (!config.groups.is_empty() || !config.scripted.is_empty())
-}
-
-fn asks_for_numbers(wanted: &Checks) -> bool {
-    wanted.queries.iter().any(|query| !matches!(Fact::carried_by(query), Some(Fact::LateWrite | Fact::Opportunities)))
 }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use super::facts::Fact;
+use super::facts::{Fact, FactValue, RunsWithFacts};
 use super::result::{Checks, RunSummary};
 use super::status::Status;
 use crate::check::expectation::Query;
@@ -15,29 +15,27 @@ use crate::measure::MetricValue;
 /// The runs of one campaign, setting by setting and seed by seed.
 #[derive(Clone, Debug, Default)]
 pub struct RunSummaries {
-    /// All queries that the runs evaluated, in the order of their answers.
-    answered: Vec<Query>,
-    /// The answered queries that are about metrics.
-    queries: Vec<Query>,
-    properties: Vec<Property>,
+    /// The checks of the runs as sorted lists, in which a binary search finds the place of a value.
+    queries: Arc<[Query]>,
+    facts: Arc<[Fact]>,
+    properties: Arc<[Property]>,
     runs: Vec<Arc<RunSummary>>,
     /// The setting and the seed of each run that violates an expectation. A judgement names only the first.
     pub(crate) violating: BTreeSet<(u32, u64)>,
+    pub(crate) released: crate::released::KeptCache,
 }
 
 impl RunSummaries {
-    /// Collects runs, given in any order, that all evaluated the checks `wanted`.
-    pub fn new(wanted: &Checks, runs: impl IntoIterator<Item = impl Into<Arc<RunSummary>>>) -> RunSummaries {
+    /// Collects runs, given in any order, that all evaluated `checks`.
+    pub(crate) fn collect(checks: &Checks, runs: impl IntoIterator<Item = impl Into<Arc<RunSummary>>>) -> RunSummaries {
         let mut runs: Vec<Arc<RunSummary>> = runs.into_iter().map(Into::into).collect();
         sort::by_key(&mut runs, |run| (run.setting, run.seed));
-        let (queries, properties) = (wanted.queries.iter().cloned(), wanted.properties.iter().copied());
-        let written = queries.clone().filter(|query| Fact::carried_by(query).is_none()).collect();
         RunSummaries {
-            answered: queries.collect(),
-            queries: written,
-            properties: properties.collect(),
+            queries: checks.queries.iter().cloned().collect(),
+            facts: checks.facts.iter().cloned().collect(),
+            properties: checks.properties.iter().copied().collect(),
             runs,
-            violating: BTreeSet::new(),
+            ..RunSummaries::default()
         }
     }
 
@@ -45,18 +43,17 @@ impl RunSummaries {
     pub(crate) fn by_seed(&self) -> impl Iterator<Item = RunSummaries> {
         let mut seeds: BTreeMap<u64, Vec<Arc<RunSummary>>> = BTreeMap::new();
         self.runs.iter().for_each(|run| seeds.entry(run.seed).or_default().push(Arc::clone(run)));
-        let RunSummaries { answered, queries, properties, .. } = self;
         seeds.into_values().map(|runs| RunSummaries {
-            answered: answered.clone(),
-            queries: queries.clone(),
-            properties: properties.clone(),
+            queries: Arc::clone(&self.queries),
+            facts: Arc::clone(&self.facts),
+            properties: Arc::clone(&self.properties),
             runs,
-            violating: BTreeSet::new(),
+            ..RunSummaries::default()
         })
     }
 
     /// In the order of settings, then of seeds.
-    pub fn runs(&self) -> &[Arc<RunSummary>] {
+    pub(crate) fn all(&self) -> &[Arc<RunSummary>] {
         &self.runs
     }
 
@@ -66,14 +63,14 @@ impl RunSummaries {
     }
 
     /// The runs of a setting, in the order of seeds.
-    pub fn of(&self, setting: u32) -> &[Arc<RunSummary>] {
+    pub(crate) fn of_setting(&self, setting: u32) -> &[Arc<RunSummary>] {
         let from = self.runs.partition_point(|run| run.setting < setting);
         let to = self.runs.partition_point(|run| run.setting <= setting);
         &self.runs[from..to]
     }
 
     /// The runs in which the program failed.
-    pub fn failed(&self) -> impl Iterator<Item = &RunSummary> {
+    pub(crate) fn failures(&self) -> impl Iterator<Item = &RunSummary> {
         self.runs.iter().map(|run| &**run).filter(|run| run.failed.is_some())
     }
 
@@ -88,7 +85,7 @@ impl RunSummaries {
         if run.failed.is_some() {
             return Status::Failed;
         }
-        let index = self.of(run.setting).binary_search_by_key(&run.seed, |other| other.seed);
+        let index = self.of_setting(run.setting).binary_search_by_key(&run.seed, |other| other.seed);
         let index = index.ok().map(|index| index as u32);
         let is_own = |judgement: &&Judgement| {
             judgement.setting == run.setting
@@ -99,27 +96,28 @@ impl RunSummaries {
             run.broken_step.is_some() || self.violating.contains(&(run.setting, run.seed)),
         )
     }
-
-    /// The verdict on one run, as result files spell it.
-    pub fn status(&self, run: &RunSummary, judgements: &[Judgement]) -> &'static str {
-        self.verdict(run, judgements).key()
-    }
 }
 
 impl Runs for RunSummaries {
     fn seeds(&self, setting: u32) -> u32 {
-        self.of(setting).len() as u32
+        self.of_setting(setting).len() as u32
     }
 
     fn value(&self, setting: u32, seed: u32, query: &Query) -> MetricValue {
-        let answers = self.of(setting).get(seed as usize).map(|run| &run.answers);
-        let answer = answers.zip(self.answered.binary_search(query).ok()).map(|(answers, index)| answers[index]);
+        let answers = self.of_setting(setting).get(seed as usize).map(|run| &run.answers);
+        let answer = answers.zip(self.queries.binary_search(query).ok()).map(|(answers, index)| answers[index]);
         answer.unwrap_or(MetricValue::NothingToMeasure)
     }
 
     fn finding(&self, setting: u32, seed: u32, property: Property) -> Finding {
-        let findings = self.of(setting).get(seed as usize).map(|run| &run.findings);
+        let findings = self.of_setting(setting).get(seed as usize).map(|run| &run.findings);
         let finding = findings.zip(self.properties.binary_search(&property).ok());
         finding.map_or(Finding::NotJudged("no run"), |(findings, index)| findings[index].clone())
+    }
+}
+
+impl RunsWithFacts for RunSummaries {
+    fn fact(&self, setting: u32, seed: u32, fact: &Fact) -> Option<FactValue> {
+        Some(self.of_setting(setting).get(seed as usize)?.facts[self.facts.binary_search(fact).ok()?])
     }
 }

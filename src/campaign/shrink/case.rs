@@ -1,5 +1,7 @@
 //! Defines the failure that is being shrunk, and tests whether a candidate scenario still has it.
 
+use std::sync::Arc;
+
 use super::search::Verdict;
 use crate::campaign::runs::result::RunResult;
 use crate::campaign::runs::simulate::simulate;
@@ -10,7 +12,7 @@ use crate::check::expectation::Expectation;
 use crate::check::properties::{Finding, Property, PropertyGroup};
 use crate::check::{Judgement, Verdict as Judged, evaluate};
 use crate::cluster::config::{Action, When};
-use crate::cluster::outcome::StepResult;
+use crate::cluster::outcome::{RunEnd, StepResult};
 use crate::kernel::dist::Dist;
 use crate::kernel::ids::SessionId;
 use crate::kernel::sort;
@@ -45,7 +47,7 @@ pub struct Candidate {
 }
 
 /// A candidate that was run.
-pub struct CandidateResult {
+pub(crate) struct CandidateResult {
     /// The candidate.
     pub ready: Candidate,
     /// The result of the candidate's run.
@@ -69,9 +71,9 @@ pub(super) fn ran(files: &dyn Source, spec: &Spec) -> Option<CandidateResult> {
 
 fn run(ready: Candidate) -> Option<CandidateResult> {
     let expectations = expect::expectations(&ready.loaded).ok()?;
-    let wanted = bound_rule::checks(&ready.loaded, &expectations);
-    let result = simulate(&ready.built.config, 0, &wanted, false);
-    let kept = RunSummaries::new(&wanted, [result.kept()]);
+    let checks = Arc::new(bound_rule::checks(&ready.loaded, &expectations));
+    let result = simulate(&ready.built.config, 0, &checks, false);
+    let kept = RunSummaries::collect(&checks, [result.kept()]);
     let mut judgements = evaluate(&expectations, &kept);
     bound_rule::apply(&ready.loaded, &expectations, &kept, &mut judgements);
     Some(CandidateResult { ready, played: result, judgements })
@@ -212,12 +214,14 @@ impl<'a> Case<'a> {
                 matches!(ran.played.findings.get(property), Some(Finding::Violated { .. }))
             }
             Target::Metric => ran.judgements.iter().any(|judgement| judgement.verdict == Judged::Broken),
-            Target::Step(name) => broken_step(ran, name).is_some_and(|result| !broken(result).is_empty()),
+            Target::Step(name) => {
+                step_result(&ran.ready, &ran.played.end, name).is_some_and(|result| !broken(result).is_empty())
+            }
         }
     }
 
     /// Describes the violation: the name of the target, and an example from this run.
-    pub fn words(&self, ran: &CandidateResult) -> (String, String) {
+    pub(crate) fn describe(&self, ran: &CandidateResult) -> (String, String) {
         match &self.target {
             Target::Property(property) => {
                 let example = match ran.played.findings.get(property) {
@@ -231,7 +235,7 @@ impl<'a> Case<'a> {
                 judgement.map_or_else(Default::default, |judgement| (judgement.text.clone(), judgement.because.clone()))
             }
             Target::Step(name) => {
-                let result = broken_step(ran, name);
+                let result = step_result(&ran.ready, &ran.played.end, name);
                 (format!("step {name}"), result.map_or_else(String::new, |result| broken(result).join("; ")))
             }
         }
@@ -259,10 +263,10 @@ fn guarantee(target: &Target, ready: &Candidate) -> Option<Guarantee> {
 }
 
 /// The result of a step of this name.
-pub fn broken_step<'a>(ran: &'a CandidateResult, name: &str) -> Option<&'a StepResult> {
-    let steps = &ran.ready.built.config.steps;
+pub(crate) fn step_result<'a>(ready: &Candidate, end: &'a RunEnd, name: &str) -> Option<&'a StepResult> {
+    let steps = &ready.built.config.steps;
     let number = steps.iter().position(|step| step.name.as_deref() == Some(name))? as u32;
-    ran.played.end.steps.iter().find(|result| result.step == number)
+    end.steps.iter().find(|result| result.step == number)
 }
 
 /// The ways in which a step's result differed from its expectation.

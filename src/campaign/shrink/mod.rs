@@ -130,7 +130,7 @@ pub fn shrink(
     search.take(script::renamed(&search.best));
     let (spec, runs) = (search.best.clone(), search.runs);
     let ran = case.ran(&spec).ok_or("the shrunk scenario is invalid")?;
-    let (broken, example) = case.words(&ran);
+    let (broken, example) = case.describe(&ran);
     let about =
         if example.is_empty() { format!("Violates {broken}.") } else { format!("Violates {broken}: {example}") };
     let spec = Spec { about: one_line(&about), ..with_failure(case, &spec, &ran)? };
@@ -250,7 +250,8 @@ fn is_named(step: &Step, name: &str) -> bool {
 
 /// A step's actual result as an expectation, with the fields that the step's old expectation checked.
 fn seen_at(step: &Step, name: &str, ran: &case::CandidateResult) -> Result<StepExpect, InputError> {
-    let result = case::broken_step(ran, name).ok_or_else(|| InputError::new("the step is gone"))?;
+    let result =
+        case::step_result(&ran.ready, &ran.played.end, name).ok_or_else(|| InputError::new("the step is gone"))?;
     let outcome = result.outcome.ok_or_else(|| InputError::new("the result of an `inspect` cannot be shrunk"))?;
     let node = |node: crate::kernel::ids::NodeId| Name(ran.ready.built.config.node_names[node.index()].clone());
     let old = step.expect.clone().unwrap_or_else(defaults);
@@ -331,7 +332,7 @@ pub fn find(files: &dyn Source, single: &Spec, wanted: Option<Property>) -> Resu
         }
     }
     for name in single.script.iter().filter(|step| step.expect.is_some()).filter_map(|step| step.name.as_deref()) {
-        match case::broken_step(&ran, name).filter(|result| !case::broken(result).is_empty()) {
+        match case::step_result(&ran.ready, &ran.played.end, name).filter(|result| !case::broken(result).is_empty()) {
             Some(result) if result.outcome.is_none() => {
                 reasons.push(format!("step {name}: only the expectations of operations can be shrunk"));
             }

@@ -9,7 +9,7 @@
 //! The metrics of a run do not tell that, so each run keeps some further [facts](crate::campaign::runs::facts).
 
 use super::{doubts, excused, untested};
-use crate::campaign::runs::facts::{Fact, Facts, JudgedRun};
+use crate::campaign::runs::facts::{Fact, Facts, JudgedRun, RunsWithFacts};
 use crate::campaign::runs::names::REGION;
 use crate::campaign::runs::result::Checks;
 use crate::campaign::statistics::latencies::Percentile;
@@ -94,22 +94,22 @@ pub(crate) fn counted_op(metric: &Metric) -> Option<OpClass> {
     }
 }
 
-/// The queries and properties that each run must evaluate for these expectations.
+/// The queries, facts and properties that each run must evaluate for these expectations.
 pub(crate) fn checks(loaded: &Loaded, expectations: &[Expectation]) -> Checks {
     let mut checks = Checks::of(expectations);
-    checks.ask(doubts::facts(loaded, &checks.queries));
+    checks.facts.extend(doubts::facts(loaded, &checks.queries));
     if checks.queries.iter().any(|query| query.metric.narrowing() == Narrowing::Client) {
-        checks.ask([Fact::Backlog]);
+        checks.facts.insert(Fact::Backlog);
     }
-    checks.ask(expectations.iter().any(excused::is_all).then_some(Fact::LateWrite));
-    checks.ask(expectations.iter().any(untested::names_a_property).then_some(Fact::Opportunities));
+    checks.facts.extend(expectations.iter().any(excused::is_all).then_some(Fact::LateWrite));
+    checks.facts.extend(expectations.iter().any(untested::names_a_property).then_some(Fact::Opportunities));
     for expectation in expectations {
         let parts = parts(loaded, expectation);
         for Query { metric, narrow } in bounded(expectation).into_iter().chain(parts.iter().map(|part| &part.query)) {
             let counts = counted_op(metric).into_iter().flat_map(|op| [op.count(), op.success()]);
             let query = Query { metric: metric.clone(), narrow: narrow.clone() };
-            checks.ask(matches!(metric, Metric::FreshAt(_)).then_some(Fact::Reads(query)));
-            checks.ask(
+            checks.facts.extend(matches!(metric, Metric::FreshAt(_)).then_some(Fact::Reads(query)));
+            checks.facts.extend(
                 counts.chain([metric.clone()]).map(|metric| Fact::ForBound(Query { metric, narrow: narrow.clone() })),
             );
         }
@@ -118,7 +118,12 @@ pub(crate) fn checks(loaded: &Loaded, expectations: &[Expectation]) -> Checks {
 }
 
 /// Judges the bounds among these expectations again, by this module's rule. The runs must have evaluated [`checks`].
-pub(crate) fn apply(loaded: &Loaded, expectations: &[Expectation], runs: &dyn Runs, judgements: &mut [Judgement]) {
+pub(crate) fn apply(
+    loaded: &Loaded,
+    expectations: &[Expectation],
+    runs: &dyn RunsWithFacts,
+    judgements: &mut [Judgement],
+) {
     for (expectation, number) in expectations.iter().zip(0..) {
         if excused::is_all(expectation) {
             replace(judgements, number, excused::judge_all(expectation, runs));
@@ -141,9 +146,9 @@ pub(crate) fn apply(loaded: &Loaded, expectations: &[Expectation], runs: &dyn Ru
 }
 
 /// The lowest and the highest value of a seed, as an expectation has judged them for all clients.
-pub(crate) fn range_of_seeds(expectation: &Expectation, setting: u32, runs: &dyn Runs) -> Option<[f64; 2]> {
+pub(crate) fn range_of_seeds(expectation: &Expectation, setting: u32, runs: &dyn RunsWithFacts) -> Option<[f64; 2]> {
     let clients = bounded(expectation).map(|whole| Clients { runs, expectation, whole, own: whole });
-    check::evaluate::range_of_seeds(expectation, setting, clients.as_ref().map_or(runs, |clients| clients))
+    check::evaluate::range_of_seeds(expectation, setting, clients.as_ref().map_or(runs as &dyn Runs, |clients| clients))
 }
 
 fn replace(judgements: &mut [Judgement], expectation: u32, new: Vec<Judgement>) {
@@ -160,7 +165,7 @@ fn is_no_better(one: &Judgement, other: &Judgement, metric: &Metric) -> bool {
 
 /// A view of the runs restricted to some clients. A run without these clients gives its value for all clients.
 struct Clients<'a> {
-    runs: &'a dyn Runs,
+    runs: &'a dyn RunsWithFacts,
     expectation: &'a Expectation,
     whole: &'a Query,
     own: &'a Query,

@@ -3,10 +3,10 @@
 use super::excused::is_all;
 use super::expect::asserted_in;
 use super::sampled::{Basis, Doubt, SampledQuery, doubts_affect_verdict, is_sample};
-use crate::campaign::runs::facts::{Fact, JudgedRun};
+use crate::campaign::runs::facts::{Fact, JudgedRun, RunsWithFacts};
 use crate::campaign::runs::result::RunResult;
 use crate::check::expectation::{BoundKind, Expectation, Query, Subject};
-use crate::check::{Finding, Judgement, Runs, Verdict};
+use crate::check::{Finding, Judgement, Verdict};
 use crate::measure::wording::list;
 use crate::scenario::drills::BASELINE;
 use crate::scenario::{Loaded, Setting};
@@ -26,7 +26,12 @@ pub(crate) fn facts<'a>(loaded: &Loaded, written: impl IntoIterator<Item = &'a Q
 }
 
 /// Withdraws the passes that a sample cannot support, and explains the verdicts that lack a value.
-pub(crate) fn qualify(loaded: &Loaded, expectations: &[Expectation], runs: &dyn Runs, judgements: &mut [Judgement]) {
+pub(crate) fn qualify(
+    loaded: &Loaded,
+    expectations: &[Expectation],
+    runs: &dyn RunsWithFacts,
+    judgements: &mut [Judgement],
+) {
     for judgement in judgements {
         let doubt = doubt(loaded, &expectations[judgement.expectation as usize], judgement.setting, runs);
         let doubt = match (judgement.verdict, doubt) {
@@ -102,7 +107,7 @@ fn needs_full_load(expectation: &Expectation) -> bool {
     matches!(&expectation.subject, Subject::Metric { query, .. } if query.metric.needs_full_load())
 }
 
-fn doubt(loaded: &Loaded, expectation: &Expectation, setting: u32, runs: &dyn Runs) -> Option<Doubt> {
+fn doubt(loaded: &Loaded, expectation: &Expectation, setting: u32, runs: &dyn RunsWithFacts) -> Option<Doubt> {
     let index = || expectation.settings.iter().position(|number| *number == setting);
     let bases = |setting: u32, query: &Query| -> Option<Vec<Basis>> {
         let query = SampledQuery::new(loaded, &sampled(loaded, setting)?.spec, query)?;

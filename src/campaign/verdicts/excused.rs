@@ -1,6 +1,6 @@
 //! Judges `"all"` without the properties that a [late write](crate::campaign::runs::late_writes) excuses.
 
-use crate::campaign::runs::facts::{Facts, JudgedRun};
+use crate::campaign::runs::facts::{Facts, JudgedRun, RunsWithFacts};
 use crate::check;
 use crate::check::expectation::{Expectation, Query, Subject};
 use crate::check::{Finding, Judgement, Property, Runs};
@@ -11,11 +11,11 @@ pub(super) fn is_all(expectation: &Expectation) -> bool {
 }
 
 /// Judges `"all"` in each of its settings, without the properties that a run is excused from.
-pub(super) fn judge_all(expectation: &Expectation, runs: &dyn Runs) -> Vec<Judgement> {
+pub(super) fn judge_all(expectation: &Expectation, runs: &dyn RunsWithFacts) -> Vec<Judgement> {
     check::evaluate(std::slice::from_ref(expectation), &Excused(runs))
 }
 
-struct Excused<'a>(&'a dyn Runs);
+struct Excused<'a>(&'a dyn RunsWithFacts);
 
 impl Runs for Excused<'_> {
     fn seeds(&self, setting: u32) -> u32 {

@@ -104,7 +104,7 @@ impl Inspection {
 
 /// The properties that a run was checked for, in the order of the reference: which of them are asserted, and why the
 /// others are not.
-pub fn inspections(loaded: &Loaded, expectations: &[Expectation], run: &RunResult) -> Vec<Inspection> {
+pub(crate) fn inspections(loaded: &Loaded, expectations: &[Expectation], run: &RunResult) -> Vec<Inspection> {
     let asserted = asserted_in(run, expectations);
     let setting = loaded.settings.iter().find(|setting| setting.number == run.setting);
     let guarantees = setting.map(|setting| setting.spec.guarantees());

@@ -1,4 +1,4 @@
-//! The verdict on an expectation, with the cases that the released `Verdict` has no variant for.
+//! The verdict on an expectation, which tells a pass from a property that was not tested.
 
 use crate::campaign::runs::status::Status;
 use crate::check::Verdict;
@@ -10,7 +10,6 @@ pub(crate) enum Decision {
     /// No run could have violated the property, and the scenario lets that pass.
     NotTested,
     Inconclusive,
-
     Violated,
 }
 
@@ -24,7 +23,6 @@ impl Decision {
             Decision::Passed => "passed",
             Decision::NotTested => "not_tested",
             Decision::Inconclusive => "inconclusive",
-
             Decision::Violated => "violated",
         }
     }
@@ -41,6 +39,16 @@ impl Decision {
     /// `None` if nothing was tested.
     pub fn status(self) -> Option<Status> {
         (self != Decision::NotTested).then(|| Status::of_verdict(self.verdict()))
+    }
+}
+
+impl From<Verdict> for Decision {
+    fn from(verdict: Verdict) -> Decision {
+        match verdict {
+            Verdict::Held => Decision::Passed,
+            Verdict::NotJudged => Decision::Inconclusive,
+            Verdict::Broken => Decision::Violated,
+        }
     }
 }
 

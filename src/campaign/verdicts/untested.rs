@@ -4,10 +4,10 @@
 //! `untested` decides, and the reason says that nothing was tested.
 
 use super::ruling::Decision;
-use crate::campaign::runs::facts::{Facts, JudgedRun};
+use crate::campaign::runs::facts::{Facts, JudgedRun, RunsWithFacts};
 use crate::check::expectation::{Expectation, Subject};
-use crate::check::opportunities::Opportunities;
-use crate::check::{Judgement, Property, Runs, Verdict};
+use crate::check::opportunities::{Opportunities, Untested};
+use crate::check::{Judgement, Property, Verdict};
 use crate::scenario::Loaded;
 use crate::scenario::spec::UntestedVerdict;
 
@@ -22,32 +22,41 @@ pub(crate) fn property_in(expectation: &Expectation, setting: u32) -> Option<Pro
     properties[index].first().copied()
 }
 
-/// Marks passed judgements as untested if no run could have violated their property.
-pub(crate) fn qualify(loaded: &Loaded, expectations: &[Expectation], runs: &dyn Runs, judgements: &mut [Judgement]) {
-    let of_setting = |setting: u32| {
-        let of_runs = (0..runs.seeds(setting)).map(|seed| JudgedRun { runs, setting, seed }.opportunities());
-        of_runs.fold(Opportunities::default(), Opportunities::union)
-    };
-    qualify_by(loaded, expectations, &of_setting, judgements);
+/// What the runs of a setting together did that could have violated a property.
+pub(crate) fn opportunities(runs: &dyn RunsWithFacts, setting: u32) -> Opportunities {
+    let of_runs = (0..runs.seeds(setting)).map(|seed| JudgedRun { runs, setting, seed }.opportunities());
+    of_runs.fold(Opportunities::default(), Opportunities::union)
 }
 
-/// Like `qualify`, where `of_setting` gives the opportunities of a setting's runs.
-pub(crate) fn qualify_by(
-    loaded: &Loaded,
-    expectations: &[Expectation],
-    of_setting: &dyn Fn(u32) -> Opportunities,
-    judgements: &mut [Judgement],
-) {
-    for judgement in judgements.iter_mut().filter(|judgement| judgement.verdict == Verdict::Held) {
-        let property =
-            expectations.get(judgement.expectation as usize).and_then(|it| property_in(it, judgement.setting));
-        let untested = property.and_then(|it| of_setting(judgement.setting).untested(it));
-        let Some(untested) = untested else { continue };
-        let (decision, cause) = match loaded.settings[judgement.setting as usize].spec.untested {
-            _ if untested.is_due_to_failures => (Decision::Inconclusive, ", since the operations failed"),
-            UntestedVerdict::Inconclusive => (Decision::Inconclusive, ""),
-            UntestedVerdict::Passes => (Decision::NotTested, ""),
-        };
-        decision.apply_to_untested(&format!("{}{cause}", untested.because), judgement);
+/// The expectations of some judgements, and the opportunities of each setting's runs.
+pub(crate) struct Tested<'a> {
+    pub expectations: &'a [Expectation],
+    pub of_setting: &'a dyn Fn(u32) -> Opportunities,
+}
+
+impl Tested<'_> {
+    /// Why no run could have violated the property of a judgement that has passed, if none could.
+    fn gap(&self, judgement: &Judgement) -> Option<Untested> {
+        let expectation = self.expectations.get(judgement.expectation as usize);
+        let property = property_in(expectation.filter(|_| judgement.verdict == Verdict::Held)?, judgement.setting)?;
+        (self.of_setting)(judgement.setting).untested(property)
+    }
+
+    /// Gives the judgements of untested properties their verdicts and reasons.
+    pub fn qualify(&self, loaded: &Loaded, judgements: &mut [Judgement]) {
+        for judgement in judgements {
+            let Some(untested) = self.gap(judgement) else { continue };
+            let (verdict, cause) = match loaded.settings[judgement.setting as usize].spec.untested {
+                _ if untested.is_due_to_failures => (Verdict::NotJudged, ", since the operations failed"),
+                UntestedVerdict::Inconclusive => (Verdict::NotJudged, ""),
+                UntestedVerdict::Passes => (Verdict::Held, ""),
+            };
+            (judgement.verdict, judgement.because) = (verdict, format!("not tested: {}{cause}", untested.because));
+        }
+    }
+
+    /// The decision on a judgement that was qualified.
+    pub fn decision(&self, judgement: &Judgement) -> Decision {
+        self.gap(judgement).map_or(judgement.verdict.into(), |_| Decision::NotTested)
     }
 }

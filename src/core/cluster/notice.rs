@@ -1,7 +1,6 @@
 //! The kinds of notices, by which sweeps group them and screens choose among them.
 
-#[doc(hidden)]
-pub use crate::released::notices::NoticeKinds;
+use std::collections::BTreeMap;
 
 /// Something that a user should know about a scenario or its runs.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -26,7 +25,7 @@ impl From<String> for Notice {
     }
 }
 
-/// A released type whose field `notices` is a list of texts. These methods keep the kinds as well.
+/// A type whose field `notices` is a list of texts. These methods keep the kinds as well.
 pub trait HasNotices {
     /// Its own notices.
     fn typed_notices(&self) -> Vec<Notice>;
@@ -92,4 +91,57 @@ impl NoticeKind {
             Skipped | PartialQuorum | OfOtherSettings | Remark | DerivedDefault => Weight::Informs,
         }
     }
+}
+
+/// The kind that each notice was given where it was made. Result files and the API list notices as texts, so the kinds
+/// stand beside those lists.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+#[non_exhaustive]
+pub struct NoticeKinds(BTreeMap<String, NoticeKind>);
+
+impl NoticeKinds {
+    /// Records the kind of a notice, and returns the notice.
+    pub fn tag(&mut self, kind: NoticeKind, notice: String) -> String {
+        if kind != NoticeKind::Other {
+            self.0.insert(notice.clone(), kind);
+        }
+        notice
+    }
+
+    /// The kind of a notice.
+    pub fn of(&self, notice: &str) -> NoticeKind {
+        self.0.get(notice).copied().unwrap_or(NoticeKind::Other)
+    }
+
+    /// The notices whose kind is not [`NoticeKind::Other`].
+    pub fn iter(&self) -> impl Iterator<Item = (&str, NoticeKind)> {
+        self.0.iter().map(|(notice, kind)| (notice.as_str(), *kind))
+    }
+}
+
+/// Implements `HasNotices` for types with the fields `notices` and `notice_kinds`.
+#[doc(hidden)]
+#[macro_export]
+macro_rules! has_notices {
+    ($type:ty) => {
+        const _: () = {
+            use $crate::cluster::notice::{HasNotices, Notice};
+
+            impl HasNotices for $type {
+                fn typed_notices(&self) -> Vec<Notice> {
+                    self.typed(&self.notices)
+                }
+                fn typed(&self, texts: &[String]) -> Vec<Notice> {
+                    texts.iter().map(|text| Notice::new(self.notice_kinds.of(text), text.clone())).collect()
+                }
+                fn add_notices(&mut self, notices: impl IntoIterator<Item = Notice>) {
+                    let texts = self.texts_for_part(notices);
+                    self.notices.extend(texts);
+                }
+                fn texts_for_part(&mut self, notices: impl IntoIterator<Item = Notice>) -> Vec<String> {
+                    notices.into_iter().map(|notice| self.notice_kinds.tag(notice.kind, notice.text)).collect()
+                }
+            }
+        };
+    };
 }

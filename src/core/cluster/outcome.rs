@@ -162,3 +162,5 @@ pub struct RunEnd {
     /// The final replication factor N and the factor of each region, if a step has changed them.
     pub copies: Option<(u8, Vec<u32>)>,
 }
+
+crate::has_notices!(RunEnd);

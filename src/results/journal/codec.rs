@@ -10,9 +10,9 @@ use dynamo_sim_data::packed_run::{
 };
 use serde_json::{Map, Value as Json, json};
 
-use super::format1;
 use super::head::{Format, Schema};
 use super::layout::Layout;
+use super::{facts, format1, formats_to_13};
 use crate::campaign::Campaign;
 use crate::campaign::aggregate::parts::Part;
 use crate::campaign::aggregate::{Distributions, Record, Row, UnknownValues, Values, window_vocabulary};
@@ -26,7 +26,7 @@ use crate::encoding::Encoded;
 use crate::measure::freshness::Freshness;
 use crate::measure::metrics::{Distribution, MetricOp, OpClass};
 use crate::measure::{Metric, MetricValue};
-use crate::results::legacy_notices::kinds_from_legacy_text;
+use crate::results::legacy_text::{ineffective_faults_from_legacy_text, kinds_from_legacy_text};
 
 /// The metrics of the lines that this build writes.
 #[derive(Clone, Debug)]
@@ -70,7 +70,7 @@ pub struct Codec {
     /// The names that were met and that this build has no metric for.
     unknown: BTreeSet<String>,
     unknown_in_windows: BTreeSet<String>,
-    wanted: Checks,
+    pub(crate) checks: Arc<Checks>,
     settings: usize,
     seeds: (u64, u64),
     /// The interned reasons of inconclusive findings.
@@ -79,19 +79,19 @@ pub struct Codec {
 
 impl Codec {
     /// A codec for the runs of this campaign.
-    pub fn new(campaign: &Campaign) -> Codec {
-        Codec::with_checks(campaign.wanted.clone(), campaign.loaded.settings.len(), campaign.seeds)
+    pub(crate) fn for_campaign(campaign: &Campaign) -> Codec {
+        Codec::with_checks(Arc::clone(&campaign.checks), campaign.loaded.settings.len(), campaign.seeds)
     }
 
-    fn with_checks(wanted: Checks, settings: usize, seeds: (u64, u64)) -> Codec {
-        let own = Arc::new(Layout::new(Schema::current(Some(&wanted))));
+    fn with_checks(checks: Arc<Checks>, settings: usize, seeds: (u64, u64)) -> Codec {
+        let own = Arc::new(Layout::new(Schema::current(Some(&checks))));
         Codec {
             vocabulary: Arc::new(Vocabulary { all: Metric::all(), windows: window_vocabulary() }),
             last: Arc::clone(&own),
             own,
             unknown: BTreeSet::new(),
             unknown_in_windows: BTreeSet::new(),
-            wanted,
+            checks,
             settings,
             seeds,
             reasons: BTreeSet::new(),
@@ -136,7 +136,7 @@ impl Codec {
     }
 
     /// Encodes a run as a journal line without its checksum. Empty fields are left out.
-    pub fn text(&self, record: &Record) -> String {
+    pub(crate) fn encode(&self, record: &Record) -> String {
         let Record { kept, row, distributions } = record;
         let packed = |pack: &dyn Fn(&mut Packer)| {
             let mut packer = Packer::default();
@@ -155,6 +155,7 @@ impl Codec {
         put("broken_step", json!(kept.broken_step));
         put("failed", json!(kept.failed));
         put("answers", packed(&|to| kept.answers.iter().for_each(|value| to.value(*value))).into());
+        put("facts", kept.facts.iter().map(facts::encode).collect());
         put("findings", kept.findings.iter().map(finding).collect());
         let columns = packed(&|to| to.values(&self.vocabulary.all, &row.columns));
         put("columns", if row.columns.is_empty() { Json::Null } else { columns.into() });
@@ -201,8 +202,8 @@ impl Codec {
         Json::Object(line).to_string()
     }
 
-    /// Decodes a run that `text` encoded; `None` if it is not a run of this campaign.
-    pub fn record(&mut self, text: &[u8]) -> Option<Record> {
+    /// Decodes a run that `encode` encoded; `None` if it is not a run of this campaign.
+    pub(crate) fn decode_own(&mut self, text: &[u8]) -> Option<Record> {
         self.decode(text, &Arc::clone(&self.own))
     }
 
@@ -228,13 +229,21 @@ impl Codec {
         };
         let findings = json["findings"].as_array().map_or(&[][..], Vec::as_slice);
         let findings = findings.iter().map(|json| self.finding(json, layout.schema.format)).collect::<Option<_>>()?;
+        let (answers, facts) = match layout.schema.format {
+            Format::Fourteen => {
+                (layout.answers(&self.checks.queries, answers, &row)?, layout.facts(&self.checks, json)?)
+            }
+            _ => formats_to_13::answers_and_facts(layout, &self.checks, answers, &row)?,
+        };
         let kept = RunSummary {
             setting: Some(setting).filter(|setting| (*setting as usize) < self.settings)?,
             seed,
             digest: u128::from_str_radix(json["digest"].as_str()?, 16).ok()?,
             broken_step,
-            answers: layout.answers(&self.wanted, answers, &row)?,
-            findings: layout.findings(&self.wanted, findings)?,
+            checks: Arc::clone(&self.checks),
+            answers,
+            facts,
+            findings: layout.findings(&self.checks, findings)?,
             failed: json["failed"].as_str().map(String::from),
         };
         self.unknown.extend(unknown.into_iter().map(|(name, _)| name));
@@ -290,6 +299,9 @@ pub(super) fn row_of(json: &Json, layout: &Layout) -> Option<StoredRow> {
         let mut timeline = RegionTimeline::decode(&json["course"]).ok().filter(RegionTimeline::is_sound)?;
         if layout.schema.format == Format::Nine {
             timeline.notice_kinds = kinds_from_legacy_text(&timeline.notices);
+        }
+        if layout.schema.format != Format::Fourteen {
+            timeline.ineffective_faults = ineffective_faults_from_legacy_text(&timeline.notices);
         }
         stored.row.course = Some(Box::new(timeline));
     }
@@ -358,7 +370,11 @@ pub(super) fn latencies_of(json: &Json, layout: &Layout, row: &Row) -> Option<Di
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::campaign::runs::backlog::Backlog;
+    use crate::campaign::runs::facts::{Fact, FactValue};
+    use crate::campaign::runs::late_writes::LateWrite;
     use crate::check::expectation::{Narrow, Query};
+    use crate::check::opportunities::Opportunities;
     use crate::kernel::time::SimTime;
     use crate::kernel::time::Span;
     use crate::measure::buckets::Buckets;
@@ -395,12 +411,29 @@ mod tests {
         let columns = Metric::all().into_iter().zip(numbers.map(MetricValue::Number)).collect();
         let queries = ["get.count", "convergence.time", "fresh_at(52.15ms)", "lost.writes"];
         let properties = [Property::Regular, Property::Convergence, Property::Linearizable];
-        let wanted = Checks { queries: queries.map(query).into(), properties: properties.into(), marks: false };
+        let facts = [
+            (Fact::Opportunities, FactValue::Opportunities(Opportunities::ALL)),
+            (Fact::LateWrite, FactValue::LateWrite(LateWrite::WithVectorClocks)),
+            (Fact::Backlog, FactValue::Backlog(Backlog::Grew(-0.1 - 0.2))),
+            (Fact::IsRough(query("get.count")), FactValue::IsRough(true)),
+            (Fact::ForBound(query("get.count")), FactValue::ForBound(MetricValue::Never)),
+            (Fact::ForBound(query("put.count")), FactValue::Absent),
+            (Fact::Reads(query("fresh_at(52.15ms)")), FactValue::Reads(12)),
+        ];
+        let asked = facts.iter().map(|(fact, _)| fact.clone()).collect();
+        let checks = Arc::new(Checks {
+            queries: queries.map(query).into(),
+            facts: asked,
+            properties: properties.into(),
+            marks: false,
+        });
         let kept = RunSummary {
             setting: 2,
             seed: 5,
             digest: u128::MAX - 3,
             broken_step: Some("p".into()),
+            checks: Arc::clone(&checks),
+            facts: facts.map(|(_, value)| value).into(),
             answers: vec![
                 MetricValue::TooFewSamples,
                 MetricValue::Never,
@@ -429,9 +462,9 @@ mod tests {
             distributions: extreme_distributions(),
         };
 
-        let plan = Codec::with_checks(wanted, 3, (5, 5));
-        let line = plan.text(&record);
-        let read = |line: &str, codec: &Codec| codec.clone().record(line.as_bytes());
+        let plan = Codec::with_checks(checks, 3, (5, 5));
+        let line = plan.encode(&record);
+        let read = |line: &str, codec: &Codec| codec.clone().decode_own(line.as_bytes());
         let again = read(&line, &plan).expect("it is a run of this plan");
         assert_eq!((&again.kept, &again.row), (&record.kept, &record.row));
         let bits = |record: &Record| -> Vec<Option<u64>> {
@@ -441,19 +474,19 @@ mod tests {
         assert_eq!(again.distributions.latency, record.distributions.latency);
         assert_eq!(again.distributions.pools, record.distributions.pools);
         assert!(again.distributions.freshness.cells().eq(record.distributions.freshness.cells()));
-        assert_eq!(plan.text(&again), line);
+        assert_eq!(plan.encode(&again), line);
         let failed = Record::failed(RunSummary::failed(
             2,
             5,
-            &plan.wanted,
+            &plan.checks,
             "attempt to add with overflow (node/get.rs:7)".into(),
         ));
-        let again = read(&plan.text(&failed), &plan).expect("it is a run of this plan");
+        let again = read(&plan.encode(&failed), &plan).expect("it is a run of this plan");
         assert_eq!((again.kept, again.row), (failed.kept, failed.row), "a run that failed is one, too");
         // Runs outside the plan are rejected: another setting, another seed, other checks.
         assert!(read(&line, &Codec { settings: 2, ..plan.clone() }).is_none());
         assert!(read(&line, &Codec { seeds: (1, 4), ..plan.clone() }).is_none());
-        assert!(read(&line, &Codec::with_checks(Checks::default(), 3, (5, 5))).is_none());
+        assert!(read(&line, &Codec::with_checks(Arc::default(), 3, (5, 5))).is_none());
         // Half a line, or a line of something else.
         assert!(read(&line[..line.len() / 2], &plan).is_none() && read("{}\n", &plan).is_none());
         // Damaged numbers are detected, and are never used as indices.

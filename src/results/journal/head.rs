@@ -37,6 +37,8 @@ pub(super) enum Format {
     Twelve = 12,
     /// Lines also have what pools their numbers over runs: weights, requested histograms, and the failures in series.
     Thirteen = 13,
+    /// The facts of a run are stored under their own names, and so are the faults that had no effect.
+    Fourteen = 14,
 }
 
 /// The names of the values in the lines of a journal, in the order in which they are stored.
@@ -47,25 +49,35 @@ pub(super) struct Schema {
     pub window_columns: Vec<String>,
     /// The numbers that expectations asked for; `None` if the journal does not name them.
     pub answers: Option<Vec<String>>,
+    /// What verdicts need beside these numbers; `None` if the journal does not name it.
+    pub facts: Option<Vec<String>>,
     /// The properties that expectations asked for; `None` if the journal does not name them.
     pub findings: Option<Vec<String>>,
 }
 
 impl Schema {
-    /// The schema that this build writes. Names the answers and findings if `wanted` is given.
-    pub fn current(wanted: Option<&Checks>) -> Schema {
+    /// The schema that this build writes. Names the answers, facts and findings if `checks` is given.
+    pub fn current(checks: Option<&Checks>) -> Schema {
         Schema {
-            format: Format::Thirteen,
+            format: Format::Fourteen,
             columns: Metric::all().iter().map(Metric::column).collect(),
             window_columns: window_vocabulary().iter().map(Metric::column).collect(),
-            answers: wanted.map(|wanted| wanted.queries.iter().map(query_name).collect()),
-            findings: wanted.map(|wanted| wanted.properties.iter().map(|one| one.name().into()).collect()),
+            answers: checks.map(|checks| checks.queries.iter().map(query_name).collect()),
+            facts: checks.map(|checks| checks.facts.iter().map(fact_name).collect()),
+            findings: checks.map(|checks| checks.properties.iter().map(|one| one.name().into()).collect()),
         }
     }
 
     /// The schema of a format whose first line does not name its values.
     fn unnamed(format: Format, columns: &str, window_columns: &str) -> Schema {
-        Schema { format, columns: words(columns), window_columns: words(window_columns), answers: None, findings: None }
+        Schema {
+            format,
+            columns: words(columns),
+            window_columns: words(window_columns),
+            answers: None,
+            facts: None,
+            findings: None,
+        }
     }
 
     /// The hash by which format 5 names its metrics.
@@ -96,12 +108,24 @@ pub(super) fn query_name(query: &Query) -> String {
     std::iter::once(query.metric.to_string()).chain(parts).collect()
 }
 
+/// The name of a fact, such as `is_rough get.success window=down`.
+pub(super) fn fact_name(fact: &Fact) -> String {
+    match fact {
+        Fact::Opportunities => "opportunities".into(),
+        Fact::LateWrite => "late_write".into(),
+        Fact::Backlog => "backlog".into(),
+        Fact::IsRough(query) => format!("is_rough {}", query_name(query)),
+        Fact::ForBound(query) => format!("for_bound {}", query_name(query)),
+        Fact::Reads(query) => format!("reads {}", query_name(query)),
+    }
+}
+
 /// The inverse of [`query_name`].
 pub(super) fn parse_query_name(name: &str) -> Option<Query> {
     let words = [(" window=", " in "), (" client=", " of "), (" nodes=", " at "), (" step=", " of "), (",", " ")];
     let query: Query =
         words.into_iter().fold(name.to_string(), |text, (old, new)| text.replace(old, new)).parse().ok()?;
-    (query_name(&query) == name.replace(" window=all", "") && Fact::carried_by(&query).is_none()).then_some(query)
+    (query_name(&query) == name.replace(" window=all", "")).then_some(query)
 }
 
 /// The contents of a journal's first line.
@@ -123,6 +147,7 @@ impl Head {
             "seeds": [header.seeds.0, header.seeds.1],
             "shard": header.shard.map(|(number, of)| [number, of]),
             "answers": schema.answers,
+            "facts": schema.facts,
             "findings": schema.findings,
             "columns": schema.columns,
             "window_columns": schema.window_columns,
@@ -152,7 +177,7 @@ impl Head {
                 }
                 (schema, SECOND_RELEASE)
             }
-            format @ 6..=13 => {
+            format @ 6..=14 => {
                 let schema = named(
                     json,
                     [
@@ -164,6 +189,7 @@ impl Head {
                         Format::Eleven,
                         Format::Twelve,
                         Format::Thirteen,
+                        Format::Fourteen,
                     ][format as usize - 6],
                 );
                 schema.zip(json["build"].as_str()).ok_or(Cause::NoJournal)?
@@ -202,6 +228,7 @@ fn named(json: &Json, format: Format) -> Option<Schema> {
         columns: names("columns")?,
         window_columns: names("window_columns")?,
         answers: names("answers"),
+        facts: names("facts"),
         findings: names("findings"),
     })
 }

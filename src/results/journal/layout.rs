@@ -1,13 +1,15 @@
 //! Maps the values that a journal stores to the metrics and properties of this build, which may have others.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
 use dynamo_sim_data::packed_run::Column;
+use serde_json::Value as Json;
 
-use super::head::{Schema, query_name};
+use super::formats_to_13::is_fact;
+use super::head::{Schema, fact_name, parse_query_name, query_name};
 use crate::campaign::aggregate::Row;
-use crate::campaign::runs::facts::Fact;
+use crate::campaign::runs::facts::{Fact, FactValue};
 use crate::campaign::runs::result::Checks;
 use crate::check::expectation::{Narrow, Query};
 use crate::check::{Finding, Property};
@@ -22,7 +24,7 @@ pub(super) struct Layout {
     pub schema: Schema,
     pub columns: Vec<Column>,
     pub window_columns: Vec<Column>,
-    /// The numbers that expectations asked for; `None` for those that only serve a bound, or that this build lacks.
+    /// The numbers that expectations asked for; `None` for a name that is no metric of this build.
     pub answered: Vec<Option<Query>>,
     /// All metrics of this build, by path and by column name.
     metrics: BTreeMap<String, Metric>,
@@ -34,7 +36,12 @@ impl Layout {
         let names = |metric: Metric| [(metric.to_string(), metric.clone()), (metric.column(), metric)];
         let metrics = Metric::all().into_iter().flat_map(names).collect();
         let released_properties = schema.released_properties();
-        let answered = schema.answers.iter().flatten().map(|name| super::head::parse_query_name(name)).collect();
+        let answered = schema
+            .answers
+            .iter()
+            .flatten()
+            .map(|name| parse_query_name(name).filter(|query| !is_fact(query)))
+            .collect();
         let mut layout =
             Layout { schema, answered, columns: Vec::new(), window_columns: Vec::new(), metrics, released_properties };
         layout.columns = layout.schema.columns.iter().map(|name| layout.column(name)).collect();
@@ -47,7 +54,7 @@ impl Layout {
     }
 
     /// The stored answers in the order of `wanted`; `None` if they cannot be those of this journal.
-    pub fn answers(&self, wanted: &Checks, stored: Vec<MetricValue>, row: &Row) -> Option<Vec<MetricValue>> {
+    pub fn answers(&self, wanted: &BTreeSet<Query>, stored: Vec<MetricValue>, row: &Row) -> Option<Vec<MetricValue>> {
         let of_row = |query: &Query| {
             let found = row.columns.iter().find(|(metric, _)| *metric == query.metric);
             found.filter(|_| query.narrow == Narrow::default()).map_or(MetricValue::NotJudged, |(_, value)| *value)
@@ -66,19 +73,25 @@ impl Layout {
                         .or_else(|| at(&of_run()).filter(|_| was_ignored))
                         .map_or_else(|| of_row(query), |at| stored[at])
                 };
-                (names.len() == stored.len()).then(|| wanted.queries.iter().map(answer).collect())
+                (names.len() == stored.len()).then(|| wanted.iter().map(answer).collect())
             }
             // Queries are sorted, and the metrics of the releases keep their order.
-            None if stored.len() == wanted.queries.len() => Some(stored),
-            None if stored.len() == wanted.queries.iter().filter(|query| Fact::carried_by(query).is_none()).count() => {
-                let mut stored = stored.into_iter();
-                let answer = |query| {
-                    if Fact::carried_by(query).is_some() { Some(MetricValue::NotJudged) } else { stored.next() }
-                };
-                wanted.queries.iter().map(answer).collect()
-            }
-            None => self.released_properties.is_some().then(|| wanted.queries.iter().map(of_row).collect()),
+            None if stored.len() == wanted.len() => Some(stored),
+            None => self.released_properties.is_some().then(|| wanted.iter().map(of_row).collect()),
         }
+    }
+
+    /// The facts in a line, in the order of `wanted`; `None` if they cannot be those of this journal.
+    pub fn facts(&self, wanted: &Checks, line: &Json) -> Option<Vec<FactValue>> {
+        let stored = line["facts"].as_array().map_or(&[][..], Vec::as_slice);
+        let names = self.schema.facts.as_ref();
+        let value = |(own, fact): (usize, &Fact)| {
+            let name = fact_name(fact);
+            let at = names.map_or(Some(own), |names| names.iter().position(|known| *known == name));
+            at.map_or(Some(FactValue::NotStored), |at| super::facts::decode(fact, &stored[at]))
+        };
+        (names.map_or(wanted.facts.len(), Vec::len) == stored.len()).then_some(())?;
+        wanted.facts.iter().enumerate().map(value).collect()
     }
 
     /// The stored findings in the order of `wanted`; `None` if they cannot be those of this journal.

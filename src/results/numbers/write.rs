@@ -47,7 +47,7 @@ impl TidyTable {
 
     pub fn of_sweep(self, loaded: &Loaded, aggregate: &Aggregate, out: &mut dyn Write) -> io::Result<()> {
         let mut table = self.begin(out, &axes(loaded))?;
-        aggregate.runs().try_for_each(|run| {
+        aggregate.summaries().try_for_each(|run| {
             let setting = of_setting(&loaded.settings[run.setting as usize]);
             let mut row = aggregate.whole_row(run)?.into_owned();
             // A run of an earlier sweep may have recorded more than the others.

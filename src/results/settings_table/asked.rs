@@ -52,7 +52,7 @@ pub(super) fn of_sweep(loaded: &Loaded, queries: &[Query], aggregate: &Aggregate
     }
     let mut slices = empty_slices(loaded, queries, loaded.settings.len());
     let needs_samples = queries.iter().any(|query| query.metric.pooled_from().is_some());
-    for run in aggregate.runs() {
+    for run in aggregate.summaries() {
         let (row, latencies) =
             (aggregate.whole_row(run)?, if needs_samples { aggregate.latencies(run)? } else { Default::default() });
         slices.iter_mut().for_each(|slice| slice.add(run.setting as usize, run.seed, &row, &latencies));

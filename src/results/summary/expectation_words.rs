@@ -2,9 +2,9 @@
 
 use crate::campaign::Campaign;
 use crate::campaign::advice::bounds::COMPARISONS;
+use crate::campaign::runs::facts::RunsWithFacts;
 use crate::campaign::verdicts::bound_rule;
 use crate::check::Judgement;
-use crate::check::evaluate::Runs;
 use crate::check::expectation::{BoundKind, Comparison, Over, Query, Subject, Within};
 use crate::encoding::record;
 use crate::measure::metrics::Unit;
@@ -39,7 +39,7 @@ record! {
 
 impl SeedValue {
     /// The lowest and the highest. Empty if the judgement shows what it judged: a mean or a median.
-    pub fn range(judgement: &Judgement, campaign: &Campaign, runs: &dyn Runs) -> Vec<SeedValue> {
+    pub fn range(judgement: &Judgement, campaign: &Campaign, runs: &dyn RunsWithFacts) -> Vec<SeedValue> {
         let expectation = campaign.expectations.get(judgement.expectation as usize);
         let end = |value: f64| {
             let words =

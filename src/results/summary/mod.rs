@@ -603,3 +603,6 @@ const fn quorum_key(quorum: Quorum) -> &'static str {
         Quorum::Sloppy => "sloppy",
     }
 }
+
+dynamo_sim_core::has_notices!(SummaryOfRun);
+dynamo_sim_core::has_notices!(SummaryOfSweep);

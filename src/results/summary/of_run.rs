@@ -6,13 +6,14 @@ use super::expectation_words::ExpectationWords;
 use super::{ExpectationOfRun, FaultOutcome, PropertyOutcome, StepOutcome, SummaryOfRun, Value, with_six_decimals};
 use crate::campaign::aggregate::Record;
 use crate::campaign::harms::guarantees::guarantees;
+use crate::campaign::runs::facts::Facts;
 use crate::campaign::runs::names::{group_names, step_name};
 use crate::campaign::runs::notices::recovery::is_cut_short;
 use crate::campaign::runs::result::RunResult;
 use crate::campaign::runs::series::FaultSpan;
 use crate::campaign::verdicts::expect;
 use crate::campaign::verdicts::expect::Inspection;
-use crate::campaign::verdicts::ruling::Decision;
+use crate::campaign::verdicts::untested::Tested;
 use crate::campaign::{Campaign, Status};
 use crate::check::{Finding, Judgement, Verdict};
 use crate::cluster::config::{Action, Fault, RunConfig, ScriptedKind};
@@ -93,16 +94,6 @@ fn is_of_a_node(metric: &Metric) -> bool {
     metric.narrowing() == Narrowing::Node && !is_of_nodes_together(metric)
 }
 
-/// The summary of a run.
-///
-/// # Panics
-/// If the run did not keep its numbers.
-pub fn summary(about: &RunDescription<'_>, config: &RunConfig, run: &RunResult) -> Json {
-    let mut json = of_run(about, config, run).encode();
-    json["status"] = about.status.into();
-    json
-}
-
 /// The summary of a run of a campaign as a value.
 ///
 /// # Panics
@@ -120,9 +111,11 @@ pub(crate) fn of_campaign(
     let properties = &expect::inspections(loaded, expectations, run);
     let about =
         RunDescription { scenario: &loaded.name, setting: &values, status: "", judgements, properties, notices };
+    let tested = Tested { expectations, of_setting: &|_| run.opportunities() };
     let with_subject = |one: &Judgement| ExpectationOfRun {
         subject: expectations.get(one.expectation as usize).map(ExpectationSubject::from_expectation),
         words: ExpectationWords::from_judgement(one, campaign),
+        decision: Some(tested.decision(one)),
         ..expectation(one)
     };
     let mut summary = SummaryOfRun {
@@ -156,7 +149,7 @@ pub(in crate::results) fn assumed_delays(spec: &Spec) -> Vec<String> {
 }
 
 /// Builds a run's summary with the status from its verdicts. Fields that need the scenario are left empty.
-fn of_run(about: &RunDescription<'_>, config: &RunConfig, run: &RunResult) -> SummaryOfRun {
+pub(crate) fn of_run(about: &RunDescription<'_>, config: &RunConfig, run: &RunResult) -> SummaryOfRun {
     let measured = run.measured.as_ref().expect("a summary is made of runs that kept all numbers");
     let all = Scope::default();
     let windows = config.windows.iter().enumerate().skip(1).filter(|(number, _)| measured.was_open(*number as u32));
@@ -284,7 +277,7 @@ fn expectation(judgement: &Judgement) -> ExpectationOfRun {
         value: judgement.value.map(|value| Value::of(Some(value), judgement.unit)),
         unit: judgement.value.map(|_| judgement.unit),
         held: judgement.verdict,
-        decision: Some(Decision::from_released(judgement.verdict, &judgement.because)),
+        decision: None,
         because: judgement.because.clone(),
         claim: judgement.claim.clone(),
         subject: None,

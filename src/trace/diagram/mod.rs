@@ -176,7 +176,7 @@ impl Diagram {
         asked: &TraceFilter,
         properties: BTreeSet<Property>,
     ) -> Result<Diagram, InputError> {
-        let run = simulate(config, 0, &Checks { properties, ..Checks::default() }, false);
+        let run = simulate(config, 0, &Checks { properties, ..Checks::default() }.into(), false);
         let scope = Scope::from_filter(recording, config, asked, &run)?;
         let shown = scope.messages.iter().map(|index| &recording.messages[*index as usize]);
         let flight = |(number, message)| DrawnMessage { message, number, is_late: false };

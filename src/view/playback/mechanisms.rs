@@ -7,7 +7,6 @@ use std::rc::Rc;
 use serde_json::{Value as Json, json};
 
 use super::tokens::angle;
-use crate::campaign::runs::result::Checks;
 use crate::campaign::runs::simulate::simulate_observed;
 use crate::cluster::config::RunConfig;
 use crate::cluster::inspector::Inspected;
@@ -33,7 +32,7 @@ pub(crate) fn record_mechanisms(config: &RunConfig) -> Json {
         views: BTreeMap::new(),
         events: Vec::new(),
     };
-    simulate_observed(config, 0, &Checks::default(), false, vec![&mut recorder]);
+    simulate_observed(config, 0, &Default::default(), false, vec![&mut recorder]);
     json!({ "keys": Vec::from_iter(config.keys.names()), "events": recorder.events })
 }
 

@@ -68,7 +68,8 @@ pub(crate) fn recorded(
         return Err(InputError::new(reason).hint("trace prints them as text"));
     }
     let mut recorder = Recorder::new(config);
-    let run = simulate_observed(config, 0, &Checks { properties, ..Checks::default() }, false, vec![&mut recorder]);
+    let run =
+        simulate_observed(config, 0, &Checks { properties, ..Checks::default() }.into(), false, vec![&mut recorder]);
     let recording = recorder.finish(run.end.ended_at);
     let violation = violations(&recording, config, &run).into_iter().find(|violation| !violation.keys.is_empty());
     Ok(RecordedRun {

@@ -4,6 +4,7 @@ mod failures;
 mod groups;
 mod percentiles;
 mod ranking;
+mod samples;
 mod saturation;
 
 use dynamo_sim::{Answer, Scenario};

@@ -87,3 +87,16 @@ fn a_chosen_setting_with_busy_disks_gets_a_warning_and_is_on_the_frontier() {
     assert!(place.ok("report out --text --details").contains("176%"));
     assert!(place.json("out/summary.json")["frontier"]["best"].as_array().unwrap().contains(&1.into()));
 }
+
+/// Each request keeps three of six disks busy for 1.5 ms on average, so 2,000 a second need 9 of their 6 seconds.
+#[test]
+fn a_sweep_names_the_setting_that_saturates_a_disk() {
+    let text = r#"{ "version": 2, "duration": "5s", "cluster": { "nodes": 6, "storage": { "read": "1ms", "write": "2ms", "workers": 1 } },
+      "network": { "within_region": "1ms" }, "clients": [ { "count": 9, "rate": "400/s", "mix": { "get": 1, "put": 1 } } ],
+      "sweep": { "axes": [ { "name": "rate", "path": "clients.0.rate", "values": ["400/s", "2000/s"] } ] } }"#;
+    let folder = crate::common::folder(&[("rates.json", text)]);
+    folder.ok("sweep rates.json -o out");
+    let notices = folder.json("out/summary.json")["notices"].to_string();
+    assert!(notices.contains("of the time with rate=2000/s: latencies are those of its queue"), "{notices}");
+    assert!(!notices.contains("400/s"), "{notices}");
+}

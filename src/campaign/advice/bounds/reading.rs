@@ -6,8 +6,8 @@ use super::requirement::{Requirement, Target};
 use crate::campaign::aggregate::{Distributions, Row};
 use crate::campaign::harms::HarmKind;
 use crate::campaign::harms::refutation::is_refuted;
-use crate::campaign::runs::facts::{Facts, SummarizedRun};
-use crate::campaign::runs::result::{Checks, RunSummary};
+use crate::campaign::runs::facts::Facts;
+use crate::campaign::runs::result::RunSummary;
 use crate::campaign::statistics::estimate::Events;
 use crate::campaign::statistics::reduction::RunPart;
 use crate::campaign::verdicts::bound_rule;
@@ -113,11 +113,11 @@ fn counts(query: &Query, share: f64, row: &Row, for_bound: &dyn Fn(&Metric) -> O
 
 impl Requirement {
     /// Whether a guarantee rules the harm out, and this run does not refute it. One run that does voids it for all.
-    fn is_ruled_out(&self, run: &RunSummary, row: &Row, checks: &Checks) -> bool {
+    fn is_ruled_out(&self, run: &RunSummary, row: &Row) -> bool {
         let Some(Some(clients)) = self.ruled_out.get(run.setting as usize) else { return false };
         self.guarantees_of_zero().into_iter().all(|property| {
             !is_refuted(property, &|metric| row.value(metric, clients)?.number())
-                && (clients.client.is_some() || run.violated(checks).all(|one| one != property))
+                && (clients.client.is_some() || run.violated().all(|one| one != property))
         })
     }
 
@@ -137,25 +137,18 @@ impl Requirement {
         Some(Reading::Slow { beyond, near: times.count_near(from), time_ns: times.quantile(percentile.q) })
     }
 
-    /// Extracts a run's measurement for this bound. `checks` lists the queries and properties that the run evaluated.
-    pub(in crate::campaign::advice) fn read(
-        &self,
-        run: &RunSummary,
-        row: &Row,
-        latencies: &Distributions,
-        checks: &Checks,
-    ) -> Reading {
-        let facts = SummarizedRun(checks, run);
+    /// Extracts a run's measurement for this bound.
+    pub(in crate::campaign::advice) fn read(&self, run: &RunSummary, row: &Row, latencies: &Distributions) -> Reading {
         match &self.target {
             _ if self.settings.as_ref().is_some_and(|all| all.binary_search(&run.setting).is_err()) => Reading::Exempt,
             _ if self.is_about_nines() => self.known.get(run.setting as usize).copied().unwrap_or(Reading::Unknown),
             _ if run.failed.is_some() => Reading::Unknown,
             Target::Metric { query, percentile, sampled, .. } => {
                 let sampled = sampled.get(run.setting as usize).and_then(Option::as_ref);
-                let basis = sampled.and_then(|query| query.basis(&facts));
+                let basis = sampled.and_then(|query| query.basis(run));
                 let sampled_reading = |value, events| basis.map(|basis| Reading::Sampled { value, events, basis });
-                let for_bound = |metric: &Metric| facts.for_bound(metric, &query.narrow);
-                match facts.value(query).or_else(|| for_bound(&query.metric)) {
+                let for_bound = |metric: &Metric| run.for_bound(metric, &query.narrow);
+                match run.value(query).or_else(|| for_bound(&query.metric)) {
                     _ if row.sample() > 1 && query.metric.needs_full_load() => {
                         let unmeasured =
                             self.settings.as_ref().map(|_| Reading::Exempt).or(sampled_reading(None, None));
@@ -163,7 +156,7 @@ impl Requirement {
                     }
                     Some(MetricValue::NothingToMeasure) => Reading::Absent,
                     _ if percentile.is_some() => self.read_latencies(latencies).unwrap_or(Reading::NotStored),
-                    Some(MetricValue::Number(0.0)) if self.is_ruled_out(run, row, checks) => Reading::GuaranteedZero,
+                    Some(MetricValue::Number(0.0)) if self.is_ruled_out(run, row) => Reading::GuaranteedZero,
                     Some(MetricValue::Number(value)) => {
                         let events = counts(query, value, row, &for_bound).map(|events| events.simulated(row.sample()));
                         sampled_reading(Some(value), events)
@@ -177,8 +170,9 @@ impl Requirement {
             }
             Target::Properties { asserted, is_all, in_doubt } => {
                 let asserted = asserted.get(run.setting as usize).map_or(&[][..], Vec::as_slice);
-                let findings = checks.properties.iter().zip(&run.findings).filter(|(one, _)| asserted.contains(one));
-                let late = facts.late_write();
+                let findings =
+                    run.checks.properties.iter().zip(&run.findings).filter(|(one, _)| asserted.contains(one));
+                let late = run.late_write();
                 let findings = findings.filter(|(one, _)| !(*is_all && late.excuses(**one)));
                 let findings: Vec<&Finding> = findings.map(|(_, finding)| finding).collect();
                 match () {

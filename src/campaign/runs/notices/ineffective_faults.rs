@@ -11,18 +11,24 @@ use crate::cluster::outcome::RunEnd;
 use crate::measure::wording::list;
 use crate::scenario::Setting;
 
-pub(crate) const BEGINNING: &str = "faults that had no effect: ";
 const NAMED_MAX: usize = 5;
+
+pub(crate) fn names(config: &RunConfig, end: &RunEnd) -> Vec<String> {
+    let idle = end.faults.iter().filter(|fault| fault.hits == 0);
+    let mut names = Vec::from_iter(idle.map(|fault| step_name(config, fault.step)));
+    names.dedup();
+    names
+}
 
 pub(crate) fn notice(config: &RunConfig, end: &RunEnd) -> Option<Notice> {
     let idle = || end.faults.iter().filter(|fault| fault.hits == 0);
     let are_few =
         2 * idle().count() < end.faults.len() && idle().all(|fault| config.steps[fault.step as usize].name.is_none());
     let kind = if are_few { NoticeKind::FewIneffectiveFaults } else { NoticeKind::IneffectiveFaults };
-    let mut names: Vec<String> = idle().map(|fault| step_name(config, fault.step)).collect();
-    names.dedup();
-    (!names.is_empty())
-        .then(|| Notice::new(kind, format!("{BEGINNING}{}", list(names.iter().map(String::as_str), NAMED_MAX))))
+    let names = names(config, end);
+    (!names.is_empty()).then(|| {
+        Notice::new(kind, format!("faults that had no effect: {}", list(names.iter().map(String::as_str), NAMED_MAX)))
+    })
 }
 
 /// Whether each fault that is `idle` in one setting had an effect in all runs of another. The first setting is then a

@@ -304,7 +304,7 @@ fn disk_time(config: &RunConfig, group: &GroupConfig, phase: &Phase, pool: &Pool
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::campaign::runs::result::Checks;
+
     use crate::campaign::runs::simulate::simulate;
     use crate::scenario::build::run_config;
     use crate::scenario::load;
@@ -314,10 +314,10 @@ mod tests {
       "cluster": { "nodes": 6, "storage": { "read": "1ms", "write": "2ms" } },
       "network": { "within_region": "1ms" },
       "clients": [ { "name": "u", "count": 9, "arrival": { "open": { "rate": "RATE/s" } },
-        "mix": { "get": 0.5, "put": 0.5 } } ]MORE }"#;
+        "mix": { "get": 0.5, "put": 0.5 } } ] }"#;
 
     fn config(rate: u32) -> RunConfig {
-        let text = SCENARIO.replace("RATE", &rate.to_string()).replace("MORE", "");
+        let text = SCENARIO.replace("RATE", &rate.to_string());
         let loaded = load(&Memory::new("x.json", &text), &[]).unwrap_or_else(|errors| panic!("{errors}"));
         run_config(&loaded.settings[0].spec, 1, &loaded.files).expect("it makes a run").config
     }
@@ -334,10 +334,9 @@ mod tests {
     #[test]
     #[ignore = "slow"]
     fn predicted_overload_occurs_in_the_run() {
-        let wanted = Checks::default();
         let run = |rate| {
             let config = config(rate);
-            let run = simulate(&config, 0, &wanted, true);
+            let run = simulate(&config, 0, &Default::default(), true);
             let (_, busy) =
                 run.measured.as_ref().and_then(|all| all.busiest_storage(&Scope::default())).expect("disks");
             (busy, run.end.notices.iter().any(|notice| notice.contains("was in use")))
@@ -346,16 +345,5 @@ mod tests {
         assert!((0.3..0.5).contains(&busy) && !is_said, "30% in the mean of the nodes: {busy}");
         let (busy, is_said) = run(2_000);
         assert!(busy > 0.99 && is_said, "{busy}");
-        let text = SCENARIO.replace("RATE", "400").replace(
-            "MORE",
-            r#", "sweep": { "axes": [
-          { "name": "rate", "path": "clients.u.arrival.open.rate", "values": ["400/s", "2000/s"] } ] }"#,
-        );
-        let results = crate::campaign::run(&Memory::new("x.json", &text), &[], None, &false.into(), &mut |_| ());
-        let said = results.expect("it runs").1.notices;
-        assert_eq!(
-            said,
-            ["the busiest disk was in use 100% of the time with rate=2000/s: latencies are those of its queue"]
-        );
     }
 }

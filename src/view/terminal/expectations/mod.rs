@@ -94,7 +94,7 @@ fn write(out: &mut String, all: &[(ExpectationRow, String)], width: usize) {
 fn reasons(out: &mut String, all: &[ExpectationOfSweep], sweep: &SummaryOfSweep, verbosity: Verbosity, width: usize) {
     // A reason that all settings share is printed once.
     if all.iter().all(|one| one.held != Verdict::Held && one.because == all[0].because) {
-        if !all[0].decision.is_some_and(|decision| decision.follows_from_the_value(&all[0].because)) {
+        if !rows::only_repeats_the_value(all[0].held, &all[0].because) {
             paragraph(out, &" ".repeat(6), 6, &all[0].because, width, DIM);
         }
         return;

@@ -48,7 +48,7 @@ pub(super) fn of_run(one: &ExpectationOfRun, properties: &[PropertyOutcome]) -> 
         (_, ExpectationKind::Metric) => {
             let ExpectationWords { measure, measured, target, .. } =
                 words_of(one.words.as_ref(), &one.text, one.value, one.unit);
-            let is_plain = one.decision.is_some_and(|decision| decision.follows_from_the_value(&one.because));
+            let is_plain = only_repeats_the_value(one.held, &one.because);
             let because = if is_plain && !measured.is_empty() { String::new() } else { because };
             return (ExpectationRow { measured, target: expected(&target), ..row(measure) }, because);
         }
@@ -188,4 +188,9 @@ fn outcome(all: &[ExpectationOfSweep], sweep: &SummaryOfSweep) -> String {
         _ if counts.is_empty() => format!("{passed} in {each} settings"),
         _ => format!("{} of {about} settings", counts.join(" and ")),
     }
+}
+
+/// Whether a reason says no more than the measured value, which has a column of its own.
+pub(super) fn only_repeats_the_value(verdict: Verdict, because: &str) -> bool {
+    verdict == Verdict::Broken && because.strip_prefix("measured ").is_some_and(|value| !value.contains(' '))
 }

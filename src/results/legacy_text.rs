@@ -1,9 +1,11 @@
-//! The kinds of notices in formats that stored only their texts.
+//! Reads what earlier formats stored only in sentences. The phrases are those of stored files, and stay however today's
+//! sentences are worded.
 
+use crate::campaign::verdicts::ruling::Decision;
+use crate::check::Verdict;
 use crate::cluster::notice::{NoticeKind, NoticeKinds};
 
-/// Recognizes notices up to version 0.6, which stored no kinds. The phrases are those of stored files, and stay
-/// however today's notices are worded.
+/// Recognizes notices up to version 0.6, which stored no kinds.
 pub(crate) fn kinds_from_legacy_text<'a>(notices: impl IntoIterator<Item = &'a String>) -> NoticeKinds {
     let mut kinds = NoticeKinds::default();
     for text in notices {
@@ -17,6 +19,17 @@ pub(crate) fn kinds_from_legacy_text<'a>(notices: impl IntoIterator<Item = &'a S
         kinds.tag(kind, text.clone());
     }
     kinds
+}
+
+/// The decision on an expectation in results up to format 10.
+pub(crate) fn decision_from_legacy_text(verdict: Verdict, because: &str) -> Decision {
+    if verdict == Verdict::Held && because.starts_with("not tested: ") { Decision::NotTested } else { verdict.into() }
+}
+
+/// The faults without an effect in journals up to format 13. If their list was truncated, its last item is no name.
+pub(crate) fn ineffective_faults_from_legacy_text(notices: &[String]) -> Vec<String> {
+    let lists = notices.iter().filter_map(|text| text.strip_prefix("faults that had no effect: "));
+    lists.flat_map(|names| names.split(", ")).map(String::from).collect()
 }
 
 #[cfg(test)]

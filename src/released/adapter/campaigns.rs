@@ -1,0 +1,146 @@
+//! The released methods of a campaign and of its results.
+
+use std::borrow::Cow;
+use std::io;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use super::runs::{Kept, KeptRecord, Played, Wanted};
+use crate::campaign::advice::evidence::Evidence;
+use crate::campaign::aggregate::{Aggregate, Record, Row, Rows};
+use crate::campaign::runs::result::RunSummary;
+use crate::campaign::runs::simulate::simulate;
+use crate::campaign::{Campaign, Results, RunSummaries};
+use crate::check::Judgement;
+use crate::scenario::source::Source;
+use crate::scenario::{Loaded, load};
+
+impl Campaign {
+    pub fn new(loaded: Loaded, seeds: Option<(u64, u64)>) -> Result<Campaign, String> {
+        let campaign = Campaign::from_scenario(loaded, seeds)?;
+        Ok(Campaign::with_wanted(Wanted::from_today(&campaign.checks), campaign))
+    }
+
+    pub fn with_unasserted(self) -> Campaign {
+        Campaign::with_wanted(self.wanted.clone().with_unasserted(&self.expectations), self)
+    }
+
+    fn with_wanted(wanted: Wanted, mut campaign: Campaign) -> Campaign {
+        (campaign.checks, campaign.wanted) = (wanted.today(), wanted);
+        campaign
+    }
+
+    /// The campaign with the changes that the caller has made to `wanted`.
+    pub(super) fn as_wanted(&self) -> Cow<'_, Campaign> {
+        match self.wanted.today() == self.checks {
+            true => Cow::Borrowed(self),
+            false => Cow::Owned(Campaign::with_wanted(self.wanted.clone(), self.clone())),
+        }
+    }
+
+    pub fn simulate_one(&self, setting: usize, seed: u64) -> Result<KeptRecord, String> {
+        let (config, _) = self.config(setting, seed)?;
+        let run = simulate(&config, self.loaded.settings[setting].number, &self.wanted.today(), true);
+        Ok(KeptRecord::from_today(Record::of(&config, &run)))
+    }
+
+    pub fn play_one(&self, setting: usize, seed: u64) -> Result<KeptRecord, String> {
+        self.simulate_one(setting, seed)
+    }
+
+    pub fn judge(&self, aggregate: Aggregate) -> Result<Results, String> {
+        self.as_wanted().conclude(aggregate.asked(&self.wanted))
+    }
+
+    pub fn evidence(&self, aggregate: &Aggregate) -> io::Result<Evidence> {
+        self.evidence_in(&aggregate.clone().asked(&self.wanted))
+    }
+
+    pub fn explain_steps(&self, run: &mut Played) {
+        self.add_caveat_to_steps(run.seed, &mut run.end);
+    }
+}
+
+fn all_kept<'a>(runs: impl Iterator<Item = &'a RunSummary>) -> Vec<Arc<Kept>> {
+    runs.map(|run| Arc::new(Kept::from_today(run))).collect()
+}
+
+impl Aggregate {
+    pub fn add(&mut self, record: KeptRecord) -> bool {
+        self.insert(record.unasked())
+    }
+
+    pub fn add_stored(&mut self, record: KeptRecord, rows: Arc<dyn Rows>, at: u64) -> bool {
+        self.insert_stored(record.unasked(), rows, at)
+    }
+
+    pub fn runs(&self) -> impl Iterator<Item = &Kept> {
+        self.released.get_or_init(|| all_kept(self.summaries())).iter().map(|run| &**run)
+    }
+
+    pub fn each(&self, mut visit: impl FnMut(&Kept, &Row)) -> Result<(), String> {
+        self.visit(|run, row| visit(&Kept::from_today(run), row)).map_err(|error| error.to_string())
+    }
+
+    pub fn kept(&self, wanted: &Wanted) -> RunSummaries {
+        self.clone().asked(wanted).for_verdicts(&wanted.today())
+    }
+
+    /// Tells the runs what they were asked, which `add` does not learn.
+    fn asked(mut self, wanted: &Wanted) -> Aggregate {
+        let checks = wanted.today();
+        self.revise(&|run| Kept::from_today(run).today(wanted, &checks));
+        self
+    }
+}
+
+impl RunSummaries {
+    pub fn new(wanted: &Wanted, runs: impl IntoIterator<Item = impl Into<Arc<Kept>>>) -> RunSummaries {
+        let checks = wanted.today();
+        RunSummaries::collect(&checks, runs.into_iter().map(|run| run.into().today(wanted, &checks)))
+    }
+
+    pub fn runs(&self) -> &[Arc<Kept>] {
+        self.released.get_or_init(|| all_kept(self.all().iter().map(|run| &**run)))
+    }
+
+    pub fn of(&self, setting: u32) -> &[Arc<Kept>] {
+        let from = self.all().partition_point(|run| run.setting < setting);
+        &self.runs()[from..][..self.of_setting(setting).len()]
+    }
+
+    pub fn failed(&self) -> impl Iterator<Item = &Kept> {
+        self.runs().iter().map(|run| &**run).filter(|run| run.failed.is_some())
+    }
+
+    pub fn status(&self, run: &Kept, judgements: &[Judgement]) -> &'static str {
+        self.verdict(&run.clone().unasked(), judgements).key()
+    }
+}
+
+/// Simulates all settings of a scenario, changed by `overrides` (paths and values, as `--set` takes them). `seeds`
+/// gives the first and the last seed; `None` uses the scenario's own. `progress` receives each run as it ends. Once
+/// `stop` is set, no further run begins and the finished runs are judged.
+///
+/// # Errors
+/// All problems of the scenario, each with its location, path and reason.
+pub fn run(
+    source: &dyn Source,
+    overrides: &[(String, String)],
+    seeds: Option<(u64, u64)>,
+    stop: &AtomicBool,
+    progress: &mut dyn FnMut(&KeptRecord),
+) -> Result<(Campaign, Results), String> {
+    let campaign = Campaign::new(load(source, overrides).map_err(|errors| errors.to_string())?, seeds)?;
+    let mut aggregate = Aggregate::default();
+    for (setting, seed) in campaign.jobs() {
+        if stop.load(Ordering::Relaxed) {
+            break;
+        }
+        let record = campaign.simulate_one(setting, seed)?;
+        progress(&record);
+        aggregate.add(record);
+    }
+    let results = campaign.judge(aggregate)?;
+    Ok((campaign, results))
+}

@@ -1,0 +1,102 @@
+//! The released shapes have room for metrics only, so there a fact is the answer to a query about a step that no
+//! scenario can have. Journals up to format 13 store these queries and numbers, so they never change.
+
+use crate::campaign::runs::backlog::Backlog;
+use crate::campaign::runs::facts::{Fact, FactValue};
+use crate::campaign::runs::late_writes::LateWrite;
+use crate::check::expectation::{Narrow, Query};
+use crate::check::opportunities::Opportunities;
+use crate::measure::metrics::MetricOp;
+use crate::measure::{Metric, MetricValue};
+
+/// Names have no colon, so these clash with no real step or node.
+const STEP: &str = "for:bound";
+const ROUGH_NODE: &str = "is:rough";
+const READS_NODE: &str = "its:reads";
+
+/// The facts about a whole run, each with the metric that carries it.
+const CARRIERS: [(Fact, Metric); 3] = [
+    (Fact::Opportunities, Metric::SiblingsFalse),
+    (Fact::LateWrite, Metric::PhantomWrites),
+    (Fact::Backlog, Metric::Unfinished(MetricOp::Ops)),
+];
+
+const LATE_WRITES: [LateWrite; 3] = [LateWrite::None, LateWrite::Some, LateWrite::WithVectorClocks];
+
+/// The query that stands for a fact. The step and the nodes of the fact's own query follow the made-up ones.
+pub(super) fn carrier(fact: &Fact) -> Query {
+    let (mut query, node) = match fact {
+        Fact::ForBound(query) => (query.clone(), None),
+        Fact::IsRough(query) => (query.clone(), Some(ROUGH_NODE)),
+        Fact::Reads(query) => (query.clone(), Some(READS_NODE)),
+        Fact::Opportunities | Fact::LateWrite | Fact::Backlog => {
+            let (_, metric) = CARRIERS.into_iter().find(|(known, _)| known == fact).expect("it has a carrier");
+            (Query { metric, narrow: Narrow::default() }, None)
+        }
+    };
+    query.narrow.step = Some(format!("{STEP}{}", query.narrow.step.unwrap_or_default()));
+    if let Some(node) = node {
+        query.narrow.nodes.get_or_insert_default().insert(0, node.into());
+    }
+    query
+}
+
+/// The carrier as journals up to format 13 have it: without the fact's own step and nodes.
+pub(crate) fn stored_carrier(fact: &Fact) -> Query {
+    let mut query = carrier(fact);
+    query.narrow.step = Some(STEP.into());
+    if let (Fact::IsRough(_) | Fact::Reads(_), Some(nodes)) = (fact, &mut query.narrow.nodes) {
+        nodes.truncate(1);
+    }
+    query
+}
+
+/// The fact that a query stands for; `None` if it asks for a metric.
+pub(crate) fn carried_by(query: &Query) -> Option<Fact> {
+    let step = Some(query.narrow.step.as_ref()?.strip_prefix(STEP)?).filter(|step| !step.is_empty()).map(String::from);
+    let own = |nodes| Query { metric: query.metric.clone(), narrow: Narrow { step, nodes, ..query.narrow.clone() } };
+    let rest = |nodes: &[String]| (!nodes.is_empty()).then(|| nodes.to_vec());
+    Some(match query.narrow.nodes.as_deref() {
+        Some([node, nodes @ ..]) if node == ROUGH_NODE => Fact::IsRough(own(rest(nodes))),
+        Some([node, nodes @ ..]) if node == READS_NODE => Fact::Reads(own(rest(nodes))),
+        _ => match CARRIERS.into_iter().find(|(_, metric)| *metric == query.metric) {
+            Some((fact, _)) => fact,
+            None => Fact::ForBound(own(query.narrow.nodes.clone())),
+        },
+    })
+}
+
+pub(super) fn to_answer(value: FactValue) -> MetricValue {
+    match value {
+        FactValue::Opportunities(had) => MetricValue::Number(had.to_bits().into()),
+        FactValue::LateWrite(late) => {
+            MetricValue::Number(LATE_WRITES.iter().take_while(|it| **it != late).count() as f64)
+        }
+        FactValue::Backlog(Backlog::Grew(requests)) => MetricValue::Number(requests),
+        FactValue::Backlog(Backlog::ClosedClients) | FactValue::Absent => MetricValue::NothingToMeasure,
+        FactValue::Backlog(Backlog::Unknown) => MetricValue::TooFewSamples,
+        FactValue::IsRough(is_rough) => MetricValue::Number(is_rough.into()),
+        FactValue::ForBound(value) => value,
+        FactValue::Reads(reads) => MetricValue::Number(reads as f64),
+        FactValue::NotStored => MetricValue::NotJudged,
+    }
+}
+
+pub(crate) fn from_answer(fact: &Fact, answer: MetricValue) -> FactValue {
+    match (fact, answer) {
+        (_, MetricValue::NotJudged) => FactValue::NotStored,
+        (Fact::ForBound(_), value) => FactValue::ForBound(value),
+        (Fact::Backlog, MetricValue::Number(requests)) => FactValue::Backlog(Backlog::Grew(requests)),
+        (Fact::Backlog, MetricValue::NothingToMeasure) => FactValue::Backlog(Backlog::ClosedClients),
+        (Fact::Backlog, _) => FactValue::Backlog(Backlog::Unknown),
+        (Fact::Opportunities, MetricValue::Number(bits)) => {
+            FactValue::Opportunities(Opportunities::from_bits(bits as u32))
+        }
+        (Fact::LateWrite, MetricValue::Number(code)) => {
+            FactValue::LateWrite(LATE_WRITES.get(code as usize).copied().unwrap_or(LateWrite::None))
+        }
+        (Fact::IsRough(_), MetricValue::Number(flag)) => FactValue::IsRough(flag == 1.0),
+        (Fact::Reads(_), MetricValue::Number(reads)) => FactValue::Reads(reads as u64),
+        _ => FactValue::Absent,
+    }
+}

@@ -1,0 +1,118 @@
+//! The released functions that store runs and read them back.
+
+use std::path::Path;
+
+use serde_json::Value as Json;
+
+use super::runs::{Kept, KeptRecord, Played};
+use crate::campaign::{Campaign, RunSummaries, Status};
+use crate::check::Judgement;
+use crate::cluster::config::RunConfig;
+use crate::encoding::Encoded;
+use crate::results::files::OutputError;
+use crate::results::journal::{self, Codec, Damage, Journal, Lines};
+use crate::results::legacy_text::decision_from_legacy_text;
+use crate::results::ongoing::{OpenSweep, Refusal, Resumption};
+use crate::results::provenance::Header;
+use crate::results::run_dir::OverwritePolicy;
+use crate::results::single_run::SingleRun;
+use crate::results::summary::of_run::{RunDescription, of_run};
+
+/// `SingleRun`, with a [`Played`].
+#[derive(Debug)]
+pub struct Single<'a> {
+    pub campaign: &'a Campaign,
+    pub notices: &'a [String],
+    pub config: &'a RunConfig,
+    pub run: &'a Played,
+    pub kept: RunSummaries,
+    pub judgements: Vec<Judgement>,
+}
+
+impl<'a> Single<'a> {
+    pub fn new(campaign: &'a Campaign, notices: &'a [String], config: &'a RunConfig, run: &'a Played) -> Single<'a> {
+        let kept = RunSummaries::new(&campaign.wanted, [run.kept()]);
+        Single { campaign, notices, config, run, judgements: campaign.evaluate(&kept), kept }
+    }
+
+    fn with_today<T>(&self, then: impl FnOnce(SingleRun<'_>) -> T) -> T {
+        let Single { campaign, notices, config, .. } = *self;
+        let (run, judgements) = (&self.run.today(), self.judgements.clone());
+        then(SingleRun { campaign, notices, config, run, kept: self.kept.clone(), judgements })
+    }
+
+    pub fn exit_status(&self) -> u8 {
+        Status::of(&self.judgements, self.run.has_broken_step()).exit_code()
+    }
+
+    pub fn status(&self) -> &'static str {
+        Status::of(&self.judgements, self.run.has_broken_step()).key()
+    }
+
+    pub fn summary(&self) -> String {
+        self.with_today(|single| single.summary())
+    }
+
+    pub fn files(&self) -> Vec<(&'static str, Vec<u8>)> {
+        self.with_today(|single| single.files())
+    }
+}
+
+pub fn summary(about: &RunDescription<'_>, config: &RunConfig, run: &Played) -> Json {
+    let mut summary = of_run(about, config, &run.today());
+    // Without the expectations, only its reason tells that a property was not tested.
+    summary.expect.iter_mut().for_each(|one| one.decision = Some(decision_from_legacy_text(one.held, &one.because)));
+    let mut json = summary.encode();
+    json["status"] = about.status.into();
+    json
+}
+
+impl Codec {
+    pub fn new(campaign: &Campaign) -> Codec {
+        Codec::for_campaign(&campaign.as_wanted())
+    }
+
+    pub fn text(&self, record: &KeptRecord) -> String {
+        self.encode(&record.clone().into_today(&self.checks))
+    }
+
+    pub fn record(&mut self, text: &[u8]) -> Option<KeptRecord> {
+        self.decode_own(text).map(KeptRecord::from_today)
+    }
+}
+
+impl Journal {
+    pub fn add(&mut self, run: &Kept, text: &str) -> Result<u64, OutputError> {
+        self.append(run.setting, run.seed, text)
+    }
+}
+
+pub fn read(
+    path: &Path,
+    check: impl FnOnce(&Header) -> Result<(), String>,
+    codec: &mut Codec,
+    mut each: impl FnMut(KeptRecord, u64) -> bool,
+) -> Result<Option<Lines>, String> {
+    let each = |record, at| each(KeptRecord::from_today(record), at);
+    Ok(journal::read_with(path, |found| check(&found.header).err(), Damage::Refuse, codec, each)?)
+}
+
+impl OpenSweep {
+    pub fn begin(
+        path: &Path,
+        campaign: &Campaign,
+        header: &Header,
+        may: OverwritePolicy,
+    ) -> Result<OpenSweep, OutputError> {
+        OpenSweep::create(path, &campaign.as_wanted(), header, may)
+    }
+
+    pub fn resume(path: &Path, campaign: &Campaign, header: &Header) -> Result<Option<OpenSweep>, Refusal> {
+        let how = Resumption { damage: Damage::Refuse, file: "SCENARIO", set: &[] };
+        OpenSweep::resume_with(path, &campaign.as_wanted(), header, &how)
+    }
+
+    pub fn add(&mut self, record: KeptRecord) -> Result<(), OutputError> {
+        self.record(record.into_today(&self.codec.checks))
+    }
+}

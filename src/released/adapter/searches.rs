@@ -1,0 +1,93 @@
+//! The released functions of `check`, `predict` and `shrink` that take or return runs.
+
+use std::sync::Arc;
+
+use super::runs::{Played, Wanted};
+use crate::campaign::Campaign;
+use crate::campaign::check::{Check, Seeds, Together};
+use crate::campaign::predict::{Comparison, PredictionOptions, Row, predict_settings};
+use crate::campaign::runs::result::{Checks, RunResult};
+use crate::campaign::shrink::case::{Candidate, CandidateResult, Case, step_result};
+use crate::check::Judgement;
+use crate::cluster::config::RunConfig;
+use crate::cluster::outcome::StepResult;
+use crate::scenario::Loaded;
+use crate::scenario::source::Source;
+use crate::scenario::swarm::Swarm;
+
+pub type Play<'a> = dyn Fn(&RunConfig, u32, &Wanted) -> Result<Played, String> + Sync + 'a;
+
+impl<'a> Check<'a> {
+    pub fn new(swarm: Swarm<'a>, loaded: Loaded, seeds: (u64, u64)) -> Result<Check<'a>, String> {
+        let mut check = Check::from_swarm(swarm, loaded, seeds)?;
+        check.campaign.wanted = Wanted::from_today(&check.campaign.checks);
+        Ok(check)
+    }
+
+    pub fn simulate(
+        &self,
+        play: &Play<'_>,
+        together: &Together<'_>,
+        each: &mut dyn FnMut(&Seeds, bool) -> bool,
+    ) -> Result<Seeds, String> {
+        let simulate = |config: &RunConfig, setting, checks: &Arc<Checks>| {
+            play(config, setting, &Wanted::from_today(checks)).map(Played::into_today)
+        };
+        self.judge_seeds(&simulate, together, each)
+    }
+
+    pub fn play(
+        &self,
+        play: &Play<'_>,
+        together: &Together<'_>,
+        each: &mut dyn FnMut(&Seeds, bool) -> bool,
+    ) -> Result<Seeds, String> {
+        self.simulate(play, together, each)
+    }
+}
+
+pub type PlayEach<'a> = dyn Fn(&[(u32, RunConfig)], &Wanted) -> Result<Vec<Played>, String> + 'a;
+
+pub fn predictions(
+    source: &dyn Source,
+    campaign: &Campaign,
+    options: &PredictionOptions,
+    comparison: Comparison,
+    play: &PlayEach<'_>,
+) -> Result<Vec<Row>, String> {
+    predict_settings(source, campaign, options, comparison, &|configs, checks| {
+        Ok(play(configs, &Wanted::from_today(checks))?.into_iter().map(Played::into_today).collect())
+    })
+}
+
+fn todays(runs: &[&Played]) -> Vec<RunResult> {
+    runs.iter().map(|run| run.today()).collect()
+}
+
+impl Row {
+    pub fn compare(&mut self, runs: &[&Played], options: &PredictionOptions) {
+        self.set_simulated(&Vec::from_iter(&todays(runs)), options);
+    }
+
+    pub fn climb(&mut self, brings: &str, runs: &[&Played], options: &PredictionOptions) {
+        self.add_rung(brings, &Vec::from_iter(&todays(runs)), options);
+    }
+}
+
+/// `CandidateResult`, with a [`Played`].
+pub struct Ran {
+    pub ready: Candidate,
+    pub played: Played,
+    pub judgements: Vec<Judgement>,
+}
+
+impl Case<'_> {
+    pub fn words(&self, Ran { ready, played, judgements }: &Ran) -> (String, String) {
+        let ready = Candidate { loaded: ready.loaded.clone(), built: ready.built.clone() };
+        self.describe(&CandidateResult { ready, played: played.today(), judgements: judgements.clone() })
+    }
+}
+
+pub fn broken_step<'a>(ran: &'a Ran, name: &str) -> Option<&'a StepResult> {
+    step_result(&ran.ready, &ran.played.end, name)
+}

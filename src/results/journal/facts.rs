@@ -1,0 +1,54 @@
+//! The value of a fact in a line of a journal. The first line says which fact it is of.
+
+use dynamo_sim_data::packed::{Packer, Unpacker};
+use serde_json::{Value as Json, json};
+
+use crate::campaign::runs::backlog::Backlog;
+use crate::campaign::runs::facts::{Fact, FactValue};
+use crate::campaign::runs::late_writes::LateWrite;
+use crate::check::opportunities::Opportunities;
+use crate::measure::MetricValue;
+
+/// The values that are stored as words.
+const WORDS: [(FactValue, &str); 7] = [
+    (FactValue::Absent, "absent"),
+    (FactValue::NotStored, "not_stored"),
+    (FactValue::LateWrite(LateWrite::None), "no_late_write"),
+    (FactValue::LateWrite(LateWrite::Some), "late_write"),
+    (FactValue::LateWrite(LateWrite::WithVectorClocks), "late_write_with_vector_clocks"),
+    (FactValue::Backlog(Backlog::ClosedClients), "closed_clients"),
+    (FactValue::Backlog(Backlog::Unknown), "unknown_backlog"),
+];
+
+pub(super) fn encode(value: &FactValue) -> Json {
+    // Packing keeps every bit of a float, and the list tells the packed text from a word.
+    let packed = |value: MetricValue| {
+        let mut packer = Packer::default();
+        packer.value(value);
+        json!([packer.text()])
+    };
+    match *value {
+        FactValue::Opportunities(had) => had.to_bits().into(),
+        FactValue::Backlog(Backlog::Grew(requests)) => packed(MetricValue::Number(requests)),
+        FactValue::IsRough(is_rough) => is_rough.into(),
+        FactValue::ForBound(value) => packed(value),
+        FactValue::Reads(reads) => reads.into(),
+        FactValue::LateWrite(_) | FactValue::Backlog(_) | FactValue::Absent | FactValue::NotStored => {
+            WORDS.iter().find(|(known, _)| known == value).map(|(_, word)| *word).into()
+        }
+    }
+}
+
+/// `None` if it is no value of that fact.
+pub(super) fn decode(fact: &Fact, json: &Json) -> Option<FactValue> {
+    let packed = || Unpacker::new(json[0].as_str()?).value();
+    Some(match fact {
+        _ if json.is_string() => WORDS.iter().find(|(_, word)| json == word)?.0,
+        Fact::Opportunities => FactValue::Opportunities(Opportunities::from_bits(json.as_u64()?.try_into().ok()?)),
+        Fact::Backlog => FactValue::Backlog(Backlog::Grew(packed()?.number()?)),
+        Fact::IsRough(_) => FactValue::IsRough(json.as_bool()?),
+        Fact::ForBound(_) => FactValue::ForBound(packed()?),
+        Fact::Reads(_) => FactValue::Reads(json.as_u64()?),
+        Fact::LateWrite => return None,
+    })
+}

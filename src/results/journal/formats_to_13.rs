@@ -1,0 +1,34 @@
+//! Reads the facts of journals up to format 13, which stored them among the answers, each under a made-up query.
+
+#![allow(deprecated, reason = "it reads a released format")]
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::layout::Layout;
+use crate::campaign::aggregate::Row;
+use crate::campaign::runs::facts::{Fact, FactValue};
+use crate::campaign::runs::result::Checks;
+use crate::check::expectation::Query;
+use crate::measure::MetricValue;
+use crate::released::adapter::facts::{carried_by, from_answer, stored_carrier};
+
+pub(super) fn is_fact(stored: &Query) -> bool {
+    carried_by(stored).is_some()
+}
+
+/// The stored values in the order of `checks`; `None` if they cannot be those of this journal.
+pub(super) fn answers_and_facts(
+    layout: &Layout,
+    checks: &Checks,
+    stored: Vec<MetricValue>,
+    row: &Row,
+) -> Option<(Vec<MetricValue>, Vec<FactValue>)> {
+    // The first formats have neither names nor facts.
+    if layout.schema.answers.is_none() && stored.len() == checks.queries.len() {
+        return Some((stored, vec![FactValue::NotStored; checks.facts.len()]));
+    }
+    let all = BTreeSet::from_iter(checks.queries.iter().cloned().chain(checks.facts.iter().map(stored_carrier)));
+    let values = BTreeMap::from_iter(all.iter().zip(layout.answers(&all, stored, row)?));
+    let fact = |fact: &Fact| from_answer(fact, values[&stored_carrier(fact)]);
+    Some((checks.queries.iter().map(|query| values[query]).collect(), checks.facts.iter().map(fact).collect()))
+}

@@ -36,6 +36,7 @@ mod suite;
 mod sweep;
 mod trace;
 mod unknown_flags;
+mod validate;
 mod verify;
 
 use std::ffi::OsString;
@@ -452,7 +453,7 @@ fn dispatch(command: Command) -> Result<u8, Stop> {
         Command::Shrink(arguments) => shrink::shrink(&arguments),
         Command::Plot(arguments) => plot::plot(&arguments),
         Command::Validate { files, set, expand } => {
-            let results = files.iter().map(|file| run::validate(file, &set, expand).unwrap_or_else(Stop::say));
+            let results = files.iter().map(|file| validate::validate(file, &set, expand).unwrap_or_else(Stop::say));
             Ok(results.max().unwrap_or(HELD))
         }
         Command::Example(arguments) => example::example(&arguments),

@@ -1,0 +1,21 @@
+//! `validate`.
+
+use super::out::{Stop, print_data, say};
+use super::{HELD, load};
+use crate::counted;
+
+/// Checks a scenario without simulating it.
+pub(super) fn validate(file: &str, set: &[(String, String)], expand: bool) -> Result<u8, Stop> {
+    let scenario = load::open(file, set, None)?;
+    let plan = scenario.validate()?;
+    if expand {
+        print_data(scenario.expanded()?.as_bytes())?;
+    }
+    plan.notices().iter().for_each(|notice| say(&format!("{file}: note: {notice}")));
+    say(&format!(
+        "{file}: valid, {}, {}",
+        counted(plan.setting_count(), "setting"),
+        counted(plan.seeds().count(), "seed")
+    ));
+    Ok(HELD)
+}

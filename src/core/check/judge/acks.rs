@@ -1,0 +1,106 @@
+//! Whether a coordinator's acknowledgement is honest: it is the only one, and W nodes hold the write.
+
+use super::Judge;
+use super::ground_truth::covers;
+use super::holdings::Disks;
+use crate::check::properties::Property;
+use crate::kernel::ids::{KeyId, NodeId, OpId};
+use crate::measure::metrics::LossCause;
+use crate::measure::wording::counted;
+use crate::protocol::config::{Counting, Quorum, QuorumSettingsId};
+use crate::version::Version;
+use smallvec::SmallVec;
+
+impl Judge<'_> {
+    /// A coordinator answers `ok`.
+    pub(super) fn on_answered(
+        &mut self,
+        leader: NodeId,
+        (op, attempt): (OpId, u16),
+        (key, profile): (KeyId, QuorumSettingsId),
+        version: Option<&Version>,
+        disks: Disks<'_>,
+    ) {
+        if self.conditions.has_faults()
+            && let Some(open) = self.sessions.open.get(op.session(), op).copied()
+        {
+            self.had_enough(open.began, (leader, op), key, (profile, version.is_some()));
+        }
+        if let Some(version) = version {
+            let truth = self.truth.key_mut(key);
+            if let Some(write) = truth.find_mut(version) {
+                write.profile = Some(profile);
+            }
+            if !truth.answers_once(op, (leader, attempt)) {
+                let node = self.node_name(leader);
+                self.violated(Property::OneReplyPerRequest, &[node], || {
+                    format!("{node} answered the same request twice")
+                });
+            }
+            self.is_honest(leader, key, version, profile, disks);
+        }
+    }
+
+    /// Whether only owners count for operations with these N, R and W; while nodes join or leave, nobody can say who
+    /// they are. An operation with a larger N of its own reaches beyond them.
+    pub(super) fn only_owners_count(&self, profile: QuorumSettingsId) -> bool {
+        let config = &self.config.node;
+        self.is_strict(profile) && self.replicas.is_static && config.profiles[usize::from(profile.0)].n <= config.n
+    }
+
+    /// Whether answers of stand-ins do not count.
+    pub(super) fn is_strict(&self, profile: QuorumSettingsId) -> bool {
+        let quorum = self.config.node.profiles[usize::from(profile.0)].quorum;
+        quorum == Quorum::Strict || self.config.node.stand_in_acks == Counting::Ignore
+    }
+
+    /// At an ack, W distinct nodes hold the write durably; in a strict quorum as owners.
+    fn is_honest(
+        &mut self,
+        leader: NodeId,
+        key: KeyId,
+        version: &Version,
+        profile: QuorumSettingsId,
+        disks: Disks<'_>,
+    ) {
+        let (strict, only_owners) = (self.is_strict(profile), self.only_owners_count(profile));
+        let profile = self.config.node.profiles[usize::from(profile.0)];
+        if profile.copies_at_ack() == 0 {
+            return self.may_be_nowhere(key, version);
+        }
+        let Some(write) = self.truth.key_mut(key).find(version) else { return };
+        let owners = if only_owners { self.replicas.owners(key) } else { &[] };
+        let counts = |holder: &NodeId| !only_owners || owners.contains(holder);
+        // Nearly always those that have stored this very version are enough.
+        if write.stored_by().filter(counts).count() >= usize::from(profile.w) {
+            return;
+        }
+        let in_tables = self.replicas.holders(key).map(|(node, held)| (node, disks.durable(node, key, held)));
+        let held = in_tables.chain(self.replicas.hints(key).filter(|_| !strict));
+        let covering = held.filter(|(_, held)| held.iter().any(|held| covers(held, version, self.scheme)));
+        let hinted_by = write.rare.iter().filter(|_| !strict).flat_map(|rare| rare.hinted_by.iter().copied());
+        let holders = write.stored_by().chain(hinted_by).chain(covering.map(|(node, _)| node));
+        let mut distinct = SmallVec::<[NodeId; 8]>::new();
+        for holder in holders.filter(counts) {
+            if !distinct.contains(&holder) {
+                distinct.push(holder);
+            }
+            if distinct.len() == usize::from(profile.w) {
+                return;
+            }
+        }
+
+        let (node, key) = (self.node_name(leader), self.key_name(key));
+        self.violated(Property::AcksAreHonest, &[node, key], || {
+            let holders = counted(distinct.len(), "node");
+            format!("{node} acknowledged a write of {key} with W = {}, but it is on {holders}", profile.w)
+        });
+    }
+
+    /// A write is acknowledged at a level that needs no copy. If it has none and is lost, that is why.
+    fn may_be_nowhere(&mut self, key: KeyId, version: &Version) {
+        if !self.replicas.anywhere(key, |_| true).any(|held| covers(held, version, self.scheme)) {
+            self.truth.key_mut(key).add_loss_cause(LossCause::NeverStored, version);
+        }
+    }
+}

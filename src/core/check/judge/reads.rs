@@ -1,0 +1,124 @@
+//! Judges what a read has returned: read your writes and monotonic reads (Terry et al. 1994), invented values, and
+//! deleted ones.
+
+use super::Judge;
+use super::backlog::Ended;
+use super::ground_truth::Fate;
+use super::known::Turn;
+use crate::check::opportunities::Opportunity;
+use crate::check::properties::Property;
+use crate::measure::metrics::SessionGuarantee;
+use crate::protocol::operation::Outcome;
+use crate::version::siblings::not_among;
+use crate::version::{Siblings, Version};
+
+impl Judge<'_> {
+    /// A read has ended for its client.
+    pub(super) fn on_read(&mut self, ended: &Ended, read: &Siblings) {
+        let turn = self.close(ended).map_or(Turn::default(), |open| open.turn);
+        self.sessions.last_read_turn = turn;
+        if ended.outcome != Outcome::Ok {
+            return;
+        }
+        let key = ended.key;
+        self.are_real(ended, read);
+        let known = self.sessions.known.of(ended.op.session(), key);
+        // What the session heard while it read does not bind the read.
+        let own = known.acked.as_ref().filter(|_| known.acked_at <= turn);
+        let truth = self.truth.key_mut(key);
+        if self.opportunities.lacks(Opportunity::ReadOfWrittenData) {
+            self.opportunities.note(Opportunity::ReadOfWrittenData, truth.was_written());
+        }
+        // Otherwise each version of the last read would be compared with each of many siblings.
+        let puts =
+            (read.len() > 4 && (known.read.len() > 4 || known.unseen.is_some())).then(|| truth.puts_in(read.iter()));
+        let missing =
+            |version: &&Version| !truth.is_shown((read, puts.as_ref()), version, self.scheme, self.tombstones_go);
+        let own_missing = own.filter(missing).cloned();
+        let mut opportunities = [own.is_some(), known.read_at <= turn && !known.read.is_empty()];
+        let mut read_missing = None;
+        if known.unseen.is_some() || not_among(&known.read, read).any(|version| missing(&version)) {
+            opportunities[1] |= known.unseen.iter().any(|unseen| unseen.iter().any(|(_, read_at)| *read_at <= turn));
+            read_missing = known.keep_unseen(turn, &|version| missing(&version));
+        }
+        let false_siblings = if read.len() > 1 { truth.ordered_pairs(read) } else { 0 };
+        known.read = read.map(|version| truth.lasting_handle(version, self.scheme));
+        known.read_at = self.sessions.turn;
+        self.opportunities.note(Opportunity::ReadAfterOwnWrite, opportunities[0]);
+        self.opportunities.note(Opportunity::ReadAfterOwnRead, opportunities[1]);
+        self.numbers.each_open((ended.windows, ended.group), |tally| {
+            for (guarantee, opportunity, violated) in [
+                (SessionGuarantee::ReadYourWrites, opportunities[0], own_missing.is_some()),
+                (SessionGuarantee::MonotonicReads, opportunities[1], read_missing.is_some()),
+            ] {
+                tally.guarantees[guarantee as usize][0] += u64::from(opportunity);
+                tally.guarantees[guarantee as usize][1] += u64::from(violated);
+            }
+            tally.false_siblings += false_siblings;
+        });
+        if let Some(missing) = own_missing {
+            self.has_missed(ended, Property::ReadYourWrites, "its own acknowledged write", &missing);
+        }
+        if let Some(missing) = read_missing {
+            self.has_missed(ended, Property::MonotonicReads, "a version that it had read before", &missing);
+        }
+        self.numbers.resurrected += self.sessions.items.returned(key, ended.sent_at, read);
+        self.deletes_return(ended, read);
+    }
+
+    #[cold]
+    fn has_missed(&mut self, ended: &Ended, property: Property, what: &str, missing: &Version) {
+        let (name, key) = (self.session_name(ended.op.session()), self.key_name(ended.key));
+        let dot = self.dot_name(missing.dot());
+        self.violated(property, &[key], || format!("{name} read {key} and missed {what}, {dot}"));
+    }
+
+    /// All that is read was written, and what failed is noted when it appears.
+    fn are_real(&mut self, ended: &Ended, read: &[Version]) {
+        let key = ended.key;
+        for version in read {
+            let write = self.truth.key_mut(key).find_mut(version);
+            let wrong = match &write {
+                None => Some((Property::NoInventedValues, "a value that was never written")),
+                Some(write) if write.fate == Fate::Refused => {
+                    Some((Property::RefusedWritesNeverAppear, "a refused write"))
+                }
+                Some(_) => None,
+            };
+            // Whether a write that is under way fails is known later.
+            if let Some(write) = write.filter(|write| write.fate != Fate::Acked && !write.appeared) {
+                write.appeared = true;
+                if let Some(place) = self.sessions.count_phantom(write) {
+                    self.numbers.each_open(place, |tally| tally.phantoms += 1);
+                }
+                self.truth.key_mut(key).settle(version);
+            }
+            if let Some((property, what)) = wrong {
+                let (name, key) = (self.session_name(ended.op.session()), self.key_name(key));
+                self.violated(property, &[key], || format!("{name} read {key} and got {what}"));
+            }
+        }
+    }
+
+    /// A value that an acknowledged delete had seen is read although no replica holds the tombstone any more.
+    fn deletes_return(&mut self, ended: &Ended, read: &[Version]) {
+        let Ended { key, sent_at, .. } = *ended;
+        let Some(truth) = self.truth.key(key) else { return };
+        let values = || read.iter().filter(|version| !version.is_tombstone()).filter_map(|version| truth.find(version));
+        let returned = truth.deletes().iter().position(|delete| {
+            !delete.undone
+                && delete.at <= sent_at
+                && values().any(|write| delete.past.has(write.event))
+                // Under last write wins, an overlapping put may have taken the place of the tombstone.
+                && !truth.effects_of(self.replicas.anywhere(key, |_| true), false).has(delete.put)
+        });
+        if let Some(place) = returned {
+            self.truth.key_mut(key).deletes_mut()[place].undone = true;
+            self.numbers.resurrected += 1;
+            let (name, key) = (self.session_name(ended.op.session()), self.key_name(key));
+            self.violated(Property::NoResurrectedDeletes, &[key], || {
+                format!("{name} read {key}, which had been deleted")
+            });
+        }
+    }
+}

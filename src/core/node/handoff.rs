@@ -4,8 +4,8 @@
 //! (`store_hint`). The stand-in scans its hints periodically (`scan`), and sends them to each owner that has recovered
 //! (`deliver`). A hint is deleted only after the owner has acknowledged it (`on_ack`).
 //!
-//! Hints that coordinators store (`request::hinting`) are delivered by this code too. Additions to the paper's rule are
-//! in separate files:
+//! Hints that coordinators store (`request::hinting`) are delivered by this code too. Statistics are kept in `bookkeeping`,
+//! and additions to the paper's rule are in these files:
 //!
 //! | file | subject |
 //! |---|---|
@@ -18,6 +18,7 @@
 //! | `second_scan` | Cassandra's dispatcher, which sends only closed hint files |
 //! | `idleness` | Riak's handoff after a range has been idle |
 
+mod bookkeeping;
 pub(super) mod buffer;
 mod eager;
 mod expiry;
@@ -27,7 +28,7 @@ mod redirect;
 mod second_scan;
 mod throttle;
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::BTreeMap;
 
 use smallvec::SmallVec;
 
@@ -45,7 +46,9 @@ use crate::store::{Added, HintKey};
 use crate::version::Version;
 
 use redirect::has_left;
+use throttle::Throttle;
 
+pub(super) use bookkeeping::HintSource;
 pub(super) use redirect::on_offer;
 
 /// The maximum number of hints in one message.
@@ -81,16 +84,7 @@ struct Batch {
 pub(super) struct Handoff {
     /// The unacknowledged batches, by batch number.
     batches: BTreeMap<u32, Batch>,
-    /// The routes whose next batch waits for the throttle, in FIFO order, each with the hint after which that batch
-    /// starts.
-    waiting: VecDeque<(HintRoute, Option<HintKey>)>,
-    /// Whether the throttle's timer is set.
-    is_timer_set: bool,
-    /// The earliest time at which the throttle allows the next batch.
-    free_at: SimTime,
-    /// The earliest time of the next batch to each receiver. Used instead of `free_at` if the throttle applies per
-    /// receiver.
-    free_for: Map<NodeId, SimTime>,
+    throttle: Throttle,
     /// For each owner, the sequence number below which its hints are in a closed hint file and may be sent. Used only
     /// with [`Deliver::SecondScan`].
     closed: Map<NodeId, u64>,
@@ -101,61 +95,16 @@ pub(super) struct Handoff {
 }
 
 impl Context<'_> {
-    /// Stores a write as a hint for `owner`, unless the hint window has passed or the hint store is full.
-    pub(super) fn store_hint(&mut self, owner: NodeId, key: KeyId, version: &Version) -> Added {
-        self.store_hint_for_writes(owner, key, version, self.shared.keys.weights.sample)
-    }
-
-    /// Stores a read repair as a hint. A key is repaired once, however many real reads the simulated one stands for.
-    pub(super) fn store_repair_as_hint(&mut self, owner: NodeId, key: KeyId, version: &Version) -> Added {
-        self.store_hint_for_writes(owner, key, version, self.disk.hints.weight(key))
-    }
-
-    fn store_hint_for_writes(&mut self, owner: NodeId, key: KeyId, version: &Version, real_writes: u64) -> Added {
+    /// Stores a version as a hint for `owner`, unless the hint window has passed or the hint store is full.
+    pub(super) fn store_hint(&mut self, owner: NodeId, key: KeyId, version: &Version, source: HintSource) -> Added {
         if self.is_past_window(owner) {
-            self.stats.hints_past_window += real_writes;
-            self.out.reach(CoveragePoint::HintPastWindow);
-            self.out.report(|| NodeEvent::HintPastWindow { owner, key, version: version.clone() });
+            self.count_hint_past_window(owner, key, version, source);
             return Added::Dropped;
         }
-        self.flush_hints_if_due();
-        self.stands_in_for(key);
-        self.disk.record_tombstones(self.shared, key, std::slice::from_ref(version));
-        self.await_tombstones();
-        self.gauge_age_of_hints();
+        self.prepare_for_hint(key, version);
         let added = self.disk.hints.add(owner, key, version, self.disk.scheme, self.now);
-        match added {
-            Added::Stored { replaced } => {
-                // In a sample, the real writes may outnumber the real keys. The surplus has replaced other hints.
-                let weight = self.disk.hints.weight(key);
-                let surplus = real_writes.saturating_sub(weight);
-                self.stats.hints_created += weight + surplus;
-                self.stats.hints_replaced += weight * u64::from(replaced) + surplus;
-                self.out.report(|| NodeEvent::HintStored { owner, key, version: version.clone(), replaced });
-            }
-            Added::AlreadyThere => {}
-            Added::Dropped => {
-                self.stats.hints_dropped += real_writes;
-                self.out.report(|| NodeEvent::HintDropped { owner, key, expired: false, version: version.clone() });
-            }
-        }
-        self.gauge_hints();
+        self.count_hint(owner, key, version, source, added);
         added
-    }
-
-    /// Counts the age of the hints, before some may be removed.
-    pub(super) fn gauge_age_of_hints(&mut self) {
-        self.stats.gauge_hint_age(self.disk.hints.oldest_at(), self.now);
-    }
-
-    /// Updates the statistics of the current and peak number and size of the stored hints.
-    pub(super) fn gauge_hints(&mut self) {
-        self.stats.hints_held = self.disk.hints.real_len();
-        self.stats.hints_bytes = self.disk.hints.bytes();
-        self.stats.hints_held_max = self.stats.hints_held_max.max(self.stats.hints_held);
-        self.stats.hints_held_peak = self.stats.hints_held_peak.max(self.stats.hints_held);
-        self.stats.hints_bytes_peak = self.stats.hints_bytes_peak.max(self.stats.hints_bytes);
-        self.stats.hints_bytes_max = self.stats.hints_bytes_max.max(self.stats.hints_bytes);
     }
 }
 
@@ -199,8 +148,7 @@ impl Handoff {
     /// Sends the next batch of hints on a route, starting after the hint `after`. Does nothing while another batch of
     /// the route is in flight or queued.
     fn deliver(&mut self, cx: &mut Context, route: HintRoute, after: Option<HintKey>) {
-        let is_waiting = self.waiting.iter().any(|(waits, _)| *waits == route);
-        if is_waiting || self.batches.values().any(|batch| batch.route == route && !batch.is_late) {
+        if self.is_queued(route) || self.batches.values().any(|batch| batch.route == route && !batch.is_late) {
             return;
         }
         if self.is_throttled(cx.now, route.to) {
@@ -325,7 +273,7 @@ mod tests {
         let key = world.add_keys(1)[0];
         let version = world.version(1, &[], Value::Blob(1));
         let mut handoff = Handoff::default();
-        world.step(2, |cx| cx.store_hint(NodeId(0), key, &version));
+        world.step(2, |cx| cx.store_hint(NodeId(0), key, &version, HintSource::Write));
         let sent = world.outputs(2, |cx| handoff.on_call(cx, NodeId(0), OpId(7), 5));
         let [Output::Send { message: Message::Hints { batch, hints }, .. }, ..] = &sent[..] else { panic!("{sent:?}") };
         assert_eq!((hints.len(), world.nodes[2].hints().len()), (1, 1));

@@ -15,11 +15,10 @@ use crate::node::geography::Geography;
 use crate::node::members::quiescence::QuiescentLinks;
 use crate::node::request::slow_reads::SlowReads;
 use crate::protocol::config::{
-    Config, Deletes, Detector, KeptFrom, OwnCopy, Pending, Reads, RemoteWrites, ReplacedNodes, RequestAdmission,
-    Suspects,
+    Config, Deletes, Detector, KeptFrom, OwnCopy, Pending, Reads, RemoteWrites, RepairMode, ReplacedNodes,
+    RequestAdmission, Suspects,
 };
-use crate::ring::Differences;
-use crate::ring::{ChangeLog, Directory, Layout, Placement, Rings, View};
+use crate::ring::{ChangeLog, Differences, Directory, Layout, Placement, Rings, View};
 use crate::version::Scheme;
 
 #[doc(hidden)]
@@ -52,6 +51,8 @@ pub struct Shared {
     pub certain: bool,
     /// Whether gets without a consistency level take the paper's path: ask N nodes, and count R answers.
     pub(crate) has_plain_reads: bool,
+    /// Whether every answer to a get counts and has the replica's versions, and the reply waits for no repair.
+    pub(crate) has_plain_answers: bool,
     /// Whether puts without a consistency level take the paper's path: write to N nodes, and count W answers.
     pub(crate) has_plain_writes: bool,
     /// Whether gets follow Dynamo's rules. Unlike `has_plain_reads`, this also holds when the reaping of tombstones
@@ -91,6 +92,8 @@ impl Shared {
         Shared {
             reads_as_dynamo,
             has_plain_reads: reads_as_dynamo && !waits_for_all,
+            has_plain_answers: reads_as_dynamo
+                && config.read_repair.is_none_or(|repair| repair.mode != RepairMode::Blocking),
             has_plain_writes: asks_first_n
                 && config.pending == Pending::Ignore
                 && config.coordination.remote_writes == RemoteWrites::Direct

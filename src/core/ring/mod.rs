@@ -11,8 +11,8 @@
 //! Administrators announce membership changes in a `ChangeLog`. A [`View`] is the set of changes that one node knows,
 //! and a [`Placement`] is the ring that follows from a view (Dynamo §4.8.1).
 //!
-//! To follow the paper in the source, read `hash`, `circle`, `walk` and `preference_list`. Cassandra's departures are
-//! in `regional` and `allocation`, and Riak's in `vnodes` and `claim`.
+//! To follow the paper in the source, read `hash`, `circle`, `walk` and `preference_list`. The strategies of §6.2 are in
+//! `strategies`, Cassandra's departures in `regional` and `allocation`, and Riak's in `vnodes` and `claim`.
 
 mod allocation;
 mod balance;
@@ -31,6 +31,7 @@ mod movement;
 mod placement;
 mod preference_list;
 mod regional;
+mod strategies;
 mod trial;
 mod view;
 mod vnodes;

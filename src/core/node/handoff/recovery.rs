@@ -185,7 +185,7 @@ mod tests {
 
     /// Stores a hint for node 0 at node `at`.
     fn hint(world: &mut TestCluster, at: u32, key: KeyId, version: &Version) {
-        world.step(at, |cx| cx.store_hint(NodeId(0), key, version));
+        world.step(at, |cx| cx.store_hint(NodeId(0), key, version, crate::node::handoff::HintSource::Write));
     }
 
     fn waits(world: &TestCluster) -> bool {

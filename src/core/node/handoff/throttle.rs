@@ -3,7 +3,10 @@
 //! The throttle either limits all hints that one node sends, or is shared: then it limits what one owner receives, and
 //! each other node may use an equal part of the rate.
 
+use std::collections::VecDeque;
+
 use crate::kernel::ids::{Endpoint, KeyId, NodeId, OpId};
+use crate::kernel::map::Map;
 use crate::kernel::mutant::{self, Mutant};
 use crate::kernel::time::{SimTime, Span};
 use crate::node::Context;
@@ -14,10 +17,28 @@ use crate::version::Version;
 
 use super::{Handoff, HintRoute};
 
+#[derive(Debug, Default)]
+pub(super) struct Throttle {
+    /// The routes whose next batch waits for the throttle, in FIFO order, each with the hint after which that batch
+    /// starts.
+    waiting: VecDeque<(HintRoute, Option<HintKey>)>,
+    /// Whether the throttle's timer is set.
+    is_timer_set: bool,
+    /// The earliest time at which the throttle allows the next batch.
+    free_at: SimTime,
+    /// The earliest time of the next batch to each receiver. Used instead of `free_at` if the throttle applies per
+    /// receiver.
+    free_for: Map<NodeId, SimTime>,
+}
+
 impl Handoff {
+    pub(super) fn is_queued(&self, route: HintRoute) -> bool {
+        self.throttle.waiting.iter().any(|(queued, _)| *queued == route)
+    }
+
     /// Whether the throttle forbids sending a batch to `to` now.
     pub(super) fn is_throttled(&self, now: SimTime, to: NodeId) -> bool {
-        now < self.free_for.get(&to).copied().unwrap_or(self.free_at)
+        now < self.throttle.free_for.get(&to).copied().unwrap_or(self.throttle.free_at)
     }
 
     /// Sends a batch of hints and charges its bytes to the throttle, whether the receiver is the original owner or a
@@ -32,7 +53,11 @@ impl Handoff {
     ) {
         if let Some(rate) = rate(cx) {
             let bytes: u64 = hints.iter().map(|(key, version)| version.wire_bytes() * cx.disk.hints.weight(*key)).sum();
-            let free_at = if shares_throttle(cx) { self.free_for.entry(to).or_default() } else { &mut self.free_at };
+            let free_at = if shares_throttle(cx) {
+                self.throttle.free_for.entry(to).or_default()
+            } else {
+                &mut self.throttle.free_at
+            };
             let charge = (bytes as f64 / rate * 1e9) as u64;
             cx.stats.hints_charge_max = cx.stats.hints_charge_max.max(charge);
             *free_at = cx.now.max(*free_at) + Span(charge);
@@ -42,9 +67,9 @@ impl Handoff {
 
     /// Queues the next batch of a route, and sets a timer for the time at which the throttle allows that batch.
     pub(super) fn queue(&mut self, cx: &mut Context, route: HintRoute, after: Option<HintKey>) {
-        self.waiting.push_back((route, after));
+        self.throttle.waiting.push_back((route, after));
         if shares_throttle(cx) {
-            let free_at = self.free_for.get(&route.to).map_or(cx.now, |&at| at.max(cx.now));
+            let free_at = self.throttle.free_for.get(&route.to).map_or(cx.now, |&at| at.max(cx.now));
             cx.out.set_background_timer(free_at.since(cx.now), BackgroundTimer::HintTurn(route.to));
         } else {
             self.set_throttle_timer(cx);
@@ -53,22 +78,26 @@ impl Handoff {
 
     /// Handles the timer of a per-receiver throttle: sends the first batch that is queued for `to`.
     pub fn on_receiver_throttle_timer(&mut self, cx: &mut Context, to: NodeId) {
-        let place = self.waiting.iter().position(|(route, _)| route.to == to);
-        let (route, after) = place.and_then(|place| self.waiting.remove(place)).expect("each timer has a queued batch");
+        let place = self.throttle.waiting.iter().position(|(route, _)| route.to == to);
+        let (route, after) =
+            place.and_then(|place| self.throttle.waiting.remove(place)).expect("each timer has a queued batch");
         self.deliver(cx, route, after);
     }
 
     /// Sets the timer of the node-wide throttle if a batch is queued and the timer is not set yet.
     fn set_throttle_timer(&mut self, cx: &mut Context) {
-        if !self.waiting.is_empty() && !std::mem::replace(&mut self.is_timer_set, true) {
-            cx.out.set_background_timer(Span(self.free_at.0.saturating_sub(cx.now.0)), BackgroundTimer::HintBatch);
+        if !self.throttle.waiting.is_empty() && !std::mem::replace(&mut self.throttle.is_timer_set, true) {
+            cx.out.set_background_timer(
+                Span(self.throttle.free_at.0.saturating_sub(cx.now.0)),
+                BackgroundTimer::HintBatch,
+            );
         }
     }
 
     /// Handles the timer of the node-wide throttle: sends the first queued batch.
     pub fn on_turn(&mut self, cx: &mut Context) {
-        self.is_timer_set = false;
-        let (route, after) = self.waiting.pop_front().expect("the timer is set only while a batch is queued");
+        self.throttle.is_timer_set = false;
+        let (route, after) = self.throttle.waiting.pop_front().expect("the timer is set only while a batch is queued");
         self.deliver(cx, route, after);
         self.set_throttle_timer(cx);
     }

@@ -1,6 +1,7 @@
 //! Hints that the coordinator stores itself, as in Cassandra. A replica that a put skips, or that reports a failure,
 //! gets its hint immediately. A silent replica gets its hint at the put's timeout, even if the put has succeeded.
 
+use crate::node::handoff::HintSource;
 use smallvec::SmallVec;
 
 use crate::kernel::ids::NodeId;
@@ -19,7 +20,8 @@ fn hint(cx: &mut Context, request: &mut Request, replicas: &[NodeId]) {
         return unreachable_with_unique_ids("a coordinator keeps hints only for an extended put");
     };
     for &replica in replicas {
-        if replica != cx.id && cx.store_hint(replica, request.header.key, version) != Added::Dropped {
+        if replica != cx.id && cx.store_hint(replica, request.header.key, version, HintSource::Write) != Added::Dropped
+        {
             level_state.needs.hints += 1;
         }
     }

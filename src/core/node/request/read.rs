@@ -69,7 +69,17 @@ impl Read {
         Siblings::merged(scheme, self.replies.iter().map(|(_, held)| held))
     }
 
-    /// Records the versions that `target` has answered with. `is_decided` says that the get already has its quorum.
+    /// Records the versions that `target` has answered with.
+    #[inline(always)]
+    pub fn add(&mut self, target: &Target, held: Siblings) {
+        if let Some(owner) = target.owner {
+            self.stand_ins.push((self.replies.len(), owner));
+        }
+        self.replies.push((target.node, held));
+    }
+
+    /// Takes an answer that may be a digest, or a "not found" that does not count. `is_decided` says that the get already
+    /// has its quorum.
     #[inline(always)]
     pub fn take(&mut self, target: &mut Target, held: Siblings, not_found: NotFound, is_decided: bool) {
         if not_found != NotFound::Counts && held.is_empty() {
@@ -77,10 +87,7 @@ impl Read {
         }
         // A late digest is of no use to read repair, because it does not show which version is newer.
         if !is_decided || is_value(target) {
-            if let Some(owner) = target.owner {
-                self.stand_ins.push((self.replies.len(), owner));
-            }
-            self.replies.push((target.node, held));
+            self.add(target, held);
         }
     }
 

@@ -1,0 +1,83 @@
+//! The statistics and events of stored hints, and what other mechanisms must learn of a new one. In a sampled run, one
+//! hint stands for several.
+
+use crate::kernel::ids::{KeyId, NodeId};
+use crate::node::Context;
+use crate::protocol::coverage::CoveragePoint;
+use crate::protocol::node_event::NodeEvent;
+use crate::store::Added;
+use crate::version::Version;
+
+/// What has brought the version of a hint.
+#[derive(Clone, Copy)]
+pub(in crate::node) enum HintSource {
+    Write,
+    ReadRepair,
+}
+
+impl Context<'_> {
+    /// Brings the hint buffer, the idle times of ranges and the lifetimes of tombstones up to date.
+    pub(super) fn prepare_for_hint(&mut self, key: KeyId, version: &Version) {
+        self.flush_hints_if_due();
+        self.stands_in_for(key);
+        self.disk.record_tombstones(self.shared, key, std::slice::from_ref(version));
+        self.await_tombstones();
+        self.gauge_age_of_hints();
+    }
+
+    /// The real writes that a simulated one stands for. A key is repaired once, however many real reads ask for it.
+    fn real_writes(&self, key: KeyId, source: HintSource) -> u64 {
+        match source {
+            HintSource::Write => self.shared.keys.weights.sample,
+            HintSource::ReadRepair => self.disk.hints.weight(key),
+        }
+    }
+
+    pub(super) fn count_hint_past_window(&mut self, owner: NodeId, key: KeyId, version: &Version, source: HintSource) {
+        self.stats.hints_past_window += self.real_writes(key, source);
+        self.out.reach(CoveragePoint::HintPastWindow);
+        self.out.report(|| NodeEvent::HintPastWindow { owner, key, version: version.clone() });
+    }
+
+    pub(super) fn count_hint(
+        &mut self,
+        owner: NodeId,
+        key: KeyId,
+        version: &Version,
+        source: HintSource,
+        added: Added,
+    ) {
+        let real_writes = self.real_writes(key, source);
+        match added {
+            Added::Stored { replaced } => {
+                // In a sample, the real writes may outnumber the real keys. The surplus has replaced other hints.
+                let weight = self.disk.hints.weight(key);
+                let surplus = real_writes.saturating_sub(weight);
+                self.stats.hints_created += weight + surplus;
+                self.stats.hints_replaced += weight * u64::from(replaced) + surplus;
+                self.out.report(|| NodeEvent::HintStored { owner, key, version: version.clone(), replaced });
+            }
+            Added::AlreadyThere => {}
+            Added::Dropped => {
+                self.stats.hints_dropped += real_writes;
+                self.out.report(|| NodeEvent::HintDropped { owner, key, expired: false, version: version.clone() });
+            }
+        }
+        self.gauge_hints();
+    }
+
+    /// Counts the age of the hints, before some may be removed.
+    pub(in crate::node) fn gauge_age_of_hints(&mut self) {
+        self.stats.gauge_hint_age(self.disk.hints.oldest_at(), self.now);
+    }
+
+    /// Updates the statistics of the current and peak number and size of the stored hints.
+    pub(in crate::node) fn gauge_hints(&mut self) {
+        self.stats.hints_held = self.disk.hints.real_len();
+        self.stats.hints_bytes = self.disk.hints.bytes();
+        self.stats.hints_held_max = self.stats.hints_held_max.max(self.stats.hints_held);
+        self.stats.hints_held_peak = self.stats.hints_held_peak.max(self.stats.hints_held);
+        self.stats.hints_bytes_peak = self.stats.hints_bytes_peak.max(self.stats.hints_bytes);
+        self.stats.hints_bytes_max = self.stats.hints_bytes_max.max(self.stats.hints_bytes);
+    }
+}

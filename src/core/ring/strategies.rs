@@ -1,0 +1,71 @@
+//! The points on the circle for each kind of ring: the three strategies of Dynamo §6.2, and the baseline without
+//! consistent hashing.
+
+use crate::kernel::ids::{NodeId, SegmentId};
+
+use super::circle::Circle;
+use super::layout::{Layout, RingKind};
+use super::{Ring, change};
+
+impl Circle {
+    /// `partitions` has the owner of each partition under strategy 3.
+    pub fn of_kind(layout: &Layout, members: &[NodeId], token_source: &[NodeId], partitions: &[NodeId]) -> Circle {
+        let mut token_users: Vec<Option<NodeId>> = vec![None; token_source.len()];
+        for &member in members.iter().filter(|&&member| layout.holds_data(member)) {
+            token_users[token_source[member.index()].index()] = Some(member);
+        }
+        let segments = || 0..layout.segments();
+        let one_range_each = || segments().map(SegmentId).collect();
+        match layout.config.kind {
+            // Strategy 1: the tokens bound the ranges.
+            RingKind::RandomTokens { .. } | RingKind::Tokens(_) => Circle::of_tokens(layout, &token_users),
+            // Strategy 2: equal partitions are the ranges, and the walk starts at a partition's end.
+            RingKind::RandomTokensOverPartitions { .. } => {
+                let mut circle = Circle { range_ends: one_range_each(), ..Circle::of_tokens(layout, &token_users) };
+                // The last end closes the circle: every token lies before it.
+                *circle.starts.last_mut().expect("there is a partition") = 0;
+                circle
+            }
+            // Strategy 3: each partition is a point.
+            RingKind::EqualPartitions { .. } | RingKind::Owners(_) => {
+                Circle { owners: partitions.to_vec(), starts: segments().collect(), range_ends: one_range_each() }
+            }
+            RingKind::Modulo => {
+                let owners: Vec<NodeId> = token_users.into_iter().flatten().collect();
+                let starts = segments().map(|residue| residue % owners.len().max(1) as u32).collect();
+                Circle { owners, starts, range_ends: one_range_each() }
+            }
+        }
+    }
+}
+
+impl Layout {
+    /// Builds the ring of the initial members, before any membership change.
+    ///
+    /// # Panics
+    /// If none of `members` holds data or owns a part of the circle, or [`RingKind::Owners`] names a
+    /// node that is none of them or holds no data.
+    pub fn initial_ring(&self, members: &[NodeId]) -> Ring {
+        let mut members = members.to_vec();
+        members.sort_unstable();
+        members.dedup();
+        let owners = match &self.config.kind {
+            RingKind::Owners(owners) => owners.clone(),
+            RingKind::EqualPartitions { assignment, .. } => change::assign(self, &members, *assignment),
+            RingKind::RandomTokens { .. }
+            | RingKind::RandomTokensOverPartitions { .. }
+            | RingKind::Tokens(_)
+            | RingKind::Modulo => Vec::new(),
+        };
+        let may_own = |owner: &NodeId| members.binary_search(owner).is_ok() && self.holds_data(*owner);
+        assert!(owners.iter().all(may_own), "owners of partitions are members that hold data");
+        let token_source = (0..self.config.nodes.len() as u32).map(NodeId).collect();
+        self.ring(members, token_source, owners)
+    }
+
+    /// Returns a position whose preference list begins with `node`: the middle of the first such segment. Returns
+    /// `None` if the node is first in no list.
+    pub fn position_owned_by(&self, ring: &Ring, node: NodeId) -> Option<u128> {
+        (0..self.segments()).map(SegmentId).find(|&s| ring.primary(s) == node).map(|s| self.middle_of(s))
+    }
+}

@@ -3,10 +3,6 @@
 //! A crate of its own so that it is built once, with every optimisation, while the code above it changes. The layers and
 //! the rules that they follow are described in the crate `dynamo-sim`, which exports all of this.
 
-// Clippy takes this exception only for a whole crate, so other lints and a test of the repository keep the bans.
-#![expect(clippy::disallowed_macros, reason = "the judge's sets remember results, which changes no answer")]
-#![deny(clippy::print_stdout, clippy::print_stderr, clippy::dbg_macro)]
-
 pub mod check;
 pub mod cluster;
 pub mod kernel;

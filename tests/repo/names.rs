@@ -79,9 +79,11 @@ fn no_comment_begins_with_the_words_the_same() {
     assert!(found.is_empty(), "a comment begins with \"The same\"; name its subject: {found:?}");
 }
 
-/// Clippy cannot hold the core to this ban, because of its one exception.
+/// Clippy bans it too, but a crate can ask for an exception.
 #[test]
-fn only_the_sets_of_the_judge_have_thread_local_state() {
-    let found = Vec::from_iter(rust_files_below("src").into_iter().filter(|file| read(file).contains("thread_local!")));
-    assert!(matches!(&found[..], [file] if file.ends_with("judge/past/tree.rs")), "{found:?}");
+fn no_state_is_local_to_a_thread_below_the_command_line() {
+    let mut found =
+        Vec::from_iter(rust_files_below("src").into_iter().filter(|file| read(file).contains("thread_local!")));
+    found.retain(|file| !file.starts_with(crate::common::root().join("src/cli")));
+    assert!(found.is_empty(), "{found:?}");
 }

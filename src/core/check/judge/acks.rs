@@ -100,7 +100,7 @@ impl Judge<'_> {
     /// A write is acknowledged at a level that needs no copy. If it has none and is lost, that is why.
     fn may_be_nowhere(&mut self, key: KeyId, version: &Version) {
         if !self.replicas.anywhere(key, |_| true).any(|held| covers(held, version, self.scheme)) {
-            self.truth.key_mut(key).add_loss_cause(LossCause::NeverStored, version);
+            self.truth.key_mut(key).add_loss_cause(LossCause::NeverStored, version, &self.memo);
         }
     }
 }

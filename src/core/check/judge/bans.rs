@@ -35,7 +35,7 @@ impl Judge<'_> {
         }
         for key in self.truth.keys.keys_where(|_, _| true) {
             for version in self.replicas.anywhere(key, |node| banned.contains(&node)) {
-                self.truth.key_mut(key).add_loss_cause(LossCause::Banned, version);
+                self.truth.key_mut(key).add_loss_cause(LossCause::Banned, version, &self.memo);
             }
         }
     }

@@ -78,11 +78,11 @@ impl Judge<'_> {
     #[cold]
     pub(super) fn look_for_lost_writes(&mut self, key: KeyId) {
         let Some(truth) = self.truth.key(key) else { return };
-        let there = truth.effects_of(self.usable_copies(key), self.tombstones_go);
+        let there = truth.effects_of(self.usable_copies(key), self.tombstones_go, &self.memo);
         // Without timestamps, a delete whose tombstone is gone has left nothing, and rightly so.
         let deleted_are_gone = self.tombstones_go && self.scheme != Scheme::LastWriteWins;
         let is_deleted = self.is_deleted(key);
-        self.truth.key_mut(key).note_gone(&there, deleted_are_gone, is_deleted);
+        self.truth.key_mut(key).note_gone(&there, deleted_are_gone, is_deleted, &self.memo);
     }
 
     /// Whether a key has a tombstone, unless that may have expired, and no value that outlasts it.

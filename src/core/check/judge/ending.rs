@@ -17,9 +17,8 @@ use crate::measure::metrics::LossCause;
 use crate::measure::wording::{counted, length};
 use crate::protocol::stats::Stats;
 use crate::ring::Placement;
-use crate::version::Dot;
 use crate::version::siblings::same_versions;
-use crate::version::{Scheme, Version};
+use crate::version::{Dot, Scheme, Version};
 
 /// A suspicion that has lasted this long without a fault counts as permanent.
 const STUBBORN: Span = Span::from_secs(10);
@@ -282,7 +281,7 @@ impl Judge<'_> {
         self.put_banned_copies_at_risk();
         let (mut lost, mut masked) = (BTreeMap::new(), BTreeMap::new());
         for (key, truth) in self.truth.all_touched() {
-            let there = truth.effects_of(self.usable_copies(key), self.tombstones_go);
+            let there = truth.effects_of(self.usable_copies(key), self.tombstones_go, &self.memo);
             let is_deleted = !truth.deletes().is_empty() && self.is_deleted(key);
             // A tombstone may be discarded on arrival, unseen. Under last write wins that is assumed if nothing befell it.
             let is_kept = |write: &&Write| {
@@ -295,7 +294,7 @@ impl Judge<'_> {
             };
             if up.contains(&false) {
                 let held = self.replicas.anywhere(key, |node| up[node.index()] && !self.is_banned(node));
-                let in_reach = truth.effects_of(held, self.tombstones_go);
+                let in_reach = truth.effects_of(held, self.tombstones_go, &self.memo);
                 let is_away = |write: &&Write| there.has(write.put) && !in_reach.has(write.put);
                 let away = truth.acked_without(&in_reach.seen).filter(is_kept).filter(is_away);
                 self.numbers.unreachable += away.map(|write| u64::from(write.acked)).sum::<u64>();

@@ -20,9 +20,9 @@ mod write;
 use std::rc::Rc;
 use std::slice;
 
+use super::past::{Event, Memo, Past};
 use smallvec::SmallVec;
 
-use super::past::{Event, Past};
 use crate::kernel::ids::{ActorId, GroupId, KeyId, NodeId, OpId};
 use crate::kernel::per_key::PerKey;
 use crate::kernel::prefetch::prefetch_entry;
@@ -96,7 +96,7 @@ impl KeyTruth {
         let at = truth.log.push(operation_of(first.write()));
         let write = truth.log.set_version(at, &first);
         write.fate = Fate::Acked;
-        write.add_to(&mut truth.done);
+        truth.done.add_pair(write.event);
         truth.standing.push(first);
         truth
     }
@@ -165,15 +165,20 @@ impl KeyTruth {
     }
 
     /// Whether one of some versions had seen one of others.
-    pub fn any_had_seen<'a>(&self, versions: impl Iterator<Item = &'a Version>, others: &[Version]) -> bool {
+    pub fn any_had_seen<'a>(
+        &self,
+        versions: impl Iterator<Item = &'a Version>,
+        others: &[Version],
+        memo: &Memo,
+    ) -> bool {
         let mut seen = Past::default();
-        versions.filter_map(|version| self.find(version)).for_each(|write| seen.merge(&write.past));
+        versions.filter_map(|version| self.find(version)).for_each(|write| seen.merge(&write.past, memo));
         !seen.is_empty() && others.iter().filter_map(|other| self.find(other)).any(|other| seen.has(other.event))
     }
 
     /// In how many pairs of these versions one had seen the other.
-    pub fn ordered_pairs(&self, versions: &[Version]) -> u64 {
-        if !self.any_had_seen(versions.iter(), versions) {
+    pub fn ordered_pairs(&self, versions: &[Version], memo: &Memo) -> u64 {
+        if !self.any_had_seen(versions.iter(), versions, memo) {
             return 0;
         }
         let writes: SmallVec<[&Write; 8]> = versions.iter().filter_map(|version| self.find(version)).collect();
@@ -234,11 +239,11 @@ impl KeyTruth {
 
     /// A replica has dropped a tombstone. The delete has taken effect on all that it had seen, whether or not its client
     /// was told.
-    pub fn tombstone_dropped(&mut self, tombstone: &Version) {
+    pub fn tombstone_dropped(&mut self, tombstone: &Version, memo: &Memo) {
         if let Some(write) = self.log.find(tombstone) {
             let deletes = self.deletes.get_or_insert_default();
-            write.add_to(&mut deletes.all);
-            write.add_to(&mut deletes.erased);
+            write.add_to(&mut deletes.all, memo);
+            write.add_to(&mut deletes.erased, memo);
         }
     }
 
@@ -248,8 +253,8 @@ impl KeyTruth {
     }
 
     /// The puts that some of these versions stand for.
-    pub fn puts_in<'a>(&self, held: impl Iterator<Item = &'a Version>) -> Past {
-        self.effects_of(held, false).seen
+    pub fn puts_in<'a>(&self, held: impl Iterator<Item = &'a Version>, memo: &Memo) -> Past {
+        self.effects_of(held, false, memo).seen
     }
 
     /// Acknowledged puts that are not among these.
@@ -258,19 +263,19 @@ impl KeyTruth {
     }
 
     /// Under last write wins a version is greater than all before it: it hides the acknowledged writes that it had not seen.
-    pub fn overtakes(&mut self, newest: &Version, scheme: Scheme) {
+    pub fn overtakes(&mut self, newest: &Version, scheme: Scheme, memo: &Memo) {
         let older: SmallVec<[Version; 1]> =
             self.standing.iter().filter(|held| !held.same(newest) && covers(newest, held, scheme)).cloned().collect();
-        older.iter().for_each(|older| self.hides(newest, older, LossCause::LastWriteWins));
+        older.iter().for_each(|older| self.hides(newest, older, LossCause::LastWriteWins, memo));
     }
 
     /// A replica stores a version that writes made since have not been compared with: it lay in a hint or a message, or it
     /// was a tombstone that is gone. Its clock may cover them, although it cannot have seen them.
-    pub fn arrives_late(&mut self, version: &Version, replaced: &[Version], scheme: Scheme) {
+    pub fn arrives_late(&mut self, version: &Version, replaced: &[Version], scheme: Scheme, memo: &Memo) {
         let others = self.standing.iter().chain(self.open.iter().map(|(_, open)| open)).chain(replaced);
         let covered: SmallVec<[Version; 2]> =
             others.filter(|other| !other.same(version) && covers(version, other, scheme)).cloned().collect();
-        covered.iter().for_each(|older| self.hides(version, older, why_hidden(version, older, scheme)));
+        covered.iter().for_each(|older| self.hides(version, older, why_hidden(version, older, scheme), memo));
     }
 
     /// A node has had a version, and so all that it covers.
@@ -283,8 +288,8 @@ impl KeyTruth {
     }
 
     /// A client sends a write. A blind one replaces what is there without having read it.
-    pub fn began(&mut self, op: OpId, is_blind: bool, spent: &mut Spent) {
-        self.make_room(spent);
+    pub fn began(&mut self, op: OpId, is_blind: bool, spent: &mut Spent, memo: &Memo) {
+        self.make_room(spent, memo);
         let request = self.log.begin(op);
         if is_blind {
             let timing = request.timing.get_or_insert_default();
@@ -463,13 +468,19 @@ impl GroundTruth {
 
 impl KeyTruth {
     /// A coordinator has made a version. `stored` is what replicas hold of the key.
-    pub fn made<'a>(&mut self, made: &Made<'a>, stored: impl Iterator<Item = &'a [Version]>, scheme: Scheme) -> Flaws {
+    pub fn made<'a>(
+        &mut self,
+        made: &Made<'a>,
+        stored: impl Iterator<Item = &'a [Version]>,
+        scheme: Scheme,
+        memo: &Memo,
+    ) -> Flaws {
         let at = match self.log.request(made.op) {
             Some(at) if !self.log.writes[at].was_made() => at,
-            _ => self.add_further(made.op),
+            _ => self.add_further(made.op, memo),
         };
         let mut past = Past::default();
-        made.context.iter().filter_map(|version| self.find(version)).for_each(|write| write.add_to(&mut past));
+        made.context.iter().filter_map(|version| self.find(version)).for_each(|write| write.add_to(&mut past, memo));
         let request = &self.log.writes[index_of(self.log.writes[at].put)];
         // Another coordinator may have made a version of the same put, even one that its client has long heard of.
         let fate = if request.ended_well { Fate::Acked } else { made.fate };
@@ -477,7 +488,7 @@ impl KeyTruth {
             let replaces =
                 request.timing.as_ref().map(|timing| &timing.replaces).filter(|replaces| !replaces.is_empty());
             let (context, acked_at) = (replaces.map(|_| past.clone()), request.acked_at());
-            replaces.into_iter().for_each(|replaces| past.merge(replaces));
+            replaces.into_iter().for_each(|replaces| past.merge(replaces, memo));
             let overwrites = self.overwrites_of(made, request);
             let timing = self.log.writes[at].timing.get_or_insert_default();
             (timing.context, timing.began, timing.acked_at) = (context, made.began, acked_at);
@@ -511,7 +522,7 @@ impl KeyTruth {
         self.log.writes[at].past = past;
         for (newer, older) in unseen.iter().flat_map(|other| [(made.version, other), (other, made.version)]) {
             if covers(newer, older, scheme) {
-                self.hides(newer, older, why_hidden(newer, older, scheme));
+                self.hides(newer, older, why_hidden(newer, older, scheme), memo);
             }
         }
         if fate == Fate::Open {
@@ -522,8 +533,8 @@ impl KeyTruth {
 
     /// Adds the record for a further version of a request, or for one whose request is not known. Returns its index.
     #[cold]
-    fn add_further(&mut self, op: OpId) -> usize {
-        self.make_room(&mut Spent::default());
+    fn add_further(&mut self, op: OpId, memo: &Memo) -> usize {
+        self.make_room(&mut Spent::default(), memo);
         let at = self.log.push(op);
         if let Some(request) = self.log.request(op) {
             self.log.writes[at].put = self.log.writes[request].put;
@@ -585,12 +596,12 @@ impl KeyTruth {
     }
 
     /// A client has heard that its write is done: it stands, and what it had seen does not any more.
-    pub fn acked(&mut self, version: &Version, now: SimTime) {
+    pub fn acked(&mut self, version: &Version, now: SimTime, memo: &Memo) {
         let Some(at) = self.log.position(version) else { return };
         let Write { put, event, .. } = self.log.writes[at];
         self.log.writes[index_of(put)].acked = 1;
         if self.loss_causes.is_some() {
-            self.share_loss_causes(event);
+            self.share_loss_causes(event, memo);
         }
         let is_hidden = self.is_hidden(put);
         let KeyTruth { log, standing, .. } = self;
@@ -604,11 +615,11 @@ impl KeyTruth {
         if !self.replaced.has(write.event) && !is_hidden {
             standing.push(version.clone());
         }
-        self.replaced.merge(&write.past);
-        write.add_to(&mut self.done);
+        self.replaced.merge(&write.past, memo);
+        write.add_to(&mut self.done, memo);
         if version.is_tombstone() {
             let deletes = self.deletes.get_or_insert_default();
-            write.add_to(&mut deletes.all);
+            write.add_to(&mut deletes.all, memo);
             if deletes.last.len() == DELETES {
                 deletes.last.remove(0);
             }

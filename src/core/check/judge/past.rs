@@ -12,6 +12,7 @@ use std::ops::Range;
 use std::rc::Rc;
 
 pub(super) use sweep::{Renumbering, Weighing};
+pub(super) use tree::Memo;
 use tree::{Operation, Place, Tree};
 
 /// A put or a version, by its index among those of its key.
@@ -111,47 +112,47 @@ impl Past {
     }
 
     #[inline(always)]
-    pub fn merge(&mut self, other: &Past) {
+    pub fn merge(&mut self, other: &Past, memo: &Memo) {
         if self.earlier.as_ref().map(Rc::as_ptr) == other.earlier.as_ref().map(Rc::as_ptr) {
             self.latest |= other.latest;
         } else {
-            self.merge_earlier(other);
+            self.merge_earlier(other, memo);
         }
     }
 
     #[inline(never)]
-    fn merge_earlier(&mut self, other: &Past) {
+    fn merge_earlier(&mut self, other: &Past, memo: &Memo) {
         if other.words() > self.words() {
             let shorter = std::mem::replace(self, other.clone());
-            self.change(Operation::Add, &shorter);
+            self.change(Operation::Add, &shorter, memo);
         } else {
-            self.change(Operation::Add, other);
+            self.change(Operation::Add, other, memo);
         }
     }
 
     /// The events that another set lacks.
     #[inline]
-    pub fn without(&self, other: &Past) -> Past {
+    pub fn without(&self, other: &Past, memo: &Memo) -> Past {
         if self.earlier.is_none() {
             let first = if other.earlier.is_none() { other.latest } else { other.other_word(0) };
             return Past { latest: self.latest & !first, earlier: None };
         }
         let mut rest = self.clone();
-        rest.change(Operation::Remove, other);
+        rest.change(Operation::Remove, other, memo);
         let is_empty = rest.latest == 0 && rest.earlier.as_ref().is_some_and(|earlier| earlier.tree.is_empty());
         if is_empty { Past::default() } else { rest }
     }
 
     /// The events from one on.
-    pub fn from(&self, first: Event) -> Past {
-        if first / BITS > self.words() { Past::default() } else { self.without(&Past::below(first)) }
+    pub fn from(&self, first: Event, memo: &Memo) -> Past {
+        if first / BITS > self.words() { Past::default() } else { self.without(&Past::below(first), memo) }
     }
 
     #[inline(never)]
-    fn change(&mut self, operation: Operation, other: &Past) {
+    fn change(&mut self, operation: Operation, other: &Past, memo: &Memo) {
         if let Some(earlier) = &other.earlier {
             self.extend_to(earlier.words);
-            self.change_earlier(operation, &earlier.tree, earlier.place());
+            self.change_earlier(operation, &earlier.tree, earlier.place(), memo);
             if self
                 .earlier
                 .as_ref()
@@ -171,13 +172,18 @@ impl Past {
         if index == self.words() {
             self.latest = operation.of_words(self.latest, word);
         } else {
-            self.change_earlier(operation, &Tree::Word(word), Place { height: 0, first_word: index });
+            self.change_earlier_word(operation, index, word);
         }
     }
 
-    fn change_earlier(&mut self, operation: Operation, part: &Tree, place: Place) {
+    fn change_earlier_word(&mut self, operation: Operation, first_word: u32, word: u64) {
+        // No result for a single word is worth remembering.
+        self.change_earlier(operation, &Tree::Word(word), Place { height: 0, first_word }, &Memo::default());
+    }
+
+    fn change_earlier(&mut self, operation: Operation, part: &Tree, place: Place, memo: &Memo) {
         let earlier = self.earlier.as_mut().expect("the set was extended");
-        if let Some(tree) = earlier.tree.changed(earlier.place().height, operation, part, place) {
+        if let Some(tree) = earlier.tree.changed(earlier.place().height, operation, part, place, memo) {
             Rc::make_mut(earlier).tree = tree;
         }
     }
@@ -193,8 +199,8 @@ impl Past {
             tree = Tree::of_halves([tree, Tree::EMPTY]);
         }
         self.earlier = Some(Rc::new(Earlier { words, tree }));
-        let latest = Tree::Word(std::mem::take(&mut self.latest));
-        self.change_earlier(Operation::Add, &latest, place);
+        let latest = std::mem::take(&mut self.latest);
+        self.change_earlier_word(Operation::Add, place.first_word, latest);
     }
 
     /// Its events, in any order.

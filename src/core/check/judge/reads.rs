@@ -30,8 +30,8 @@ impl Judge<'_> {
             self.opportunities.note(Opportunity::ReadOfWrittenData, truth.was_written());
         }
         // Otherwise each version of the last read would be compared with each of many siblings.
-        let puts =
-            (read.len() > 4 && (known.read.len() > 4 || known.unseen.is_some())).then(|| truth.puts_in(read.iter()));
+        let puts = (read.len() > 4 && (known.read.len() > 4 || known.unseen.is_some()))
+            .then(|| truth.puts_in(read.iter(), &self.memo));
         let missing =
             |version: &&Version| !truth.is_shown((read, puts.as_ref()), version, self.scheme, self.tombstones_go);
         let own_missing = own.filter(missing).cloned();
@@ -41,7 +41,7 @@ impl Judge<'_> {
             opportunities[1] |= known.unseen.iter().any(|unseen| unseen.iter().any(|(_, read_at)| *read_at <= turn));
             read_missing = known.keep_unseen(turn, &|version| missing(&version));
         }
-        let false_siblings = if read.len() > 1 { truth.ordered_pairs(read) } else { 0 };
+        let false_siblings = if read.len() > 1 { truth.ordered_pairs(read, &self.memo) } else { 0 };
         known.read = read.map(|version| truth.lasting_handle(version, self.scheme));
         known.read_at = self.sessions.turn;
         self.opportunities.note(Opportunity::ReadAfterOwnWrite, opportunities[0]);
@@ -110,7 +110,7 @@ impl Judge<'_> {
                 && delete.at <= sent_at
                 && values().any(|write| delete.past.has(write.event))
                 // Under last write wins, an overlapping put may have taken the place of the tombstone.
-                && !truth.effects_of(self.replicas.anywhere(key, |_| true), false).has(delete.put)
+                && !truth.effects_of(self.replicas.anywhere(key, |_| true), false, &self.memo).has(delete.put)
         });
         if let Some(place) = returned {
             self.truth.key_mut(key).deletes_mut()[place].undone = true;

@@ -217,7 +217,7 @@ impl Judge<'_> {
                 }
                 let may_be_late = is_rare || by != AppliedBy::Write || version.is_tombstone();
                 if may_be_late && !is_open && scheme != Scheme::LastWriteWins {
-                    self.truth.key_mut(key).arrives_late(version, &before, scheme);
+                    self.truth.key_mut(key).arrives_late(version, &before, scheme, &self.memo);
                 }
             }
         }
@@ -285,7 +285,7 @@ impl Judge<'_> {
     fn are_siblings(&mut self, node: NodeId, key: KeyId, held: &[Version]) {
         let Some(truth) = self.truth.key(key) else { return };
         let chains = truth.chains;
-        let is_covered = truth.any_had_seen(held.iter().filter(|version| version.is_tombstone()), held);
+        let is_covered = truth.any_had_seen(held.iter().filter(|version| version.is_tombstone()), held, &self.memo);
         if held.len() as u64 > u64::from(chains) {
             let (node, key, count) = (self.node_name(node), self.key_name(key), held.len());
             self.violated(Property::SiblingsBounded, &[node, key], || {
@@ -328,10 +328,10 @@ impl Judge<'_> {
         let truth = self.truth.key_mut(key);
         truth.had(node, tombstone, self.scheme);
         if tombstone.is_tombstone() {
-            truth.tombstone_dropped(tombstone);
+            truth.tombstone_dropped(tombstone, &self.memo);
             // Otherwise a newer version has replaced it in the same step.
             if !is_covered(self.replicas.held_by(key, node), tombstone, self.scheme, false) {
-                truth.discard(tombstone);
+                truth.discard(tombstone, &self.memo);
             }
         }
     }
@@ -377,7 +377,7 @@ impl Judge<'_> {
         if matches!(self.scheme, Scheme::LastWriteWins) && nodes.of(node).hints().of_key(key).count() <= before.len() {
             // It has replaced a hint, perhaps of a write that no replica has stored.
             for older in before.iter().filter(|older| !older.same(version) && covers(version, older, self.scheme)) {
-                self.truth.key_mut(key).hides(version, older, LossCause::LastWriteWins);
+                self.truth.key_mut(key).hides(version, older, LossCause::LastWriteWins, &self.memo);
             }
         }
     }
@@ -406,7 +406,7 @@ impl Judge<'_> {
         let left: BTreeSet<Event> = left.filter_map(|version| Some(truth.find(version)?.event)).collect();
         for version in before {
             if truth.find(version).is_some_and(|write| !left.contains(&write.event)) {
-                truth.add_loss_cause(cause, version);
+                truth.add_loss_cause(cause, version, &self.memo);
             }
         }
     }
@@ -419,10 +419,10 @@ impl Judge<'_> {
                 self.conditions.newest.set(key, version.clone());
                 // The winner so far does not stand if a write that lost against it had seen it.
                 if let Some(winner) = winner {
-                    self.truth.key_mut(key).hides(version, &winner, LossCause::LastWriteWins);
+                    self.truth.key_mut(key).hides(version, &winner, LossCause::LastWriteWins, &self.memo);
                 }
                 // This includes writes that only stand-ins hold: their hints are outdated when they arrive.
-                self.truth.key_mut(key).overtakes(version, self.scheme);
+                self.truth.key_mut(key).overtakes(version, self.scheme, &self.memo);
             } else {
                 self.check_whether_hidden(key, version);
             }
@@ -434,7 +434,7 @@ impl Judge<'_> {
         if let Some(newest) = self.conditions.newest.get(key)
             && !covers(version, newest, self.scheme)
         {
-            self.truth.key_mut(key).hides(newest, version, LossCause::LastWriteWins);
+            self.truth.key_mut(key).hides(newest, version, LossCause::LastWriteWins, &self.memo);
         }
     }
 
@@ -537,7 +537,7 @@ impl Judge<'_> {
                 all[1] += if copies < n { writes } else { 0 };
                 least = Some(least.map_or(copies, |least| least.min(copies)));
             };
-            let there = truth.puts_in(self.replicas.anywhere(key, |_| true));
+            let there = truth.puts_in(self.replicas.anywhere(key, |_| true), &self.memo);
             for version in truth.standing_writes().filter(|version| truth.is_among(&there, version)) {
                 count(1, self.replicas.of(key).copies(version, self.scheme));
             }

@@ -19,7 +19,7 @@ impl Judge<'_> {
         // The write of an update builds on what that has read.
         let is_blind = self.config.node.versioning.puts_overwrite() && !part;
         let truth = self.truth.key_mut(key);
-        truth.began(op, is_blind, &mut self.spent);
+        truth.began(op, is_blind, &mut self.spent, &self.memo);
         if truth.may_have_lost() {
             self.look_for_lost_writes(key);
         }
@@ -82,7 +82,7 @@ impl Judge<'_> {
             before,
         };
         let truth = self.truth.key_mut(key);
-        let flaws = truth.made(&made, self.replicas.of(key).held(), self.scheme);
+        let flaws = truth.made(&made, self.replicas.of(key).held(), self.scheme, &self.memo);
         known.last = Some(truth.lasting_handle(version, self.scheme));
         self.sessions.items.made(key, open.map(|_| op), version, context);
         if flaws.reused_dot && self.scheme != Scheme::LastWriteWins {
@@ -154,7 +154,7 @@ impl Judge<'_> {
         let Some(version) = version else { return };
         self.numbers.acked += 1;
         self.conditions.last_change = self.now;
-        self.truth.key_mut(key).acked(version, self.now);
+        self.truth.key_mut(key).acked(version, self.now, &self.memo);
         if matches!(self.scheme, Scheme::LastWriteWins) {
             self.truth.key_mut(key).settle(version);
             self.check_whether_hidden(key, version);

@@ -1,10 +1,10 @@
 //! The writes of a key that were lost before the end of the run.
 
-use super::Content;
 use super::log::index_of;
 use super::overwrites::Effects;
 use super::write::EarlyLoss;
-use super::{KeyTruth, Write};
+use super::{Content, KeyTruth, Write};
+use crate::check::judge::past::Memo;
 use crate::version::Version;
 
 impl KeyTruth {
@@ -20,16 +20,16 @@ impl KeyTruth {
     }
 
     /// Notes the acknowledged writes that something has befallen, and that are not among those that are `there`.
-    pub fn note_gone(&mut self, there: &Effects, deleted_are_gone: bool, is_key_deleted: bool) {
+    pub fn note_gone(&mut self, there: &Effects, deleted_are_gone: bool, is_key_deleted: bool, memo: &Memo) {
         self.log.may_have_lost = false;
         let Some(causes) = &mut self.loss_causes else { return };
-        let mut at_risk = causes.at_risk().without(&causes.found_gone);
+        let mut at_risk = causes.at_risk(memo).without(&causes.found_gone, memo);
         if let Some(deletes) = self.deletes.as_ref().filter(|_| deleted_are_gone) {
-            at_risk = at_risk.without(&deletes.all);
+            at_risk = at_risk.without(&deletes.all, memo);
         }
-        let gone = at_risk.from(there.overwrites).without(&there.seen);
-        self.log.may_have_lost = !at_risk.without(&gone).is_empty();
-        causes.found_gone.merge(&gone);
+        let gone = at_risk.from(there.overwrites, memo).without(&there.seen, memo);
+        self.log.may_have_lost = !at_risk.without(&gone, memo).is_empty();
+        causes.found_gone.merge(&gone, memo);
         for put in gone.events().into_iter().filter(|event| event.is_multiple_of(2)) {
             let cause = self.cause(put);
             let write = &mut self.log.writes[index_of(put)];

@@ -2,12 +2,12 @@
 
 use std::ops::Range;
 
+use crate::check::judge::past::{Event, Memo, Past, Renumbering, Weighing};
 use smallvec::{SmallVec, smallvec};
 
 use super::KeyTruth;
 use super::log::{Log, index_of};
 use super::overwrites::UNSETTLED;
-use crate::check::judge::past::{Event, Past, Renumbering, Weighing};
 use crate::kernel::map::Map;
 use crate::kernel::prefetch::prefetch_entry;
 use crate::kernel::rng::derive;
@@ -47,17 +47,17 @@ impl Spent {
 impl KeyTruth {
     /// Makes room for another record. Events may be numbered anew.
     #[inline(always)]
-    pub(super) fn make_room(&mut self, spent: &mut Spent) {
+    pub(super) fn make_room(&mut self, spent: &mut Spent, memo: &Memo) {
         if self.log.writes.len() == self.log.writes.capacity() {
-            self.sweep_or_grow(spent);
+            self.sweep_or_grow(spent, memo);
         }
     }
 
     #[inline(never)]
-    fn sweep_or_grow(&mut self, spent: &mut Spent) {
+    fn sweep_or_grow(&mut self, spent: &mut Spent, memo: &Memo) {
         let room = self.log.writes.len();
         if room >= SWEPT_FROM {
-            self.sweep(spent);
+            self.sweep(spent, memo);
         }
         let writes = &mut self.log.writes;
         if 4 * (room - writes.len()) < room.max(1) {
@@ -67,7 +67,7 @@ impl KeyTruth {
         }
     }
 
-    fn sweep(&mut self, spent: &mut Spent) {
+    fn sweep(&mut self, spent: &mut Spent, memo: &Memo) {
         let is_asked_for = self.forget_versions(spent);
         if 4 * is_asked_for.iter().filter(|is_asked_for| !**is_asked_for).count() < is_asked_for.len() {
             // The log has to grow anyway.
@@ -77,7 +77,7 @@ impl KeyTruth {
         let kept_before = self.log.unite(&is_asked_for, &in_sets);
         let renumber = |event: &mut Event| *event = kept_before[*event as usize];
         self.deletes.iter_mut().flat_map(|deletes| &mut deletes.last).for_each(|delete| renumber(&mut delete.put));
-        let mut renumbering = Renumbering::new(&kept_before);
+        let mut renumbering = Renumbering::new(&kept_before, memo);
         self.each_set(|past| renumbering.renumber(past));
         self.each_bound(renumber);
         self.loss_causes.iter_mut().for_each(|causes| causes.found_gone = Past::default());

@@ -3,7 +3,7 @@
 
 use super::log::index_of;
 use super::{KeyTruth, Write};
-use crate::check::judge::past::{Event, Past};
+use crate::check::judge::past::{Event, Memo, Past};
 use crate::measure::metrics::LossCause;
 use crate::version::Version;
 
@@ -39,9 +39,9 @@ impl LossCauses {
     }
 
     /// The puts that have any cause.
-    pub fn at_risk(&self) -> Past {
+    pub fn at_risk(&self, memo: &Memo) -> Past {
         let mut all = Past::default();
-        self.by_cause.iter().for_each(|(_, puts)| all.merge(puts));
+        self.by_cause.iter().for_each(|(_, puts)| all.merge(puts, memo));
         all
     }
 
@@ -69,52 +69,54 @@ impl KeyTruth {
         })
     }
 
-    fn befalls(&mut self, cause: LossCause, puts: Past) {
+    fn befalls(&mut self, cause: LossCause, puts: Past, memo: &Memo) {
         if puts.is_empty() {
             return;
         }
         self.log.may_have_lost = true;
         let by_cause = &mut self.loss_causes.get_or_insert_default().by_cause;
         match by_cause.iter_mut().find(|(known, _)| *known == cause) {
-            Some((_, known)) => known.merge(&puts),
+            Some((_, known)) => known.merge(&puts, memo),
             None => by_cause.push((cause, puts)),
         }
     }
 
     /// Records a possible loss cause of a version, and of all writes that it stands for.
-    pub fn add_loss_cause(&mut self, cause: LossCause, version: &Version) {
+    pub fn add_loss_cause(&mut self, cause: LossCause, version: &Version, memo: &Memo) {
         let Some(write) = self.find(version) else { return };
         let mut puts = write.puts();
-        puts.merge(&Past::below(write.overwrites().min(self.log.next_event())));
-        self.befalls(cause, puts);
+        puts.merge(&Past::below(write.overwrites().min(self.log.next_event())), memo);
+        self.befalls(cause, puts, memo);
     }
 
     /// A version has replaced another that it had not seen.
-    pub fn hides(&mut self, newer: &Version, older: &Version, cause: LossCause) {
+    pub fn hides(&mut self, newer: &Version, older: &Version, cause: LossCause, memo: &Memo) {
         let (Some(by), Some(write)) = (self.log.find(newer), self.log.find(older)) else { return };
         if by.includes(write.put) {
             return;
         }
         let included = by.puts();
-        let unseen = write.puts().without(&included);
-        let mut hidden = unseen.from(by.overwrites());
+        let unseen = write.puts().without(&included, memo);
+        let mut hidden = unseen.from(by.overwrites(), memo);
         let overwritten = &mut self.loss_causes.get_or_insert_default().overwritten;
-        overwritten.merge(&unseen.without(&hidden));
+        overwritten.merge(&unseen.without(&hidden, memo), memo);
         // What the older one had overwritten shares its fate.
         if by.overwrites() < write.overwrites() {
-            let beyond = overwritten.from(by.overwrites());
-            hidden.merge(&beyond.without(&beyond.from(write.overwrites())).without(&included));
+            let beyond = overwritten.from(by.overwrites(), memo);
+            hidden.merge(&beyond.without(&beyond.from(write.overwrites(), memo), memo).without(&included, memo), memo);
         }
-        self.befalls(cause, hidden);
+        self.befalls(cause, hidden, memo);
         self.standing.retain(|standing| !standing.same(older));
     }
 
     /// A write is acknowledged. Those that it had seen survive only through it, so they share its loss causes.
     #[inline(never)]
-    pub(super) fn share_loss_causes(&mut self, version: Event) {
+    pub(super) fn share_loss_causes(&mut self, version: Event, memo: &Memo) {
         let Some(causes) = &mut self.loss_causes else { return };
         let Write { put, past, .. } = &self.log.writes[index_of(version)];
-        causes.sets().for_each(|puts| if puts.has(*put) { puts.merge(past) } else { *puts = puts.without(past) });
+        causes
+            .sets()
+            .for_each(|puts| if puts.has(*put) { puts.merge(past, memo) } else { *puts = puts.without(past, memo) });
         causes.by_cause.retain(|(_, puts)| !puts.is_empty());
         self.log.may_have_lost |= causes.first_of(*put).is_some();
         if causes.by_cause.is_empty() && causes.overwritten.is_empty() {
@@ -122,7 +124,7 @@ impl KeyTruth {
         } else if causes.found_gone.has(*put) {
             let mut own = Past::default();
             own.add(*put);
-            causes.found_gone = causes.found_gone.without(&own);
+            causes.found_gone = causes.found_gone.without(&own, memo);
         }
     }
 }

@@ -6,7 +6,7 @@
 
 use super::log::index_of;
 use super::{KeyTruth, Made, Write};
-use crate::check::judge::past::{Event, Past};
+use crate::check::judge::past::{Event, Memo, Past};
 use crate::version::Version;
 
 /// The bound of an overwrite that has been neither acknowledged nor read.
@@ -26,16 +26,16 @@ impl Effects {
         put < self.overwrites || self.seen.has(put)
     }
 
-    fn add(&mut self, write: &Write, overwrites: Event) {
+    fn add(&mut self, write: &Write, overwrites: Event, memo: &Memo) {
         self.seen.add(write.put);
-        self.seen.merge(&write.past);
+        self.seen.merge(&write.past, memo);
         self.overwrites = self.overwrites.max(overwrites);
     }
 }
 
 impl KeyTruth {
     /// What these versions stand for, and with `tombstones_go` the tombstones that were discarded.
-    pub fn effects_of<'a>(&self, held: impl Iterator<Item = &'a Version>, tombstones_go: bool) -> Effects {
+    pub fn effects_of<'a>(&self, held: impl Iterator<Item = &'a Version>, tombstones_go: bool, memo: &Memo) -> Effects {
         let deletes = self.deletes.as_ref().filter(|_| tombstones_go);
         let mut effects = deletes.map_or_else(Effects::default, |deletes| deletes.discarded.clone());
         // Replicas mostly hold the very same version.
@@ -44,7 +44,7 @@ impl KeyTruth {
             if !last.replace(version).is_some_and(|last| last.same(version))
                 && let Some(write) = self.find(version)
             {
-                effects.add(write, write.overwrites());
+                effects.add(write, write.overwrites(), memo);
             }
         });
         effects
@@ -67,12 +67,12 @@ impl KeyTruth {
     }
 
     /// A replica has discarded a tombstone, which counts as held from now on. It hides no write that has yet to begin.
-    pub fn discard(&mut self, tombstone: &Version) {
+    pub fn discard(&mut self, tombstone: &Version, memo: &Memo) {
         let now = self.log.next_event();
         let Some(write) = self.log.find_mut(tombstone) else { return };
         let Some(timing) = &mut write.timing else { return };
         timing.is_discarded = true;
-        self.deletes.get_or_insert_default().discarded.add(write, write.overwrites().min(now));
+        self.deletes.get_or_insert_default().discarded.add(write, write.overwrites().min(now), memo);
     }
 
     /// The bound of a version that has just been made of a request.

@@ -33,7 +33,7 @@ impl Story {
         let op = OpId::of_session(SessionId(0), self.writes);
         let key = self.truth.key_mut(KEY);
         if key.log.request(op).is_none() {
-            key.began(op, false, &mut Spent::default());
+            key.began(op, false, &mut Spent::default(), &Memo::default());
         }
         let issued = &mut self.issued[node as usize];
         let made = Coordinated {
@@ -63,14 +63,14 @@ impl Story {
             last: None,
             before: [&[], &[]],
         };
-        let flaws = self.truth.key_mut(KEY).made(&made, [].into_iter(), self.scheme);
+        let flaws = self.truth.key_mut(KEY).made(&made, [].into_iter(), self.scheme, &Memo::default());
         (version, flaws)
     }
 
     fn ack(&mut self, version: &Version) {
         let op = self.key().find(version).expect("it was made").op;
         self.truth.key_mut(KEY).ended(op, SimTime(1), |_, write| write.fate = Fate::Acked);
-        self.truth.key_mut(KEY).acked(version, SimTime(1));
+        self.truth.key_mut(KEY).acked(version, SimTime(1), &Memo::default());
     }
 
     fn acked(&mut self, node: u32, context: &[&Version]) -> Version {
@@ -93,7 +93,7 @@ impl Story {
 
     /// How many acknowledged writes are lost if only these versions are left.
     fn lost_without(&self, left: &[&Version]) -> u64 {
-        let there = self.key().puts_in(left.iter().copied());
+        let there = self.key().puts_in(left.iter().copied(), &Memo::default());
         self.key().acked_without(&there).map(|put| u64::from(put.acked)).sum()
     }
 }
@@ -153,7 +153,12 @@ fn two_versions_of_one_put_stand_for_each_other_and_have_not_seen_each_other() {
 fn a_blind_write_replaces_what_was_acknowledged_when_it_began() {
     let mut story = Story::new(Scheme::LastWriteWins);
     let before = story.acked(0, &[]);
-    story.truth.key_mut(KEY).began(OpId::of_session(SessionId(0), story.writes + 2), true, &mut Spent::default());
+    story.truth.key_mut(KEY).began(
+        OpId::of_session(SessionId(0), story.writes + 2),
+        true,
+        &mut Spent::default(),
+        &Memo::default(),
+    );
     let meanwhile = story.acked(1, &[]);
     let (blind, _) = story.made(2, &[]);
     story.ack(&blind);
@@ -199,7 +204,7 @@ fn what_is_kept_does_not_grow_and_what_is_said_does_not_depend_on_it() {
                     old = std::mem::replace(&mut last, version.clone());
                 } else {
                     // A sibling that stands would be kept for good reason.
-                    story.truth.key_mut(KEY).hides(&last, &version, LossCause::ClockCollision);
+                    story.truth.key_mut(KEY).hides(&last, &version, LossCause::ClockCollision, &Memo::default());
                 }
                 if all.len() < kept {
                     all.push(version);
@@ -220,9 +225,9 @@ fn the_last_requests_that_ended_are_remembered_beside_those_under_way() {
     let op = |number| OpId::of_session(SessionId(1), number);
     let mut key = KeyTruth::default();
     let late = op(1_000);
-    key.began(late, false, &mut Spent::default());
+    key.began(late, false, &mut Spent::default(), &Memo::default());
     for number in 0..40 {
-        key.began(op(number), false, &mut Spent::default());
+        key.began(op(number), false, &mut Spent::default(), &Memo::default());
         key.log.end(op(number));
         let known: Vec<u32> = (0..40).filter(|&other| key.log.request(op(other)).is_some()).collect();
         assert_eq!(known, ((number + 1).saturating_sub(6)..=number).collect::<Vec<_>>());
@@ -274,7 +279,7 @@ fn a_put_outlives_its_first_version_while_a_further_one_exists() {
 fn a_successor_clears_the_loss_causes_of_a_write_also_after_a_sweep() {
     let mut story = Story::new(Scheme::Dotted);
     let first = story.acked(0, &[]);
-    story.truth.key_mut(KEY).add_loss_cause(LossCause::DiskLoss, &first);
+    story.truth.key_mut(KEY).add_loss_cause(LossCause::DiskLoss, &first, &Memo::default());
     let last = many_more(&mut story);
     assert_eq!(story.key().cause(story.put(&first)), LossCause::DiskLoss);
     story.acked(1, &[&first, &last]);

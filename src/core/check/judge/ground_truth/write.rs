@@ -1,8 +1,8 @@
 //! The record of one write: its client's request, the version made of it, and what has befallen it.
 
+use crate::check::judge::past::{Event, Memo, Past};
 use smallvec::SmallVec;
 
-use crate::check::judge::past::{Event, Past};
 use crate::kernel::ids::{ActorId, GroupId, NodeId, OpId};
 use crate::kernel::time::SimTime;
 use crate::measure::metrics::LossCause;
@@ -184,8 +184,8 @@ impl Write {
 
     /// Adds this write and all that it had seen to a set.
     #[inline(always)]
-    pub(super) fn add_to(&self, set: &mut Past) {
-        set.merge(&self.past);
+    pub(super) fn add_to(&self, set: &mut Past, memo: &Memo) {
+        set.merge(&self.past, memo);
         // A further version of a put has no use for the event before its own, which would be a gap.
         set.add_pair(self.event);
         if self.put + 1 != self.event {

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::rc::Rc;
 
-use super::tree::{Place, Tree};
+use super::tree::{Memo, Place, Tree};
 use super::{BITS, Earlier, Event, Past, each_run};
 use crate::kernel::map::Map;
 
@@ -47,15 +47,16 @@ impl Weighing {
 pub struct Renumbering<'a> {
     /// The number of events that are kept before each event, and before the end.
     kept_before: &'a [Event],
+    memo: &'a Memo,
     /// What has become of each tree, by place and hash.
     renumbered: Map<(Place, u64), Past>,
     /// The results by length and hash, so that equal ones share their memory.
     shared: Map<(u32, u64), Rc<Earlier>>,
 }
 
-impl Renumbering<'_> {
-    pub fn new(kept_before: &[Event]) -> Renumbering<'_> {
-        Renumbering { kept_before, renumbered: Map::default(), shared: Map::default() }
+impl<'a> Renumbering<'a> {
+    pub fn new(kept_before: &'a [Event], memo: &'a Memo) -> Renumbering<'a> {
+        Renumbering { kept_before, memo, renumbered: Map::default(), shared: Map::default() }
     }
 
     pub fn renumber(&mut self, set: &mut Past) {
@@ -82,7 +83,7 @@ impl Renumbering<'_> {
                         set.add_word(first / BITS + 1, u64::MAX >> (BITS - (count - room)));
                     }
                 }
-                _ => set.merge(&Past::below(behind).without(&Past::below(first))),
+                _ => set.merge(&Past::below(behind).without(&Past::below(first), self.memo), self.memo),
             }
         });
     }
@@ -95,7 +96,7 @@ impl Renumbering<'_> {
         match tree {
             Tree::Word(word) => self.add_word(&mut set, *word, place),
             Tree::Split(split) => {
-                (0..2).for_each(|side| set.merge(&self.of_tree(&split.halves[side], place.half(side))))
+                (0..2).for_each(|side| set.merge(&self.of_tree(&split.halves[side], place.half(side)), self.memo))
             }
         }
         self.renumbered.insert((place, tree.hash()), set.clone());

@@ -15,17 +15,17 @@ fn assert_same(set: &Past, plain: &BTreeSet<Event>, end: Event) {
 
 /// Sets of events before `end` that were made of each other.
 fn drawn(seed: u64, end: Event) -> Vec<(Past, BTreeSet<Event>)> {
-    let mut sets = vec![(Past::default(), BTreeSet::new())];
+    let (mut sets, memo) = (vec![(Past::default(), BTreeSet::new())], &Memo::default());
     for step in 0..150 {
         let draw = |which, count: usize| derive(derive(seed, step), which) as usize % count;
         let ((mut set, mut plain), other) = (sets[draw(0, sets.len())].clone(), &sets[draw(1, sets.len())]);
         let event = draw(2, end as usize) as Event;
         match draw(3, 8) {
             0 => (set, plain) = (Past::below(event), (0..event).collect()),
-            1 => (set, plain) = (set.from(event), plain.split_off(&event)),
-            2 | 3 => (set, plain) = (set.without(&other.0), &plain - &other.1),
+            1 => (set, plain) = (set.from(event, memo), plain.split_off(&event)),
+            2 | 3 => (set, plain) = (set.without(&other.0, memo), &plain - &other.1),
             4 | 5 => {
-                set.merge(&other.0);
+                set.merge(&other.0, memo);
                 plain.extend(&other.1);
             }
             6 => {
@@ -73,7 +73,8 @@ fn numbers_are_given_anew_without_those_that_went() {
         // An event goes, stays, or takes over the number of its neighbour as well.
         let mut kept_before = vec![0];
         (0..end).for_each(|at| kept_before.push(kept_before[at as usize] + (derive(seed, at.into()) % 3) as Event));
-        let mut renumbering = Renumbering::new(&kept_before);
+        let memo = Memo::default();
+        let mut renumbering = Renumbering::new(&kept_before, &memo);
         for (mut set, plain) in drawn(seed, end) {
             renumbering.renumber(&mut set);
             let new = |event: Event| kept_before[event as usize]..kept_before[event as usize + 1];

@@ -57,10 +57,9 @@ const REMEMBERED: usize = 1024;
 /// An operation, the hashes of its operands, and its result.
 type Remembered = Option<((Operation, u64, u64), Tree)>;
 
-thread_local! {
-    /// Results depend on their operands alone, so runs that share a thread cannot affect each other.
-    static RESULTS: RefCell<Vec<Remembered>> = const { RefCell::new(Vec::new()) };
-}
+/// The results of recent operations on large trees. They depend on the operands alone, so all keys of a run share them.
+#[derive(Default)]
+pub struct Memo(RefCell<Vec<Remembered>>);
 
 fn hash_of(one: u64, other: u64) -> u64 {
     xxh3_64([one, other].map(u64::to_le_bytes).as_flattened())
@@ -113,17 +112,18 @@ impl Tree {
     }
 
     /// Adds or removes a tree that may be lower. Returns `None` if that changes nothing.
-    pub fn changed(&self, height: u32, operation: Operation, part: &Tree, place: Place) -> Option<Tree> {
+    pub fn changed(&self, height: u32, operation: Operation, part: &Tree, place: Place, memo: &Memo) -> Option<Tree> {
         if height == place.height {
-            return Some(self.combined(height, operation, part)).filter(|tree| tree.hash() != self.hash());
+            return Some(self.combined(height, operation, part, memo)).filter(|tree| tree.hash() != self.hash());
         }
         let side = (place.first_word >> (height - 1) & 1) as usize;
-        let mut halves = [self.half(side).changed(height - 1, operation, part, place)?, self.half(1 - side).clone()];
+        let mut halves =
+            [self.half(side).changed(height - 1, operation, part, place, memo)?, self.half(1 - side).clone()];
         halves.swap(0, side);
         Some(Tree::of_halves(halves))
     }
 
-    fn combined(&self, height: u32, operation: Operation, other: &Tree) -> Tree {
+    fn combined(&self, height: u32, operation: Operation, other: &Tree, memo: &Memo) -> Tree {
         use Operation::{Add, Remove};
         match (operation, self, other) {
             (_, Tree::Word(word), Tree::Word(other)) => Tree::Word(operation.of_words(*word, *other)),
@@ -132,30 +132,31 @@ impl Tree {
             (Remove, Tree::Word(0), _) | (Remove, _, Tree::Word(u64::MAX)) => Tree::EMPTY,
             (Add, ..) if self.hash() == other.hash() => self.clone(),
             (Remove, ..) if self.hash() == other.hash() => Tree::EMPTY,
-            _ if height < REMEMBERED_FROM => self.combined_by_halves(height, operation, other),
-            _ => self.remembered(height, operation, other),
+            _ if height < REMEMBERED_FROM => self.combined_by_halves(height, operation, other, memo),
+            _ => self.remembered(height, operation, other, memo),
         }
     }
 
-    fn remembered(&self, height: u32, operation: Operation, other: &Tree) -> Tree {
+    fn remembered(&self, height: u32, operation: Operation, other: &Tree, memo: &Memo) -> Tree {
         let question = (operation, self.hash(), other.hash());
         let hash = (question.1 ^ question.2.rotate_left(32) ^ operation as u64) as usize;
         let slot = (height - REMEMBERED_FROM) as usize * REMEMBERED + hash % REMEMBERED;
-        let known = RESULTS.with_borrow(|results| {
-            results.get(slot)?.as_ref().filter(|(asked, _)| *asked == question).map(|(_, tree)| tree.clone())
-        });
-        known.unwrap_or_else(|| {
-            let tree = self.combined_by_halves(height, operation, other);
-            RESULTS.with_borrow_mut(|results| {
-                results.resize(results.len().max(slot + 1), None);
-                results[slot] = Some((question, tree.clone()));
-            });
-            tree
-        })
+        if let Some(Some((asked, tree))) = memo.0.borrow().get(slot)
+            && *asked == question
+        {
+            return tree.clone();
+        }
+        let tree = self.combined_by_halves(height, operation, other, memo);
+        let mut results = memo.0.borrow_mut();
+        if results.len() <= slot {
+            results.resize(slot + 1, None);
+        }
+        results[slot] = Some((question, tree.clone()));
+        tree
     }
 
-    fn combined_by_halves(&self, height: u32, operation: Operation, other: &Tree) -> Tree {
-        let half = |side| self.half(side).combined(height - 1, operation, other.half(side));
+    fn combined_by_halves(&self, height: u32, operation: Operation, other: &Tree, memo: &Memo) -> Tree {
+        let half = |side| self.half(side).combined(height - 1, operation, other.half(side), memo);
         let halves = [half(0), half(1)];
         let has_them = |tree: &&Tree| (0..2).all(|side| tree.half(side).hash() == halves[side].hash());
         [self, other].into_iter().find(has_them).cloned().unwrap_or_else(|| Tree::of_halves(halves))

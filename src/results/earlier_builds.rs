@@ -4,8 +4,7 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use super::files::create_directory;
-use super::manifest::ManifestFile;
-use super::run_dir::MANIFEST;
+use super::manifest::{MANIFEST, ManifestFile};
 use super::untrusted::{is_file_name, read_description};
 
 /// The sibling folder that holds results of earlier builds. It has no manifest, so `plot` and `report` on the parent do

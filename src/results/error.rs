@@ -3,9 +3,8 @@
 use std::fmt;
 use std::path::{Path, PathBuf};
 
-use super::manifest::FORMAT;
+use super::manifest::{FORMAT, MANIFEST};
 use super::provenance::Build;
-use super::run_dir::MANIFEST;
 use crate::encoding::Mismatch;
 
 /// What is wrong with a stored file or directory.

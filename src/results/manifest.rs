@@ -2,11 +2,11 @@
 
 #![allow(missing_docs, reason = "a field whose name says it has no comment")]
 
-use serde_json::Value as Json;
-
 use super::provenance::{
     Build, DataHashes, FIRST_RELEASE, Header, Provenance, SECOND_RELEASE, changed_files, described,
 };
+use serde_json::Value as Json;
+
 use crate::campaign::advice::sampling::Sampling;
 use crate::encoding::{Named, keyed, record};
 use crate::scenario::policies::HASH_PREFIX;
@@ -247,3 +247,5 @@ impl ManifestFile {
         })
     }
 }
+
+pub(crate) const MANIFEST: &str = "manifest.json";

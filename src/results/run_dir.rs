@@ -8,6 +8,7 @@ use std::fs;
 use std::io::{BufWriter, Read, Write};
 use std::path::{Path, PathBuf};
 
+pub(crate) use super::manifest::MANIFEST;
 use serde_json::Value as Json;
 use xxhash_rust::xxh3::{Xxh3, xxh3_128};
 
@@ -21,8 +22,6 @@ use super::untrusted::{self, PARTIAL, is_file_name, read_description};
 use super::{earlier_builds, journal, line_ends};
 use crate::encoding::{Encoded, Named};
 use crate::kernel::sort;
-
-pub(crate) const MANIFEST: &str = "manifest.json";
 
 /// A results directory that this process has locked for writing. The system releases the lock when the process ends,
 /// however it ends.

@@ -12,14 +12,14 @@ use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
 
 use crate::common::{Folder, Table, copy, folder, root};
 
-/// The folders of `tests/released`. Some are named for their builds.
+/// The folders of `tests/released`.
 const RELEASES: [&str; 18] = [
     "be0eea6",
     "1b82a3f",
-    "0.2.0",
+    "format-3",
     "format-4",
     "c970450",
-    "0.3.0",
+    "format-5",
     "format-6",
     "46b460d",
     "format-7",
@@ -315,7 +315,7 @@ fn released_metrics_keep_their_order() {
 
 #[test]
 fn interrupted_sweeps_of_old_releases_are_salvaged_by_the_suggested_command() {
-    for (release, finished) in [("be0eea6", 2), ("1b82a3f", 4), ("0.2.0", 3), ("c970450", 7)] {
+    for (release, finished) in [("be0eea6", 2), ("1b82a3f", 4), ("format-3", 3), ("c970450", 7)] {
         let folder = Folder::of(release);
         let manifest = folder.json("sweep/manifest.json");
         let build = manifest["build"].as_str().unwrap_or(release);
@@ -341,7 +341,7 @@ fn metrics_that_this_build_does_not_know_are_kept_and_named() {
         let text = line.to_string().replace("\"stale.fraction\"", "\"hints.mislaid\"");
         *line = serde_json::from_str(&text.replace("dynamo-sim 0.", "dynamo-sim 7.")).expect("it is JSON");
     };
-    for release in ["be0eea6", "0.2.0"] {
+    for release in ["be0eea6", "format-3"] {
         let folder = Folder::of(release);
         for shard in SHARDS {
             folder.edit_journal(&format!("{shard}/runs.jsonl"), rename);
@@ -370,7 +370,7 @@ fn metrics_that_this_build_does_not_know_are_kept_and_named() {
 
 #[test]
 fn columns_are_found_by_name_in_any_order() {
-    let folder = Folder::of("0.2.0");
+    let folder = Folder::of("format-3");
     for shard in SHARDS {
         folder.edit_journal(&format!("{shard}/runs.jsonl"), |number, line| {
             if number == 0 {

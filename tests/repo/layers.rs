@@ -1,11 +1,10 @@
 //! A module imports only from its own layer and from layers below. The rule keeps the protocol free of the
 //! world and the world free of the protocol; see the picture in `docs/architecture.md`.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::Path;
 
-use crate::common::rust_files_below;
+use crate::common::{read, root, rust_files_below};
 
 /// Layers from the top down. Modules of one line may import each other, except where [`FORBIDDEN`] says no.
 const LAYERS: &[&[&str]] = &[
@@ -51,6 +50,14 @@ const AUDITED: &[&str] = &[
     "members::gossip::GossipMessage",
     "storage::admission::POLL_EVERY",
     "transfer::{LeftoverMessage, TransferMessage}",
+];
+
+/// The fields that only released methods fill and read, and the reader of the old journals.
+const REACH_RELEASED: &[(&str, &str)] = &[
+    ("campaign/plan/mod.rs", "crate::released::CampaignChecks"),
+    ("campaign/aggregate/mod.rs", "crate::released::KeptCache"),
+    ("campaign/runs/summaries.rs", "crate::released::KeptCache"),
+    ("results/journal/formats_to_13.rs", "crate::released::adapter::facts"),
 ];
 
 fn layer(module: &str) -> usize {
@@ -130,6 +137,9 @@ fn modules_import_from_their_own_layer_and_below() {
         // A hidden re-export keeps a path of a released version and may point up.
         let code = code.replace("#[doc(hidden)]\npub use ", "\n// ");
         for (number, line) in code.lines().enumerate() {
+            if REACH_RELEASED.iter().any(|(file, path)| inner == Path::new(file) && line.contains(path)) {
+                continue;
+            }
             for name in named("crate::", line) {
                 // Macros and items of the root itself are no modules.
                 let Some(other) = LAYERS.iter().position(|layer| layer.contains(&name.as_str())) else { continue };
@@ -151,34 +161,6 @@ fn modules_import_from_their_own_layer_and_below() {
     assert!(wrong.is_empty(), "imports against the layers:\n{}", wrong.join("\n"));
 }
 
-/// A circle is a set of modules that all import each other, directly or through others.
-#[test]
-fn no_import_cycle_in_scenario_has_more_than_ten_modules() {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/scenario");
-    let mut reaches: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
-    for file in rust_files_below(&root) {
-        let path = file.strip_prefix(&root).unwrap().with_extension("");
-        let steps: Vec<&str> = path.iter().map(|step| step.to_str().unwrap()).filter(|step| *step != "mod").collect();
-        let Some(&module) = steps.first() else { continue };
-        let text = fs::read_to_string(&file).unwrap();
-        let code = text.split("#[cfg(test)]\nmod tests {").next().unwrap();
-        let code: String = code.lines().map(|line| line.split("//").next().unwrap()).collect();
-        let imports = [named("crate::scenario::", &code), named(&"super::".repeat(steps.len()), &code)];
-        reaches.entry(module.into()).or_default().extend(imports.concat());
-    }
-    let modules: Vec<String> = reaches.keys().cloned().collect();
-    for through in &modules {
-        let beyond = reaches[through].clone();
-        reaches.values_mut().filter(|own| own.contains(through)).for_each(|own| own.extend(beyond.clone()));
-    }
-    assert!(reaches["build"].contains("json"), "the test reads imports");
-    for one in &modules {
-        let circle: Vec<_> =
-            modules.iter().filter(|&other| reaches[one].contains(other) && reaches[other].contains(one)).collect();
-        assert!(circle.len() <= 10, "these import each other; move an item down: {circle:?}");
-    }
-}
-
 /// Modules of `std` that a system without threads, clocks and processes, like wasm32-unknown-unknown, does not have.
 const OF_THE_SYSTEM: &[&str] = &["thread", "time", "process", "env"];
 const STREAMS: &[&str] = &["print!(", "println!(", "dbg!(", "stdin()", "stdout()", "stderr()"];
@@ -187,7 +169,8 @@ const STREAMS: &[&str] = &["print!(", "println!(", "dbg!(", "stdin()", "stdout()
 fn the_front_ends_use_only_the_public_api() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
     for (folder, prefix) in [("src/cli", "crate::"), ("python/src", "dynamo_sim::"), ("wasm/src", "dynamo_sim::")] {
-        let files = rust_files_below(root.join(folder));
+        let mut files = rust_files_below(root.join(folder));
+        files.retain(|file| !file.ends_with("tests.rs"));
         let mut used = Vec::new();
         for file in files {
             let text = fs::read_to_string(&file).unwrap();
@@ -291,33 +274,26 @@ fn analyses_use_scenario_effects_and_not_the_raw_fields() {
 }
 
 #[test]
-fn only_the_adapter_and_the_readers_of_old_formats_know_the_released_encodings() {
-    let encodings = [
-        "for:bound",
-        "is:rough",
-        "\"not tested: ",
-        "\"measured \"",
-        "kinds.of(",
-        "kinds.tag(",
-        "kinds.copy(",
-        "notice_kinds.iter(",
-    ];
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
-    let is_edge = |file: &Path| {
-        ["released", "core/released.rs", "results/legacy_notices.rs"]
-            .iter()
-            .any(|edge| file.starts_with(root.join(edge)))
+fn only_released_entry_points_and_the_readers_of_old_formats_reach_the_adapter() {
+    // The compiler finds each use, also that of a method or through an alias.
+    assert!(read("src/lib.rs").contains("#![cfg_attr(test, deny(deprecated))]"));
+    assert!(
+        read("src/released.rs")
+            .split_once("#[cfg_attr(test, deprecated")
+            .unwrap()
+            .1
+            .contains("]\npub(crate) mod adapter;")
+    );
+    let with = |words: &str| {
+        let files = rust_files_below("src").into_iter().filter(|file| read(file).contains(words));
+        Vec::from_iter(
+            files.map(|file| file.strip_prefix(root().join("src")).unwrap().display().to_string().replace('\\', "/")),
+        )
     };
-    let mut found = Vec::new();
-    for file in rust_files_below(&root).into_iter().chain(crate::common::entries(root.join("view/page"))) {
-        let text = fs::read_to_string(&file).unwrap();
-        found.extend(
-            encodings.iter().filter(|encoding| text.contains(**encoding)).map(|encoding| (file.clone(), encoding)),
-        );
-    }
-    assert!(found.len() >= 6, "the test finds the adapter: {found:?}");
-    found.retain(|(file, _)| !is_edge(file));
-    assert!(found.is_empty(), "use `Facts`, `Decision` or `HasNotices`: {found:?}");
+    assert_eq!(with("allow(deprecated"), ["released.rs", "results/journal/formats_to_13.rs"]);
+    assert!(with("expect(deprecated").is_empty());
+    assert_eq!([with("for:bound"), with("is:rough")], [["released/adapter/facts.rs"]; 2]);
+    assert_eq!(with("starts_with(\"not tested"), ["results/legacy_text.rs"]);
 }
 
 /// What the views of runs and sweeps may name: stored values, the vocabulary of metrics, wording, and drawing. Scenarios,

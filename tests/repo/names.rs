@@ -68,7 +68,8 @@ fn the_name_scanner_ignores_comments_and_strings() {
 #[test]
 fn retired_names_occur_only_as_aliases() {
     let of_aliases = ["released.rs", "released/api.rs", "compat/old_paths.rs"];
-    let files = sources().filter(|file| !of_aliases.iter().any(|end| file.ends_with(end)));
+    let is_of_adapter = |file: &std::path::Path| file.parent().is_some_and(|it| it.ends_with("released/adapter"));
+    let files = sources().filter(|file| !of_aliases.iter().any(|end| file.ends_with(end)) && !is_of_adapter(file));
     let found = Vec::from_iter(files.map(|file| (retired_names(&read(&file)), file)).filter(|one| !one.0.is_empty()));
     assert!(found.is_empty(), "{found:?}");
 }

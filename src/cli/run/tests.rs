@@ -326,12 +326,12 @@ const GOLDEN: &str = "\
 ✗ pair, seed 1: 1 of 3 expectations violated.
 One write, one read.
 
-   count  success  p50 ms  p99 ms  p99.9 ms  max ms
+       count  success  p50 ms  p99 ms  p99.9 ms  max ms
   get      1     100%       –       –         –       4
   put      1     100%       –       –         –       4
   – too few samples: p50 needs 20, p99 1,000, p99.9 10,000
 
- 0 ms  alice: put K = v1 via A → ok {A: 1} in 4 ms
+     0 ms  alice: put K = v1 via A → ok {A: 1} in 4 ms
   ✓ 20 ms  bob: get K via A → v1 {A: 1} in 4 ms
 
   failed       0

@@ -2,13 +2,11 @@
 
 use std::path::Path;
 
-use serde_json::Value as Json;
-
 use super::runs::{Kept, KeptRecord, Played};
 use crate::campaign::{Campaign, RunSummaries, Status};
 use crate::check::Judgement;
 use crate::cluster::config::RunConfig;
-use crate::encoding::Encoded;
+use crate::encoding::{Encoded, Json};
 use crate::results::files::OutputError;
 use crate::results::journal::{self, Codec, Damage, Journal, Lines};
 use crate::results::legacy_text::decision_from_legacy_text;

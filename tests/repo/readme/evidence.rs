@@ -1,4 +1,4 @@
-//! The README's table of evidence has the numbers of the reference pages.
+//! The table of evidence has the numbers of the reference pages, and the README those of the table.
 
 use super::page;
 
@@ -21,10 +21,10 @@ fn agreeing<'a>(rows: impl IntoIterator<Item = &'a Vec<String>>, today: usize, m
 }
 
 #[test]
-fn the_readme_has_the_counts_and_misses_of_the_reference_pages() {
+fn the_evidence_has_the_counts_and_misses_of_the_reference_pages() {
     let (cassandra, riak) = (page("results/reference/cassandra.md"), page("results/reference/riak.md"));
-    let readme = rows(section(&page("README.md"), "## Evidence and limits"));
-    let [_, _, healthy, stress, faults, of_riak] = &readme[..] else { panic!("four rows: {readme:?}") };
+    let table = rows(&page("docs/evidence.md"));
+    let [_, _, healthy, stress, faults, of_riak] = &table[..] else { panic!("four rows: {table:?}") };
 
     let latency = rows(section(&cassandra, "## Latency and staleness"));
     let of_healthy = |percentile: &str| {
@@ -38,6 +38,13 @@ fn the_readme_has_the_counts_and_misses_of_the_reference_pages() {
     assert_eq!(stress[1], agreeing(stressed, 4, 1));
     assert_eq!(faults[1], agreeing(&rows(section(&cassandra, "## Faults")), 4, 2));
     assert_eq!(of_riak[1], agreeing(&rows(&riak), 2, 0));
+
+    let readme = page("README.md");
+    let [p99, p999] = ["P99", "P99.9"].map(|name| of_healthy(name).replace(&format!("{name}: "), ""));
+    let worst = stress[3].split_once(": ").expect("a miss has numbers").1.replace(", ", " for a real ");
+    for headline in [&p99, &p999, &stress[1], &faults[1], &worst] {
+        assert!(section(&readme, "## Evidence and limits").contains(headline), "the README lacks {headline}");
+    }
 
     for (row, reference) in [(healthy, &cassandra), (stress, &cassandra), (faults, &cassandra), (of_riak, &riak)] {
         let (_, numbers) = row[3].split_once(": ").expect("a miss has numbers");

@@ -15,6 +15,7 @@ use dynamo_sim::scenario::source::Memory;
 mod course;
 mod evidence;
 mod fields;
+mod indexes;
 mod options;
 mod sessions;
 use sessions::{blocks, differences};
@@ -116,13 +117,15 @@ fn the_policy_of_the_manual_is_that_of_the_example() {
 }
 
 #[test]
-fn the_scenario_of_the_readme_is_the_example() {
-    assert!(page("README.md").contains(&page("scenarios/curves.json")));
+fn the_readme_is_short_and_has_a_picture_early() {
+    let readme = page("README.md");
+    assert!(readme.lines().count() <= 130, "move a section to the manual");
+    assert!(readme.lines().take(40).any(|line| line.starts_with("![")));
 }
 
 #[test]
 fn no_link_in_the_manual_is_broken() {
-    for name in pages() {
+    for name in pages().into_iter().chain(indexes::FOLDERS.map(|folder| format!("{folder}/README.md"))) {
         let name = name.as_str();
         let text = page(name);
         for link in text.split("](").skip(1).filter_map(|rest| rest.split(')').next()) {

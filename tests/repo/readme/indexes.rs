@@ -1,0 +1,36 @@
+//! Large folders have an index that names all of their entries.
+
+use dynamo_sim::scenario::examples;
+
+use super::page;
+use crate::common::{assert_golden, entries, read_json, root};
+
+pub const FOLDERS: [&str; 4] = ["scenarios", "scripts", "tests/data", "tests/released"];
+
+#[test]
+fn the_index_of_a_folder_names_each_entry() {
+    for folder in FOLDERS {
+        let index = page(&format!("{folder}/README.md"));
+        let names = entries(root().join(folder)).into_iter().map(|it| it.file_name().unwrap().display().to_string());
+        let is_named = |name: &String| [format!("`{name}`"), format!("`{name}/`")].iter().any(|it| index.contains(it));
+        let missing = Vec::from_iter(
+            names.filter(|name| !name.starts_with(['.', '_']) && name != "README.md" && !is_named(name)),
+        );
+        assert!(missing.is_empty(), "{folder}/README.md does not name {missing:?}");
+    }
+}
+
+#[test]
+fn the_index_of_the_examples_has_their_purposes_and_descriptions() {
+    let old = page("scenarios/README.md");
+    let mut index = old[..old.find("\n## ").unwrap_or(old.len())].to_string();
+    let mut stems = examples::stems();
+    for (purpose, names) in examples::purposes() {
+        index += &format!("\n## {purpose}\n\n| file | what it shows |\n|---|---|\n");
+        for stem in stems.by_ref().take(names.len()) {
+            let scenario = read_json(format!("scenarios/{stem}.json"));
+            index += &format!("| [`{stem}.json`]({stem}.json) | {} |\n", scenario["about"].as_str().unwrap());
+        }
+    }
+    assert_golden("scenarios/README.md", &index, "UPDATE_GOLDEN=1 cargo test indexes::");
+}

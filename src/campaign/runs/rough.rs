@@ -3,11 +3,11 @@
 //! An error is two standard deviations of a count, plus the bias of keys that get fewer operations than real ones.
 
 use super::notices::kind::{Notice, NoticeKind};
-use crate::cluster::config::{Action, Fault, RunConfig};
+use crate::cluster::config::{Action, Fault, RunConfig, WindowSpan};
 use crate::kernel::ids::GroupId;
 use crate::kernel::math::{exp, sqrt};
 use crate::kernel::weights::Stratum;
-use crate::measure::metrics::{AntiEntropyCount, MetricOp, Stat};
+use crate::measure::metrics::{AntiEntropyCount, HintCount, MetricOp, Stat};
 use crate::measure::{Measured, Metric, Scope};
 use crate::protocol::config::{Deliver, HintHolder, KeptHints};
 use crate::protocol::disk::DiskFate;
@@ -114,7 +114,9 @@ pub(crate) fn is_rough(config: &RunConfig, measured: &Measured, metric: &Metric,
     if let Some(quantity) = Quantity::from_metric(metric) {
         let rough = rough_quantities(config, measured);
         // All copies are back only when the hints have arrived.
-        return rough.contains(&quantity) || quantity == Quantity::Repair && rough.contains(&Quantity::Recovery);
+        return rough.contains(&quantity)
+            || quantity == Quantity::Repair && rough.contains(&Quantity::Recovery)
+            || SampledRun::new(config, measured).error_of_part(quantity, metric, scope) > TOLERANCE;
     }
     let events = match *metric {
         _ if measures_staleness(metric) => StaleReads,
@@ -175,12 +177,48 @@ impl<'a> SampledRun<'a> {
         if count > 0.0 { 2.0 * sqrt(self.sample / count) } else { 0.0 }
     }
 
+    /// The error from the few events in a window, at some nodes or of one step, however many the rest of the run has.
+    fn error_of_part(&self, quantity: Quantity, metric: &Metric, scope: &Scope) -> f64 {
+        if *scope == (Scope { client: scope.client, ..Scope::default() }) {
+            return 0.0;
+        }
+        let of_step = |step| self.config.windows.iter().position(|window| window.span == WindowSpan::Step(step));
+        let window = scope.step.map_or(Some(scope.window), |step| of_step(step).map(|at| at as u32));
+        let Some(window) = window else { return 0.0 };
+        let place = Scope { window, step: None, ..scope.clone() };
+        let number = |metric: &Metric| self.measured.value(metric, &place).number().unwrap_or(0.0);
+        let of_hints = || self.error_of_events(number(&Metric::Hints(HintCount::Created)));
+        match *metric {
+            Metric::Rate(op) | Metric::Goodput(op) | Metric::Throughput(op) => {
+                self.error_of_events(number(&Metric::Count(op)))
+            }
+            Metric::Success(op) => self.error_of_share(number(&Metric::Count(op)), number(metric)),
+            Metric::MultiGetSuccess => self.error_of_share(number(&Metric::MultiGetCount), number(metric)),
+            _ if metric.counts_sampled_events() => {
+                self.error_of_events(self.measured.value(metric, scope).number().unwrap_or(0.0))
+            }
+            _ if quantity == Quantity::Hints => of_hints(),
+            // Only a throttle makes the time of hints depend on their number.
+            _ if self.config.node.hints.is_some_and(|hints| hints.throttle.is_some())
+                && matches!(quantity, Quantity::Recovery | Quantity::Repair) =>
+            {
+                of_hints()
+            }
+            _ => 0.0,
+        }
+    }
+
+    /// The relative error of the failures among a real number of operations.
+    fn error_of_share(&self, operations: f64, success: f64) -> f64 {
+        self.error_of_events(operations * (1.0 - success)) * sqrt(success)
+    }
+
     /// The greatest errors of any group's number of operations and share of failures.
     fn errors_of_groups(&self) -> [f64; 2] {
         (0..self.config.groups.len()).fold([0.0; 2], |[operations, failures], group| {
             let tally = self.measured.tally(0, Some(GroupId(group as u16)));
             let [all, ok] = tally.started_and_ok(MetricOp::Ops as usize).map(|count| count as f64 * self.sample);
-            let of_share = self.error_of_events(all - ok) * sqrt(ok / all.max(1.0));
+            let of_share = self.error_of_share(all, ok / all.max(1.0));
             [operations.max(self.error_of_events(all.max(1.0))), failures.max(of_share)]
         })
     }

@@ -2,7 +2,7 @@
 //!
 //! A stand-in that accepts a write for an unreachable owner stores the write on disk as a hint, apart from its own data
 //! (`store_hint`). The stand-in scans its hints periodically (`scan`), and sends them to each owner that has recovered
-//! (`deliver`). A hint is deleted only after the owner has acknowledged it (`on_ack`).
+//! (`deliver`). Sending deletes no hint: that waits for the owner's acknowledgement (`on_ack`).
 //!
 //! Hints that coordinators store (`request::hinting`) are delivered by this code too. Statistics are kept in `bookkeeping`,
 //! and additions to the paper's rule are in these files:

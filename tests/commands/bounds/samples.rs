@@ -31,3 +31,17 @@ fn the_released_shapes_keep_the_step_of_a_fact() {
     let run = play(&campaign.config(0, 3).unwrap().0, 0, &campaign.wanted, false);
     assert_eq!(campaign.evaluate(&KeptRuns::new(&campaign.wanted, [run.kept()]))[0].verdict, Verdict::NotJudged);
 }
+
+/// The crash of one second leaves about 1,000 hints, of which 20 are simulated. The long one leaves 2,400 simulated ones.
+#[test]
+fn the_few_hints_of_a_window_a_step_or_a_node_are_rough_beside_a_long_fault() {
+    let text = r#"{ "version": 2, "duration": "400s", "sample": 50,
+      "cluster": { "nodes": 6, "data": "1GB", "hints": { "throttle": "200kB/s" } },
+      "clients": [ { "rate": "2000/s", "keys": 100000, "mix": { "put": 1 } } ],
+      "script": [ { "name": "tiny", "at": "5s", "for": "1s", "crash": "n4" }, { "name": "big", "at": "30s", "for": "120s", "crash": "n2" } ],
+      "expect": [ "hints.created in big < 1000000", "hints.created in tiny < 1000000", "hints.created at n2 < 1000000",
+        "recovery.time of tiny < 1h", "recovered.after of tiny < 1h" ] }"#;
+    let folder = folder(&[("s.json", text)]);
+    folder.exits("run s.json -o out", 3, &["4 of 5 expectations inconclusive"]);
+    assert_eq!(folder.json("out/summary.json")["expect"][0]["held"], true);
+}

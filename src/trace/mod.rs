@@ -397,6 +397,7 @@ impl Observer for Trace<'_> {
             | Observation::WindowCloses { .. }
             | Observation::Bucket { .. }
             | Observation::Due { .. }
+            | Observation::BeforeReaches { .. }
             | Observation::Levels(_)
             | Observation::MembersChanged(_)
             | Observation::SeriesBoundary { .. }

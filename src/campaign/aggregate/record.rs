@@ -303,6 +303,16 @@ fn pools(
     }
     slices.extend(groups.iter().map(|group| ("during", Some(group.name.clone()))));
     slices.extend(groups.iter().map(|group| (group.window.as_deref().unwrap_or("all"), Some(group.name.clone()))));
+    // Whoever asks for the window of the only fault gets `during`, unless that has taken operations from `before`.
+    let of_steps = config.windows.iter().zip(0..).filter(|(window, _)| matches!(window.span, WindowSpan::Step(_)));
+    let during = config.windows.iter().position(|window| window.span == WindowSpan::During);
+    let count = |window: u32| measured.tally(window, None).started_and_ok(MetricOp::Ops as usize)[0];
+    if let ([(only, number)], Some(during)) = (&Vec::from_iter(of_steps)[..], during)
+        && count(*number) != count(during as u32)
+    {
+        let of_during = slices.iter().filter(|(window, _)| *window == "during");
+        slices.extend(Vec::from_iter(of_during.map(|(_, clients)| (only.name.as_str(), clients.clone()))));
+    }
     slices.retain(|(name, _)| {
         config.windows.iter().position(|window| window.name == *name).is_some_and(|at| measured.was_open(at as u32))
     });

@@ -239,6 +239,7 @@ impl Observer for Marker<'_> {
             | Observation::WindowOpens { .. }
             | Observation::Bucket { .. }
             | Observation::Due { .. }
+            | Observation::BeforeReaches { .. }
             | Observation::Levels(_)
             | Observation::MembersChanged(_)
             | Observation::SeriesBoundary { .. }

@@ -478,6 +478,11 @@ pub(super) fn tail_of(percentile: f64) -> f64 {
 }
 
 impl RunConfig {
+    /// The bit of a built-in window in the mask of an operation; 0 if the run has no such window.
+    pub(crate) fn mask_of(&self, span: WindowSpan) -> u64 {
+        self.windows.iter().position(|window| window.span == span).map_or(0, |number| 1 << number)
+    }
+
     /// The shortest time after which a replica may have forgotten a delete; `None` if it never does.
     pub(crate) fn tombstones_go_after(&self) -> Option<Span> {
         let crate::protocol::config::Deletes::Tombstone { keep, .. } = self.node.deletes else {

@@ -76,6 +76,8 @@ pub(super) enum Event {
 pub(super) enum Measure {
     WindowOpens(u32),
     WindowCloses(u32),
+    /// The first fault or change of members has begun.
+    BeforeEnds,
     /// A bucket of the timeline is over.
     Bucket,
     /// An interval over which the nodes' loads are compared has ended.

@@ -221,9 +221,16 @@ pub enum Observation<'a> {
         windows: u64,
         after: Span,
     },
-    /// The operation that is reported next was due at this time. Only a run with series says so.
+    /// The operation that is reported next was due at this time. Only a run with series says so, and any run
+    /// of an operation in the window `before`.
     Due {
         at: SimTime,
+    },
+    /// All operations of the window `before` that were due before `until` have ended, and no fault has begun earlier.
+    BeforeReaches {
+        until: SimTime,
+        /// Whether the first fault has just begun. Then the operations that were due later count in `during`.
+        is_final: bool,
     },
     /// A bucket of the series ends, and the next begins unless the run is over.
     SeriesBoundary {

@@ -28,10 +28,10 @@ impl Environment<'_> {
         notify_all(self.observers, self.now, observation);
     }
 
-    /// Tells series in which bucket the operation counts that is reported next.
+    /// Tells when the operation was due that is reported next: series need it, and so does the window `before`.
     #[inline(always)]
-    pub fn observe_due(&mut self, at: SimTime) {
-        if !self.config.series.is_empty() {
+    pub fn observe_due(&mut self, at: SimTime, windows: u64) {
+        if !self.config.series.is_empty() || windows & self.before != 0 {
             self.notify_due(at);
         }
     }

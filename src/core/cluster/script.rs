@@ -467,7 +467,7 @@ fn announcer(env: &Environment<'_>, command: Admin, via: NodeId) -> NodeId {
 
 pub(super) fn step_name(config: &RunConfig, number: u32) -> String {
     let step: &Step = &config.steps[number as usize];
-    step.name.as_ref().map_or_else(|| format!("step {number}"), |name| format!("step {name}"))
+    step.name.as_ref().map_or_else(|| format!("step {}", config.first_turn(number)), |name| format!("step {name}"))
 }
 
 /// Draws a delay or duration of a step.

@@ -1,5 +1,5 @@
 //! Windows: named intervals for measurements. Some are known from the start, others open and close with faults and
-//! steps. An operation belongs to the windows that are open when it begins.
+//! steps. An operation belongs to the windows that are open when it begins; `clients::before` has the one exception.
 
 use crate::cluster::observation::Observation;
 use crate::kernel::time::SimTime;
@@ -49,6 +49,9 @@ impl Windows {
 
     /// Closes the window `before` and opens `during`, because a fault or membership change begins.
     pub fn on_disturbance(&mut self, env: &mut Environment<'_>) {
+        if env.before != 0 {
+            env.agenda.schedule(env.now, Event::Measure(Measure::BeforeEnds));
+        }
         self.close_all(env, |span| span == WindowSpan::Before);
         self.open_all(env, |span| span == WindowSpan::During);
     }
@@ -116,7 +119,9 @@ impl Windows {
         match event {
             Measure::WindowOpens(window) => self.open(env, window),
             Measure::WindowCloses(window) => self.close(env, window),
-            Measure::Settling | Measure::SeriesBoundary => unreachable!("it is for the event loop"),
+            Measure::Settling | Measure::SeriesBoundary | Measure::BeforeEnds => {
+                unreachable!("it is for the event loop")
+            }
             Measure::Bucket => {
                 env.observe_totals(|totals| Observation::Bucket { totals });
                 env.schedule(env.config.measure.bucket, Event::Measure(event));

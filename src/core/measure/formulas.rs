@@ -96,8 +96,11 @@ impl<'a> At<'a> {
     }
 
     pub fn rate(&self, metric: &Metric, events: u64) -> Weighted {
-        let is_offered = matches!(metric, Metric::Rate(_));
-        ratio(events as f64, self.active_seconds(if is_offered { |it| it.offered_to } else { |it| it.to }))
+        let seconds = match metric {
+            Metric::Rate(_) => self.active_seconds(&self.window.of_its_operations(), |it| it.offered_to),
+            _ => self.active_seconds(self.window, |it| it.to),
+        };
+        ratio(events as f64, seconds)
     }
 
     /// The size of the distribution, if the metric is one of its statistics and has windows; otherwise 0.
@@ -129,7 +132,7 @@ impl<'a> At<'a> {
         let seconds = window.length.as_secs();
 
         let reads = tally.missed.count() as f64;
-        let ops = all.started_and_ok(KINDS)[0] as f64;
+        let per_op = |work: u64| per_operation(work, all.started_and_ok(KINDS)[0], all.crossings.moved[0]);
         let stats = || self.stats();
         let traffic = |class: TrafficClass| window.traffic[class.index()];
         let moves = |number: fn(&MoveResult) -> u64| end().moves.iter().map(number).sum::<u64>() as f64;
@@ -235,10 +238,10 @@ impl<'a> At<'a> {
             }
             Metric::HintsDrainTime => run().recorder.draining.time().into(),
             Metric::ReadRepairWrites => count(stats().repairs_sent),
-            Metric::ReadRepairWritesPerRead => {
-                let reads = all.kinds[0].ok;
-                when(setup.has_read_repair, ratio(stats().repairs_sent as f64, reads as f64))
-            }
+            Metric::ReadRepairWritesPerRead => when(
+                setup.has_read_repair,
+                per_operation(stats().repairs_sent, all.kinds[0].ok, all.crossings.moved[1]),
+            ),
             Metric::AntiEntropy(AntiEntropyCount::Rounds) => count(stats().exchanges),
             Metric::AntiEntropy(AntiEntropyCount::Hashes) => count(stats().hashes),
             Metric::AntiEntropy(AntiEntropyCount::Keys) => count(stats().exchange_keys),
@@ -262,13 +265,13 @@ impl<'a> At<'a> {
             Metric::GossipMessages => when(setup.has_gossip, count(traffic(TrafficClass::Gossip)[0])),
             Metric::GossipBytes => when(setup.has_gossip, count(traffic(TrafficClass::Gossip)[1])),
             Metric::RoutingExtraHops | Metric::RoutingMisrouted if scope.client.is_some() => NOT_JUDGED,
-            Metric::RoutingExtraHops => ratio(stats().forwarded as f64, ops),
-            Metric::RoutingMisrouted => ratio(stats().misrouted as f64, ops),
+            Metric::RoutingExtraHops => per_op(stats().forwarded),
+            Metric::RoutingMisrouted => per_op(stats().misrouted),
             // Clients do not say when they asked anew, and which.
             Metric::RoutingRedirects if scope.window > 0 || scope.client.is_some() => NOT_JUDGED,
             Metric::RoutingRedirects => count(end().redirects),
-            Metric::Messages(class) => ratio(per_class(window, class, 0) as f64, ops),
-            Metric::Bytes(class) => ratio(per_class(window, class, 1) as f64, ops),
+            Metric::Messages(class) => per_op(per_class(window, class, 0)),
+            Metric::Bytes(class) => per_op(per_class(window, class, 1)),
             Metric::QueueWait(_) => self.queue_wait(&stats(), metric),
             Metric::QueueLengthMax => {
                 let has_queues = end().nodes.iter().any(|it| it.queue_tasks > 0);
@@ -282,8 +285,8 @@ impl<'a> At<'a> {
             Metric::AdmissionUtilization => option(setup.admission_utilization(window, scope)),
             Metric::StorageUtilization => option(setup.storage_utilization(window, scope)),
             Metric::CpuUtilization => option(setup.cpu_utilization(window, scope)),
-            Metric::BytesAcrossRacks => ratio(stats().bytes_across_racks as f64, ops),
-            Metric::BytesAcrossRegions => ratio(stats().bytes_across_regions as f64, ops),
+            Metric::BytesAcrossRacks => per_op(stats().bytes_across_racks),
+            Metric::BytesAcrossRegions => per_op(stats().bytes_across_regions),
             Metric::NetworkUtilization => {
                 let busiest = window.links.iter().max().map_or(0.0, |busy| busy.as_secs());
                 when(!window.links.is_empty(), ratio(busiest, seconds))
@@ -423,8 +426,8 @@ impl<'a> At<'a> {
 
     /// How long the groups in scope were active in the window. If they never were, it is the whole window, so that
     /// their rates are zero and scripted clients have some.
-    fn active_seconds(&self, end: fn(&Activity) -> SimTime) -> f64 {
-        let (all, window) = (&self.run().end.activities[..], self.window);
+    fn active_seconds(&self, window: &WindowTotals, end: fn(&Activity) -> SimTime) -> f64 {
+        let all = &self.run().end.activities;
         let chosen = all.iter().enumerate().filter(|(group, _)| self.setup.has_group(self.scope.client, *group));
         let active = window.length_during(chosen.map(|(_, it)| it.from..end(it)).collect());
         // After the load, the last few answers would give a rate of a few milliseconds.
@@ -548,6 +551,13 @@ impl<'a> At<'a> {
             }
         }
     }
+}
+
+/// The work of nodes or network for each operation. Their counters cover the time in which the window was open, and so also
+/// the operations that it has `moved` to another.
+fn per_operation(work: u64, counted: u64, moved: i64) -> Weighted {
+    let own = ratio(work as f64, counted.saturating_add_signed(moved) as f64);
+    Weighted { weight: if own.weight > 0.0 { counted as f64 } else { 0.0 }, ..own }
 }
 
 fn per_class(window: &WindowTotals, class: MessageClass, what: usize) -> u64 {

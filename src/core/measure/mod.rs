@@ -3,10 +3,12 @@
 //!
 //! A [`Recorder`] observes the run and becomes [`Measured`] at its end.
 
+mod before;
 pub mod buckets;
 mod cohorts;
 pub(crate) mod detection;
 mod draining;
+mod entry;
 mod formulas;
 pub mod freshness;
 pub mod histogram;

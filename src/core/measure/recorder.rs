@@ -3,8 +3,10 @@
 //! It observes operations, totals, faults and rare node events: suspicions, hints, tasks that had to wait. It does not
 //! need the node events of every write, and its memory does not grow with the number of operations.
 
+use super::before::HeldBack;
 use super::detection::Detection;
 use super::draining::Draining;
+use super::entry::Entry;
 use super::judged::Judged;
 use super::levels::LevelRecorder;
 use super::load::{Holdings, all_loads};
@@ -15,7 +17,7 @@ use super::refusals::{Refusal, Refusals};
 use super::regions::Regions;
 use super::series::SeriesRecorder;
 use super::slots::{Slot, Slots};
-use super::tally::{DurationStats, EndedOperation, KINDS, Tally};
+use super::tally::{DurationStats, EndedOperation, KINDS, SuccessfulRead, Tally};
 use super::timeline::Timeline;
 use super::trials::{Decided, Trials};
 use super::window::{Traffic, WindowTotals, imbalance, traffic};
@@ -49,6 +51,7 @@ pub struct Recorder {
     /// Operations that are not in `tallies` yet, with their windows and slot. In a batch the cache misses of their histograms
     /// overlap.
     untallied: Vec<(u64, Slot, EndedOperation)>,
+    held_back: HeldBack,
     pub(super) windows: Vec<WindowTotals>,
     /// A bit for each window that is open.
     open: u64,
@@ -83,6 +86,7 @@ impl Recorder {
             sharing_load: Holdings::of_initial_members(config),
             tallies: vec![Tally::default(); windows * groups],
             untallied: Vec::new(),
+            held_back: HeldBack::new(config),
             windows: vec![WindowTotals::default(); windows],
             open: 0,
             waits: vec![DurationStats::default(); windows * nodes as usize],
@@ -127,6 +131,7 @@ impl Recorder {
         if !mutant::is(Mutant::OMITS_LAST_OPERATIONS) {
             self.tally_up();
         }
+        self.on_before_reaches(SimTime::MAX, false);
         for op in &end.unfinished {
             self.each_of(op.windows, op.group, op.session, |tally| tally.never_ended(op));
             self.regions.iter_mut().for_each(|regions| regions.never_ended(op));
@@ -176,6 +181,58 @@ impl Recorder {
         }
     }
 
+    /// Adds an entry to the tallies of a session in some windows.
+    #[inline(always)]
+    fn count_of(&mut self, windows: u64, group: GroupId, session: SessionId, entry: Entry) {
+        let slot = self.slot(group, session);
+        self.count(windows, slot, entry);
+    }
+
+    #[inline(always)]
+    fn count(&mut self, windows: u64, slot: Slot, entry: Entry) {
+        let windows = self.hold_back(windows, slot, entry);
+        self.each_open(windows, slot, |tally| entry.add_to(tally));
+    }
+
+    /// Keeps an entry for `before` if that is among these windows, and returns the others.
+    #[inline(always)]
+    fn hold_back(&mut self, windows: u64, slot: Slot, entry: Entry) -> u64 {
+        let held = &mut self.held_back;
+        if windows & held.undecided != 0 {
+            held.entries.push((held.due, slot, entry));
+        }
+        windows & !held.undecided
+    }
+
+    /// Counts in `before` what was due before `until`. At the first fault, the rest counts in `during`.
+    #[inline(never)]
+    fn on_before_reaches(&mut self, until: SimTime, is_final: bool) {
+        let HeldBack { before, during, .. } = self.held_back;
+        let mut entries = std::mem::take(&mut self.held_back.entries);
+        entries.retain(|(due, slot, entry)| {
+            if *due < until {
+                self.each_open(before, *slot, |tally| entry.add_to(tally));
+            }
+            *due >= until
+        });
+        if !is_final {
+            self.held_back.entries = entries;
+            return;
+        }
+        self.held_back.undecided = 0;
+        for (_, slot, entry) in entries {
+            self.each_open(before, slot, |tally| entry.add_crossing_to(tally, 1));
+            self.each_open(during, slot, |tally| {
+                entry.add_to(tally);
+                entry.add_crossing_to(tally, -1);
+            });
+        }
+        if until < SimTime::MAX {
+            self.windows[before.trailing_zeros() as usize].due_until = Some(until);
+            self.windows[during.trailing_zeros() as usize].due_from = Some(until);
+        }
+    }
+
     #[inline(never)]
     fn tally_up(&mut self) {
         let mut untallied = std::mem::take(&mut self.untallied);
@@ -192,6 +249,7 @@ impl Recorder {
             series.on_decided(bucket, decided);
             windows
         });
+        let windows = self.held_back.windows_at_the_end(windows);
         self.each_of(windows, GroupId(decided.group as u16), decided.session, |tally| {
             tally.freshness.tried(decided.threshold, 1)
         });
@@ -202,7 +260,8 @@ impl Recorder {
         let slot = self.slot(finished.group, finished.session);
         let ok = finished.outcome == Outcome::Ok;
         let entry = EndedOperation::of(finished);
-        self.untallied.push((finished.windows, slot, entry));
+        let windows = self.hold_back(finished.windows, slot, Entry::Ended(entry));
+        self.untallied.push((windows, slot, entry));
         if self.untallied.len() == BATCH {
             self.tally_up();
         }
@@ -225,13 +284,11 @@ impl Recorder {
             OpKind::Get => {
                 let verdict = finished.verdict.expect("a read that succeeded has been judged");
                 self.timeline.read(verdict.is_stale());
-                let bytes = finished.read.iter().map(|version| u64::from(version.size())).sum();
-                self.each_open(finished.windows, slot, |tally| tally.read(finished, verdict, bytes));
+                self.count(finished.windows, slot, Entry::Read(SuccessfulRead::of(finished, verdict)));
             }
             OpKind::Put | OpKind::Delete => {
                 if let Some(version) = finished.written {
-                    let entries = version.clock().len() as u64;
-                    self.each_open(finished.windows, slot, |tally| tally.clock_entries.record(entries));
+                    self.count(finished.windows, slot, Entry::Written { clock_entries: version.clock().len() as u64 });
                 }
             }
             // Its get and its put are counted separately.
@@ -251,10 +308,9 @@ impl Recorder {
     /// An update whose get has failed never comes to its put, nor a `write_then_read` to its read if the write has failed.
     /// That counts as failed like the first part: left out, puts would seem the better the more gets fail before them.
     fn never_tried(&mut self, finished: &Finished<'_>, next: EndedOperation) {
-        self.each_of(finished.windows, finished.group, finished.session, |tally| {
-            tally.started(next.kind as usize, next.part);
-            tally.ended(&next);
-        });
+        for entry in [Entry::Started { kind: next.kind, part: next.part }, Entry::Ended(next)] {
+            self.count_of(finished.windows, finished.group, finished.session, entry);
+        }
         self.timeline.ended(next.kind as usize, false, next.ended_at.since(next.intended_at).0);
         if !next.part {
             self.timeline.started();
@@ -403,23 +459,25 @@ impl Observer for Recorder {
                     let mark = self.series.as_mut().map_or(windows, |series| series.cohorts.number(windows, None));
                     trials.started(kind, op, group.index(), key, mark);
                 }
-                self.each_of(windows, group, session, |tally| tally.started(kind as usize, part));
+                self.count_of(windows, group, session, Entry::Started { kind, part });
                 if !part {
                     self.timeline.started();
                 }
             }
             &Observation::LevelChosen { op, group, windows, is_write, level, .. } => {
-                self.each_of(windows, group, op.session(), |tally| tally.levels.record(is_write, level));
+                self.count_of(windows, group, op.session(), Entry::LevelChosen { is_write, level });
             }
             &Observation::Resent { op, kind, part, group, windows, resend, .. } => {
-                self.each_of(windows, group, op.session(), |tally| tally.resends.record(kind, part, resend));
+                self.count_of(windows, group, op.session(), Entry::Resent { kind, part, resend });
             }
             &Observation::UpdateRestarts { put, group, windows, .. } => {
-                self.each_of(windows, group, put.session(), |tally| tally.resends.record_restart());
+                self.count_of(windows, group, put.session(), Entry::UpdateRestarts);
             }
-            Observation::MultiGetEnded(end) => {
-                self.each_of(end.windows, end.group, end.session, |it| it.multi_get_ended(end))
+            &Observation::MultiGetEnded(end) => {
+                self.count_of(end.windows, end.group, end.session, Entry::MultiGetEnded(*end));
             }
+            &Observation::Due { at } => self.held_back.due = at,
+            &Observation::BeforeReaches { until, is_final } => self.on_before_reaches(until, is_final),
             Observation::Finished(finished) => {
                 self.on_finished(finished);
                 let decided = self.trials.as_mut().and_then(|trials| trials.finished(finished));
@@ -456,7 +514,6 @@ impl Observer for Recorder {
             }
             Observation::FirstValue { .. }
             | Observation::Over(_)
-            | Observation::Due { .. }
             | Observation::SeriesDrained { .. }
             | Observation::Merged { .. }
             | Observation::StepBegins { .. }

@@ -2,6 +2,7 @@
 
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
+use std::borrow::Cow;
 use std::ops::Range;
 
 use crate::cluster::observation::Totals;
@@ -28,6 +29,9 @@ pub struct WindowTotals {
     pub length: Span,
     /// When it was open.
     intervals: Vec<Range<SimTime>>,
+    /// The times at which its operations were due, where that is not when it was open.
+    pub(super) due_from: Option<SimTime>,
+    pub(super) due_until: Option<SimTime>,
     pub nodes: Vec<Stats>,
     pub traffic: Traffic,
     /// How long each bandwidth limit was used.
@@ -54,6 +58,15 @@ impl WindowTotals {
             Some(nodes) => nodes.iter().for_each(|node| sum.add(&self.nodes[node.index()])),
         }
         sum
+    }
+
+    /// The window's times, as far as its operations were due in them.
+    pub(super) fn of_its_operations(&self) -> Cow<'_, WindowTotals> {
+        let ([open], true) = (&self.intervals[..], self.due_from.or(self.due_until).is_some()) else {
+            return Cow::Borrowed(self);
+        };
+        let due = self.due_from.unwrap_or(open.start)..self.due_until.map_or(open.end, |until| until.min(open.end));
+        Cow::Owned(WindowTotals { length: due.end.since(due.start), intervals: vec![due], ..WindowTotals::default() })
     }
 
     pub(super) fn opened_at(&self) -> Option<SimTime> {

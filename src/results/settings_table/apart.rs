@@ -12,10 +12,10 @@ use crate::campaign::statistics::latencies::Percentile;
 use crate::check::expectation::{Narrow, Query};
 use crate::encoding::record;
 use crate::measure::Metric;
-use crate::measure::metrics::{MetricOp, Stat};
+use crate::measure::metrics::{MessageClass, MetricOp, Stat};
 use crate::results::overview::exceeds;
 
-const DURING: &str = "during";
+pub(super) const DURING: &str = "during";
 const PHASES: [&str; 4] = ["before", DURING, "after", "recovery"];
 
 /// A smaller share of failures is no outage.
@@ -29,7 +29,7 @@ record! {
         /// A group, or `region:NAME`; missing for all clients.
         pub clients: Option<String> [Sparse],
         pub window: String,
-        /// The step whose window has the same operations.
+        /// The step whose window is open at the same time.
         pub step: Option<String> [Sparse],
     }
 }
@@ -69,6 +69,8 @@ pub(super) fn latencies(results: &Results) -> io::Result<Vec<Column>> {
         subset.column(metric.clone(), cells.map(Option::unwrap_or_default).collect())
     };
     let populations = settings().flatten().flat_map(|all| all.pools.keys());
+    let step = only_step(results)?;
+    let populations = populations.filter(|one| step.is_none() || one.window != step);
     let subsets = BTreeSet::from_iter(populations.map(|one| Place::new(one.window.as_deref(), one.client.as_deref())));
     let kinds = [[Stat::P50, Stat::P99], [Stat::P99, Stat::P50]];
     let kinds = || kinds.into_iter().flat_map(|stats| [MetricOp::Get, MetricOp::Put].map(|op| (op, stats)));
@@ -84,7 +86,7 @@ pub(super) fn latencies(results: &Results) -> io::Result<Vec<Column>> {
     }
     let Some((mut subset, op, stats)) = found else { return Ok(Vec::new()) };
     if subset.window == DURING {
-        subset.step = only_step(results)?;
+        subset.step = step;
     }
     let columns = stats.into_iter().map(|stat| of(&subset, op, stat));
     Ok(columns.filter(|column| column.cells.iter().any(|cell| cell.value.is_some())).collect())
@@ -101,8 +103,9 @@ fn only_step(results: &Results) -> io::Result<Option<String>> {
     let [step] = Vec::from_iter(names.filter(|name| !PHASES.contains(name)))[..] else {
         return Ok(None);
     };
-    let count = Metric::Count(MetricOp::Ops);
-    let [own, during] = [step, DURING].map(|window| results.folded.column(|row| row.number_in(window, &count)));
+    // Counts of operations would differ, since `during` also has the last ones before the fault.
+    let messages = Metric::Messages(MessageClass::All);
+    let [own, during] = [step, DURING].map(|window| results.folded.column(|row| row.number_in(window, &messages)));
     Ok((own? == during?).then(|| step.into()))
 }
 

@@ -94,17 +94,19 @@ fn the_summary_keeps_latency_columns_with_failures_even_if_nothing_fails() {
 }
 
 #[test]
-fn failures_before_a_fault_and_a_recovery_that_waits_for_a_flush_are_explained() {
+fn no_failure_comes_before_its_fault_and_a_recovery_waits_for_a_flush() {
     let place = folder(&[("shop.json", SHOP)]);
-    // A put takes 200 ms and needs every replica, so the crash fails most of those that began in the 100 ms before it.
-    let slow = r#"--set network.within_region=100ms --set script.down.at=300ms --set cluster.replication.w=3
-        --set clients.users.arrival.open.rate=8000/s --set duration=400ms --set clients.users.mix={"put":1}
+    // A put is slow and needs every replica, so the crash fails many of those that began before it.
+    let slow = r#"--set network.within_region=100ms --set script.down.at=2s --set cluster.replication.w=3
+        --set clients.users.arrival.open.rate=500/s --set duration=2100ms --set clients.users.mix={"put":1}
         --set sweep.axes=[{"name":"r","path":"cluster.replication.r","values":[1,2]}]"#;
-    let explained = "a fault fails some of those just before it";
-    let bound = r#"--set expect=[{"metric":"put.latency.p99","window":"before","below":"1s"}]"#;
-    place.exits(&format!("sweep shop.json --seeds 2 -o out {bound} {}", one_line(slow)), 1, &["% fail", explained]);
-    place.ok("plot out --figure scorecard --format svg --text -o .");
-    assert!(place.read("scorecard.svg").contains("Failures before any fault"));
+    place.ok(&format!("sweep shop.json --seeds 2 -o out --set expect=[] {}", one_line(slow)));
+    let success = |window: &str| {
+        let rows = place.read("out/windows.csv");
+        let at = rows.lines().next().unwrap().split(',').position(|name| name == "put.success").unwrap();
+        rows.lines().find(|row| row.contains(window)).unwrap().split(',').nth(at).unwrap().parse::<f64>().unwrap()
+    };
+    assert!(success(",before,") == 1.0 && success(",during,") < 0.9);
     let flushed = r#"run shop.json --set cluster.storage.flush=10s --set settle=1min"#;
     place.exits(flushed, 0, &["all copies on disk after"]);
 }

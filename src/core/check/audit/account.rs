@@ -9,7 +9,7 @@ use std::ops::Range;
 use super::step::EndpointAt;
 use crate::check::judge::Violations;
 use crate::check::properties::Property;
-use crate::cluster::config::RunConfig;
+use crate::cluster::config::{RunConfig, WindowSpan};
 use crate::cluster::observation::{Ending, Finished};
 use crate::cluster::outcome::Activity;
 use crate::kernel::ids::{GroupId, OpId};
@@ -165,7 +165,10 @@ impl Account {
         let (windows, groups) =
             (config.windows.len().max(1) as u64, (config.groups.len() + config.scripted.len()) as u64);
         let client = (groups > 0).then(|| GroupId((config.seed / windows % groups) as u16));
-        let scopes = [Scope::default(), Scope { window: (config.seed % windows) as u32, client, ..Scope::default() }];
+        // Which of these two windows an operation counts in is not yet known when it ends.
+        let undecided = config.mask_of(WindowSpan::Before) | config.mask_of(WindowSpan::During);
+        let window = Some((config.seed % windows) as u32).filter(|window| undecided >> window & 1 == 0).unwrap_or(0);
+        let scopes = [Scope::default(), Scope { window, client, ..Scope::default() }];
         Account {
             ledgers: scopes.map(|scope| Ledger { scope, columns: Default::default(), siblings: Series::default() }),
             open: BTreeMap::new(),

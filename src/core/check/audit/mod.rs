@@ -374,6 +374,7 @@ impl Observer for Auditor<'_> {
             | Observation::Resent { .. } => {}
             Observation::Bucket { .. } | Observation::LoadWindow { .. } | Observation::FirstValue { .. } => {}
             Observation::Due { .. }
+            | Observation::BeforeReaches { .. }
             | Observation::Levels(_)
             | Observation::MembersChanged(_)
             | Observation::SeriesBoundary { .. }

@@ -114,6 +114,13 @@ impl Group {
             self.locks.iter().filter_map(|lock| if let Lock::Held(waiting) = lock { Some(waiting) } else { None });
         queues.flatten().copied()
     }
+
+    pub fn waiting_mut(&mut self) -> impl Iterator<Item = &mut Intent> {
+        self.locks
+            .iter_mut()
+            .filter_map(|lock| if let Lock::Held(waiting) = lock { Some(waiting) } else { None })
+            .flatten()
+    }
 }
 
 /// The lock of a group or session that does one operation at a time.

@@ -49,7 +49,7 @@ impl Clients {
         op.profile = choice.profiles[usize::from(is_write)][at];
         open.insert(op.op, (level, env.now));
         if env.interest.operations {
-            env.observe_due(op.intended_at);
+            env.observe_due(op.intended_at, op.windows);
             let PendingOperation { op, group, key, windows, .. } = *op;
             env.observe(&Observation::LevelChosen { op, group, key, windows, is_write, level });
         }

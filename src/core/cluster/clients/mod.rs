@@ -7,6 +7,7 @@
 //! one operation at a time.
 
 mod activity;
+mod before;
 mod group;
 mod levels;
 mod load;
@@ -81,6 +82,8 @@ pub(super) struct Clients {
     load: Option<Load>,
     /// The time at which clients were stopped early; `SimTime::MAX` if they were not.
     stop_at: SimTime,
+    /// The operations that may still become due before observers are told how far the window `before` is certain.
+    until_report: usize,
 }
 
 impl Clients {
@@ -106,6 +109,7 @@ impl Clients {
             lookahead: None,
             load: None,
             stop_at: SimTime::MAX,
+            until_report: 0,
             has_merge_hooks: !config.scripted.is_empty() || config.groups.iter().any(|group| group.merge.is_some()),
             chooses_levels: config.groups.iter().any(|group| group.levels.is_some()),
             staleness,
@@ -157,6 +161,9 @@ impl Clients {
 
     /// Begins an operation that is due, or queues it if another operation holds its lock.
     fn begin_or_queue(&mut self, env: &mut Environment<'_>, script: &mut Script, intent: Intent) {
+        if intent.windows & env.before != 0 {
+            self.on_due_before_faults(env);
+        }
         let id = env.transport.group(intent.session);
         if self.groups[id.index()].lock(intent.session).enter(intent) {
             self.begin_operation(env, script, intent);
@@ -544,7 +551,7 @@ fn scripted_change(config: &RunConfig, step: u32, read: &Siblings, merged: Optio
 
 fn notify_started(env: &mut Environment<'_>, op: &PendingOperation, kind: OpKind, part: bool) {
     if env.interest.operations {
-        env.observe_due(op.intended_at);
+        env.observe_due(op.intended_at, op.windows);
         env.observe(&Observation::Started {
             op: op.op,
             kind,
@@ -566,7 +573,7 @@ fn notify_finished(env: &mut Environment<'_>, op: &PendingOperation, answer: &An
     }
     let (kind, part) = op.counted_as();
     let ended_at = env.now;
-    env.observe_due(op.intended_at);
+    env.observe_due(op.intended_at, op.windows);
     let never_tried = op.next_kind().filter(|_| answer.outcome != Outcome::Ok);
     let mut notify = |id, kind, part, (intended_at, sent_at)| {
         env.observe_finished(|nodes| Finished {

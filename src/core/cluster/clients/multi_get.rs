@@ -58,7 +58,7 @@ pub(super) fn notify_end(env: &mut Environment<'_>, intent: Intent, outcome: Opt
     if env.interest.operations {
         let Intent { session, at, windows, .. } = intent;
         let (group, latency) = (env.transport.group(session), env.now.since(at));
-        env.observe_due(at);
+        env.observe_due(at, windows);
         env.observe(&Observation::MultiGetEnded(&MultiGetEnd { group, session, windows, latency, outcome }));
     }
 }

@@ -158,7 +158,7 @@ pub(super) fn draw_backoff(env: &Environment<'_>, op: &PendingOperation, retried
 pub(super) fn notify(env: &mut Environment<'_>, op: &PendingOperation, resend: Resend) {
     if env.interest.operations {
         let (kind, part) = op.counted_as();
-        env.observe_due(op.intended_at);
+        env.observe_due(op.intended_at, op.windows);
         let &PendingOperation { op, group, key, windows, .. } = op;
         env.observe(&Observation::Resent { op, kind, part, group, key, windows, resend });
     }

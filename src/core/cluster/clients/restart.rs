@@ -34,7 +34,7 @@ impl Clients {
         op.restarts = Some(Box::new(Restarts { first_put, count: count + 1, backed_off: after }));
         op.is_between_parts = true;
         if env.interest.operations {
-            env.observe_due(op.intended_at);
+            env.observe_due(op.intended_at, op.windows);
             let PendingOperation { op: put, group, key, windows, .. } = *op;
             env.observe(&Observation::UpdateRestarts { put, get, group, key, windows, after });
         }

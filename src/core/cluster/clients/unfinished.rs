@@ -20,8 +20,13 @@ impl Clients {
 
     /// When the operations were due that are in progress or wait for a lock.
     pub fn due_times(&self) -> impl Iterator<Item = SimTime> {
-        let waiting = self.groups.iter().flat_map(Group::waiting).map(|intent| intent.at);
-        self.operations.iter().map(|(_, op)| op.intended_at).chain(waiting)
+        self.open_operations().map(|(due, _)| due)
+    }
+
+    /// Those times, each with the windows of its operation.
+    pub(super) fn open_operations(&self) -> impl Iterator<Item = (SimTime, u64)> {
+        let waiting = self.groups.iter().flat_map(Group::waiting).map(|intent| (intent.at, intent.windows));
+        self.operations.iter().map(|(_, op)| (op.intended_at, op.windows)).chain(waiting)
     }
 
     /// Lists the operations that are in progress or wait for a lock, including their gets and puts that never started.

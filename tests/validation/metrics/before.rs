@@ -1,0 +1,87 @@
+//! The window `before` holds no operation that a fault can have touched.
+
+use rayon::prelude::*;
+use serde_json::{Value as Json, json};
+
+use crate::common::{Dice, folder};
+
+fn summary(file: &Json) -> Json {
+    let folder = folder(&[("s.json", &file.to_string())]);
+    folder.ok("run s.json -q -o out");
+    folder.json("out/summary.json")
+}
+
+fn scenario(dice: &mut Dice) -> Json {
+    let (kind, fault) = dice.pick(&[
+        ("crash", json!("n1")),
+        ("pause", json!(["n1", "n2"])),
+        ("cut", json!(["region:east", "region:west"])),
+        ("slow", json!({ "nodes": "all", "network": 20 })),
+    ]);
+    let mut clients = json!({ "count": 6, "rate": "300/s", "keys": 5, "timeout": "400ms", "retries": dice.between(0, 1),
+        "mix": dice.pick(&[json!({ "get": 2, "put": 1, "update": 1 }), json!({ "get": 1, "write_then_read": 1 })]) });
+    match dice.between(0, 3) {
+        0 => clients["fan_out"] = 3.into(),
+        1 => (clients["one_at_a_time"], clients["rate"]) = (true.into(), "12/s".into()),
+        _ => {}
+    }
+    json!({
+        "version": 2, "seed": dice.between(1, 1_000), "duration": "5s", "warmup": "200ms",
+        "cluster": { "nodes": 6, "regions": ["east", "west"],
+            "replication": { "r": dice.between(1, 2), "w": dice.between(1, 2), "quorum": dice.pick(&["sloppy", "strict"]) } },
+        "network": { "between_regions": { "exponential": { "mean": "15ms" } }, "loss": dice.pick(&[0.0, 0.01]) },
+        "clients": [clients],
+        "script": [{ "at": format!("{}ms", dice.between(2_000, 4_000)), "for": "500ms", kind: fault }]
+    })
+}
+
+/// Returns by how many seconds `before` ended before the fault.
+fn compare_with_the_run_without_the_fault(draw: u64) -> f64 {
+    let mut file = scenario(&mut Dice::new(draw));
+    let with = summary(&file);
+    let (before, number) = (&with["windows"]["before"], |all: &Json, name: &str| all[name].as_f64().unwrap_or(0.0));
+    let phases = ["before", "during", "after"].map(|window| number(&with["windows"][window], "ops.count"));
+    assert_eq!(phases.iter().sum::<f64>(), number(&with["metrics"], "ops.count"), "draw {draw}");
+    // The rate is rounded, and the operation that was due at the very end belongs to `during`.
+    let end = 0.2 + number(before, "ops.count") / number(before, "ops.rate_per_s") - 2e-6;
+    file["script"] = json!([]);
+    file["windows"] = json!({ "span": { "from": "200ms", "to": format!("{:.0}us", end * 1e6) } });
+    let without = summary(&file);
+    let of_clients = ["count", "success", "latency", "failures", "stale.", "siblings.mean", "tries"];
+    let columns = before.as_object().unwrap().keys().filter(|name| of_clients.iter().any(|part| name.contains(part)));
+    assert!(columns.clone().count() > 20, "{before}");
+    for column in columns {
+        assert_eq!(before[column], without["windows"]["span"][column], "draw {draw}: {column}");
+    }
+    with["faults"][0]["from_ms"].as_f64().unwrap() / 1e3 - end
+}
+
+#[test]
+fn before_equals_its_span_in_the_run_without_the_fault() {
+    let given_up = Vec::from_par_iter((1..=12).into_par_iter().map(compare_with_the_run_without_the_fault));
+    assert!(given_up.iter().any(|seconds| *seconds > 0.05), "{given_up:?}");
+}
+
+#[test]
+#[ignore = "slow"]
+fn before_equals_its_span_in_200_drawn_scenarios() {
+    (1..=200).into_par_iter().for_each(|draw| _ = compare_with_the_run_without_the_fault(draw));
+}
+
+/// A read takes 2 ms and a write 302 ms. The write of 800 ms is open at the fault, so the read of 900 ms goes with it.
+#[test]
+fn before_ends_where_the_first_open_operation_began() {
+    let get = |at: &str| json!({ "at": at, "client": "a", "get": { "key": "k" } });
+    let all = summary(&json!({
+        "version": 2, "duration": "2s", "cluster": { "nodes": 3, "storage": { "write": "300ms", "workers": 8 },
+            "coordination": { "timeout": "1s", "peer_timeout": "900ms" } },
+        "script": [get("100ms"), get("700ms"), { "at": "800ms", "client": "b", "put": { "key": "j", "value": "v" } }, get("900ms"),
+            { "name": "down", "at": "1s", "for": "500ms", "pause": "n1" }, get("1200ms")],
+        "windows": { "own": { "from": "0s", "to": "1s" } }
+    }));
+    let counts = ["before", "during", "down", "own"].map(|window| all["windows"][window]["ops.count"].as_u64());
+    assert_eq!(counts, [2, 3, 1, 4].map(Some), "windows that have a name stay as they are");
+    let before = &all["windows"]["before"];
+    assert_eq!(before["ops.rate_per_s"].as_f64(), Some(2.0 / 0.8));
+    assert_eq!(before["ops.throughput_per_s"].as_f64(), Some(3.0), "answers count when they come");
+}

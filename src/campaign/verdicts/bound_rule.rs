@@ -132,8 +132,9 @@ pub(crate) fn apply(
         let of_all = Clients { runs, expectation, whole, own: whole }.judge();
         let mut worst = of_all.clone();
         for part in parts(loaded, expectation).iter().filter(|part| part.is_binding) {
-            let own = Clients { runs, expectation, whole, own: &part.query }.judge();
-            let differing = worst.iter_mut().zip(own).zip(&of_all).filter(|((_, own), all)| own != *all);
+            let clients = Clients { runs, expectation, whole, own: &part.query };
+            let judged = worst.iter_mut().zip(clients.judge()).zip(&of_all);
+            let differing = judged.filter(|((_, own), all)| own != *all && !clients.are_absent(own.setting));
             for ((worst, own), _) in differing.filter(|((worst, own), _)| is_no_better(own, worst, &whole.metric)) {
                 let because =
                     if own.because.is_empty() { String::new() } else { format!("{}: {}", part.words, own.because) };
@@ -204,6 +205,12 @@ impl Clients<'_> {
         let reads = JudgedRun { runs: self.runs, setting, seed }.reads(self.own)?;
         let is_within = self.answer(setting, seed, &self.own.metric).number().is_none_or(|fresh| fresh >= limit);
         ((1..needed).contains(&reads) && is_within).then_some([reads, needed])
+    }
+
+    /// Whether these clients begin none of the bounded operations in a setting, as in a region that has no clients.
+    fn are_absent(&self, setting: u32) -> bool {
+        let has_none = |op: OpClass, seed| self.answer(setting, seed, &op.count()).number() == Some(0.0);
+        counted_op(&self.own.metric).is_some_and(|op| (0..self.runs.seeds(setting)).all(|seed| has_none(op, seed)))
     }
 }
 

@@ -402,8 +402,7 @@ mod tests {
         Distributions { latency, freshness, pools, ..Distributions::default() }
     }
 
-    #[test]
-    fn a_run_reads_back_to_the_last_bit() {
+    fn extreme_record() -> Record {
         let metric = |path: &str| Metric::from_path(path).expect("a metric");
         let query = |path: &str| Query { metric: metric(path), narrow: Narrow::default() };
         let numbers =
@@ -432,7 +431,7 @@ mod tests {
             seed: 5,
             digest: u128::MAX - 3,
             broken_step: Some("p".into()),
-            checks: Arc::clone(&checks),
+            checks,
             facts: facts.map(|(_, value)| value).into(),
             answers: vec![
                 MetricValue::TooFewSamples,
@@ -448,7 +447,7 @@ mod tests {
             failed: None,
         };
         let windows = vec![("down".to_string(), vec![(metric("ops.success"), MetricValue::Number(0.1))])];
-        let record = Record {
+        Record {
             kept,
             row: Row {
                 parts: Vec::new(),
@@ -460,9 +459,13 @@ mod tests {
                 ..Row::default()
             },
             distributions: extreme_distributions(),
-        };
+        }
+    }
 
-        let plan = Codec::with_checks(checks, 3, (5, 5));
+    #[test]
+    fn a_run_reads_back_to_the_last_bit() {
+        let record = extreme_record();
+        let plan = Codec::with_checks(Arc::clone(&record.kept.checks), 3, (5, 5));
         let line = plan.encode(&record);
         let read = |line: &str, codec: &Codec| codec.clone().decode_own(line.as_bytes());
         let again = read(&line, &plan).expect("it is a run of this plan");

@@ -52,7 +52,7 @@ pub(crate) fn after(config: &RunConfig, measured: &Measured) -> Vec<Notice> {
     let others = full_coordinators(config, measured)
         .into_iter()
         .chain(stand_in_load(config, measured))
-        .chain(unrecovered_losses(config, measured));
+        .chain(super::defaults::causes(config, measured));
     [disk, cpu, link]
         .into_iter()
         .flatten()
@@ -120,19 +120,6 @@ fn idle_groups(config: &RunConfig, measured: &Measured) -> impl Iterator<Item = 
     })
 }
 
-/// Real stores use TCP, so a reader does not expect the loss of a packet to fail an operation.
-fn unrecovered_losses(config: &RunConfig, measured: &Measured) -> Option<String> {
-    let network = &config.network;
-    let is_lossy = network.loss > 0.0 || network.links.iter().any(|link| link.loss > Some(0.0));
-    let has_failures =
-        || measured.value(&Metric::Success(MetricOp::Ops), &Scope::default()).number().is_some_and(|share| share < 1.0);
-    (is_lossy && !network.recovers_losses() && has_failures()).then(|| {
-        "the network loses messages and nothing sends them again, which makes operations time out; \
-         --set 'network.connections={\"recovers_losses\":true}' retransmits them, as TCP does"
-            .into()
-    })
-}
-
 /// Replicas that are only busy miss the peer timeout, and the stand-ins that are asked for them add to the load.
 fn stand_in_load(config: &RunConfig, measured: &Measured) -> Option<String> {
     let all = Scope::default();
@@ -140,9 +127,11 @@ fn stand_in_load(config: &RunConfig, measured: &Measured) -> Option<String> {
     let share = stats.asked_after_timeout as f64 / (stats.gets_coordinated + stats.puts_coordinated) as f64;
     let is_strained = measured.busiest_storage(&all).is_some_and(|(_, busy)| busy >= STRAINED);
     let timeout = config.node.coordination.peer_timeout.filter(|_| is_strained && share >= 0.01)?;
+    let is_sloppy = config.node.profiles.iter().any(|profile| profile.quorum == Quorum::Sloppy);
+    let (asked, or_strict) = if is_sloppy { ("stand-ins", ", or use a strict quorum") } else { ("further nodes", "") };
     Some(format!(
-        "replicas missed `cluster.coordination.peer_timeout` {timeout}, so {:.0} stand-ins per 100 requests added to the load \
-         of the disks, which can keep a cluster overloaded below its capacity: raise it, or use a strict quorum",
+        "replicas missed `cluster.coordination.peer_timeout` {timeout}, so {:.0} {asked} per 100 requests added to the load \
+         of the disks, which can keep a cluster overloaded below its capacity: raise it{or_strict}",
         100.0 * share
     ))
 }

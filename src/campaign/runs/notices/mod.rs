@@ -1,5 +1,6 @@
 //! Notices: warnings that the numbers of a run may mislead.
 
+mod defaults;
 pub(crate) mod ineffective_faults;
 pub(crate) mod kind;
 pub(crate) mod load;

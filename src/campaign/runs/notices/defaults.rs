@@ -1,0 +1,49 @@
+//! Notices about defaults that cause a harm which the author of a scenario is unlikely to have meant.
+
+use crate::campaign::runs::names::step_name;
+use crate::cluster::config::{Action, Fault, RunConfig};
+use crate::measure::metrics::{LossCause, MetricOp};
+use crate::measure::{Measured, Metric, Scope};
+use crate::workload::config::OperationKind;
+
+/// One sentence for each such default.
+pub(super) fn causes(config: &RunConfig, measured: &Measured) -> impl Iterator<Item = String> {
+    [unrecovered_losses, overlapping_updates, killed_in_turn].map(|cause| cause(config, measured)).into_iter().flatten()
+}
+
+/// Real stores use TCP, so a reader does not expect the loss of a packet to fail an operation.
+fn unrecovered_losses(config: &RunConfig, measured: &Measured) -> Option<String> {
+    let network = &config.network;
+    let is_lossy = network.loss > 0.0 || network.links.iter().any(|link| link.loss > Some(0.0));
+    let has_failures =
+        || measured.value(&Metric::Success(MetricOp::Ops), &Scope::default()).number().is_some_and(|share| share < 1.0);
+    (is_lossy && !network.recovers_losses() && has_failures()).then(|| {
+        "the network loses messages and nothing sends them again, which makes operations time out; \
+         --set 'network.connections={\"recovers_losses\":true}' retransmits them, as TCP does"
+            .into()
+    })
+}
+
+/// Whoever compares consistency levels expects plain writes, which last write wins does not lose.
+fn overlapping_updates(config: &RunConfig, measured: &Measured) -> Option<String> {
+    const DEFAULT_MIX: [(OperationKind, f64); 2] = [(OperationKind::Get, 0.9), (OperationKind::Update, 0.1)];
+    let is_default = config.groups.iter().any(|group| group.operations_of_arrival().eq(DEFAULT_MIX));
+    let has = |metric| measured.value(&metric, &Scope::default()).number() > Some(0.0);
+    // Shadowed writes show that clocks are the cause, and these would harm plain writes too.
+    (is_default && has(Metric::Lost(LossCause::LastWriteWins)) && !has(Metric::ShadowedWrites)).then(|| {
+        r#"the default `mix` has updates (read, then write), and of two that overlap, last write wins loses one; "mix": {"get": 9, "put": 1} has plain writes"#.into()
+    })
+}
+
+/// An operator drains each node of a rolling restart, so its clients notice nothing.
+fn killed_in_turn(config: &RunConfig, measured: &Measured) -> Option<String> {
+    let kills = measured.end().faults.iter().find(|fault| {
+        let step = &config.steps[fault.step as usize];
+        let is_kill = matches!(step.action, Action::Fault(Fault::Crash { announced: false, silent: false, .. }));
+        is_kill && step.turn.is_some() && measured.failures_during(fault) > 0
+    })?;
+    Some(format!(
+        r#"`{}` kills its nodes without warning, so operations fail; "crash": {{"nodes": …, "announced": true}} drains them first"#,
+        step_name(config, kills.step)
+    ))
+}

@@ -195,7 +195,9 @@ impl Results {
         notes.extend(tables.omissions());
         if is_all && options.scope.window.as_ref().is_some_and(|name| name != "all") {
             let mut absent = figures::names(tables);
-            absent.retain(|name| UNWINDOWED_FIGURES.contains(name) && !name.starts_with("latency"));
+            absent.retain(|name| {
+                UNWINDOWED_FIGURES.contains(name) && !name.starts_with("latency") && !name.starts_with("fault-")
+            });
             notes.push(format!("cannot be narrowed to a window: {}", absent.join(", ")));
         }
         notes.extend((is_all && drawn.is_empty()).then(|| figures::custom_figure_hint(tables)));

@@ -67,8 +67,11 @@ pub struct Facet {
 /// A vertical line that is named above the panel.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Guide {
+    /// Infinite for a guide beyond the axis, on which its dots lie whatever their own `x`.
     pub x: f64,
     pub label: String,
+    /// What stands below a guide beyond the axis, in place of a tick.
+    pub foot: String,
 }
 
 #[derive(Clone, PartialEq, Debug)]

@@ -188,6 +188,7 @@ fn during(config: &RunConfig, measured: &Measured) -> String {
     let end = measured.end();
     let covers_changes = config.after_recovery.is_some() && !end.moves.is_empty();
     let during = match (end.faults.len(), covers_changes) {
+        (0, _) if end.moves.len() > 1 => "from first change of members to end of last",
         (0, _) => "while the members change",
         (1, false) => "while the fault lasts",
         (_, false) => "from first fault to end of last",

@@ -6,35 +6,37 @@
 
 mod apart;
 pub(super) mod asked;
+mod varying;
 
 pub use apart::Place;
 
 use std::io;
 
+use apart::DURING;
+use varying::Varying;
+
 use crate::campaign::Results;
 use crate::campaign::advice::answer::BoundFit;
 use crate::campaign::advice::axes::is_of_fits;
 use crate::campaign::advice::evidence::{ALL, pooled_in};
-use crate::campaign::advice::latency::STATS;
+use crate::campaign::advice::latency::{Latency, STATS};
 use crate::campaign::advice::precision::LatencyEstimate;
-use crate::campaign::aggregate::Numbers;
 use crate::campaign::harms::HarmKind;
 use crate::campaign::statistics::latencies::Percentile;
-use crate::campaign::statistics::reduction::{Gap, Reduced, Rule, RunPart, Statistic, reduce};
+use crate::campaign::statistics::reduction::{Gap, Reduced, Statistic};
 use crate::check::expectation::{Narrow, Query};
 use crate::encoding::{keyed, record};
 use crate::kernel::sort;
+use crate::measure::Metric;
 use crate::measure::metrics::{Distribution, MetricOp, Stat, Unit};
-use crate::measure::{Metric, MetricValue};
 use crate::scenario::Loaded;
 
 /// A metric distinguishes settings if its greatest value is at least this multiple of its least.
 const DISTINCT_RATIO: f64 = 1.25;
 /// A smaller share of failures is not mentioned beside a latency.
 pub(crate) const FAILED_MIN: f64 = 0.01;
-/// The maximum number of columns added to distinguish settings, in total and per family such as `bytes`.
-const ADDED_MAX: usize = 5;
-const ADDED_OF_A_FAMILY_MAX: usize = 3;
+/// If as many columns tell the settings apart, a further one is added only for the mechanism that an axis sets.
+const TELLING_ENOUGH: usize = 3;
 
 record! {
     /// One number of each setting.
@@ -56,6 +58,8 @@ record! {
         pub apart: Option<Place> [Sparse],
         /// Whether it is stored only for programs, because screens show another column in its place. Since format 9.
         pub is_hidden: bool [Sparse],
+        /// Whether it is a metric that the settings change. Headline and figures begin with such columns. Since format 12.
+        pub leads: bool [Sparse],
         /// By setting.
         pub cells: Vec<Cell>,
     }
@@ -183,7 +187,7 @@ pub(super) fn columns(loaded: &Loaded, results: &Results, ranked: Option<&Query>
     all.numbers(ranked.cloned())?;
     let essential = all.columns.len();
     all.numbers(results.kept.queries().iter().cloned())?;
-    asked::note_settle(loaded, &mut all.columns, &results.folded)?;
+    let fixed = all.columns.len();
     all.harms();
     if !loaded.base.has_cases() {
         all.columns.extend(apart::latencies(results)?);
@@ -192,6 +196,9 @@ pub(super) fn columns(loaded: &Loaded, results: &Results, ranked: Option<&Query>
     // The pauses in the script of a fitted scenario are normal operation, so whole runs count.
     for stat in [Stat::P99, Stat::P50].into_iter().filter(|_| loaded.base.sweep.axes.iter().any(is_of_fits)) {
         all.latencies(&[MetricOp::Get, MetricOp::Put].map(|op| Metric::Latency(op, stat)), ALL)?;
+    }
+    if latencies.window != ALL && !loaded.base.has_cases() {
+        all.tails_during_faults(latencies.window)?;
     }
     // Beside a bound in a window, the same metric of whole runs would mostly repeat it with other last digits.
     let compared = latencies.metrics.iter().filter(|metric| latencies.window != ALL || !all.has(metric));
@@ -202,12 +209,11 @@ pub(super) fn columns(loaded: &Loaded, results: &Results, ranked: Option<&Query>
         all.of_rows(&Vec::from_iter(shares), ALL)?;
     }
     // Cases differ in their length, and so in every count. The runs of a scenario for `nines` have only a ring.
-    let distinguishes = |column: &Column| spread(&column.cells, 0.0) >= DISTINCT_RATIO;
     let is_for_nines = loaded.base.failures.is_some() && loaded.base.duration.is_none();
-    if loaded.settings.len() > 1 && !loaded.base.has_cases() && !is_for_nines && !all.columns.iter().any(distinguishes)
-    {
-        all.differing()?;
+    if loaded.settings.len() > 1 && !loaded.base.has_cases() && !is_for_nines {
+        all.lead_with_what_varies(fixed)?;
     }
+    asked::note_settle(loaded, &mut all.columns, &results.folded)?;
     if !loaded.base.has_cases() {
         all.columns.extend(apart::outage(results)?);
     }
@@ -376,6 +382,22 @@ impl Columns<'_> {
         Ok(())
     }
 
+    /// Adds the P99 of gets and puts during the faults, where these raise it. The other latencies are of the `usual` window.
+    fn tails_during_faults(&mut self, usual: &str) -> io::Result<()> {
+        for op in [MetricOp::Get, MetricOp::Put] {
+            let of = |own: &[Latency], window, stat| Some(pooled_in(own, window, &Metric::LatencyOk(op, stat))?.value);
+            let is_raised = self.results.advice.pooled.iter().any(|own| {
+                let both = of(own, DURING, Stat::P99).zip(of(own, usual, Stat::P99));
+                both.is_some_and(|(during, before)| during >= DISTINCT_RATIO * before)
+            });
+            let query = in_window(&Metric::LatencyOk(op, Stat::P99), DURING);
+            if is_raised && self.columns.iter().all(|column| column.query().as_ref() != Some(&query)) {
+                self.numbers([query])?;
+            }
+        }
+        Ok(())
+    }
+
     /// A column for each query. The runs are read only for what the advice has not pooled already.
     fn columns_of(&self, queries: &[Query]) -> io::Result<Vec<Column>> {
         let pooled = |query: &Query| {
@@ -398,44 +420,39 @@ impl Columns<'_> {
         Ok(queries.iter().filter_map(|query| pooled(query).or_else(|| others.next())).collect())
     }
 
-    /// Adds the metrics that differ most between the settings, and more than between the seeds of one.
-    fn differing(&mut self) -> io::Result<()> {
-        let aggregate = &self.results.folded;
-        let mut metrics = aggregate.metrics();
-        metrics.retain(|metric| !self.has(metric) && !metric.to_string().starts_with("run."));
-        let mut found: Vec<(f64, Metric, Vec<Cell>)> = Vec::new();
-        aggregate.of_metrics(&metrics, |metric, numbers| {
-            let ends = |end: fn(f64, f64) -> f64| {
-                numbers.iter().filter_map(move |seeds| seeds.iter().copied().flatten().reduce(end))
-            };
-            let are_separate = ends(f64::max).reduce(f64::min) < ends(f64::min).reduce(f64::max);
-            let cells = if are_separate { rough_cells(metric, &numbers) } else { Vec::new() };
-            let spread = spread(&cells, if metric.unit() == Unit::Count { 10.0 } else { 0.0 });
-            // With no column at all the table would show nothing, so then accept any difference.
-            if are_separate && (spread >= DISTINCT_RATIO || self.columns.is_empty()) {
-                found.push((spread, metric.clone(), cells));
-            }
-        })?;
-        sort::by(&mut found, |a, b| b.0.total_cmp(&a.0));
-        let family = |metric: &Metric| metric.to_string().split('.').next().map(String::from);
-        let mut added: Vec<(Metric, Vec<Cell>)> = Vec::new();
-        for (_, metric, cells) in
-            found.into_iter().filter(|(_, metric, _)| !is_harm(&without_all(&in_window(metric, ALL))))
+    /// Adds the metrics that the settings change, and puts all columns after the first `fixed` into the order in which they
+    /// tell the settings apart.
+    fn lead_with_what_varies(&mut self, fixed: usize) -> io::Result<()> {
+        let distinguishes = |column: &Column| spread(&column.cells, 0.0) >= DISTINCT_RATIO;
+        let is_harm = |column: &Column| column.query().is_none();
+        for column in self.columns.iter_mut().filter(|column| !is_harm(column)) {
+            column.leads = distinguishes(column);
+        }
+        let mut of_axes = Vec::new();
+        for Varying { metric, is_of_an_axis, is_equal } in
+            varying::metrics(self.loaded, &self.results.folded, self.columns.is_empty())?
         {
-            let of_family = added.iter().filter(|(other, _)| family(other) == family(&metric)).count();
-            if added.len() < ADDED_MAX && of_family < ADDED_OF_A_FAMILY_MAX && added.iter().all(|it| it.1 != cells) {
-                added.push((metric, cells));
+            let telling = self.columns.iter().filter(|column| column.leads || distinguishes(column)).count();
+            if self.has(&metric) || !is_of_an_axis && telling >= TELLING_ENOUGH {
+                continue;
+            }
+            let known = self.columns.len();
+            self.numbers([in_window(&metric, ALL)])?;
+            for column in &mut self.columns[known..] {
+                column.leads = !is_equal;
+                of_axes.extend(is_of_an_axis.then(|| column.of.clone()));
             }
         }
-        self.numbers(added.iter().map(|(metric, _)| in_window(metric, ALL)))
+        let mut free = self.columns.split_off(fixed);
+        sort::by_key(&mut free, |column| match column {
+            _ if is_harm(column) || column.apart.is_some() => 0,
+            _ if of_axes.contains(&column.of) => 1,
+            _ if column.leads => 2,
+            _ => 3,
+        });
+        self.columns.extend(free);
+        Ok(())
     }
-}
-
-/// Cells from the runs' values alone, which suffice to choose a column.
-fn rough_cells(metric: &Metric, numbers: &Numbers) -> Vec<Cell> {
-    let run = |number: &Option<f64>| RunPart::new(0, number.map_or(MetricValue::NothingToMeasure, MetricValue::Number));
-    let reduced = numbers.iter().map(|seeds| reduce(metric, &Vec::from_iter(seeds.iter().map(run)), Rule::default()));
-    reduced.map(|one| Cell::from_reduced(metric, &one)).collect()
 }
 
 fn column(query: &Query, average: Average, cells: Vec<Cell>) -> Column {
@@ -448,6 +465,7 @@ fn column(query: &Query, average: Average, cells: Vec<Cell>) -> Column {
         asked: false,
         apart: None,
         is_hidden: false,
+        leads: false,
         cells,
     }
 }

@@ -10,6 +10,7 @@ use super::numbers::write::{TidyTable, add_faults};
 use super::summary::expectation_words::{ExpectationWords, SeedValue};
 use super::summary::script;
 use super::{cases, settings_table};
+use super::{idle_axes, phases};
 use crate::campaign::advice::answer::Answer;
 use crate::campaign::advice::axes::{Contender, Role};
 use crate::campaign::advice::sampling::Sampling;
@@ -177,6 +178,8 @@ impl Sweep<'_> {
         let is_choice_wanted =
             advice.sampling == Sampling::Choice || self.campaign.rank_by.is_some() || loaded.has_required_bounds();
         let seeds: Vec<u64> = aggregate.seeds().into_iter().collect();
+        let has_curves = !loaded.base.has_cases() && do_quorums_vary(&settings);
+        let phases = if has_curves { phases::of_sweep(aggregate, settings.len())? } else { Vec::new() };
         let mut summary = SummaryOfSweep {
             format: 1,
             scenario: loaded.name.clone(),
@@ -203,6 +206,8 @@ impl Sweep<'_> {
             figures: loaded.shown.figures.clone(),
             has_show: loaded.shown.is_declared(),
             tail_latencies: settings_table::tail_latencies(&self.campaign.loaded, self.results)?,
+            seeds_for_p999: phases::seeds_for_p999(&phases, advice, &runs).filter(|_| has_curves),
+            phases,
             assumes_one_worker: loaded.assumes_one_worker,
             is_sampled: aggregate.metrics().contains(&Metric::RunSample),
             cases: cases::tables(loaded, &advice.contenders, aggregate)?,
@@ -212,6 +217,7 @@ impl Sweep<'_> {
         };
         own.add_to(&mut summary, loaded.typed(self.notices), &short_names(&advice.contenders), &runs);
         summary.add_notices(self.results.typed_notices());
+        summary.add_notices(idle_axes::notices(loaded, aggregate)?);
         summary.set_frontier(frontier.clone());
         summary.withdraw_guarantees(&self.violated_properties()?);
         add_caveat(&mut summary);
@@ -375,6 +381,10 @@ fn add_other_harms(settings: &mut [SettingOfSweep], aggregate: &Aggregate) -> io
         }
     }
     Ok(())
+}
+
+fn do_quorums_vary(settings: &[SettingOfSweep]) -> bool {
+    settings.windows(2).any(|two| (two[0].r, two[0].w, &two[0].levels) != (two[1].r, two[1].w, &two[1].levels))
 }
 
 fn metrics_of_other_harms() -> impl Iterator<Item = Metric> {

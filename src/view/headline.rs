@@ -121,15 +121,42 @@ pub(super) fn of_sweep(sweep: &SummaryOfSweep) -> String {
         }
     }
     seen.extend(CheckHarmKind::others().filter(was_seen).map(|kind| kind.words().to_string()));
-    let harms = sentence(&seen.join(", "));
+    // The grids have the phases, whose shares are higher.
+    let whole = if sweep.phases.is_empty() || seen.is_empty() { "" } else { "over whole runs, " };
+    let harms = [without_effect(sweep), sentence(&(whole.to_string() + &seen.join(", ")))]
+        .into_iter()
+        .flatten()
+        .reduce(|a, b| a + " " + &b);
     if sweep.is_script() && (sweep.has_step_expectations || !sweep.expect.is_empty()) {
         return harms.unwrap_or_default();
     }
     let range = |column| range(column, sweep.has_failures());
     let apart = sweep.columns.iter().filter(|column| column.apart.is_some()).find_map(range);
-    let apart = apart.or_else(|| sweep.columns.iter().filter(|one| harms.is_none() && !one.is_hidden).find_map(range));
-    let absent = none_of(&absent, if sweep.is_sampled { " seen in a sample" } else { " seen" });
+    // Harms that all settings share do not say what the sweep has changed.
+    let do_harms_differ = HarmKind::ALL.into_iter().any(|kind| {
+        let mut shares = sweep.harms.iter().filter(|harm| harm.kind == kind).map(|harm| share(harm.fraction));
+        shares.next().is_some_and(|first| shares.any(|other| other != first))
+    });
+    let shown = || sweep.columns.iter().filter(|one| !one.is_hidden);
+    let apart = apart.or_else(|| shown().filter(|one| one.leads && !do_harms_differ).find_map(range));
+    let apart = apart.or_else(|| shown().filter(|_| harms.is_none()).find_map(range));
+    let seems_contradicted = absent.contains(&HarmKind::StaleReads.words())
+        && [CheckHarmKind::LostWrites, CheckHarmKind::OwnWritesMissed].iter().all(|kind| {
+            was_seen(kind) || sweep.harms.iter().any(|harm| harm.kind.in_catalogue() == *kind && harm.total > 0)
+        });
+    let why = if seems_contradicted { format!(" ({LOST_IS_NOT_STALE})") } else { String::new() };
+    let absent = none_of(&absent, &format!(" seen{}{why}", if sweep.is_sampled { " in a sample" } else { "" }));
     Vec::from_iter([harms, outage(sweep), apart, absent].into_iter().flatten()).join(" ")
+}
+
+/// The greatest share of lost and shadowed writes together, if some were shadowed. The lost ones alone may be a small part.
+fn without_effect(sweep: &SummaryOfSweep) -> Option<String> {
+    let shares = sweep.harms.iter().filter(|harm| harm.kind == HarmKind::LostWrites).filter_map(|lost| {
+        let shadowed = sweep.settings.get(lost.setting)?.other_harms.get(CheckHarmKind::ShadowedWrites.key())?;
+        Some(((lost.total + shadowed) as f64 / lost.operations as f64).min(1.0))
+    });
+    let up_to = if sweep.settings.len() > 1 { "up to " } else { "" };
+    sentence(&format!("{up_to}{} of acknowledged writes had no effect", share(shares.reduce(f64::max)?)))
 }
 
 /// Describes the greatest share of failures in any window or group that has a column in the table.

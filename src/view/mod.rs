@@ -37,6 +37,3 @@ fn assumed_delays(paths: &[String], named: usize) -> Option<String> {
 
 /// The notice for results with `assumes_one_worker`. That default can change the share of stale reads tenfold.
 const ONE_WORKER: &str = "Assumed: one storage worker a node (cluster.storage.workers), so reads wait for writes.";
-
-/// The explanation for failures that are shown before the first fault.
-const IN_FLIGHT: &str = "operations count where they began, so a fault fails some of those just before it";

@@ -1,5 +1,7 @@
 //! How numbers are written for people.
 
+use crate::measure::wording::{brief, significant};
+
 /// The digits of a quantile as a percentage: 50 is 50, 999 is 99.9, 9999 is 99.99.
 pub(super) fn percentile_from_digits(digits: &str) -> String {
     if digits.len() > 2 && !digits.contains('.') {
@@ -14,4 +16,16 @@ pub(super) fn bytes<T: std::fmt::Display>(bytes: f64, rounded: fn(f64) -> T) -> 
     let units = [(1e12, "TB"), (1e9, "GB"), (1e6, "MB"), (1e3, "kB")];
     let (size, unit) = units.into_iter().find(|(size, _)| bytes >= *size).unwrap_or((1.0, "B"));
     format!("{} {unit}", rounded(bytes / size))
+}
+
+/// The least and the greatest of some numbers in two digits, such as `57–58`, or one if these are equal.
+pub(super) fn range(numbers: impl Iterator<Item = f64> + Clone) -> Option<String> {
+    let [least, most] =
+        [f64::min, f64::max].map(|end| numbers.clone().reduce(end).map(|one| brief(significant(one, 2))));
+    Some(if least == most { most? } else { format!("{}–{}", least?, most?) })
+}
+
+/// Shares of failures as a range in percent. Only a share of 1 reads as `100%`.
+pub(super) fn failed_range(shares: impl Iterator<Item = f64> + Clone) -> Option<String> {
+    range(shares.map(|share| 100.0 * if share < 1.0 { share.min(0.99) } else { share })).map(|range| range + "%")
 }

@@ -3,10 +3,26 @@
 //! A plain `P99` covers successful operations, pooled over all runs. Every other variant says so in its label.
 
 use super::numbers::percentile_from_digits;
+use crate::measure::metrics::Stat;
 use crate::results::settings_table::{Average, Column};
 use crate::results::tables::POOLED;
 
 pub(super) const WITH_FAILURES: &str = "with failures";
+pub(super) const WRITE_FAILS_WITH_READ: &str = "the write of an update fails if its read does";
+
+/// A name such as `P99.9`.
+pub(super) fn name_of(stat: Stat) -> String {
+    format!("P{}", percentile_from_digits(stat.word().trim_start_matches('p')))
+}
+
+/// Says what P99.9 would take, given which percentile reads have. Nobody runs very many seeds for it.
+pub(super) fn seeds_for_p999(seeds: u64, of_reads: &str) -> String {
+    let of = if of_reads.starts_with("P99.9") { " of writes" } else { "" };
+    match seeds {
+        ..=1_000 => format!("P99.9{of} needs --seeds {seeds}"),
+        _ => format!("P99.9{of} needs a longer `duration`, for 10,000 samples"),
+    }
+}
 
 #[derive(Clone, Copy)]
 pub(super) struct Percentile<'a> {

@@ -333,6 +333,7 @@ const STORED: &[&str] = &[
     "results::region_timelines::",
     "results::error::",
     "results::overview::",
+    "results::phases::",
     "results::provenance::program",
     "results::reader::",
     "results::summary::",

@@ -70,6 +70,7 @@ fn y_ruler(figure: &Facets, top: f64, height: f64) -> Ruler {
 
 fn x_ruler(figure: &Facets, number: usize, left: f64, wide: f64) -> Ruler {
     let (axis, panels) = (&figure.x[number], || figure.panels().filter(|panel| panel.x == number));
+    let wide = wide - panel::strip_width(figure, number);
     let mut values: Vec<f64> = panels().flat_map(|panel| &panel.guides).map(|guide| guide.x).collect();
     for point in panels().flat_map(Facet::dots).map(|dot| &dot.point) {
         let (low, high) = point.x_interval.unwrap_or((point.x, point.x));
@@ -114,7 +115,9 @@ fn shelves(figure: &Facets) -> impl Iterator<Item = usize> {
 fn bands<'a>(figure: &'a Facets, sheet: &Sheet, room: f64) -> Vec<Band<'a>> {
     let needed = |panel: &Facet| match figure.naming {
         Naming::Along => widest(panel.named_lines().map(|line| &line.name).chain([&panel.title]), TEXT) + 38.0,
-        Naming::Start => (names_width(figure, panel.x) + 80.0).max(panel::guides_width(panel)),
+        Naming::Start => {
+            (names_width(figure, panel.x) + panel::strip_width(figure, panel.x) + 80.0).max(panel::guides_width(panel))
+        }
         Naming::Legend => width(&panel.title, TEXT).max(130.0),
         Naming::End => names_width(figure, panel.x) + 180.0,
     };
@@ -132,7 +135,12 @@ fn bands<'a>(figure: &'a Facets, sheet: &Sheet, room: f64) -> Vec<Band<'a>> {
         let parts = row.panels.chunks(balanced(longest, fitting));
         parts.map(|panels| Band { title: &row.title, panels: panels.iter().collect() })
     });
-    broken.collect()
+    let mut bands = Vec::from_iter(broken);
+    // Rows with titles are there to be compared, so in a single column the panels of one axis stand below each other.
+    if fitting == 1 && figure.rows.iter().all(|row| !row.title.is_empty()) {
+        bands.sort_by_key(|band| band.panels[0].x);
+    }
+    bands
 }
 
 impl<'a> Layout<'a> {

@@ -94,6 +94,15 @@ fn stroke(place: &PlacedPanel, line: &Line, canvas: &mut dyn Canvas) -> Vec<Segm
         Stroke::Marks | Stroke::Crosses | Stroke::Series | Stroke::Reference => false,
     };
     for pair in line.dots.windows(2).filter(is_joined) {
+        // The strip beyond the axis has no scale, so the slope of a line into it means nothing.
+        if pair.iter().any(|dot| place.beyond_axis(dot).is_some()) {
+            let ends = Vec::from_iter(pair.iter().filter(|dot| place.shows(dot)).map(|dot| place.at(dot)));
+            if ends.len() == pair.len() {
+                canvas.line(&ends, line_color, line_width, (2, 2));
+                parts.push(ends);
+            }
+            continue;
+        }
         let on_shelves = pair.iter().filter(|dot| dot.shelf.is_some()).count();
         // A value below the axis must not seem to lie on a shelf.
         let is_too_low = |dot: &Dot| dot.shelf.is_none() && place.at(dot).1 > place.y.span().1;
@@ -127,8 +136,9 @@ fn mark(place: &PlacedPanel, line: &Line, dot: &Dot, canvas: &mut dyn Canvas) {
         let height = dot.shelf.map(|shelf| place.figure.shelves[shelf].clone());
         let height = height.unwrap_or_else(|| estimate(point.y, point.y_interval, y.form));
         let name = format!("{} {}", line.name, point.label.as_deref().unwrap_or_default());
-        let tip =
-            format!("{name}\n{}: {height}\n{}: {}", y.label, x.label, estimate(point.x, point.x_interval, x.form));
+        let foot = dot.guide.filter(|_| point.x.is_infinite()).map(|guide| place.panel.guides[guide].foot.clone());
+        let across = foot.unwrap_or_else(|| estimate(point.x, point.x_interval, x.form));
+        let tip = format!("{name}\n{}: {height}\n{}: {across}", y.label, x.label);
         target(Rect::around(at, 14.0, 14.0), point.setting.filter(|_| line.stroke != Stroke::Band), &tip)
     });
     let is_small = place.area.width < 190.0 || place.area.height < 200.0;
@@ -235,8 +245,10 @@ fn names_along(place: &PlacedPanel, segments: &[Segment], canvas: &mut dyn Canva
 fn label_stray_marks(place: &PlacedPanel, texts: &[Rect], segments: &[Segment], canvas: &mut dyn Canvas) {
     let guides = &place.panel.guides;
     let is_astray = |dot: &&Dot| {
-        let distance = |guide: usize| (place.x.extended(guides[guide].x) - place.at(dot).0).abs();
-        dot.guide.is_some_and(|own| (0..guides.len()).any(|other| distance(other) + 6.0 < distance(own)))
+        let distance = |guide: usize| (place.guide_at(guide) - place.at(dot).0).abs();
+        dot.guide.is_some_and(|own| {
+            (0..guides.len()).any(|other| guides[other].x.is_finite() && distance(other) + 6.0 < distance(own))
+        })
     };
     let mut texts = texts.to_vec();
     for line in &place.panel.lines {

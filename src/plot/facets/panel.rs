@@ -38,12 +38,41 @@ impl PlacedPanel<'_> {
 
     pub fn at(&self, dot: &Dot) -> At {
         let (x, y) = self.plane().at(&dot.point);
+        let x = self.beyond_axis(dot).unwrap_or(x);
         (x, dot.shelf.and_then(|shelf| self.shelves[shelf]).map_or(y, |(top, _)| top + SHELF / 2.0))
     }
 
     pub fn shows(&self, dot: &Dot) -> bool {
-        self.x.has(dot.point.x) && (dot.shelf.is_some() || self.y.has(dot.point.y))
+        (self.x.has(dot.point.x) || self.beyond_axis(dot).is_some()) && (dot.shelf.is_some() || self.y.has(dot.point.y))
     }
+
+    /// The position of a dot whose guide is beyond the axis.
+    pub fn beyond_axis(&self, dot: &Dot) -> Option<f64> {
+        dot.guide.filter(|guide| self.panel.guides[*guide].x.is_infinite()).map(|guide| self.guide_at(guide))
+    }
+
+    pub fn guide_at(&self, number: usize) -> f64 {
+        let (guide, earlier) = (&self.panel.guides[number], &self.panel.guides[..number]);
+        match guide.x.is_infinite() {
+            true => self.strip_from() + earlier.iter().map(slot_width).sum::<f64>() + slot_width(guide) / 2.0,
+            false => self.x.extended(guide.x),
+        }
+    }
+
+    fn strip_from(&self) -> f64 {
+        self.area.x + self.area.width - strip_width(self.figure, self.panel.x)
+    }
+}
+
+/// The room that a guide takes in the strip beyond the axis.
+fn slot_width(guide: &Guide) -> f64 {
+    if guide.x.is_infinite() { width(&guide.foot, SMALL).max(14.0) + 6.0 } else { 0.0 }
+}
+
+/// The width of the strip for the guides beyond a horizontal axis. It is the same in all panels of that axis.
+pub fn strip_width(figure: &Facets, axis: usize) -> f64 {
+    let panels = figure.panels().filter(|panel| panel.x == axis);
+    panels.map(|panel| panel.guides.iter().map(slot_width).sum()).fold(0.0, f64::max)
 }
 
 pub fn y_ticks(ruler: &Ruler, height: f64) -> Vec<Tick> {
@@ -94,6 +123,14 @@ pub fn draw(place: &PlacedPanel, y_ticks: &[Tick], canvas: &mut dyn Canvas) {
         let from = place.x.place(shade.from);
         rectangle((from, top), (place.x.place(shade.to).max(from + 1.5), bottom), crate::draw::SHADE, canvas);
     }
+    let beyond = Vec::from_iter(place.panel.guides.iter().enumerate().filter(|(_, guide)| guide.x.is_infinite()));
+    if !beyond.is_empty() {
+        rectangle((place.strip_from(), top), (right, bottom), crate::draw::SHADE, canvas);
+        canvas.line(&[(place.strip_from(), top), (place.strip_from(), bottom)], GRAY, 0.8, (2, 3));
+    }
+    for (number, guide) in beyond {
+        canvas.text(&guide.foot, (place.guide_at(number), bottom + 16.0), Align::Middle, SMALL, BLACK);
+    }
     for tick in y_ticks {
         canvas.line(&[(left, tick.at), (right, tick.at)], GRID, 0.6, WHOLE);
     }
@@ -108,10 +145,11 @@ pub fn draw(place: &PlacedPanel, y_ticks: &[Tick], canvas: &mut dyn Canvas) {
     // Labels may reach halfway into the gap. Where a line begins at the edge, the first one needs more than that.
     let reach =
         if place.figure.naming == Naming::Along { (GAP - 2.0, 0.0) } else { (GAP / 2.0 - 1.0, GAP / 2.0 - 1.0) };
+    let end_of_ticks = if place.strip_from() < right { place.strip_from() - 2.0 } else { f64::INFINITY };
     for tick in x_ticks(place) {
         canvas.line(&[(tick.at, bottom), (tick.at, bottom + 3.5)], BLACK, 0.9, WHOLE);
         let half = width(&tick.text, SMALL) / 2.0;
-        if tick.at - half >= left - reach.0 && tick.at + half <= right + reach.1 {
+        if tick.at - half >= left - reach.0 && tick.at + half <= (right + reach.1).min(end_of_ticks) {
             canvas.text(&tick.text, (tick.at, bottom + 16.0), Align::Middle, SMALL, BLACK);
         }
     }
@@ -140,8 +178,9 @@ fn guides(place: &PlacedPanel, remarks: &[Rect], canvas: &mut dyn Canvas) {
     let (rows, right) = (guide_rows(place.panel, room), area.x + area.width + GAP / 2.0);
     // Rows are drawn from the top, so that the labels of a row cover the guides of the rows above.
     for row in (0..rows).rev() {
-        let in_row = place.panel.guides.iter().skip(row).step_by(rows);
-        let in_row: Vec<&Guide> = in_row.filter(|guide| place.x.has(guide.x)).collect();
+        let in_row = place.panel.guides.iter().enumerate().skip(row).step_by(rows);
+        let in_row = in_row.filter(|(_, guide)| place.x.has(guide.x) || guide.x.is_infinite());
+        let (places, in_row): (Vec<f64>, Vec<&Guide>) = in_row.map(|(at, guide)| (place.guide_at(at), guide)).unzip();
         // A label such as `R=1` is shifted so that its value is centred above the guide.
         let shift = |guide: &Guide| guide.label.find('=').map_or(0.0, |at| width(&guide.label[..=at], SMALL) / 2.0);
         let label = |guide: &Guide| fitting(&guide.label, SMALL, room);
@@ -150,10 +189,10 @@ fn guides(place: &PlacedPanel, remarks: &[Rect], canvas: &mut dyn Canvas) {
         let spare = (room + GAP - in_row.iter().map(|guide| wide(guide)).sum::<f64>()) / in_row.len() as f64;
         let gap = |guide: &Guide| (wide(guide) / 2.0).clamp(GUIDE_GAP, 2.0 * GUIDE_GAP).min(spare);
         let wanted: Vec<_> =
-            in_row.iter().map(|one| (place.x.place(one.x) - shift(one), wide(one) + gap(one))).collect();
+            in_row.iter().zip(&places).map(|(one, x)| (x - shift(one), wide(one) + gap(one))).collect();
         let foot = area.y - FAN - row as f64 * TIGHT_LINE;
-        for (guide, middle) in in_row.into_iter().zip(spread(&wanted, right - room - GAP, right)) {
-            let (x, half) = (place.x.place(guide.x), wide(guide) / 2.0);
+        for ((guide, x), middle) in in_row.into_iter().zip(places).zip(spread(&wanted, right - room - GAP, right)) {
+            let half = wide(guide) / 2.0;
             let crossed = remarks.iter().filter(|remark| x < remark.x + remark.width);
             let end = crossed.map(|remark| remark.y).fold(area.y + area.height, f64::min);
             canvas.line(&[(middle + shift(guide), foot), (x, area.y), (x, end)], GRAY.clear(0.45), 0.6, WHOLE);

@@ -15,6 +15,7 @@ use serde_json::{Value as Json, json};
 use super::cases::CaseTable;
 use super::manifest::ManifestFile;
 use super::overview::RunOverview;
+use super::phases::Phase;
 use super::settings_table::Column;
 use crate::campaign::Status;
 use crate::campaign::advice::answer::Answer;
@@ -231,6 +232,10 @@ record! {
         pub columns: Vec<Column> [Sparse],
         /// Of gets and of puts, the highest percentile that each setting has the samples for. Since format 8.
         pub tail_latencies: Vec<Column> [Sparse],
+        /// If R or W varies and there are faults: each setting without them, and from the first on. Since format 12.
+        pub(crate) phases: Vec<Phase> [Sparse],
+        /// If R or W varies and reads or writes are too few for P99.9: the seeds that would do. Since format 12.
+        pub(crate) seeds_for_p999: Option<u64> [Sparse],
         /// Whether storage takes time and the scenario leaves `cluster.storage.workers` at 1. Since format 8.
         pub assumes_one_worker: bool [Sparse],
         /// Whether any run simulated only a sample of its keys and operations. Since format 9.

@@ -10,8 +10,10 @@ use crate::scenario::spec::show::ShowFigure;
 pub(crate) const WINDOWED_FIGURES: [&str; 8] =
     ["scorecard", "trade-off", "quorums", "trade-off-get", "trade-off-put", "stale-reads", "failures", "availability"];
 /// The other built-in figures.
-pub(crate) const UNWINDOWED_FIGURES: [&str; 13] = [
+pub(crate) const UNWINDOWED_FIGURES: [&str; 15] = [
     "throughput-latency",
+    "fault-trade-off",
+    "fault-quorums",
     "visibility",
     "lost-writes",
     "latency-get",

@@ -3,7 +3,7 @@
 use super::availability::worst_failures;
 use super::common::{Estimate, axis, series};
 use super::harms::pooled;
-use super::levels::{Latencies, Parameter};
+use super::levels::{Latencies, Measures, Parameter};
 use super::settings::{Setting, Settings};
 use super::{HALVES, Request, drawings, metric, visibility};
 use crate::campaign::harms::HarmKind;
@@ -46,7 +46,7 @@ fn trade_off(settings: &Settings, side: Parameter, name: &str) -> Option<Figure>
     let latencies = Latencies::from_settings(settings);
     let panel = |label: &str, height: fn(&Setting) -> Option<Estimate>| {
         let point = |setting: &Setting| {
-            let (x, x_interval) = latencies.estimate(setting, side)?;
+            let (x, x_interval) = latencies.tail(setting, side)?.time()?;
             let (y, y_interval) = height(setting)?;
             Some(Point { x, y, x_interval, y_interval, label: Some(settings.label(setting)), ..setting.point() })
         };

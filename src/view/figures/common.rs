@@ -106,10 +106,9 @@ pub fn failing_settings_note(settings: &Settings, window: &str, column: &str) ->
         Some(format!("{} ({})", settings.label(setting), share(failed_share(setting.medians(window)?, column)?)))
     });
     let failing: Vec<String> = failing.collect();
-    let why = if window == "before" { format!("; {}", crate::view::IN_FLIGHT) } else { String::new() };
     (!failing.is_empty()).then(|| {
         format!(
-            "Not drawn, because failures reach the {}: {}{why}.",
+            "Not drawn, because failures reach the {}: {}.",
             metric_words(column).replace(&format!(" {WITH_FAILURES}"), ""),
             listed(&failing)
         )

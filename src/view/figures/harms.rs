@@ -53,8 +53,13 @@ pub const ZERO_LABELS: [&str; 2] = ["none seen", "never"];
 impl Zero {
     /// Classifies a setting's zero. Returns `None` if the harm occurred, even against a guarantee, or was not measured.
     pub fn from_setting(setting: &Setting, kind: HarmKind) -> Option<Zero> {
-        setting.harm(kind).filter(|harm| harm.total == 0)?;
-        Some(if setting.guarantee(kind) == Some(Ok(())) { Zero::Never } else { Zero::NoneSeen })
+        Zero::of(setting, setting.harm(kind)?)
+    }
+
+    /// As [`Zero::from_setting`], for the harm in a part of the setting's runs.
+    pub fn of(setting: &Setting, harm: &Harm) -> Option<Zero> {
+        (harm.total == 0)
+            .then(|| if setting.guarantee(harm.kind) == Some(Ok(())) { Zero::Never } else { Zero::NoneSeen })
     }
 
     pub fn shelf(self) -> usize {

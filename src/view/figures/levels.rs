@@ -2,9 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::common::{Estimate, distinct, file_name, listed, metric_words, not_drawn_note, window_words, with_interval};
+use super::common::{
+    Estimate, distinct, failed_share, file_name, listed, metric_words, not_drawn_note, window_words, with_interval,
+};
 use super::settings::{Setting, Settings};
 use crate::campaign::advice::axes::CANDIDATES;
+use crate::campaign::harms::HarmKind;
+use crate::campaign::harms::total::Harm;
 use crate::kernel::sort;
 use crate::results::summary::Levels;
 use crate::scenario::sweep::written_name;
@@ -82,13 +86,18 @@ pub struct Group<'a> {
 
 /// The groups of a sweep; none if no axis varies R or W.
 pub fn groups<'a>(settings: &'a Settings<'a>) -> Vec<Group<'a>> {
+    groups_across(settings, "")
+}
+
+/// The groups whose settings may also differ on one other axis.
+pub fn groups_across<'a>(settings: &'a Settings<'a>, across: &str) -> Vec<Group<'a>> {
     let varies = |axis: &str, parameters: &[Parameter]| {
         axis == CANDIDATES || parameters.iter().any(|parameter| parameter.is_axis(settings, axis))
     };
     if !settings.axes.iter().any(|axis| varies(axis, &[Parameter::R, Parameter::W])) {
         return Vec::new();
     }
-    let is_other = |axis: &&String| !varies(axis, &[Parameter::N, Parameter::R, Parameter::W]);
+    let is_other = |axis: &&String| *axis != across && !varies(axis, &[Parameter::N, Parameter::R, Parameter::W]);
     let others: Vec<&String> = settings.axes.iter().filter(is_other).collect();
     let mut groups: BTreeMap<String, Vec<&Setting>> = BTreeMap::new();
     for setting in &settings.list {
@@ -107,7 +116,7 @@ pub fn groups_not_drawn(groups: &[Group], most: usize) -> Option<String> {
 }
 
 /// The groups that get their own file of a figure, each with the file name and a note on the groups left out.
-pub fn files<'a>(figure: &str, groups: &'a [Group<'a>]) -> Vec<(&'a Group<'a>, String, Option<String>)> {
+pub fn files<'g, 'a>(figure: &str, groups: &'g [Group<'a>]) -> Vec<(&'g Group<'a>, String, Option<String>)> {
     let drawn = &groups[..groups.len().min(FILES_MAX)];
     let name = |group: &Group| file_name(&format!("{figure}-{}", group.label));
     // Different labels may give the same file name, since some characters are replaced.
@@ -128,6 +137,43 @@ pub fn mixed_note(settings: &Settings) -> Option<String> {
     let mixed =
         settings.list.iter().flat_map(|setting| &setting.levels).find(|level| level.contains(Levels::SEPARATOR))?;
     Some(format!("Clients use several levels at once, written as in {mixed}. The numbers are of all clients together."))
+}
+
+/// A percentile of latency.
+#[derive(Clone, Copy)]
+pub enum Tail {
+    Time(Estimate),
+    /// Failures reach it, and this is their share.
+    Fails(f64),
+}
+
+impl Tail {
+    pub fn time(self) -> Option<Estimate> {
+        if let Tail::Time(estimate) = self { Some(estimate) } else { None }
+    }
+
+    pub fn failed(self) -> Option<f64> {
+        if let Tail::Fails(share) = self { Some(share) } else { None }
+    }
+}
+
+/// The numbers from which curves and grids are drawn.
+pub trait Measures {
+    /// The latency of reads if `side` is R, or of writes if `side` is W.
+    fn tail(&self, setting: &Setting, side: Parameter) -> Option<Tail>;
+    fn harm(&self, setting: &Setting, kind: HarmKind) -> Option<Harm>;
+}
+
+impl Measures for Latencies {
+    fn tail(&self, setting: &Setting, side: Parameter) -> Option<Tail> {
+        let with_failures = Percentile { has_failures: true, ..self.of(side) }.column();
+        let failed = failed_share(setting.medians(&self.window)?, &with_failures);
+        failed.map(Tail::Fails).or_else(|| self.estimate(setting, side).map(Tail::Time))
+    }
+
+    fn harm(&self, setting: &Setting, kind: HarmKind) -> Option<Harm> {
+        setting.harm(kind).copied()
+    }
 }
 
 /// One percentile of the latencies of reads and of writes.
@@ -159,14 +205,12 @@ impl Latencies {
         at(settings.request.percentile.or(best.map(|(percentile, _)| *percentile)).unwrap_or(PERCENTILES[2]))
     }
 
-    fn column(&self, side: Parameter) -> String {
+    fn of(&self, side: Parameter) -> Percentile<'static> {
         Percentile { op: if side == Parameter::R { "get" } else { "put" }, digits: &self.percentile[1..], ..self.kind }
-            .column()
     }
 
-    /// The latency of reads if `side` is R, or of writes if `side` is W.
-    pub fn estimate(&self, setting: &Setting, side: Parameter) -> Option<Estimate> {
-        with_interval(setting.medians(&self.window)?, &self.column(side))
+    fn estimate(&self, setting: &Setting, side: Parameter) -> Option<Estimate> {
+        with_interval(setting.medians(&self.window)?, &self.of(side).column())
     }
 
     /// The name of the percentile, such as `P99.9`.
@@ -181,9 +225,9 @@ impl Latencies {
         let of_harms = if settings.harm_window() == "all" { "whole runs" } else { "the same window" };
         let mut notes = vec![format!("Latency is the {name}{of}, {window}. Stale reads are pooled over {of_harms}.")];
         for &side in sides {
-            let column = self.column(side);
+            let column = self.of(side).column();
             let success = if side == Parameter::R { "get.success" } else { "put.success" };
-            let missing = drawn.iter().filter(|setting| self.estimate(setting, side).is_none());
+            let missing = drawn.iter().filter(|setting| self.tail(setting, side).is_none());
             let (failing, few): (Vec<&Setting>, Vec<&Setting>) = missing.partition(|setting| {
                 setting.medians(&self.window).is_some_and(|row| {
                     row.number(&column).is_some() || row.number(success).is_some_and(|share| share < 0.5)

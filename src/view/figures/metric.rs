@@ -14,6 +14,8 @@ use crate::results::numbers::{Gap, Reduced, Unanswered};
 use crate::results::reader::{Row, SweepFiles};
 use crate::scenario::show::custom::Plotted;
 
+/// The largest number of figures of the metrics that the settings change.
+const LEADING_FIGURES_MAX: usize = 2;
 /// The largest number of figures that are made automatically for metrics with expectations.
 const EXPECTATION_FIGURES_MAX: usize = 6;
 
@@ -90,7 +92,7 @@ fn rows(settings: &Settings, column: &str, is_explained: fn(&Setting, &Reduced) 
     })
 }
 
-/// Time from the end of the last fault until all replicas agree, by setting.
+/// Time from the last write or end of a fault until all replicas agree, by setting.
 pub fn convergence(settings: &Settings) -> Option<Figure> {
     const TIME: &str = "convergence.time_ms";
     let sweep = settings.files;
@@ -109,7 +111,11 @@ pub fn convergence(settings: &Settings) -> Option<Figure> {
             .notes
             .insert(0, "A run without `settle` cannot tell: it ends while its last writes are under way.".into());
     }
-    Some(Figure { name: "convergence".into(), title: "Time until all replicas agree".into(), ..figure })
+    Some(Figure {
+        name: "convergence".into(),
+        title: "Time until all replicas agree, from the last write or fault".into(),
+        ..figure
+    })
 }
 
 /// Balance of the ring against the size of its metadata (Dynamo, Figure 8).
@@ -161,15 +167,8 @@ pub fn expectation_figures(settings: &Settings, others: &[Drawing]) -> Vec<Figur
     let columns: Vec<String> = words.filter_map(|word| Some(Metric::from_column(word)?.column())).collect();
     let wanted = columns.iter().map(String::as_str).filter(|column| !is_shown(column) && is_something(column));
     let columns = distinct(wanted);
-    let of_quorums = [Parameter::N, Parameter::R, Parameter::W].map(|parameter| parameter.axis(settings));
-    let axes = settings.axes.iter().filter(|axis| !of_quorums.contains(&axis.as_str()));
-    let numeric =
-        axes.filter_map(|axis| Some((NumericAxis::from_settings(settings, axis)?, settings.values(axis).len())));
-    let longest = numeric.filter(|(_, count)| *count >= 3).max_by_key(|(_, count)| *count);
-    let make = |metric: &String| match &longest {
-        Some((axis, _)) => sliced::chart(settings, metric, &axis.name, None).ok(),
-        None => by_setting(settings, metric),
-    };
+    let longest = longest_numeric_axis(settings);
+    let make = |column: &String| of_column(settings, column, longest.as_deref());
     let mut figures: Vec<Figure> = columns.iter().filter_map(make).take(EXPECTATION_FIGURES_MAX).collect();
     // A user who sweeps over a number wants to see that number on an axis.
     let has_axis = others.iter().any(|one| ["throughput-latency", "balance"].contains(&one.caption().name));
@@ -180,4 +179,39 @@ pub fn expectation_figures(settings: &Settings, others: &[Drawing]) -> Vec<Figur
         figures.extend(harms.chain(tails).filter_map(|column| make(&column)));
     }
     figures
+}
+
+/// Puts the figures of the table's leading columns first, and makes those that are missing. The curves over R and W or over
+/// the load stay in front, since they already show what their axis changes.
+pub fn lead_with_what_varies(settings: &Settings, drawings: &mut Vec<Drawing>) {
+    if !super::levels::groups(settings).is_empty()
+        || drawings.iter().any(|one| one.caption().name == "throughput-latency")
+    {
+        return;
+    }
+    let leading = settings.files.values.columns.iter().filter(|column| column.leads && !column.is_hidden);
+    let queries = leading.filter_map(|column| column.query()).filter(|query| query.narrow == Default::default());
+    let longest = longest_numeric_axis(settings);
+    let figures = queries.filter_map(|query| of_column(settings, &query.metric.column(), longest.as_deref()));
+    for (place, figure) in figures.take(LEADING_FIGURES_MAX).enumerate() {
+        drawings.retain(|other| other.caption().name != figure.name);
+        drawings.insert(place, Drawing::Chart(figure));
+    }
+}
+
+/// The numeric axis with the most values, if it has at least three and is not N, R or W.
+fn longest_numeric_axis(settings: &Settings) -> Option<String> {
+    let of_quorums = [Parameter::N, Parameter::R, Parameter::W].map(|parameter| parameter.axis(settings));
+    let axes = settings.axes.iter().filter(|axis| !of_quorums.contains(&axis.as_str()));
+    let numeric =
+        axes.filter_map(|axis| Some((NumericAxis::from_settings(settings, axis)?, settings.values(axis).len())));
+    numeric.filter(|(_, count)| *count >= 3).max_by_key(|(_, count)| *count).map(|(axis, _)| axis.name)
+}
+
+/// One metric against a numeric axis, or else by setting.
+fn of_column(settings: &Settings, column: &str, axis: Option<&str>) -> Option<Figure> {
+    match axis {
+        Some(axis) => sliced::chart(settings, column, axis, None).ok(),
+        None => by_setting(settings, column),
+    }
 }

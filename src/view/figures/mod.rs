@@ -15,6 +15,7 @@ mod levels;
 mod load;
 mod metric;
 pub mod nines;
+mod phases;
 mod quantity;
 mod quorums;
 mod request;
@@ -41,6 +42,8 @@ pub use metric::against;
 pub(crate) use metric::custom_figure_hint;
 pub(crate) use request::{Request, value_on};
 pub(super) use settings::in_window;
+#[cfg(feature = "cli")]
+pub(super) use settings::overlaps;
 pub(crate) use sliced::sliced;
 pub(crate) use units::unit_size_on_axis;
 pub(crate) use visibility::add_predictions;
@@ -63,11 +66,15 @@ const CASE_FIGURES: &[(&str, SweepFigureBuilder)] =
 /// The figures that have a file for each value of the axes other than N, R and W.
 const CURVES: &str = "trade-off";
 const GRIDS: &str = "quorums";
+const FAULT_CURVES: &str = "fault-trade-off";
+const FAULT_GRIDS: &str = "fault-quorums";
 /// The read and the write half of the curves.
 pub(crate) const HALVES: [&str; 2] = ["trade-off-get", "trade-off-put"];
 
 const OF_SWEEPS: &[(&str, SweepFigureBuilder)] = &[
     ("throughput-latency", |sweep| each(curve::curve(sweep), Drawing::Chart)),
+    (FAULT_CURVES, |sweep| each(trade_off::under_faults(sweep, FAULT_CURVES), Drawing::Facets)),
+    (FAULT_GRIDS, |sweep| each(quorums::under_faults(sweep, FAULT_GRIDS), Drawing::Grids)),
     ("scorecard", |sweep| each(scorecard::scorecard(sweep), Drawing::Scorecard)),
     (CURVES, |sweep| each(trade_off::curves(sweep), Drawing::Facets)),
     (GRIDS, |sweep| each(quorums::grids(sweep), Drawing::Grids)),
@@ -100,7 +107,7 @@ fn half(settings: &Settings, side: Parameter, name: &str) -> Vec<Drawing> {
 /// Whether `name` means the figure whose files have this stem.
 pub(crate) fn matches_name(stem: &str, name: &str) -> bool {
     let is_of_a_value = stem.strip_prefix(name).is_some_and(|rest| rest.starts_with('-')) && !HALVES.contains(&stem);
-    stem == name || [CURVES, GRIDS].contains(&name) && is_of_a_value
+    stem == name || [CURVES, GRIDS, FAULT_CURVES, FAULT_GRIDS].contains(&name) && is_of_a_value
 }
 
 /// What a sweep must have for the figure `name` to exist, where that is not obvious.
@@ -109,6 +116,9 @@ pub(crate) fn prerequisite(name: &str) -> Option<&'static str> {
     match name {
         CURVES => Some("curves need an axis on R or W, stale reads and latencies; `scorecard` compares any settings"),
         GRIDS => Some("the grid needs an axis on R or W"),
+        FAULT_CURVES | FAULT_GRIDS => Some(
+            "it needs an axis on R or W, and operations both without a fault and from one on, in results of version 0.11 or later",
+        ),
         "visibility" => Some(visibility::ADVICE),
         _ => None,
     }
@@ -133,12 +143,13 @@ pub(crate) fn requested(results: &Results, request: &Request) -> Vec<Drawing> {
             let mut makers = of_sweep(sweep).to_vec();
             // Named consistency levels have no natural order, so their grid is easier to read than their curves.
             let are_named = levels::has_named_levels(&settings.list.iter().collect::<Vec<_>>());
-            if let Some(curves) = makers.iter().position(|(name, _)| *name == CURVES && are_named) {
-                makers.swap(curves, curves + 1);
+            for curves in [CURVES, FAULT_CURVES].into_iter().filter(|_| are_named) {
+                makers.iter().position(|(name, _)| *name == curves).into_iter().for_each(|at| makers.swap(at, at + 1));
             }
             let mut drawings: Vec<Drawing> = makers.iter().flat_map(|(_, make)| make(&settings)).collect();
             if !sweep.values.has_cases() {
                 drawings.extend(metric::expectation_figures(&settings, &drawings).into_iter().map(Drawing::Chart));
+                metric::lead_with_what_varies(&settings, &mut drawings);
             }
             let mixed = levels::mixed_note(&settings).filter(|_| !levels::groups(&settings).is_empty());
             drawings.iter_mut().for_each(|drawing| drawing.notes_mut().extend(mixed.clone()));

@@ -3,14 +3,17 @@
 use super::availability::{fault_words, worst_failures};
 use super::common::{Estimate, capital, distinct};
 use super::harms::{Zero, pooled, zero_note};
-use super::levels::{self, Group, Latencies, Parameter, has_named_levels};
+use super::levels::{self, Group, Latencies, Measures, Parameter, Tail, has_named_levels};
+use super::phases::{self, Stages};
 use super::settings::{Setting, Settings};
 use crate::campaign::harms::HarmKind;
+use crate::campaign::harms::total::Harm;
 use crate::check::evaluate::median;
 use crate::measure::wording::significant;
 use crate::plot::apart;
 use crate::plot::grids::{Cell, Grid, Grids, Section, Side};
 use crate::plot::legend::{Key, Sign};
+use crate::view::numbers::failed_range;
 
 /// A margin shows a range of latencies instead of their median if they differ by more than this factor.
 const SIMILAR: f64 = 1.5;
@@ -30,7 +33,62 @@ pub fn grids(settings: &Settings) -> Vec<Grids> {
         figure.notes.extend(note);
         Some(Grids { name, ..figure })
     };
-    let mut figures: Vec<Grids> = levels::files("quorums", &groups).into_iter().filter_map(figure_of).collect();
+    with_shared_shades(levels::files("quorums", &groups).into_iter().filter_map(figure_of).collect())
+}
+
+/// The grids without a fault and from it on.
+pub fn under_faults(settings: &Settings, name: &str) -> Vec<Grids> {
+    let figure_of = |file: Stages| {
+        let mut sections = Vec::new();
+        for (stage, kind) in
+            file.rows.iter().flat_map(|row| [HarmKind::StaleReads, HarmKind::FailedOperations].map(|kind| (row, kind)))
+        {
+            let margins = (kind == HarmKind::StaleReads).then_some(stage as &dyn Measures);
+            if margins.is_none()
+                && stage.settings.iter().filter_map(|one| stage.harm(one, kind)).all(|harm| harm.total == 0)
+            {
+                continue;
+            }
+            let cell = |setting: &Setting| harm_cell(setting, stage.harm(setting, kind).as_ref());
+            let [reads, writes] = [Parameter::R, Parameter::W].map(|side| stage.percentile(side));
+            let names =
+                if reads == writes { format!("{reads} latency") } else { format!("read {reads}, write {writes}") };
+            sections.push(Section {
+                title: format!("{}: {} (%)", stage.title, kind.words()),
+                aside: margins.map_or(String::new(), |_| format!("Margins: {names} (ms)")),
+                grids: Parameter::N.split(&stage.settings).iter().map(|(_, own)| grid(own, margins, &cell)).collect(),
+            });
+        }
+        let lost = |setting: &Setting| setting.harm(HarmKind::LostWrites).copied();
+        let last = &file.rows[file.rows.len() - 1].settings;
+        if last.iter().filter_map(|one| lost(one)).any(|harm| harm.total > 0) {
+            let cell = |setting: &Setting| harm_cell(setting, lost(setting).as_ref());
+            let grids = Parameter::N.split(last).iter().map(|(_, own)| grid(own, None, &cell)).collect();
+            sections.push(Section { title: "Whole runs: lost writes (%)".into(), aside: String::new(), grids });
+        }
+        Grids {
+            name: file.name,
+            darkest: 0.0,
+            title: format!("Stale reads by R and W, without and with the fault{}", file.with),
+            about: settings.about("Darker is worse."),
+            legend: legend(&file.settings, &sections),
+            sections,
+            notes: [
+                file.notes,
+                vec![margin_note()],
+                Vec::from_iter(zero_note(&file.settings, &[HarmKind::StaleReads])),
+            ]
+            .concat(),
+        }
+    };
+    with_shared_shades(phases::files(settings, name).into_iter().map(figure_of).collect())
+}
+
+fn margin_note() -> String {
+    format!("A margin has the median of its row or column, or the range if its ends differ more than {SIMILAR} times.")
+}
+
+fn with_shared_shades(mut figures: Vec<Grids>) -> Vec<Grids> {
     let cells = figures
         .iter()
         .flat_map(|figure_of| &figure_of.sections)
@@ -49,19 +107,19 @@ fn figure(settings: &Settings, latencies: &Latencies, group: &Group) -> Option<G
     });
     let failures = || all.iter().filter_map(|setting| worst_failures(setting));
     let mut notes = latencies.notes(settings, all, &[Parameter::R, Parameter::W]);
-    notes.push(format!(
-        "A margin has the median of its row or column, or the range if its ends differ more than {SIMILAR} times."
-    ));
+    notes.push(margin_note());
     let mut sections: Vec<Section> = Vec::new();
     for &kind in &kinds {
         let is_of_faults = kind == HarmKind::FailedOperations && failures().any(|worst| worst.share > 0.0);
-        let cell = |setting: &Setting| if is_of_faults { failures_cell(setting) } else { harm_cell(setting, kind) };
-        let margins = sections.is_empty().then_some(latencies);
+        let cell = |setting: &Setting| {
+            if is_of_faults { failures_cell(setting) } else { harm_cell(setting, setting.harm(kind)) }
+        };
+        let margins = sections.is_empty().then_some(latencies as &dyn Measures);
         let when = if is_of_faults { format!(" {}", fault_words(all)) } else { String::new() };
         let run = if is_of_faults && failures().any(|worst| !worst.is_pooled) { ", median run" } else { "" };
         sections.push(Section {
             title: format!("{}{when}{run} (%)", capital(kind.words())),
-            aside: margins.map_or(String::new(), |latencies| format!("Margins: {} latency (ms)", latencies.name())),
+            aside: margins.map_or(String::new(), |_| format!("Margins: {} latency (ms)", latencies.name())),
             grids: Parameter::N.split(all).iter().map(|(_, own)| grid(own, margins, &cell)).collect(),
         });
     }
@@ -78,12 +136,11 @@ fn figure(settings: &Settings, latencies: &Latencies, group: &Group) -> Option<G
     })
 }
 
-fn grid(settings: &[&Setting], margins: Option<&Latencies>, cell: &dyn Fn(&Setting) -> Cell) -> Grid {
+fn grid(settings: &[&Setting], margins: Option<&dyn Measures>, cell: &dyn Fn(&Setting) -> Cell) -> Grid {
     let side = |parameter: Parameter, operation: &str| {
-        let margin = |latencies: &Latencies| {
-            let times =
-                |own: &[&Setting]| own.iter().filter_map(|one| Some(latencies.estimate(one, parameter)?.0)).collect();
-            parameter.split(settings).iter().map(|(_, own)| margin(times(own))).collect()
+        let margin = |measures: &dyn Measures| {
+            let tails = |own: &[&Setting]| Vec::from_iter(own.iter().filter_map(|one| measures.tail(one, parameter)));
+            parameter.split(settings).iter().map(|(_, own)| margin(&tails(own))).collect()
         };
         Side {
             key: parameter.letter().into(),
@@ -106,7 +163,15 @@ fn grid(settings: &[&Setting], margins: Option<&Latencies>, cell: &dyn Fn(&Setti
     }
 }
 
-fn margin(times: Vec<f64>) -> String {
+/// If failures reach the percentile in any setting of a row or column, their share stands in the place of its times.
+fn margin(tails: &[Tail]) -> String {
+    if let Some(failed) = failed_range(tails.iter().filter_map(|tail| tail.failed())) {
+        return format!(
+            "{}{failed} fail",
+            if tails.iter().all(|tail| tail.failed().is_some()) { "" } else { "up to " }
+        );
+    }
+    let times = Vec::from_iter(tails.iter().filter_map(|tail| Some(tail.time()?.0)));
     match [f64::min, f64::max].map(|end| times.iter().copied().reduce(end)) {
         [Some(least), Some(most)] if most > SIMILAR * least => format!("{}–{}", two_digits(least), two_digits(most)),
         [Some(_), _] => two_digits(median(&times)),
@@ -132,9 +197,9 @@ fn cell(setting: &Setting, estimate: Option<Estimate>, zero: &str) -> Cell {
     Cell { value, interval: interval.flatten(), text, is_beyond: setting.overlaps(), setting: setting.number as u64 }
 }
 
-fn harm_cell(setting: &Setting, kind: HarmKind) -> Cell {
-    let zero = if Zero::from_setting(setting, kind) == Some(Zero::Never) { GUARANTEED } else { NONE_SEEN };
-    cell(setting, setting.harm(kind).map(pooled), zero)
+fn harm_cell(setting: &Setting, harm: Option<&Harm>) -> Cell {
+    let zero = if harm.and_then(|harm| Zero::of(setting, harm)) == Some(Zero::Never) { GUARANTEED } else { NONE_SEEN };
+    cell(setting, harm.map(pooled), zero)
 }
 
 fn failures_cell(setting: &Setting) -> Cell {

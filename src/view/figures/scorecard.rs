@@ -1,16 +1,14 @@
 //! The scorecard shows which setting to choose, and why: a row for each setting, a column for each criterion.
 
-use super::common::{distinct, listed, window_words};
+use super::common::{distinct, listed};
 use super::criteria::{self, Criterion, Source};
 use super::harms::{never_note, zero_note};
 use super::settings::{Setting, Settings};
 use crate::campaign::advice::answer::{Fit, SettingFit};
-use crate::campaign::advice::evidence::BEFORE;
 use crate::campaign::harms::HarmKind;
 use crate::kernel::sort;
 use crate::measure::wording::counted;
 use crate::plot::scorecard::{Row, Scorecard, Verdict};
-use crate::view::IN_FLIGHT;
 
 /// The largest number of rows that can be read at a glance.
 const ROWS_MAX: usize = 40;
@@ -104,10 +102,6 @@ fn notes(settings: &Settings, drawn: &[&Setting], criteria: &[Criterion]) -> Vec
         _ => format!("{times}Shares are pooled. {lines} confidence intervals.{open}"),
     })];
     notes.extend(settings.warnings());
-    let is_before = |one: &&Criterion| one.column.details.iter().any(|line| line.ends_with(&window_words(BEFORE)));
-    if criteria.iter().filter(is_before).flat_map(|one| &one.cells).any(|cell| cell.value == Some(f64::INFINITY)) {
-        notes.push(format!("Failures before any fault: {IN_FLIGHT}."));
-    }
     if settings.answer.is_none() && drawn.iter().any(|setting| setting.dominated_by.is_some()) {
         notes.push("Pale: another setting Pareto-dominates it and has at least as many copies.".into());
     }

@@ -234,7 +234,12 @@ impl<'a> Settings<'a> {
 
     /// The label of an axis, with its window if runs have faults.
     pub fn in_window(&self, label: &str, window: &str) -> String {
-        let windows = || self.list.iter().flat_map(|setting| &setting.windows).map(|row| row.text("window"));
+        Settings::in_window_of(&Vec::from_iter(&self.list), label, window)
+    }
+
+    /// As [`Settings::in_window`], in a figure of some settings.
+    pub fn in_window_of(drawn: &[&Setting], label: &str, window: &str) -> String {
+        let windows = || drawn.iter().flat_map(|setting| &setting.windows).map(|row| row.text("window"));
         let faults =
             match &distinct(windows().filter(|name| !["before", "during", "after", "recovery"].contains(name)))[..] {
                 [only] => format!("{only:?}"),

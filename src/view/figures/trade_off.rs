@@ -3,7 +3,8 @@
 use super::availability::{fault_words, worst_failures};
 use super::common::axis;
 use super::harms::{ZERO_LABELS, Zero, pooled, zero_notes};
-use super::levels::{self, Group, Latencies, Parameter, has_named_levels};
+use super::levels::{self, Group, Latencies, Measures, Parameter, Tail, has_named_levels};
+use super::phases::{self, Stage, Stages};
 use super::settings::{Setting, Settings};
 use crate::campaign::harms::HarmKind::StaleReads;
 use crate::check::evaluate::median;
@@ -11,6 +12,7 @@ use crate::kernel::sort;
 use crate::plot::facets::{Dot, Facet, Facets, Guide, Line, Naming, Row, Stroke};
 use crate::plot::figure::{Form, Point, Scale};
 use crate::plot::legend::Sign;
+use crate::view::numbers::failed_range;
 
 /// A value of R or W is flagged if more than this share of operations fails during a fault in each of its settings.
 const MANY_FAILURES: f64 = 0.05;
@@ -52,6 +54,48 @@ fn has_stale_reads(group: &Group) -> bool {
     group.settings.iter().filter_map(|setting| setting.harm(StaleReads)).any(|harm| harm.total > 0)
 }
 
+/// The curves without a fault and from it on, as rows on shared axes.
+pub fn under_faults(settings: &Settings, name: &str) -> Vec<Facets> {
+    let figure_of = |file: Stages| {
+        let mut sides = vec![Parameter::R, Parameter::W];
+        sides.retain(|side| side.values(&file.settings).len() > 1);
+        // The axis names the percentile, unless the rows have different ones.
+        let shared = |side| {
+            Some(file.rows[0].percentile(side)).filter(|own| file.rows.iter().all(|row| row.percentile(side) == *own))
+        };
+        let row = |stage: &Stage| {
+            let by_n = Parameter::N.split(&stage.settings);
+            let builder = PanelBuilder { measures: stage, all: &file.settings, flags_failures: false };
+            let mut panels =
+                Vec::from_iter(by_n.iter().flat_map(|(_, own)| builder.panels(own, &sides, &own[0].stored.n_label())));
+            for panel in panels.iter_mut().filter(|panel| shared(sides[panel.x]).is_none()) {
+                panel.title += &format!(", {}", stage.percentile(sides[panel.x]));
+            }
+            Row { title: stage.title.clone(), panels }
+        };
+        let label = |side: Parameter| {
+            format!(
+                "{} latency{} (ms)",
+                operation(side),
+                shared(side).map_or(String::new(), |name| format!(", {name}"))
+            )
+        };
+        let labels = (Vec::from_iter(sides.iter().copied().map(label)), "Stale reads".into());
+        let figure = frame(settings, &file.settings, file.rows.iter().map(row).collect(), labels)?;
+        Some(Facets {
+            name: file.name,
+            title: format!("Stale reads against latency, without and with the fault{}", file.with),
+            notes: [file.notes, figure.notes.clone()].concat(),
+            ..figure
+        })
+    };
+    phases::files(settings, name).into_iter().filter_map(figure_of).collect()
+}
+
+fn operation(side: Parameter) -> &'static str {
+    if side == Parameter::R { "Read" } else { "Write" }
+}
+
 fn figure(
     settings: &Settings,
     latencies: &Latencies,
@@ -60,79 +104,94 @@ fn figure(
     name: String,
 ) -> Option<Facets> {
     let all: Vec<&Setting> = groups.iter().flat_map(|group| group.settings.clone()).collect();
-    let mut rows = Vec::new();
+    let (builder, mut rows) = (PanelBuilder { measures: latencies, all: &all, flags_failures: true }, Vec::new());
     for group in groups {
         for (_, own) in Parameter::N.split(&group.settings) {
             let n = own[0].stored.n_label();
-            let panel_title = if groups.len() > 1 { format!("{}, {n}", group.label) } else { n };
-            let panels = sides.iter().enumerate().map(|(x, &raised)| {
-                let panel = PanelBuilder { raised, latencies, all: &all }.panel(&own);
-                Facet { title: format!("{panel_title}: raising {}", raised.letter()), x, ..panel }
-            });
-            rows.push(Row { title: String::new(), panels: panels.filter(|panel| !panel.guides.is_empty()).collect() });
+            let title = if groups.len() > 1 { format!("{}, {n}", group.label) } else { n };
+            rows.push(Row { title: String::new(), panels: builder.panels(&own, sides, &title) });
         }
     }
+    let x = |side: &Parameter| {
+        let label = format!("{} latency, {} (ms)", operation(*side), latencies.name());
+        Settings::in_window_of(&all, &label, settings.latency_window())
+    };
+    let y = Settings::in_window_of(&all, "Stale reads", settings.harm_window());
+    let mut figure = frame(settings, &all, rows, (sides.iter().map(x).collect(), y))?;
+    if figure.panels().flat_map(|panel| &panel.guides).any(|guide| guide.label.ends_with('†')) {
+        figure.legend.push(Sign::None.means(format!("† over {}% fail {}", MANY_FAILURES * 100.0, fault_words(&all))));
+    }
+    let letters: Vec<&str> = sides.iter().map(|side| side.letter()).collect();
+    let with =
+        if groups.len() > 1 || groups[0].label.is_empty() { String::new() } else { format!(", {}", groups[0].label) };
+    Some(Facets {
+        name,
+        title: format!("Stale reads against latency as {} rises{with}", letters.join(" or ")),
+        notes: [latencies.notes(settings, &all, sides), figure.notes.clone()].concat(),
+        ..figure
+    })
+}
+
+/// A figure without name and title around some panels; `None` if no read was stale. `labels` are those of the horizontal
+/// axes and of the vertical one.
+fn frame(settings: &Settings, all: &[&Setting], mut rows: Vec<Row>, labels: (Vec<String>, String)) -> Option<Facets> {
     rows.retain(|row| !row.panels.is_empty());
     let panels = || rows.iter().flat_map(|row| &row.panels);
     let shares = || panels().flat_map(Facet::dots).map(|dot| dot.point.y).filter(|share| *share > 0.0);
     let span = shares().reduce(f64::max)? / shares().reduce(f64::min)?;
     let [apart, overlap] =
-        if has_named_levels(&all) { ["may not overlap", "always overlap"] } else { ["R+W≤N", "R+W>N"] };
-    let mut legend = vec![Sign::Hollow.means(apart), Sign::Filled.means(overlap)];
-    if panels().flat_map(|panel| &panel.guides).any(|guide| guide.label.ends_with('†')) {
-        legend.push(Sign::None.means(format!("† over {}% fail {}", MANY_FAILURES * 100.0, fault_words(&all))));
-    }
-    let x = |side: &Parameter| {
-        let operation = if *side == Parameter::R { "Read" } else { "Write" };
-        let has_zero = all.iter().any(|one| latencies.estimate(one, *side).is_some_and(|(ms, _)| ms == 0.0));
-        let scale = if has_zero { Scale::Linear } else { Scale::Log };
-        axis(
-            settings.in_window(&format!("{operation} latency, {} (ms)", latencies.name()), settings.latency_window()),
-            scale,
-            Form::Plain,
-        )
+        if has_named_levels(all) { ["may not overlap", "always overlap"] } else { ["R+W≤N", "R+W>N"] };
+    let x = |(number, label): (usize, String)| {
+        let has = |x: f64| panels().filter(|panel| panel.x == number).flat_map(Facet::dots).any(|dot| dot.point.x == x);
+        let label = if has(f64::INFINITY) { format!("{label}, or share that fails") } else { label };
+        axis(label, if has(0.0) { Scale::Linear } else { Scale::Log }, Form::Plain)
     };
-    let letters: Vec<&str> = sides.iter().map(|side| side.letter()).collect();
-    let with =
-        if groups.len() > 1 || groups[0].label.is_empty() { String::new() } else { format!(", {}", groups[0].label) };
+    let has_strip = panels().flat_map(Facet::dots).any(|dot| dot.point.x.is_infinite());
+    let strip = has_strip.then(|| {
+        "In the grey strip, failures reach the tail of the latency. Dotted lines lead off a scale.".to_string()
+    });
     let bars = if settings.seeds.1 > 1 { "Bars are 95 % confidence intervals." } else { "One run per setting." };
     Some(Facets {
-        name,
-        title: format!("Stale reads against latency as {} rises{with}", letters.join(" or ")),
+        name: String::new(),
+        title: String::new(),
         about: settings.about(bars),
-        x: sides.iter().map(x).collect(),
-        y: axis(
-            settings.in_window("Stale reads", settings.harm_window()),
-            if span > LINEAR_SPAN { Scale::Log } else { Scale::Linear },
-            Form::Percent,
-        ),
+        x: labels.0.into_iter().enumerate().map(x).collect(),
+        y: axis(labels.1, if span > LINEAR_SPAN { Scale::Log } else { Scale::Linear }, Form::Percent),
         rows,
         shelves: ZERO_LABELS.map(String::from).into(),
         naming: Naming::Start,
-        legend,
-        notes: [latencies.notes(settings, &all, sides), zero_notes(&all, &[StaleReads])].concat(),
+        legend: vec![Sign::Hollow.means(apart), Sign::Filled.means(overlap)],
+        notes: strip.into_iter().chain(zero_notes(all, &[StaleReads])).collect(),
     })
 }
 
 /// Builds the panels in which R or W increases along the horizontal axis, with a line for each value of the other.
 struct PanelBuilder<'a> {
-    raised: Parameter,
-    latencies: &'a Latencies,
+    measures: &'a dyn Measures,
     /// The settings of all panels, so that a line has the same style in each.
     all: &'a [&'a Setting<'a>],
+    /// Whether guides flag the failures during faults, which the latencies may not cover.
+    flags_failures: bool,
 }
 
 impl PanelBuilder<'_> {
-    fn panel<'a>(&self, settings: &[&'a Setting<'a>]) -> Facet {
-        let fixed = if self.raised == Parameter::R { Parameter::W } else { Parameter::R };
-        let steps = self.steps(settings);
+    fn panels<'a>(&self, settings: &[&'a Setting<'a>], sides: &[Parameter], title: &str) -> Vec<Facet> {
+        let panel = |(x, &raised): (usize, &Parameter)| Facet {
+            title: format!("{title}: raising {}", raised.letter()),
+            x,
+            ..self.panel(settings, raised)
+        };
+        sides.iter().enumerate().map(panel).filter(|panel| !panel.guides.is_empty()).collect()
+    }
+
+    fn panel<'a>(&self, settings: &[&'a Setting<'a>], raised: Parameter) -> Facet {
+        let fixed = if raised == Parameter::R { Parameter::W } else { Parameter::R };
+        let steps = self.steps(settings, raised);
         let mut lines = Vec::new();
         for (style, value) in fixed.values(self.all).iter().enumerate() {
             let dots = steps.iter().enumerate().filter_map(|(guide, (_, own))| {
-                Some(Dot {
-                    guide: Some(guide),
-                    ..self.dot(own.iter().find(|setting| fixed.value_in(setting) == value)?)?
-                })
+                let setting = own.iter().find(|setting| fixed.value_in(setting) == value)?;
+                Some(Dot { guide: Some(guide), ..self.dot(setting, raised)? })
             });
             let dots: Vec<Dot> = dots.collect();
             lines.extend((!dots.is_empty()).then(|| Line {
@@ -144,36 +203,43 @@ impl PanelBuilder<'_> {
         }
         let mut guides: Vec<Guide> = steps.into_iter().map(|(guide, _)| guide).collect();
         if let Some(leftmost) = guides.iter_mut().min_by(|one, other| one.x.total_cmp(&other.x)) {
-            leftmost.label = self.raised.label(&leftmost.label);
+            leftmost.label = raised.label(&leftmost.label);
         }
         Facet { guides, lines, ..Facet::default() }
     }
 
-    /// A vertical guide line for each value of R or W, at the median latency of its settings. Named levels are ordered
-    /// by that latency.
-    fn steps<'a>(&self, settings: &[&'a Setting<'a>]) -> Vec<(Guide, Vec<&'a Setting<'a>>)> {
-        let step = |(value, own): (String, Vec<&'a Setting<'a>>)| {
-            let times: Vec<f64> =
-                own.iter().filter_map(|one| Some(self.latencies.estimate(one, self.raised)?.0)).collect();
-            let fails = own.iter().all(|one| worst_failures(one).is_some_and(|worst| worst.share > MANY_FAILURES));
-            let label = if fails { value + "†" } else { value };
-            (!times.is_empty()).then(|| (Guide { x: median(&times), label }, own))
-        };
-        let mut steps: Vec<_> = self.raised.split(settings).into_iter().filter_map(step).collect();
+    /// A vertical guide line for each value of R or W, at the median latency of its settings. Those whose failures reach the
+    /// percentile have one beyond the axis. Named levels are ordered by their latency.
+    fn steps<'a>(&self, settings: &[&'a Setting<'a>], raised: Parameter) -> Vec<(Guide, Vec<&'a Setting<'a>>)> {
+        let tail = |one: &&Setting| self.measures.tail(one, raised);
+        let (mut steps, mut beyond) = (Vec::new(), Vec::new());
+        for (value, own) in raised.split(settings) {
+            let (failing, own): (Vec<_>, Vec<_>) =
+                own.into_iter().partition(|one| tail(one).and_then(Tail::failed).is_some());
+            let times = Vec::from_iter(own.iter().filter_map(|one| Some(tail(one)?.time()?.0)));
+            let fails = |one: &&Setting| worst_failures(one).is_some_and(|worst| worst.share > MANY_FAILURES);
+            let label =
+                if self.flags_failures && own.iter().all(fails) { format!("{value}†") } else { value.clone() };
+            steps.extend((!times.is_empty()).then(|| (Guide { x: median(&times), label, foot: String::new() }, own)));
+            let foot = failed_range(failing.iter().filter_map(|one| tail(one)?.failed()));
+            beyond.extend(foot.map(|foot| (Guide { x: f64::INFINITY, label: value, foot }, failing)));
+        }
         if has_named_levels(settings) {
             sort::by(&mut steps, |(one, _), (other, _)| one.x.total_cmp(&other.x));
         }
+        steps.extend(beyond);
         steps
     }
 
-    fn dot(&self, setting: &Setting) -> Option<Dot> {
-        let (x, x_interval) = self.latencies.estimate(setting, self.raised)?;
-        let (y, y_interval) = pooled(setting.harm(StaleReads)?);
-        let label = Some(self.raised.label(self.raised.value_in(setting)));
+    fn dot(&self, setting: &Setting, raised: Parameter) -> Option<Dot> {
+        let (x, x_interval) = self.measures.tail(setting, raised)?.time().unwrap_or((f64::INFINITY, None));
+        let stale = self.measures.harm(setting, StaleReads)?;
+        let (y, y_interval) = pooled(&stale);
+        let label = Some(raised.label(raised.value_in(setting)));
         Some(Dot {
             point: Point { x, y, x_interval, y_interval, label, ..setting.point() },
             is_hollow: !setting.overlaps(),
-            shelf: Zero::from_setting(setting, StaleReads).map(Zero::shelf),
+            shelf: Zero::of(setting, &stale).map(Zero::shelf),
             guide: None,
         })
     }

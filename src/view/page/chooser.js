@@ -247,7 +247,7 @@ class Chooser {
       chart.onpick = (number) => this.choose(number);
       chart.choose(this.chosen.setting);
     }
-    const tradeOff = charts.find((chart) => /^(trade-off|quorums)/.test(chart.element.dataset.figure));
+    const tradeOff = charts.find((chart) => /^(fault-)?(trade-off|quorums)/.test(chart.element.dataset.figure));
     if (tradeOff) this.verdict.after(tradeOff.element);
   }
 
@@ -350,7 +350,7 @@ class Chooser {
     if (fit) {
       const [name, said] = { meets: ["meets-all", "Meets the bounds"], undecided: ["undecided", "Undecided"], fails: ["fails", "Violates a bound"] }[fit.fit];
       const caveat = fit.bounds.find(({ note }) => note);
-      parts.splice(1, 0, el("p", { id: "fit", class: `fit ${name}` }, el("strong", {}, said), fit.text ? `: ${fit.text}.` : ".", fit.fit === "meets" && caveat && ` After ${plain(fit.seeds)} runs, ${caveat.note}.`));
+      parts.splice(1, 0, el("p", { id: "fit", class: `fit ${name}` }, el("strong", {}, said), fit.text ? `: ${fit.text}.` : ".", fit.fit === "meets" && caveat && (caveat.note.startsWith("based on") ? ` B${caveat.note.slice(1)}.` : ` After ${plain(fit.seeds)} runs, ${caveat.note}.`)));
     }
     if (sweep.frontier && sweep.frontier.conclusive !== false) {
       const { best, dominated, trade_offs = [] } = sweep.frontier;

@@ -224,10 +224,11 @@ fn fault(run: &SummaryOfRun, fault: &FaultOutcome) -> String {
         // In a sampled run, the count of hits mixes sampled messages with unsampled ones such as heartbeats, so it is
         // omitted.
         _ if run.metric(&Metric::RunSample).is_some() => "took effect".into(),
-        (_, hits) if fault.loses_data => format!("affected {} keys and requests", count(hits)),
+        (_, hits) if fault.loses_data => format!("affected {} keys and messages", count(hits)),
         (_, hits) if fault.holds_messages => format!("delayed or dropped {}", counted(hits, "message")),
         ("cut", hits) => format!("dropped {}", counted(hits, "message")),
-        ("link", hits) => format!("affected {}", counted(hits, "message")),
+        ("slow", hits) => format!("affected {} messages and disk accesses", count(hits)),
+        ("link" | "crash" | "pause", hits) => format!("affected {}", counted(hits, "message")),
         ("wipe", hits) => format!("deleted {}", counted(hits, "key")),
         ("skew", hits) => format!("changed {}", counted(hits, "timestamp")),
         ("disk_error", hits) => format!("caused {}", counted(hits, "disk error")),

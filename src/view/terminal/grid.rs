@@ -1,19 +1,27 @@
 //! A sweep over R and W as grids: a harm in the cells, and the latencies of reads and writes in the margins.
+//!
+//! With a fault there is one grid before it, and one from it on.
 
 use super::harms::{caveat, is_guaranteed};
 use super::settings::SETTINGS_ON_A_SCREEN;
 use super::{align, answer, columns, table};
 use crate::campaign::harms::HarmKind;
+use crate::campaign::harms::total::Harm;
 use crate::encoding::Named;
 use crate::measure::metrics::MetricOp;
-use crate::measure::wording::{brief, share, significant};
-use crate::results::settings_table::Column;
+use crate::measure::wording::share;
+use crate::results::phases::{self, Phase, PhaseKind};
 use crate::results::summary::{AxisOfSweep, SettingOfSweep, SkippedSetting, SummaryOfSweep};
 use crate::scenario::sweep::written_name;
-use crate::view::percentile::Percentile;
+use crate::view::figures::overlaps;
+use crate::view::numbers::{failed_range, range};
+use crate::view::percentile::{Percentile, WRITE_FAILS_WITH_READ, name_of, seeds_for_p999};
 
 /// The largest number of panels. With more combinations of the other axes, a table is easier to read.
 const PANELS_MAX: usize = 6;
+
+/// Fewer failures reach no percentile, so a sentence is enough for them.
+const FAILED_IN_A_GRID: f64 = 0.001;
 
 /// The grids of a sweep.
 pub(crate) struct Grids<'a> {
@@ -22,6 +30,8 @@ pub(crate) struct Grids<'a> {
     w: &'a AxisOfSweep,
     /// The settings of each combination of the other axes.
     panels: Vec<Vec<&'a SettingOfSweep>>,
+    /// Whether there is no room for two grids side by side.
+    is_narrow: bool,
 }
 
 /// Finds the axis whose label equals `property` in every setting.
@@ -42,7 +52,8 @@ impl<'a> Grids<'a> {
         if is_flat || sweep.has_cases() || sweep.tail_latencies.is_empty() && !is_long {
             return None;
         }
-        let (empty, n) = (|| Grids { sweep, r, w, panels: Vec::new() }, axis_of(sweep, |one| one.n.to_string()));
+        let (empty, n) =
+            (|| Grids { sweep, r, w, panels: Vec::new(), is_narrow: false }, axis_of(sweep, |one| one.n.to_string()));
         let grids = empty().with(|_| true).or_else(|| {
             // A grid for each N says more than a few rows of a very long table.
             let (n, first) =
@@ -51,7 +62,8 @@ impl<'a> Grids<'a> {
                 empty().other_axes().all(|axis| axis == n.name || one.values.get(axis) == first.values.get(axis))
             })
         })?;
-        grids.text().lines().all(|line| columns(line) <= width).then_some(grids)
+        let fits = |grids: &Grids<'_>| grids.text().lines().all(|line| columns(line) <= width);
+        Some(Grids { is_narrow: !fits(&grids), ..grids }).filter(fits)
     }
 
     /// Keeps only the settings that `is_shown` accepts. Returns `None` if they need too many panels.
@@ -69,6 +81,18 @@ impl<'a> Grids<'a> {
     /// Whether each setting has a cell.
     pub fn are_complete(&self) -> bool {
         self.panels.iter().map(Vec::len).sum::<usize>() == self.sweep.settings.len()
+    }
+
+    /// The harms that need no sentence, because each setting that has them has a cell of them.
+    pub fn complete_harms(&self) -> Vec<HarmKind> {
+        let is_in_cells = |kind: &HarmKind| {
+            self.panels.iter().all(|panel| {
+                let has_none =
+                    |one: &&SettingOfSweep| self.harm(one.setting, *kind, None).is_none_or(|it| it.total == 0);
+                panel.iter().all(has_none) || self.rows_of(panel).concat().iter().any(|block| block.kind == *kind)
+            })
+        };
+        HarmKind::ALL.into_iter().filter(|kind| self.are_complete() && is_in_cells(kind)).collect()
     }
 
     fn other_axes(&self) -> impl Iterator<Item = &str> {
@@ -111,49 +135,154 @@ impl<'a> Grids<'a> {
 
     /// The legend that explains the grids.
     pub fn legend(&self) -> String {
-        let is_before = self.sweep.tail_latencies.iter().any(|column| !column.narrowed.is_empty());
+        let has_phases = !self.sweep.phases.is_empty();
+        let mut harms = self.sweep.phases.iter().filter_map(|phase| phase.harm(HarmKind::FailedOperations));
+        let ranks_failures = harms.any(|harm| harm.fraction >= FAILED_IN_A_GRID);
+        let of_reads = self.margin(MetricOp::Get, None).map(|margin| margin.percentile).unwrap_or_default();
+        let seeds = self.sweep.seeds_for_p999.map(|seeds| seeds_for_p999(seeds, &of_reads));
+        let (title, despite_overlap) = (self.title(self.panels[0][0]), self.despite_overlap());
+        let is_before = !has_phases && self.sweep.tail_latencies.iter().any(|column| !column.narrowed.is_empty());
         let has_never =
             self.sweep.harms.iter().any(|harm| self.harms().contains(&harm.kind) && is_guaranteed(harm, self.sweep));
         let caveat = caveat(self.sweep).unwrap_or_default();
         let parts = [
+            (self.has_short_titles(), &title[..]),
             (true, "pooled over the seeds"),
             (!self.are_complete(), "other settings with --details"),
             (is_before, "latencies before the first fault"),
+            (ranks_failures, "failures count as slowest"),
+            (self.sweep.phases.iter().any(Phase::fails_writes_with_reads), WRITE_FAILS_WITH_READ),
+            (seeds.is_some(), seeds.as_deref().unwrap_or_default()),
             (has_never, "never: the configuration rules it out"),
             (!caveat.is_empty(), &caveat),
+            (despite_overlap.is_some(), despite_overlap.as_deref().unwrap_or_default()),
             (self.sweep.answer.is_some(), "✓ within bounds, ✗ not, ? undecided"),
         ];
         Vec::from_iter(parts.into_iter().filter(|(applies, _)| *applies).map(|(_, text)| text)).join("; ")
     }
 
+    /// Whether the legend names the only panel, to leave room for its cells.
+    fn has_short_titles(&self) -> bool {
+        self.is_narrow && self.panels.len() == 1
+    }
+
+    /// Says why reads were stale where their replicas overlap with those of the writes, which nobody expects.
+    fn despite_overlap(&self) -> Option<String> {
+        let stale = self.sweep.harms.iter().filter(|harm| harm.kind == HarmKind::StaleReads && harm.total > 0);
+        let mut overlapping =
+            stale.filter_map(|harm| self.sweep.settings.get(harm.setting)).filter(|one| overlaps(one));
+        let property = HarmKind::StaleReads.in_catalogue().declaration().ruled_out_by?.name();
+        let lacking =
+            overlapping.find_map(|one| one.guarantees.iter().find(|it| it.property == property && !it.guaranteed))?;
+        // The runs do not tell which of the reasons was at work.
+        let reasons =
+            lacking.reasons.iter().map(|reason| reason.text.clone()).reduce(|all, next| format!("{all}, and {next}"));
+        Some(format!("R+W>N is no guarantee here: {}", reasons.unwrap_or_else(|| lacking.because.clone())))
+    }
+
+    /// The grids of a panel, row by row. With a fault, each phase has a row.
+    fn rows_of(&self, panel: &[&'a SettingOfSweep]) -> Vec<Vec<Block>> {
+        let phases = &self.sweep.phases;
+        let has_phase =
+            |is_from_fault| panel.iter().any(|one| phases::find(phases, one.setting, is_from_fault).is_some());
+        let whole = |kind| vec![Block { kind, phase: None }];
+        if !has_phase(true) {
+            let has_any = |kind: &HarmKind| {
+                panel.iter().any(|one| self.harm(one.setting, *kind, None).is_some_and(|it| it.total > 0))
+            };
+            let kinds = self
+                .harms()
+                .into_iter()
+                .enumerate()
+                .filter(|(at, kind)| *at == 0 || phases.is_empty() || has_any(kind));
+            return kinds.map(|(_, kind)| whole(kind)).collect();
+        }
+        // Settings without the fault show what `before` would.
+        let has_healthy = phases.iter().any(|one| one.kind == PhaseKind::Healthy);
+        let of_phase = |is_from_fault: bool| {
+            let block = |kind| Block { kind, phase: Some(is_from_fault) };
+            let failures =
+                |one: &&SettingOfSweep| self.harm(one.setting, HarmKind::FailedOperations, Some(is_from_fault));
+            let has_failures = panel.iter().filter_map(failures).any(|harm| harm.fraction >= FAILED_IN_A_GRID);
+            Vec::from_iter(
+                [block(HarmKind::StaleReads)]
+                    .into_iter()
+                    .chain(has_failures.then(|| block(HarmKind::FailedOperations))),
+            )
+        };
+        let shown =
+            [false, true].into_iter().filter(|is_from_fault| *is_from_fault || !has_healthy && has_phase(false));
+        shown
+            .map(of_phase)
+            .chain(self.harms().contains(&HarmKind::LostWrites).then(|| whole(HarmKind::LostWrites)))
+            .collect()
+    }
+
     fn panel(&self, panel: &[&'a SettingOfSweep]) -> String {
+        let mut blocks = self.rows_of(panel);
+        if self.is_narrow {
+            blocks = blocks.into_iter().flatten().map(|block| vec![block]).collect();
+        }
+        // The verdicts are of whole runs, so they do not stand in the grid before the fault.
+        let with_verdicts = blocks.iter().position(|own| own[0].phase != Some(false));
+        let mut rows = Vec::<Vec<String>>::new();
+        for (at, beside) in blocks.iter().enumerate() {
+            let has_margins = if beside[0].phase.is_some() { beside[0].kind == HarmKind::StaleReads } else { at == 0 };
+            let mut own = self.block(panel, beside[0], has_margins, Some(at) == with_verdicts);
+            for block in &beside[1..] {
+                own.iter_mut()
+                    .zip(self.block(panel, *block, false, false))
+                    .for_each(|(row, more)| row.extend_from_slice(&more[1..]));
+            }
+            rows.extend((at > 0 && beside[0].phase.is_none()).then(|| vec![String::new()]));
+            rows.extend(own);
+        }
+        let longest = rows.iter().map(Vec::len).max().unwrap_or(0);
+        rows[0].resize(longest, String::new());
+        let text = align(table(&rows[0]).add_rows(&rows[1..]), 1);
+        text.lines().map(|line| line.trim_end().to_string() + "\n").collect()
+    }
+
+    /// The cells of one grid, with its heading and the labels of its rows.
+    fn block(
+        &self,
+        panel: &[&'a SettingOfSweep],
+        block: Block,
+        has_margins: bool,
+        has_verdicts: bool,
+    ) -> Vec<Vec<String>> {
         let lines = |axis: &'a AxisOfSweep| -> Vec<(&String, Vec<usize>)> {
             let with = |label| panel.iter().filter(move |one| one.values.get(&axis.name) == Some(label));
             let all = axis.values.iter().map(|label| (label, Vec::from_iter(with(label).map(|one| one.setting))));
             all.filter(|(_, settings)| !settings.is_empty()).collect()
         };
-        let (by_r, by_w, mut rows) = (lines(self.r), lines(self.w), Vec::<Vec<String>>::new());
-        for (at, kind) in self.harms().into_iter().enumerate() {
-            // Only the first grid has the margins and the verdicts.
-            let [reads, writes] = [MetricOp::Get, MetricOp::Put].map(|op| self.latency(op).filter(|_| at == 0));
-            let mut header = vec![format!("{}: {}", self.title(panel[0]), kind.words())];
-            header.extend(by_w.iter().map(|(w, _)| format!("W={w}")));
-            header.extend(reads.map(|(percentile, _)| format!("read {}", percentile.label(""))));
-            rows.extend((at > 0).then(|| vec![String::new()]));
-            rows.push(header);
-            for (r, in_row) in &by_r {
-                let settings = by_w.iter().map(|(_, in_column)| in_row.iter().find(|one| in_column.contains(one)));
-                let mut row = vec![format!("  R={r}")];
-                row.extend(settings.map(|one| one.map_or("skipped".into(), |one| self.cell(*one, kind, at == 0))));
-                row.extend(reads.map(|(_, latencies)| margin(latencies, in_row)));
-                rows.push(row);
-            }
-            if let Some((percentile, latencies)) = writes {
-                let cells = by_w.iter().map(|(_, in_column)| margin(latencies, in_column));
-                rows.push([format!("  write {}", percentile.label(""))].into_iter().chain(cells).collect());
-            }
+        let (by_r, by_w, title) = (lines(self.r), lines(self.w), self.title(panel[0]));
+        let [reads, writes] = phases::SIDES.map(|op| self.margin(op, block.phase).filter(|_| has_margins));
+        let (separator, subject) = match block.phase {
+            None => (":", block.kind.words()),
+            Some(false) => (",", "before the fault"),
+            Some(true) => (",", "from the fault on"),
+        };
+        let mut header =
+            vec![if self.has_short_titles() { subject.into() } else { format!("{title}{separator} {subject}") }];
+        header.extend(by_w.iter().map(|(w, _)| format!("W={w}")));
+        if let (Some(_), Some(adjective)) = (block.phase, block.kind.words().split(' ').next()) {
+            header[1].insert_str(0, &format!("{adjective}: "));
         }
-        align(table(&rows[0]).add_rows(&rows[1..]), 1).replace(" \n", "\n")
+        header.extend(reads.as_ref().map(|margin| format!("read {}", margin.percentile)));
+        let mut rows = vec![header];
+        for (r, in_row) in &by_r {
+            let settings = by_w.iter().map(|(_, in_column)| in_row.iter().find(|one| in_column.contains(one)));
+            let mut row = vec![format!("  R={r}")];
+            row.extend(settings.map(|one| one.map_or("skipped".into(), |one| self.cell(*one, block, has_verdicts))));
+            row.extend(reads.as_ref().map(|margin| margin.text(in_row)));
+            rows.push(row);
+        }
+        if let Some(margin) = writes {
+            let cells = by_w.iter().map(|(_, in_column)| margin.text(in_column));
+            rows.push([format!("  write {}", margin.percentile)].into_iter().chain(cells).collect());
+        }
+        rows
     }
 
     fn title(&self, setting: &SettingOfSweep) -> String {
@@ -163,15 +292,34 @@ impl<'a> Grids<'a> {
         setting.n_label() + &values.collect::<String>()
     }
 
-    /// The name and the values of the stored percentile.
-    fn latency(&self, op: MetricOp) -> Option<(Percentile<'a>, &'a Column)> {
-        let mut all =
+    /// The latencies of reads or writes, in a phase or as the table of settings has them.
+    fn margin(&self, op: MetricOp, phase: Option<bool>) -> Option<Margin> {
+        let all = &self.sweep.phases;
+        if !all.is_empty() {
+            let stat = phases::shown_percentile(all.iter(), phase == Some(true), op)?;
+            let latency = |setting| phases::find(all, setting, phase == Some(true))?.shown_latency(op, stat);
+            let cells = (0..self.sweep.settings.len())
+                .map(|at| latency(at).map_or((None, None), |one| (one.value, one.failed)));
+            return Some(Margin { percentile: name_of(stat), cells: cells.collect() });
+        }
+        let stored =
             self.sweep.tail_latencies.iter().filter_map(|column| Some((Percentile::in_table(column)?, column)));
-        all.rfind(|(percentile, _)| percentile.op == op.word())
+        let stored = Vec::from_iter(stored.filter(|(percentile, _)| percentile.op == op.word()));
+        let ((_, with_failures), (percentile, shown)) = (stored.first()?, stored.last()?);
+        let cells = with_failures.cells.iter().zip(&shown.cells);
+        let cells = cells.map(|(all, own)| (own.value.filter(|_| all.failed.is_none()), all.failed.or(own.failed)));
+        Some(Margin { percentile: percentile.label(""), cells: cells.collect() })
     }
 
-    fn cell(&self, setting: usize, kind: HarmKind, with_verdict: bool) -> String {
-        let text = match self.sweep.harms.iter().find(|harm| (harm.setting, harm.kind) == (setting, kind)) {
+    fn harm(&self, setting: usize, kind: HarmKind, phase: Option<bool>) -> Option<&'a Harm> {
+        match phase {
+            Some(is_from_fault) => phases::find(&self.sweep.phases, setting, is_from_fault)?.harm(kind),
+            None => self.sweep.harms.iter().find(|harm| (harm.setting, harm.kind) == (setting, kind)),
+        }
+    }
+
+    fn cell(&self, setting: usize, Block { kind, phase }: Block, with_verdict: bool) -> String {
+        let text = match self.harm(setting, kind, phase) {
             None => "–".into(),
             Some(harm) if harm.total > 0 => share(harm.fraction),
             Some(harm) if is_guaranteed(harm, self.sweep) => "never".into(),
@@ -184,19 +332,27 @@ impl<'a> Grids<'a> {
     }
 }
 
-/// The latencies of the settings in a row or column, as a range if they differ. A percentile that falls among failed
-/// operations is not shown as a time.
-fn margin(latencies: &Column, settings: &[usize]) -> String {
-    let cells = || settings.iter().filter_map(|setting| latencies.cells.get(*setting));
-    let end =
-        |pick: fn(f64, f64) -> f64| cells().filter_map(|cell| cell.value).reduce(pick).map(|ms| significant(ms, 2));
-    let time = end(f64::min).zip(end(f64::max)).map(|(least, most)| match least < most {
-        true => format!("{}–{} ms", brief(least), brief(most)),
-        false => format!("{} ms", brief(most)),
-    });
-    match (time, cells().any(|cell| cell.failed.is_some())) {
-        (Some(time), true) => format!("{time} or fails"),
-        (None, true) => "fails".into(),
-        (time, false) => time.unwrap_or("–".into()),
+/// One grid of a panel.
+#[derive(Clone, Copy)]
+struct Block {
+    kind: HarmKind,
+    /// Whether it is of the time from the fault on, or before; `None` for whole runs.
+    phase: Option<bool>,
+}
+
+/// One percentile of reads or of writes.
+struct Margin {
+    percentile: String,
+    /// By setting: the time, or the share of failures if they reach the percentile.
+    cells: Vec<(Option<f64>, Option<f64>)>,
+}
+
+impl Margin {
+    /// The latencies of the settings in a row or column, as a range if they differ.
+    fn text(&self, settings: &[usize]) -> String {
+        let cells = || settings.iter().filter_map(|setting| self.cells.get(*setting));
+        let time = range(cells().filter_map(|(ms, _)| *ms)).map(|ms| format!("{ms} ms"));
+        let failed = failed_range(cells().filter_map(|(_, failed)| *failed)).map(|share| format!("{share} fail"));
+        [time, failed].into_iter().flatten().reduce(|time, failed| format!("{time} or {failed}")).unwrap_or("–".into())
     }
 }

@@ -12,9 +12,9 @@ use crate::view::harm_words::{self, loss_causes};
 use crate::view::headline;
 
 /// Writes what the headline omits about the harms: the worst settings, unless a grid shows them, and the causes.
-pub(super) fn write_summary(out: &mut String, sweep: &SummaryOfSweep, has_grid: bool, width: usize) {
+pub(super) fn write_summary(out: &mut String, sweep: &SummaryOfSweep, in_grids: &[HarmKind], width: usize) {
     let mut lines: Vec<String> = Vec::new();
-    for kind in HarmKind::ALL.into_iter().filter(|_| !has_grid && sweep.settings.len() > 1) {
+    for kind in HarmKind::ALL.into_iter().filter(|kind| !in_grids.contains(kind) && sweep.settings.len() > 1) {
         let some: Vec<&Harm> = sweep.harms.iter().filter(|harm| harm.kind == kind && harm.total > 0).collect();
         lines.extend(worst(&some, sweep));
     }

@@ -7,7 +7,7 @@ use crate::encoding::Named;
 use crate::kernel::sort;
 use crate::measure::Metric;
 use crate::measure::metrics::{MetricOp, Stat};
-use crate::measure::wording::{brief, counted, share, significant};
+use crate::measure::wording::{brief, count, counted, share, significant};
 use crate::results::overview::{RunOverview, exceeds};
 use crate::results::summary::{SummaryOfRun, Value};
 
@@ -70,6 +70,14 @@ fn differing_rows<'a>(all: &'a Named<Named<Value>>, prefix: &str) -> Vec<Row<'a>
     ranked.into_iter().map(|(_, row)| row).collect()
 }
 
+/// How much longer a run must be for the P99.9 of its reads, if they are too few.
+fn longer_for_p999(run: &SummaryOfRun) -> Option<String> {
+    let (needed, reads) =
+        (Metric::Latency(MetricOp::Get, Stat::P999).samples_needed(), run.metric(&Metric::Count(MetricOp::Get))?);
+    let factor = (needed as f64 / reads).ceil();
+    (factor > 1.0 && factor.is_finite()).then(|| format!(" (P99.9 needs {} × `duration`)", count(factor as u64)))
+}
+
 /// Writes the table. The detailed output has a longer table, and takes only the rows of groups from this one.
 pub(super) fn phases(out: &mut String, run: &SummaryOfRun, overview: &RunOverview, verbosity: Verbosity, width: usize) {
     let mut rows = vec![Row { label: "whole run".into(), metrics: &run.metrics }];
@@ -104,7 +112,7 @@ pub(super) fn phases(out: &mut String, run: &SummaryOfRun, overview: &RunOvervie
             1 => "latencies in ms, of successful operations".into(),
             sample => super::operations::sample_note(sample),
         }),
-        text.contains('–').then(|| "– too few samples".into()),
+        text.contains('–').then(|| format!("– too few samples{}", longer_for_p999(run).unwrap_or_default())),
         (!overview.during.is_empty() && (faults.is_empty() || run.faults[0].in_warmup))
             .then(|| format!("during: {}", overview.during)),
         (more > 0).then(|| format!("{} with --details", counted(more, "more group"))),

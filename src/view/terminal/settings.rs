@@ -5,11 +5,12 @@ use super::{DIM, Verbosity, align, answer, columns, paragraph, table};
 use crate::campaign::harms::HarmKind;
 use crate::measure::Metric;
 use crate::measure::metrics::Unit;
-use crate::measure::wording::{beside, brief, counted, share, significant};
+use crate::measure::wording::{beside, brief, counted, quantity, share, significant};
 use crate::results::settings_table::{Average, Cell, Column};
 use crate::results::summary::{SettingOfSweep, SummaryOfSweep};
 use crate::scenario::sweep::written_name;
-use crate::view::IN_FLIGHT;
+use crate::view::percentile::Percentile;
+use crate::view::place::narrow_words;
 
 pub(super) const SETTINGS_ON_A_SCREEN: usize = 20;
 
@@ -18,7 +19,7 @@ const GRIDS_MAX: usize = 2;
 
 /// Writes the table with the columns that were asked for, and as many others as fit.
 pub(super) fn settings(out: &mut String, sweep: &SummaryOfSweep, verbosity: Verbosity, width: usize) {
-    let wanted = wanted_columns(sweep, verbosity);
+    let (constant, wanted) = without_constant(sweep, wanted_columns(sweep, verbosity), verbosity);
     let (headings, most) = (Headings::new(sweep, &wanted), verbosity.item_limit(SETTINGS_ON_A_SCREEN));
     let is_long = sweep.settings.len() > most && sweep.answer.is_none();
     let in_grids =
@@ -33,16 +34,16 @@ pub(super) fn settings(out: &mut String, sweep: &SummaryOfSweep, verbosity: Verb
         }
     };
     out.push_str(&parts.join("\n"));
-    let is_empty = |column: &&Column| column.asked && column.cells.contains(&Cell::default());
-    let fails_before =
-        |column: &&Column| column.narrowed == "in before" && column.cells.iter().any(|cell| cell.failed.is_some());
-    let mut notes = headings.note(&shown);
+    let lacks_cells =
+        |is_asked: bool| shown.iter().any(|one| one.asked == is_asked && one.cells.contains(&Cell::default()));
+    let mut notes = Vec::from_iter(equal_in_all(&constant));
+    notes.extend(headings.note(&[&shown[..], &constant].concat()));
     notes.extend(
-        shown.iter().any(is_empty).then(|| {
+        lacks_cells(true).then(|| {
             format!("– too little data{}", if sweep.is_sampled { ", or not measured in a sample" } else { "" })
         }),
     );
-    notes.extend(shown.iter().any(fails_before).then(|| IN_FLIGHT.into()));
+    notes.extend((lacks_cells(false) && !lacks_cells(true)).then(|| "– not measured, or too few samples".into()));
     notes.extend(sweep.columns.is_empty().then(|| "summary.csv has the numbers of each setting".into()));
     let more = [(wanted.len() - shown.len(), "more column"), (left_out, "more setting")]
         .into_iter()
@@ -72,6 +73,38 @@ fn wanted_columns(sweep: &SummaryOfSweep, verbosity: Verbosity) -> Vec<&Column> 
             || column.apart.as_ref().is_some_and(|place| place.clients.is_some()) && !is_repeated(column)
     };
     sweep.columns.iter().filter(|column| !column.is_hidden && (!is_own_table || is_needed(column))).collect()
+}
+
+/// Takes out the columns that nobody asked for and that read the same in all rows, unless no other would be left.
+fn without_constant<'a>(
+    sweep: &SummaryOfSweep,
+    all: Vec<&'a Column>,
+    verbosity: Verbosity,
+) -> (Vec<&'a Column>, Vec<&'a Column>) {
+    let is_constant = |column: &&Column| {
+        let text = |own: &Cell| own.value.map(|_| cell(column, Some(own)));
+        let first = column.cells.first().and_then(text);
+        !column.asked && column.apart.is_none() && first.is_some() && column.cells.iter().all(|own| text(own) == first)
+    };
+    let is_plain = verbosity == Verbosity::Answer && sweep.answer.is_none() && sweep.precision.is_none();
+    if is_plain && !all.iter().all(is_constant) { all.into_iter().partition(is_constant) } else { (Vec::new(), all) }
+}
+
+/// A sentence such as `all have get P99 541 ms`. The harms have sentences of their own.
+fn equal_in_all(columns: &[&Column]) -> Option<String> {
+    let words = |column: &&Column| {
+        let query = column.query()?;
+        let name = Percentile::in_table(column).map(|one| format!("{} {}", one.op.replace('_', "-"), one.label("")));
+        let value = quantity(column.cells.first()?.value?, query.metric.unit());
+        Some((format!("{} {value}", name.unwrap_or_else(|| query.metric.label())), narrow_words(&query.narrow)))
+    };
+    let all = Vec::from_iter(columns.iter().filter_map(words));
+    let of_place = |own: &[(String, Vec<String>)]| {
+        let numbers = Vec::from_iter(own.iter().map(|(number, _)| number.clone())).join(", ");
+        [vec![numbers], own[0].1.clone()].concat().join(" ")
+    };
+    let parts = Vec::from_iter(all.chunk_by(|one, next| one.1 == next.1).map(of_place));
+    parts.first().map(|_| format!("all have {}", parts.join(", ")))
 }
 
 /// Renders at most `most` settings as a table, and returns the columns used. Required columns that do not fit go into
@@ -161,9 +194,8 @@ pub(super) fn of_run(out: &mut String, columns: &[Column], width: usize) {
     out.push_str(if columns.is_empty() { "" } else { "\n" });
     for column in columns {
         let cell = column.cells.first().copied().unwrap_or_default();
-        let value =
-            cell.value.map(|value| crate::measure::wording::quantity(value, unit(column)) + &remarks(column, &cell));
-        let value = value.or_else(|| gap(&cell, |least| crate::measure::wording::quantity(least, unit(column))));
+        let value = cell.value.map(|value| quantity(value, unit(column)) + &remarks(column, &cell));
+        let value = value.or_else(|| gap(&cell, |least| quantity(least, unit(column))));
         let value = value.unwrap_or("too little data".into());
         out.push_str(&format!("  {:room$}  {value}\n", name(column)));
     }

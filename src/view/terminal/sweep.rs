@@ -50,7 +50,7 @@ pub fn sweep(sweep: &SummaryOfSweep, is_choice: bool, verbosity: Verbosity, widt
     if is_detailed {
         harms::write_details(&mut out, sweep, width);
     } else if is_plain && !sweep.has_show {
-        harms::write_summary(&mut out, sweep, grids.as_ref().is_some_and(Grids::are_complete), width);
+        harms::write_summary(&mut out, sweep, &grids.as_ref().map_or_else(Vec::new, Grids::complete_harms), width);
     }
     violated_steps(&mut out, &sweep.violated_steps, verbosity, width);
     // A choice has its own verdicts, and its other settings have too few seeds to be compared.

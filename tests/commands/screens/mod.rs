@@ -1,9 +1,12 @@
 //! The screens of runs, sweeps and drills begin with their answer, and are short.
 
+mod causes;
 mod counts;
+mod faults;
 mod headlines;
 mod latency;
 mod recovery;
+mod varying;
 
 use crate::common::{Folder, copy, folder, one_line, root};
 

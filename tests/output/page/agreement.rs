@@ -139,7 +139,7 @@ fn a_notice_in_a_sweep_names_the_settings_that_it_applies_to() {
 fn the_table_of_a_sweep_shows_what_differs_and_what_is_asked_for() {
     let folder = fixture("merkle");
     let sweep = "sweep x.json -j 1 --set sweep.axes.depth.values=[2,10] --set clients.app.keys.uniform.count=10000";
-    folder.exits(&format!("{sweep} --show get.count -o out"), 0, &["anti-entropy", "hashes", "number of gets"]);
+    folder.exits(&format!("{sweep} --show get.count -o out"), 0, &["anti-entropy", "traffic", "number of gets"]);
     let (summary, runs) = (folder.json("out/summary.json"), folder.table("out/runs.csv"));
     for metric in ["anti_entropy.bytes", "get.count"] {
         let column = summary["columns"].as_array().expect("a list").iter().find(|column| column["of"] == metric);
@@ -156,7 +156,7 @@ fn results_that_predate_the_stored_tables_show_what_they_have() {
     let folder = folder(&[]);
     copy(&root().join("tests/released/46b460d"), folder.path());
     for (name, says) in [
-        ("run", "500 ms to 800 ms, affected 34 requests"),
+        ("run", "500 ms to 800 ms, affected 34 messages"),
         ("sweep", "worst is N=3 R=1 W=2 with 5 stale reads (0.846%) in 2 of 3 runs"),
         ("choose", "get.latency.p50 < 5 ms 2.16 ms [1.9 ms, 2.4 ms]"),
         ("drill", "node-pause n3 2 s 0 0 – 1,700 1,900 <1 s"),

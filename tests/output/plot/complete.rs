@@ -17,6 +17,10 @@ fn plot_suggests_options_if_no_default_figure_applies() {
     let mut scenario = fixture("vn", 1);
     scenario["sweep"]["axes"] = json!([{ "name": "size", "path": "cluster.nodes", "values": [5, 20] }]);
     let folder = swept(&scenario);
+    folder.exits("plot out", 0, &["ring-max-over-mean.svg"]);
+    // Results of earlier formats do not say which columns lead.
+    let summary = folder.read("out/summary.json").replace(r#""leads": true"#, r#""leads": false"#);
+    crate::common::forge(&folder.join("out"), "summary.json", &summary);
     let said = folder.exits("plot out", 0, &["--y ring.efficiency"]);
     let options = &said[said.find("--y").expect("it is said")..];
     folder.refused("plot out --figure balance", 2, options);

@@ -96,9 +96,10 @@ pub(super) fn content<'a>(
     };
     content.warnings.extend(unfinished(&lines, figure));
     let has_stall = add_outages(&mut content, numbers, &lines, &time);
-    if !has_stall && lines.iter().flat_map(|line| &line.buckets).any(|one| one.reduced.value == Err(Gap::TooFewSamples))
-    {
-        content.warnings.extend(gaps(&series).map(|why| format!("There are gaps, because {why}.")));
+    if lines.iter().flat_map(|line| &line.buckets).any(|one| one.reduced.value == Err(Gap::TooFewSamples)) {
+        // Longer buckets would close the gaps, but erase the stall.
+        let why = if has_stall { Some("some buckets have too few samples".into()) } else { gaps(&series) };
+        content.warnings.extend(why.map(|why| format!("There are gaps, because {why}.")));
     }
     Ok(content)
 }

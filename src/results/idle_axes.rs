@@ -1,0 +1,48 @@
+//! Finds the axes of a sweep that change nothing. Their equal rows would read as "this makes no difference", where the
+//! scenario may simply not use the field.
+
+use std::collections::BTreeMap;
+use std::io;
+
+use crate::campaign::aggregate::Aggregate;
+use crate::campaign::runs::notices::kind::Notice;
+use crate::scenario::Loaded;
+
+/// A notice for each axis whose values all give the same runs.
+///
+/// # Errors
+/// The numbers of the runs cannot be read.
+pub(super) fn notices(loaded: &Loaded, aggregate: &Aggregate) -> io::Result<Vec<Notice>> {
+    let mut all = Vec::new();
+    // The axes of a model of failures change its risks, which no run measures.
+    for (at, axis) in loaded.base.sweep.axes.iter().enumerate().filter(|_| loaded.base.failures.is_none()) {
+        if is_idle(loaded, aggregate, at)? {
+            let why = "check that the scenario uses what it sets";
+            all.push(format!("the axis {} changes no run, not even by one event: {why}", axis.name.0).into());
+        }
+    }
+    Ok(all)
+}
+
+/// Whether some runs differ only on this axis, and all such runs are equal.
+fn is_idle(loaded: &Loaded, aggregate: &Aggregate, axis: usize) -> io::Result<bool> {
+    let (mut first, mut pairs) = (BTreeMap::new(), Vec::new());
+    for setting in &loaded.settings {
+        let others = setting.values.iter().enumerate().filter(|(at, _)| *at != axis);
+        let others = Vec::from_iter(others.map(|(_, value)| value.value.label()));
+        for run in aggregate.runs_of(setting.number) {
+            let other = *first.entry((others.clone(), run.seed)).or_insert(run);
+            if other.digest != run.digest || run.failed.is_some() {
+                return Ok(false);
+            }
+            pairs.extend((other.setting != run.setting).then_some([other, run]));
+        }
+    }
+    // A ring without clients has no events, and what is measured may vary too.
+    for [one, other] in &pairs {
+        if aggregate.whole_row(one)? != aggregate.whole_row(other)? {
+            return Ok(false);
+        }
+    }
+    Ok(!pairs.is_empty())
+}

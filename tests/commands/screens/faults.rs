@@ -1,0 +1,109 @@
+//! The grids and curves of a sweep with a fault show the time without it, and the time from it on.
+
+use serde_json::Value as Json;
+
+use super::{inputs, rows};
+use crate::common::{Folder, one_line, printed};
+
+const CUT: &str = "sweep cut-region.json --where n=3 --seeds 5 -o out";
+
+fn milliseconds(cell: &str) -> f64 {
+    cell.trim_end_matches(" ms").rsplit('–').next().unwrap().parse().expect(cell)
+}
+
+fn phase<'a>(summary: &'a Json, setting: u64, kind: &str) -> &'a Json {
+    summary["phases"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .find(|one| one["setting"] == setting && one["kind"] == kind)
+        .expect(kind)
+}
+
+fn svg(place: &Folder, figure: &str) -> String {
+    place.ok(&format!("plot out --figure {figure} -o figure.svg"));
+    place.read("figure.svg")
+}
+
+/// A third of the clients is cut off for half of the time from the fault on. R=3 fails for all, R=2 for that third.
+#[test]
+fn a_cut_is_not_in_the_latencies_before_it_and_is_a_failed_share_from_it_on() {
+    let place = inputs();
+    let screen = place.ok(CUT);
+    let healthy = place.ok("sweep cut-region.json --where n=3 --seeds 5 --set script=[] -o healthy");
+    let [before, without] = [&screen, &healthy].map(|screen| rows(screen, "write P99").remove(0));
+    for (before, without) in before.into_iter().zip(without).map(|(a, b)| (milliseconds(a), milliseconds(b))) {
+        assert!((before / without - 1.0).abs() < 0.1, "{screen}\n{healthy}");
+    }
+    let failed = |row: &str| rows(&screen, row)[1][3].split(['–', '%']).next().unwrap().parse::<f64>().unwrap();
+    assert!((failed("R=2") - 100.0 / 6.0).abs() < 3.0 && (failed("R=3") - 50.0).abs() < 3.0, "{screen}");
+    assert!(screen.lines().count() <= 22, "{screen}");
+
+    assert!(printed(&place.run("plot out --format svg")).contains("look first at out-fault-trade-off,"));
+    let figure = svg(&place, "fault-trade-off");
+    for words in ["Before the fault", "From the fault on", "or share that fails"] {
+        assert!(figure.contains(words), "{words}");
+    }
+    assert!(svg(&place, "fault-quorums").contains("% fail"));
+}
+
+#[test]
+fn the_phases_of_a_setting_add_up_to_its_whole_runs() {
+    let place = inputs();
+    place.ok(CUT);
+    let summary = place.json("out/summary.json");
+    let harms = summary["harms"].as_array().unwrap().iter().filter(|harm| harm["kind"] != "lost_writes");
+    assert_eq!(harms.clone().count(), 18);
+    for (whole, field) in harms.flat_map(|whole| ["total", "operations"].map(|field| (whole, field))) {
+        let part = |kind| {
+            let own = phase(&summary, whole["setting"].as_u64().unwrap(), kind)["harms"].as_array().unwrap();
+            own.iter().find(|harm| harm["kind"] == whole["kind"]).unwrap()[field].as_u64().unwrap()
+        };
+        assert_eq!(part("before") + part("from_fault"), whole[field], "{whole}");
+    }
+}
+
+#[test]
+fn a_fault_that_is_an_axis_gives_one_figure_with_a_row_for_each_value() {
+    let place = inputs();
+    let screen = place.ok("sweep cut-as-axis.json --seeds 3 -o out");
+    assert!(
+        screen.contains("fault=healthy: stale reads") && screen.contains("fault=ap cut, from the fault on"),
+        "{screen}"
+    );
+    assert!(!screen.contains("before the fault"), "{screen}");
+    let figure = svg(&place, "fault-trade-off");
+    assert!(figure.contains("Healthy") && figure.contains("Ap cut, from the fault on"));
+    assert!(!svg(&place, "trade-off-fault-healthy").contains("cut&quot;"));
+    assert!(svg(&place, "trade-off-fault-ap-cut --percentile 99").contains("or share that fails"));
+}
+
+/// The ten seconds before the crash have 5,000 writes, and P99.9 needs 10,000.
+#[test]
+fn the_seeds_that_the_screen_asks_for_give_p999() {
+    let place = inputs();
+    let sweep = "sweep crash.json --axis r=1,2 --axis w=1,2 --set duration=20s --set expect=[] --set clients.0.mix={\"get\":1,\"put\":1}";
+    let screen = one_line(&place.ok(&format!("{sweep} --seeds 1 -o few")));
+    assert!(screen.contains("needs --seeds 3"), "{screen}");
+    let screen = place.ok(&format!("{sweep} --seeds 3 -o out"));
+    assert!(screen.matches("P99.9").count() == 4 && rows(&screen, "write P99.9").len() == 2, "{screen}");
+    let figure = svg(&place, "fault-trade-off");
+    assert!(figure.contains("Read latency, P99.9") && figure.contains("Write latency, P99.9"));
+}
+
+/// A tenth of the operations are writes: 300 before the fault, and 1,700 from it on.
+#[test]
+fn a_short_time_before_the_fault_hides_no_tail_and_stale_reads_despite_overlap_have_a_cause() {
+    let slow = r#"--set script=[{"at":"3s","for":"5s","slow":{"nodes":"n2","network":50}}] --set duration=20s --set expect=[]"#;
+    let screen = inputs().ok(&format!("sweep crash.json --axis r=1,2 --axis w=1,3 --seeds 1 {slow}"));
+    assert_eq!(["write P50", "write P99"].map(|row| rows(&screen, row).len()), [1, 1], "{screen}");
+    assert!(one_line(&screen).contains("R+W>N is no guarantee here: the quorum is sloppy"), "{screen}");
+}
+
+#[test]
+fn a_table_has_the_tail_that_a_fault_raises() {
+    let slow =
+        r#"--set script=[{"at":"3s","for":"3s","slow":{"nodes":"all","network":4}}] --set duration=7s --set expect=[]"#;
+    let sweep = format!("sweep crash.json --set sweep.axes={{}} --axis clients.0.keys=10,20 --seeds 1 {slow}");
+    assert!(one_line(&inputs().ok(&sweep)).contains("during faults"));
+}

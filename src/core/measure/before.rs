@@ -26,6 +26,12 @@ impl HeldBack {
         HeldBack { undecided: before, before, during, due: SimTime::ZERO, entries: Vec::new() }
     }
 
+    /// Keeps an entry of the operation that is being observed.
+    #[inline(never)]
+    pub fn keep(&mut self, slot: Slot, entry: Entry) {
+        self.entries.push((self.due, slot, entry));
+    }
+
     /// The windows of something that began in these windows and ends now.
     pub fn windows_at_the_end(&self, windows: u64) -> u64 {
         if self.undecided == 0 && windows & self.before != 0 { windows & !self.before | self.during } else { windows }

@@ -181,27 +181,22 @@ impl Recorder {
         }
     }
 
-    /// Adds an entry to the tallies of a session in some windows.
-    #[inline(always)]
+    /// Adds an entry to the tallies of a session in some windows. The entries of every operation take a shorter way.
+    #[inline(never)]
     fn count_of(&mut self, windows: u64, group: GroupId, session: SessionId, entry: Entry) {
         let slot = self.slot(group, session);
-        self.count(windows, slot, entry);
-    }
-
-    #[inline(always)]
-    fn count(&mut self, windows: u64, slot: Slot, entry: Entry) {
-        let windows = self.hold_back(windows, slot, entry);
+        let windows = self.hold_back(windows, slot, || entry);
         self.each_open(windows, slot, |tally| entry.add_to(tally));
     }
 
     /// Keeps an entry for `before` if that is among these windows, and returns the others.
     #[inline(always)]
-    fn hold_back(&mut self, windows: u64, slot: Slot, entry: Entry) -> u64 {
-        let held = &mut self.held_back;
-        if windows & held.undecided != 0 {
-            held.entries.push((held.due, slot, entry));
+    fn hold_back(&mut self, windows: u64, slot: Slot, entry: impl FnOnce() -> Entry) -> u64 {
+        if windows & self.held_back.undecided == 0 {
+            return windows;
         }
-        windows & !held.undecided
+        self.held_back.keep(slot, entry());
+        windows & !self.held_back.undecided
     }
 
     /// Counts in `before` what was due before `until`. At the first fault, the rest counts in `during`.
@@ -260,7 +255,7 @@ impl Recorder {
         let slot = self.slot(finished.group, finished.session);
         let ok = finished.outcome == Outcome::Ok;
         let entry = EndedOperation::of(finished);
-        let windows = self.hold_back(finished.windows, slot, Entry::Ended(entry));
+        let windows = self.hold_back(finished.windows, slot, || Entry::Ended(entry));
         self.untallied.push((windows, slot, entry));
         if self.untallied.len() == BATCH {
             self.tally_up();
@@ -284,11 +279,15 @@ impl Recorder {
             OpKind::Get => {
                 let verdict = finished.verdict.expect("a read that succeeded has been judged");
                 self.timeline.read(verdict.is_stale());
-                self.count(finished.windows, slot, Entry::Read(SuccessfulRead::of(finished, verdict)));
+                let read = SuccessfulRead::of(finished, verdict);
+                let windows = self.hold_back(finished.windows, slot, || Entry::Read(read));
+                self.each_open(windows, slot, |tally| tally.count_read(&read));
             }
             OpKind::Put | OpKind::Delete => {
                 if let Some(version) = finished.written {
-                    self.count(finished.windows, slot, Entry::Written { clock_entries: version.clock().len() as u64 });
+                    let clock_entries = version.clock().len() as u64;
+                    let windows = self.hold_back(finished.windows, slot, || Entry::Written { clock_entries });
+                    self.each_open(windows, slot, |tally| tally.clock_entries.record(clock_entries));
                 }
             }
             // Its get and its put are counted separately.
@@ -459,7 +458,9 @@ impl Observer for Recorder {
                     let mark = self.series.as_mut().map_or(windows, |series| series.cohorts.number(windows, None));
                     trials.started(kind, op, group.index(), key, mark);
                 }
-                self.count_of(windows, group, session, Entry::Started { kind, part });
+                let slot = self.slot(group, session);
+                let windows = self.hold_back(windows, slot, || Entry::Started { kind, part });
+                self.each_open(windows, slot, |tally| tally.started(kind as usize, part));
                 if !part {
                     self.timeline.started();
                 }

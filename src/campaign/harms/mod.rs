@@ -1,6 +1,6 @@
 //! The catalogue of harms: what can go wrong for clients and their data.
 //!
-//! Every command reads this one table, and counts by [`CheckHarmKind::events`].
+//! Every command reads this one table, and counts by `CheckHarmKind::events`.
 //! A new row is counted by `check`, shown by `run`, `sweep`, `choose` and `drill`, and compared by `compare`.
 
 pub(crate) mod guarantees;

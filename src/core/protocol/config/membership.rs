@@ -145,7 +145,7 @@ pub enum Detector {
     },
     /// Every crash and restart is known at once.
     Perfect,
-    /// The user's policy in [`Config::detection`] decides which peers are suspected. `every` is the period of
+    /// The user's policy in [`Config::detection`](super::Config::detection) decides which peers are suspected. `every` is the period of
     /// heartbeats, and of probes of suspected peers.
     Policy { every: Span },
 }

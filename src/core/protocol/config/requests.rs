@@ -145,7 +145,7 @@ pub enum ReadOrder {
     LeastOutstanding,
     /// For each position, the coordinator draws two replicas at random and takes the one with fewer outstanding reads.
     TwoChoices,
-    /// The user's policy in [`Config::selection`] ranks the replicas.
+    /// The user's policy in [`Config::selection`](super::Config::selection) ranks the replicas.
     Policy,
 }
 
@@ -231,7 +231,7 @@ impl Reads {
     };
 }
 
-/// Index into [`Config::profiles`].
+/// Index into [`Config::profiles`](super::Config::profiles).
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct QuorumSettingsId(pub u16);
 

@@ -122,7 +122,7 @@ pub(super) fn of_sweep(sweep: &SummaryOfSweep) -> String {
     }
     seen.extend(CheckHarmKind::others().filter(was_seen).map(|kind| kind.words().to_string()));
     // The grids have the phases, whose shares are higher.
-    let whole = if sweep.phases.is_empty() || seen.is_empty() { "" } else { "over whole runs, " };
+    let whole = if sweep.phases.is_empty() || seen.is_empty() { "" } else { "in whole runs, " };
     let harms = [without_effect(sweep), sentence(&(whole.to_string() + &seen.join(", ")))]
         .into_iter()
         .flatten()

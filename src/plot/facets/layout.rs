@@ -17,6 +17,8 @@ pub const GAP: f64 = 10.0;
 pub const SHELF: f64 = 17.0;
 /// The padding between the ends of the vertical axis and the edges of a panel.
 pub const INSET: f64 = 6.0;
+/// The least width that is left for a horizontal scale and its padding.
+const LEAST_SCALE: f64 = 40.0;
 /// The smallest height at which a panel is legible.
 const LEAST_HEIGHT: f64 = 56.0;
 
@@ -70,7 +72,9 @@ fn y_ruler(figure: &Facets, top: f64, height: f64) -> Ruler {
 
 fn x_ruler(figure: &Facets, number: usize, left: f64, wide: f64) -> Ruler {
     let (axis, panels) = (&figure.x[number], || figure.panels().filter(|panel| panel.x == number));
-    let wide = wide - panel::strip_width(figure, number);
+    let strip = panel::strip_width(figure, number);
+    // The strip takes its room from the scale, since a name that is cut cannot be read at all.
+    let (for_names, wide) = ((wide * 0.6).min(wide - strip - LEAST_SCALE), wide - strip);
     let mut values: Vec<f64> = panels().flat_map(|panel| &panel.guides).map(|guide| guide.x).collect();
     for point in panels().flat_map(Facet::dots).map(|dot| &dot.point) {
         let (low, high) = point.x_interval.unwrap_or((point.x, point.x));
@@ -83,7 +87,8 @@ fn x_ruler(figure: &Facets, number: usize, left: f64, wide: f64) -> Ruler {
         let ends = [1.0 / nice_step(1.0 / least), nice_step(most)].into_iter();
         values.extend(ends.filter(|end| most > 3.0 * least && (least / 1.25..most * 1.25).contains(end)));
     }
-    let names = names_width(figure, number).min(wide * 0.6) + 13.0;
+    let names =
+        names_width(figure, number).min(if strip > 0.0 { for_names.max(wide * 0.6) } else { wide * 0.6 }) + 13.0;
     if figure.naming == Naming::Start && axis.scale == Scale::Log && values.contains(&0.0) {
         // Zeros lie at the very beginning of a ruler, so the room for the names must be outside the ruler.
         return Ruler::new(

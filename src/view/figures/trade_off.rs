@@ -16,6 +16,8 @@ use crate::view::numbers::failed_range;
 
 /// A value of R or W is flagged if more than this share of operations fails during a fault in each of its settings.
 const MANY_FAILURES: f64 = 0.05;
+/// Shares that differ by no more than this factor get one label.
+const SIMILAR_SHARES: f64 = 1.1;
 /// Stale reads that span more than this factor have a logarithmic axis.
 const LINEAR_SPAN: f64 = 20.0;
 /// The largest number of groups that get panels in the figure of reads or of writes.
@@ -90,6 +92,13 @@ pub fn under_faults(settings: &Settings, name: &str) -> Vec<Facets> {
         })
     };
     phases::files(settings, name).into_iter().filter_map(figure_of).collect()
+}
+
+/// The failed shares of a guide's settings. A tick has little room, so similar ones are given by their median.
+fn foot(shares: &[f64]) -> Option<String> {
+    let are_similar = shares.iter().all(|one| shares.iter().all(|other| *one <= SIMILAR_SHARES * other));
+    let typical = (are_similar && !shares.is_empty()).then(|| [median(shares)]);
+    failed_range(typical.as_ref().map_or(shares, |one| one).iter().copied())
 }
 
 fn operation(side: Parameter) -> &'static str {
@@ -221,7 +230,7 @@ impl PanelBuilder<'_> {
             let label =
                 if self.flags_failures && own.iter().all(fails) { format!("{value}†") } else { value.clone() };
             steps.extend((!times.is_empty()).then(|| (Guide { x: median(&times), label, foot: String::new() }, own)));
-            let foot = failed_range(failing.iter().filter_map(|one| tail(one)?.failed()));
+            let foot = foot(&Vec::from_iter(failing.iter().filter_map(|one| tail(one)?.failed())));
             beyond.extend(foot.map(|foot| (Guide { x: f64::INFINITY, label: value, foot }, failing)));
         }
         if has_named_levels(settings) {

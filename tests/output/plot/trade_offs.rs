@@ -107,8 +107,10 @@ fn guaranteed_zero_stale_reads_are_marked_differently_from_none_observed() {
 #[ignore = "slow"]
 fn named_levels_are_ordered_by_latency_and_their_overlap_is_no_guarantee() {
     let folder = swept(&fixture("untidy", 1));
-    let all = drawings(&folder);
+    let mut all = drawings(&folder);
     assert_legible(&all);
+    assert_eq!([0, 1].map(|at| all[at].caption().name), ["fault-quorums", "fault-trade-off"]);
+    all.drain(..2);
     assert_eq!([1, 2].map(|at| all[at].caption().name), ["quorums", "trade-off"]);
     let (curves, grids) = curves_and_grids(&all);
     assert_eq!(curves.x[0].scale, Scale::Log);

@@ -43,9 +43,10 @@ fn compare_with_the_run_without_the_fault(draw: u64) -> f64 {
     let phases = ["before", "during", "after"].map(|window| number(&with["windows"][window], "ops.count"));
     assert_eq!(phases.iter().sum::<f64>(), number(&with["metrics"], "ops.count"), "draw {draw}");
     // The rate is rounded, and the operation that was due at the very end belongs to `during`.
-    let end = 0.2 + number(before, "ops.count") / number(before, "ops.rate_per_s") - 2e-6;
+    let rate = number(before, "ops.rate_per_s");
+    let end = 0.2 + number(before, "ops.count") / (rate + 1e-6) - 2e-9;
     file["script"] = json!([]);
-    file["windows"] = json!({ "span": { "from": "200ms", "to": format!("{:.0}us", end * 1e6) } });
+    file["windows"] = json!({ "span": { "from": "200ms", "to": format!("{:.0}ns", end * 1e9) } });
     let without = summary(&file);
     let of_clients = ["count", "success", "latency", "failures", "stale.", "siblings.mean", "tries"];
     let columns = before.as_object().unwrap().keys().filter(|name| of_clients.iter().any(|part| name.contains(part)));

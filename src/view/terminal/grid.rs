@@ -180,6 +180,12 @@ impl<'a> Grids<'a> {
         Some(format!("R+W>N is no guarantee here: {}", reasons.unwrap_or_else(|| lacking.because.clone())))
     }
 
+    /// The harm whose grid has the margins of a phase: stale reads, unless nobody reads.
+    fn first_harm(&self) -> HarmKind {
+        let has_reads = self.sweep.harms.iter().any(|harm| harm.kind == HarmKind::StaleReads);
+        if has_reads { HarmKind::StaleReads } else { HarmKind::FailedOperations }
+    }
+
     /// The grids of a panel, row by row. With a fault, each phase has a row.
     fn rows_of(&self, panel: &[&'a SettingOfSweep]) -> Vec<Vec<Block>> {
         let phases = &self.sweep.phases;
@@ -204,11 +210,9 @@ impl<'a> Grids<'a> {
             let failures =
                 |one: &&SettingOfSweep| self.harm(one.setting, HarmKind::FailedOperations, Some(is_from_fault));
             let has_failures = panel.iter().filter_map(failures).any(|harm| harm.fraction >= FAILED_IN_A_GRID);
-            Vec::from_iter(
-                [block(HarmKind::StaleReads)]
-                    .into_iter()
-                    .chain(has_failures.then(|| block(HarmKind::FailedOperations))),
-            )
+            let first = self.first_harm();
+            let more = Some(HarmKind::FailedOperations).filter(|kind| has_failures && *kind != first);
+            Vec::from_iter([first].into_iter().chain(more).map(block))
         };
         let shown =
             [false, true].into_iter().filter(|is_from_fault| *is_from_fault || !has_healthy && has_phase(false));
@@ -227,7 +231,7 @@ impl<'a> Grids<'a> {
         let with_verdicts = blocks.iter().position(|own| own[0].phase != Some(false));
         let mut rows = Vec::<Vec<String>>::new();
         for (at, beside) in blocks.iter().enumerate() {
-            let has_margins = if beside[0].phase.is_some() { beside[0].kind == HarmKind::StaleReads } else { at == 0 };
+            let has_margins = if beside[0].phase.is_some() { beside[0].kind == self.first_harm() } else { at == 0 };
             let mut own = self.block(panel, beside[0], has_margins, Some(at) == with_verdicts);
             for block in &beside[1..] {
                 own.iter_mut()

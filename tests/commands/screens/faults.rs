@@ -107,3 +107,11 @@ fn a_table_has_the_tail_that_a_fault_raises() {
     let sweep = format!("sweep crash.json --set sweep.axes={{}} --axis clients.0.keys=10,20 --seeds 1 {slow}");
     assert!(one_line(&inputs().ok(&sweep)).contains("during faults"));
 }
+
+#[test]
+fn without_reads_the_grids_are_of_failures() {
+    let writers = r#"--set clients.0={"rate":"200/s","mix":{"put":1}} --set duration=16s --set expect=[]"#;
+    let screen = inputs().ok(&format!("sweep crash.json --axis r=1,2 --axis w=1,2 --seeds 1 {writers}"));
+    assert!(screen.matches("failed: W=1").count() == 2 && !screen.contains("stale: "), "{screen}");
+    assert_eq!(rows(&screen, "write P99").len(), 2, "{screen}");
+}

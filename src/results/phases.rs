@@ -8,6 +8,7 @@
 use std::io;
 
 use crate::campaign::advice::Advice;
+use crate::campaign::advice::latency::STATS;
 use crate::campaign::aggregate::{Aggregate, Distributions, Row};
 use crate::campaign::harms::HarmKind;
 use crate::campaign::harms::total::Harm;
@@ -21,8 +22,6 @@ use crate::measure::metrics::{MetricOp, Stat};
 
 /// The operations whose latencies R and W decide.
 pub(crate) const SIDES: [MetricOp; 2] = [MetricOp::Get, MetricOp::Put];
-/// In order of preference.
-const STATS: [Stat; 3] = [Stat::P999, Stat::P99, Stat::P50];
 /// As many samples must lie beyond a percentile. As many failures there make it certain that they reach it.
 const BEYOND_MIN: u64 = 10;
 

@@ -12,13 +12,16 @@
 //! only stale reads and siblings search. So memory does not grow with the number of operations.
 
 mod deletes;
+mod tips;
 
 pub(crate) use deletes::SentDeletes;
+use tips::Tips;
 
 use crate::kernel::ids::{KeyId, OpId};
 use crate::kernel::per_key::PerKey;
 use crate::kernel::prefetch::prefetch_entry;
 use crate::kernel::time::{SimTime, Span};
+use crate::protocol::config::Versioning;
 use crate::protocol::operation::operation_of;
 use crate::version::{Clock, Dot, Entry, Order, Past, Scheme, Siblings, Version, order};
 
@@ -44,13 +47,29 @@ struct Ack {
     stamp: u64,
     /// The versions that a delete had seen. Under last write wins it deletes all.
     deleted: Option<Box<Deleted>>,
-    /// The greatest counters of this acknowledgement and of all earlier ones; of every [`SUMMARIZED`]th one.
-    all: Option<Box<Clock>>,
+    /// This acknowledgement and all earlier ones; at most every [`SUMMARIZED`]th one has it.
+    all: Option<Box<Summary>>,
     /// Number of the preceding acknowledgement of the same key.
     previous: u32,
     flags: u16,
     /// Acks since the last one that sums up those before it, or replaces them.
     since: u16,
+}
+
+/// Acknowledgements in a form that tells quickly whether a read has seen them all.
+#[derive(Clone, Debug)]
+enum Summary {
+    GreatestCounters(Clock),
+    Tips(Box<[Dot]>),
+}
+
+impl Summary {
+    fn is_seen_by(&self, versions: &[Version]) -> bool {
+        match self {
+            Summary::GreatestCounters(all) => have_seen_all(versions, all),
+            Summary::Tips(tips) => tips::are_seen(tips, versions),
+        }
+    }
 }
 
 /// What a tombstone replaces. A merged clock also covers versions that it keeps.
@@ -131,6 +150,8 @@ pub struct Staleness {
     capacity: u32,
     /// Number of the next acknowledgement that enters the ring buffer, from 1.
     next: u32,
+    /// Only under dotted version vectors that never issue a dot twice.
+    tips: Option<Tips>,
     pub(crate) deletes: SentDeletes,
 }
 
@@ -138,6 +159,12 @@ impl Staleness {
     /// A judge without any writes.
     pub fn new(scheme: Scheme) -> Staleness {
         Staleness::remembering(scheme, REMEMBERED)
+    }
+
+    /// The judge of a cluster with this versioning.
+    pub fn of(versioning: &Versioning) -> Staleness {
+        let has_unique_dots = versioning.scheme == Scheme::Dotted && versioning.new_id_after_wipe;
+        Staleness { tips: has_unique_dots.then(Tips::default), ..Staleness::new(versioning.scheme) }
     }
 
     /// A judge that remembers `acks` acknowledgements besides the newest of each key.
@@ -154,6 +181,7 @@ impl Staleness {
             older: Vec::new(),
             capacity: acks,
             next: 1,
+            tips: None,
             deletes: SentDeletes::default(),
         }
     }
@@ -215,7 +243,12 @@ impl Staleness {
         let is_alone = flags & ALONE != 0;
         let since = if is_alone { 0 } else { (before.since + 1) % SUMMARIZED };
         let sums_up = since == 0 && !is_alone && !matches!(self.scheme, Scheme::LastWriteWins);
-        let all = sums_up.then(|| Box::new(self.sum_up(version.dot(), &before)));
+        match &mut self.tips {
+            Some(tips) if !is_alone => tips.add(key, version, before.dot),
+            Some(tips) if before.flags & ALONE == 0 => tips.forget(key),
+            _ => {}
+        }
+        let all = if sums_up { self.sum_up(key, version.dot(), &before).map(Box::new) } else { None };
         let previous = if before.flags & PRESENT == 0 { NONE } else { self.remember(before) };
         let mut deleted = None;
         if version.is_tombstone() {
@@ -274,8 +307,15 @@ impl Staleness {
         self.remembered(ack.previous).map(Some).ok_or(())
     }
 
+    fn sum_up(&mut self, key: KeyId, dot: Dot, newest: &Ack) -> Option<Summary> {
+        match &mut self.tips {
+            Some(tips) => tips.list(key).map(Summary::Tips),
+            None => Some(Summary::GreatestCounters(self.greatest_counters(dot, newest))),
+        }
+    }
+
     /// The greatest counters of a new ack and of those before it, back to one that replaced all before it.
-    fn sum_up(&self, dot: Dot, newest: &Ack) -> Clock {
+    fn greatest_counters(&self, dot: Dot, newest: &Ack) -> Clock {
         let mut all = Clock::default();
         let mut add = |Dot { actor, counter }| {
             if counter > all.get(actor) {
@@ -286,7 +326,7 @@ impl Staleness {
         let mut ack = newest;
         loop {
             add(ack.dot);
-            if let Some(before) = &ack.all {
+            if let Some(Summary::GreatestCounters(before)) = ack.all.as_deref() {
                 before.entries().iter().for_each(|entry| add(Dot { actor: entry.actor, counter: entry.counter }));
                 return all;
             }
@@ -307,7 +347,7 @@ impl Staleness {
                 return false;
             }
             if ack.flags & ALONE != 0
-                || ack.all.as_ref().is_some_and(|all| have_seen_all(std::slice::from_ref(version), all))
+                || ack.all.as_ref().is_some_and(|all| all.is_seen_by(std::slice::from_ref(version)))
             {
                 return true;
             }
@@ -423,7 +463,7 @@ impl Staleness {
                     }
                 }
             }
-            if !is_newest && ack.all.as_ref().is_some_and(|all| have_seen_all(read, all)) {
+            if !is_newest && ack.all.as_ref().is_some_and(|all| all.is_seen_by(read)) {
                 return verdict;
             }
             match self.before(ack) {
@@ -524,9 +564,10 @@ mod tests {
     /// Reads of old and new versions, alone and as siblings, among a thousand writes that seldom replace all before them.
     #[test]
     fn the_writes_that_a_read_missed_match_a_scan_of_all_writes() {
-        for scheme in [Scheme::Dotted, Scheme::VectorClock { next: NextCounter::LocalMax, max_entries: None }] {
+        let clocks = Scheme::VectorClock { next: NextCounter::LocalMax, max_entries: None };
+        for (scheme, tips) in [(Scheme::Dotted, Some(Tips::default())), (Scheme::Dotted, None), (clocks, None)] {
             let mut draws = Stream::new(5, Purpose::Delay, 0);
-            let mut judge = Staleness::new(scheme);
+            let mut judge = Staleness { tips, ..Staleness::new(scheme) };
             let mut written: Vec<Version> = Vec::new();
             let mut stored: [Option<Version>; 5] = Default::default();
             let mut stale = 0;
@@ -550,6 +591,24 @@ mod tests {
                 written.push(version);
             }
             assert!(stale > 100, "{stale}");
+        }
+    }
+
+    /// A search that went back to the first write would reach the end of the judge's memory, and say so.
+    #[test]
+    fn a_read_beside_writers_that_never_read_looks_at_recent_writes_only() {
+        let mut judge = Staleness { tips: Some(Tips::default()), ..Staleness::remembering(Scheme::Dotted, 64) };
+        let mut last: [Vec<Version>; 4] = Default::default();
+        for stamp in 1..1_000 {
+            let (stored, writer) = (last.concat(), stamp as usize % 4);
+            let version = write(Scheme::Dotted, stamp as u32 % 3, stamp, &stored, &last[writer]);
+            judge.acked(at(stamp), K, &version, at(stamp), &[]);
+            last[writer] = vec![version];
+            let missed = |versions: &[Version]| {
+                let verdict = judge.read(K, at(stamp), &Siblings::from(versions));
+                (verdict.missed, verdict.is_cut)
+            };
+            assert_eq!([missed(&last.concat()), missed(&stored)], [(0, false), (1, false)], "{stamp}");
         }
     }
 

@@ -143,7 +143,7 @@ impl<'a> Trace<'a> {
             gathers: style == Style::Text && !asked.all,
             columns: Columns { who: (client.max(node) + node + 4).clamp(6, 32), op: op.min(20) },
             lines: lines.clone(),
-            judge: Staleness::new(config.node.versioning.scheme),
+            judge: Staleness::of(&config.node.versioning),
             recent: Recent::default(),
             next_step: Map::default(),
             held: None,

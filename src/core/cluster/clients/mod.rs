@@ -92,7 +92,7 @@ impl Clients {
     pub fn new(config: &RunConfig, first: Rc<InitialValues>, is_observed: bool) -> Clients {
         let memory = SessionMemory::new(Some(first), config.texts.len() as u32);
         let staleness = (is_observed || !config.scripted.is_empty()).then(|| {
-            let mut staleness = Staleness::new(config.node.versioning.scheme);
+            let mut staleness = Staleness::of(&config.node.versioning);
             staleness.deletes = SentDeletes::gone_after(config.tombstones_go_after());
             staleness
         });

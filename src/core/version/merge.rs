@@ -47,7 +47,8 @@ fn seen_between(first: Dot, last: Dot, versions: &[&Version]) -> Vec<bool> {
     for version in versions {
         counted = version.clock().get(first.actor).max(counted);
         see(&version.dot());
-        version.scattered().iter().for_each(&mut see);
+        let beyond = &version.scattered()[version.scattered().partition_point(|dot| *dot < first)..];
+        beyond.iter().take_while(|dot| **dot <= last).for_each(&mut see);
     }
     is_seen[..(counted.min(last.counter) + 1).saturating_sub(first.counter) as usize].fill(true);
     is_seen

@@ -374,7 +374,8 @@ pub(super) fn any_covers(held: &[Version], version: &Version, scheme: Scheme) ->
     // A key can have thousands of dotted siblings. Their clocks evict nothing, so one side of the comparison decides.
     if matches!(scheme, Scheme::Dotted) {
         let dot = version.dot();
-        return held.iter().any(|held| held.dot() == dot || held.has_seen(dot));
+        let is_among_many = || held.len() > 8 && held.binary_search_by_key(&dot, Version::dot).is_ok();
+        return is_among_many() || held.iter().any(|held| held.dot() == dot || held.has_seen(dot));
     }
     held.iter().any(|held| covers(held, version, scheme))
 }

@@ -8,7 +8,7 @@ use crate::kernel::ids::{KeyId, OpId};
 use crate::kernel::map::Map;
 use crate::kernel::time::SimTime;
 use crate::version::value::union_has;
-use crate::version::{Siblings, Value, Version};
+use crate::version::{MergeRule, Siblings, Value, Version, merge_values};
 
 /// At least this many removals are remembered, and at most twice as many.
 const REMEMBERED: usize = 1 << 15;
@@ -70,13 +70,14 @@ impl Items {
             return;
         }
         let mut changed = SmallVec::<[u32; 16]>::new();
-        let seen = context.iter().map(Version::value).chain(context.is_empty().then_some(&Value::Tombstone));
-        seen.for_each(|seen| seen.differences(version.value(), &mut |item, _| changed.push(item)));
+        // A single sibling, such as that of a blind write, may differ in every item.
+        let seen = merge_values(MergeRule::SetUnion, context);
+        seen.differences(version.value(), &mut |item, _| changed.push(item));
         changed.sort_unstable();
         changed.dedup();
         let mut removals = Vec::new();
         for item in changed {
-            match (union_has(context, item), version.value().has_item(item)) {
+            match (seen.has_item(item), version.value().has_item(item)) {
                 (true, false) => removals.push(item),
                 (false, true) => self.removed.iter_mut().for_each(|removed| removed.forget(key, item)),
                 _ => {}
@@ -142,7 +143,8 @@ impl Items {
         let LastRead { values, suspects } = self.last_reads.entry(key).or_default();
         let mut has_changed = values.len() != read.len();
         for new in read.iter().map(Version::value).filter(|new| !values.iter().any(|old| old.is_same_set(new))) {
-            new.differences(values.first().unwrap_or(&Value::Tombstone), &mut |item, is_new| {
+            let nearest = values.iter().chain([&Value::Tombstone]).min_by_key(|old| old.count().abs_diff(new.count()));
+            new.differences(nearest.expect("the empty set is one"), &mut |item, is_new| {
                 if is_new {
                     suspects.push(item)
                 }
@@ -180,7 +182,7 @@ impl Items {
 mod tests {
     use super::*;
     use crate::kernel::ids::ActorId;
-    use crate::version::{MergeRule, Scheme, SetValue, Write, WriteId, coordinate, reconcile};
+    use crate::version::{Scheme, SetValue, Write, WriteId, coordinate, reconcile};
 
     const KEY: KeyId = KeyId(3);
     const FIRST: OpId = OpId(1);

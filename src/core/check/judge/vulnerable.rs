@@ -12,6 +12,10 @@ use crate::measure::judged::Recovery;
 use crate::protocol::config::KeptHints;
 use crate::version::Version;
 
+/// A write looks for a chain to follow among so many of the oldest and of the newest. Each blind write begins a chain, and
+/// would otherwise try all those of an outage in vain.
+const CHAINS_TRIED: usize = 64;
+
 /// An acknowledged write with fewer than N durable copies.
 pub(super) struct Exposed {
     version: Version,
@@ -94,7 +98,10 @@ impl Judge<'_> {
         let is_logged = self.config.node.hints.is_some_and(|hints| hints.keeps == KeptHints::All)
             && self.replicas.hints(key).any(|(_, hints)| !hints.is_empty());
         let chains = &mut self.replicas.of(key).exposed;
-        match chains.iter_mut().find(|chain| covers(version, &chain.last().version, self.scheme)) {
+        let skipped = chains.len().saturating_sub(2 * CHAINS_TRIED);
+        let (oldest, newest) = chains.split_at_mut(if skipped > 0 { CHAINS_TRIED } else { 0 });
+        let mut tried = oldest.iter_mut().chain(&mut newest[skipped..]);
+        match tried.find(|chain| covers(version, &chain.last().version, self.scheme)) {
             Some(chain) => chain.follow(write, is_logged),
             None => {
                 chains.reserve_exact(1);

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Searches for cliffs: draws ordinary scenarios with one long fault, and multiplies one of their sizes by ten.
+"""Searches for cliffs: draws ordinary scenarios with at most one long fault, and multiplies one of their sizes by ten.
 
 Exits with 1 if that multiplies the CPU time of any by more than 15. Their large scenarios are kept, ready to profile.
 """
@@ -28,14 +28,26 @@ KEYS: dict[str, Json] = {
     "zipf": {"zipf": {"count": 1000}},
     "many": {"uniform": {"count": 100_000}},
 }
-WORK: dict[str, Json] = {
-    "puts": {"mix": {"get": 1, "put": 1}},
-    "updates": {"mix": {"get": 1, "update": 1}},
-    "deletes": {"mix": {"get": 2, "put": 2, "delete": 1}},
-    "sets": {"mix": {"get": 2, "update": 1, "remove": 1}, "data": "set"},
-    "counters": {"mix": {"get": 1, "update": 1}, "data": "counter"},
+DATA: dict[str, str | Json] = {
+    "blobs": "blob",
+    "first blobs": {"blob": {"merge": "first"}},
+    "sets": "set",
+    "or-sets": {"set": {"merge": "or_set"}},
+    "newest sets": {"set": {"merge": "newest"}},
+    "counters": "counter",
+    "newest counters": {"counter": {"merge": "newest"}},
 }
-FAULTS = ["none", "crash", "pause", "split", "link", "skew", "join", "overload"]
+MIXES: dict[str, Json] = {
+    "gets": {"get": 1},
+    "only puts": {"put": 1},
+    "only updates": {"update": 1},
+    "puts": {"get": 1, "put": 1},
+    "updates": {"get": 1, "update": 1},
+    "deletes": {"get": 2, "put": 2, "delete": 1},
+    "removes": {"get": 2, "update": 1, "remove": 1},
+}
+CONTEXTS = ["last_seen", "last_seen", "last_read", "none"]
+FAULTS = ["none", "none", "none", "crash", "pause", "split", "link", "skew", "join", "overload"]
 
 
 @dataclass(frozen=True)
@@ -65,12 +77,25 @@ def script(fault: str, size: Size) -> list[Json]:
     return [steps[fault]] if fault in steps else []
 
 
-def scenario(draw: int, size: Size) -> Json:
-    choose = random.Random(draw).choice
-    store, keys, work, fault = (choose(list(of)) for of in (STORES + VERSIONINGS, KEYS, WORK, FAULTS))
-    level, loop = choose([1, 2]), choose(["open", "open", "closed"])
+def group(random_draws: random.Random, data: str, sessions: int, rate: int) -> tuple[Json, str]:
+    """A group of clients without its name and keys, and words for it."""
+    choose = random_draws.choice
+    mix = choose([name for name in MIXES if name != "removes" or "blobs" not in data])
+    context, loop = choose(CONTEXTS), choose(["open", "open", "closed"])
     # Closed sessions think for so long that they bring about the same load.
-    arrival = {"rate": f"{RATE}/s"} if loop == "open" else {"think": f"{1000 * size.sessions // RATE}ms"}
+    arrival = {"rate": f"{rate}/s"} if loop == "open" else {"think": f"{1000 * sessions // rate}ms"}
+    fields = {"count": sessions, "arrival": {loop: arrival}, "mix": MIXES[mix], "context": context, "data": DATA[data]}
+    return fields, f"{mix} ({context}, {loop})"
+
+
+def scenario(draw: int, size: Size) -> Json:
+    random_draws = random.Random(draw)
+    choose = random_draws.choice
+    store, keys, data, fault = (choose(list(of)) for of in (STORES + VERSIONINGS, KEYS, DATA, FAULTS))
+    level, count = choose([1, 2]), choose([1, 2, 2, 3])
+    groups = [group(random_draws, data, size.sessions // count, RATE // count) for _ in range(count)]
+    shared = {"keys": KEYS[keys], "key_prefix": "k"}
+    work = " + ".join(words for _, words in groups)
     cluster: Json = {"nodes": size.nodes, "replication": {"r": level, "w": level}}
     if store in VERSIONINGS:
         cluster["versioning"] = store
@@ -80,11 +105,11 @@ def scenario(draw: int, size: Size) -> Json:
         cluster["storage"] = {"read": "1ms", "write": "1ms", "workers": 1}
     return {
         "version": 1,
-        "about": f"{store}, {keys} keys, {work}, {loop}, R = W = {level}, {fault}",
+        "about": f"{store}, {keys} keys, {data}, {work}, R = W = {level}, {fault}",
         **({"store": store} if store in STORES else {}),
         "duration": f"{size.seconds}s",
         "cluster": cluster,
-        "clients": [{"name": "u", "count": size.sessions, "arrival": {loop: arrival}, "keys": KEYS[keys]} | WORK[work]],
+        "clients": [{"name": f"g{number}"} | shared | fields for number, (fields, _) in enumerate(groups)],
         "script": script(fault, size),
     }
 

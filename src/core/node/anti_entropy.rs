@@ -83,7 +83,9 @@ impl Exchanges {
         }
         let placement = cx.placement();
         let mut owned = ownership::owned(cx, &placement)[cx.id.index()].clone();
-        owned.retain(|&range| !self.is_comparing(range));
+        if !self.exchanges.is_empty() {
+            owned.retain(|&range| !self.is_comparing(range));
+        }
         self.compare(cx, peer, owned, false);
     }
 
@@ -96,12 +98,12 @@ impl Exchanges {
         if shared.is_empty() {
             return false;
         }
-        let segments = shared.iter().flat_map(|&range| ranges::segments_of(ring, range));
-        let keys: u64 = segments.map(|segment| cx.shared.keys.keys_of(segment).len() as u64).sum();
-        let roots = shared
-            .iter()
-            .map(|&range| RangeRoot { is_ordered: is_repair, ..ranges::root_of(cx, ring, range) })
-            .collect();
+        let (mut keys, mut roots) = (0, Vec::with_capacity(shared.len()));
+        let all_roots = cx.disk.roots(cx.shared);
+        for range in shared {
+            ranges::each_segment(ring, range, |segment| keys += cx.shared.keys.keys_of(segment).len() as u64);
+            roots.push(RangeRoot { is_ordered: is_repair, ..ranges::root_in(all_roots, ring, range) });
+        }
         cx.stats.exchanges += 1;
         // The baseline for the statistics: without Merkle trees, every key and the hash of its versions would be sent.
         cx.stats.full_scan_bytes += HEADER_BYTES + keys * (KEY_BYTES + HASH_BYTES);
@@ -128,14 +130,14 @@ impl Exchanges {
         let mut differing = Vec::new();
         for theirs in roots {
             let range = theirs.range;
-            let is_range = ring.range_ends().binary_search(&range).is_ok();
             // The two nodes may have different views of the ring.
-            if !is_range || !ring.holds(cx.id, range) || !ring.holds(from, range) {
+            if !ring.is_range_end(range) {
                 continue;
             }
-            let mine = ranges::root_of(cx, &ring, range);
+            let mine = ranges::root_in(cx.disk.roots(cx.shared), &ring, range);
             let differs = mine.segments == theirs.segments && mine.root != theirs.root;
-            if differs && (is_repair || !self.is_comparing(range)) {
+            let is_shared = || ring.holds(cx.id, range) && ring.holds(from, range);
+            if differs && is_shared() && (is_repair || !self.is_comparing(range)) {
                 self.add_tree(cx, &ring, number, range);
                 differing.push((range, vec![0]));
             }
@@ -231,7 +233,7 @@ impl Exchanges {
             let is_built = self.exchanges[&number].trees.contains_key(&range);
             // Since the roots were sent, the ring may have changed, or another exchange may have claimed the range.
             let is_free = self.exchanges[&number].is_repair || !self.is_comparing(range);
-            if !is_built && is_free && ring.range_ends().binary_search(&range).is_ok() {
+            if !is_built && is_free && ring.is_range_end(range) {
                 self.add_tree(cx, &ring, number, range);
             }
         }

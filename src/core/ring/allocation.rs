@@ -7,8 +7,6 @@
 
 use std::collections::BTreeMap;
 
-use smallvec::SmallVec;
-
 use super::layout::{Config, RingKind, drawn_counts};
 use crate::kernel::ids::NodeId;
 use crate::kernel::rng::{Purpose, Stream};
@@ -93,8 +91,71 @@ struct Circle {
     domains: Vec<u32>,
 }
 
-/// Pairs of a node's index and the change in its share of the key space, which may be negative.
-type Gains = SmallVec<[(usize, f64); 12]>;
+/// A node's index and its failure domain.
+type Replica = (u32, u32);
+
+/// The nodes that store a range, in clockwise order.
+#[derive(Clone, Copy, PartialEq, Default)]
+struct Replicas {
+    all: [Replica; COPIES],
+    count: usize,
+}
+
+impl Replicas {
+    fn owners(&self) -> impl Iterator<Item = usize> {
+        self.all[..self.count].iter().map(|(owner, _)| *owner as usize)
+    }
+
+    /// The replicas of the range before this one, which ends at a token of `first`.
+    #[inline(always)]
+    fn preceded_by(self, first: Replica, copies: usize) -> Replicas {
+        let [one, two, three] = self.all;
+        // A domain has one replica, so the first node replaces that of its own domain, or else the last.
+        let (rest, count) = match () {
+            () if one.1 == first.1 => ([two, three], self.count),
+            () if self.count > 1 && two.1 == first.1 => ([one, three], self.count),
+            () if self.count > 2 || self.count == copies => ([one, two], self.count),
+            () => ([one, two], self.count + 1),
+        };
+        let kept = |at: usize| if at + 1 < count { rest[at] } else { Replica::default() };
+        Replicas { all: [first, kept(0), kept(1)], count }
+    }
+}
+
+/// The changes in the nodes' shares of the key space, which may be negative.
+struct Gains {
+    /// The nodes with a change, in the order of their first.
+    owners: Vec<usize>,
+    by_owner: Vec<Option<f64>>,
+}
+
+impl Gains {
+    #[inline(always)]
+    fn add(&mut self, owner: usize, gain: f64) {
+        match &mut self.by_owner[owner] {
+            Some(sum) => *sum += gain,
+            none => {
+                *none = Some(gain);
+                self.owners.push(owner);
+            }
+        }
+    }
+
+    #[inline(always)]
+    fn add_to_each(&mut self, Replicas { all, count }: Replicas, gain: f64) {
+        // A loop of a known length is unrolled.
+        for (at, (owner, _)) in all.into_iter().enumerate() {
+            if at < count {
+                self.add(owner as usize, gain);
+            }
+        }
+    }
+
+    /// Takes all changes out.
+    fn drain(&mut self) -> impl Iterator<Item = (usize, f64)> {
+        self.owners.drain(..).filter_map(|owner| Some((owner, self.by_owner[owner].take()?)))
+    }
+}
 
 impl Circle {
     fn new(copies: usize) -> Circle {
@@ -123,16 +184,18 @@ impl Circle {
         let all: u32 = self.owners.iter().map(|owner| owner.tokens).sum();
         let fair = self.domains.len() as f64 * f64::from(count) / f64::from(all);
         let mut chosen = Vec::new();
+        let gains = &mut Gains { owners: Vec::new(), by_owner: vec![None; self.owners.len()] };
         for placed in 1..=count {
             let at = if can_differ {
                 // The new node is credited with the share that its later tokens will bring. Otherwise its first token
                 // would take too much.
-                self.best_position(fair * f64::from(count - placed) / f64::from(count), stream)
+                self.best_position(fair * f64::from(count - placed) / f64::from(count), stream, gains)
             } else {
                 self.in_widest_gap(stream)
             };
             if can_differ {
-                self.gains(at).into_iter().for_each(|(owner, gain)| self.owners[owner].share += gain);
+                self.add_gains(at, gains);
+                gains.drain().for_each(|(owner, gain)| self.owners[owner].share += gain);
             }
             self.insert(at);
             chosen.push(u128::from(at) << 64 | u128::from(stream.bits()));
@@ -147,16 +210,19 @@ impl Circle {
         token.at.wrapping_sub(third + stream.below(third.max(1)))
     }
 
-    fn best_position(&self, credit: f64, stream: &mut Stream) -> u64 {
+    fn best_position(&self, credit: f64, stream: &mut Stream, gains: &mut Gains) -> u64 {
         let newcomer = self.owners.len() - 1;
         // Each squared share is divided by the node's number of tokens, so that the optimum gives twice the share to a
         // node with twice the tokens.
-        let growth = |&(owner, gain): &(usize, f64)| {
+        let growth = |(owner, gain): (usize, f64)| {
             let share = self.owners[owner].share + if owner == newcomer { credit } else { 0.0 };
             gain * (2.0 * share + gain) / f64::from(self.owners[owner].tokens)
         };
         let candidates = (0..CANDIDATES).map(|_| stream.bits());
-        let scored = candidates.map(|at| (self.gains(at).iter().map(growth).sum::<f64>(), at));
+        let scored = candidates.map(|at| {
+            self.add_gains(at, gains);
+            (gains.drain().map(growth).sum::<f64>(), at)
+        });
         scored.min_by(|one, other| one.0.total_cmp(&other.0)).expect("there are candidates").1
     }
 
@@ -167,7 +233,7 @@ impl Circle {
 
     /// The first token at or after a position.
     fn successor(&self, at: u64) -> Option<usize> {
-        self.by_position.range(at..).next().or(self.by_position.first_key_value()).map(|(_, token)| *token)
+        self.by_position.range(at..).next().or_else(|| self.by_position.first_key_value()).map(|(_, token)| *token)
     }
 
     /// Inserts a token at the position `at` for the most recently added node.
@@ -179,25 +245,25 @@ impl Circle {
         self.by_position.insert(at, new);
     }
 
-    /// The owner of each token, clockwise from the token `first` and once around the circle.
-    fn walk(&self, first: usize) -> impl Iterator<Item = usize> {
-        std::iter::successors(Some(first), |&token| Some(self.tokens[token].next))
-            .take(self.tokens.len())
-            .map(|token| self.tokens[token].owner)
+    fn replica(&self, owner: usize) -> Replica {
+        (owner as u32, self.owners[owner].domain)
     }
 
-    /// Picks the replicas from nodes in clockwise order, skipping each node whose failure domain already has a replica.
-    fn replicas(&self, owners: impl Iterator<Item = usize>) -> SmallVec<[usize; COPIES]> {
-        let mut replicas = SmallVec::new();
-        for owner in owners {
-            if replicas.iter().all(|&other: &usize| self.owners[other].domain != self.owners[owner].domain) {
-                replicas.push(owner);
+    /// The replicas of the range that ends at the token `first`: the owners clockwise from there, skipping each whose
+    /// failure domain already has a replica.
+    fn replicas(&self, first: usize) -> Replicas {
+        let (mut replicas, mut token) = (Replicas::default(), first);
+        loop {
+            let replica = self.replica(self.tokens[token].owner);
+            if replicas.all[..replicas.count].iter().all(|other| other.1 != replica.1) {
+                replicas.all[replicas.count] = replica;
+                replicas.count += 1;
             }
-            if replicas.len() == self.domains.len() {
-                break;
+            token = self.tokens[token].next;
+            if replicas.count == self.domains.len() || token == first {
+                return replicas;
             }
         }
-        replicas
     }
 
     /// Computes each node's share of the key space from scratch, unless the shares are up to date. Once there are more
@@ -210,33 +276,29 @@ impl Circle {
         for token in 0..self.tokens.len() {
             let length = self.length(&self.tokens[token]) as f64 / CIRCLE;
             if self.owners.len() > self.copies {
-                self.replicas(self.walk(token)).into_iter().for_each(|owner| self.owners[owner].share += length);
+                self.replicas(token).owners().for_each(|owner| self.owners[owner].share += length);
             }
         }
     }
 
-    /// How the nodes' shares would change if the most recently added node got a token at the position `at`.
-    fn gains(&self, at: u64) -> Gains {
-        let (newcomer, mut gains) = (self.owners.len() - 1, Gains::new());
-        let Some(next) = self.successor(at) else { return Gains::from_slice(&[(newcomer, 1.0)]) };
-        let mut add = |owner: usize, gain: f64| match gains.iter_mut().find(|(known, _)| *known == owner) {
-            Some((_, sum)) => *sum += gain,
-            None => gains.push((owner, gain)),
-        };
+    /// Adds to `gains` how the nodes' shares would change if the most recently added node got a token at `at`.
+    fn add_gains(&self, at: u64, gains: &mut Gains) {
+        let (newcomer, copies) = (self.owners.len() - 1, self.domains.len());
+        let Some(mut first) = self.successor(at) else { return gains.add(newcomer, 1.0) };
         // Go counterclockwise through the ranges before the new token, until a range's replicas are unaffected.
-        let (mut first, mut end) = (next, at);
-        for between in 0..self.tokens.len() {
-            let previous = self.tokens[first].previous;
-            let length = end.wrapping_sub(self.tokens[previous].at) as f64 / CIRCLE;
-            let before = self.replicas(self.walk(first));
-            let after = self.replicas(self.walk(first).take(between).chain([newcomer]).chain(self.walk(next)));
+        let (mut before, mut end) = (self.replicas(first), at);
+        let mut after = before.preceded_by(self.replica(newcomer), copies);
+        for _ in 0..self.tokens.len() {
             if before == after {
                 break;
             }
-            before.into_iter().for_each(|owner| add(owner, -length));
-            after.into_iter().for_each(|owner| add(owner, length));
-            (first, end) = (previous, self.tokens[previous].at);
+            first = self.tokens[first].previous;
+            let Token { at: start, owner, .. } = self.tokens[first];
+            let length = end.wrapping_sub(start) as f64 / CIRCLE;
+            gains.add_to_each(before, -length);
+            gains.add_to_each(after, length);
+            let replica = self.replica(owner);
+            (before, after, end) = (before.preceded_by(replica, copies), after.preceded_by(replica, copies), start);
         }
-        gains
     }
 }

@@ -34,11 +34,10 @@ impl Circle {
         let end_of = |segment| layout.segment_bounds(segment).end;
         // Beyond the last token, the circle wraps round to the first.
         let next_clockwise = |position| tokens.partition_point(|&token| token < position) % tokens.len().max(1);
-        Circle {
-            owners,
-            starts: segments().map(|segment| next_clockwise(end_of(segment)) as u32).collect(),
-            range_ends: segments().filter(|&segment| tokens.binary_search(&end_of(segment)).is_ok()).collect(),
-        }
+        let starts: Vec<u32> = segments().map(|segment| next_clockwise(end_of(segment)) as u32).collect();
+        let ends_at_a_token =
+            |segment: &SegmentId| tokens.get(starts[segment.index()] as usize) == Some(&end_of(*segment));
+        Circle { owners, range_ends: segments().filter(ends_at_a_token).collect(), starts }
     }
 }
 

@@ -83,6 +83,7 @@ pub struct Ring {
 impl Ring {
     /// The preference list of a segment: distinct physical nodes that hold data, the first N spread over failure
     /// domains, then the rest in clockwise order.
+    #[inline]
     pub fn list(&self, segment: SegmentId) -> &[NodeId] {
         let list_length = self.list_length as usize;
         &self.preference_lists[segment.index() * list_length..][..list_length]
@@ -133,8 +134,10 @@ impl Ring {
     }
 
     /// Whether `node` is a replica of `segment`, that is, among the first N of its preference list.
+    #[inline]
     pub fn holds(&self, node: NodeId, segment: SegmentId) -> bool {
-        self.replicas_of(segment, self.replicas).contains(&node)
+        // `contains` prepares for long lists.
+        self.replicas_of(segment, self.replicas).iter().any(|replica| replica.0 == node.0)
     }
 
     /// The segments of which `node` is a replica, in ascending order. Each call scans the whole ring.
@@ -146,6 +149,13 @@ impl Ring {
     /// partition. The segments of a range share one preference list and one Merkle tree.
     pub fn range_ends(&self) -> &[SegmentId] {
         &self.range_ends
+    }
+
+    /// Whether a key range ends at this segment.
+    #[inline]
+    pub(crate) fn is_range_end(&self, segment: SegmentId) -> bool {
+        // Mostly each segment is a range.
+        self.range_ends.get(segment.index()) == Some(&segment) || self.range_ends.binary_search(&segment).is_ok()
     }
 
     /// The last segment of the range that a segment lies in.

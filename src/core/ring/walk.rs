@@ -24,6 +24,7 @@ pub(super) struct Walk {
 impl Walk {
     /// Returns the distinct node with this index (from 0) in clockwise order, walking only as far as necessary.
     /// Returns `None` if the walk ends before it finds that many nodes.
+    #[inline(always)]
     pub fn nth_node(&mut self, index: usize) -> Option<NodeId> {
         while self.found.in_order.len() <= index {
             let found_all = self.found.in_order.len() == self.node_count && !mutant::is(Mutant::LIST_REPEATS_NODE);

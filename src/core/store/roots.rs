@@ -33,6 +33,7 @@ impl Roots {
     }
 
     /// The Merkle root hash of a segment, or 0 if the segment has no keys.
+    #[inline]
     pub fn root(&self, segment: SegmentId) -> u64 {
         if self.slots.is_empty() {
             return 0;

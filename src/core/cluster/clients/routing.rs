@@ -262,7 +262,9 @@ impl Router {
                 return self.local_replica(env, op, Rc::clone(ring).replicas_of(segment, n as u32), bits);
             }
             let list = ring.list(segment).iter().copied().filter(|&node| is_reachable(env, &self.given_up, op, node));
-            let reachable: SmallVec<[NodeId; 8]> = list.take(n.min(ring.owners_max() as usize)).collect();
+            let mut reachable: SmallVec<[NodeId; 8]> = SmallVec::new();
+            // Collecting into a `SmallVec` takes three times as long.
+            list.take(n.min(ring.owners_max() as usize)).for_each(|node| reachable.push(node));
             if reachable.is_empty() {
                 return None;
             }

@@ -4,8 +4,8 @@
 use crate::kernel::ids::SegmentId;
 use crate::node::Context;
 use crate::ring::{Boundary, Directory, Layout, Ring};
-use crate::store::Table;
 use crate::store::merkle::{LeafEntry, Tree, leaf_of};
+use crate::store::{Roots, Table};
 
 use super::message::RangeRoot;
 
@@ -13,24 +13,29 @@ use super::message::RangeRoot;
 pub(super) fn segments_of(ring: &Ring, range: SegmentId) -> impl Iterator<Item = SegmentId> {
     let (ends, all) = (ring.range_ends(), ring.segments());
     let wrapped = move |segment: u32| if segment < all { segment } else { segment - all };
-    let first = if ends.len() as u32 == all {
-        // If every token of the run is in use, each range is exactly one segment.
-        range.0
-    } else {
-        let before = ends.partition_point(|&end| end < range).checked_sub(1).unwrap_or(ends.len() - 1);
-        wrapped(ends[before].0 + 1)
-    };
+    let before = ends.partition_point(|&end| end < range).checked_sub(1).unwrap_or(ends.len() - 1);
+    let first = wrapped(ends[before].0 + 1);
     (0..=wrapped(range.0 + all - first)).map(move |i| SegmentId(wrapped(first + i)))
 }
 
+/// Visits the segments of a range. If every token of the run is in use, each range is one segment, which needs no search.
+#[inline(always)]
+pub(super) fn each_segment(ring: &Ring, range: SegmentId, mut visit: impl FnMut(SegmentId)) {
+    if range.0 > 0 && ring.range_ends().get(range.index()) == Some(&range) {
+        visit(range);
+    } else {
+        segments_of(ring, range).for_each(visit);
+    }
+}
+
 /// The Merkle root of a range. It is the sum of the roots of the range's segments, which every write keeps up to date.
-pub(super) fn root_of(cx: &mut Context, ring: &Ring, range: SegmentId) -> RangeRoot {
+#[inline(always)]
+pub(super) fn root_in(roots: &Roots, ring: &Ring, range: SegmentId) -> RangeRoot {
     let mut found = RangeRoot { range, segments: 0, root: 0, is_ordered: false };
-    let roots = cx.disk.roots(cx.shared);
-    for segment in segments_of(ring, range) {
+    each_segment(ring, range, |segment| {
         found.segments += 1;
         found.root = found.root.wrapping_add(roots.root(segment));
-    }
+    });
     found
 }
 

@@ -33,7 +33,7 @@ pub(super) struct At<'a> {
     pub stats: Option<&'a Stats>,
     /// By node.
     pub waits: &'a [DurationStats<9>],
-    /// By kind.
+    /// Those of a bucket, by kind. The run has those of its windows.
     pub loads: &'a [Loads],
     /// The bucket of a series that stands in the place of the scope's window.
     pub bucket: Option<u32>,
@@ -297,7 +297,7 @@ impl<'a> At<'a> {
                 ratio(stats.slices_granted as f64, stats.slice_samples as f64)
             }
 
-            Metric::SpreadViolations => count(run().members.at_the_end.spread_violations),
+            Metric::SpreadViolations => count(run().members().at_the_end.spread_violations),
             Metric::MovementNodesAffected => number(moves(|m| m.nodes_affected)),
             // Each change moves copies of its own; all of them together are measured by all copies once.
             Metric::MovementShare => ratio(moved(), end().moves.iter().map(|m| m.copies).max().unwrap_or(0) as f64),
@@ -500,10 +500,12 @@ impl<'a> At<'a> {
 
     /// The loads of the nodes in scope, and the total of all nodes.
     fn loads(&self, kind: LoadKind) -> (Vec<f64>, f64) {
-        let (loads, total) = self
-            .levels()
-            .filter(|_| kind == LoadKind::Stored)
-            .map_or_else(|| &self.loads[kind as usize], |own| &own.stored);
+        let by_kind = || match self.run {
+            Some(run) if self.bucket.is_none() => run.loads_in(self.scope.window),
+            _ => self.loads,
+        };
+        let levels = self.levels().filter(|_| kind == LoadKind::Stored);
+        let (loads, total) = levels.map_or_else(|| &by_kind()[kind as usize], |own| &own.stored);
         let chosen = match &self.scope.nodes {
             None => loads.iter().map(|(_, load)| *load).collect(),
             Some(nodes) => {

@@ -82,7 +82,7 @@ impl Freshness {
     fn add_to_part(&mut self, cell: usize, part: usize, [fresh, reads]: [u64; 2]) {
         let coarse = cell >> Self::COARSER;
         if coarse >= self.parts.len() {
-            self.parts.resize(coarse + 1, [[0; 2]; PARTS]);
+            extend(&mut self.parts, coarse + 1, [[0; 2]; PARTS]);
         }
         let part = &mut self.parts[coarse][part];
         part[0] = part[0].saturating_add(fresh as u32);
@@ -125,7 +125,8 @@ impl Freshness {
     pub fn add(&mut self, other: &Freshness) {
         self.add_counts(other);
         self.parts.resize(self.parts.len().max(other.parts.len()), [[0; 2]; PARTS]);
-        for (mine, theirs) in self.parts.iter_mut().flatten().flatten().zip(other.parts.iter().flatten().flatten()) {
+        let mine = self.parts.as_flattened_mut().as_flattened_mut();
+        for (mine, theirs) in mine.iter_mut().zip(other.parts.as_flattened().as_flattened()) {
             *mine = mine.saturating_add(*theirs);
         }
     }
@@ -159,7 +160,7 @@ impl Freshness {
     #[inline]
     pub fn add_cell(&mut self, cell: usize, reads: [u64; 2]) {
         if cell >= self.cells.len() {
-            self.cells.resize(cell + 1, [0; 2]);
+            extend(&mut self.cells, cell + 1, [0; 2]);
         }
         self.cells[cell][0] += reads[0];
         self.cells[cell][1] += reads[1];
@@ -275,6 +276,16 @@ impl Freshness {
         // The middle of the cell.
         found.map(|(cell, ..)| Times::least(*cell).midpoint(Times::least(*cell + 1) - 1) as f64)
     }
+}
+
+/// Lengthens a list of cells, with room for half as many again: later reads mostly come later after their write, and
+/// would have the list copied.
+#[cold]
+fn extend<T: Clone>(cells: &mut Vec<T>, length: usize, empty: T) {
+    if length > cells.capacity() {
+        cells.reserve_exact(length + length / 2 - cells.len());
+    }
+    cells.resize(length, empty);
 }
 
 #[cfg(test)]

@@ -73,6 +73,9 @@ impl<const B: u32> Histogram<B> {
     #[cold]
     fn add_elsewhere(&mut self, cell: usize, count: u64) {
         if self.counts.is_empty() && self.few.len() < FEW {
+            if self.few.capacity() == 0 {
+                self.few.reserve_exact(FEW / 8);
+            }
             return self.few.push((cell, count));
         }
         self.make_room(cell..cell + 1);
@@ -104,10 +107,14 @@ impl<const B: u32> Histogram<B> {
     /// Adds all values of another histogram.
     pub fn add(&mut self, other: &Histogram<B>) {
         let Some((least, greatest)) = other.range else { return };
-        for &(cell, count) in &other.few {
-            match self.counts.get_mut(cell.wrapping_sub(self.first)) {
-                Some(known) => *known += count,
-                None => self.add_elsewhere(cell, count),
+        if self.counts.is_empty() && self.few.len() + other.few.len() <= 4 * FEW {
+            self.few.extend_from_slice(&other.few);
+        } else {
+            for &(cell, count) in &other.few {
+                match self.counts.get_mut(cell.wrapping_sub(self.first)) {
+                    Some(known) => *known += count,
+                    None => self.add_elsewhere(cell, count),
+                }
             }
         }
         if !other.counts.is_empty() {
@@ -157,7 +164,7 @@ impl<const B: u32> Histogram<B> {
     pub fn quantile(&self, q: f64, count: u64) -> u64 {
         let Some((least, greatest)) = self.range else { return 0 };
         if self.counts.is_empty() {
-            return quantile_among::<B>(&self.filled(), q, count).unwrap_or(0).clamp(least, greatest);
+            return quantile_of_listed::<B>(&self.few, q, count).clamp(least, greatest);
         }
         const { assert!((Self::HALF as usize / 4).is_multiple_of(BLOCK), "room is made in whole blocks") };
         let Some((place, rank)) = ranked(&self.counts, rank(q, count)) else { return least };
@@ -264,6 +271,26 @@ pub(super) fn quantile_among<const B: u32>(cells: &[(usize, u64)], q: f64, count
     let (first, least) = (at.saturating_sub(1), Histogram::<B>::least);
     let near = cells[first..].iter().map(|(cell, count)| (least(*cell), least(*cell + 1) - 1, *count));
     Some(of_rank(near, if first < at { rank + cells[first].1 } else { rank }))
+}
+
+/// A quantile from listed cells. Mostly each entry is one value, and then only the cells around the quantile are sorted.
+fn quantile_of_listed<const B: u32>(few: &[(usize, u64)], q: f64, count: u64) -> u64 {
+    let Some((near, below)) = around_rank(few, rank(q, count)) else {
+        return quantile_among::<B>(&merged_cells(few), q, count).unwrap_or(0);
+    };
+    let least = Histogram::<B>::least;
+    of_rank(near.into_iter().map(|(cell, count)| (least(cell), least(cell + 1) - 1, count)), rank(q, count) - below)
+}
+
+/// The cell of the value of a rank with its neighbours, and the number of values below them. `None` unless each entry is
+/// one value. Not generic, like [`ranked`].
+fn around_rank(few: &[(usize, u64)], rank: u64) -> Option<(Vec<(usize, u64)>, u64)> {
+    (rank <= few.len() as u64 && few.iter().all(|(_, count)| *count == 1)).then_some(())?;
+    let mut cells: Vec<usize> = few.iter().map(|(cell, _)| *cell).collect();
+    let cell = *cells.select_nth_unstable(rank as usize - 1).1;
+    let near: Vec<(usize, u64)> = few.iter().copied().filter(|(own, _)| own.abs_diff(cell) <= 1).collect();
+    let below = cells[..rank as usize].iter().filter(|own| **own + 1 < cell).count();
+    Some((merged_cells(&near), below as u64))
 }
 
 fn of_rank(mut cells: impl Iterator<Item = (u64, u64, u64)>, mut rank: u64) -> u64 {

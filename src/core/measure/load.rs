@@ -7,6 +7,7 @@ use crate::protocol::admin::Admin;
 use crate::protocol::stats::Stats;
 use crate::ring;
 
+use super::Lazy;
 use super::metrics::LoadKind;
 use super::window::WindowTotals;
 use crate::cluster::config::RunConfig;
@@ -103,6 +104,33 @@ pub fn all_loads(
 /// The load of each node, in the order of their numbers, and their total.
 pub(super) type Loads = (Vec<(NodeId, f64)>, f64);
 
+/// The nodes among which work and data are shared, worked out when a metric first needs them: that builds every ring of
+/// the run again, and a check asks for no such metric.
+#[derive(Clone, Debug)]
+pub(super) struct LazyMembers {
+    ring: ring::Config,
+    per_region: Vec<u32>,
+    capacity: Vec<f64>,
+    members: Lazy<Members>,
+}
+
+impl LazyMembers {
+    pub fn of(config: &RunConfig, end: &RunEnd) -> LazyMembers {
+        let (n, per_region) = end.copies.as_ref().map_or((config.node.n, &config.node.per_region), |(n, of)| (*n, of));
+        LazyMembers {
+            ring: ring::Config { replicas: n.into(), ..config.ring.clone() },
+            per_region: per_region.to_vec(),
+            capacity: config.node.capacity.clone(),
+            members: Lazy::new(),
+        }
+    }
+
+    pub fn at(&self, end: &RunEnd) -> &Members {
+        let at_the_end = || Holdings::after(&self.ring, &self.per_region, &end.changes);
+        self.members.get_or_init(|| Members::new(at_the_end(), self.capacity.clone(), end))
+    }
+}
+
 /// The nodes among which work and data are shared.
 #[derive(Clone, Debug)]
 pub(super) struct Members {
@@ -113,10 +141,7 @@ pub(super) struct Members {
 }
 
 impl Members {
-    pub fn of(config: &RunConfig, end: &RunEnd) -> Members {
-        let (n, per_region) = end.copies.as_ref().map_or((config.node.n, &config.node.per_region), |(n, of)| (*n, of));
-        let ring = crate::ring::Config { replicas: n.into(), ..config.ring.clone() };
-        let at_the_end = Holdings::after(&ring, per_region, &end.changes);
+    fn new(at_the_end: Holdings, capacity: Vec<f64>, end: &RunEnd) -> Members {
         // A node that joins or leaves has no share in the work of a window in which it served nothing.
         let mut throughout = at_the_end.clone();
         let changed = end.changes.iter().flat_map(|command| command.change().nodes());
@@ -127,7 +152,7 @@ impl Members {
         for node in removed.filter(|node| at_the_end.holds.get(node.index()) != Some(&true)) {
             stored[node.index()] = 0;
         }
-        Members { at_the_end, throughout, stored, capacity: config.node.capacity.clone() }
+        Members { at_the_end, throughout, stored, capacity }
     }
 
     /// The loads in a window, by kind.

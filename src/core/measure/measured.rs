@@ -4,9 +4,10 @@
 
 use std::cell::RefCell;
 
+use super::Lazy;
 use super::formulas::{At, Latencies, recovery};
 use super::judged::Judged;
-use super::load::{Loads, Members};
+use super::load::{LazyMembers, Loads, Members};
 use super::metrics::Distribution;
 use super::metrics::{Feature, Metric, MetricOp, OpClass, Presence, Scaling};
 use super::recorder::Recorder;
@@ -81,11 +82,11 @@ pub struct Measured {
     pub(super) recorder: Recorder,
     judged: Option<Judged>,
     /// The tally of all groups together, by window; empty if there is just one group.
-    all: Vec<Tally>,
+    all: Vec<Lazy<Box<Tally>>>,
     pub(super) end: RunEnd,
-    pub(super) members: Members,
+    members: LazyMembers,
     /// By window, then by kind.
-    loads: Vec<Vec<Loads>>,
+    loads: Vec<Lazy<Vec<Loads>>>,
     pub(super) series: Vec<Vec<BucketValue>>,
     /// By step: the one that stands for it in a [`Scope`].
     pub(super) first_turns: Vec<u32>,
@@ -110,17 +111,11 @@ pub struct Measured {
 impl Measured {
     /// Computes the metrics of a run that is over.
     pub fn new(config: &RunConfig, end: &RunEnd, recorder: Recorder, judged: Option<Judged>) -> Measured {
-        let all = (0..recorder.windows.len()).filter(|_| recorder.groups != 1).map(|window| {
-            let mut all = Tally::default();
-            (0..recorder.groups).for_each(|group| all.add(&recorder.tallies[group * recorder.windows.len() + window]));
-            all
-        });
-        let members = Members::of(config, end);
         Measured {
-            all: all.collect(),
+            all: vec![Lazy::new(); if recorder.groups == 1 { 0 } else { recorder.windows.len() }],
             end: end.clone(),
-            loads: recorder.windows.iter().map(|window| members.loads(window)).collect(),
-            members,
+            loads: vec![Lazy::new(); recorder.windows.len()],
+            members: LazyMembers::of(config, end),
             series: Vec::new(),
             setup: Setup::of(config),
             first_turns: (0..config.steps.len() as u32).map(|step| config.first_turn(step)).collect(),
@@ -220,9 +215,22 @@ impl Measured {
     pub fn tally(&self, window: u32, client: Option<GroupId>) -> &Tally {
         match client {
             None if self.all.is_empty() => &self.recorder.tallies[window as usize],
-            None => &self.all[window as usize],
+            None => self.all[window as usize].get_or_init(|| {
+                let mut all = Box::<Tally>::default();
+                (0..self.recorder.groups).for_each(|group| all.add(self.tally(window, Some(GroupId(group as u16)))));
+                all
+            }),
             Some(clients) => &self.recorder.tallies[clients.index() * self.recorder.windows.len() + window as usize],
         }
+    }
+
+    pub(super) fn members(&self) -> &Members {
+        self.members.at(&self.end)
+    }
+
+    /// The loads in a window, by kind.
+    pub(super) fn loads_in(&self, window: u32) -> &[Loads] {
+        self.loads[window as usize].get_or_init(|| self.members().loads(&self.recorder.windows[window as usize]))
     }
 
     /// Whether a window ever opened.
@@ -362,7 +370,6 @@ impl Measured {
             run: Some(self),
             all: self.tally(scope.window, None),
             waits: &self.recorder.waits[window * nodes..][..nodes],
-            loads: &self.loads[window],
             ..At::new(&self.setup, self.tally(scope.window, scope.client), self.window(scope), scope, latencies)
         }
     }

@@ -42,3 +42,7 @@ pub use recorder::Recorder;
 
 #[doc(hidden)]
 pub use crate::released::measure::*;
+
+/// A part of a run's measurements that is worked out when it is first asked for. Threads may share the measurements.
+#[expect(clippy::disallowed_types, reason = "it is a field, not global state")]
+type Lazy<T> = std::sync::OnceLock<T>;

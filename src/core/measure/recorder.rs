@@ -84,7 +84,7 @@ impl Recorder {
             load_tolerance: config.measure.load_tolerance,
             capacity: config.node.capacity.clone(),
             sharing_load: Holdings::of_initial_members(config),
-            tallies: vec![Tally::default(); windows * groups],
+            tallies: std::iter::repeat_with(Tally::default).take(windows * groups).collect(),
             untallied: Vec::new(),
             held_back: HeldBack::new(config),
             windows: vec![WindowTotals::default(); windows],

@@ -250,7 +250,7 @@ impl SeriesRecorder {
         for bucket in 0..count as u32 {
             self.free(bucket);
             let window = &self.totals[bucket as usize];
-            let loads = if window.nodes.is_empty() { Vec::new() } else { run.members.loads(window) };
+            let loads = if window.nodes.is_empty() { Vec::new() } else { run.members().loads(window) };
             let remainders = std::mem::take(&mut self.remainders[bucket as usize]);
             for ((mut remainder, (metric, scope)), values) in remainders.into_iter().zip(&self.wanted).zip(&mut all) {
                 if let Remainder::Freshness(freshness) = &mut remainder {

@@ -4,6 +4,8 @@
 
 use std::cell::OnceCell;
 
+use smallvec::SmallVec;
+
 use crate::check::judge::Violations;
 use crate::cluster::config::{Action, RunConfig};
 use crate::cluster::observation::Queue;
@@ -298,16 +300,29 @@ fn rings(config: &RunConfig) -> Option<(Layout, Vec<RingAfter>)> {
     Some((layout, rings))
 }
 
-fn over_rings(rings: &Rings<'_>, wrong: fn(&Layout, &Ring) -> Vec<String>) -> Finding {
-    let Some((layout, rings)) = rings.all() else { return Finding::NotJudged("no node is a member") };
-    found(rings.iter().flat_map(|(_, ring)| wrong(layout, ring)).collect())
+/// Counts violations, and describes only the first.
+#[derive(Default)]
+struct ViolationCount {
+    count: u64,
+    first: Option<String>,
 }
 
-fn found(wrong: Vec<String>) -> Finding {
-    match wrong.first() {
-        None => Finding::Held,
-        Some(example) => Finding::Violated { violations: wrong.len() as u64, example: example.clone() },
+impl ViolationCount {
+    fn add(&mut self, describe: impl FnOnce() -> String) {
+        self.count += 1;
+        self.first.get_or_insert_with(describe);
     }
+
+    fn finding(self) -> Finding {
+        self.first.map_or(Finding::Held, |example| Finding::Violated { violations: self.count, example })
+    }
+}
+
+fn over_rings(rings: &Rings<'_>, wrong: fn(&Layout, &Ring) -> Vec<String>) -> Finding {
+    let Some((layout, rings)) = rings.all() else { return Finding::NotJudged("no node is a member") };
+    let mut all = ViolationCount::default();
+    rings.iter().flat_map(|(_, ring)| wrong(layout, ring)).for_each(|text| all.add(|| text));
+    all.finding()
 }
 
 fn when(names: &[String], command: Option<Admin>) -> String {
@@ -333,10 +348,7 @@ fn lists_are_distinct(layout: &Layout, ring: &Ring) -> Vec<String> {
     };
     let ends = ring.range_ends().iter().filter_map(|&end| {
         let list = ring.replicas_of(end, n);
-        let mut nodes = list.to_vec();
-        nodes.sort_unstable();
-        nodes.dedup();
-        let (distinct, length) = (nodes.len(), list.len());
+        let (distinct, length) = ((0..list.len()).filter(|&at| !list[..at].contains(&list[at])).count(), list.len());
         (distinct != length || length < wanted).then(|| {
             format!(
                 "the preference list of segment {end} has {distinct} distinct of {length} entries; it needs {wanted}"
@@ -375,7 +387,7 @@ fn minimal_movement(rings: &Rings<'_>) -> Finding {
     if rings.len() < 2 {
         return Finding::NotJudged("no node joins or leaves");
     }
-    let mut wrong = Vec::new();
+    let mut wrong = ViolationCount::default();
     for pair in rings.windows(2) {
         let [(_, before), (Some(command), after)] = pair else { continue };
         for change in movement(before, after, layout.config().replicas) {
@@ -386,13 +398,15 @@ fn minimal_movement(rings: &Rings<'_>) -> Finding {
                 Admin::Replace { old, new } => only(&change.gainers, new) && only(&change.losers, old),
             };
             if !minimal {
-                let (new_owners, losers) = (listed(names, &change.gainers), listed(names, &change.losers));
-                let (when, segment) = (when(names, Some(*command)), change.segment);
-                wrong.push(format!("{when} segment {segment} moves from {losers} to {new_owners}"));
+                wrong.add(|| {
+                    let (new_owners, losers) = (listed(names, &change.gainers), listed(names, &change.losers));
+                    let (when, segment) = (when(names, Some(*command)), change.segment);
+                    format!("{when} segment {segment} moves from {losers} to {new_owners}")
+                });
             }
         }
     }
-    found(wrong)
+    wrong.finding()
 }
 
 /// After every change, preference lists span as many racks as possible, and nodes own partitions by capacity.
@@ -400,12 +414,13 @@ fn placement_is_fair(rings: &Rings<'_>) -> Finding {
     let names = &rings.config.node_names;
     let Some((layout, rings)) = rings.all() else { return Finding::NotJudged("no node is a member") };
     let ring_config = layout.config();
-    let mut wrong = Vec::new();
+    let mut wrong = ViolationCount::default();
     let mut is_replaced = false;
     for (command, ring) in rings {
         is_replaced |= matches!(command, Some(Admin::Replace { .. }));
         let racks = |nodes: &[NodeId]| {
-            let mut racks: Vec<u32> = nodes.iter().map(|node| ring_config.nodes[node.index()].rack).collect();
+            let mut racks: SmallVec<[u32; 16]> =
+                nodes.iter().map(|node| ring_config.nodes[node.index()].rack).collect();
             racks.sort_unstable();
             racks.dedup();
             racks.len()
@@ -414,10 +429,12 @@ fn placement_is_fair(rings: &Rings<'_>) -> Finding {
             let (all, wanted) = (racks(holders), holders.len().min(copies as usize));
             let is_spread = !ring_config.spread.minds_racks() || racks(list) >= all.min(list.len());
             if !is_spread || list.len() != wanted {
-                let (when, owners, racks) = (when(names, *command), listed(names, list), racks(list));
-                wrong.push(match is_spread {
-                    true => format!("{when} {owners} hold segment {end}, which needs {wanted} copies there"),
-                    false => format!("{when} {owners} of segment {end} are in {racks} of {all} racks"),
+                wrong.add(|| {
+                    let (when, owners, racks) = (when(names, *command), listed(names, list), racks(list));
+                    match is_spread {
+                        true => format!("{when} {owners} hold segment {end}, which needs {wanted} copies there"),
+                        false => format!("{when} {owners} of segment {end} are in {racks} of {all} racks"),
+                    }
                 });
             }
         };
@@ -444,12 +461,12 @@ fn placement_is_fair(rings: &Rings<'_>) -> Finding {
                 let held = (0..ring.segments()).filter(|&segment| ring.primary(SegmentId(segment)) == member).count();
                 if (held as f64 - fair).abs() >= off {
                     let (when, member) = (when(names, *command), &names[member.index()]);
-                    wrong.push(format!("{when} {member} owns {held} of the partitions; its fair share is {fair:.1}"));
+                    wrong.add(|| format!("{when} {member} owns {held} of the partitions; its fair share is {fair:.1}"));
                 }
             }
         }
     }
-    found(wrong)
+    wrong.finding()
 }
 
 #[cfg(test)]

@@ -1,9 +1,8 @@
 //! A second account of the metrics, from the starts and ends of operations. It shares no code with `measure`: it counts
-//! in plain numbers, and sorts latencies.
+//! in plain numbers, and keeps every latency.
 //!
 //! It covers the whole run, and one window and group that the seed chooses.
 
-use std::collections::BTreeMap;
 use std::ops::Range;
 
 use super::step::EndpointAt;
@@ -13,6 +12,7 @@ use crate::cluster::config::{RunConfig, WindowSpan};
 use crate::cluster::observation::{Ending, Finished};
 use crate::cluster::outcome::Activity;
 use crate::kernel::ids::{GroupId, OpId};
+use crate::kernel::map::Map;
 use crate::kernel::time::SimTime;
 use crate::measure::measured::{Measured, MetricValue, Scope};
 use crate::measure::metrics::{FailureReason, Metric, MetricOp, Stat};
@@ -56,12 +56,14 @@ impl Series {
         }
         entries.push((metric(Stat::Mean), self.sum / self.count as f64 / unit, 0.0));
         entries.push((metric(Stat::Max), self.max as f64 / unit, 0.0));
-        let mut sorted = self.values.clone();
-        sorted.sort_unstable();
+        let (mut values, count, mut passed) = (self.values.clone(), self.values.len(), 0);
         for (stat, percent) in [(Stat::P50, 50), (Stat::P90, 90), (Stat::P99, 99)] {
             // A quantile needs ten values above it.
-            if self.count == sorted.len() as u64 && sorted.len() * (100 - percent) >= 1000 {
-                entries.push((metric(stat), sorted[(sorted.len() * percent).div_ceil(100) - 1] as f64 / unit, CELL));
+            if self.count == count as u64 && count * (100 - percent) >= 1000 {
+                let rank = (count * percent).div_ceil(100) - 1;
+                let (_, value, _) = values[passed..].select_nth_unstable(rank - passed);
+                entries.push((metric(stat), *value as f64 / unit, CELL));
+                passed = rank;
             }
         }
     }
@@ -70,7 +72,8 @@ impl Series {
 /// The operations of one kind.
 #[derive(Default)]
 struct Column {
-    outcomes: BTreeMap<Outcome, u64>,
+    /// By the number of the outcome.
+    outcomes: [u64; REASONS.len() + 1],
     unfinished: u64,
     stale: u64,
     /// Successes that ended in the window, and the stale reads among them.
@@ -118,8 +121,8 @@ impl Ledger {
     fn entries(&self, offered_seconds: f64, seconds: f64) -> Vec<Entry> {
         let mut entries = Vec::new();
         for (&op, column) in MetricOp::ALL.iter().zip(&self.columns) {
-            let of = |outcome| column.outcomes.get(&outcome).copied().unwrap_or(0) as f64;
-            let count = (column.outcomes.values().sum::<u64>() + column.unfinished) as f64;
+            let of = |outcome: Outcome| column.outcomes[outcome as usize] as f64;
+            let count = (column.outcomes.iter().sum::<u64>() + column.unfinished) as f64;
             entries.extend([(Metric::Count(op), count, 0.0), (Metric::Unfinished(op), column.unfinished as f64, 0.0)]);
             if count == 0.0 {
                 continue;
@@ -155,7 +158,7 @@ impl Ledger {
 pub(super) struct Account {
     ledgers: [Ledger; 2],
     /// By operation, and whether it is a whole update.
-    open: BTreeMap<(OpId, bool), Operation>,
+    open: Map<(OpId, bool), Operation>,
     /// By window: since when it is open, and when it was open before.
     windows: Vec<(Option<SimTime>, Vec<Range<u64>>)>,
 }
@@ -171,7 +174,7 @@ impl Account {
         let scopes = [Scope::default(), Scope { window, client, ..Scope::default() }];
         Account {
             ledgers: scopes.map(|scope| Ledger { scope, columns: Default::default(), siblings: Series::default() }),
-            open: BTreeMap::new(),
+            open: Map::default(),
             windows: vec![(None, Vec::new()); windows as usize],
         }
     }
@@ -227,7 +230,7 @@ impl Account {
                 let mut is_counted = false;
                 for column in ledger.columns_of(operation) {
                     is_counted = true;
-                    *column.outcomes.entry(outcome).or_default() += 1;
+                    column.outcomes[outcome as usize] += 1;
                     column.from_intended.add(latency);
                     column.from_sent.add(at.now.since(operation.sent_at).0);
                     if outcome == Outcome::Ok {
@@ -254,7 +257,8 @@ impl Account {
             intended_at: now,
             sent_at: now,
         });
-        for operation in self.open.values().copied().chain(waiting) {
+        let open = self.open.sorted_keys().into_iter().filter_map(|op| self.open.get(&op).copied());
+        for operation in open.chain(waiting) {
             self.ledgers
                 .iter_mut()
                 .flat_map(|ledger| ledger.columns_of(&operation))

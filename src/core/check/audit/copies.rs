@@ -122,8 +122,10 @@ impl Copies {
             self.skew = (at.here.hardware().skew, at.now);
         }
         if !at.node_events.is_empty() {
-            let mut node_events: SmallVec<[(KeyId, &NodeEvent); 4]> =
-                at.node_events.iter().filter_map(|node_event| Some((key_of(node_event)?, *node_event))).collect();
+            let mut node_events: SmallVec<[(KeyId, &NodeEvent); 4]> = SmallVec::new();
+            for &node_event in &at.node_events {
+                key_of(node_event).into_iter().for_each(|key| node_events.push((key, node_event)));
+            }
             node_events.sort_by_key(|(key, _)| *key);
             node_events
                 .chunk_by(|one, other| one.0 == other.0)
@@ -155,7 +157,9 @@ impl Copies {
                 "buffers more keys than configured"
             );
         }
-        self.tombstones_go(at, at.here);
+        if !self.expiries.is_empty() {
+            self.tombstones_go(at, at.here);
+        }
     }
 
     fn on_node_events(&mut self, at: &AuditedStep<'_>, node_events: &[(KeyId, &NodeEvent)], transfers: &Transfers) {

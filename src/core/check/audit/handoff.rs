@@ -153,16 +153,27 @@ pub(super) struct Deliveries {
 }
 
 impl Deliveries {
+    #[inline(always)]
     pub fn on_step(&mut self, at: &AuditedStep<'_>, hints: &mut KeptHints, suspicions: &mut Suspicions) {
-        let Some(config) = at.protocol().hints else { return };
+        let Some(config) = &at.protocol().hints else { return };
         let received = at.received.map(|mail| mail.message);
         let is_quiet = hints.count == 0 && at.node_events.is_empty() && self.batches.is_empty();
-        if is_quiet
-            && !matches!(received, Some(Message::HintsCall { .. } | Message::HintsOffer { .. }))
-            && self.callers.is_empty()
+        if !is_quiet
+            || matches!(received, Some(Message::HintsCall { .. } | Message::HintsOffer { .. }))
+            || !self.callers.is_empty()
         {
-            return;
+            self.on_busy_step(at, hints, suspicions, *config);
         }
+    }
+
+    #[inline(never)]
+    fn on_busy_step(
+        &mut self,
+        at: &AuditedStep<'_>,
+        hints: &mut KeptHints,
+        suspicions: &mut Suspicions,
+        config: Hints,
+    ) {
         // Owners whose hints from some key on are due in this step.
         let mut due: SmallVec<[(NodeId, KeyId); 2]> = SmallVec::new();
         if let Some(mail) = at.received {
@@ -206,7 +217,10 @@ impl Deliveries {
             batch.is_late = true;
             suspicions.is_silent(batch.to, true);
         }
-        self.due_hints_go(at, hints, config, due);
+        let may_fall_due = |it: &&NodeEvent| matches!(it, NodeEvent::Trusted { .. } | NodeEvent::ChangeInPlace { .. });
+        if !due.is_empty() || is_scan(at) || at.node_events.iter().any(may_fall_due) {
+            self.due_hints_go(at, hints, config, due);
+        }
     }
 
     fn on_message(

@@ -131,7 +131,7 @@ pub struct Auditor<'a> {
     exchanges: Exchanges,
     fault_log: FaultLog,
     clients: Clients,
-    pacing: Pacing,
+    pacing: Option<Pacing>,
     stale: StaleReads,
     account: Account,
 }
@@ -158,7 +158,7 @@ impl<'a> Auditor<'a> {
             exchanges: Exchanges::default(),
             fault_log: FaultLog::new(config),
             clients: Clients::default(),
-            pacing: Pacing::default(),
+            pacing: Pacing::of(config),
             stale: StaleReads::default(),
             account: Account::new(config),
         }
@@ -171,6 +171,8 @@ impl<'a> Auditor<'a> {
         found
     }
 
+    // Inlined, its frame would be set up for every other observation too.
+    #[inline(never)]
     fn on_step(&mut self, now: SimTime, step: &NodeStep<'_>) {
         let me = step.here.id();
         let Records { process, pause, crashes, denied, hints, rings, versions } = &mut self.nodes[me.index()];
@@ -351,7 +353,9 @@ impl Observer for Auditor<'_> {
     fn observe(&mut self, now: SimTime, observation: &Observation<'_>) {
         let (config, found) = (self.config, &self.found);
         let of = |who| EndpointAt { config, protocol: &config.node, found, now, who, pause: Pause::default() };
-        self.pacing.observe(&of(Endpoint::node(NodeId(0))), observation);
+        if let Some(pacing) = &mut self.pacing {
+            pacing.observe(&of(Endpoint::node(NodeId(0))), observation);
+        }
         match *observation {
             Observation::Handled(step) => self.on_step(now, step),
             Observation::Sent { header, message, fate, .. } => {
@@ -370,8 +374,11 @@ impl Observer for Auditor<'_> {
             | Observation::StepBegins { .. }
             | Observation::LevelChosen { .. }
             | Observation::MultiGetEnded(_)
-            | Observation::UpdateRestarts { .. }
             | Observation::Resent { .. } => {}
+            Observation::UpdateRestarts { put, .. } => {
+                let at = of(Endpoint::client(put.session()));
+                require!(at, LimitsAreKept, self.pacing.is_some(), "retried more often than configured");
+            }
             Observation::Bucket { .. } | Observation::LoadWindow { .. } | Observation::FirstValue { .. } => {}
             Observation::Due { .. }
             | Observation::BeforeReaches { .. }

@@ -8,6 +8,7 @@ use smallvec::{SmallVec, smallvec};
 
 use super::restarts::{Restarts, is_conflict};
 use super::step::EndpointAt;
+use crate::cluster::config::RunConfig;
 use crate::cluster::observation::{Finished, Observation, Reception, Resend};
 use crate::kernel::ids::{Endpoint, GroupId, OpId};
 use crate::kernel::map::Map;
@@ -187,6 +188,12 @@ pub(super) struct Pacing {
 }
 
 impl Pacing {
+    /// `None` if no group paces its requests or may begin an update again.
+    pub fn of(config: &RunConfig) -> Option<Pacing> {
+        let restarts = config.groups.iter().any(|group| group.driver.retry.on.contains(&Outcome::Refused));
+        (restarts || config.groups.iter().any(|group| group.driver.paces_requests())).then(Pacing::default)
+    }
+
     pub fn applies_to(at: &EndpointAt<'_>, group: GroupId) -> bool {
         at.config.groups.get(group.index()).is_some_and(|group| group.driver.paces_requests())
     }

@@ -54,6 +54,7 @@ pub(super) struct Periods {
 }
 
 impl Periods {
+    #[inline]
     pub fn on_step(&mut self, at: &AuditedStep<'_>) {
         if self.soonest.is_some_and(|due| at.is_past(due)) {
             self.nothing_is_overdue(at);

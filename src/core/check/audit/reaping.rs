@@ -8,7 +8,7 @@ use super::copies::Copies;
 use super::step::AuditedStep;
 use crate::kernel::ids::{KeyId, NodeId};
 use crate::kernel::map::Map;
-use crate::kernel::time::SimTime;
+use crate::kernel::time::{SimTime, Span};
 use crate::node::message::Message;
 use crate::node::outputs::BackgroundTimer;
 use crate::protocol::config::{Deletes, KeptFrom};
@@ -33,8 +33,14 @@ pub(super) struct Reaping {
 
 impl Reaping {
     /// Call it before `copies` has seen the step.
+    #[inline(always)]
     pub fn on_step(&mut self, at: &AuditedStep<'_>, copies: &Copies) {
-        let Deletes::Tombstone { keep: Some(keep), from: KeptFrom::AllHaveIt } = at.protocol().deletes else { return };
+        if let Deletes::Tombstone { keep: Some(keep), from: KeptFrom::AllHaveIt } = at.protocol().deletes {
+            self.follow(at, copies, keep);
+        }
+    }
+
+    fn follow(&mut self, at: &AuditedStep<'_>, copies: &Copies, keep: Span) {
         let mut has_own_order = false;
         let inbound = at.received.iter().map(|mail| (mail, true));
         for (mail, is_inbound) in inbound.chain(at.sent.iter().map(|mail| (mail, mail.peer == at.who))) {

@@ -9,7 +9,6 @@ mod repairs;
 mod targets;
 mod writes;
 
-use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use smallvec::SmallVec;
@@ -72,7 +71,7 @@ struct Open {
 /// The requests of one process.
 #[derive(Default)]
 pub(super) struct Requests {
-    open: BTreeMap<RequestId, Open>,
+    open: Map<RequestId, Box<Open>>,
     /// How many of them still owe their client a reply.
     pub unanswered: usize,
 }
@@ -151,7 +150,7 @@ impl Requests {
     }
 
     pub fn nothing_is_overdue(&self, at: &EndpointAt<'_>) {
-        self.open.values().for_each(|open| open.nothing_is_overdue(at));
+        self.open.sorted_keys().iter().filter_map(|id| self.open.get(id)).for_each(|open| open.nothing_is_overdue(at));
     }
 
     /// A client's request has come. Returns its id if this node coordinates it.
@@ -185,7 +184,7 @@ impl Requests {
         }
         let timeout = if put.is_some() { profile.put_timeout } else { profile.timeout };
         let latest = at.admission().timeout.map(|timeout| at.arrived_at + timeout);
-        let open = Open {
+        let open = Box::new(Open {
             op,
             key,
             profile,
@@ -200,7 +199,7 @@ impl Requests {
             hinted: SmallVec::new(),
             repairs: Repairs::default(),
             reply: None,
-        };
+        });
         self.open.insert(id?, open);
         self.unanswered += 1;
         id

@@ -235,22 +235,24 @@ impl<'a> AuditedStep<'a> {
     }
 
     pub fn gather(&mut self, local: &'a [LocalMessage]) {
-        let mut local = local.iter().peekable();
-        for place in 0..=self.outputs.len() {
-            while let Some(own) = local.next_if(|own| own.place == place) {
-                self.sent.push(Mail {
-                    peer: self.endpoint.who,
-                    op: own.op,
-                    attempt: own.attempt,
-                    message: &own.message,
-                });
-            }
-            match self.outputs.get(place) {
-                Some(&Output::Send { to, op, attempt, ref message }) => {
+        let mut done = 0;
+        for own in local {
+            self.add_outputs(&self.outputs[done..own.place]);
+            self.sent.push(Mail { peer: self.endpoint.who, op: own.op, attempt: own.attempt, message: &own.message });
+            done = own.place;
+        }
+        self.add_outputs(&self.outputs[done..]);
+    }
+
+    #[inline(always)]
+    fn add_outputs(&mut self, outputs: &'a [Output]) {
+        for output in outputs {
+            match output {
+                &Output::Send { to, op, attempt, ref message } => {
                     self.sent.push(Mail { peer: to, op, attempt, message })
                 }
-                Some(Output::Note(node_event)) => self.node_events.push(node_event),
-                Some(Output::Timer { .. } | Output::Wake { .. }) | None => {}
+                Output::Note(node_event) => self.node_events.push(node_event),
+                Output::Timer { .. } | Output::Wake { .. } => {}
             }
         }
     }

@@ -181,6 +181,11 @@ impl<M: Model> KeyHistory<M> {
             self.decide(KeyVerdict::Undecided);
             return;
         }
+        // A key with a few operations mostly gets more.
+        if self.part.len() == 4 {
+            self.part.reserve(12);
+            self.names.reserve(12);
+        }
         self.part.push(operation);
         self.names.push(name);
     }

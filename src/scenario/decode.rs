@@ -119,8 +119,10 @@ impl<'a> Fields<'a> {
     /// The field's node, or a node for its default if the field is omitted.
     #[inline(never)]
     fn node(&self, name: &str, default: Option<&str>) -> Option<Cow<'a, Node>> {
-        let default = || default.map(|default| Cow::Owned(Node::from_json(&parse_default(default), &Origin::Nowhere)));
-        self.find(name).map(Cow::Borrowed).or_else(default)
+        match self.find(name) {
+            Some(given) => Some(Cow::Borrowed(given)),
+            None => Some(Cow::Owned(default_node(default?))),
+        }
     }
 
     #[inline(never)]
@@ -160,10 +162,26 @@ fn parse_default(text: &str) -> Json {
     serde_json::from_str(text).expect("a default is JSON")
 }
 
+/// The default of a field as a tree. Most are single values, which need no parser.
+fn default_node(text: &str) -> Node {
+    let value = match text.as_bytes() {
+        [b'"', .., b'"'] => Value::Text(text[1..text.len() - 1].into()),
+        [b'0'..=b'9', ..] => Value::Number(text.into()),
+        [b't' | b'f', ..] => Value::Bool(text == "true"),
+        b"{}" => Value::Map(Vec::new()),
+        _ => return Node::from_json(&parse_default(text), &Origin::Nowhere),
+    };
+    Node::new(value, Origin::Nowhere)
+}
+
 /// Decodes a JSON value, discarding any errors.
 pub fn decoded<T: Decode>(json: &Json) -> Option<T> {
+    decoded_node(&Node::from_json(json, &Origin::Nowhere))
+}
+
+fn decoded_node<T: Decode>(node: &Node) -> Option<T> {
     let mut cx = Errors::default();
-    T::decode(&Node::from_json(json, &Origin::Nowhere), &mut cx).filter(|_| cx.is_empty())
+    T::decode(node, &mut cx).filter(|_| cx.is_empty())
 }
 
 /// An object whose fields are all left out.
@@ -176,7 +194,7 @@ pub fn defaults<T: Decode>() -> T {
 
 /// Writes a field, unless leaving it out means the same.
 pub fn put<T: Decode>(fields: &mut JsonMap<String, Json>, name: &str, value: &T, default: Option<&str>) {
-    let implied = default.map_or_else(T::absent, |default| decoded(&parse_default(default)));
+    let implied = default.map_or_else(T::absent, |default| decoded_node(&default_node(default)));
     if implied.as_ref() != Some(value) {
         fields.insert(name.to_string(), value.encode());
     }
@@ -563,14 +581,16 @@ fn which_word<'a>(
     other: Option<&str>,
     cx: &mut Errors,
 ) -> Option<usize> {
+    // The words for an error cost more than decoding a whole section.
+    if let Some(found) = node.as_text().and_then(|text| (0..count).find(|&at| word(at) == text)) {
+        return Some(found);
+    }
     let words: Vec<&str> = (0..count).map(word).collect();
     let quoted = words.iter().map(|word| format!("{word:?}"));
     let allowed = other.map(String::from).into_iter().chain(quoted).collect::<Vec<_>>().join(", ");
     from_text(node, cx, "not a text", &allowed, |text| {
-        words.iter().position(|word| *word == text).ok_or_else(|| {
-            let near = nearest(text, words.iter().copied());
-            let hint = near.map_or(String::new(), |near| format!("; did you mean {near:?}?"));
-            not_modelled(text).unwrap_or_else(|| format!("unknown value (got {text:?}, allowed {allowed}){hint}"))
-        })
+        let near = nearest(text, words.iter().copied());
+        let hint = near.map_or(String::new(), |near| format!("; did you mean {near:?}?"));
+        Err(not_modelled(text).unwrap_or_else(|| format!("unknown value (got {text:?}, allowed {allowed}){hint}")))
     })
 }

@@ -61,7 +61,8 @@ pub struct Errors {
     problems: Vec<Problem>,
     uncounted: usize,
     remarks: Box<Remarks>,
-    path: Vec<String>,
+    /// The steps of the current path in one buffer, and where each begins: every field that is decoded is a step.
+    path: (String, Vec<usize>),
 }
 
 /// The information that is collected besides the errors.
@@ -104,7 +105,10 @@ impl Errors {
 
     /// Records a mistake at the current path.
     pub(super) fn mistake(&mut self, kind: MistakeKind, origin: &Origin, message: String) {
-        self.mistake_at(self.path.clone(), kind, origin, message);
+        let (text, starts) = &self.path;
+        let ends = starts.iter().copied().skip(1).chain([text.len()]);
+        let steps = starts.iter().zip(ends).map(|(&start, end)| text[start..end].to_string());
+        self.mistake_at(steps.collect(), kind, origin, message);
     }
 
     pub(super) fn mistake_at(&mut self, steps: Vec<String>, kind: MistakeKind, origin: &Origin, message: String) {
@@ -213,12 +217,13 @@ impl Errors {
 
     #[inline(never)]
     fn enter(&mut self, step: &str) {
-        self.path.push(step.to_string());
+        self.path.1.push(self.path.0.len());
+        self.path.0.push_str(step);
     }
 
     #[inline(never)]
     fn leave(&mut self) {
-        self.path.pop();
+        self.path.0.truncate(self.path.1.pop().expect("a step was entered"));
     }
 
     /// The errors as a terminal shows them: each with the line of the file it speaks of.

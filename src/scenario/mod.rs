@@ -303,10 +303,11 @@ impl<'a> Draft<'a> {
         if !cx.is_empty() {
             return None;
         }
+        let only_setting = base.sweep.axes.is_empty().then(|| (base.clone(), with_defaults.clone()));
         expectations::normalize_where_values(&mut base);
         source.notice().into_iter().for_each(|notice| cx.notice(notice));
         let mut files = Files::default();
-        let Expanded { mut settings, notices, mut skipped } = expand(&base, tree, schema, *source, &mut files, cx)?;
+        let Expanded { mut settings, notices, mut skipped } = expand(&base, only_setting, self, &mut files, cx)?;
         match base.sweep.axes[..] {
             [] => base.cluster.coordination.peer_timeout = settings[0].spec.cluster.coordination.peer_timeout,
             _ => base.check_and_derive_peer_timeout(&with_defaults, *source),
@@ -402,12 +403,12 @@ struct Expanded {
     skipped: Vec<Skipped>,
 }
 
-/// Decodes every combination of the axes and checks its rules. Combinations that break a rule are skipped.
+/// Decodes every combination of the axes and checks its rules. Combinations that break a rule are skipped. Without axes,
+/// `only_setting` is decoded already.
 fn expand(
     base: &Spec,
-    tree: &Node,
-    schema: &Json,
-    source: &dyn Source,
+    mut only_setting: Option<(Spec, Node)>,
+    &Draft { source, ref tree, ref schema, .. }: &Draft<'_>,
     files: &mut Files,
     cx: &mut Errors,
 ) -> Option<Expanded> {
@@ -419,7 +420,8 @@ fn expand(
     for number in 0..sweep::size(&base.sweep) {
         let Some(mut combination) = sweep::combination(number, &base.sweep, tree, schema, cx) else { continue };
         let store = stores::Store::from_tree(&combination.tree);
-        let Some((mut spec, with_defaults)) = decode_with_defaults(&combination.tree) else {
+        let Some((mut spec, with_defaults)) = only_setting.take().or_else(|| decode_with_defaults(&combination.tree))
+        else {
             undecodable.explain(&combination.tree, schema, cx);
             continue;
         };

@@ -51,7 +51,7 @@ pub(super) fn set_as_spelled(tree: &mut Node, path: &str, value: Node, schema: &
         return Err(InputError::new(format!("not a path: {path:?}"))
             .allowed("field names with dots, like cluster.replication.r"));
     }
-    let of_store = Store::from_tree(tree).map(Store::defaults).unwrap_or_default();
+    let of_store = Store::from_tree(tree).map_or(&Json::Null, Store::shared_defaults);
     // In version 1, `*` stands for the schema's default form even where a store has another.
     let with_defaults = (steps.contains(&"*") && version::is_second(tree)).then(|| version::with_defaults(tree));
     // A field that only the schema's default form has still chooses that form.
@@ -66,7 +66,7 @@ pub(super) fn set_as_spelled(tree: &mut Node, path: &str, value: Node, schema: &
         // A mechanism that the store enables stays enabled, whatever the schema's default is.
         if node.value == Value::Null
             && *step != "*"
-            && steps[..at].iter().fold(&of_store, |json, step| &json[step]).is_object()
+            && steps[..at].iter().fold(of_store, |json, step| &json[step]).is_object()
         {
             *node = Node::empty_map(origin.clone());
         }

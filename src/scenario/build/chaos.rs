@@ -132,7 +132,7 @@ impl Builder<'_> {
         among: &Selector,
     ) -> Occurrence {
         let every = self.dist(&format!("chaos.{class}.every"), every);
-        if every.compile().is_zero() {
+        if every.mean() < 1.0 && every.compile().is_zero() {
             self.fail(&format!("chaos.{class}.every"), "must be greater than 0");
         }
         // With "all", each fault class picks its own eligible nodes: a spare, for example, has no data to lose.

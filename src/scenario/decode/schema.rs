@@ -65,7 +65,10 @@ impl Field {
 
 /// The lines of a doc comment as one text.
 pub fn doc_text(lines: &[&str]) -> String {
-    lines.iter().map(|line| line.trim()).collect::<Vec<_>>().join(" ")
+    match lines {
+        [line] => line.trim_ascii().into(),
+        _ => lines.iter().map(|line| line.trim()).collect::<Vec<_>>().join(" "),
+    }
 }
 
 /// The schema of an object. Of each group one field is given: exactly one if its flag is set, otherwise at most one.
@@ -106,10 +109,13 @@ pub fn empty_schema() -> Json {
 
 /// The schema of one form of a choice.
 pub fn form_schema(name: &str, schema: Json, doc: &[&str]) -> Json {
-    json!({
+    let mut form = json!({
         "type": "object", "description": doc_text(doc), "additionalProperties": false,
-        "properties": { name: schema }, "required": [name],
-    })
+        "properties": {}, "required": [name],
+    });
+    // `json!` would copy the schema.
+    form["properties"][name] = schema;
+    form
 }
 
 /// The schema of a choice; `bare` are the forms that may stand as their name alone.

@@ -72,6 +72,14 @@ impl Store {
         defaults
     }
 
+    /// [`Store::defaults`], parsed once: every setting and every `--set` needs them.
+    #[expect(clippy::disallowed_types, reason = "they are constants, not state")]
+    pub(super) fn shared_defaults(self) -> &'static serde_json::Value {
+        use std::sync::OnceLock;
+        static ALL: [OnceLock<serde_json::Value>; Store::ALL.len()] = [const { OnceLock::new() }; Store::ALL.len()];
+        ALL[self as usize].get_or_init(|| self.defaults())
+    }
+
     /// The store's defaults in `cluster` for variants that apply only if a file chooses them.
     fn other_forms(self) -> serde_json::Value {
         match self {
@@ -93,7 +101,7 @@ impl Store {
 /// location of `store`.
 pub fn expanded(tree: &Node) -> Option<Node> {
     let (store, origin) = (Store::from_tree(tree)?, &tree.get("store")?.origin);
-    let defaults = Node::from_json(&store.defaults(), origin);
+    let defaults = Node::from_json(store.shared_defaults(), origin);
     let mut tree = tree.clone();
     let Value::Map(entries) = &mut tree.value else { return None };
     entries.retain(|entry| entry.name != "store");

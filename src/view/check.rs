@@ -67,8 +67,7 @@ impl Report<'_> {
         let harms = self.harms.iter().flat_map(harm_lines);
         let named = self.named_properties();
         let is_shown = |property: &Property| {
-            named.contains(property)
-                || self.seeds.survey.as_ref().is_none_or(|survey| survey.relevant.contains(property))
+            named.contains(property) || self.seeds.survey.as_ref().is_none_or(|survey| survey.is_relevant(*property))
         };
         paragraphs([
             self.headline(),
@@ -141,7 +140,7 @@ impl Report<'_> {
 
     fn further_violations(&self) -> Vec<String> {
         let Some(survey) = &self.seeds.survey else { return Vec::new() };
-        let relevant = FURTHER_GUARANTEES.iter().filter(|property| survey.relevant.contains(property));
+        let relevant = FURTHER_GUARANTEES.iter().filter(|property| survey.is_relevant(**property));
         let runs = relevant.filter_map(|property| Some((property.name(), self.seeds.rows.get(property)?.measured)));
         let violated =
             runs.filter(|(_, runs)| *runs > 0).map(|(name, runs)| format!("{name} in {}", counted(runs, "run")));
@@ -238,7 +237,7 @@ impl Report<'_> {
     /// asserted, and the number that passed.
     fn self_check_lines(&self, is_open: &dyn Fn(&str) -> bool) -> (Vec<String>, usize) {
         let guaranteed: BTreeMap<Property, Option<u64>> = match &self.seeds.survey {
-            Some(survey) => survey.guaranteed.clone(),
+            Some(survey) => survey.guaranteed(),
             None => {
                 self.seeds.rows.iter().filter(|(_, row)| row.held > 0).map(|(property, _)| (*property, None)).collect()
             }

@@ -3,6 +3,7 @@
 //! Those tests take half of the time, and say nothing about the user's cluster. They only observe, so leaving them out
 //! changes no digest.
 
+use super::SeedResult;
 use crate::check::Property;
 use crate::check::audit::Auditor;
 use crate::check::expectation::{Expectation, Subject};
@@ -25,4 +26,9 @@ pub(super) fn tests_the_simulator(property: Property) -> bool {
 pub(super) fn is_needed_by(expectation: &Expectation) -> bool {
     matches!(&expectation.subject, Subject::Property { properties, .. }
         if properties.iter().flatten().any(|property| tests_the_simulator(*property)))
+}
+
+/// Whether an audited run has a violation that the same run shows without the audit too.
+pub(super) fn fails_without_it(run: &SeedResult) -> bool {
+    !run.has_failed && run.broken.iter().any(|one| !Property::from_name(&one.what).is_some_and(tests_the_simulator))
 }

@@ -4,7 +4,9 @@
 //! Any change shifts the timing of a run, and a rare harm may vanish for that reason alone. So a control runs the same
 //! faults with other draws for clients and delays, and a candidate counts only if the harm recurs in the control.
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use super::amounts::{Amount, Amounts};
 use super::candidates::{self, Candidate, Overrides};
@@ -12,7 +14,8 @@ use super::faults::is_fault;
 use super::harms::{CheckHarm, Fix, HarmedRun};
 use super::{Check, Seeds, Simulator};
 use crate::campaign::harms::CheckHarmKind;
-use crate::cluster::config::{Action, Fault, RunConfig};
+use crate::campaign::runs::result::Checks;
+use crate::cluster::config::{Action, Fault, RunConfig, WindowSpan};
 use crate::kernel::dist::Dist;
 use crate::kernel::sort;
 use crate::scenario::Setting;
@@ -74,19 +77,34 @@ struct Case<'a> {
 impl Check<'_> {
     /// The harms of a trial; `None` if its changes make the scenario invalid, or the run fails.
     pub(crate) fn run_trial(&self, trial: &Trial, simulate: &Simulator<'_>) -> Option<Amounts> {
-        // The axes are applied first, since they would overrule the changes of the experiment.
-        let (_, draft) = self.swarm.draft(trial.seed).ok()?.combinations().find(|(own, _)| *own == trial.setting)?;
         let changes = if let Variation::Set(set) = &trial.variation { &set[..] } else { &[] };
-        let loaded = draft.with_overrides(changes).ok()?.understand().ok()?;
-        let setting = loaded.settings.first()?;
-        let mut config = run_config(&setting.spec, trial.seed, &loaded.files).ok()?.config;
+        let own;
+        let (loaded, setting, spec) = if changes.is_empty() && !self.swarm.decodes_each_seed() {
+            let loaded = &self.campaign.loaded;
+            let setting = loaded.settings.iter().find(|setting| labels(&setting.values) == trial.setting)?;
+            (loaded, setting, self.swarm.redrawn(&setting.spec, trial.seed))
+        } else {
+            // The axes are applied first, since they would overrule the changes of the experiment.
+            let (_, draft) =
+                self.swarm.draft(trial.seed).ok()?.combinations().find(|(own, _)| *own == trial.setting)?;
+            own = draft.with_overrides(changes).ok()?.understand().ok()?;
+            let setting = own.settings.first()?;
+            (&own, setting, Cow::Borrowed(&setting.spec))
+        };
+        let mut config = run_config(&spec, trial.seed, &loaded.files).ok()?.config;
+        config.precomputed = Arc::clone(&self.campaign.precomputed);
+        // Harms are counted over the whole run, and each phase would count every operation again.
+        config
+            .windows
+            .retain(|window| !matches!(window.span, WindowSpan::Before | WindowSpan::During | WindowSpan::After));
         match trial.variation {
             Variation::Set(_) => {}
             Variation::NoFaults => disable_faults(&mut config, None),
             Variation::Without(kind) => disable_faults(&mut config, Some(kind)),
             Variation::Control => config.seed = !config.seed,
         }
-        Amounts::from_run(&setting.spec, &config, &simulate(&config, setting.number, &Default::default()).ok()?)
+        let checks = Arc::new(Checks { omits_notices: true, ..Checks::default() });
+        Amounts::from_run(&spec, &config, &simulate(&config, setting.number, &checks).ok()?)
     }
 
     /// Looks for the causes of each kind of harm in its worst setting. Returns the number of runs that this took.

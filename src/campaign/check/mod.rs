@@ -18,11 +18,13 @@ mod totals;
 pub(crate) mod wire;
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicI64, Ordering};
 
 pub use super::harms::CheckHarmKind;
 use super::plan::Campaign;
 use super::runs::result::{Checks, RunResult};
 use crate::check::Property;
+use crate::check::assumptions::Guarantee;
 use crate::cluster::config::RunConfig;
 use crate::scenario::Loaded;
 use crate::scenario::input_error::InputError;
@@ -61,6 +63,38 @@ pub struct Check<'a> {
     pub campaign: Campaign,
     /// Caveats to show with the result.
     pub notices: Vec<String>,
+    questions: Questions,
+    /// The failing seeds so far, less the passing ones. It decides only which run of a seed is tried first.
+    lead_of_failures: AtomicI64,
+}
+
+/// What the runs of a campaign are asked, whatever their seed.
+struct Questions {
+    with_audit: Arc<Checks>,
+    without_audit: Arc<Checks>,
+    /// By setting, then by property: whether the configuration guarantees it.
+    guaranteed: Vec<Vec<bool>>,
+}
+
+impl Questions {
+    fn of(campaign: &Campaign) -> Questions {
+        // Properties that are not asserted are measured as well.
+        let [with_audit, without_audit] = [true, false].map(|is_audited| {
+            let properties =
+                Property::ALL.iter().copied().filter(|one| is_audited || !audit::tests_the_simulator(*one));
+            Arc::new(Checks {
+                properties: properties.collect(),
+                marks: true,
+                omits_notices: true,
+                ..(*campaign.checks).clone()
+            })
+        });
+        let guaranteed = campaign.loaded.settings.iter().map(|setting| {
+            let guarantee = setting.spec.guarantees();
+            Property::ALL.iter().map(|property| guarantee(*property) == Guarantee::Guaranteed).collect()
+        });
+        Questions { with_audit, without_audit, guaranteed: guaranteed.collect() }
+    }
 }
 
 impl<'a> Check<'a> {
@@ -85,7 +119,7 @@ impl<'a> Check<'a> {
             notices
                 .push("expectations about nines are left out, since no seed decides them; `sweep` judges them".into());
         }
-        Ok(Check { swarm, campaign, notices })
+        Ok(Check { swarm, questions: Questions::of(&campaign), campaign, notices, lead_of_failures: AtomicI64::new(0) })
     }
 
     /// Simulates and judges the seeds in order. After each seed, `each` receives the totals and whether the seed
@@ -118,14 +152,26 @@ impl<'a> Check<'a> {
     pub(crate) fn seen(&self, seed: u64, simulate: &Simulator<'_>) -> Result<Vec<SeedResult>, InputError> {
         let is_asked_for =
             !self.swarm.has_added_properties() && self.campaign.expectations.iter().any(audit::is_needed_by);
-        if !(self.swarm.is_built_in() || is_asked_for || audit::is_scheduled(seed - self.campaign.seeds.0 + 1)) {
-            let runs = self.judge(seed, simulate, false)?;
-            // The audit tells whether a failure is the simulator's fault.
-            if runs.iter().all(|run| run.broken.is_empty()) {
+        let is_audited =
+            self.swarm.is_built_in() || is_asked_for || audit::is_scheduled(seed - self.campaign.seeds.0 + 1);
+        let runs = if is_audited { self.judge(seed, simulate, true)? } else { self.audit_if_failing(seed, simulate)? };
+        self.lead_of_failures.fetch_add(if has_failed(&runs) { 1 } else { -1 }, Ordering::Relaxed);
+        Ok(runs)
+    }
+
+    /// The runs of a seed without the audit if they pass, and otherwise with it, since it tells whether a failure is the
+    /// simulator's fault. Where most seeds fail, the audit comes first, and mostly makes the other runs needless.
+    fn audit_if_failing(&self, seed: u64, simulate: &Simulator<'_>) -> Result<Vec<SeedResult>, InputError> {
+        let mut audited = None;
+        if self.lead_of_failures.load(Ordering::Relaxed) > 0 {
+            let runs = self.judge(seed, simulate, true)?;
+            if runs.iter().any(audit::fails_without_it) {
                 return Ok(runs);
             }
+            audited = Some(runs);
         }
-        self.judge(seed, simulate, true)
+        let runs = self.judge(seed, simulate, false)?;
+        if has_failed(&runs) { audited.map_or_else(|| self.judge(seed, simulate, true), Ok) } else { Ok(runs) }
     }
 
     /// The number of expectations that the user has written and the check judges.
@@ -136,24 +182,27 @@ impl<'a> Check<'a> {
 
     fn judge(&self, seed: u64, simulate: &Simulator<'_>, is_audited: bool) -> Result<Vec<SeedResult>, InputError> {
         let of_seed = |reason: String| InputError::new(reason).field(format!("seed {seed}"));
-        let loaded = self.swarm.loaded(seed).map_err(|errors| of_seed(errors.to_string()))?;
-        let mut campaign = Campaign::without_nines(loaded, Some((seed, seed))).map_err(of_seed)?;
-        campaign.precomputed = Arc::clone(&self.campaign.precomputed);
-        // Properties that are not asserted are measured as well.
-        let checks = Arc::make_mut(&mut campaign.checks);
-        checks.properties.extend(Property::ALL);
-        checks.properties.retain(|property| is_audited || !audit::tests_the_simulator(*property));
-        checks.marks = true;
+        let own;
+        let (campaign, questions) = if self.swarm.decodes_each_seed() {
+            let loaded = self.swarm.loaded(seed).map_err(|errors| of_seed(errors.to_string()))?;
+            let mut campaign = Campaign::without_nines(loaded, Some((seed, seed))).map_err(of_seed)?;
+            campaign.precomputed = Arc::clone(&self.campaign.precomputed);
+            own = (Questions::of(&campaign), campaign);
+            (&own.1, &own.0)
+        } else {
+            (&self.campaign, &self.questions)
+        };
+        let checks = if is_audited { &questions.with_audit } else { &questions.without_audit };
         let mut runs = Vec::with_capacity(campaign.loaded.settings.len());
         let mut surveys = Vec::new();
-        for (index, setting) in campaign.loaded.settings.iter().enumerate() {
-            let (config, _) = campaign.config(index, seed).map_err(of_seed)?;
-            let mut outcome = simulate(&config, setting.number, &campaign.checks);
+        for (setting, guaranteed) in campaign.loaded.settings.iter().zip(&questions.guaranteed) {
+            let (config, _) = campaign.config_of(&self.swarm.redrawn(&setting.spec, seed), seed).map_err(of_seed)?;
+            let mut outcome = simulate(&config, setting.number, checks);
             // All numbers of all settings would not fit into memory.
-            surveys.push(outcome.as_mut().ok().and_then(|run| Survey::take(setting, &config, run)));
+            surveys.push(outcome.as_mut().ok().and_then(|run| Survey::take(setting, guaranteed, &config, run)));
             runs.push((config, outcome));
         }
-        let results = judge_seed(&campaign, seed, runs).into_iter().zip(surveys);
+        let results = judge_seed(campaign, checks, seed, runs).into_iter().zip(surveys);
         Ok(results.map(|(result, survey)| SeedResult { survey, is_audited, ..result }).collect())
     }
 
@@ -172,4 +221,8 @@ impl<'a> Check<'a> {
     pub fn finish(&self, seeds: &Seeds) -> Outcome {
         seeds.finish(&self.campaign, self.swarm.is_whole_profile() && seeds.seeds >= SEEDS_FOR_COVERAGE)
     }
+}
+
+fn has_failed(runs: &[SeedResult]) -> bool {
+    runs.iter().any(|run| !run.broken.is_empty())
 }

@@ -1,13 +1,14 @@
 //! The verdict on one run of a check, and the summary that is kept of the run.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use super::survey::Survey;
 use crate::campaign::nines::is_about_nines;
 use crate::campaign::plan::Campaign;
 use crate::campaign::runs::facts::{Fact, FactValue, Facts};
 use crate::campaign::runs::names::step_name;
-use crate::campaign::runs::result::{RunResult, RunSummary};
+use crate::campaign::runs::result::{Checks, RunResult, RunSummary};
 use crate::campaign::runs::summaries::RunSummaries;
 use crate::campaign::verdicts::doubts::unconfirmed_properties;
 use crate::campaign::verdicts::expect::asserted_in;
@@ -82,10 +83,11 @@ pub(crate) fn is_over_seeds(expectation: &Expectation) -> bool {
 /// Judges the runs of one seed, one per setting. A run in which the simulator failed is given as its error message.
 pub(super) fn judge_seed(
     campaign: &Campaign,
+    checks: &Arc<Checks>,
     seed: u64,
     runs: Vec<(RunConfig, Result<RunResult, String>)>,
 ) -> Vec<SeedResult> {
-    let Campaign { loaded, expectations, checks, .. } = campaign;
+    let Campaign { loaded, expectations, .. } = campaign;
     let kept = |((_, run), setting): (&(RunConfig, Result<RunResult, String>), &Setting)| match run {
         Ok(run) => run.kept(),
         Err(why) => RunSummary::failed(setting.number, seed, checks, why.clone()),

@@ -1,7 +1,7 @@
 //! The harms, the tried faults and the relevant properties that a check of a user's scenario reports besides its
 //! verdict.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use super::amounts::Run;
 use super::faults::TriedFaults;
@@ -9,7 +9,6 @@ use super::harms::{CheckHarm, HarmedRun, Harms};
 use super::result::{has_quorum_at_end, is_liveness};
 use crate::campaign::harms::CheckHarmKind;
 use crate::campaign::runs::result::RunResult;
-use crate::check::assumptions::Guarantee;
 use crate::check::{Finding, Property};
 use crate::cluster::config::RunConfig;
 use crate::kernel::sort;
@@ -23,27 +22,38 @@ pub(crate) struct Survey {
     /// By the number of the setting. Harms of different settings are never added up.
     harms: BTreeMap<u32, Harms>,
     pub faults: TriedFaults,
-    /// The properties whose mechanism was in use in at least one run.
-    pub relevant: BTreeSet<Property>,
-    /// The guaranteed properties that were judged, each with the first seed that violated it, if any.
-    pub guaranteed: BTreeMap<Property, Option<u64>>,
+    /// A bit for each property whose mechanism was in use in at least one run.
+    relevant: u128,
+    /// A bit for each guaranteed property that was judged.
+    guaranteed: u128,
+    /// The first seed that violated each of those.
+    violated: BTreeMap<Property, u64>,
+}
+
+const fn bit(property: Property) -> u128 {
+    const { assert!(Property::ALL.len() <= 128) };
+    1 << property as usize
 }
 
 impl Survey {
     /// Surveys a run and then drops its measurements to save memory. `None` if the run kept no measurements.
-    pub fn take(setting: &Setting, config: &RunConfig, run: &mut RunResult) -> Option<Survey> {
+    /// `guaranteed` is by property.
+    pub fn take(setting: &Setting, guaranteed: &[bool], config: &RunConfig, run: &mut RunResult) -> Option<Survey> {
         let (spec, measured) = (&setting.spec, run.measured.as_ref()?);
         let faults = TriedFaults::from_run(spec, config, &run.end, measured);
         let harms = Harms::from_run(describe(&setting.values), &Run { spec, config, result: run, measured }, &faults);
         let mut survey = Survey { harms: BTreeMap::from([(setting.number, harms)]), faults, ..Survey::default() };
-        let (has_core, guarantee) = (has_quorum_at_end(config, &run.end), setting.spec.guarantees());
+        let has_core = has_quorum_at_end(config, &run.end);
         for (&property, finding) in run.findings.iter().filter(|(property, _)| has_core || !is_liveness(**property)) {
-            let is_guaranteed = guarantee(property) == Guarantee::Guaranteed;
+            let is_guaranteed = guaranteed[property as usize];
             let is_violated = matches!(finding, Finding::Violated { .. });
             if is_relevant(property, config, run) || is_guaranteed && is_violated {
-                survey.relevant.insert(property);
+                survey.relevant |= bit(property);
                 if is_guaranteed && !matches!(finding, Finding::NotJudged(_)) {
-                    survey.guaranteed.insert(property, is_violated.then_some(run.seed));
+                    survey.guaranteed |= bit(property);
+                    if is_violated {
+                        survey.violated.insert(property, run.seed);
+                    }
                 }
             }
         }
@@ -55,11 +65,20 @@ impl Survey {
     pub fn add(&mut self, other: &Survey) {
         other.harms.iter().for_each(|(setting, harms)| self.harms.entry(*setting).or_default().add(harms));
         self.faults.add(&other.faults);
-        self.relevant.extend(&other.relevant);
-        for (property, seed) in &other.guaranteed {
-            let first = self.guaranteed.entry(*property).or_default();
-            *first = first.or(*seed);
-        }
+        self.relevant |= other.relevant;
+        self.guaranteed |= other.guaranteed;
+        other.violated.iter().for_each(|(property, seed)| _ = self.violated.entry(*property).or_insert(*seed));
+    }
+
+    /// Whether the mechanism of a property was in use in at least one run.
+    pub fn is_relevant(&self, property: Property) -> bool {
+        self.relevant & bit(property) != 0
+    }
+
+    /// The guaranteed properties that were judged, each with the first seed that violated it, if any.
+    pub fn guaranteed(&self) -> BTreeMap<Property, Option<u64>> {
+        let judged = Property::ALL.iter().filter(|property| self.guaranteed & bit(**property) != 0);
+        judged.map(|property| (*property, self.violated.get(property).copied())).collect()
     }
 
     /// The harms that happened, by kind and then by setting. `command` repeats a seed.
@@ -109,4 +128,4 @@ fn is_relevant(property: Property, config: &RunConfig, run: &RunResult) -> bool 
     }
 }
 
-super::wire::wire!(Survey { harms, faults, relevant, guaranteed });
+super::wire::wire!(Survey { harms, faults, relevant, guaranteed, violated });

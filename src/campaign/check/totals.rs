@@ -103,6 +103,10 @@ impl Seeds {
             self.one_digest = run.digest;
             self.hasher.update(&run.digest.to_le_bytes());
             for (property, is_asserted, finding) in &run.properties {
+                let changes_a_row = *is_asserted || matches!(finding, Finding::Violated { .. });
+                if !changes_a_row && self.rows.len() == Property::ALL.len() {
+                    continue;
+                }
                 let row = self.rows.entry(*property).or_default();
                 row.asserted += u64::from(*is_asserted);
                 let column = match (is_asserted, finding) {
@@ -118,7 +122,9 @@ impl Seeds {
                 self.unjudged.entry(what).or_insert((0, because)).0 += 1;
             }
             if let Some(marks) = &run.marks {
-                for &mark in CoveragePoint::ALL {
+                // The first run gives each coverage point its row.
+                let is_first = self.marks.is_empty();
+                for &mark in CoveragePoint::ALL.iter().filter(|mark| is_first || marks.count(**mark) > 0) {
                     let (runs, times) = self.marks.entry(mark).or_default();
                     *runs += u64::from(marks.count(mark) > 0);
                     *times += marks.count(mark);

@@ -30,6 +30,7 @@ use crate::cluster::config::RunConfig;
 use crate::cluster::precomputed::Precomputed;
 use crate::kernel::mutant;
 use crate::scenario::input_error::InputError;
+use crate::scenario::spec::Spec;
 use crate::scenario::{Loaded, build};
 
 /// The maximum number of runs in one campaign. A larger request is assumed to be a typing error.
@@ -169,7 +170,12 @@ impl Campaign {
     /// # Errors
     /// The setting passes validation but cannot be turned into a run.
     pub fn config(&self, setting: usize, seed: u64) -> Result<(RunConfig, Vec<String>), String> {
-        let built = build::run_config(&self.loaded.settings[setting].spec, seed, &self.loaded.files);
+        self.config_of(&self.loaded.settings[setting].spec, seed)
+    }
+
+    /// As [`Campaign::config`], for a setting with the draws of a check.
+    pub(super) fn config_of(&self, spec: &Spec, seed: u64) -> Result<(RunConfig, Vec<String>), String> {
+        let built = build::run_config(spec, seed, &self.loaded.files);
         let mut built = built.map_err(|wrong| wrong.join("\n"))?;
         built.notices.extend(mutant::planted().map(mutant::notice));
         built.config.precomputed = Arc::clone(&self.precomputed);

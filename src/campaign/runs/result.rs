@@ -22,6 +22,8 @@ pub(crate) struct Checks {
     pub properties: BTreeSet<Property>,
     /// Whether coverage points are counted.
     pub marks: bool,
+    /// Whether the notices that follow from a run's measurements are left out, since nobody would read them.
+    pub omits_notices: bool,
 }
 
 impl Checks {

@@ -37,7 +37,7 @@ pub(crate) fn simulate_observed(
 }
 
 /// The number of events between two checks of whether to continue.
-const SLICE: u64 = 1_024;
+pub(crate) const SLICE: u64 = 1_024;
 
 /// Simulates a run while `should_continue` returns true. `should_continue` receives the virtual time, first right after
 /// the set-up. Returns `None` if the run was stopped.
@@ -75,7 +75,9 @@ pub(crate) fn simulate_while(
         violations.merge(auditor.finish(measured.as_ref()));
     }
     end.violations.extend(violations.iter().flat_map(|found| found.sites()));
-    if let Some(measured) = measured.as_ref().filter(|_| keeps_all || !checks.queries.is_empty()) {
+    if let Some(measured) =
+        measured.as_ref().filter(|_| !checks.omits_notices && (keeps_all || !checks.queries.is_empty()))
+    {
         end.add_notices(load::after(config, measured));
         end.add_notices(rough::notice(config, measured));
         end.notices.extend(throttles::escaped(config, measured));

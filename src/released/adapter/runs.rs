@@ -49,6 +49,7 @@ impl Wanted {
             facts: self.queries.iter().filter_map(carried_by).collect(),
             properties: self.properties.clone(),
             marks: self.marks,
+            omits_notices: false,
         })
     }
 }

@@ -424,7 +424,7 @@ mod tests {
             queries: queries.map(query).into(),
             facts: asked,
             properties: properties.into(),
-            marks: false,
+            ..Checks::default()
         });
         let kept = RunSummary {
             setting: 2,

@@ -1,6 +1,7 @@
 //! The kinds of faults as an operator distinguishes them, and advice on how to add each to a check.
 
-use super::{CRASHES, Swarm};
+use super::Swarm;
+use super::chaos::CRASHES;
 use crate::cluster::config::Fault;
 use crate::kernel::time::Span;
 use crate::protocol::disk::DiskFate;

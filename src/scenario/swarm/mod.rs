@@ -5,11 +5,14 @@
 //! Regehr, "Swarm Testing", 2012). The draws are a function of the scenario and the seed. Each field has its own random
 //! stream, so adding a field does not change the other draws. Values that the file sets are never overridden.
 
+mod chaos;
 mod draws;
 mod faults;
 mod profile;
 mod stores;
 mod variety;
+
+use std::borrow::Cow;
 
 use super::short_forms::long_path;
 use crate::kernel::time::Span;
@@ -18,7 +21,7 @@ use crate::scenario::errors::Errors;
 use crate::scenario::json::Node;
 use crate::scenario::name_table::NameTable;
 use crate::scenario::source::{Memory, Source};
-use crate::scenario::spec::{Chaos, DiskWeights, Expectation, Fraction, Mechanism, ShapeWeights, Spec};
+use crate::scenario::spec::{Chaos, Expectation, Spec};
 use crate::scenario::{Draft, Loaded};
 use draws::Draws;
 pub(crate) use faults::{FaultKind, Remedy};
@@ -29,10 +32,6 @@ pub const BUILT_IN: &str = "@check";
 /// The default time for a file's cluster to converge: ten rounds of hints or anti-entropy, whichever is slower by
 /// default.
 const SETTLE: Span = crate::measure::judged::SETTLE_FOR_REPAIRS;
-
-/// Half of the crashes are power failures. A process that dies loses no write that the operating system has, so such
-/// crashes alone would pass a store that never flushes.
-const CRASHES: DiskWeights = DiskWeights { kept: 1.0, tail_lost: 1.0, lost: 0.0 };
 
 /// The built-in profile.
 pub fn built_in() -> Memory {
@@ -75,6 +74,7 @@ pub struct Swarm<'a> {
     /// Whether an axis sets weights of `chaos.crash.disk`. Drawing the other weights would change the meaning of the
     /// swept ones.
     sweeps_disks: bool,
+    sweeps_chaos: bool,
     own_seed: u64,
 }
 
@@ -122,10 +122,7 @@ impl<'a> Swarm<'a> {
                 draft.set("measure.until_settled", &true.encode_node(), "added")?;
             }
         }
-        let sweeps_disks = base.sweep.axes.iter().any(|axis| {
-            let of_points = axis.points.iter().flatten().flat_map(|point| point.set.iter().map(|(path, _)| path));
-            of_points.chain(axis.path.as_deref()).any(|path| path.starts_with("chaos.crash.disk."))
-        });
+        let [sweeps_disks, sweeps_chaos] = ["chaos.crash.disk.", "chaos"].map(|start| sweeps(&base, start));
         let nodes = NameTable::of(&base).nodes;
         let members = nodes.iter().filter(|node| node.member).count();
         let chaos = base.chaos.or_else(|| chaos_added.then(defaults));
@@ -149,6 +146,7 @@ impl<'a> Swarm<'a> {
             properties_added,
             settle_replaced,
             sweeps_disks,
+            sweeps_chaos,
             own_seed: base.seed.0,
         })
     }
@@ -210,7 +208,9 @@ impl<'a> Swarm<'a> {
                 draws.drawn.retain(|(path, _)| !self.is_set(path));
             }
             if let Some(chaos) = &self.chaos {
-                self.draw_chaos(&mut draws, chaos);
+                for drawn in self.draw_chaos(&draws, chaos) {
+                    draws.drawn.push((drawn.path(), drawn.encode()));
+                }
             }
         }
         draws.drawn
@@ -239,6 +239,24 @@ impl<'a> Swarm<'a> {
         self.draft(seed)?.understand()
     }
 
+    /// Whether each seed needs [`Swarm::loaded`]: the profile draws a cluster too, and an axis is applied after the draws.
+    /// Otherwise [`Swarm::redrawn`] is enough, and all seeds have the same guarantees.
+    pub(crate) fn decodes_each_seed(&self) -> bool {
+        self.is_built_in || self.sweeps_chaos && self.additions == Additions::Chaos
+    }
+
+    /// A setting that was decoded for another seed, with the draws of this one.
+    pub(crate) fn redrawn<'s>(&self, other: &'s Spec, seed: u64) -> Cow<'s, Spec> {
+        let mut spec = Cow::Borrowed(other);
+        if let Some(own) =
+            self.chaos.as_ref().filter(|_| self.additions == Additions::Chaos && !self.decodes_each_seed())
+            && let Some(chaos) = &mut spec.to_mut().chaos
+        {
+            self.draw_chaos(&Draws::new(seed, self.chaos_for), own).iter().for_each(|drawn| drawn.apply(chaos));
+        }
+        spec
+    }
+
     /// The scenario with the faults and settings that `seed` draws, before decoding and validation.
     ///
     /// # Errors
@@ -257,41 +275,6 @@ impl<'a> Swarm<'a> {
         self.overrides.iter().any(|(set, _)| set == path || above(set, path) || above(path, set))
     }
 
-    /// Draws the frequency, length and severity of faults around their defaults, for the fields that the file leaves
-    /// unset.
-    fn draw_chaos(&self, draws: &mut Draws, chaos: &Chaos) {
-        // If the run is too short for the default rates, its faults come sooner and are shorter.
-        let chaos_for = draws.chaos_for.as_ms();
-        let every = (chaos_for / 3.0).min(10_000.0);
-        let lasts = (chaos_for / 10.0).min(3_000.0);
-        for (class, is_on) in classes(chaos) {
-            if !draws.get::<Mechanism<Node>>(&format!("chaos.{class}")).map_or(is_on, |drawn| drawn != Mechanism::Off) {
-                continue;
-            }
-            self.put_if_unset(draws, &format!("{class}.every"), &draws.around(&format!("{class}.every"), every));
-            if !matches!(class, "wipe" | "join" | "leave") {
-                self.put_if_unset(draws, &format!("{class}.for"), &draws.around(&format!("{class}.for"), lasts));
-            }
-            match class {
-                "crash" if self.draws_disks() => draws.put("chaos.crash.disk", &CRASHES),
-                "slow" => {
-                    for field in ["slow.storage", "slow.network"] {
-                        self.put_if_unset(draws, field, &draws.between(field, 2, 30));
-                    }
-                }
-                "link" => {
-                    for (field, least, most) in [("link.loss", 1, 30), ("link.duplicate", 0, 10)] {
-                        let percent = draws.between(field, least, most);
-                        self.put_if_unset(draws, field, &Fraction(percent as f64 / 100.0));
-                    }
-                }
-                "cut" => self.put_if_unset(draws, "cut.shapes", &shapes(draws)),
-                _ => {}
-            }
-        }
-        self.put_if_unset(draws, "down_at_once", &draws.between("down_at_once", 1, 2));
-    }
-
     /// Whether `check` draws the effect of crashes on disks, because the file leaves it unset.
     fn draws_disks(&self) -> bool {
         let path = "chaos.crash.disk";
@@ -301,44 +284,19 @@ impl<'a> Swarm<'a> {
             && !self.draft.says(path)
             && !self.sweeps_disks
     }
-
-    /// Sets a field of `chaos`, unless it was already drawn or the user has set it.
-    fn put_if_unset<T: Decode>(&self, draws: &mut Draws, field: &str, value: &T) {
-        let path = format!("chaos.{field}");
-        let is_drawn = draws.drawn.iter().any(|(drawn, _)| *drawn == path);
-        if !is_drawn && !self.is_set(&path) && !self.draft.says(&path) {
-            draws.put(&path, value);
-        }
-    }
-}
-
-/// The classes of faults, and whether a scenario has them.
-fn classes(chaos: &Chaos) -> [(&'static str, bool); 9] {
-    [
-        ("crash", chaos.crash.as_on().is_some()),
-        ("pause", chaos.pause.as_on().is_some()),
-        ("slow", chaos.slow.as_on().is_some()),
-        ("cut", chaos.cut.as_on().is_some()),
-        ("link", chaos.link.as_on().is_some()),
-        ("skew", chaos.skew.as_on().is_some()),
-        ("wipe", chaos.wipe.as_on().is_some()),
-        ("join", chaos.join.as_on().is_some()),
-        ("leave", chaos.leave.as_on().is_some()),
-    ]
-}
-
-/// Weights of the shapes of cuts, at least one of them above 0.
-fn shapes(draws: &Draws) -> ShapeWeights {
-    let weight = |shape: &str| [0.0, 1.0, 3.0][draws.stream(&format!("cut.{shape}")).below(3) as usize];
-    let [halves, isolate, one_way, bridge, majorities_ring] =
-        ["halves", "isolate", "one_way", "bridge", "majorities_ring"].map(weight);
-    let is_none = halves + isolate + one_way + bridge + majorities_ring == 0.0;
-    ShapeWeights { halves: if is_none { 1.0 } else { halves }, isolate, one_way, bridge, majorities_ring }
 }
 
 /// The paths whose values depend on the pace of a run. If the command line sets one, the profile keeps its own pace
 /// instead of drawing one.
 const PACE: [&str; 7] = ["duration", "warmup", "script", "windows", "clients.users.arrival", "chaos.from", "chaos.to"];
+
+/// Whether an axis sets a path that begins with `start`.
+fn sweeps(base: &Spec, start: &str) -> bool {
+    base.sweep.axes.iter().any(|axis| {
+        let of_points = axis.points.iter().flatten().flat_map(|point| point.set.iter().map(|(path, _)| path));
+        of_points.chain(axis.path.as_deref()).any(|path| path.starts_with(start))
+    })
+}
 
 /// Whether a file has clients, and no faults other than those of `chaos`.
 fn is_faultless(base: &Spec) -> bool {
@@ -388,6 +346,36 @@ mod tests {
         let loaded = swarm.loaded(1).unwrap_or_else(|errors| panic!("{errors}"));
         assert_eq!(loaded.base.settle, Span::from_secs(9));
         assert!(matches!(loaded.base.chaos.expect("it has chaos").crash, Mechanism::On(_)));
+    }
+
+    #[test]
+    fn drawing_on_typed_values_gives_what_decoding_the_drawn_file_gives() {
+        let cases = [
+            "",
+            r#", "chaos": {}, "store": "cassandra-4.1""#,
+            r#", "chaos": { "wipe": "on", "skew": { "for": "1s" }, "leave": "on", "cut": { "shapes": { "halves": 2 } } }"#,
+            r#", "chaos": { "crash": { "disk": { "lost": 1 } }, "link": { "loss": 0.5 }, "down_at_once": 3 }"#,
+            r#", "sweep": { "axes": [ { "name": "r", "path": "cluster.replication.r", "values": [1, 2, 9] } ] }"#,
+        ];
+        for case in cases {
+            let source = Memory::new("x.json", &FILE.replace("CHAOS", case));
+            let swarm = swarm_of(&source);
+            assert!(!swarm.decodes_each_seed());
+            let first = swarm.loaded(1).unwrap_or_else(|errors| panic!("{errors}")).settings;
+            for seed in 2..8 {
+                let decoded = swarm.loaded(seed).unwrap().settings;
+                assert_eq!(decoded.len(), first.len());
+                for (first, decoded) in first.iter().zip(&decoded).map(|(one, other)| (&one.spec, &other.spec)) {
+                    assert_eq!(*swarm.redrawn(first, seed), *decoded, "{case}, {seed}");
+                    assert_ne!(first, decoded);
+                    let (before, now) = (first.guarantees(), decoded.guarantees());
+                    assert!(Property::ALL.iter().all(|property| before(*property) == now(*property)), "{case}, {seed}");
+                }
+            }
+        }
+        let axis =
+            r#", "chaos": {}, "sweep": { "axes": [ { "name": "e", "path": "chaos.crash.every", "values": ["1s"] } ] }"#;
+        assert!(swarm_of(&Memory::new("x.json", &FILE.replace("CHAOS", axis))).decodes_each_seed());
     }
 
     /// This test only draws configurations, since their guarantees are known without simulating them.

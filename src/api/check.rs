@@ -104,7 +104,7 @@ impl Scenario {
             host.map(trials, |trial| host.guarded(|| check.run_trial(trial, &simulate)).ok().flatten())
         });
         if host.is_stopped() {
-            return Err(Error::interrupted());
+            return Err(self.interrupted(&seeds, last, additions));
         }
         Ok(Check {
             is_built_in,
@@ -146,7 +146,7 @@ impl Scenario {
             early.insert(at as u64, runs);
             while let Some(runs) = early.remove(&seeds.count()) {
                 if host.is_stopped() {
-                    return Err(Some(Error::interrupted()));
+                    return Err(Some(self.interrupted(&seeds, last, additions)));
                 }
                 let has_failed = seeds.add(runs.map_err(|reason| self.error(reason))?);
                 let lines = has_failed.then(|| report::lines_of_last(&seeds, &self.repeat(additions, seeds.last_seed)));
@@ -160,6 +160,14 @@ impl Scenario {
         };
         let ended = distribute(SeedWork { campaign: &check.campaign, seeds: &all, judge: &judge, take });
         ended.err().flatten().map_or(Ok(seeds), Err)
+    }
+
+    /// Tells the host what the seeds so far have shown.
+    fn interrupted(&self, seeds: &check::Seeds, last: u64, additions: Additions) -> Error {
+        if seeds.count() > 0 {
+            self.host.say(&report::so_far(seeds, last, &|seed| self.repeat(additions, seed)));
+        }
+        Error::interrupted()
     }
 
     fn repeat(&self, additions: Additions, seed: u64) -> String {

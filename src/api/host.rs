@@ -23,7 +23,7 @@ pub trait Host: Send + Sync {
     }
 
     /// Whether to cancel the work with [`Error::Interrupted`](crate::Error::Interrupted); once true, it must stay so.
-    /// Measured runs poll every thousand events, shrinking between runs, and a trace between lines. Diagrams, exports,
+    /// Measured runs and those of shrinking poll every thousand events, and a trace between lines. Diagrams, exports,
     /// playbacks and the trials of a prediction run to their end.
     fn is_stopped(&self) -> bool {
         false

@@ -30,6 +30,9 @@ impl Default for ShrinkOptions {
     }
 }
 
+/// With more operations, a diagram is not even tried: tracing all their messages takes many times as long as their run.
+const TRACED_MAX: usize = 1_000;
+
 /// A small scenario that still fails, and expects that failure.
 pub struct Counterexample {
     found: ShrinkResult,
@@ -103,8 +106,12 @@ impl Scenario {
         }
         let source = Derived { name: path.display().to_string(), text: found.json(), of: self.source.clone() };
         let shrunk = Scenario::from_source(source).max_memory(self.max_memory);
-        let svg = shrunk.trace().and_then(|trace| trace.export(TraceFormat::Svg, &Layout::default()));
-        let diagram = svg.as_ref().map(|_| picture.clone()).map_err(Error::reason);
+        let svg = match found.found.after.operations {
+            operations if operations > TRACED_MAX => Err(format!("{operations} operations are too many to draw")),
+            _ => (shrunk.trace().and_then(|trace| trace.export(TraceFormat::Svg, &Layout::default())))
+                .map_err(|error| error.reason()),
+        };
+        let diagram = svg.as_ref().map(|_| picture.clone()).map_err(String::clone);
         files.extend(svg.map(|bytes| NewFile { path: picture, bytes }));
         write_together(&files)?;
         Ok((found, CounterexampleFiles { scenario: path, diagram }))
@@ -122,7 +129,9 @@ impl Scenario {
         let of_seed = |reason: String| self.error(format!("seed {seed}: {reason}"));
         let start = selection.setting().spec.single(seed);
         let (target, start) = shrink::find(self.sharing_source(), &start, options.property).map_err(of_seed)?;
+        let is_stopped = || host.is_stopped();
         let case = Case::new(self.sharing_source(), target, &start).expect("it was found broken");
+        let case = case.stopping_when(&is_stopped);
         let prepared = prepare(format!("{}-{seed}-{}.json", selection.campaign.loaded.name, case.short(&start)))?;
         let verdict = |text: &String| if host.is_stopped() { Verdict::NoScenario } else { case.verdict(text) };
         let threads = host.threads().max(1);
@@ -184,6 +193,9 @@ impl Counterexample {
     /// The summary of the counterexample, as the command line prints it.
     pub fn text(&self) -> String {
         let ShrinkResult { spec, broken, example, before, after, runs, is_smallest, .. } = &self.found;
+        if *after == Size::default() {
+            return format!("{broken} is still violated\n{}, the smallest so far", counted(*runs, "run"));
+        }
         let mut text = format!("{broken} is still violated: {example}\n");
         let cells = |size: &Size| {
             [size.nodes.to_string(), size.operations.to_string(), size.faults.to_string(), duration_text(size.duration)]
@@ -192,7 +204,7 @@ impl Counterexample {
         for (what, (before, after)) in ["nodes", "operations", "faults", "duration"].into_iter().zip(sizes) {
             let _ = writeln!(text, "  {what:<11}{before:>10} -> {after}");
         }
-        if spec.digest.is_some() {
+        if spec.digest.is_some() && !self.is_interrupted {
             text += "the failure depends on random draws, which another build may not repeat; the file records its digest\n";
         }
         let end = match () {

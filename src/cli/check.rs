@@ -20,6 +20,7 @@ pub(super) fn check(arguments: &CheckArguments) -> Result<u8, Stop> {
     #[expect(clippy::disallowed_types, reason = "people want to know how fast it is")]
     let start = std::time::Instant::now();
     let check = checked(arguments, file, display)?;
+    super::stop::listen(false);
     let text = match arguments.format {
         VerdictFormat::Text if arguments.quiet => String::new(),
         VerdictFormat::Text if arguments.details => check.details(),

@@ -1,4 +1,5 @@
-//! Signals: the program stops at once, unless a sweep, a fit or a shrink is in progress, which writes its intermediate results first.
+//! Signals: the program stops at once, unless a sweep, check, fit or shrink is in progress, which gives its intermediate
+//! results first.
 
 #[cfg(unix)]
 use std::sync::atomic::AtomicBool;
@@ -9,7 +10,7 @@ use super::{INTERRUPTED, apart, suite};
 
 /// A signal stops the program at once.
 const EXIT_ON_SIGNAL: u8 = 0;
-/// A sweep, fit, shrink, suite or child process is in progress, so a signal only requests a stop.
+/// A sweep, check, fit, shrink, suite or child process is in progress, so a signal only requests a stop.
 const DEFER_SIGNAL: u8 = 1;
 /// A signal was received.
 const STOP_REQUESTED: u8 = 2;

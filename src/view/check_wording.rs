@@ -24,6 +24,24 @@ pub fn lines_of_last(seeds: &Seeds, replay: &str) -> String {
     seeds.failures[first..].iter().map(line).collect()
 }
 
+/// What an interrupted check has found: the first failing runs, and the seeds up to `last` that are left. `replay` gives
+/// the command that repeats a seed.
+pub(crate) fn so_far(seeds: &Seeds, last: u64, replay: &dyn Fn(u64) -> String) -> String {
+    const SHOWN: usize = 3;
+    let shown = seeds.failures.iter().take(SHOWN);
+    let failures = shown.map(|failure| line_of(failure, &failure.broken[0], "", &replay(failure.seed)) + "\n");
+    let left = match seeds.last_seed < last {
+        true => format!("; continue with --seeds {}..{last}", seeds.last_seed + 1),
+        false => String::new(),
+    };
+    format!(
+        "{}{} so far, {} failing{left}",
+        String::from_iter(failures),
+        counted(seeds.seeds, "seed"),
+        seeds.failing_seeds
+    )
+}
+
 /// Describes one violation of a run, followed by the text `more`.
 pub(super) fn line_of(failure: &Failure, violation: &Violation, more: &str, replay: &str) -> String {
     let setting = if failure.setting.is_empty() { String::new() } else { format!(" ({})", failure.setting) };

@@ -208,6 +208,70 @@ fn an_interrupted_shrink_writes_the_smallest_so_far() {
     place.ok("run a.json -o out");
 }
 
+/// Stops when a search has reported so many runs or seeds, and keeps what it is told.
+#[derive(Default)]
+struct StopsAfter {
+    most: u32,
+    done: AtomicU32,
+    polls_after_stop: AtomicU32,
+    #[expect(clippy::disallowed_types, reason = "a host is shared")]
+    said: std::sync::OnceLock<String>,
+}
+
+impl Host for StopsAfter {
+    fn threads(&self) -> usize {
+        1
+    }
+    fn progress(&self, progress: Progress<'_>) {
+        match progress {
+            Progress::Shrinking { runs: done, .. } | Progress::Seeds { done, .. } => {
+                self.done.store(done as u32, Relaxed)
+            }
+            Progress::Message(line) if line.contains("so far") => _ = self.said.set(line.into()),
+            _ => {}
+        }
+    }
+    fn is_stopped(&self) -> bool {
+        let is_stopped = self.done.load(Relaxed) >= self.most;
+        self.polls_after_stop.fetch_add(is_stopped.into(), Relaxed);
+        is_stopped
+    }
+}
+
+/// 100,000 operations are over 500 slices of events, each followed by a poll.
+#[test]
+fn an_interrupted_shrink_does_not_finish_a_long_run_and_still_writes_a_file_that_fails() {
+    let (place, host) = (folder(&[]), Arc::new(StopsAfter { most: 1, ..StopsAfter::default() }));
+    let long = losing(&Arc::default()).set("clients.app.arrival.open.rate", "5000/s").unwrap().host(host.clone());
+    let stopped = long.shrink_into(&ShrinkOptions::default(), Some(&place.join("a.json")), false);
+    assert!(matches!(stopped, Err(Error::Interrupted(_))));
+    assert!(host.polls_after_stop.load(Relaxed) < 250, "{:?}", host.polls_after_stop);
+    assert!(host.said.get().unwrap().starts_with("no_lost_acknowledged_writes is still violated\n"));
+    assert_eq!(place.json("a.json")["expect"][0]["must"], "break");
+    place.ok("run a.json -o out");
+}
+
+#[test]
+fn a_shrink_whose_budget_ends_early_keeps_a_large_scenario_whose_metric_has_no_finite_value() {
+    let endless = r#"{ "version": 2, "duration": "2s", "cluster": { "nodes": 3 },
+      "clients": [ { "rate": "1000/s", "timeout": "1min" } ], "script": [ { "at": "1900ms", "pause": "all" } ],
+      "expect": [ "get.latency.max < 50ms" ] }"#;
+    let place = folder(&[("a.json", endless)]);
+    let said = String::from_utf8(place.command("shrink a.json --budget 1 -o b.json").output().unwrap().stderr).unwrap();
+    assert!(said.contains("the budget is used up") && said.contains("operations are too many to draw"), "{said}");
+    assert_eq!(place.command("run b.json -o out").output().unwrap().status.code(), Some(1));
+}
+
+#[test]
+fn an_interrupted_check_names_the_failing_seeds_so_far_and_those_that_are_left() {
+    let host = Arc::new(StopsAfter { most: 5, ..StopsAfter::default() });
+    let stopped = losing(&Arc::default()).host(host.clone()).check();
+    assert!(matches!(stopped, Err(Error::Interrupted(_))));
+    let said = Vec::from_iter(host.said.get().unwrap().lines());
+    assert!(said[0].starts_with("seed 1: no_lost_acknowledged_writes") && said[0].ends_with("--seed 1"), "{said:?}");
+    assert_eq!(said[3..], ["5 seeds so far, 5 failing; continue with --seeds 6..1000"]);
+}
+
 #[test]
 fn a_report_has_no_more_points_than_its_zoom_can_show() {
     let folder = folder(&[("a.json", QUIET)]);

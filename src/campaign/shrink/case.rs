@@ -2,16 +2,19 @@
 
 use std::sync::Arc;
 
+use super::record::Recorder;
 use super::search::Verdict;
 use crate::campaign::runs::result::RunResult;
-use crate::campaign::runs::simulate::simulate;
+use crate::campaign::runs::simulate::{SLICE, simulate_while};
 use crate::campaign::runs::summaries::RunSummaries;
 use crate::campaign::verdicts::{bound_rule, expect};
 use crate::check::assumptions::Guarantee;
 use crate::check::expectation::Expectation;
 use crate::check::properties::{Finding, Property, PropertyGroup};
 use crate::check::{Judgement, Verdict as Judged, evaluate};
-use crate::cluster::config::{Action, When};
+use crate::cluster::Simulation;
+use crate::cluster::config::{Action, RunConfig, When};
+use crate::cluster::observation::Observer;
 use crate::cluster::outcome::{RunEnd, StepResult};
 use crate::kernel::dist::Dist;
 use crate::kernel::ids::SessionId;
@@ -66,13 +69,28 @@ fn read(files: &dyn Source, text: &str) -> Option<Candidate> {
 
 /// Reads and simulates a candidate.
 pub(super) fn ran(files: &dyn Source, spec: &Spec) -> Option<CandidateResult> {
-    run(read(files, &spec.to_string())?)
+    run(read(files, &spec.to_string())?, &|| false, Vec::new())
 }
 
-fn run(ready: Candidate) -> Option<CandidateResult> {
+/// Whether the user has cancelled the search.
+type IsStopped<'a> = dyn Fn() -> bool + Sync + 'a;
+
+/// A run goes on for so many slices after a stop, about a twentieth of a second. That is enough to describe a small result.
+const SLICES_AFTER_STOP: u32 = 100;
+
+/// Tells after each slice of a run whether it goes on.
+fn patience<'a>(is_stopped: &'a IsStopped<'_>) -> impl FnMut(SimTime) -> bool + 'a {
+    let mut late = 0;
+    move |_| {
+        late += u32::from(is_stopped());
+        late <= SLICES_AFTER_STOP
+    }
+}
+
+fn run(ready: Candidate, is_stopped: &IsStopped<'_>, observers: Vec<&mut dyn Observer>) -> Option<CandidateResult> {
     let expectations = expect::expectations(&ready.loaded).ok()?;
     let checks = Arc::new(bound_rule::checks(&ready.loaded, &expectations));
-    let result = simulate(&ready.built.config, 0, &checks, false);
+    let result = simulate_while(&ready.built.config, 0, &checks, false, observers, &mut patience(is_stopped))?;
     let kept = RunSummaries::collect(&checks, [result.kept()]);
     let mut judgements = evaluate(&expectations, &kept);
     bound_rule::apply(&ready.loaded, &expectations, &kept, &mut judgements);
@@ -112,6 +130,7 @@ pub struct Case<'a> {
     waits: bool,
     /// The cluster of the original scenario.
     cluster: Cluster,
+    is_stopped: &'a IsStopped<'a>,
 }
 
 impl<'a> Case<'a> {
@@ -120,8 +139,38 @@ impl<'a> Case<'a> {
         let ran = ran(files, spec)?;
         let guarantee = guarantee(&target, &ran.ready);
         let waits = groups_wait(&ran.ready) && !overlaps(&ran);
-        let case = Case { files, target, guarantee, heals: heals(spec), waits, cluster: spec.cluster.clone() };
+        let cluster = spec.cluster.clone();
+        let case = Case { files, target, guarantee, heals: heals(spec), waits, cluster, is_stopped: &|| false };
         case.is_broken(&ran).then_some(case)
+    }
+
+    /// Gives up long runs once `is_stopped` says so.
+    pub(crate) fn stopping_when(self, is_stopped: &'a IsStopped<'a>) -> Case<'a> {
+        Case { is_stopped, ..self }
+    }
+
+    pub(super) fn is_stopped(&self) -> bool {
+        (self.is_stopped)()
+    }
+
+    /// Simulates a run for these observers; `None` if it was stopped.
+    pub(super) fn observe<'o>(
+        &self,
+        config: &'o RunConfig,
+        observers: &'o mut [&'o mut dyn Observer],
+    ) -> Option<RunEnd> {
+        let (mut simulation, mut goes_on) = (Simulation::new(config, observers), patience(self.is_stopped));
+        while simulation.steps(SLICE) {
+            goes_on(simulation.now()).then_some(())?;
+        }
+        Some(simulation.finish())
+    }
+
+    /// The requests of a candidate's run, and its end; `None` if it was stopped.
+    pub(super) fn requests(&self, ready: &Candidate) -> Option<(Recorder, RunEnd)> {
+        let mut recorder = Recorder::default();
+        let end = self.observe(&ready.built.config, &mut [&mut recorder])?;
+        Some((recorder, end))
     }
 
     /// Reads a candidate.
@@ -129,9 +178,10 @@ impl<'a> Case<'a> {
         read(self.files, &spec.to_string())
     }
 
-    /// Reads and simulates a candidate.
-    pub(super) fn ran(&self, spec: &Spec) -> Option<CandidateResult> {
-        ran(self.files, spec)
+    /// Reads and simulates a candidate, and records its requests; `None` if it is invalid, or its run was stopped.
+    pub(super) fn ran(&self, spec: &Spec) -> Option<(CandidateResult, Recorder)> {
+        let mut recorder = Recorder::default();
+        Some((run(self.ready(spec)?, self.is_stopped, vec![&mut recorder])?, recorder))
     }
 
     /// Whether a candidate, given as text, fails in the same way as the original scenario.
@@ -140,7 +190,8 @@ impl<'a> Case<'a> {
         if (self.heals && !heals(&ready.loaded.base)) || !self.keeps_guarantee(&ready) {
             return Verdict::NoScenario;
         }
-        match run(ready) {
+        match run(ready, self.is_stopped, Vec::new()) {
+            None if self.is_stopped() => Verdict::NoScenario,
             Some(ran) if self.is_broken(&ran) && !(self.waits && overlaps(&ran)) => Verdict::Fails,
             _ => Verdict::Holds,
         }

@@ -5,10 +5,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::case::{CandidateResult, Case};
-use super::record::{Recorder, Request};
+use super::case::Case;
+use super::record::Recorder;
 use super::{Search, passes, script};
-use crate::cluster;
 use crate::cluster::config::{LegFate, RunConfig};
 use crate::cluster::observation::{Interest, Observation, Observer};
 use crate::kernel::ids::{NodeId, OpId};
@@ -26,11 +25,11 @@ const OTHER_SEEDS: u64 = 16;
 /// Writes out the delays of a failure that depends on its seed, provided that it still fails, and then drops the delays
 /// that it does not need.
 pub(super) fn write_out(search: &mut Search<'_>, case: &Case<'_>) {
-    if !is_scripted(&search.best) || !depends_on_seed(case, &search.best) {
+    if search.is_spent() || !is_scripted(&search.best) || !depends_on_seed(case, &search.best) {
         return;
     }
     let Some(ready) = case.ready(&search.best) else { return };
-    let with_draws = with_legs(&search.best, &ready.built.config);
+    let Some(with_draws) = with_legs(case, &search.best, &ready.built.config) else { return };
     // Draws also decide service times and coordinators, which a step cannot set.
     if search.take_first([passes::without_draws(with_draws.clone()), with_draws]).is_none() {
         return;
@@ -71,30 +70,24 @@ fn is_scripted(spec: &Spec) -> bool {
         && script::counts(spec).0 <= OPERATIONS_MAX
 }
 
-/// Whether any of several other seeds changes what clients see or the verdicts on the expectations.
+/// Whether any of several other seeds changes what clients see or the verdicts on the expectations. After a stop it may.
 pub(super) fn depends_on_seed(case: &Case<'_>, spec: &Spec) -> bool {
     let outcome = |offset: u64| {
-        let ran = case.ran(&Spec { seed: Seed(spec.seed.0.wrapping_add(offset)), ..spec.clone() })?;
+        let (ran, recorder) = case.ran(&Spec { seed: Seed(spec.seed.0.wrapping_add(offset)), ..spec.clone() })?;
         let verdicts: Vec<_> = ran.judgements.iter().map(|judgement| (judgement.verdict, judgement.value)).collect();
-        Some((requests(&ran), verdicts, ran.played.has_broken_step()))
+        Some((recorder.requests, verdicts, ran.played.has_broken_step()))
     };
-    if !is_scripted(spec) {
+    if case.is_stopped() || !is_scripted(spec) {
         return true;
     }
     let own = outcome(0);
-    (1..=OTHER_SEEDS).any(|offset| outcome(offset) != own)
-}
-
-fn requests(ran: &CandidateResult) -> Vec<Request> {
-    let mut recorder = Recorder::default();
-    cluster::run(&ran.ready.built.config, &mut [&mut recorder]);
-    recorder.requests
+    (1..=OTHER_SEEDS).any(|offset| case.is_stopped() || outcome(offset) != own)
 }
 
 /// The scenario in which each get, put and delete names the node that it contacted and the fates of its messages.
-fn with_legs(spec: &Spec, config: &RunConfig) -> Spec {
+fn with_legs(case: &Case<'_>, spec: &Spec, config: &RunConfig) -> Option<Spec> {
     let (mut recorder, mut log) = (Recorder::default(), FateLog::default());
-    cluster::run(config, &mut [&mut recorder, &mut log]);
+    case.observe(config, &mut [&mut recorder, &mut log])?;
     let name = |node: NodeId| config.node_names[node.index()].clone();
     let mut spec = spec.clone();
     for (step, op) in &recorder.of_steps {
@@ -107,7 +100,7 @@ fn with_legs(spec: &Spec, config: &RunConfig) -> Spec {
         };
         *legs = log.0.remove(op).map(|fates| Map(fates.into_iter().map(of_leg).collect()));
     }
-    spec
+    Some(spec)
 }
 
 fn via_and_legs(step: &mut Step) -> Option<(&mut Option<Name>, &mut Option<Map<LegFates>>)> {
@@ -189,6 +182,9 @@ fn fewer_legs(search: &mut Search<'_>) {
 
 fn rounder_legs(search: &mut Search<'_>) {
     for only in 0..fate_count(&search.best) {
+        if search.is_spent() {
+            return;
+        }
         let best = search.best.clone();
         search.take_first([10_000_000, 1_000_000, 100_000, 10_000, 1_000].map(|unit: u64| {
             with_fates(&best, |number, fate| match fate {

@@ -19,6 +19,7 @@ use crate::check::Verdict as Judged;
 use crate::check::expectation::Subject;
 use crate::check::properties::Property;
 use crate::cluster;
+use crate::cluster::outcome::RunEnd;
 use crate::kernel::time::Span;
 use crate::protocol::operation::Outcome;
 use crate::scenario::build::failures::without_failures;
@@ -69,7 +70,7 @@ pub struct ShrinkResult {
     pub example: String,
     /// The size of the original scenario.
     pub before: Size,
-    /// The size of the shrunk scenario.
+    /// The size of the shrunk scenario; all 0 if a stop left no time to measure it.
     pub after: Size,
     /// The number of runs that shrinking took.
     pub runs: u64,
@@ -88,8 +89,10 @@ pub fn shrink(
     judge: &mut Judge<'_>,
     progress: &mut dyn FnMut(u64, &Spec),
 ) -> Result<ShrinkResult, String> {
-    let before = size(case, start);
-    let mut search = Search::new(start.clone(), budget.saturating_sub(DELAY_RUNS + LAST_RUNS), judge, progress);
+    let measured = case.ready(start).and_then(|ready| Some((case.requests(&ready)?, ready)));
+    let before = measured.map(|((recorder, end), ready)| size(&ready, &recorder, &end)).unwrap_or_default();
+    let (runs, is_stopped) = (budget.saturating_sub(DELAY_RUNS + LAST_RUNS), || case.is_stopped());
+    let mut search = Search::new(start.clone(), runs, judge, progress).stopping_when(&is_stopped);
     if case.is_seen_on_the_way() {
         passes::shorter_settle(&mut search);
     }
@@ -128,24 +131,30 @@ pub fn shrink(
     search.take(script::without_unused_keys(&search.best));
     search.take(script::sorted(&search.best));
     search.take(script::renamed(&search.best));
-    let (spec, runs) = (search.best.clone(), search.runs);
-    let ran = case.ran(&spec).ok_or("the shrunk scenario is invalid")?;
+    conclude(case, search.best.clone(), before, search.runs, is_smallest)
+}
+
+/// Runs the smallest scenario once more, to describe its failure and make it the expectation.
+fn conclude(case: &Case<'_>, spec: Spec, before: Size, runs: u64, is_smallest: bool) -> Result<ShrinkResult, String> {
+    let Some((ran, recorder)) = case.ran(&spec) else {
+        case.is_stopped().then_some(()).ok_or("the shrunk scenario is invalid")?;
+        let (broken, example) = (case.short(&spec), String::new());
+        let spec = Spec { about: format!("Violates {broken}."), ..spec };
+        return Ok(ShrinkResult { spec, broken, example, before, after: Size::default(), runs, is_smallest: false });
+    };
     let (broken, example) = case.describe(&ran);
     let about =
         if example.is_empty() { format!("Violates {broken}.") } else { format!("Violates {broken}: {example}") };
     let spec = Spec { about: one_line(&about), ..with_failure(case, &spec, &ran)? };
     let digest = delays::depends_on_seed(case, &spec).then_some(Digest(ran.played.end.digest));
     let spec = Spec { digest, ..spec };
-    let after = size(case, &spec);
+    let after = size(&ran.ready, &recorder, &ran.played.end);
     Ok(ShrinkResult { spec, broken, example, before, after, runs, is_smallest })
 }
 
-/// Measures the size of a scenario by running it.
-fn size(case: &Case<'_>, spec: &Spec) -> Size {
-    let Some(ready) = case.ready(spec) else { return Size::default() };
-    let mut recorder = Recorder::default();
+/// The size of a scenario, from its run.
+fn size(ready: &case::Candidate, recorder: &Recorder, end: &RunEnd) -> Size {
     let config = &ready.built.config;
-    let end = cluster::run(config, &mut [&mut recorder]);
     let settled = end.ended_at.0.saturating_sub(config.settle.0);
     let is_fault = |step: &&cluster::config::Step| {
         matches!(step.action, cluster::config::Action::Fault(_) | cluster::config::Action::Admin { .. })
@@ -199,8 +208,7 @@ fn write_clients_out(search: &mut Search<'_>, case: &Case<'_>) {
     passes::plain_clients(search);
     while !search.best.clients.is_empty() && !search.is_spent() {
         let Some(ready) = case.ready(&search.best) else { return };
-        let mut recorder = Recorder::default();
-        cluster::run(&ready.built.config, &mut [&mut recorder]);
+        let Some((recorder, _)) = case.requests(&ready) else { return };
         if recorder.requests.len() <= MOST_REQUESTS {
             search.take(requests::without_clients(&search.best, &ready.built, &recorder));
             return;
@@ -223,10 +231,8 @@ fn with_failure(case: &Case<'_>, spec: &Spec, ran: &case::CandidateResult) -> Re
         Target::Metric => {
             let judgement = ran.judgements.first().filter(|judgement| judgement.verdict == Judged::Broken);
             let judgement = judgement.ok_or_else(|| InputError::new("the expectation holds"))?;
-            let seen = judgement
-                .value
-                .filter(|seen| seen.is_finite())
-                .ok_or_else(|| InputError::new("the metric has no value"))?;
+            // A time that has not ended is no value to expect, so the file keeps its violated bound.
+            let Some(seen) = judgement.value.filter(|seen| seen.is_finite()) else { return Ok(spec) };
             spec.expect
                 .first_mut()
                 .ok_or_else(|| InputError::new("the expectation is gone"))?

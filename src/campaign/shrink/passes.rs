@@ -159,7 +159,7 @@ pub(super) fn fewer_nodes(search: &mut Search<'_>, case: &Case<'_>) {
     }
     one_rack(search);
     drop_nodes(search);
-    if matches!(search.best.cluster.ring, Ring::Owners(_)) {
+    if search.is_spent() || matches!(search.best.cluster.ring, Ring::Owners(_)) {
         return;
     }
     let mut keys = script::keys(&search.best);
@@ -187,6 +187,9 @@ fn one_rack(search: &mut Search<'_>) {
 
 /// Removes all fields whose path satisfies `test`, if the scenario still fails without them.
 pub(super) fn leave_out(search: &mut Search<'_>, test: impl Fn(&str) -> bool) {
+    if search.is_spent() {
+        return;
+    }
     let fields: Vec<String> = search.best.said().into_iter().filter(|path| test(path)).collect();
     search.take(search.best.without(&fields));
 }
@@ -204,6 +207,9 @@ fn drop_nodes(search: &mut Search<'_>) {
 /// Faults that last less, and cuts of fewer nodes.
 pub(super) fn smaller_faults(search: &mut Search<'_>) {
     for number in numbers_of(&search.best, |step| step.action.disturbs()) {
+        if search.is_spent() {
+            return;
+        }
         while let Some(lasts) = search.best.script[number].for_.filter(|lasts| lasts.0 > 1_000) {
             let best = search.best.clone();
             let shorter = [lasts.0 / 16, lasts.0 / 4, lasts.0 / 2, lasts.0 / 4 * 3].map(|ns| {
@@ -311,6 +317,9 @@ pub(super) fn plainer_config(search: &mut Search<'_>, case: &Case<'_>) {
 
 /// Removes as many as possible of the fields whose path satisfies `test`.
 fn leave_out_some(search: &mut Search<'_>, test: impl Fn(&str) -> bool) {
+    if search.is_spent() {
+        return;
+    }
     let mut fields: Vec<String> = search.best.said().into_iter().filter(|path| test(path)).collect();
     // Try outer fields first, since removing one also removes the fields inside it.
     sort::by_key(&mut fields, |path| path.matches('/').count());
@@ -322,10 +331,13 @@ const ROUND: [u64; 7] = [1_000_000_000, 100_000_000, 10_000_000, 1_000_000, 100_
 /// Times in coarser units: all together, then step by step.
 pub(super) fn rounder_times(search: &mut Search<'_>) {
     let best = search.best.clone();
-    search.take_first(ROUND.map(|unit| rounded(&best, unit, None)));
+    search.take_first(ROUND.iter().map(|&unit| rounded(&best, unit, None)));
     for number in 0..search.best.script.len() {
+        if search.is_spent() {
+            return;
+        }
         let best = search.best.clone();
-        search.take_first(ROUND.map(|unit| rounded(&best, unit, Some(number))));
+        search.take_first(ROUND.iter().map(|&unit| rounded(&best, unit, Some(number))));
     }
 }
 
@@ -358,20 +370,23 @@ pub(super) fn shorter_gaps(search: &mut Search<'_>) {
     let mut earlier = 0;
     let mut last = Span::ZERO;
     for time in times {
+        if search.is_spent() {
+            return;
+        }
         let now = Span(time.0 - earlier);
         let gap = now.0 - last.0;
         let smaller = [0, 1_000_000, 10_000_000, 100_000_000, 1_000_000_000, gap / 2];
         let smaller: Vec<u64> = smaller.into_iter().filter(|left| *left < gap && gap - left >= 1_000_000).collect();
-        let best = search.best.clone();
+        let best = (!smaller.is_empty()).then(|| search.best.clone());
         let taken = search.take_first(smaller.iter().map(|left| {
             let by = gap - left;
-            let mut spec = best.clone();
+            let mut spec = best.clone()?;
             for at in spec.script.iter_mut().filter_map(|step| step.at.as_mut()).filter(|at| **at >= now) {
                 *at = Span(at.0 - by);
             }
             spec.duration =
                 spec.duration.map(|duration| if duration.0 > by { Span(duration.0 - by) } else { duration });
-            spec
+            Some(spec)
         }));
         if let Some(index) = taken {
             earlier += gap - smaller[index];

@@ -47,6 +47,7 @@ pub struct Search<'a, T> {
     pub runs: u64,
     budget: u64,
     is_stopped: bool,
+    is_cancelled: &'a dyn Fn() -> bool,
     /// Hashes of the texts that did not fail.
     known: BTreeSet<u128>,
     judge: &'a mut Judge<'a>,
@@ -57,12 +58,18 @@ impl<'a, T: Clone + Display> Search<'a, T> {
     /// A search that begins at a candidate known to fail. `progress` is told the number of runs and the best so far.
     pub fn new(start: T, budget: u64, judge: &'a mut Judge<'a>, progress: &'a mut dyn FnMut(u64, &T)) -> Search<'a, T> {
         let best_hash = xxh3_128(start.to_string().as_bytes());
-        Search { best: start, best_hash, runs: 0, budget, is_stopped: false, known: BTreeSet::new(), judge, progress }
+        let (is_stopped, known) = (false, BTreeSet::new());
+        Search { best: start, best_hash, runs: 0, budget, is_stopped, is_cancelled: &|| false, known, judge, progress }
+    }
+
+    /// Also stops between two candidates, since writing out one large scenario can take longer than its run.
+    pub(super) fn stopping_when(self, is_cancelled: &'a dyn Fn() -> bool) -> Search<'a, T> {
+        Search { is_cancelled, ..self }
     }
 
     /// Whether no more runs may be made.
     pub fn is_spent(&self) -> bool {
-        self.is_stopped || self.runs >= self.budget
+        self.is_stopped || self.runs >= self.budget || (self.is_cancelled)()
     }
 
     /// Sets the remaining budget to `runs`.
@@ -74,11 +81,12 @@ impl<'a, T: Clone + Display> Search<'a, T> {
     pub fn take_first<C: Into<Option<T>>>(&mut self, candidates: impl IntoIterator<Item = C>) -> Option<usize> {
         let candidates = candidates.into_iter().enumerate();
         let mut candidates = candidates.filter_map(|(index, candidate)| Some((index, candidate.into()?))).peekable();
-        while candidates.peek().is_some() && !self.is_spent() {
+        while !self.is_spent() && candidates.peek().is_some() {
             let room = (self.budget - self.runs).min(BATCH as u64) as usize;
             let mut batch: Vec<(usize, T, u128)> = Vec::with_capacity(room);
             let mut texts = Vec::with_capacity(room);
             while batch.len() < room
+                && !self.is_spent()
                 && let Some((index, candidate)) = candidates.next()
             {
                 let text = candidate.to_string();
@@ -120,6 +128,9 @@ impl<'a, T: Clone + Display> Search<'a, T> {
     /// retried until none can be removed. `without` builds a candidate from the original and the indices to remove.
     /// Returns whether any item was removed.
     pub fn take_away<C: Into<Option<T>>>(&mut self, count: usize, without: impl Fn(&T, &BTreeSet<usize>) -> C) -> bool {
+        if self.is_spent() {
+            return false;
+        }
         let whole = self.best.clone();
         let mut left: Vec<usize> = (0..count).collect();
         let mut size = count;

@@ -89,13 +89,21 @@ joining() {
   small=${counts[0]} growth join cost/chaos "${cluster[@]}" 'script=[{"at":"1s","join":{"node":"n101"}}]'
 }
 
-# Usage: each CASE UNIT COUNT ARGUMENT... The instructions of a whole command, for each of so many rows or runs.
+# Writers that never read, beside readers. Their contexts grow with the run.
+writers() {
+  local counts
+  counts=($(count hot-key duration=300ms))
+  small=${counts[0]} growth writers hot-key duration=3s
+}
+
+# Usage: each CASE UNIT COUNT ARGUMENT... The instructions of a whole command, for each of so many rows or runs. A check may
+# find a violation.
 each() {
   valgrind --tool=cachegrind --cache-sim=no --cachegrind-out-file=/dev/null "${DYNAMO_SIM:-./target/release/dynamo-sim}" \
-    "${@:4}" >"$work/$1.log" 2>&1 || { cat "$work/$1.log" >&2; return 1; }
+    "${@:4}" >"$work/$1.log" 2>&1 || [ "$?$4" = 1check ] || { cat "$work/$1.log" >&2; return 1; }
   printf '%-10s  each  %-8s  %d\n' "$1" "$2" $(($(sed -n 's/.*I *refs: *//p' "$work/$1.log" | tr -d ,) / $3))
 }
-export -f steady growth backlog siblings longer step crashes joining each
+export -f steady growth backlog siblings longer step crashes joining writers each
 
 awk 'BEGIN {
   print "at_ms,op,key,size_bytes"
@@ -126,6 +134,9 @@ longer pause wakes-up 1000
 step
 crashes
 joining
+writers
+each power seed 60 check benches/power.json --seeds 60 --jobs 1
+each story seed 60 check benches/five-scripted.json --as-is --seeds 60 --jobs 1 --set settle=5s
 each reading row 100000 validate $work/trace.json
 each trace second 2 trace quickstart --to 2s
 each sweep run 200 sweep benches/small-runs.json --seeds 100 --jobs 1 --quiet --out $work/sweep
@@ -139,5 +150,5 @@ awk -v mode="${1:-}" -v renewed="$work/renewed" '
     printf "%-10s  %s %-8s  %s\n", $1, $2, $3, ($4 < old || mode == "--raise" ? $4 : old) >renewed
     held += verdict == "held"
   }
-  END { exit held < 21 }' "$known" "$work/now"
+  END { exit held < 24 }' "$known" "$work/now"
 case ${1:-} in --renew | --raise) cp "$work/renewed" "$known" ;; esac

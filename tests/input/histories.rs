@@ -15,7 +15,7 @@ fn histories_with_unusual_encodings_and_syntax_get_the_right_verdicts() {
     assert_eq!(verdict(fixture_file("history-cr.txt")), (2, Status::Violated));
     assert_eq!(verdict(fixture_file("discard.edn")), (2, Status::Passed));
     assert_eq!(verdict(fixture_file("fail-cas-refused.log")), (1, Status::Passed));
-    assert_eq!(verdict(fixture_file("error-column.txt")), (1, Status::Passed));
+    assert_eq!(verdict(fixture_file("error-column.txt")), (1, Status::Inconclusive));
     assert_eq!(verdict(fixture_file("history-utf16.edn")), (3, Status::Violated));
 }
 

@@ -129,6 +129,11 @@ pub struct History {
 }
 
 impl History {
+    /// Whether any operation has returned a result. Without one, every history is linearizable, which says nothing.
+    pub fn has_answers(&self) -> bool {
+        self.operations.iter().any(|record| record.operation.returned.is_some())
+    }
+
     /// A value of a register as the file writes it.
     pub fn written(&self, value: i64) -> String {
         usize::try_from(value).ok().and_then(|at| self.texts.get(at)).map_or_else(|| value.to_string(), String::clone)

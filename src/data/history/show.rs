@@ -85,6 +85,9 @@ pub fn text(file: &str, history: &History, reports: &[KeyReport]) -> String {
     }
     let (keys, object) = (reports.len(), history.object.name());
     let mut out = format!("{file}: {object}, {} on {}\n", counted(count, "operation"), counted(keys, "key"));
+    if !history.has_answers() {
+        return out + "  inconclusive: no operation succeeded\n";
+    }
     let (mut well, is_one_value_enough) = (0, share_initial_value(history, reports));
     for report in reports {
         if report.verdict.is_legal() && reports.len() > KEYS_SHOWN {
@@ -157,6 +160,10 @@ pub fn json(file: &str, history: &History, reports: &[KeyReport]) -> Json {
     let key = |report: &KeyReport| {
         let mut key = json!({ "key": report.key, "operations": report.operations });
         match &report.verdict {
+            HistoryVerdict::Legal if !history.has_answers() => {
+                key["verdict"] = json!("undecided");
+                key["states"] = json!(0);
+            }
             HistoryVerdict::Legal => key["verdict"] = json!("linearizable"),
             HistoryVerdict::Illegal { .. } if report.begins_with.is_some() => {
                 key["verdict"] = json!("initial_value_missing");
@@ -173,7 +180,7 @@ pub fn json(file: &str, history: &History, reports: &[KeyReport]) -> Json {
                 key["states"] = json!(states);
             }
         }
-        key["regular"] = json!(report.regular);
+        key["regular"] = json!(report.regular.filter(|_| history.has_answers()));
         key["widening_ns"] = json!(report.widening_ns);
         key
     };

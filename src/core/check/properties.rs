@@ -458,7 +458,7 @@ fn placement_is_fair(rings: &Rings<'_>) -> Finding {
             let off = if ring_config.by_capacity { 2.0 } else { 1.0 };
             for &member in ring.members() {
                 let fair = f64::from(ring.segments()) * weight(member) / total;
-                let held = (0..ring.segments()).filter(|&segment| ring.primary(SegmentId(segment)) == member).count();
+                let held = ring.partition_owners().iter().filter(|owner| **owner == member).count();
                 if (held as f64 - fair).abs() >= off {
                     let (when, member) = (when(names, *command), &names[member.index()]);
                     wrong.add(|| format!("{when} {member} owns {held} of the partitions; its fair share is {fair:.1}"));

@@ -108,6 +108,11 @@ impl Ring {
         self.preference_lists[segment.index() * self.list_length as usize]
     }
 
+    /// The owner of each partition under strategy 3. It is not the primary if its region keeps no copies.
+    pub(crate) fn partition_owners(&self) -> &[NodeId] {
+        &self.owners
+    }
+
     /// All members of the ring, including those that store no data, sorted by id.
     pub fn members(&self) -> &[NodeId] {
         &self.members

@@ -215,6 +215,12 @@ impl Threats<'_> {
         })
     }
 
+    /// Whether only a short `settle` keeps a property from being guaranteed. A run that violates it has ended too early.
+    pub fn lacks_only_time(&self, property: Property) -> bool {
+        let mut present = property.threats().filter(|threat| self.has(*threat)).peekable();
+        present.peek().is_some() && present.all(|threat| Threat::OF_A_SHORT_SETTLE.contains(&threat))
+    }
+
     /// Whether the threat applies to any client.
     pub fn has(&self, threat: Threat) -> bool {
         self.0.iter().any(|facts| facts.has(threat))

@@ -24,10 +24,14 @@ use crate::measure::MetricValue;
 use crate::protocol::coverage::Coverage;
 use crate::protocol::plugin;
 use crate::scenario::Setting;
+use crate::scenario::spec::Spec;
 use crate::scenario::sweep::describe;
 
 /// The reason given when liveness properties cannot be judged.
 const NO_CORE: &str = "too few nodes are running at the end for a read and a write";
+
+/// The reason given when a property is violated only because the run has ended too early.
+const UNSETTLED: &str = "the cluster had not settled at the end; add --set settle=10min";
 
 /// A violated property or expectation, or a script step with an unexpected result.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -127,7 +131,7 @@ pub(super) fn judge_seed(
             opportunities: run.opportunities(),
             survey: None,
         };
-        seen.judge_properties(config, run, expectations);
+        seen.judge_properties(&setting.spec, config, run, expectations);
         seen.unjudged.extend(unconfirmed_properties(loaded, expectations.iter().filter(is_per_run), run));
         for judgement in judgements.iter().filter(|judgement| judgement.setting == run.setting) {
             match judgement.verdict {
@@ -181,18 +185,21 @@ impl SeedResult {
         }
     }
 
-    fn judge_properties(&mut self, config: &RunConfig, run: &RunResult, expectations: &[Expectation]) {
+    fn judge_properties(&mut self, spec: &Spec, config: &RunConfig, run: &RunResult, expectations: &[Expectation]) {
         let asserted = asserted_in(run, expectations.iter().filter(|expectation| !is_over_seeds(expectation)));
         let has_core = has_quorum_at_end(config, &run.end);
         if !has_core {
             self.unjudged.push(("liveness".into(), NO_CORE.into()));
         }
         for (&property, finding) in &run.findings {
+            let is_asserted = asserted.contains(&property) && applies_to_run(property, config);
             let finding = match finding {
                 _ if !has_core && is_liveness(property) => Finding::NotJudged(NO_CORE),
+                Finding::Violated { .. } if is_asserted && spec.threats().lacks_only_time(property) => {
+                    Finding::NotJudged(UNSETTLED)
+                }
                 other => other.clone(),
             };
-            let is_asserted = asserted.contains(&property) && applies_to_run(property, config);
             match &finding {
                 Finding::Violated { violations, example } if is_asserted => self.broken.push(Violation {
                     what: property.name().into(),

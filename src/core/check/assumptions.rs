@@ -137,6 +137,9 @@ impl Threat {
     /// The threats that act only in a run with a late write: a version of a write that failed, or a second version of
     /// one. Its writer goes on without knowing it, and so is concurrent with itself.
     pub const OF_LATE_WRITES: [Threat; 3] = [WritesAbandoned, CoordinatedTwice, ServerIdsOfLateWrites];
+
+    /// The threats that a longer `settle` removes.
+    pub const OF_A_SHORT_SETTLE: [Threat; 4] = [FewRepairRounds, FewHintScans, FewGossipRounds, RequestsOpen];
 }
 
 /// Threats that make replicas lose versions.

@@ -5,9 +5,10 @@
 
 use serde_json::{Value as Json, json};
 
-use super::json::{Entry, Node, Value};
+use super::json::{Entry, Node, Origin, Value};
 use super::requirement;
 use super::shapes::Shapes;
+use super::spec::Chaos;
 use crate::kernel::sort;
 
 /// The types of actions that may be written as the value of one field, with that field.
@@ -49,6 +50,9 @@ pub(super) fn expand(shapes: &Shapes<'_>, node: &mut Node) {
                 *node = Node::from_json(&long, &node.origin);
             }
         }
+        Value::List(listed) if shapes.is("Chaos") && listed.iter().all(|class| class.as_text().is_some()) => {
+            node.value = Value::Map(only_classes(listed, &node.origin));
+        }
         Value::Text(_) | Value::List(_) => {
             if let Some((_, field)) = ACTIONS.iter().find(|(action, _)| shapes.is(action)) {
                 *node = node.clone().under(field);
@@ -66,6 +70,20 @@ pub(super) fn expand(shapes: &Shapes<'_>, node: &mut Node) {
         }
         _ => {}
     }
+}
+
+/// The fields of `chaos` that switch the listed classes of faults on, and all others off.
+fn only_classes(listed: &[Node], origin: &Origin) -> Vec<Entry> {
+    let entry = |name: &str, word: &str, origin: &Origin| Entry {
+        name: name.into(),
+        origin: origin.clone(),
+        node: Node::new(Value::Text(word.into()), origin.clone()),
+    };
+    let mut entries =
+        Vec::from_iter(listed.iter().filter_map(|class| Some(entry(class.as_text()?, "on", &class.origin))));
+    let is_listed = |name: &str| listed.iter().filter_map(Node::as_text).any(|class| class.eq_ignore_ascii_case(name));
+    entries.extend(Chaos::USUAL.into_iter().filter(|name| !is_listed(name)).map(|name| entry(name, "off", origin)));
+    entries
 }
 
 fn expand_rate(group: &mut Vec<Entry>) {
@@ -99,6 +117,10 @@ pub(super) fn add_to_schema(defs: &mut Json) {
         let short = defs[action]["properties"][field].clone();
         also_allow(&mut defs[action], short);
     }
+    let classes = [&Chaos::USUAL[..], &Chaos::ON_REQUEST].concat();
+    let listed =
+        json!({ "type": "array", "items": { "enum": classes }, "description": "Only these classes of faults." });
+    also_allow(&mut defs["Chaos"], listed);
     let keys = json!({ "type": "integer", "minimum": 1, "description": "So many keys, chosen uniformly." });
     also_allow(&mut defs["KeyChoice"], keys);
     for definition in ["Expectation", "Versus"] {

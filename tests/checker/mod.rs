@@ -11,3 +11,4 @@ mod lost_writes;
 mod overwrites;
 mod profile;
 mod sessions;
+mod statuses;

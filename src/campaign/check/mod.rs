@@ -106,6 +106,7 @@ impl<'a> Check<'a> {
         let campaign = Campaign::without_nines(loaded, Some(seeds))?;
         // The notices of the built-in profile are about the random setting of the first seed.
         let mut notices = if swarm.is_built_in() { Vec::new() } else { campaign.loaded.notices.clone() };
+        notices.extend(swarm.unnamed_classes());
         if swarm.has_added_chaos() {
             notices.push("the scenario has no faults, so random ones are added; --as-is runs it unchanged".into());
         }

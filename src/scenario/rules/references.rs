@@ -234,6 +234,9 @@ const RESERVED_WINDOWS: [&str; 5] = ["all", "before", "during", "after", "settle
 
 fn chaos(rules: &mut Rules<'_>) {
     let Some(chaos) = &rules.spec.chaos else { return };
+    if let Some(notice) = crate::scenario::spec::Chaos::unnamed_classes(rules.tree) {
+        rules.notice("chaos", notice);
+    }
     for (class, among, _) in chaos.classes() {
         rules.selector(&format!("chaos.{class}.among"), among, matches!(class, "cut" | "link" | "skew"));
     }

@@ -2,6 +2,7 @@
 
 use super::super::containers::Mechanism;
 use super::super::decode::object;
+use super::super::json::{Node, Origin};
 use super::super::names::Selector;
 use super::super::numbers::Fraction;
 use super::distribution::DistSpec;
@@ -40,6 +41,26 @@ object! {
 }
 
 impl Chaos {
+    /// The classes of faults that are on by default, and the others.
+    pub(crate) const USUAL: [&str; 5] = ["crash", "pause", "slow", "cut", "link"];
+    pub(crate) const ON_REQUEST: [&str; 4] = ["skew", "wipe", "join", "leave"];
+
+    /// A notice for a file that switches classes on which are on anyway: its author expects the others to be off.
+    pub(crate) fn unnamed_classes(tree: &Node) -> Option<String> {
+        let chaos = tree.get("chaos")?;
+        let is_switched_on = |class: &&str| {
+            chaos
+                .get(class)
+                .is_some_and(|node| node.as_text() == Some("on") && matches!(node.origin, Origin::File { .. }))
+        };
+        Chaos::USUAL.iter().find(|class| is_switched_on(class))?;
+        let unnamed = Vec::from_iter(Chaos::USUAL.into_iter().filter(|class| chaos.get(class).is_none()));
+        let named = [&Chaos::USUAL[..], &Chaos::ON_REQUEST].concat().into_iter().filter(is_switched_on);
+        let named = Vec::from_iter(named.map(|class| format!("{class:?}"))).join(", ");
+        (!unnamed.is_empty())
+            .then(|| format!("also on by default: {}; \"chaos\": [{named}] draws no others", unnamed.join(", ")))
+    }
+
     /// The classes of faults that are enabled.
     pub fn classes(&self) -> Vec<ChaosClass<'_>> {
         let mut classes = Vec::new();

@@ -161,6 +161,12 @@ impl<'a> Swarm<'a> {
         self.settle_replaced
     }
 
+    /// The notice about classes of faults that the file does not name. The draws name them all, so a drawn scenario lacks it.
+    pub(crate) fn unnamed_classes(&self) -> Option<String> {
+        let notice = Chaos::unnamed_classes(&self.draft.tree).filter(|_| self.additions == Additions::Chaos)?;
+        (!self.is_built_in).then(|| format!("chaos: {notice}"))
+    }
+
     /// The seed that the scenario names.
     pub fn own_seed(&self) -> u64 {
         self.own_seed

@@ -1,0 +1,64 @@
+//! `check` and `history` pass only what they have tested, and fail only what is wrong.
+
+use crate::common::{Folder, folder, printed, read, status};
+
+fn with(name: &str) -> Folder {
+    folder(&[(name, &read(format!("tests/data/check/{name}")))])
+}
+
+fn said(place: &Folder, command: &str) -> (i32, String) {
+    let output = place.command(command).output().unwrap();
+    (status(&output), printed(&output))
+}
+
+#[test]
+fn a_check_is_inconclusive_about_replicas_that_had_too_little_time_to_converge() {
+    let place = with("converge.json");
+    let (code, text) = said(&place, "check converge.json --seeds 20");
+    assert!(code == 3 && text.contains("convergence: the cluster had not settled"), "{text}");
+    assert_eq!(said(&place, "check converge.json --seeds 20 --set settle=10min").0, 0);
+    // Without anti-entropy no time would help, and `run` judges the file as it is.
+    assert_eq!(
+        said(&place, "check converge.json --seeds 20 --set cluster.anti_entropy=off --set cluster.hints=off").0,
+        1
+    );
+    assert_eq!(said(&place, "run converge.json --chaos --seed 12 -o out").0, 1);
+}
+
+#[test]
+fn a_file_that_switches_some_classes_of_faults_on_hears_of_the_others() {
+    let place = with("g15.json");
+    let notice = r#"chaos: also on by default: slow, cut, link; "chaos": ["crash", "pause"] draws no others"#;
+    for command in ["check g15.json --seeds 1", "check g15.json --seeds 1 --as-is", "validate g15.json"] {
+        assert_eq!(said(&place, command).1.matches(notice).count(), 1, "{command}");
+    }
+}
+
+#[test]
+fn a_list_of_classes_draws_only_these() {
+    let place = with("g15.json");
+    let check = |chaos: &str| {
+        place.write("a.json", place.read("g15.json").replace(r#"{ "crash": true, "pause": true }"#, chaos));
+        let output = place.command("check a.json --seeds 4 --set duration=5s --format json").output().unwrap();
+        (serde_json::from_slice::<serde_json::Value>(&output.stdout).ok(), printed(&output))
+    };
+    let (listed, text) = check(r#"["crash", "wipe"]"#);
+    assert!(listed.is_some() && !text.contains("also on by default"), "{text}");
+    assert_eq!(listed, check(r#"{ "wipe": "on", "pause": "off", "slow": "off", "cut": "off", "link": "off" }"#).0);
+    assert!(check(r#"["crashh"]"#).1.contains("did you mean `crash`?"));
+}
+
+#[test]
+fn placement_is_fair_where_a_region_keeps_no_copies() {
+    let (code, text) = said(&with("empty-region.json"), "check empty-region.json --seeds 3");
+    assert_eq!(code, 0, "{text}");
+}
+
+#[test]
+fn a_history_in_which_nothing_succeeded_is_inconclusive() {
+    let place = with("f5-nothing-succeeded.edn");
+    let (code, text) = said(&place, "history f5-nothing-succeeded.edn");
+    assert!(code == 3 && text.contains("no operation succeeded") && !text.contains("linearizable"), "{text}");
+    let (code, json) = said(&place, "history f5-nothing-succeeded.edn --format json");
+    assert!(code == 3 && json.contains(r#""verdict": "undecided""#), "{json}");
+}

@@ -62,7 +62,11 @@ impl Report<'_> {
                 2 => format!("Passed: both expectations were met in {runs}."),
                 all => format!("Passed: all {all} expectations were met in {runs}."),
             },
-            Status::Inconclusive => format!("Inconclusive: an expectation could not be judged in {runs}."),
+            Status::Inconclusive => {
+                let unjudged = self.seeds.unjudged.values().map(|(runs, _)| *runs).max();
+                let some = unjudged.filter(|some| *some < self.seeds.runs).map(|some| format!("{} of ", count(some)));
+                format!("Inconclusive: an expectation could not be judged in {}{runs}.", some.unwrap_or_default())
+            }
             Status::Failed => "Failed: the program failed in a run.".into(),
             Status::Violated => match self.violations().first() {
                 Some((what, failures)) => match self.harm_of_violation(what) {

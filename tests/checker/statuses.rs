@@ -62,6 +62,9 @@ fn a_history_in_which_nothing_succeeded_is_inconclusive() {
     let place = with("f5-nothing-succeeded.edn");
     let (code, text) = said(&place, "history f5-nothing-succeeded.edn");
     assert!(code == 3 && text.contains("no operation succeeded") && !text.contains("linearizable"), "{text}");
+    place.write("failed.edn", place.read("f5-nothing-succeeded.edn").replace(":info", ":fail"));
+    let (code, text) = said(&place, "history failed.edn");
+    assert!(code == 3 && text.contains("inconclusive: no operation succeeded"), "{text}");
     let (code, json) = said(&place, "history f5-nothing-succeeded.edn --format json");
     assert!(code == 3 && json.contains(r#""verdict": "undecided""#), "{json}");
 }

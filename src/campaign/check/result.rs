@@ -31,7 +31,7 @@ use crate::scenario::sweep::describe;
 const NO_CORE: &str = "too few nodes are running at the end for a read and a write";
 
 /// The reason given when a property is violated only because the run has ended too early.
-const UNSETTLED: &str = "the cluster had not settled at the end; add --set settle=10min";
+const UNSETTLED: &str = "the cluster had not settled at the end; raise `settle`";
 
 /// A violated property or expectation, or a script step with an unexpected result.
 #[derive(Clone, PartialEq, Eq, Debug)]

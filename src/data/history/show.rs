@@ -80,6 +80,9 @@ fn remark(history: &History, witness: usize) -> Option<String> {
 /// Formats the verdicts on a file as text.
 pub fn text(file: &str, history: &History, reports: &[KeyReport]) -> String {
     let (file, count) = (printable(file), history.operations.len());
+    if count == 0 && !history.void.is_empty() {
+        return format!("{file}: inconclusive: no operation succeeded\n");
+    }
     if count == 0 {
         return format!("{file}: valid, 0 operations\n");
     }

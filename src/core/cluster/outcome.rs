@@ -101,6 +101,8 @@ pub struct ViolationSite {
     pub keys: Vec<KeyId>,
     pub nodes: Vec<NodeId>,
     pub operation: Option<OpId>,
+    /// The write that was lost, or that a node has stored or acknowledged too early.
+    pub write: Option<OpId>,
     /// What happened, without the time.
     pub description: Option<String>,
 }

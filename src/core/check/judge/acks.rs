@@ -91,7 +91,8 @@ impl Judge<'_> {
         }
 
         let (node, key) = (self.node_name(leader), self.key_name(key));
-        self.violated(Property::AcksAreHonest, &[node, key], || {
+        let write = self.write_name(crate::protocol::operation::operation_of(version.write()));
+        self.violated(Property::AcksAreHonest, &[node, key, write], || {
             let holders = counted(distinct.len(), "node");
             format!("{node} acknowledged a write of {key} with W = {}, but it is on {holders}", profile.w)
         });

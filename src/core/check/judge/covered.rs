@@ -69,7 +69,7 @@ impl Judge<'_> {
         self.truth.key_mut(key).lose_early(version, how);
         let (name, session) = (self.key_name(key), self.session_name(op.session()));
         let other = self.session_name(operation_of(rival.write()).session());
-        self.violated(Property::NoLostAcknowledgedWrites, &[name], || {
+        self.violated(Property::NoLostAcknowledgedWrites, &[name, self.write_name(op)], || {
             format!("{session} wrote {name} with a lower timestamp than {other} had before, so its write has no effect")
         });
     }
@@ -97,7 +97,7 @@ impl Judge<'_> {
         for ((key, cause), (count, op)) in masked {
             self.numbers.masked += u64::from(count);
             let (key, session) = (self.key_name(key), self.session_name(op.session()));
-            self.found.add_at(Property::NoLostAcknowledgedWrites, None, &[key], || {
+            self.found.add_at(Property::NoLostAcknowledgedWrites, None, &[key, self.write_name(op)], || {
                 format!(
                     "a write of {key}, acknowledged to {session}, was lost until a later one replaced it (cause: {})",
                     cause.word()

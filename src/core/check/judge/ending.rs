@@ -352,15 +352,16 @@ impl Judge<'_> {
                 };
                 format!("no node holds write {dot} of {key}, acknowledged to {session}{more} (cause: {})", cause.word())
             };
-            self.found.add_at(Property::NoLostAcknowledgedWrites, None, &[key], example);
+            let involved = [key, self.write_name(op)];
+            self.found.add_at(Property::NoLostAcknowledgedWrites, None, &involved, example);
             if !super::causes::is_allowed(cause, &self.config.node) {
-                self.found.add_at(Property::LossesAreExplained, None, &[key], example);
+                self.found.add_at(Property::LossesAreExplained, None, &involved, example);
             }
             if cause == LossCause::Truncation {
-                self.found.add_at(Property::PruningIsSafe, None, &[key], example);
+                self.found.add_at(Property::PruningIsSafe, None, &involved, example);
             }
             if recreates && cause == LossCause::Tombstone {
-                self.found.add_at(Property::RecreatedKeysSurvive, None, &[key], example);
+                self.found.add_at(Property::RecreatedKeysSurvive, None, &involved, example);
             }
         }
     }

@@ -21,6 +21,7 @@ enum Named {
     Session(SessionId),
     Dot(Dot),
     Operation(OpId),
+    Write(OpId),
 }
 
 impl Name<'_> {
@@ -29,6 +30,7 @@ impl Name<'_> {
             Named::Key(key) => site.keys.push(key),
             Named::Node(node) => site.nodes.push(node),
             Named::Operation(op) => site.operation = Some(op),
+            Named::Write(op) => site.write = Some(op),
             Named::Session(_) | Named::Dot(_) => {}
         }
     }
@@ -44,7 +46,9 @@ impl fmt::Display for Name<'_> {
             Named::Key(key) => f.write_str(&config.keys.name(key)),
             Named::Node(node) => f.write_str(config.node_names.get(node.index()).map_or("a client", String::as_str)),
             Named::Dot(dot) => write!(f, "{}:{}", Names::of(config).node(dot.actor.node()), dot.counter),
-            Named::Operation(op) => write!(f, "{}#{}", Names::of(config).session(op.session()), op.number() / 2),
+            Named::Operation(op) | Named::Write(op) => {
+                write!(f, "{}#{}", Names::of(config).session(op.session()), op.number() / 2)
+            }
             Named::Session(session) => {
                 let place = group_of(config, session).index();
                 if let Some(group) = config.groups.get(place) {
@@ -116,6 +120,10 @@ impl<'a> Judge<'a> {
             (Some(node), _) => self.node_name(node),
             (None, session) => self.session_name(session.expect("an endpoint is a node or a client")),
         }
+    }
+
+    pub(super) fn write_name(&self, op: OpId) -> Name<'a> {
+        Name(Names::of(self.config), Named::Write(op))
     }
 
     pub(super) fn dot_name(&self, dot: Dot) -> Name<'a> {

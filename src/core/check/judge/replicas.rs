@@ -275,7 +275,7 @@ impl Judge<'_> {
                 self.numbers.each_open(place, |tally| tally.guarantees[guarantee as usize][1] += 1);
             }
             let (node, key, session) = (self.node_name(node), self.key_name(key), self.session_name(op.session()));
-            self.violated(property, &[node, key], || {
+            self.violated(property, &[node, key, self.write_name(op)], || {
                 format!("{node} holds a write by {session} to {key} but not {what}")
             });
         }

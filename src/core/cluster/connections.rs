@@ -77,9 +77,11 @@ impl Environment<'_> {
     /// Returns whether a message gets past the current network cuts and stalled connections. If not, the message is
     /// held for retransmission or dropped.
     fn passes_cuts(&mut self, delivery: &mut Delivery) -> bool {
-        let is_cut = self.transport.meets_cut(self.now, delivery.sent_at, &delivery.header);
+        let mut is_cut = self.transport.meets_cut(self.now, delivery.sent_at, &delivery.header);
         let between_nodes = delivery.header.from.as_node().zip(delivery.header.to.as_node());
         if let Some((rules, (from, to))) = self.config.network.connections.zip(between_nodes) {
+            // A message that takes longer than a retransmission has got through since the cut has healed.
+            is_cut &= self.now.since(delivery.sent_at) < Connections::WAITS[0] || self.is_cut((from, to));
             self.give_up_if_due(rules, (from, to));
             // Check the reverse direction first too: a suspicion may have closed it, and this message may end that
             // suspicion.

@@ -165,7 +165,7 @@ pub struct Connections {
 
 impl Connections {
     /// Linux's least and greatest retransmission timeout, `TCP_RTO_MIN` and `TCP_RTO_MAX`.
-    const WAITS: [Span; 2] = [Span::from_ms(200), Span::from_secs(120)];
+    pub(crate) const WAITS: [Span; 2] = [Span::from_ms(200), Span::from_secs(120)];
     /// A longer round trip counts as this one, because the mean of a heavy-tailed delay may be infinite.
     pub(crate) const ROUND_TRIP_MAX: Span = Span::from_secs(2);
 

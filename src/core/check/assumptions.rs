@@ -129,6 +129,7 @@ threats! {
     AdmissionLimited = "coordinators admit a limited number of requests",
     TimestampsOfForwards = "a put that is forwarded again after `peer_timeout` gets a second, later timestamp",
     ReplacedNodesBanned = "a replaced node is banned, with the writes that only it holds",
+    ForeignContexts = "a write carries the context of another key",
 }
 
 use Threat::*;
@@ -145,8 +146,9 @@ impl Threat {
 /// Threats that make replicas lose versions.
 const LOSS: &[Threat] = &[DisksLoseData, CrashesLoseAcked, Cleanups, CopiesChange];
 /// With clocks of server ids a write may appear to descend from a concurrent one if both have the same coordinator.
+/// With any clock it does if its context is that of another key.
 const ALIKE: &[Threat] =
-    &[ServerIdsOfSeveralWriters, ServerIdsOfOwnWrites, ServerIdsOfStaleReads, ServerIdsOfLateWrites];
+    &[ServerIdsOfSeveralWriters, ServerIdsOfOwnWrites, ServerIdsOfStaleReads, ServerIdsOfLateWrites, ForeignContexts];
 /// Under last write wins a version may have the greater timestamp without standing for the other.
 const MISORDERED: &[Threat] = &[
     SiblingsDiscarded,
@@ -180,6 +182,7 @@ const SESSION: &[Threat] = &[
     ClocksTruncated,
     ServerIdsOfLateWrites,
     CopiesBeyondOwners,
+    ForeignContexts,
 ];
 
 impl Property {
@@ -238,7 +241,7 @@ impl Property {
             // Versions that one replica has lost, expired or handed over come back from another.
             // The order of truncated clocks is not transitive.
             ReplicasNeverGoBack | SecondExchangeIsQuiet => &[LOSS, &[MembersChange, TombstonesExpire, ClocksTruncated]],
-            CausalityTracked => &[&[ServerIds], LOSS],
+            CausalityTracked => &[&[ServerIds, ForeignContexts], LOSS],
             SiblingsBounded => &[&[FalseSiblings]],
             DotsUnique => &[&[OldIdentity, ClocksFromContext, CrashesLoseAcked]],
             TruncationDropsOldest => &[&[ClocksNeverTruncated]],

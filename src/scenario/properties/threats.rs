@@ -67,6 +67,7 @@ impl Facts<'_> {
             SeveralWriters => self.has_several_writers(),
             CoordinatedTwice => self.coordinates_twice(),
             BlindWrites => contexts(self).contains(&ContextRule::None),
+            ForeignContexts => self.operations().any(|step| self.spec.foreign_key_in_context(step).is_some()),
             OwnWritesUnseen => contexts(self).contains(&ContextRule::LastRead),
             SiblingsDiscarded => cluster.versioning == Versioning::NewestSibling,
             TimestampsDiscard => last_write_wins && self.has_updates(),

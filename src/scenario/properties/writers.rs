@@ -36,6 +36,16 @@ pub(super) fn has_overlapping_writes(spec: &Spec, timeline: &Timeline<'_>) -> bo
     })
 }
 
+impl Spec {
+    /// The key whose context a step carries, if it writes another key.
+    pub(in crate::scenario) fn foreign_key_in_context(&self, step: &Step) -> Option<&str> {
+        let write = step.action.operation()?;
+        let PutContext::Step(name) = write.context? else { return None };
+        let source = self.script.iter().find(|other| other.name.as_ref() == Some(name))?.action.operation()?;
+        (source.key != write.key).then_some(source.key)
+    }
+}
+
 impl Facts<'_> {
     /// Whether any client may delete a key. Without deletes there are no tombstones that could expire.
     pub(super) fn deletes(&self) -> bool {

@@ -121,7 +121,7 @@ fn step(rules: &mut Rules<'_>, number: usize) {
 }
 
 fn operation(rules: &mut Rules<'_>, here: &str, number: usize) {
-    let Some(Operation { via, reaches, legs, context, .. }) = rules.spec.script[number].action.operation() else {
+    let Some(Operation { key, via, reaches, legs, context, .. }) = rules.spec.script[number].action.operation() else {
         return;
     };
     via.iter().for_each(|via| rules.known(&format!("{here}.via"), via));
@@ -139,6 +139,9 @@ fn operation(rules: &mut Rules<'_>, here: &str, number: usize) {
         && !rules.spec.script[found].action.is_operation()
     {
         rules.fail(path, format!("step {:?} is not an operation, so it has no context", name.0));
+    } else if let Some(other) = rules.spec.foreign_key_in_context(&rules.spec.script[number]) {
+        let risk = "so it may replace writes that nobody has seen";
+        rules.notice(&path, format!("this write of {key:?} carries the context of the key {other:?}, {risk}"));
     }
 }
 

@@ -1,13 +1,15 @@
 //! The causes of lost writes that a configuration allows. Any other cause explains nothing.
 
+use crate::cluster::config::{Action, ContextSource, RunConfig, ScriptedKind, Step};
 use crate::measure::metrics::LossCause;
-use crate::protocol::config::{Config, Flush, ReplacedNodes};
+use crate::protocol::config::{Flush, ReplacedNodes};
 use crate::version::{NextCounter, Scheme};
 
 /// Whether a write may be lost for this cause. Causes that are faults are recorded only when the fault has happened.
-pub(super) fn is_allowed(cause: LossCause, config: &Config) -> bool {
+pub(super) fn is_allowed(cause: LossCause, run: &RunConfig) -> bool {
+    let config = &run.node;
     let (scheme, forgets_deletes) = (config.versioning.scheme, config.deletes.are_forgotten());
-    let may_collide = scheme != Scheme::Dotted || !config.versioning.new_id_after_wipe;
+    let may_collide = scheme != Scheme::Dotted || !config.versioning.new_id_after_wipe || has_foreign_context(run);
     match cause {
         LossCause::Unexplained => false,
         LossCause::LastWriteWins => scheme == Scheme::LastWriteWins,
@@ -27,4 +29,14 @@ pub(super) fn is_allowed(cause: LossCause, config: &Config) -> bool {
         LossCause::Banned => config.membership.replaced_nodes == ReplacedNodes::Banned,
         LossCause::StandInCrash | LossCause::DiskLoss | LossCause::Cleanup => true,
     }
+}
+
+/// Whether a scripted write carries the context of another key.
+fn has_foreign_context(run: &RunConfig) -> bool {
+    let key_of = |step: &Step| if let Action::Operation(operation) = &step.action { Some(operation.key) } else { None };
+    run.steps.iter().any(|step| {
+        let Action::Operation(write) = &step.action else { return false };
+        let (ScriptedKind::Put { context, .. } | ScriptedKind::Delete { context }) = &write.kind else { return false };
+        matches!(context, ContextSource::Step(source) if key_of(&run.steps[*source as usize]) != Some(write.key))
+    })
 }

@@ -354,7 +354,7 @@ impl Judge<'_> {
             };
             let involved = [key, self.write_name(op)];
             self.found.add_at(Property::NoLostAcknowledgedWrites, None, &involved, example);
-            if !super::causes::is_allowed(cause, &self.config.node) {
+            if !super::causes::is_allowed(cause, self.config) {
                 self.found.add_at(Property::LossesAreExplained, None, &involved, example);
             }
             if cause == LossCause::Truncation {

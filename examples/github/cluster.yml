@@ -9,6 +9,7 @@ env:
   DYNAMO_SIM_REV: COMMIT
   SCENARIO: cluster.json
   SEEDS: 80
+  FAULTS: 3
   DRILLS: node-down rolling-restart
   DRILL_SEEDS: 10
 jobs:
@@ -44,6 +45,10 @@ jobs:
       - name: Properties
         run: |
           dynamo-sim check "$SCENARIO" --seeds "$SEEDS" --format markdown >> "$GITHUB_STEP_SUMMARY"
+      - name: Small stories
+        if: ${{ !cancelled() }}
+        run: |
+          dynamo-sim check "$SCENARIO" --exhaustive --faults "$FAULTS" --format markdown >> "$GITHUB_STEP_SUMMARY"
       - name: Drills
         if: ${{ !cancelled() }}
         run: |

@@ -18,9 +18,22 @@ from ._compare import Changes, compare
 from ._errors import ClusterError, ExpectationError, OutputError, PolicyError, Problem, ScenarioError, WorkerMismatchError
 from ._nines import Nines, nines
 from ._open import open as open  # Not in `__all__`, where `import *` would hide the built-in function.
-from ._play import Source, check, choose, drill, predict, run, schema, shrink, sweep, trace, validate
+from ._play import (
+    Source,
+    check,
+    check_exhaustively,
+    choose,
+    drill,
+    predict,
+    run,
+    schema,
+    shrink,
+    sweep,
+    trace,
+    validate,
+)
 from ._replay import Replay, replay
-from ._results import Check, Figure, Prediction, Result, Run, Shrunk, Size, Sweep
+from ._results import Check, ExhaustiveCheck, Figure, Prediction, Result, Run, Shrunk, Size, Sweep
 from ._table import Table
 
 __version__ = _native.program().split()[1]
@@ -31,6 +44,7 @@ __all__ = [
     "Check",
     "ClusterError",
     "ExpectationError",
+    "ExhaustiveCheck",
     "Figure",
     "Finding",
     "Imported",
@@ -52,6 +66,7 @@ __all__ = [
     "WorkerMismatchError",
     "build",
     "check",
+    "check_exhaustively",
     "choose",
     "compare",
     "drill",

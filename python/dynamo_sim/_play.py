@@ -16,7 +16,7 @@ from ._check import distributed_check
 from ._examples import example
 from ._files import MANIFEST
 from ._policies import Policies, read
-from ._results import Check, Prediction, Run, Shrunk, Size, Sweep
+from ._results import Check, ExhaustiveCheck, Prediction, Run, Shrunk, Size, Sweep
 from ._runner import Runner
 from ._threads import stoppable as _stoppable
 from ._work import Work, policies_in, reproducible
@@ -298,6 +298,29 @@ def check(
     else:
         text, screen = distributed_check(what, as_is, _jobs(jobs), client)
     return Check(json.loads(text), screen)
+
+
+def check_exhaustively(
+    scenario: Source,
+    *,
+    faults: int = 3,
+    budget: int = 200_000,
+    overrides: Mapping[str, Any] | None = None,
+    policies: Policies = None,
+    jobs: int | None = None,
+) -> ExhaustiveCheck:
+    """Tries every small story on one key, and finds the fewest faults that violate each property.
+
+    A story has at most `faults` faults, and each setting gets at most `budget` stories. Raises `ScenarioError` and
+    `PolicyError`, and `ValueError` for a negative limit.
+    """
+    if faults < 0 or budget < 1:
+        raise ValueError("`faults` must be at least 0, and `budget` at least 1")
+    what = _what(scenario, overrides, _seeds(None), policies=policies)
+    search = (what, (faults, budget), _threads(jobs, policies))
+    found = _stoppable(lambda stop: reproducible(_classes(what), lambda: _native.check_exhaustively(*search, stop)))
+    text, screen = found
+    return ExhaustiveCheck(json.loads(text), screen)
 
 
 def predict(

@@ -434,6 +434,35 @@ class Check:
         return f"<Check of {self.summary['scenario']}: {seeds['count']} seeds, {seeds['failing']} failing, {self.status}{harms}>"
 
 
+class ExhaustiveCheck:
+    """The result of trying every small story. `summary` is the JSON of `dynamo-sim check --exhaustive`."""
+
+    def __init__(self, summary: dict[str, Any], screen: str = "") -> None:
+        self.summary = summary
+        self._screen = screen
+
+    def __str__(self) -> str:
+        return plain(self._screen) or repr(self)
+
+    @property
+    def status(self) -> str:
+        return str(self.summary["status"])
+
+    @property
+    def ok(self) -> bool:
+        """Whether all stories were tried, and none violated an expectation."""
+        return self.status == "held"
+
+    @property
+    def findings(self) -> list[dict[str, Any]]:
+        """For each property in each setting: the fewest `faults` that violate it, and that `story`, which `run` takes."""
+        return list(self.summary["findings"])
+
+    def __repr__(self) -> str:
+        stories = self.summary["stories"]["count"]
+        return f"<ExhaustiveCheck of {self.summary['scenario']}: {stories} stories, {self.status}>"
+
+
 class Prediction:
     """What the WARS model says, and what runs showed. `summary` is the JSON of `dynamo-sim predict`."""
 

@@ -3,7 +3,7 @@
 use pyo3::prelude::*;
 use pyo3::types::PyIterator;
 
-use dynamo_sim::{Check, CheckOptions};
+use dynamo_sim::{Check, CheckOptions, ExhaustiveOptions};
 
 use crate::error::detached;
 use crate::stop::Stop;
@@ -29,6 +29,22 @@ fn options(as_is: bool) -> CheckOptions {
 #[pyfunction]
 pub fn check(py: Python<'_>, what: What, as_is: bool, jobs: usize, stop: &Stop) -> PyResult<Option<Shown>> {
     stop.work(py, jobs, |host| what.scenario()?.host(host).check_with(&options(as_is)).map(shown))
+}
+
+/// Tries every small story in threads. `limits` are the most faults and the most stories.
+#[pyfunction]
+pub fn check_exhaustively(
+    py: Python<'_>,
+    what: What,
+    limits: (u32, u64),
+    jobs: usize,
+    stop: &Stop,
+) -> PyResult<Option<Shown>> {
+    let mut options = ExhaustiveOptions::default();
+    (options.faults, options.budget) = limits;
+    stop.work(py, jobs, |host| {
+        what.scenario()?.host(host).check_exhaustively_with(&options).map(|it| (it.json(), it.text()))
+    })
 }
 
 /// The seeds of a check.

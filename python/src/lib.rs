@@ -34,7 +34,7 @@ mod _native {
     #[pymodule_export]
     use super::calibrate::{fit, import_files};
     #[pymodule_export]
-    use super::check::{CheckPlan, check};
+    use super::check::{CheckPlan, check, check_exhaustively};
     #[pymodule_export]
     use super::figures::{Drawing, drawings};
     #[pymodule_export]

@@ -42,6 +42,14 @@ def test_check(cart, printed_by):
     assert ds.check(seeds="1..20").summary == built_in
 
 
+def test_check_exhaustively(cart, printed_by, tmp_path):
+    found = ds.check_exhaustively(cart, faults=0)
+    printed = printed_by("check", cart, "--exhaustive", "--faults", "0", "-o", tmp_path, "--format", "json")
+    assert found.summary["digest"] == json.loads(printed)["digest"]
+    [lost] = [finding for finding in found.findings if finding["status"] == "broken"]
+    assert not found.ok and lost["faults"] == 0 and not ds.run(lost["story"]).ok
+
+
 def test_predict(shop, printed_by, tmp_path):
     path = tmp_path / "shop.json"
     path.write_text(json.dumps(shop))

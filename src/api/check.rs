@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use super::check_plan::{Distribute, SeedWork};
 use super::host::Abort;
-use super::{Error, Listing, Progress, Scenario, Status};
+use super::{Error, Listing, Progress, Scenario, Status, check_causes};
 use crate::campaign::check::{self, CheckHarm, Outcome, SEEDS, SeedResult, Simulator, UntriedFault};
 use crate::campaign::runs::result::Checks;
 use crate::campaign::verdicts::sampled::is_sample;
@@ -17,6 +17,7 @@ use crate::results::command;
 use crate::results::files::pretty;
 use crate::scenario::json::Node;
 use crate::scenario::swarm::{Additions, Swarm};
+use crate::trace::explain::Explanation;
 use crate::view::check::Report;
 use crate::view::{check_wording as report, ci};
 
@@ -44,6 +45,7 @@ pub struct Check {
     is_built_in: bool,
     has_sample: bool,
     harms: Vec<CheckHarm>,
+    explanation: Option<Explanation>,
     experiment_runs: u64,
     own_expectations: usize,
     untried: Vec<UntriedFault>,
@@ -99,6 +101,8 @@ impl Scenario {
         let command =
             |seed| self.source.policies().command(&command::check_of_seed(self.argument(), additions, &self.set, seed));
         let mut harms = seeds.survey.as_ref().map_or_else(Vec::new, |survey| survey.harms(&command));
+        check_causes::of_stale_reads(host, &check, &mut harms);
+        let explanation = (!is_built_in).then(|| check_causes::first_violation(host, &check, &seeds)).flatten();
         let experiment_runs = check.explain(&seeds, &mut harms, &|trials, done, budget| {
             host.progress(Progress::Experiments { done, budget });
             host.map(trials, |trial| host.guarded(|| check.run_trial(trial, &simulate)).ok().flatten())
@@ -110,6 +114,7 @@ impl Scenario {
             is_built_in,
             has_sample: check.campaign.loaded.settings.iter().any(|setting| is_sample(&setting.spec)),
             harms,
+            explanation,
             experiment_runs,
             own_expectations: check.own_expectation_count(),
             untried: check.untried(&seeds),
@@ -272,6 +277,7 @@ impl Check {
             outcome: &self.outcome,
             expectations: &self.expectations,
             harms: &self.harms,
+            explanation: self.explanation.as_ref(),
             experiment_runs: self.experiment_runs,
             untried: &self.untried,
             own_expectations: self.own_expectations,

@@ -76,6 +76,9 @@ pub enum Progress<'a> {
     /// A check has judged its seeds, and has repeated `done` runs to find the causes of harms.
     #[non_exhaustive]
     Experiments { done: u64, budget: u64 },
+    /// An exhaustive check has run `done` stories of a setting, and is at those with so many faults. `setting` counts from 0.
+    #[non_exhaustive]
+    Stories { setting: usize, settings: usize, faults: u32, done: u64, budget: u64 },
     /// Shrinking has found a smaller scenario.
     #[non_exhaustive]
     Shrinking { runs: u64, budget: u64, operations: usize, faults: usize },

@@ -2,6 +2,7 @@
 //! it.
 
 mod check;
+mod check_causes;
 mod check_plan;
 mod choose;
 mod compare;
@@ -45,6 +46,7 @@ mod shrink;
 mod spot_check;
 mod stored_scenario;
 mod stored_source;
+mod stories;
 #[cfg(feature = "cli")]
 mod suggestions;
 mod summary;
@@ -130,6 +132,7 @@ pub use scenario::Scenario;
 pub use setting::Setting;
 pub use shrink::{Counterexample, CounterexampleFiles, ScenarioSize, ShrinkOptions};
 pub use spot_check::SpotCheck;
+pub use stories::{ExhaustiveCheck, ExhaustiveOptions, StoryFinding};
 pub use sweep::{Shard, ShardResult, Sweep};
 pub use trace::{Finds, Trace, TraceFormat};
 pub use writer::{Job, SweepWriter, Worker};

@@ -206,6 +206,15 @@ impl Results {
         }
     }
 
+    /// The setting and the seed of the first run of a sweep that violates an expectation, in one setting or in any.
+    #[cfg(feature = "cli")]
+    pub(crate) fn first_failing_run(&self, setting: Option<u32>) -> Option<(u32, u64)> {
+        let Summary::Sweep(sweep) = &self.summary else { return None };
+        let violated = sweep.expect.iter().filter(|one| Status::of_verdict(one.held) == Status::Violated);
+        let mut runs = violated.filter_map(|one| Some((one.setting as u32, one.seed?)));
+        runs.find(|(own, _)| setting.is_none_or(|setting| setting == *own))
+    }
+
     /// Which settings of a sweep meet its bounds. Returns `None` without bounds, or with one setting or one seed,
     /// unless a setting was to be chosen.
     pub fn answer(&self) -> Option<Answer> {

@@ -11,6 +11,7 @@ use crate::campaign::shrink::search::{Verdict, judge_by};
 use crate::campaign::shrink::{self, Case, ShrinkResult, Size, script};
 use crate::measure::wording::counted;
 use crate::results::files::{NewFile, mark_provisional, write_together};
+use crate::scenario::decode::Decode;
 use crate::scenario::scalars::duration_text;
 use crate::scenario::spec::Spec;
 
@@ -22,11 +23,13 @@ pub struct ShrinkOptions {
     pub property: Option<Property>,
     /// The largest number of runs that the search may simulate; by default 3 000.
     pub budget: u64,
+    /// Makes the result a regression test: it keeps the cluster, and expects the property instead of its violation.
+    pub as_test: bool,
 }
 
 impl Default for ShrinkOptions {
     fn default() -> ShrinkOptions {
-        ShrinkOptions { property: None, budget: 3_000 }
+        ShrinkOptions { property: None, budget: 3_000, as_test: false }
     }
 }
 
@@ -36,6 +39,7 @@ const TRACED_MAX: usize = 1_000;
 /// A small scenario that still fails, and expects that failure.
 pub struct Counterexample {
     found: ShrinkResult,
+    is_test: bool,
     is_interrupted: bool,
 }
 
@@ -131,7 +135,8 @@ impl Scenario {
         let (target, start) = shrink::find(self.sharing_source(), &start, options.property).map_err(of_seed)?;
         let is_stopped = || host.is_stopped();
         let case = Case::new(self.sharing_source(), target, &start).expect("it was found broken");
-        let case = case.stopping_when(&is_stopped);
+        let mut case = case.stopping_when(&is_stopped);
+        case.is_test = options.as_test;
         let prepared = prepare(format!("{}-{seed}-{}.json", selection.campaign.loaded.name, case.short(&start)))?;
         let verdict = |text: &String| if host.is_stopped() { Verdict::NoScenario } else { case.verdict(text) };
         let threads = host.threads().max(1);
@@ -145,19 +150,36 @@ impl Scenario {
         let found = shrink::shrink(&case, &start, options.budget, &mut judge, &mut progress);
         let (mut found, is_interrupted) = (found.map_err(of_seed)?, host.is_stopped());
         found.is_smallest &= !is_interrupted;
-        Ok((Counterexample { found, is_interrupted }, prepared))
+        Ok((Counterexample { found, is_test: options.as_test, is_interrupted }, prepared))
     }
 }
 
 impl Counterexample {
     /// The scenario as the text of a file.
     pub fn json(&self) -> String {
-        self.found.spec.to_string()
+        self.text_of(&self.found.spec)
     }
 
     /// The counterexample as the text of a scenario that finds its data files in `directory`.
     pub fn json_with_files_in(&self, directory: &Path) -> String {
-        self.found.spec.with_files_in(directory).to_string()
+        self.text_of(&self.found.spec.with_files_in(directory))
+    }
+
+    /// A test also has the defaults that most often cause its failure, so that its reader sees what to change.
+    fn text_of(&self, spec: &Spec) -> String {
+        let mut file = spec.encode();
+        if self.is_test {
+            let (cluster, replication) = (&mut file["cluster"], &spec.cluster.replication);
+            cluster["versioning"] = spec.cluster.versioning.encode();
+            let fields = [("n", replication.n.encode()), ("r", replication.r.encode()), ("w", replication.w.encode())];
+            for (field, value) in fields.into_iter().chain([("quorum", replication.quorum.encode())]) {
+                Some(&mut cluster["replication"][field])
+                    .filter(|own| own.is_null())
+                    .into_iter()
+                    .for_each(|own| *own = value.clone());
+            }
+        }
+        crate::scenario::layout::text(&file)
     }
 
     /// The property or expectation that the counterexample violates, in words.

@@ -4,7 +4,7 @@
 //!
 //! | floor | job |
 //! |---|---|
-//! | `check`, `shrink`, `fit`, `predict` | the searches and models behind these commands |
+//! | `check`, `stories`, `shrink`, `fit`, `predict` | the searches and models behind these commands |
 //! | `plan` | the runs that a scenario asks for, and the results of them all |
 //! | `advice` | which settings meet the bounds, and which are best |
 //! | `nines` | durability and availability from failure rates |
@@ -27,6 +27,7 @@ pub mod predict;
 pub mod runs;
 pub mod shrink;
 pub mod statistics;
+pub(crate) mod stories;
 pub mod verdicts;
 
 #[doc(hidden)]

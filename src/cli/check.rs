@@ -1,11 +1,30 @@
-//! `check`: properties over many seeds with random faults.
+//! `check`: properties over many seeds with random faults, or over every small story.
+
+use std::path::PathBuf;
 
 use super::host::{Display, Terminal};
 use super::out::{Stop, print_data, say};
 use super::suite::Suite;
 use super::{CheckArguments, VerdictFormat, load};
-use crate::{Check, CheckOptions, Listing, Scenario, ScenarioReport};
+use crate::{Check, CheckOptions, ExhaustiveCheck, ExhaustiveOptions, Listing, Scenario, ScenarioReport};
 use crate::{counted, duration};
+
+/// The options of the exhaustive search.
+#[derive(Debug, clap::Args)]
+pub(super) struct StoryArguments {
+    /// Try every small story on one key instead of random faults, and find the fewest faults that violate each property
+    #[arg(long, requires = "file", conflicts_with_all = ["seeds", "as_is", "fail_fast"])]
+    exhaustive: bool,
+    /// The most faults in a story, instead of 3
+    #[arg(long, value_name = "N", requires = "exhaustive", value_parser = super::count::<u32>(0..=16))]
+    faults: Option<u32>,
+    /// The most stories for each setting, instead of 200000
+    #[arg(long, value_name = "N", requires = "exhaustive", value_parser = super::count::<u32>(1..=10_000_000))]
+    budget: Option<u32>,
+    /// The directory for violating stories, instead of results/stories
+    #[arg(short, long, value_name = "DIR", requires = "exhaustive")]
+    out: Option<PathBuf>,
+}
 
 /// Checks scenarios, or the built-in profile.
 pub(super) fn check(arguments: &CheckArguments) -> Result<u8, Stop> {
@@ -14,6 +33,9 @@ pub(super) fn check(arguments: &CheckArguments) -> Result<u8, Stop> {
         [file] => file.as_str(),
         _ => return suite(arguments),
     };
+    if arguments.stories.exhaustive {
+        return stories(arguments, file);
+    }
     // The report on a user's file begins with its verdict, which is known only at the end, so it cannot be streamed.
     let is_streamed = arguments.format == VerdictFormat::Text && file == Scenario::PROFILE && !arguments.quiet;
     let display = if is_streamed { Display::FailingSeeds } else { Display::Progress };
@@ -46,9 +68,32 @@ pub(super) fn check(arguments: &CheckArguments) -> Result<u8, Stop> {
     Ok(status)
 }
 
+fn stories(arguments: &CheckArguments, file: &str) -> Result<u8, Stop> {
+    let check = checked_exhaustively(arguments, file, None)?;
+    super::stop::listen(false);
+    let text = match arguments.format {
+        VerdictFormat::Text if arguments.quiet => String::new(),
+        VerdictFormat::Text if arguments.details => check.details(),
+        VerdictFormat::Text => check.text(),
+        VerdictFormat::Json => check.json(),
+        VerdictFormat::Junit => check.junit(),
+        VerdictFormat::Markdown => check.markdown(),
+    };
+    let status = print_data(text.as_bytes()).map_or_else(Stop::say, |_| check.status().exit_code());
+    check.notices().iter().filter(|_| !arguments.quiet).for_each(|notice| say(&format!("note: {notice}")));
+    Ok(status)
+}
+
 fn suite(arguments: &CheckArguments) -> Result<u8, Stop> {
     let CheckArguments { ref files, format, details, quiet, .. } = *arguments;
-    Suite { command: "check", files, format, details, quiet }.run(|file, _| {
+    Suite { command: "check", files, format, details, quiet }.run(|file, part| {
+        if arguments.stories.exhaustive {
+            let check = checked_exhaustively(arguments, file, Some(part.take_folder(&Scenario::default_name(file))))?;
+            let mut report = ScenarioReport::of_stories(file, &check.report);
+            (report.json, report.details) = (check.json(), check.details());
+            report.details.extend(check.notices().iter().map(|notice| format!("note: {notice}\n")));
+            return Ok(report);
+        }
         let check = checked(arguments, file, Display::Progress)?;
         let mut report = check.shown(|report| ScenarioReport::of_check(file, report));
         (report.json, report.details) = (check.json(), check.details());
@@ -57,8 +102,29 @@ fn suite(arguments: &CheckArguments) -> Result<u8, Stop> {
     })
 }
 
+fn opened(arguments: &CheckArguments, file: &str) -> Result<Scenario, Stop> {
+    arguments.only.apply(arguments.axes.apply(load::open(file, &arguments.set, arguments.seeds)?)?)
+}
+
+/// In a suite, each scenario has a `folder` for its stories, since two may have one name.
+fn checked_exhaustively(
+    arguments: &CheckArguments,
+    file: &str,
+    folder: Option<String>,
+) -> Result<ExhaustiveCheck, Stop> {
+    let (StoryArguments { faults, budget, out, .. }, usual) = (&arguments.stories, ExhaustiveOptions::default());
+    let options =
+        ExhaustiveOptions { faults: faults.unwrap_or(usual.faults), budget: budget.map_or(usual.budget, u64::from) };
+    let terminal = Terminal::new(arguments.jobs.count, Display::Progress);
+    let mut check = terminal.with(opened(arguments, file)?, |scenario| scenario.check_exhaustively_with(&options))?;
+    let mut directory = out.clone().unwrap_or_else(|| "results/stories".into());
+    directory.extend(folder);
+    check.write_stories(directory)?;
+    Ok(check)
+}
+
 fn checked(arguments: &CheckArguments, file: &str, display: Display) -> Result<Check, Stop> {
-    let scenario = arguments.only.apply(arguments.axes.apply(load::open(file, &arguments.set, arguments.seeds)?)?)?;
+    let scenario = opened(arguments, file)?;
     let options =
         CheckOptions { as_is: arguments.as_is, fail_fast: arguments.fail_fast.map(u64::from), defers_notices: true };
     Terminal::new(arguments.jobs.count, display).with(scenario, |scenario| scenario.check_with(&options))

@@ -118,6 +118,12 @@ impl Terminal {
                 runs.worked = None;
                 Some(of_budget(format!("looking for causes, {done} runs"), done, budget))
             }
+            Progress::Stories { setting, settings, faults, done, budget } => {
+                let which =
+                    if settings > 1 { format!("setting {} of {settings}, ", setting + 1) } else { String::new() };
+                let text = format!("{which}{done} stories, now those with {}", crate::counted(faults, "fault"));
+                Some(of_budget(text, setting as u64 * budget + done, (settings as u64).saturating_mul(budget)))
+            }
             Progress::Fitting { rounds, runs, runs_max, error } => {
                 let error = error.map_or(String::new(), |error| format!(", largest error {:.0}%", 100.0 * error));
                 Some(of_budget(format!("round {}, {runs} runs{error}", rounds + 1), runs, runs_max))

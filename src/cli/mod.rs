@@ -218,6 +218,8 @@ struct CheckArguments {
     /// Run the scenario as it is, without random faults and settings
     #[arg(long, requires = "file")]
     as_is: bool,
+    #[command(flatten)]
+    stories: check::StoryArguments,
     /// Format of standard output
     #[arg(long, value_enum, default_value_t = VerdictFormat::Text)]
     format: VerdictFormat,

@@ -16,6 +16,9 @@ pub(super) struct ShrinkArguments {
     /// The violated property, instead of the first broken expectation
     #[arg(long, value_name = "NAME", value_parser = parse::property)]
     property: Option<Property>,
+    /// Write a regression test: it keeps the cluster, fails now, and passes once the cluster is mended
+    #[arg(long)]
+    test: bool,
     /// Maximum number of runs
     #[arg(long, value_name = "N", default_value_t = 3_000, value_parser = crate::parse::count)]
     budget: u64,
@@ -35,10 +38,10 @@ pub(super) struct ShrinkArguments {
 
 /// Shrinks a failing run and writes the scenario.
 pub(super) fn shrink(arguments: &ShrinkArguments) -> Result<u8, Stop> {
-    let ShrinkArguments { which, property, budget, jobs, out, force, quiet } = arguments;
-    let options = ShrinkOptions { property: *property, budget: *budget };
+    let ShrinkArguments { which, property, test, budget, jobs, out, force, quiet } = arguments;
+    let options = ShrinkOptions { property: *property, budget: *budget, as_test: *test };
     let (found, files) = Terminal::new(*jobs, Display::Progress)
-        .with(which.scenario()?, |scenario| scenario.shrink_into(&options, out.as_deref(), *force))?;
+        .with(which.failing_scenario()?, |scenario| scenario.shrink_into(&options, out.as_deref(), *force))?;
     let diagram = match files.diagram {
         Ok(path) => format!("its diagram is {}", path.display()),
         Err(why) => format!("no diagram: {why}"),

@@ -147,6 +147,17 @@ impl RunSelector {
         let scenario = self.setting.into_iter().fold(scenario, Scenario::setting);
         Ok(scenario.host(Terminal::new(None, Display::Time)))
     }
+
+    /// As [`RunSelector::scenario`], but of stored results without a seed, the first run that has failed.
+    pub fn failing_scenario(&self) -> Result<Scenario, Stop> {
+        let scenario = self.scenario()?;
+        let is_open = self.seed.is_none() && self.place.is_empty() && load::stored(&self.file)?.is_some();
+        let results = is_open.then(|| crate::Results::open(&self.file).ok()).flatten();
+        Ok(match results.and_then(|results| results.first_failing_run(self.setting)) {
+            Some((setting, seed)) => scenario.setting(setting).seed(seed),
+            None => scenario,
+        })
+    }
 }
 
 impl FindArguments {

@@ -47,6 +47,7 @@ pub mod spec;
 mod spelling;
 mod store_words;
 pub(crate) mod stores;
+pub(crate) mod story_file;
 pub mod swarm;
 pub mod sweep;
 mod synonyms;

@@ -1,9 +1,11 @@
 //! An observer that writes a line for each event of a run, as text or JSON.
 //!
 //! Lines are produced while the run goes on. The observer's memory does not grow with the run: it keeps only the latest
-//! operations, each node's view of the membership, and the messages that wait at paused nodes.
+//! operations, the latest writes of each key, each node's view of the membership, and the messages that wait at paused
+//! nodes.
 
 pub(crate) mod diagram;
+pub(crate) mod explain;
 pub(crate) mod exports;
 mod filter;
 mod line;
@@ -40,6 +42,7 @@ use crate::version::Version;
 use crate::workload::OpKind;
 use dynamo_sim_data::narration::names::Names;
 use dynamo_sim_data::narration::words::{length, outcome};
+use explain::WriteTracker;
 use filter::{Filter, LineTags};
 use line::{Columns, Line};
 use messages::Waiting;
@@ -56,6 +59,7 @@ pub struct Trace<'a> {
     columns: Columns,
     lines: Lines,
     judge: Staleness,
+    tracker: WriteTracker<'a>,
     recent: Recent,
     /// For each scripted client, the script step of its next operation.
     next_step: Map<SessionId, u32>,
@@ -144,6 +148,7 @@ impl<'a> Trace<'a> {
             columns: Columns { who: (client.max(node) + node + 4).clamp(6, 32), op: op.min(20) },
             lines: lines.clone(),
             judge: Staleness::of(&config.node.versioning),
+            tracker: WriteTracker::new(config, None),
             recent: Recent::default(),
             next_step: Map::default(),
             held: None,
@@ -355,6 +360,10 @@ impl<'a> Trace<'a> {
                 let writes = counted(verdict.missed, "acknowledged write");
                 let oldest = if verdict.missed == 1 { "" } else { "the oldest " };
                 text.push_str(&format!("  STALE: misses {writes}, {oldest}{acked} old"));
+                if let Some(why) = self.tracker.why_stale(finished.op) {
+                    text.push_str(&format!("; {why}"));
+                    fields.push(("why", json!(why)));
+                }
             }
         }
         let op = self.op_name(&about);
@@ -364,10 +373,11 @@ impl<'a> Trace<'a> {
 
 impl Observer for Trace<'_> {
     fn interest(&self) -> Interest {
-        Interest { operations: true, notes: true, changes: true, messages: true, faults: true, ..Interest::default() }
+        self.tracker.interest()
     }
 
     fn observe(&mut self, now: SimTime, observation: &Observation<'_>) {
+        self.tracker.observe(now, observation);
         match observation {
             Observation::FirstValue { key, version } => self.on_first_value(now, *key, version),
             Observation::Started { op, kind, session, key, part, .. } => {
@@ -404,6 +414,7 @@ impl Observer for Trace<'_> {
             | Observation::SeriesDrained { .. }
             | Observation::Handled(_)
             | Observation::RingFetched { .. }
+            | Observation::Inspected { .. }
             | Observation::LoadWindow { .. } => {}
         }
     }

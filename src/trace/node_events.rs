@@ -83,6 +83,7 @@ impl Trace<'_> {
             NodeEvent::ViewChanged => self.on_view(at, nodes),
             NodeEvent::ChangeInPlace { change } => self.on_change_in_place(at, *change),
             NodeEvent::RangeArrived { keys, bytes } => self.on_range_arrived(at, (*keys).into(), *bytes),
+            NodeEvent::Replied { to, op, .. } if *to == at.1 => self.on_own_answer(at, *op, nodes),
             // Messages and membership changes have their own lines.
             NodeEvent::HintsSent { .. }
             | NodeEvent::HandingOver { .. }
@@ -99,6 +100,18 @@ impl Trace<'_> {
             | NodeEvent::Replied { .. }
             | NodeEvent::Counted { .. } => {}
         }
+    }
+
+    /// A coordinator that is a replica answers itself without a message. The line of a write says that it is stored.
+    fn on_own_answer(&mut self, at: At, op: OpId, nodes: Inspector<'_>) {
+        let Some((key, node)) = self.tracker.key_of_read(op).zip(nodes.get(at.1)) else { return };
+        let (about, style) = (LineTags::new(Kind::Messages, "own_answer").key(key).op(Some(op)), self.style);
+        self.emit_node_line(at, about, |names| {
+            let hints = node.hints().iter_key(key).next().map_or("", |_| ", and its hints");
+            let versions = || node.versions(key).iter().map(|version| names.version_as_data(version)).collect();
+            let text = format!("answers itself: {}{hints}", names.versions(node.versions(key)));
+            (text, style.fields(|| vec![("versions", versions())]))
+        });
     }
 
     fn on_range_arrived(&mut self, at: At, keys: u64, bytes: u64) {

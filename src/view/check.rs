@@ -8,9 +8,7 @@ use serde_json::{Value as Json, json};
 
 use super::check_wording::{coverage, inconclusive, last_line, line_of, ruling_line, table};
 use crate::campaign::Status;
-use crate::campaign::check::{
-    CheckHarm, CheckHarmKind, Failure, Fix, Outcome, Seeds, Survey, UntriedFault, Violation, is_over_seeds,
-};
+use crate::campaign::check::{CheckHarm, CheckHarmKind, Fix, Outcome, Seeds, Survey, UntriedFault, is_over_seeds};
 use crate::campaign::harms::Among;
 use crate::campaign::harms::refutation::wrong_rule;
 use crate::campaign::verdicts::ruling::{Decision, Ruling};
@@ -19,9 +17,10 @@ use crate::check::{Property, Verdict};
 use crate::measure::wording::{capitalized, count, counted, share};
 use crate::results::command::assignments;
 use crate::scenario::swarm::{FaultKind, Remedy};
+use crate::trace::explain::Explanation;
 
 /// The width of a screen.
-const WIDTH: usize = 100;
+pub(super) const WIDTH: usize = 100;
 
 /// The properties whose violation is visible to clients but is not reported as any kind of harm.
 const FURTHER_GUARANTEES: [Property; 6] = [
@@ -50,6 +49,8 @@ pub(crate) struct Report<'a> {
     pub shrink: &'a dyn Fn(u64) -> String,
     /// The number of expectations that the user has written.
     pub own_expectations: usize,
+    /// How the first of the most frequent violations came about.
+    pub explanation: Option<&'a Explanation>,
 }
 
 pub(super) fn mark(status: Status) -> char {
@@ -107,6 +108,7 @@ impl Report<'_> {
             })
         });
         to["harms"] = harms.collect();
+        to["explanation"] = self.explanation.map(|it| json!({ "events": it.events, "cause": it.cause })).into();
         to["experiment_runs"] = self.experiment_runs.into();
         to["harms_not_tested"] = survey.untested().into_iter().map(CheckHarmKind::key).collect();
         to["unsettled_runs"] = survey.unsettled_runs().into();
@@ -178,26 +180,23 @@ impl Report<'_> {
         named.flatten().collect()
     }
 
-    /// The runs that violated each property, expectation or step, the most frequent violation first.
-    fn violations(&self) -> Vec<(&str, Vec<(&Failure, &Violation)>)> {
-        let mut by_what: BTreeMap<&str, Vec<_>> = BTreeMap::new();
-        for failure in &self.seeds.failures {
-            failure.broken.iter().for_each(|one| by_what.entry(&one.what).or_default().push((failure, one)));
-        }
-        let mut violations = Vec::from_iter(by_what);
-        crate::kernel::sort::by_key(&mut violations, |(_, runs)| std::cmp::Reverse(runs.len()));
-        violations
+    pub(in crate::view) fn explanation_lines(&self) -> Vec<String> {
+        let lines = |it: &Explanation| [numbered(&it.events), wrapped("    cause   ", &it.cause)].concat();
+        self.explanation.map_or_else(Vec::new, lines)
     }
 
     /// Lists the violations with all their seeds, then the inconclusive checks, then the checks that passed.
     fn verdicts(&self) -> Vec<String> {
-        let (by_what, mut lines) = (self.violations(), Vec::new());
+        let (by_what, mut lines) = (self.seeds.violations(), Vec::new());
         for (what, runs) in &by_what {
             let among = counted(self.seeds.runs, "run");
             lines.push(format!("✗ {what}: violated in {} of {among}", count(runs.len() as u64)));
             // The failing seeds of the built-in profile were already printed during the check.
             let runs = runs.iter().filter(|_| !self.is_built_in);
-            lines.extend(runs.map(|(failure, one)| line_of(failure, one, "", &(self.replay)(failure.seed))));
+            for (number, (failure, one)) in runs.enumerate() {
+                lines.push(line_of(failure, one, "", &(self.replay)(failure.seed)));
+                lines.extend(self.explanation_lines().into_iter().filter(|_| number == 0 && *what == by_what[0].0));
+            }
         }
         let unpassed = self.outcome.rulings.iter().filter(|ruling| !has_passed(ruling));
         lines.extend(unpassed.map(|ruling| {
@@ -328,6 +327,7 @@ fn remedy(remedy: &Remedy) -> String {
         Remedy::MoreSeeds => "none was drawn; try more --seeds".into(),
         Remedy::WithoutAsIs => "leave out --as-is".into(),
         Remedy::Options(options) => (*options).into(),
+        Remedy::Set(options) => options.clone(),
         Remedy::Times(from, to) => format!("--set chaos.from={from} --set chaos.to={to}"),
         Remedy::Drill(name) => format!("the drill {name} of `dynamo-sim drill`"),
         Remedy::NoEffect(FaultKind::Skew) => "no effect, since no skewed clock decided anything".into(),
@@ -339,7 +339,7 @@ fn remedy(remedy: &Remedy) -> String {
 }
 
 /// Wraps a heading and its items into lines. Returns no lines if there are no items.
-fn wrapped_list(heading: &str, items: Vec<String>) -> Vec<String> {
+pub(super) fn wrapped_list(heading: &str, items: Vec<String>) -> Vec<String> {
     let mut lines: Vec<String> = Vec::new();
     for item in items {
         match lines.last_mut() {
@@ -354,7 +354,24 @@ fn wrapped_list(heading: &str, items: Vec<String>) -> Vec<String> {
     lines
 }
 
-fn paragraphs(all: impl IntoIterator<Item = Vec<String>>) -> String {
+/// Writes a text after its label, wrapped to the width of the screen.
+pub(super) fn wrapped(label: &str, text: &str) -> Vec<String> {
+    let (mut lines, mut line) = (Vec::new(), label.to_string());
+    for word in text.split(' ') {
+        if line.chars().count() + word.chars().count() > WIDTH {
+            lines.push(std::mem::replace(&mut line, " ".repeat(label.chars().count().max(2))));
+        }
+        line += &format!("{word} ");
+    }
+    lines.iter().chain([&line]).map(|line| line.trim_end().into()).collect()
+}
+
+/// Sentences as a numbered list.
+pub(super) fn numbered(sentences: &[String]) -> Vec<String> {
+    sentences.iter().zip(1..).flat_map(|(sentence, number)| wrapped(&format!("    {number}. "), sentence)).collect()
+}
+
+pub(super) fn paragraphs(all: impl IntoIterator<Item = Vec<String>>) -> String {
     let texts = all.into_iter().filter(|lines| !lines.is_empty()).map(|lines| lines.join("\n") + "\n");
     Vec::from_iter(texts).join("\n")
 }

@@ -23,6 +23,7 @@ mod place;
 pub mod playback;
 #[cfg(feature = "cli")]
 pub mod predict;
+pub(crate) mod stories;
 #[cfg(feature = "cli")]
 pub(crate) mod terminal;
 

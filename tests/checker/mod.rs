@@ -1,6 +1,7 @@
 //! The judge, the auditor and the checkers of histories reach the right verdicts.
 
 mod covered_losses;
+mod explanations;
 mod guarantees;
 mod histories;
 mod history_of_runs;
@@ -12,3 +13,4 @@ mod overwrites;
 mod profile;
 mod sessions;
 mod statuses;
+mod stories;

@@ -2,11 +2,11 @@
 
 use crate::common::{Folder, folder, printed, read, status};
 
-fn with(name: &str) -> Folder {
+pub(super) fn with(name: &str) -> Folder {
     folder(&[(name, &read(format!("tests/data/check/{name}")))])
 }
 
-fn said(place: &Folder, command: &str) -> (i32, String) {
+pub(super) fn said(place: &Folder, command: &str) -> (i32, String) {
     let output = place.command(command).output().unwrap();
     (status(&output), printed(&output))
 }
@@ -67,4 +67,29 @@ fn a_history_in_which_nothing_succeeded_is_inconclusive() {
     assert!(code == 3 && text.contains("inconclusive: no operation succeeded"), "{text}");
     let (code, json) = said(&place, "history f5-nothing-succeeded.edn --format json");
     assert!(code == 3 && json.contains(r#""verdict": "undecided""#), "{json}");
+}
+
+#[test]
+fn cuts_that_the_detector_never_notices_are_named_as_not_tried() {
+    let place = with("riak.json");
+    // Riak suspects a peer after four pings, 15 s apart, and a timeout of 15 s.
+    let untried = "cuts that outlast the failure detector (75 s)";
+    let (code, text) = said(&place, "check riak.json --seeds 5 --details");
+    assert!(code == 0 && text.contains(untried), "{text}");
+    let remedy = text.lines().find_map(|line| line.trim().strip_prefix(untried)).unwrap();
+    let (_, text) = said(&place, &format!("check riak.json --seeds 5 --details {}", remedy.trim()));
+    assert!(text.contains("network cuts in") && !text.contains(untried), "{text}");
+}
+
+#[test]
+fn a_slow_message_stalls_no_connection_after_its_cut_has_healed() {
+    let (code, text) = said(&with("late.json"), "check late.json --as-is --seeds 5..5");
+    assert_eq!(code, 0, "{text}");
+}
+
+#[test]
+fn a_write_with_the_context_of_another_key_gets_a_notice_and_no_guarantee() {
+    let (code, text) = said(&with("foreign-context.json"), "run foreign-context.json");
+    assert!(code == 0 && text.contains(r#"this write of "B" carries the context of the key "A""#), "{text}");
+    assert!(text.contains("1 acknowledged write") && !text.contains("wrongly expected"), "{text}");
 }

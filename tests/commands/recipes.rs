@@ -28,7 +28,7 @@ fn pull_request(base: Option<&str>, new: &str) -> (Vec<i32>, String) {
     assert_eq!(shell(&folder, "", commit).0, 0);
     folder.write("cluster.json", new);
     assert_eq!(shell(&folder, "", commit).0, 0);
-    let env = "SCENARIO=cluster.json SEEDS=5 DRILLS=node-down=2s DRILL_SEEDS=5 RUNNER_TEMP=tmp GITHUB_STEP_SUMMARY=summary.md";
+    let env = "SCENARIO=cluster.json SEEDS=5 FAULTS=0 DRILLS=node-down=2s DRILL_SEEDS=5 RUNNER_TEMP=tmp GITHUB_STEP_SUMMARY=summary.md";
     let workflow = read("examples/github/cluster.yml");
     let steps = workflow.split("run: |\n").skip(1).map(|rest| rest.split("\n      - ").next().unwrap());
     let ended = steps.filter(|step| !step.contains("cargo")).map(|step| shell(&folder, "", &format!("{env}\n{step}")));
@@ -39,8 +39,8 @@ fn pull_request(base: Option<&str>, new: &str) -> (Vec<i32>, String) {
 #[ignore = "slow"]
 fn the_ci_workflow_fails_a_pull_request_that_weakens_the_quorum() {
     let (ended, summary) = pull_request(Some(SCENARIO), &SCENARIO.replace(r#""r": 2, "w": 2"#, r#""r": 1, "w": 1"#));
-    assert_eq!(ended, [0, 0, 0, 1, 1], "{summary}");
-    assert_eq!(summary.lines().filter(|line| line.starts_with("### ")).count(), 4, "{summary}");
+    assert_eq!(ended, [0, 0, 0, 0, 1, 1], "{summary}");
+    assert_eq!(summary.lines().filter(|line| line.starts_with("### ")).count(), 5, "{summary}");
     for (row, verdict) in
         [("| stale reads |", "worse"), ("| get P50 |", "better"), ("| node-down: stale reads |", "worse")]
     {
@@ -52,9 +52,9 @@ fn the_ci_workflow_fails_a_pull_request_that_weakens_the_quorum() {
 #[ignore = "slow"]
 fn the_ci_workflow_reports_a_missing_baseline_scenario_and_passes() {
     let (ended, summary) = pull_request(None, SCENARIO);
-    assert_eq!(ended, [0; 5], "{summary}");
+    assert_eq!(ended, [0; 6], "{summary}");
     assert!(summary.starts_with("The base branch has no cluster.json"), "{summary}");
-    assert_eq!(summary.lines().filter(|line| line.starts_with("### ")).count(), 2, "{summary}");
+    assert_eq!(summary.lines().filter(|line| line.starts_with("### ")).count(), 3, "{summary}");
 }
 
 #[test]

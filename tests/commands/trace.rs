@@ -57,7 +57,11 @@ fn the_trace_of_a_sloppy_quorum_stale_read_matches_its_golden_file() {
 fn trace_filters_select_the_events_of_one_operation_node_or_key() {
     let all = traced(&[CE3]);
     let of_one = traced(&[CE3, "--op", "g1"]);
-    assert_eq!(told(&of_one).len(), 5, "a get, a request, its answer, the client's answer, the end:\n{of_one}");
+    assert_eq!(
+        told(&of_one).len(),
+        6,
+        "a get, the own answer, a request, its answer, the client's answer, the end:\n{of_one}"
+    );
     assert!(told(&of_one).iter().all(|line| line.contains(" g1 ") && all.contains(*line)), "{of_one}");
     assert_eq!(traced(&[CE3, "--op", "bob#0"]), of_one, "the same operation by its client and number");
 
@@ -65,7 +69,7 @@ fn trace_filters_select_the_events_of_one_operation_node_or_key() {
     assert!(told(&of_node).len() > 5 && told(&of_node).iter().all(|line| line.contains('E')), "{of_node}");
 
     let of_time = traced(&[CE3, "--from", "50ms", "--to", "54ms"]);
-    assert_eq!(of_time.lines().count(), 5, "{of_time}");
+    assert_eq!(of_time.lines().count(), 6, "{of_time}");
     assert!(of_time.lines().last().is_some_and(|line| line.contains("STALE")), "{of_time}");
 
     let operations = traced(&[CE3, "--kind", "operations"]);

@@ -27,7 +27,7 @@ fn a_stale_read_is_found_with_the_write_that_it_missed() {
     assert_eq!(status, 0, "{said}");
     assert!(said.ends_with(": 1 stale read: g1\n"), "{said}");
     let of = |op: &str| out.lines().filter(|line| line.contains(&format!("  {op}  "))).count();
-    assert!(of("g1") == 5 && of("p1") > 5 && of("g2") == 0, "{out}");
+    assert!(of("g1") == 6 && of("p1") > 5 && of("g2") == 0, "{out}");
     for (option, found) in
         [("--conflicts", "conflicting write"), ("--lost", "no such operation"), ("--failed", "no such")]
     {

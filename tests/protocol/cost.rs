@@ -195,7 +195,11 @@ fn a_fail_fast_check_runs_no_seed_after_the_first_failure() {
     assert_eq!(check.seed_count(), 1);
     let json: serde_json::Value = serde_json::from_str(&check.json()).unwrap();
     let experiments = json["experiment_runs"].as_u64().expect("it has looked for causes") as u32;
-    assert_eq!(host.caught.load(Relaxed), 2 * (1 + experiments), "the seed and each experiment, and their runs");
+    assert_eq!(
+        host.caught.load(Relaxed),
+        2 * (1 + experiments) + 3,
+        "the seed and each experiment with their runs, and three runs that explain"
+    );
 }
 
 #[test]

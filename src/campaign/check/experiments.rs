@@ -1,5 +1,5 @@
-//! Shows the causes of harms by experiment: the seeds with the most harm run again without faults, without each kind
-//! of fault, and without each weakness of the configuration.
+//! Shows by experiment what removes a harm: the seeds with the most of it run again without faults, and without each
+//! weakness of the configuration. If no record gives the cause, they also run without each kind of fault.
 //!
 //! Any change shifts the timing of a run, and a rare harm may vanish for that reason alone. So a control runs the same
 //! faults with other draws for clients and delays, and a candidate counts only if the harm recurs in the control.
@@ -115,7 +115,10 @@ impl Check<'_> {
         for case in &mut cases {
             let _ = experiments.without_faults(case);
         }
-        for case in cases.iter_mut().filter(|case| case.needs_faults()) {
+        // A record of timestamps does not say whether a skew has put them out of order.
+        let has_skew = |case: &Case<'_>| case.runs.iter().any(|run| run.faults.contains(&FaultKind::Skew));
+        let is_open = |case: &Case<'_>| !case.harm.has_recorded_cause || has_skew(case);
+        for case in cases.iter_mut().filter(|case| case.needs_faults() && is_open(case)) {
             case.fault = experiments.responsible_fault(case).ok().flatten();
         }
         let is_reached = |mark| seeds.marks.get(&mark).is_some_and(|(runs, _)| *runs > 0);

@@ -10,6 +10,7 @@ use crate::cluster::outcome::{FaultResult, RunEnd};
 use crate::kernel::ids::NodeId;
 use crate::kernel::time::{SimTime, Span};
 use crate::measure::Measured;
+use crate::measure::wording::length;
 use crate::scenario::name_table::NameTable;
 use crate::scenario::spec::Spec;
 use crate::scenario::swarm::{FaultKind, Remedy, Swarm};
@@ -27,6 +28,9 @@ pub(crate) struct TriedFaults {
     /// The total time under load. `faulty_ms` is the part of that time in which some fault was active.
     load_ms: f64,
     faulty_ms: f64,
+    /// How long the failure detector takes, and whether a cut has lasted longer.
+    detection: Span,
+    has_noticed_cut: bool,
 }
 
 /// A group of clients with its `start` and `stop`.
@@ -84,7 +88,11 @@ impl TriedFaults {
             tried.iter().filter(|(kind, fault)| period.meets(*kind, fault)).map(|(kind, _)| *kind).collect()
         };
         let load_ends = end.load_ended_at.unwrap_or(end.ended_at);
+        let detection = crate::scenario::effects::detection_time(config.node.detector);
+        let lasts = |fault: &FaultResult| fault.to.unwrap_or(end.ended_at).since(fault.from);
         TriedFaults {
+            detection,
+            has_noticed_cut: tried.iter().any(|(kind, fault)| *kind == FaultKind::Cut && lasts(fault) >= detection),
             runs: kinds.into_iter().map(|kind| (kind, 1)).collect(),
             occurred,
             downs: Downtime::from_run(&NameTable::of(spec), config, end),
@@ -111,6 +119,8 @@ impl TriedFaults {
             .by_active_period
             .iter()
             .for_each(|(period, kinds)| self.by_active_period.entry(period.clone()).or_default().extend(kinds));
+        self.detection = self.detection.max(other.detection);
+        self.has_noticed_cut |= other.has_noticed_cut;
         self.load_ms += other.load_ms;
         self.faulty_ms += other.faulty_ms;
     }
@@ -138,6 +148,10 @@ impl TriedFaults {
         for kind in FaultKind::ALL.into_iter().filter(|kind| !self.has(*kind)) {
             let remedy = if self.occurred.contains(&kind) { Remedy::NoEffect(kind) } else { swarm.remedy(kind) };
             all.push(untried(kind.key(), kind.words(), remedy));
+        }
+        if self.has(FaultKind::Cut) && !self.has_noticed_cut {
+            let words = format!("cuts that outlast the failure detector ({})", length(self.detection));
+            all.push(untried("long_cut", &words, swarm.remedy_for_long_cut(self.detection)));
         }
         let spared = self.downs.domains.iter().filter(|(_, was_down)| !**was_down);
         all.extend(spared.map(|(domain, _)| match domain {
@@ -199,5 +213,14 @@ fn time_under_faults<'a>(faults: impl Iterator<Item = &'a FaultResult>, until: S
     total
 }
 
-super::wire::wire!(TriedFaults { runs, occurred, downs, by_active_period, load_ms, faulty_ms });
+super::wire::wire!(TriedFaults {
+    runs,
+    occurred,
+    downs,
+    by_active_period,
+    load_ms,
+    faulty_ms,
+    detection,
+    has_noticed_cut
+});
 super::wire::wire!(ActivePeriod { group, start, stop });

@@ -30,8 +30,8 @@ pub struct CheckHarm {
     pub total: u64,
     /// The number of operations that could have suffered the harm; `None` if the harm does not apply to operations.
     pub operations: Option<u64>,
-    /// The cause in words: first the kind of fault that the harm needs, if any, and then the mechanism that was recorded
-    /// or that an experiment has shown. If neither was found, it begins with "not known".
+    /// The cause in words: the mechanism that was recorded, or else the kind of fault and the mechanism that experiments
+    /// have shown. If neither was found, it begins with "not known".
     pub cause: String,
     /// The first seed in which the harm occurred.
     pub seed: u64,

@@ -207,6 +207,14 @@ impl<'a> Check<'a> {
         Ok(results.map(|(result, survey)| SeedResult { survey, is_audited, ..result }).collect())
     }
 
+    /// The configuration of a seed's run in the setting that these words describe.
+    pub(crate) fn config(&self, seed: u64, setting: &str) -> Option<RunConfig> {
+        let own = self.swarm.decodes_each_seed().then(|| self.swarm.loaded(seed)).transpose().ok()?;
+        let settings = &own.as_ref().unwrap_or(&self.campaign.loaded).settings;
+        let setting = settings.iter().find(|own| crate::scenario::sweep::describe(&own.values) == setting)?;
+        Some(self.campaign.config_of(&self.swarm.redrawn(&setting.spec, seed), seed).ok()?.0)
+    }
+
     /// The random values that this seed chooses for the scenario, by path.
     pub fn drawn(&self, seed: u64) -> Vec<(String, Node)> {
         self.swarm.drawn(seed)

@@ -146,6 +146,17 @@ impl Seeds {
         is_broken
     }
 
+    /// The runs that violated each property, expectation or step, the most frequent violation first.
+    pub(crate) fn violations(&self) -> Vec<(&str, Vec<(&Failure, &Violation)>)> {
+        let mut by_what: BTreeMap<&str, Vec<_>> = BTreeMap::new();
+        for failure in &self.failures {
+            failure.broken.iter().for_each(|one| by_what.entry(&one.what).or_default().push((failure, one)));
+        }
+        let mut violations = Vec::from_iter(by_what);
+        crate::kernel::sort::by_key(&mut violations, |(_, runs)| std::cmp::Reverse(runs.len()));
+        violations
+    }
+
     /// How many seeds broke something.
     pub fn failing(&self) -> u64 {
         self.failing_seeds

@@ -101,7 +101,7 @@ impl Campaign {
     }
 
     /// Builds a campaign without estimates of nines and without bounds, for callers that only judge runs.
-    pub(super) fn without_nines(loaded: Loaded, seeds: Option<(u64, u64)>) -> Result<Campaign, String> {
+    pub(crate) fn without_nines(loaded: Loaded, seeds: Option<(u64, u64)>) -> Result<Campaign, String> {
         let seeds = seeds.unwrap_or_else(|| loaded.base.sweep.seeds.bounds(loaded.base.seed.0));
         let runs = (seeds.1 - seeds.0).saturating_add(1).saturating_mul(loaded.settings.len() as u64);
         if runs > MAX_RUNS {

@@ -130,6 +130,8 @@ pub struct Case<'a> {
     waits: bool,
     /// The cluster of the original scenario.
     cluster: Cluster,
+    /// Whether the result is a regression test, whose cluster must stay the user's.
+    pub(crate) is_test: bool,
     is_stopped: &'a IsStopped<'a>,
 }
 
@@ -140,7 +142,16 @@ impl<'a> Case<'a> {
         let guarantee = guarantee(&target, &ran.ready);
         let waits = groups_wait(&ran.ready) && !overlaps(&ran);
         let cluster = spec.cluster.clone();
-        let case = Case { files, target, guarantee, heals: heals(spec), waits, cluster, is_stopped: &|| false };
+        let case = Case {
+            files,
+            target,
+            guarantee,
+            heals: heals(spec),
+            waits,
+            cluster,
+            is_test: false,
+            is_stopped: &|| false,
+        };
         case.is_broken(&ran).then_some(case)
     }
 
@@ -187,7 +198,8 @@ impl<'a> Case<'a> {
     /// Whether a candidate, given as text, fails in the same way as the original scenario.
     pub fn verdict(&self, text: &str) -> Verdict {
         let Some(ready) = read(self.files, text) else { return Verdict::NoScenario };
-        if (self.heals && !heals(&ready.loaded.base)) || !self.keeps_guarantee(&ready) {
+        let has_changed = self.is_test && ready.loaded.base.cluster != self.cluster;
+        if has_changed || (self.heals && !heals(&ready.loaded.base)) || !self.keeps_guarantee(&ready) {
             return Verdict::NoScenario;
         }
         match run(ready, self.is_stopped, Vec::new()) {
@@ -241,7 +253,7 @@ impl<'a> Case<'a> {
     /// shows when it is no longer promised. Properties about repair also depend on the time given, which no guarantee
     /// covers.
     pub fn may_change_mechanisms(&self) -> bool {
-        matches!(self.target, Target::Property(property) if property.group() != PropertyGroup::Repair)
+        !self.is_test && matches!(self.target, Target::Property(property) if property.group() != PropertyGroup::Repair)
     }
 
     /// Whether a candidate guarantees the violated property.

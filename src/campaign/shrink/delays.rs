@@ -14,7 +14,7 @@ use crate::kernel::ids::{NodeId, OpId};
 use crate::kernel::time::{SimTime, Span};
 use crate::network::{DropReason, Leg, MessageFate};
 use crate::node::message::Message;
-use crate::scenario::spec::{Action, Delete, Get, LegFates, Map, Name, Put, Seed, Spec, Step};
+use crate::scenario::spec::{Action, Delete, Get, LegFates, Map, Name, Put, Seed, Spec, Step, Update};
 
 /// With more operations than this, their legs would make the file unreadable.
 const OPERATIONS_MAX: usize = 100;
@@ -84,7 +84,7 @@ pub(super) fn depends_on_seed(case: &Case<'_>, spec: &Spec) -> bool {
     (1..=OTHER_SEEDS).any(|offset| case.is_stopped() || outcome(offset) != own)
 }
 
-/// The scenario in which each get, put and delete names the node that it contacted and the fates of its messages.
+/// The scenario in which each operation names the node that it contacted and the fates of its messages.
 fn with_legs(case: &Case<'_>, spec: &Spec, config: &RunConfig) -> Option<Spec> {
     let (mut recorder, mut log) = (Recorder::default(), FateLog::default());
     case.observe(config, &mut [&mut recorder, &mut log])?;
@@ -107,7 +107,8 @@ fn via_and_legs(step: &mut Step) -> Option<(&mut Option<Name>, &mut Option<Map<L
     match &mut step.action {
         Action::Get(Get { via, legs, .. })
         | Action::Put(Put { via, legs, .. })
-        | Action::Delete(Delete { via, legs, .. }) => Some((via, legs)),
+        | Action::Delete(Delete { via, legs, .. })
+        | Action::Update(Update { via, legs, .. }) => Some((via, legs)),
         _ => None,
     }
 }

@@ -10,6 +10,7 @@ pub mod faults;
 mod nodes;
 mod passes;
 pub mod record;
+mod regression;
 pub mod requests;
 pub mod script;
 pub mod search;
@@ -110,7 +111,9 @@ pub fn shrink(
         passes::smaller_groups(&mut search);
         write_clients_out(&mut search, case);
         search.take(script::without_unused_keys(&search.best));
-        passes::fewer_nodes(&mut search, case);
+        if !case.is_test {
+            passes::fewer_nodes(&mut search, case);
+        }
         passes::plain_network(&mut search);
         passes::plainer_steps(&mut search, case);
         passes::plainer_config(&mut search, case);
@@ -131,7 +134,12 @@ pub fn shrink(
     search.take(script::without_unused_keys(&search.best));
     search.take(script::sorted(&search.best));
     search.take(script::renamed(&search.best));
-    conclude(case, search.best.clone(), before, search.runs, is_smallest)
+    let result = conclude(case, search.best.clone(), before, search.runs, is_smallest)?;
+    Ok(if case.is_test {
+        ShrinkResult { spec: regression::test(case, &search.best, &result.spec), ..result }
+    } else {
+        result
+    })
 }
 
 /// Runs the smallest scenario once more, to describe its failure and make it the expectation.

@@ -21,7 +21,7 @@ use crate::scenario::spec::{
     Action, ClientGroup, Delete, DistSpec, Get, ItemValue, LegFates, Map, Name, OneOrMany, Put, PutContext, Select,
     Spec, Step, Update,
 };
-use crate::version::Value;
+use crate::version::{Scheme, Value};
 use crate::workload::OpKind;
 use crate::workload::config::{Data, Routing};
 
@@ -138,9 +138,13 @@ impl Writer<'_> {
         step
     }
 
-    /// Whether a get and its put stay one update: a put of the merged value would hide what a policy has dropped.
+    /// Whether a get and its put stay one update. A put of the merged value would hide what a policy has dropped, and
+    /// under last write wins a put may overwrite what it has not read, while an update may not.
     fn is_update(&self, get: &Request) -> bool {
+        let has_put = || self.pairs.contains_key(&OpId::of_session(get.session, get.op.number() + 1));
+        let has_timestamps = self.config.node.versioning.scheme == Scheme::LastWriteWins;
         get.drops_items && self.groups[get.group.index()].merge_policy.is_some()
+            || has_timestamps && get.kind == OpKind::Get && !get.is_second() && has_put()
     }
 
     /// The name of a request's step.
@@ -175,6 +179,9 @@ impl Writer<'_> {
                     w,
                     write_level,
                     timeout,
+                    n,
+                    quorum,
+                    legs,
                 })
             }
             (OpKind::Get | OpKind::Update, _) => {

@@ -234,6 +234,7 @@ impl Observer for Marker<'_> {
             | Observation::Placed { .. }
             | Observation::Handled(_)
             | Observation::RingFetched { .. }
+            | Observation::Inspected { .. }
             | Observation::Over(_)
             | Observation::Arrived { .. }
             | Observation::WindowOpens { .. }

@@ -164,6 +164,10 @@ pub enum Observation<'a> {
     StepBegins {
         step: u32,
     },
+    /// A step of the script inspects the nodes.
+    Inspected {
+        nodes: Inspector<'a>,
+    },
     FaultBegins {
         step: u32,
     },

@@ -521,6 +521,7 @@ impl Observer for Recorder {
             | Observation::Placed { .. }
             | Observation::Handled(_)
             | Observation::RingFetched { .. }
+            | Observation::Inspected { .. }
             | Observation::Sent { .. }
             | Observation::Arrived { .. } => {}
             Observation::Levels(_) | Observation::SeriesBoundary { .. } => self.follow_levels(now, observation),

@@ -4,11 +4,9 @@ use serde_json::{Value as Json, json};
 
 use crate::cluster::config::RunConfig;
 use crate::kernel::ids::NodeId;
-use crate::kernel::math::ln;
 use crate::kernel::time::Span;
 use crate::measure::wording::{brief, counted, list};
 use crate::network::{Place, Site};
-use crate::protocol::config::Detector;
 use crate::protocol::level::Level;
 use crate::ring::shares_any;
 use crate::scenario::files::Files;
@@ -114,17 +112,8 @@ impl<'a> Subject<'a> {
         }
     }
 
-    /// About how long peers take to suspect an unresponsive node. Detectors based on requests take almost no time.
     pub(super) fn detection_time(&self) -> Span {
-        match self.config.node.detector {
-            Detector::Phi { threshold, heartbeat_every, .. } => {
-                Span((threshold * ln(10.0) * heartbeat_every.0 as f64) as u64)
-            }
-            Detector::Ping { every, timeout, failures, .. } => every * failures.into() + timeout,
-            Detector::Local { .. } | Detector::Gossiped { .. } | Detector::Perfect | Detector::Policy { .. } => {
-                Span::ZERO
-            }
-        }
+        crate::scenario::effects::detection_time(self.config.node.detector)
     }
 
     /// `12 nodes in dub, fra; 3 copies in each; R=local_quorum W=local_quorum; 1,000/s`.

@@ -45,6 +45,13 @@ impl<'a> KeySharingClients<'a> {
     }
 }
 
+impl Spec {
+    /// The groups of clients, in sets that have no key in common.
+    pub(crate) fn groups_by_shared_keys(&self) -> Vec<Vec<&ClientGroup>> {
+        KeySharingClients::partition(self).into_iter().map(|part| part.groups).collect()
+    }
+}
+
 fn named_keys(group: &ClientGroup) -> Option<&[String]> {
     match &group.keys {
         _ if group.is_trace() => group.trace()?.keys.as_deref(),

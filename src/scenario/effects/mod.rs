@@ -13,4 +13,4 @@ mod timing;
 pub(crate) use clients::own_quorums;
 pub(crate) use fingerprint::Fingerprint;
 pub(crate) use timeline::Timeline;
-pub(crate) use timing::Timing;
+pub(crate) use timing::{Timing, detection_time};

@@ -3,6 +3,7 @@
 //! The patterns name all fields, without `..`, so a new field does not compile until it is classified. A queue has no
 //! bound. Whether one has drained by the end of a run is seen in the run, which is inconclusive otherwise.
 
+use crate::kernel::math::ln;
 use crate::kernel::time::Span;
 use crate::network::{Connections, Leg};
 use crate::protocol::config::{self, Heartbeats, WriteCoordinator};
@@ -279,6 +280,17 @@ impl<'a> Timing<'a> {
     pub fn series(&self, leg: Leg, messages: u32, accesses: f64) -> Span {
         let message = self.messages.slowest(&[leg], SERIES_TAIL, MEASURED[1]);
         Span((f64::from(messages) * message + accesses * self.disk.access()) as u64)
+    }
+}
+
+/// About how long peers take to suspect an unresponsive node. Detectors based on requests take almost no time.
+pub(crate) fn detection_time(detector: Detector) -> Span {
+    match detector {
+        Detector::Phi { threshold, heartbeat_every, .. } => {
+            Span((threshold * ln(10.0) * heartbeat_every.0 as f64) as u64)
+        }
+        Detector::Ping { every, timeout, failures, .. } => every * failures.into() + timeout,
+        Detector::Local { .. } | Detector::Gossiped { .. } | Detector::Perfect | Detector::Policy { .. } => Span::ZERO,
     }
 }
 

@@ -208,8 +208,8 @@ impl Action {
                 let (r, read_level, write_level, context) = (&None, None, *write_level, Some(context));
                 Operation { key, via, n, r, w, read_level, write_level, quorum, timeout, reaches, legs, context }
             }
-            Action::Update(Update { key, via, r, w, read_level, write_level, timeout, .. }) => {
-                let (n, quorum, reaches, legs) = (&None, &None, &None, &None);
+            Action::Update(Update { key, via, r, w, read_level, write_level, timeout, n, quorum, legs, .. }) => {
+                let reaches = &None;
                 let (read_level, write_level) = (*read_level, *write_level);
                 Operation { key, via, n, r, w, read_level, write_level, quorum, timeout, reaches, legs, context: None }
             }
@@ -423,8 +423,15 @@ object! {
         w: Option<u32> as WrittenAnswers<Option<u32>> and write_level: Option<Level>,
         /// Time until the client gives up.
         timeout: Option<OrNever>,
+        /// How far down the preference list the operation goes. Default: the cluster's.
+        n: Option<u32>,
+        /// Whether the quorum is sloppy or strict. Default: the cluster's.
+        quorum: Option<Quorum>,
+        /// The delay of its messages, or `"lost"`, by leg (message type) and optionally by replica.
+        legs: Option<Legs>,
     }
     exactly_one ["add", "remove"];
+    check check_legs, of legs;
 }
 
 words! {

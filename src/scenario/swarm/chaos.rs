@@ -10,7 +10,7 @@ use crate::scenario::spec::{Chaos, DiskWeights, DistSpec, Fraction, Mechanism, S
 
 /// Half of the crashes are power failures. A process that dies loses no write that the operating system has, so such
 /// crashes alone would pass a store that never flushes.
-pub(super) const CRASHES: DiskWeights = DiskWeights { kept: 1.0, tail_lost: 1.0, lost: 0.0 };
+pub(crate) const CRASHES: DiskWeights = DiskWeights { kept: 1.0, tail_lost: 1.0, lost: 0.0 };
 
 /// The drawn value of one field. It can be written into a file, or set in a scenario that is decoded already.
 pub(super) enum Drawn {

@@ -80,6 +80,16 @@ impl FaultKind {
             DiskError => "disk errors",
         }
     }
+
+    /// What stories try of it.
+    pub const fn in_stories(self) -> &'static str {
+        match self {
+            Cut => "nodes that are cut off",
+            Link => "lost messages",
+            MembershipChange => "a join",
+            other => other.words(),
+        }
+    }
 }
 
 /// Advice on how to make a check exercise a kind of fault.
@@ -97,6 +107,8 @@ pub(crate) enum Remedy {
     OwnSteps,
     /// Values of `chaos.from` and `chaos.to`.
     Times(String, String),
+    /// Options with values that depend on the scenario.
+    Set(String),
     /// The drill of this name exercises the fault.
     Drill(&'static str),
     /// The fault occurred, but could have no effect.
@@ -137,6 +149,18 @@ impl Swarm<'_> {
     /// What would take all nodes down together. Random faults overlap only by chance.
     pub(crate) fn remedy_for_outage(&self) -> Remedy {
         self.step(r#""crash": { "nodes": "all", "disk": "tail_lost" }"#)
+    }
+
+    /// What would make cuts last until the failure detector has noticed them.
+    pub(crate) fn remedy_for_long_cut(&self, detection: Span) -> Remedy {
+        let seconds = (1.5 * detection.as_secs()) as u64 + 1;
+        let is_short = self.chaos_for < Span::from_secs(2 * seconds);
+        let longer = (self.chaos_from.as_secs() as u64 + 3 * seconds, is_short);
+        let duration = if let (end, true) = longer { format!(" --set duration={end}s") } else { String::new() };
+        match self.chaos {
+            Some(_) => Remedy::Set(format!("--set chaos.cut.for={seconds}s{duration}")),
+            None => Remedy::OwnSteps,
+        }
     }
 
     /// What would bring faults into the time in which a group of clients works.

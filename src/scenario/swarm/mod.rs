@@ -23,6 +23,7 @@ use crate::scenario::name_table::NameTable;
 use crate::scenario::source::{Memory, Source};
 use crate::scenario::spec::{Chaos, Expectation, Spec};
 use crate::scenario::{Draft, Loaded};
+pub(crate) use chaos::CRASHES;
 use draws::Draws;
 pub(crate) use faults::{FaultKind, Remedy};
 

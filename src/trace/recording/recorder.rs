@@ -614,6 +614,7 @@ impl Observer for Recorder<'_> {
             | Observation::SeriesDrained { .. }
             | Observation::Handled(_)
             | Observation::RingFetched { .. }
+            | Observation::Inspected { .. }
             | Observation::LevelChosen { .. }
             | Observation::MultiGetEnded(_)
             | Observation::Resent { .. }

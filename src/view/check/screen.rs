@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{Report, WIDTH, fix_line, has_passed, is_subsumed_by, paragraphs, wrapped_list};
+use super::{Report, fix_line, has_passed, is_subsumed_by, paragraphs, wrapped, wrapped_list};
 use crate::campaign::Status;
 use crate::campaign::check::{CheckHarm, CheckHarmKind, Failure, Violation};
 use crate::campaign::harms::uncounted_losses;
@@ -21,7 +21,7 @@ const VIOLATIONS_SHOWN: usize = 3;
 impl Report<'_> {
     /// The summary of the check, which fits on one screen.
     pub fn text(&self) -> String {
-        let shown = self.violations().into_iter().take(VIOLATIONS_SHOWN);
+        let shown = self.seeds.violations().into_iter().take(VIOLATIONS_SHOWN);
         let asserted = Vec::from_iter(shown.filter_map(|(what, _)| self.harm_of_violation(what)));
         let others = self.worst_harms().filter(|harm| !asserted.contains(harm));
         let mut others = Vec::from_iter(others.map(|harm| {
@@ -68,7 +68,7 @@ impl Report<'_> {
                 format!("Inconclusive: an expectation could not be judged in {}{runs}.", some.unwrap_or_default())
             }
             Status::Failed => "Failed: the program failed in a run.".into(),
-            Status::Violated => match self.violations().first() {
+            Status::Violated => match self.seeds.violations().first() {
                 Some((what, failures)) => match self.harm_of_violation(what) {
                     Some(harm) if harm.runs_with == failures.len() as u64 => format!("Failed: {}.", amount(harm)),
                     _ => format!("Failed: {what} was violated in {} of {runs}.", count(failures.len() as u64)),
@@ -139,7 +139,7 @@ impl Report<'_> {
     }
 
     fn short_verdicts(&self) -> Vec<String> {
-        let (mut lines, violations) = (wrapped("", &self.signed_answer()), self.violations());
+        let (mut lines, violations) = (wrapped("", &self.signed_answer()), self.seeds.violations());
         lines.extend(self.caveat_of_losses().iter().flat_map(|text| wrapped("  ! ", text)));
         for (number, (what, runs)) in violations.iter().take(VIOLATIONS_SHOWN).enumerate() {
             let (failure, harm) = (runs[0].0, self.harm_of_violation(what));
@@ -178,8 +178,14 @@ impl Report<'_> {
     fn first_violation(&self, (failure, violation): (&Failure, &Violation)) -> Vec<String> {
         let setting = if failure.setting.is_empty() { String::new() } else { format!(" ({})", failure.setting) };
         let example = format!("{}{setting}: {}: {}", failure.seed, violation.what, short(&violation.example));
-        let mut lines = wrapped("    seed    ", &example);
-        lines.extend(self.harm_of_violation(&violation.what).into_iter().flat_map(cause_lines));
+        let harm = self.harm_of_violation(&violation.what);
+        let mut lines = match self.explanation {
+            Some(_) => {
+                let seed = format!("    seed    {}{setting}: {}", failure.seed, violation.what);
+                [vec![seed], self.explanation_lines(), harm.into_iter().flat_map(fix_lines).collect()].concat()
+            }
+            None => [wrapped("    seed    ", &example), harm.into_iter().flat_map(cause_lines).collect()].concat(),
+        };
         lines.push(self.repeat_line(failure.seed));
         if failure.setting.is_empty() && self.outcome.verdict == Status::Violated {
             lines.push(format!("    reduce  {}", (self.shrink)(failure.seed)));
@@ -202,6 +208,10 @@ impl Report<'_> {
             lines.extend(wrapped_list("Not tried:", self.untried.iter().map(|fault| fault.words.clone()).collect()));
         }
         lines.extend(coverage(self.seeds, self.outcome).filter(|_| self.is_built_in));
+        let has_passed = self.outcome.verdict == Status::Passed && !self.is_built_in;
+        lines.extend(
+            has_passed.then(|| "Random faults seldom meet at one key; --exhaustive tries up to three there.".into()),
+        );
         lines.push(last_line(self.seeds));
         lines
     }
@@ -222,18 +232,9 @@ fn amount(harm: &CheckHarm) -> String {
 }
 
 fn cause_lines(harm: &CheckHarm) -> Vec<String> {
-    let fix = harm.fix.iter().flat_map(|fix| wrapped("            ", &fix_line(fix)));
-    wrapped("    cause   ", &harm.cause).into_iter().chain(fix).collect()
+    [wrapped("    cause   ", &harm.cause), fix_lines(harm)].concat()
 }
 
-/// Writes a text after its label, wrapped to the width of the screen.
-fn wrapped(label: &str, text: &str) -> Vec<String> {
-    let (mut lines, mut line) = (Vec::new(), label.to_string());
-    for word in text.split(' ') {
-        if line.chars().count() + word.chars().count() > WIDTH {
-            lines.push(std::mem::replace(&mut line, " ".repeat(label.chars().count().max(2))));
-        }
-        line += &format!("{word} ");
-    }
-    lines.iter().chain([&line]).map(|line| line.trim_end().into()).collect()
+fn fix_lines(harm: &CheckHarm) -> Vec<String> {
+    harm.fix.iter().flat_map(|fix| wrapped("            ", &fix_line(fix))).collect()
 }

@@ -62,6 +62,7 @@ pub(crate) fn markdown(report: &Report<'_>) -> String {
     };
     report.caveat_of_losses().inspect(|text| page.paragraph(text));
     page.problems(&cases(report.seeds, report.expectations, report.outcome, report.replay));
+    page.code(&report.explanation_lines().join("\n"));
     report.seeds.failures.first().inspect(|failure| page.code(&(report.replay)(failure.seed)));
     page.table(["harm", "cause"], report.harms.iter().map(|harm| [harm_lines(harm).remove(0), harm.cause.clone()]));
     page.collapsible("Commands, and the faults that were tried", |page| {

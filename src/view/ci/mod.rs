@@ -8,6 +8,7 @@ mod markdown;
 pub(crate) mod results;
 #[cfg(feature = "cli")]
 pub(crate) mod scenarios;
+pub(crate) mod stories;
 
 use crate::campaign::Status;
 use junit::{Case, Suite};

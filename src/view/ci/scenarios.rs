@@ -5,7 +5,7 @@ use std::path::Path;
 use serde_json::{Value as Json, json};
 
 use super::markdown::sign;
-use super::{Case, Markdown, Suite, check, junit, markdown_of_error, results};
+use super::{Case, Markdown, Suite, check, junit, markdown_of_error, results, stories};
 use crate::campaign::Status;
 use crate::campaign::harms::CheckHarmKind;
 use crate::encoding::{Encoded, record};
@@ -80,6 +80,17 @@ impl ScenarioReport {
         let verdict = format!("{}{seed}", report.answer().trim_end_matches('.'));
         let whole = Self::new(file, report.outcome.verdict, &verdict, check::suite(report), check::markdown(report));
         ScenarioReport { untested: report.is_untested().then(|| NOT_TESTED.into()), ..whole }
+    }
+
+    pub fn of_stories(file: &str, report: &crate::view::stories::Report) -> ScenarioReport {
+        let answer = report.answer();
+        Self::new(
+            file,
+            report.status(),
+            answer.trim_end_matches('.'),
+            stories::suite(report),
+            stories::markdown(report),
+        )
     }
 
     pub fn of_error(file: &str, command: &str, exit_status: u8, why: &str) -> ScenarioReport {

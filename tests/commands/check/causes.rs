@@ -72,7 +72,7 @@ fn two_joint_causes_are_named_and_an_unrelated_setting_is_not() {
 }
 
 #[test]
-fn check_names_no_cause_for_a_single_anomaly_and_seeks_none_without_anomalies() {
+fn check_names_the_cause_but_no_fix_for_a_single_anomaly_and_seeks_none_without_anomalies() {
     let once = r#"{ "version": 1, "cluster": { "nodes": ["A", "B"], "replication": { "n": 2, "r": 1, "w": 1 } }, "script": [
       { "at": "0s", "client": "z", "put": { "key": "K", "value": "v1", "via": "A", "reaches": ["A"] } },
       { "at": "50ms", "client": "y", "get": { "key": "K", "via": "B", "reaches": ["B"] } } ] }"#;
@@ -80,7 +80,7 @@ fn check_names_no_cause_for_a_single_anomaly_and_seeks_none_without_anomalies() 
     let check =
         printed_json(&directory, "check once.json --seeds 1 --set cluster.coordination.write_coordinator=contacted");
     let stale = harm(&check, "stale_reads");
-    assert!(stale["cause"].as_str().is_some_and(|cause| cause.starts_with("not known: too rare")), "{check}");
+    assert!(stale["cause"].as_str().is_some_and(|cause| cause.contains("need not overlap")), "{check}");
     assert_eq!((&stale["total"], &stale["gone_with"]), (&json!(1), &json!(null)));
     let quiescent = printed_json(&directory, "check slow.json --seeds 1 --set cluster.storage.read=0s");
     assert_eq!((&quiescent["harms"], &quiescent["experiment_runs"]), (&json!([]), &json!(0)));
@@ -135,7 +135,7 @@ fn a_cause_is_found_even_if_it_is_an_axis_of_the_sweep() {
             "stale_reads",
         )
     });
-    assert!(swept == alone && swept.contains("less than a quorum"), "{swept}; {alone}");
+    assert!(swept == alone && swept.contains("need not overlap"), "{swept}; {alone}");
 }
 
 #[test]

@@ -405,7 +405,7 @@ impl Observer for Auditor<'_> {
                 let is_stale = self.stale.finished(at, finished, &self.copies);
                 self.account.finished(at, finished, is_stale);
             }
-            Observation::Merged { .. } => {}
+            Observation::Merged { .. } | Observation::Inspected { .. } => {}
             Observation::RingFetched { group } => self.clients.on_ring_fetched(config, found, now, group),
             Observation::FaultBegins { step } => self.fault_log.on_fault(now, step, true),
             Observation::FaultEnds { step, .. } => self.fault_log.on_fault(now, step, false),

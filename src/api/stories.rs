@@ -1,0 +1,159 @@
+//! Tries every small story on a scenario's cluster, and finds the fewest faults that violate each property.
+
+use std::path::{Path, PathBuf};
+
+use super::host::Abort;
+use super::{Error, Progress, Scenario, Status};
+use crate::campaign::Campaign;
+use crate::campaign::stories::{Limits, Search, Searched, Stage};
+use crate::results::command::quoted;
+use crate::results::files::{failed, pretty, write_together};
+use crate::scenario::combinations::labels;
+use crate::scenario::input_error::InputError;
+use crate::scenario::swarm::{Additions, Swarm};
+use crate::view::ci;
+use crate::view::stories::Report;
+pub use crate::view::stories::StoryFinding;
+
+/// Options of [`Scenario::check_exhaustively_with`].
+#[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
+pub struct ExhaustiveOptions {
+    /// The most faults in a story; by default 3.
+    pub faults: u32,
+    /// The most stories in each setting; by default 200 000. A search that needs more is inconclusive.
+    pub budget: u64,
+}
+
+impl Default for ExhaustiveOptions {
+    fn default() -> ExhaustiveOptions {
+        ExhaustiveOptions { faults: 3, budget: 200_000 }
+    }
+}
+
+/// The result of trying every small story.
+pub struct ExhaustiveCheck {
+    scenario: Scenario,
+    pub(crate) report: Report,
+}
+
+impl Scenario {
+    /// Tries every story of a few operations on one key with up to three faults, of the kinds that `chaos` has on.
+    pub fn check_exhaustively(&self) -> Result<ExhaustiveCheck, Error> {
+        self.check_exhaustively_with(&ExhaustiveOptions::default())
+    }
+
+    /// Tries every small story, like [`check_exhaustively`](Scenario::check_exhaustively), with options.
+    pub fn check_exhaustively_with(&self, options: &ExhaustiveOptions) -> Result<ExhaustiveCheck, Error> {
+        self.refuse_a_choice()?;
+        let swarm = Swarm::read(self.sharing_source(), &self.set, Additions::Chaos)?;
+        if swarm.is_built_in() {
+            return Err(self.error("the built-in profile has no cluster of its own; name a scenario".into()));
+        } else if self.seeds.is_some() {
+            return Err(self.error("stories draw nothing, so they take no seeds".into()));
+        }
+        let (seed, limits) = (swarm.own_seed(), Limits { faults: options.faults, stories: options.budget });
+        let campaign =
+            Campaign::without_nines(swarm.loaded(seed)?, Some((seed, seed))).map_err(|why| self.error(why))?;
+        let mut report = Report::new(&campaign.loaded, limits);
+        let draft = swarm.draft(seed)?;
+        let mut drafts = draft.combinations();
+        for setting in &campaign.loaded.settings {
+            let (_, draft) =
+                drafts.find(|(own, _)| *own == labels(&setting.values)).expect("settings keep their order");
+            let stage = Stage::new(&campaign, &swarm, (setting, draft), self.sharing_source())
+                .map_err(|why| self.error(why.into()))?;
+            let place = (setting.number as usize, campaign.loaded.settings.len());
+            let searched = self.search_stories(&stage, limits, place)?;
+            report.add(setting, &stage, searched).map_err(|why| self.error(why.into()))?;
+        }
+        Ok(ExhaustiveCheck { scenario: self.clone(), report })
+    }
+
+    fn search_stories(
+        &self,
+        stage: &Stage,
+        limits: Limits,
+        (setting, settings): (usize, usize),
+    ) -> Result<Searched, Error> {
+        let host = &*self.host;
+        let panic = std::cell::Cell::new(None);
+        let searched = Search::new(stage, limits).run(&|jobs, play, (done, faults)| {
+            host.progress(Progress::Stories { setting, settings, faults, done, budget: limits.stories });
+            let played: Result<Vec<Result<_, InputError>>, Abort> =
+                host.map(jobs, |job| host.guarded(|| play(job))).into_iter().collect();
+            played.map_err(|abort| panic.set(if let Abort::Panic(why) = abort { Some(why) } else { None })).ok()
+        });
+        match (searched, panic.take()) {
+            (Some(searched), _) => searched.map_err(|why| self.error(why.into())),
+            (None, Some(why)) => Err(Error::from_panic(&why)),
+            (None, None) => Err(Error::interrupted()),
+        }
+    }
+}
+
+impl ExhaustiveCheck {
+    /// The overall verdict.
+    pub fn status(&self) -> Status {
+        self.report.status()
+    }
+
+    /// What the stories say about each property in each setting.
+    pub fn findings(&self) -> &[StoryFinding] {
+        &self.report.findings
+    }
+
+    /// What to know about the scenario before believing the result.
+    pub fn notices(&self) -> &[String] {
+        &self.report.notices
+    }
+
+    /// The number of stories that were run.
+    pub fn story_count(&self) -> u64 {
+        self.report.stories
+    }
+
+    /// Writes each violating story into a directory, as `NAME-PROPERTY.json`, and replaces earlier files of these
+    /// names. The reports then have the commands that repeat the stories.
+    pub fn write_stories(&mut self, directory: impl AsRef<Path>) -> Result<Vec<PathBuf>, Error> {
+        let (mut paths, mut files) = (Vec::new(), Vec::new());
+        for finding in &mut self.report.findings {
+            let Some(story) = &finding.story else { continue };
+            let path = directory.as_ref().join(&finding.file_name);
+            files.extend(self.scenario.derived_files(&path, story));
+            let command = format!("dynamo-sim run {}", quoted(&path.to_string_lossy()));
+            finding.command = Some(self.scenario.source.policies().command(&command));
+            paths.push(path);
+        }
+        if !files.is_empty() {
+            std::fs::create_dir_all(&directory).map_err(failed(directory.as_ref()))?;
+            write_together(&files)?;
+        }
+        Ok(paths)
+    }
+
+    /// The summary that the command line prints: the verdict, the fewest faults, and the first violating stories.
+    pub fn text(&self) -> String {
+        self.report.text(false)
+    }
+
+    /// The summary with every violating story, as `--details` prints it.
+    pub fn details(&self) -> String {
+        self.report.text(true)
+    }
+
+    /// The whole result as JSON.
+    pub fn json(&self) -> String {
+        pretty(&self.report.json())
+    }
+
+    /// JUnit XML for CI systems, with a test case for each property in each setting.
+    pub fn junit(&self) -> String {
+        ci::stories::suite(&self.report).xml()
+    }
+
+    /// Markdown for a pull request, with the verdict first.
+    pub fn markdown(&self) -> String {
+        ci::stories::markdown(&self.report)
+    }
+}

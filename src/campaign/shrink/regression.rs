@@ -1,0 +1,51 @@
+//! Turns a counterexample into a regression test, which fails until the cluster is mended.
+
+use super::case::{Case, Target};
+use super::search::Verdict;
+use crate::kernel::time::Span;
+use crate::scenario::spec::*;
+use crate::workload::config::ContextRule;
+
+/// The time that the control operations have before the first step of the counterexample.
+const CONTROL: Span = Span::from_secs(1);
+
+/// `smallest` has the user's own expectation, and `described` has the description of its violation.
+pub(super) fn test(case: &Case<'_>, smallest: &Spec, described: &Spec) -> Spec {
+    let Target::Property(property) = case.target else {
+        return Spec { about: described.about.clone(), ..smallest.clone() };
+    };
+    let with_control = with_control(smallest).filter(|spec| case.verdict(&spec.to_string()) == Verdict::Fails);
+    let expect = vec![Expectation::of_property(property.name(), None)];
+    Spec { about: described.about.clone(), expect, ..with_control.unwrap_or_else(|| smallest.clone()) }
+}
+
+/// A fix may make the operations of the counterexample fail, and then nothing would test the property. So the script
+/// begins with each kind of them on another key, before any fault.
+fn with_control(spec: &Spec) -> Option<Spec> {
+    let has = |kind: &str| spec.script.iter().any(|step| step.action.name() == kind);
+    let name = |number: usize| Name(format!("control-{number}"));
+    let (key, set) = (|| "control".to_string(), "control-set".to_string());
+    let (via, n, r, w, read_level, write_level, quorum, timeout) =
+        (None::<Name>, None, None, None, None, None, None, None);
+    let (value, context) = (OneOrMany::One("v".to_string()), PutContext::Rule(ContextRule::LastSeen));
+    #[rustfmt::skip]
+    let [get, put, delete, update] = [
+        Action::Get(Get { key: key(), via: None, r, read_level, n, quorum, timeout, reaches: None, legs: None }),
+        Action::Put(Put {
+            key: key(), value: value.clone(), via: None, w, write_level, n, quorum, timeout, reaches: None, legs: None, context: context.clone(),
+        }),
+        Action::Delete(Delete { key: key(), via: None, w, write_level, n, quorum, timeout, reaches: None, legs: None, context }),
+        Action::Update(Update {
+            key: set, add: Some(value), remove: None, merge: None, merge_policy: None,
+            via, r, read_level, w, write_level, timeout, n, quorum, legs: None,
+        }),
+    ];
+    let rare = [delete, update].into_iter().filter(|action| has(action.name()));
+    let control = [put.clone(), get.clone(), get, put].into_iter().chain(rare).enumerate().map(|(at, action)| {
+        let step = Step { name: Some(name(at + 1)), client: Some(Name("zoe".into())), ..Step::at(Span::ZERO, action) };
+        if at == 0 { step } else { Step { at: None, after: Some(name(at)), ..step } }
+    });
+    let later = spec.script.iter().map(|step| Step { at: step.at.map(|at| at + CONTROL), ..step.clone() });
+    let script = (spec.clients.is_empty() && spec.chaos.is_none()).then(|| control.chain(later).collect())?;
+    Some(Spec { script, duration: spec.duration.map(|duration| duration + CONTROL), ..spec.clone() })
+}

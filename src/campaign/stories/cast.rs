@@ -1,0 +1,108 @@
+//! The clients of a story, which behave as those of the scenario's groups do.
+
+use crate::scenario::name_table::NameTable;
+use crate::scenario::spec::{Among, ClientGroup, ListedLevel, Location, Reach, Routing, Spec};
+use crate::workload::config::{Pick, ReplicaOrder};
+
+/// The sessions of a group that are in one region and use one pair of levels.
+#[derive(Clone, PartialEq, Debug)]
+pub(super) struct Role {
+    pub group: ClientGroup,
+    /// The nodes that its requests may go to, by their numbers.
+    pub contacts: Vec<usize>,
+}
+
+/// Who writes the key of a story, and who reads it.
+#[derive(Clone, PartialEq, Debug)]
+pub(super) struct Cast {
+    pub writer: Role,
+    /// `None` if the writers are the readers, so that a session can read its own writes.
+    pub other_reader: Option<Role>,
+    /// Whether there is a second session that writes.
+    pub has_peers: bool,
+}
+
+impl Role {
+    /// Whether its requests go to owners of the key only.
+    pub fn knows_the_ring(&self) -> bool {
+        matches!(self.group.routing, Routing::RingAware(_))
+    }
+
+    /// Whether a session turns to another node only if its usual one is down.
+    pub fn keeps_its_node(&self) -> bool {
+        match &self.group.routing {
+            Routing::LoadBalancer(balancer) => balancer.pick == Pick::Sticky,
+            Routing::RingAware(polling) => polling.order == ReplicaOrder::List,
+            Routing::ClientDriven(_) => false,
+        }
+    }
+
+    /// The roles of a group: one for each of its regions, and for each level that a policy may choose.
+    fn all_of(group: &ClientGroup, first_session: u32, names: &NameTable) -> Vec<Role> {
+        let regions: Vec<Option<&String>> = match &group.location {
+            Location::Nowhere => vec![None],
+            Location::Region(region) => vec![Some(&region.0)],
+            Location::Rack(rack) => {
+                vec![names.racks.iter().find(|(name, _)| *name == rack.0).map(|(_, region)| region)]
+            }
+            Location::Spread => {
+                let (sessions, regions) = (first_session as usize.., names.regions.len().max(1));
+                sessions.take(regions.min(group.count as usize)).map(|at| names.regions.get(at % regions)).collect()
+            }
+        };
+        let listed = |list: Option<&Vec<ListedLevel>>, own| list.cloned().unwrap_or(vec![own]);
+        let reads = listed(group.levels.as_ref().and_then(|it| it.r.as_ref()), ListedLevel(group.r, group.read_level));
+        let writes =
+            listed(group.levels.as_ref().and_then(|it| it.w.as_ref()), ListedLevel(group.w, group.write_level));
+        let mut roles = Vec::new();
+        for contacts in regions.into_iter().map(|region| contacts(group, region, names)) {
+            for (&ListedLevel(r, read_level), &ListedLevel(w, write_level)) in
+                reads.iter().flat_map(|read| writes.iter().map(move |write| (read, write)))
+            {
+                let group = ClientGroup { r, read_level, w, write_level, ..group.clone() };
+                let role = Role { group, contacts: contacts.clone() };
+                roles.extend((!roles.contains(&role)).then_some(role));
+            }
+        }
+        roles
+    }
+}
+
+fn contacts(group: &ClientGroup, region: Option<&String>, names: &NameTable) -> Vec<usize> {
+    let is_near = match &group.routing {
+        Routing::LoadBalancer(balancer) => match &balancer.among {
+            Among::Of(selector) => {
+                return names.nodes_of(selector).map_or_else(|| (0..names.nodes.len()).collect(), Vec::from_iter);
+            }
+            Among::Near => true,
+        },
+        Routing::RingAware(polling) | Routing::ClientDriven(polling) => polling.among == Reach::Near,
+    };
+    let is_there = |at: &usize| region.filter(|_| is_near).is_none_or(|region| names.nodes[*at].region == *region);
+    let near = Vec::from_iter((0..names.nodes.len()).filter(is_there));
+    if near.is_empty() { (0..names.nodes.len()).collect() } else { near }
+}
+
+impl Cast {
+    /// Each role that writes, alone and with each other role that reads its keys.
+    pub fn all_of(spec: &Spec, names: &NameTable) -> Vec<Cast> {
+        let first_session = |group: &ClientGroup| {
+            spec.clients.iter().take_while(|other| other.name != group.name).map(|other| other.count).sum()
+        };
+        let mut casts = Vec::new();
+        for groups in spec.groups_by_shared_keys() {
+            let roles = Vec::from_iter(groups.iter().flat_map(|it| Role::all_of(it, first_session(it), names)));
+            let has_peers = groups.iter().filter(|it| it.writes()).map(|it| u64::from(it.count)).sum::<u64>() > 1;
+            for writer in roles.iter().filter(|role| role.group.writes()) {
+                let others = roles.iter().filter(|role| *role != writer && role.group.reads()).cloned().map(Some);
+                let readers = [None].into_iter().chain(others);
+                casts.extend(readers.map(|other_reader| Cast { writer: writer.clone(), other_reader, has_peers }));
+            }
+        }
+        casts
+    }
+
+    pub fn reader(&self) -> &Role {
+        self.other_reader.as_ref().unwrap_or(&self.writer)
+    }
+}

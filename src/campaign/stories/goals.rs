@@ -1,0 +1,147 @@
+//! What the stories of a setting try to violate, from the scenario's expectations.
+
+use crate::campaign::harms::ruled_out_by;
+use crate::campaign::plan::Campaign;
+use crate::campaign::runs::facts::Facts;
+use crate::campaign::runs::result::RunResult;
+use crate::check::expectation::{BoundKind, Expectation, Narrow, Query, Subject};
+use crate::check::{Finding, Property};
+use crate::scenario::spec::Spec;
+
+/// The properties whose violation clients can see. `all` looks for these also where nothing guarantees them.
+const OF_CLIENTS: [Property; 12] = [
+    Property::NoLostAcknowledgedWrites,
+    Property::Regular,
+    Property::Linearizable,
+    Property::ReadYourWrites,
+    Property::MonotonicReads,
+    Property::MonotonicWrites,
+    Property::WritesFollowReads,
+    Property::MergesKeepItems,
+    Property::NoResurrectedSiblings,
+    Property::NoResurrectedDeletes,
+    Property::RecreatedKeysSurvive,
+    Property::Convergence,
+];
+
+/// What a violation means for the verdict.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Stake {
+    /// It is only reported.
+    None,
+    /// The configuration guarantees the property, and the scenario expects `all`.
+    Guaranteed,
+    Named,
+    /// The scenario expects a violation.
+    MustBreak,
+}
+
+#[derive(Clone, PartialEq, Debug)]
+pub(crate) struct Goal {
+    pub property: Property,
+    /// The count of a harm that must be zero, if the scenario names that instead of the property.
+    pub metric: Option<Query>,
+    pub(super) stake: Stake,
+}
+
+impl Goal {
+    /// The goals of a setting, and the expectations that no story can judge. `spec` has the faults of the stories.
+    pub(super) fn all_of(
+        campaign: &Campaign,
+        setting: u32,
+        spec: &Spec,
+        is_all_added: bool,
+    ) -> (Vec<Goal>, Vec<String>) {
+        let (mut goals, mut left_out, mut expects_all) = (Vec::new(), Vec::new(), false);
+        for (expectation, written) in campaign.expectations.iter().zip(&campaign.loaded.base.expect) {
+            let Some(at) = expectation.settings.iter().position(|own| *own == setting) else { continue };
+            match &expectation.subject {
+                Subject::Property { is_all: true, .. } => expects_all = true,
+                Subject::Property { properties, must_break, .. } => {
+                    // A sweep does not assert a property in the settings where it cannot hold.
+                    let stake = if properties[at].is_empty() { Stake::None } else { Stake::Named };
+                    let stake = if *must_break { Stake::MustBreak } else { stake };
+                    let property = written.property.as_deref().and_then(Property::from_name);
+                    goals.extend(property.map(|property| Goal { property, metric: None, stake }));
+                }
+                Subject::Metric { .. } => match Goal::of_metric(expectation) {
+                    Some(goal) => goals.push(goal),
+                    None => left_out.push(expectation.text(at)),
+                },
+            }
+        }
+        // The `all` that `check` adds would make the search for one harm many times as long.
+        let (threats, expects_all) = (spec.threats(), expects_all && (!is_all_added || goals.is_empty()));
+        for property in Property::ALL.iter().copied().filter(|_| expects_all) {
+            let stake = if threats.is_asserted(property) { Stake::Guaranteed } else { Stake::None };
+            let is_new = goals.iter().all(|goal| goal.property != property || goal.metric.is_some());
+            let is_sought = is_new && (stake == Stake::Guaranteed || OF_CLIENTS.contains(&property));
+            goals.extend(is_sought.then_some(Goal { property, metric: None, stake }));
+        }
+        (goals, left_out)
+    }
+
+    fn of_metric(expectation: &Expectation) -> Option<Goal> {
+        let Subject::Metric { query, versus: None, bounds, .. } = &expectation.subject else { return None };
+        let forbids = bounds
+            .iter()
+            .any(|it| matches!(it.kind, BoundKind::Equals | BoundKind::AtMost) && it.values == [Some(0.0)]);
+        let property = ruled_out_by(&query.metric).filter(|_| forbids && query.narrow == Narrow::default())?;
+        Some(Goal { property, metric: Some(query.clone()), stake: Stake::Named })
+    }
+
+    /// The name of the property or of the metric.
+    pub fn name(&self) -> String {
+        self.metric.as_ref().map_or(self.property.name().into(), ToString::to_string)
+    }
+
+    /// Whether a violation fails the check.
+    pub const fn is_asserted(&self) -> bool {
+        matches!(self.stake, Stake::Guaranteed | Stake::Named)
+    }
+
+    pub const fn must_break(&self) -> bool {
+        matches!(self.stake, Stake::MustBreak)
+    }
+
+    /// Whether the scenario has an expectation of its own about it.
+    pub const fn is_named(&self) -> bool {
+        matches!(self.stake, Stake::Named | Stake::MustBreak)
+    }
+
+    /// Whether it is worth a line also if no story violates it.
+    pub fn is_of_interest(&self) -> bool {
+        self.stake != Stake::Guaranteed || OF_CLIENTS.contains(&self.property)
+    }
+
+    /// Whether only a read can violate it.
+    pub(super) const fn is_of_reads(&self) -> bool {
+        use Property::*;
+        matches!(self.property, Regular | Linearizable | ReadYourWrites | MonotonicReads)
+    }
+
+    /// Whether only a write that was acknowledged can violate it.
+    pub(super) const fn is_of_acknowledged_writes(&self) -> bool {
+        matches!(self.property, Property::Regular | Property::ReadYourWrites | Property::NoLostAcknowledgedWrites)
+    }
+
+    /// Whether it can be judged only after the cluster has come to rest.
+    pub(super) const fn needs_rest(&self) -> bool {
+        use Property::*;
+        matches!(self.property, Convergence | NewestWriteWins | NoResurrectedSiblings | NoResurrectedDeletes)
+            || matches!(self.property, HintsFindOwners | NothingLeaks | ViewsConverge | DetectorIsSound | MovesComplete)
+    }
+
+    /// The judge's description of a violation, if the run has one.
+    pub(super) fn violation_in(&self, run: &RunResult) -> Option<String> {
+        let example = match run.findings.get(&self.property) {
+            Some(Finding::Violated { example, .. }) => Some(example.clone()),
+            _ => None,
+        };
+        let Some(query) = &self.metric else {
+            return example.filter(|_| self.stake != Stake::Guaranteed || !run.late_write().excuses(self.property));
+        };
+        let count = run.value(query)?.number().filter(|count| *count > 0.0)?;
+        Some(example.unwrap_or_else(|| format!("{query} is {count}")))
+    }
+}

@@ -1,0 +1,148 @@
+//! Says in sentences why a read was stale or a write was lost: which replicas acknowledged the write, what became of
+//! each copy, and which replicas answered the read.
+
+mod causes;
+mod sentences;
+mod tracker;
+
+use crate::check::Property;
+use crate::cluster::outcome::ViolationSite;
+use crate::kernel::ids::{NodeId, OpId};
+use crate::kernel::sort;
+use crate::kernel::time::SimTime;
+use crate::protocol::operation::Outcome;
+pub(crate) use causes::Cause;
+pub(crate) use sentences::with_and;
+use tracker::Operation;
+pub(crate) use tracker::WriteTracker;
+
+/// How a violation came about.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct Explanation {
+    /// What happened, in the order of time.
+    pub events: Vec<String>,
+    /// The mechanism, as the end of a sentence that begins with "because".
+    pub cause: String,
+}
+
+/// Something that happened, as a clause.
+type Event = (SimTime, String);
+
+impl Explanation {
+    fn new(mut events: Vec<Event>, cause: String) -> Explanation {
+        sort::by_key(&mut events, |(at, _)| *at);
+        let sentence = |(at, clause): Event| format!("At {} {clause}.", crate::measure::wording::instant(at));
+        Explanation { events: events.into_iter().map(sentence).collect(), cause }
+    }
+}
+
+impl WriteTracker<'_> {
+    /// Whether a violation of the property is a write that is missing somewhere.
+    pub const fn explains(property: Property) -> bool {
+        use Property::*;
+        matches!(
+            property,
+            Regular | ReadYourWrites | MonotonicReads | Linearizable | MonotonicWrites | WritesFollowReads
+        ) || matches!(property, NoLostAcknowledgedWrites | RecreatedKeysSurvive | PruningIsSafe)
+            || matches!(property, Convergence | NewestWriteWins | NoResurrectedDeletes)
+    }
+
+    /// Explains a violation at the watched key; `None` if no missing write was found.
+    pub fn explain(&self, property: Property, site: &ViolationSite) -> Option<Explanation> {
+        use Property::*;
+        let (write, at) = (site.write.and_then(|write| self.operation(write)), site.at.unwrap_or(SimTime::MAX));
+        match property {
+            Regular | ReadYourWrites | MonotonicReads | Linearizable => {
+                let is_meant = |read: &&Operation| property == Linearizable || read.ended_at() == at;
+                self.reads().filter(is_meant).find_map(|read| self.explain_read(read, property))
+            }
+            NoLostAcknowledgedWrites | RecreatedKeysSurvive | PruningIsSafe => Some(self.explain_loss(write?)),
+            MonotonicWrites | WritesFollowReads => self.explain_order(write?, property, (*site.nodes.first()?, at)),
+            Convergence | NewestWriteWins => {
+                let lacking = |write: &Operation| site.nodes.iter().copied().find(|node| !write.is_on(*node, at));
+                let is_held = |write: &&Operation| write.nodes().any(|node| write.is_on(node, at));
+                let (write, node) = self.writes().rev().filter(is_held).find_map(|it| Some((it, lacking(it)?)))?;
+                let events = vec![self.write_event(write), self.absence(write, node, at)];
+                Some(Explanation::new(events, "no hint, read repair or anti-entropy has repaired it by the end".into()))
+            }
+            NoResurrectedDeletes => {
+                let delete = self.writes().rfind(|write| write.is_delete() && write.is_acknowledged_by(at))?;
+                let events =
+                    delete.nodes().map(|node| self.absence(delete, node, at)).chain([self.write_event(delete)]);
+                Some(Explanation::new(
+                    events.collect(),
+                    "the tombstones were discarded while a replica still had the old value, which then spreads again"
+                        .into(),
+                ))
+            }
+            _ => None,
+        }
+    }
+
+    /// Why a read that has just ended is stale, in one line.
+    pub fn why_stale(&self, read: OpId) -> Option<String> {
+        let read = self.operation(read)?;
+        let (write, _) = self.missed_by(read, Property::Regular)?;
+        let (acked, answered) = (self.quorum(write), self.quorum(read));
+        Some(format!("{acked} acknowledged it and {answered} answered; {}", self.cause_in_words(read, write)))
+    }
+
+    fn explain_read(&self, read: &Operation, property: Property) -> Option<Explanation> {
+        let Some((write, earlier)) = self.missed_by(read, property) else {
+            return self.explain_missing_initial_value(read).filter(|_| property != Property::Linearizable);
+        };
+        let mut events = vec![self.write_event(write)];
+        events.extend(self.hider(read, write).map(|rival| self.write_event(rival)));
+        events.extend(earlier.map(|it| (it.ended_at(), format!("{}, and returns the write", self.clause(it)))));
+        let lacking = read.counted.iter().filter(|node| !write.is_on(**node, read.answered_at(**node)));
+        events.extend(lacking.map(|node| self.absence(write, *node, read.answered_at(*node))));
+        events.push((read.ended_at(), format!("{}, and misses the write", self.clause(read))));
+        Some(Explanation::new(events, self.cause_in_words(read, write)))
+    }
+
+    fn explain_missing_initial_value(&self, read: &Operation) -> Option<Explanation> {
+        let losses = read.counted.iter().filter_map(|node| Some((self.disk_lost_at(*node, read.ended_at())?, *node)));
+        let mut events = Vec::from_iter(losses.map(|(at, node)| (at, format!("{} loses its disk", self.name(node)))));
+        events.push((read.ended_at(), format!("{}, and misses the initial value", self.clause(read))));
+        let cause = "each replica that answered has lost the key's initial value, or has never held it";
+        read.read.iter().all(|version| !version.is_initial()).then(|| Explanation::new(events, cause.into()))
+    }
+
+    fn explain_loss(&self, write: &Operation) -> Explanation {
+        let mut events = vec![self.write_event(write)];
+        // A write lives on in those that have rightly replaced it, so it is lost with the last of them.
+        let mut last = write;
+        while let Some(next) = self.rival_of(last).filter(|next| next.began > last.began && self.replaces(next, last)) {
+            last = next;
+        }
+        if last.id != write.id {
+            events.push((last.began, format!("{}; it has the right to replace the first", self.write_event(last).1)));
+        }
+        let Some(rival) = self.rival_of(last) else {
+            events.extend(last.nodes().map(|node| self.absence(last, node, SimTime::MAX)));
+            return Explanation::new(events, self.loss_in_words(last));
+        };
+        events.push(self.write_event(rival));
+        events.extend(self.displacement(last, rival));
+        Explanation::new(events, self.why_hidden(last, rival))
+    }
+
+    /// A node has stored a write without an earlier one that its session had made or read.
+    fn explain_order(
+        &self,
+        later: &Operation,
+        property: Property,
+        (node, at): (NodeId, SimTime),
+    ) -> Option<Explanation> {
+        let is_own = |it: &&Operation| it.id.session() == later.id.session() && it.ended_at() <= later.began;
+        let read = self.reads().rfind(is_own).filter(|_| property == Property::WritesFollowReads);
+        let earlier = match read {
+            Some(read) => self.writes().rfind(|write| read.returns(write) && !write.is_on(node, at))?,
+            None => self.writes().filter(is_own).rfind(|write| write.outcome() == Some(Outcome::Ok))?,
+        };
+        let mut events = vec![self.write_event(earlier), self.absence(earlier, node, at)];
+        events.extend(read.map(|it| (it.ended_at(), format!("{}, and returns the write", self.clause(it)))));
+        events.push((at, format!("{} stores {}", self.name(node), self.subject(later))));
+        Some(Explanation::new(events, "the later write does not replace the earlier one, which the node lacks".into()))
+    }
+}

@@ -1,0 +1,185 @@
+//! The words of an explanation.
+
+use super::tracker::{Fate, Operation, WriteTracker};
+use super::{Cause, Event};
+use crate::kernel::ids::{NodeId, OpId};
+use crate::kernel::time::SimTime;
+use crate::measure::wording::instant;
+use crate::network::DropReason;
+use crate::protocol::disk::DiskFate;
+use crate::protocol::operation::Outcome;
+use crate::trace::verb;
+use crate::version::{Scheme, Version};
+use crate::workload::OpKind;
+use dynamo_sim_data::narration::names::whole;
+
+/// `a`, `a and b`, `a, b and c`.
+pub(crate) fn with_and(mut words: Vec<String>) -> String {
+    let last = words.pop().unwrap_or_else(|| "no replica".into());
+    if words.is_empty() { last } else { format!("{} and {last}", words.join(", ")) }
+}
+
+impl WriteTracker<'_> {
+    pub(super) fn name(&self, node: NodeId) -> String {
+        self.names.node(node)
+    }
+
+    /// What each operation on the watched key has done, with the values, in the order in which they began.
+    pub fn told(&self) -> Vec<String> {
+        let told = self.all().filter(|it| it.id == whole(it.id)).map(|first| {
+            let values = Vec::from_iter(first.read.iter().map(|version| self.names.value(version.value())));
+            let values = if values.is_empty() { "nothing".into() } else { with_and(values) };
+            let Some(put) = self.all().find(|it| it.id != first.id && whole(it.id) == first.id) else {
+                let is_read = first.kind == OpKind::Get && first.outcome() == Some(Outcome::Ok);
+                return self.clause(first) + &if is_read { format!(", and returns {values}") } else { String::new() };
+            };
+            let (client, key) = (self.names.session(first.id.session()), self.names.key(first.key));
+            let (quorum, value, end) = (self.quorum(first), self.value(put), self.end(put));
+            format!("{client}'s update reads {key} = {values} from {quorum}, and its write of {key}{value}{end}")
+        });
+        told.collect()
+    }
+
+    /// The values of groups of clients are only numbers, which say nothing.
+    fn value(&self, operation: &Operation) -> String {
+        let version =
+            operation.version.as_ref().filter(|version| operation.id.is_scripted() && !version.is_tombstone());
+        version.map_or(String::new(), |version| format!(" = {}", self.names.value(version.value())))
+    }
+
+    /// `ann's put of K = v1`
+    pub(super) fn subject(&self, operation: &Operation) -> String {
+        let (client, key) = (self.names.session(operation.id.session()), self.names.key(operation.key));
+        let value = self.value(operation);
+        match operation.kind {
+            OpKind::Get if operation.is_part => format!("the read in {client}'s update of {key}"),
+            _ if operation.is_part => format!("{client}'s update of {key}{value}"),
+            kind => format!("{client}'s {} of {key}{value}", verb(kind)),
+        }
+    }
+
+    pub(super) fn quorum(&self, operation: &Operation) -> String {
+        let name = |(place, node): (usize, &NodeId)| match operation.is_stand_in(place) {
+            true if operation.owners.contains(node) => format!("a stand-in on {}", self.name(*node)),
+            true => format!("the stand-in {}", self.name(*node)),
+            false => self.name(*node),
+        };
+        with_and(operation.counted.iter().enumerate().map(name).collect())
+    }
+
+    pub(super) fn clause(&self, operation: &Operation) -> String {
+        self.subject(operation) + &self.end(operation)
+    }
+
+    /// How an operation ended, and through which replicas.
+    fn end(&self, operation: &Operation) -> String {
+        let through = operation.coordinator.map_or(String::new(), |node| format!(" through {}", self.name(node)));
+        let end = match (operation.outcome(), operation.kind) {
+            (Some(Outcome::Ok), OpKind::Get) => format!("is answered by {}", self.quorum(operation)),
+            (Some(Outcome::Ok), _) => format!("is acknowledged by {}", self.quorum(operation)),
+            (Some(Outcome::Timeout), _) => "times out".into(),
+            (Some(outcome), _) => format!("fails as `{}`", outcome.word()),
+            (None, _) => "is under way".into(),
+        };
+        format!("{through} {end}")
+    }
+
+    pub(super) fn write_event(&self, write: &Operation) -> Event {
+        (write.began, format!("{} is sent, and{}", self.subject(write), self.end(write)))
+    }
+
+    /// Why a node lacks a write at some time.
+    pub(super) fn absence(&self, write: &Operation, node: NodeId, until: SimTime) -> Event {
+        let name = self.name(node);
+        let Some((at, fate)) = write.fate_at(node, until) else {
+            let why = match write.coordinator {
+                Some(by) if write.suspected.contains(&node) => format!("{} suspects it of being down", self.name(by)),
+                _ if !write.owners.contains(&node) => "it does not own the key at that time".into(),
+                _ => "no message to it gets under way".into(),
+            };
+            return (write.began, format!("{name} does not get the write, since {why}"));
+        };
+        let later = write.fates.iter().find(|(at, own, fate)| *own == node && *at > until && *fate == Fate::Stored);
+        let later = later.map_or(String::new(), |(at, ..)| format!("; it has it only at {}", instant(*at)));
+        let clause = match fate {
+            Fate::Sent => format!("the write to {name} is still on its way"),
+            Fate::Dropped(DropReason::Cut) => format!("a network cut keeps the write from {name}"),
+            Fate::Dropped(_) => format!("the write to {name} is lost in the network"),
+            Fate::FindsItDown => format!("{name} is down, and misses the write"),
+            Fate::FindsItPaused => format!("{name} is paused, and does not handle the write yet"),
+            Fate::Arrives => format!("{name} has received the write, but has not stored it"),
+            Fate::Shed => format!("{name} is overloaded or too late, and drops the write"),
+            Fate::Stored => format!("{name} stores the write"),
+            Fate::Hinted(owner) => format!("{name} keeps the write as a hint for {}", self.name(owner)),
+            Fate::Displaced(by) => format!("{name} keeps {} in the place of the write", self.other(by)),
+            Fate::Destroyed(DiskFate::Lost) => format!("{name} loses its disk, and the write with it"),
+            Fate::Destroyed(DiskFate::TailLost) => format!("{name} loses power before it has flushed the write"),
+            Fate::Destroyed(DiskFate::Kept) => format!("{name} crashes while the write is only in its memory"),
+            Fate::Discarded if write.is_delete() => format!("{name} discards the tombstone"),
+            Fate::Discarded => format!("{name} discards the write"),
+            Fate::HandedOver => format!("{name} hands the write over to an owner, and deletes its own copy"),
+            Fate::CleanedUp => format!("a cleanup of {name} deletes the write"),
+        };
+        let is_pending = matches!(fate, Fate::Sent | Fate::Arrives) && until != SimTime::MAX;
+        (if is_pending { until } else { at }, clause + &later)
+    }
+
+    fn other(&self, write: OpId) -> String {
+        self.operation(write).map_or("an older version".into(), |write| self.subject(write))
+    }
+
+    /// When the last replica gives a write up for its rival.
+    pub(super) fn displacement(&self, write: &Operation, rival: &Operation) -> Option<Event> {
+        let (at, ..) = write.fates.iter().rfind(|(.., fate)| matches!(fate, Fate::Displaced(_)))?;
+
+        Some((*at, format!("the last replica keeps {}, and drops {}", self.subject(rival), self.subject(write))))
+    }
+
+    pub(super) fn cause_in_words(&self, read: &Operation, write: &Operation) -> String {
+        let cause = self.cause(read, write);
+        let (r, w, n) = (read.counted.len(), write.counted.len(), write.owners.len());
+        match self.hider(read, write) {
+            Some(rival) => self.why_hidden(write, rival),
+            None if cause == Cause::NoOverlap && r + w <= n => format!("{} (R = {r}, W = {w}, N = {n})", cause.words()),
+            None => cause.words().into(),
+        }
+    }
+
+    /// Why replicas prefer a write that had no right to replace another.
+    pub(super) fn why_hidden(&self, write: &Operation, rival: &Operation) -> String {
+        let (winner, loser) = (self.subject(rival), self.subject(write));
+        let stamps = [write, rival].map(|it| it.version.as_ref().map(Version::stamp));
+        let skew =
+            rival.skew.or(write.skew).map(|step| self.names.action(&self.names.config.steps[step as usize].action));
+        let is_truncated = [write, rival].iter().any(|it| it.version.as_ref().is_some_and(Version::is_truncated));
+        match self.names.config.node.versioning.scheme {
+            Scheme::LastWriteWins if stamps[0] == stamps[1] => {
+                format!("both writes have the same timestamp, and {winner} wins the tie")
+            }
+            Scheme::LastWriteWins if rival.ended_at() <= write.began => {
+                let why = skew.map_or(String::new(), |skew| format!(" ({skew})"));
+                format!("{winner} came first but has the higher timestamp{why}, so it wins over {loser}")
+            }
+            Scheme::LastWriteWins => format!("{winner} had not seen {loser}, and only the higher timestamp is kept"),
+            _ if is_truncated => format!("a truncated vector clock makes {winner} seem to have seen {loser}"),
+            Scheme::VectorClock { .. } => {
+                format!("{winner} had not seen {loser}, but its vector clock says so, since it counts per coordinator")
+            }
+            Scheme::Dotted => format!("{winner} had not seen {loser}, but its clock has that dot from another write"),
+        }
+    }
+
+    /// What has become of the copies of a write that nothing has replaced.
+    pub(super) fn loss_in_words(&self, write: &Operation) -> String {
+        let ends = write.nodes().filter_map(|node| match write.fate_at(node, SimTime::MAX)?.1 {
+            Fate::Destroyed(DiskFate::Lost) => Some("lost with a disk"),
+            Fate::Destroyed(_) => Some("acknowledged but not yet flushed when its node went down"),
+            Fate::Discarded | Fate::CleanedUp => Some("discarded"),
+            _ => None,
+        });
+        match Vec::from_iter(std::collections::BTreeSet::from_iter(ends)) {
+            ends if ends.is_empty() => "the write was acknowledged although no replica had stored it".into(),
+            ends => format!("each copy of the write was {}", ends.join(", or ")),
+        }
+    }
+}

@@ -1,0 +1,384 @@
+//! The observer that follows each write to its replicas, and notes which replicas answer each read.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::rc::Rc;
+
+use super::Cause;
+use crate::check::Property;
+use crate::cluster::config::{Action, Fault, RunConfig};
+use crate::cluster::inspector::Inspector;
+use crate::cluster::observation::{Finished, Header, Interest, Observation, Observer, Reception};
+use crate::kernel::ids::{KeyId, NodeId, OpId};
+use crate::kernel::map::Map;
+use crate::kernel::time::SimTime;
+use crate::network::{DropReason, Leg, MessageFate};
+use crate::protocol::disk::DiskFate;
+use crate::protocol::node_event::NodeEvent;
+use crate::protocol::operation::{Outcome, operation_of};
+use crate::ring::Placement;
+use crate::version::Version;
+use crate::workload::OpKind;
+use dynamo_sim_data::narration::names::Names;
+
+/// The latest writes of each key that are remembered if all keys are watched.
+const REMEMBERED: usize = 8;
+
+/// What happens to a write at one node.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Fate {
+    Sent,
+    Dropped(DropReason),
+    FindsItDown,
+    FindsItPaused,
+    Arrives,
+    Shed,
+    Stored,
+    /// The node stores a hint for this owner.
+    Hinted(NodeId),
+    /// The node keeps the version of this other write in its place.
+    Displaced(OpId),
+    /// What the crash did to the disk.
+    Destroyed(DiskFate),
+    /// A tombstone or a hint has expired, or the store of hints is full.
+    Discarded,
+    /// The node has passed its copy or its hint on to the owners.
+    HandedOver,
+    CleanedUp,
+}
+
+impl Fate {
+    pub const fn is_of_a_message(self) -> bool {
+        use Fate::*;
+        matches!(self, Sent | Dropped(_) | FindsItDown | FindsItPaused | Arrives | Shed)
+    }
+}
+
+/// A get, a put or a delete.
+#[derive(Debug)]
+pub(super) struct Operation {
+    pub id: OpId,
+    pub kind: OpKind,
+    pub key: KeyId,
+    /// Whether it is the get or the put of an update.
+    pub is_part: bool,
+    pub began: SimTime,
+    pub ended: Option<(SimTime, Outcome)>,
+    pub coordinator: Option<NodeId>,
+    pub owners: Vec<NodeId>,
+    /// Those that owned the key before the latest change of the members, which a coordinator may not have heard of.
+    pub former_owners: Vec<NodeId>,
+    /// The owners that the coordinator suspected.
+    pub suspected: Vec<NodeId>,
+    /// The replicas whose answers counted towards R or W.
+    pub counted: Vec<NodeId>,
+    pub read: Vec<Version>,
+    pub version: Option<Version>,
+    /// The writes in its context.
+    pub parents: Vec<OpId>,
+    /// The step that skewed the clock which has stamped it.
+    pub skew: Option<u32>,
+    /// In the order of time. A read has an arrival for each answer.
+    pub fates: Vec<(SimTime, NodeId, Fate)>,
+}
+
+/// Watches one key, or all.
+#[derive(Debug)]
+pub(crate) struct WriteTracker<'a> {
+    pub(super) names: Names<'a>,
+    only: Option<KeyId>,
+    operations: Map<OpId, Operation>,
+    /// The operations of each key, in the order in which they began. If all keys are watched, reads are left out.
+    by_key: BTreeMap<KeyId, VecDeque<OpId>>,
+    /// The writes that a node holds of a key, with the owner if it holds a hint.
+    held: Map<(KeyId, NodeId), Vec<(OpId, Option<NodeId>)>>,
+    /// The read that has ended last, which is forgotten next if all keys are watched.
+    last_read: Option<OpId>,
+    placement: Option<Rc<Placement>>,
+    former_placement: Option<Rc<Placement>>,
+    lost_disks: Vec<(SimTime, NodeId)>,
+    skews: Vec<u32>,
+    /// The number of stale reads of each cause; `None` if it is not known.
+    pub stale_reads: BTreeMap<Option<Cause>, u64>,
+    /// The reads that missed a write of their own session, likewise.
+    pub own_writes_missed: BTreeMap<Option<Cause>, u64>,
+}
+
+impl<'a> WriteTracker<'a> {
+    /// Remembers everything about the key `only`, or else the latest writes of each key.
+    pub fn new(config: &'a RunConfig, only: Option<KeyId>) -> WriteTracker<'a> {
+        WriteTracker {
+            names: Names { config },
+            only,
+            operations: Map::default(),
+            by_key: BTreeMap::new(),
+            held: Map::default(),
+            last_read: None,
+            placement: None,
+            former_placement: None,
+            lost_disks: Vec::new(),
+            skews: Vec::new(),
+            stale_reads: BTreeMap::new(),
+            own_writes_missed: BTreeMap::new(),
+        }
+    }
+
+    pub(super) fn operation(&self, id: OpId) -> Option<&Operation> {
+        self.operations.get(&id)
+    }
+
+    /// The key of an operation, if that is a read.
+    pub fn key_of_read(&self, id: OpId) -> Option<KeyId> {
+        self.operation(id).filter(|it| it.kind == OpKind::Get).map(|it| it.key)
+    }
+
+    pub(super) fn of_key(&self, key: Option<KeyId>) -> impl DoubleEndedIterator<Item = &Operation> {
+        key.and_then(|key| self.by_key.get(&key)).into_iter().flatten().filter_map(|id| self.operation(*id))
+    }
+
+    /// The operations of the watched key.
+    pub(super) fn all(&self) -> impl DoubleEndedIterator<Item = &Operation> {
+        self.of_key(self.only)
+    }
+
+    pub(super) fn writes(&self) -> impl DoubleEndedIterator<Item = &Operation> {
+        self.all().filter(|it| it.version.is_some())
+    }
+
+    pub(super) fn reads(&self) -> impl DoubleEndedIterator<Item = &Operation> {
+        self.all().filter(|it| it.kind == OpKind::Get && it.outcome() == Some(Outcome::Ok))
+    }
+
+    pub(super) fn disk_lost_at(&self, node: NodeId, before: SimTime) -> Option<SimTime> {
+        self.lost_disks.iter().rfind(|(at, own)| *own == node && *at <= before).map(|(at, _)| *at)
+    }
+
+    fn on_started(&mut self, began: SimTime, (id, kind, is_part): (OpId, OpKind, bool), key: KeyId) {
+        if kind == OpKind::Update || self.only.is_some_and(|only| only != key) {
+            return;
+        }
+        let (owners, former_owners, suspected, counted, read, parents, fates) = Default::default();
+        let (ended, coordinator, version, skew) = Default::default();
+        #[rustfmt::skip]
+        let operation = Operation {
+            id, kind, key, is_part, began, ended, coordinator, owners, former_owners, suspected, counted, read, version, parents, skew, fates,
+        };
+        self.operations.insert(id, operation);
+        if kind != OpKind::Get || self.only.is_some() {
+            let ids = self.by_key.entry(key).or_default();
+            ids.push_back(id);
+            if self.only.is_none() && ids.len() > REMEMBERED {
+                ids.pop_front().map(|oldest| self.operations.remove(&oldest));
+            }
+        }
+    }
+
+    fn on_finished(&mut self, now: SimTime, finished: &Finished<'_>) {
+        let Some(operation) = self.operations.get_mut(&finished.op).filter(|it| it.kind == finished.kind) else {
+            return;
+        };
+        (operation.ended, operation.read) = (Some((now, finished.outcome)), finished.read.to_vec());
+        if finished.kind != OpKind::Get || self.only.is_some() {
+            return;
+        }
+        self.last_read.replace(finished.op).map(|last| self.operations.remove(&last));
+        if finished.verdict.is_some_and(|verdict| verdict.is_stale()) {
+            let Some(read) = self.operation(finished.op) else { return };
+            let cause = |property| self.missed_by(read, property).map(|(write, _)| self.cause(read, write));
+            let (of_any, of_own) = (cause(Property::Regular), cause(Property::ReadYourWrites));
+            *self.stale_reads.entry(of_any).or_default() += 1;
+            *self.own_writes_missed.entry(of_own).or_default() += u64::from(of_own.is_some());
+        }
+    }
+
+    fn note(&mut self, op: OpId, event: (SimTime, NodeId, Fate)) {
+        self.operations.get_mut(&op).into_iter().for_each(|operation| operation.fates.push(event));
+    }
+
+    fn on_write_request(&mut self, now: SimTime, header: Header, fate: Fate) {
+        if let Some(to) = header.to.as_node().filter(|_| header.leg == Leg::WriteRequest) {
+            self.note(header.op, (now, to, fate));
+        }
+    }
+
+    /// Compares what a node holds of a key with what it held. `gone` is the fate of writes that nothing has replaced.
+    fn poll(&mut self, (now, node): (SimTime, NodeId), key: KeyId, gone: Fate, nodes: Inspector<'_>) {
+        let Some(state) = nodes.get(node).filter(|_| self.by_key.contains_key(&key)) else { return };
+        let stored = state.versions(key).iter().map(|version| (operation_of(version.write()), None));
+        let hints = state.hints().iter_key(key).map(|(at, hint)| (operation_of(hint.version.write()), Some(at.owner)));
+        let held = Vec::from_iter(stored.chain(hints));
+        let before = self.held.insert((key, node), held.clone()).unwrap_or_default();
+        let mut new = held.iter().filter(|it| !before.contains(it));
+        let winner = new.clone().next().filter(|_| !matches!(gone, Fate::Destroyed(_)));
+        for (write, _) in before.iter().filter(|(write, _)| held.iter().all(|(other, _)| other != write)) {
+            self.note(*write, (now, node, winner.map_or(gone, |(winner, _)| Fate::Displaced(*winner))));
+        }
+        new.by_ref()
+            .for_each(|(write, owner)| self.note(*write, (now, node, owner.map_or(Fate::Stored, Fate::Hinted))));
+    }
+
+    /// Notes who coordinates an operation, and who owns its key now.
+    fn on_coordinator(&mut self, op: OpId, node: NodeId, nodes: Inspector<'_>) -> Option<&mut Operation> {
+        let (operation, ring) = (self.operations.get_mut(&op)?, &self.placement.as_ref()?.ring);
+        if operation.ended.is_none() && operation.coordinator.replace(node) != Some(node) {
+            operation.owners = ring.replicas_of(nodes.keys.segment(operation.key), ring.replicas()).to_vec();
+            let (segment, former) =
+                (nodes.keys.segment(operation.key), self.former_placement.iter().map(|it| &it.ring));
+            let former = former.flat_map(|ring| ring.replicas_of(segment, ring.replicas())).copied();
+            operation.former_owners = former.filter(|node| !operation.owners.contains(node)).collect();
+            let suspects = nodes.get(node).into_iter().flat_map(|state| state.suspects());
+            operation.suspected = suspects.filter(|peer| operation.owners.contains(peer)).collect();
+        }
+        Some(operation)
+    }
+
+    fn on_node_event(&mut self, at @ (now, node): (SimTime, NodeId), event: &NodeEvent, nodes: Inspector<'_>) {
+        match event {
+            NodeEvent::Coordinated { op, version, context, .. } => {
+                let is_of_it = |step: &u32| match &self.names.config.steps[*step as usize].action {
+                    Action::Fault(Fault::Skew { nodes, clients, .. }) => nodes.contains(&node) || !clients.is_empty(),
+                    _ => false,
+                };
+                let skew = self.skews.iter().copied().rfind(is_of_it);
+                let Some(write) = self.on_coordinator(*op, node, nodes) else { return };
+                write.parents = context.iter().map(|parent| operation_of(parent.write())).collect();
+                (write.version, write.skew) = (Some(version.clone()), skew);
+            }
+            NodeEvent::Counted { op, from, .. } => {
+                let operation = self.on_coordinator(*op, node, nodes).filter(|it| it.ended.is_none());
+                operation.into_iter().for_each(|operation| operation.counted = from.to_vec());
+            }
+            NodeEvent::Replied { op, .. } => self.on_reply(at, *op, nodes),
+            NodeEvent::Shed { op, .. } => self.note(*op, (now, node, Fate::Shed)),
+            NodeEvent::Applied { key, .. }
+            | NodeEvent::HintStored { key, .. }
+            | NodeEvent::HintDropped { key, .. }
+            | NodeEvent::Reaped { key } => self.poll(at, *key, Fate::Discarded, nodes),
+            NodeEvent::HintDelivered { key, .. } | NodeEvent::Removed { key } => {
+                self.poll(at, *key, Fate::HandedOver, nodes);
+            }
+            NodeEvent::CleanedUp { key } => self.poll(at, *key, Fate::CleanedUp, nodes),
+            _ => {}
+        }
+    }
+
+    /// A replica also acknowledges a write that loses to the version which it holds.
+    fn on_reply(&mut self, (now, node): (SimTime, NodeId), op: OpId, nodes: Inspector<'_>) {
+        let Some((kind, key)) = self.operation(op).map(|it| (it.kind, it.key)) else { return };
+        if kind == OpKind::Get {
+            return self.note(op, (now, node, Fate::Arrives));
+        }
+        self.poll((now, node), key, Fate::Discarded, nodes);
+        let held = self.held.get(&(key, node)).map_or(&[][..], Vec::as_slice);
+        if held.iter().all(|(write, _)| *write != op) {
+            self.note(op, (now, node, held.first().map_or(Fate::Discarded, |(winner, _)| Fate::Displaced(*winner))));
+        }
+    }
+
+    fn on_data_lost(&mut self, at: (SimTime, NodeId), disk: DiskFate, nodes: Inspector<'_>) {
+        self.lost_disks.extend((disk == DiskFate::Lost).then_some(at));
+        Vec::from_iter(self.by_key.keys().copied())
+            .into_iter()
+            .for_each(|key| self.poll(at, key, Fate::Destroyed(disk), nodes));
+    }
+}
+
+impl Observer for WriteTracker<'_> {
+    fn interest(&self) -> Interest {
+        let (operations, notes, changes, messages, faults, answers) = (true, true, true, true, true, true);
+        Interest { operations, notes, changes, messages, faults, answers, ..Interest::default() }
+    }
+
+    fn wants_first_values(&self) -> bool {
+        false
+    }
+
+    fn observe(&mut self, now: SimTime, observation: &Observation<'_>) {
+        match *observation {
+            Observation::Started { op, kind, key, part, .. } => self.on_started(now, (op, kind, part), key),
+            Observation::Finished(finished) => self.on_finished(now, finished),
+            Observation::Node { node, note, nodes } => self.on_node_event((now, node), note, nodes),
+            Observation::Sent { header, fate, .. } => {
+                self.on_write_request(
+                    now,
+                    header,
+                    if let MessageFate::Lost(why) = fate { Fate::Dropped(why) } else { Fate::Sent },
+                );
+            }
+            Observation::Arrived { header, end, .. } => {
+                let fate = match end {
+                    Reception::Taken => Fate::Arrives,
+                    Reception::Stopped => Fate::Dropped(DropReason::Cut),
+                    Reception::ReceiverDown => Fate::FindsItDown,
+                    Reception::ReceiverPaused => Fate::FindsItPaused,
+                };
+                self.on_write_request(now, header, fate);
+            }
+            Observation::Placed { placement, .. } => {
+                if self.placement.as_ref().is_none_or(|known| placement.in_force.len() > known.in_force.len()) {
+                    self.former_placement = self.placement.replace(Rc::clone(placement));
+                }
+            }
+            Observation::DataLost { node, crash, nodes } => {
+                self.on_data_lost((now, node), crash.unwrap_or(DiskFate::Lost), nodes);
+            }
+            Observation::FaultBegins { step } => self.skews.push(step),
+            Observation::FaultEnds { step, .. } => self.skews.retain(|active| *active != step),
+            _ => {}
+        }
+    }
+}
+
+impl Operation {
+    pub fn outcome(&self) -> Option<Outcome> {
+        self.ended.map(|(_, outcome)| outcome)
+    }
+
+    pub fn ended_at(&self) -> SimTime {
+        self.ended.map_or(SimTime::MAX, |(at, _)| at)
+    }
+
+    pub fn is_acknowledged_by(&self, at: SimTime) -> bool {
+        self.outcome() == Some(Outcome::Ok) && self.ended_at() <= at
+    }
+
+    /// Whether the answer at this place among `counted` is that of a stand-in, which may be on the node of an owner.
+    pub fn is_stand_in(&self, place: usize) -> bool {
+        let times = |nodes: &[NodeId]| nodes.iter().filter(|node| **node == self.counted[place]).count();
+        times(&self.counted[..=place]) > times(&self.owners) + times(&self.former_owners)
+    }
+
+    pub fn is_delete(&self) -> bool {
+        self.version.as_ref().is_some_and(Version::is_tombstone)
+    }
+
+    /// Whether this read has returned a version of the write.
+    pub fn returns(&self, write: &Operation) -> bool {
+        self.read.iter().any(|version| operation_of(version.write()) == write.id)
+    }
+
+    /// When a replica answered this read.
+    pub fn answered_at(&self, node: NodeId) -> SimTime {
+        let answer = self.fates.iter().rfind(|(at, own, _)| *own == node && *at <= self.ended_at());
+        answer.map_or(self.ended_at(), |(at, ..)| *at)
+    }
+
+    /// The owners of the key, and any other node that has had to do with this write.
+    pub fn nodes(&self) -> impl Iterator<Item = NodeId> + use<> {
+        let mut all = Vec::new();
+        for node in self.owners.iter().copied().chain(self.fates.iter().map(|(_, node, _)| *node)) {
+            all.extend((!all.contains(&node)).then_some(node));
+        }
+        all.into_iter()
+    }
+
+    /// What has happened last to this write at a node. Once it is stored, further messages say nothing new.
+    pub fn fate_at(&self, node: NodeId, until: SimTime) -> Option<(SimTime, Fate)> {
+        let own =
+            self.fates.iter().filter(|(at, own, _)| *own == node && *at <= until).map(|(at, _, fate)| (*at, *fate));
+        own.clone().rfind(|(_, fate)| !fate.is_of_a_message()).or_else(|| own.clone().next_back())
+    }
+
+    pub fn is_on(&self, node: NodeId, at: SimTime) -> bool {
+        matches!(self.fate_at(node, at), Some((_, Fate::Stored | Fate::Hinted(_))))
+    }
+}

@@ -1,0 +1,34 @@
+//! The reports of an exhaustive check. A test case is a property in a setting, and the text of its failure is the story.
+
+use super::{Case, Markdown, Suite};
+use crate::campaign::Status;
+use crate::view::stories::{Report, StoryFinding};
+
+fn cases(report: &Report) -> Vec<Case> {
+    let case = |finding: &StoryFinding| {
+        let text = [vec![finding.sentence()], finding.story_lines()].concat().join("\n");
+        let is_skipped = finding.status == Status::Passed
+            && !finding.is_named
+            && finding.survives.is_none_or(|_| finding.faults.is_some());
+        match finding.faults {
+            Some(_) if is_skipped => Case::harm(&finding.subject(), &text),
+            _ if is_skipped => Case::judged(&finding.subject(), None, &text),
+            _ => Case::new(&finding.subject(), finding.status, &text),
+        }
+    };
+    report.findings.iter().map(case).collect()
+}
+
+pub(crate) fn suite(report: &Report) -> Suite {
+    Suite { output: report.scope().join("\n"), ..Suite::new(&report.name, cases(report)) }
+}
+
+pub(crate) fn markdown(report: &Report) -> String {
+    let mut page = Markdown::new(report.status(), &format!("{}: {}", report.name, report.answer()));
+    let first = report.violations().into_iter().find(|finding| finding.status == Status::Violated);
+    first.inspect(|finding| page.code(&finding.story_lines().join("\n")));
+    let shown = report.findings.iter().filter(|finding| finding.is_of_interest);
+    page.table(["property", "fewest faults that violate it"], shown.map(|it| [it.subject(), it.cell()]));
+    page.collapsible("What was tried", |page| page.code(&report.scope().join("\n")));
+    page.finish()
+}

@@ -1,0 +1,195 @@
+//! What the stories of an exhaustive check have shown, as plain data and as JSON.
+
+mod screen;
+mod telling;
+
+use std::collections::BTreeSet;
+
+use serde_json::{Value as Json, json};
+
+use crate::campaign::Status;
+use crate::campaign::stories::{Answer, Goal, Limits, Searched, Stage};
+use crate::measure::wording::counted;
+use crate::scenario::combinations::labels;
+use crate::scenario::input_error::InputError;
+use crate::scenario::spec::{Routing, Spec};
+use crate::scenario::swarm::FaultKind;
+use crate::scenario::sweep::describe;
+use crate::scenario::{Loaded, Setting};
+
+/// What the stories of one setting say about one property.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct StoryFinding {
+    /// The name of the property, or of the metric that must be zero.
+    pub property: String,
+    /// The setting in words; empty if there is only one.
+    pub setting: String,
+    /// What it means for the verdict. A violation passes if no expectation forbids it.
+    pub status: Status,
+    /// The fewest faults with which a story violates the property; `None` if no story that was tried does.
+    pub faults: Option<u32>,
+    /// No story with up to so many faults violates the property.
+    pub survives: Option<u32>,
+    /// Why no story could have violated the property, if none could.
+    pub not_tested: Option<String>,
+    /// What happens in the violating story, in sentences.
+    pub steps: Vec<String>,
+    /// Why that violates the property.
+    pub cause: Option<String>,
+    /// The violating story as the text of a scenario. It expects the property, so it is a regression test.
+    pub story: Option<String>,
+    /// The shell command that repeats the story, once it has been written.
+    pub command: Option<String>,
+    pub(crate) file_name: String,
+    /// Whether it gets a line also if nothing is wrong.
+    pub(crate) is_of_interest: bool,
+    pub(crate) is_named: bool,
+    /// The value on each axis.
+    values: Json,
+}
+
+pub(crate) struct Report {
+    pub name: String,
+    limits: Limits,
+    pub findings: Vec<StoryFinding>,
+    pub notices: Vec<String>,
+    pub stories: u64,
+    digest: xxhash_rust::xxh3::Xxh3Default,
+    /// The kinds of fault that the stories of all settings could have.
+    tried: Vec<FaultKind>,
+    /// What else the clusters can suffer, and no story has.
+    beyond: BTreeSet<&'static str>,
+    /// The owners of the key, if there is only one setting.
+    owners: Option<Vec<String>>,
+    has_one_setting: bool,
+}
+
+impl Report {
+    pub fn new(loaded: &Loaded, limits: Limits) -> Report {
+        Report {
+            name: loaded.name.clone(),
+            limits,
+            findings: Vec::new(),
+            notices: Vec::new(),
+            stories: 0,
+            digest: Default::default(),
+            tried: FaultKind::ALL.into(),
+            beyond: BTreeSet::new(),
+            owners: None,
+            has_one_setting: loaded.settings.len() == 1,
+        }
+    }
+
+    pub fn add(&mut self, setting: &Setting, stage: &Stage, searched: Searched) -> Result<(), InputError> {
+        self.stories += searched.stories;
+        self.digest.update(&searched.digest.to_le_bytes());
+        self.tried.retain(|kind| stage.has(*kind));
+        self.beyond.extend(stage.beyond());
+        self.owners = self.has_one_setting.then(|| stage.owners().map(|node| stage.name(node).into()).collect());
+        let left_out =
+            stage.left_out.iter().map(|text| format!("stories do not judge `{text}`; `check` without the option does"));
+        for notice in left_out.chain(notices(&setting.spec)) {
+            self.notices.extend((!self.notices.contains(&notice)).then_some(notice));
+        }
+        for (goal, answer) in stage.goals.iter().zip(searched.answers) {
+            let mut finding = self.finding(setting, goal, &answer);
+            // A scenario that writes nothing has not passed, although it names no property.
+            finding.status = if searched.stories == 0 { Status::Inconclusive } else { finding.status };
+            if let Answer::Violated { story, spec, example } = answer {
+                let (steps, cause) = telling::told(stage, &story, &spec, goal.property)?;
+                let about = format!("Violates {} with {}.", finding.property, counted(story.faults(), "fault"));
+                finding.story = Some(stage.file_of(&spec, goal, &about));
+                (finding.steps, finding.cause) = (steps, Some(cause.unwrap_or(example)));
+            }
+            self.findings.push(finding);
+        }
+        Ok(())
+    }
+
+    fn finding(&self, setting: &Setting, goal: &Goal, answer: &Answer) -> StoryFinding {
+        let (faults, survives, not_tested) = match answer {
+            Answer::Violated { story, .. } => (Some(story.faults()), story.faults().checked_sub(1), None),
+            Answer::Survived(faults) => (None, *faults, None),
+            Answer::NotTested(why) => (None, None, Some(why.to_string())),
+        };
+        let status = match answer {
+            Answer::Violated { .. } if goal.is_asserted() => Status::Violated,
+            Answer::NotTested(_) if goal.is_named() => Status::Inconclusive,
+            Answer::Survived(faults) if *faults != Some(self.limits.faults) => Status::Inconclusive,
+            Answer::Survived(_) if goal.must_break() => Status::Violated,
+            _ => Status::Passed,
+        };
+        let number = if self.has_one_setting { String::new() } else { format!("-{}", setting.number) };
+        let plain = |c: char| if c.is_ascii_alphanumeric() || c == '_' { c } else { '-' };
+        StoryFinding {
+            property: goal.name(),
+            setting: describe(&setting.values),
+            status,
+            faults,
+            survives,
+            not_tested,
+            steps: Vec::new(),
+            cause: None,
+            story: None,
+            command: None,
+            file_name: format!("{}{number}-{}.json", self.name, String::from_iter(goal.name().chars().map(plain))),
+            is_of_interest: goal.is_of_interest() || faults.is_some(),
+            is_named: goal.is_named(),
+            values: setting.values.iter().map(|value| value.axis.clone()).zip(labels(&setting.values)).collect(),
+        }
+    }
+
+    pub fn status(&self) -> Status {
+        self.findings.iter().map(|finding| finding.status).max().unwrap_or(Status::Inconclusive)
+    }
+
+    fn digest(&self) -> String {
+        format!("{:032x}", self.digest.digest128())
+    }
+
+    /// What no story has had. A slow node is tried as far as late messages go.
+    fn untried(&self) -> Vec<&'static str> {
+        let kinds = FaultKind::ALL.into_iter().filter(|kind| !self.tried.contains(kind));
+        let words = kinds.map(|kind| match kind {
+            FaultKind::Slow => "delays beyond a timeout",
+            FaultKind::Link => "lost messages",
+            other => other.words(),
+        });
+        words.chain(self.beyond.iter().copied()).collect()
+    }
+
+    pub fn json(&self) -> Json {
+        let findings = self.findings.iter().map(|it| {
+            json!({
+                "property": it.property, "setting": it.setting, "values": it.values, "status": it.status.key(),
+                "faults": it.faults, "survives": it.survives, "not_tested": it.not_tested, "steps": it.steps,
+                "cause": it.cause, "command": it.command,
+                "story": it.story.as_ref().and_then(|text| serde_json::from_str::<Json>(text).ok()),
+            })
+        });
+        json!({
+            "format": 1,
+            "scenario": self.name,
+            "status": self.status().key(),
+            "stories": { "count": self.stories, "faults": self.limits.faults, "budget": self.limits.stories },
+            "digest": self.digest(),
+            "findings": findings.collect::<Json>(),
+            "faults": { "tried": self.tried.iter().map(|kind| kind.key()).collect::<Json>(), "not_tried": self.untried() },
+            "notices": self.notices,
+        })
+    }
+}
+
+/// The parts of a scenario that stories treat differently.
+fn notices(spec: &Spec) -> impl Iterator<Item = String> {
+    let is_ordered = spec.network.fifo || spec.network.links.iter().any(|link| link.fifo == Some(true));
+    let coordinates = spec.clients.iter().any(|group| matches!(group.routing, Routing::ClientDriven(_)));
+    let all = [
+        (spec.clients.is_empty(), "the scenario has no `clients`, so the stories get, put, update and delete"),
+        (!spec.script.is_empty(), "stories take the place of the scenario's `script`"),
+        (is_ordered, "in stories, a late message is overtaken also on a link with `fifo`"),
+        (coordinates, "in stories, a node coordinates for the clients that would do so themselves"),
+    ];
+    all.into_iter().filter(|(applies, _)| *applies).map(|(_, notice)| notice.into())
+}

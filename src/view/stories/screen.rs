@@ -1,0 +1,156 @@
+//! The screen of an exhaustive check: the verdict, the first violating stories, the fewest faults, and what was tried.
+
+use super::{Report, StoryFinding};
+use crate::campaign::Status;
+use crate::measure::wording::{count, counted};
+use crate::scenario::text::printable;
+use crate::trace::explain::with_and;
+use crate::view::check::{WIDTH, mark, numbered, paragraphs, wrapped, wrapped_list};
+
+/// The most stories that are told without `--details`.
+const TOLD: usize = 2;
+
+fn stories(number: u64) -> String {
+    format!("{} {}", count(number), if number == 1 { "story" } else { "stories" })
+}
+
+impl StoryFinding {
+    pub(in crate::view) fn subject(&self) -> String {
+        if self.setting.is_empty() { self.property.clone() } else { format!("{} with {}", self.property, self.setting) }
+    }
+
+    /// The finding in one sentence, without a full stop.
+    pub(in crate::view) fn sentence(&self) -> String {
+        let subject = self.subject();
+        match (self.faults, self.survives, &self.not_tested) {
+            (.., Some(why)) => format!("{subject} was not tested: {why}"),
+            (Some(0), ..) => format!("{subject} is violated without any fault"),
+            (Some(1), ..) => format!("1 fault violates {subject}, and no story without one does"),
+            (Some(faults), ..) => format!("{faults} faults violate {subject}, and no story with {} does", faults - 1),
+            (None, Some(0), _) => format!("no story without a fault violates {subject}"),
+            (None, Some(faults), _) => format!("no story with up to {} violates {subject}", counted(faults, "fault")),
+            (None, None, _) => format!("no story that was tried violates {subject}"),
+        }
+    }
+
+    pub(in crate::view) fn story_lines(&self) -> Vec<String> {
+        let cause = self.cause.iter().flat_map(|cause| wrapped("    cause   ", cause));
+        let repeat = self.command.iter().map(|command| format!("    repeat  {command}"));
+        numbered(&self.steps).into_iter().chain(cause).chain(repeat).collect()
+    }
+
+    /// The fewest faults, as a table has them.
+    pub(in crate::view) fn cell(&self) -> String {
+        let sign = if self.status == Status::Passed { String::new() } else { format!("{} ", mark(self.status)) };
+        sign + &match (self.faults, self.survives) {
+            (Some(faults), _) => faults.to_string(),
+            (None, Some(faults)) => format!("> {faults}"),
+            (None, None) if self.not_tested.is_some() => "not tested".into(),
+            (None, None) => "not finished".into(),
+        }
+    }
+}
+
+impl Report {
+    /// The verdict in one sentence.
+    pub(in crate::view) fn answer(&self) -> String {
+        let status = self.status();
+        let worst =
+            self.findings.iter().filter(|it| it.status == status).min_by_key(|it| it.faults.unwrap_or(u32::MAX));
+        let named = Vec::from_iter(self.findings.iter().filter(|it| it.is_named));
+        let up_to = match self.limits.faults {
+            0 => "without a fault".into(),
+            faults => format!("with up to {}", counted(faults, "fault")),
+        };
+        match (status, worst, &named[..]) {
+            (_, None, _) => "Inconclusive: the scenario expects nothing that a story could violate.".into(),
+            (Status::Passed, _, [only]) => format!("Passed: {}.", only.sentence()),
+            (Status::Passed, _, []) => format!("Passed: no story {up_to} violates a guarantee of this configuration."),
+            (Status::Passed, ..) => format!("Passed: the stories {up_to} meet all expectations."),
+            (Status::Inconclusive, Some(first), _) if first.not_tested.is_some() => {
+                format!("Inconclusive: {}.", first.sentence())
+            }
+            (Status::Inconclusive, Some(first), _) => {
+                let budget = stories(self.limits.stories);
+                format!("Inconclusive: {}, but {budget} were too few to go on; raise --budget.", first.sentence())
+            }
+            (_, Some(first), _) if first.faults.is_none() => {
+                format!("Failed: {}, though one was expected to.", first.sentence())
+            }
+            (_, Some(first), _) => format!("Failed: {}.", first.sentence()),
+        }
+    }
+
+    /// The violating stories: those that fail the check first, and among them those with the fewest faults.
+    pub(in crate::view) fn violations(&self) -> Vec<&StoryFinding> {
+        let mut all = Vec::from_iter(self.findings.iter().filter(|it| it.faults.is_some()));
+        crate::kernel::sort::by_key(&mut all, |it| (it.status != Status::Violated, !it.is_named, it.faults));
+        all
+    }
+
+    pub fn text(&self, has_details: bool) -> String {
+        let (answer, all) = (self.answer(), self.violations());
+        let mut lines = wrapped("", &format!("{} {answer}", mark(self.status())));
+        let is_due =
+            |it: &&&StoryFinding| has_details || it.status == Status::Violated || it.is_named && all.len() == 1;
+        let told = Vec::from_iter(all.iter().take_while(is_due).take(if has_details { usize::MAX } else { TOLD }));
+        for finding in &told {
+            if !answer.contains(&finding.sentence()) {
+                let sign = if finding.status == Status::Violated { "✗" } else { "Seen:" };
+                lines.extend(wrapped("", &format!("{sign} {}.", finding.sentence())));
+            }
+            lines.extend(finding.story_lines());
+        }
+        let mut table = self.table();
+        table.extend((told.len() < all.len()).then(|| "--details tells each story.".into()));
+        let text = paragraphs([lines, table, self.scope()]);
+        text.lines().map(|line| format!("{}\n", printable(line))).collect()
+    }
+
+    /// The fewest faults, with a row for each setting and a column for each property if that fits.
+    fn table(&self) -> Vec<String> {
+        let shown = Vec::from_iter(self.findings.iter().filter(|it| it.is_of_interest));
+        if shown.len() < 2 {
+            return Vec::new();
+        }
+        let mut properties: Vec<&str> = Vec::new();
+        shown.iter().for_each(|it| properties.extend((!properties.contains(&&*it.property)).then_some(&*it.property)));
+        let row = |of_setting: &[&StoryFinding]| {
+            let cell = |property: &&str| of_setting.iter().find(|it| it.property == *property).map(|it| it.cell());
+            Vec::from_iter(
+                [of_setting[0].setting.clone()]
+                    .into_iter()
+                    .chain(properties.iter().map(|it| cell(it).unwrap_or_default())),
+            )
+        };
+        let head = Vec::from_iter([""].iter().chain(&properties).map(ToString::to_string));
+        let grid = aligned(
+            [head].into_iter().chain(shown.chunk_by(|one, other| one.setting == other.setting).map(row)).collect(),
+        );
+        let fits = !self.has_one_setting && grid.iter().all(|line| line.chars().count() <= WIDTH);
+        let lines = if fits { grid } else { aligned(shown.iter().map(|it| vec![it.subject(), it.cell()]).collect()) };
+        [vec!["The fewest faults that violate each property (✗ if that fails the check):".into()], lines].concat()
+    }
+
+    /// What was tried, and what was not.
+    pub(in crate::view) fn scope(&self) -> Vec<String> {
+        let owners = self.owners.clone().map_or(String::new(), |owners| format!(" (owned by {})", with_and(owners)));
+        let kinds = self.tried.iter().map(|kind| kind.in_stories()).filter(|_| self.limits.faults > 0);
+        let tried = ["late messages"].into_iter().chain(kinds).map(String::from);
+        let mut lines = wrapped_list(&format!("Tried on one key{owners}:"), tried.collect());
+        lines.extend(wrapped_list("Not tried:", self.untried().into_iter().map(String::from).collect()));
+        lines.push(format!("{}; digest {}", stories(self.stories), self.digest()));
+        lines
+    }
+}
+
+/// Lines whose first cells are aligned to the left, and the others to the right.
+fn aligned(rows: Vec<Vec<String>>) -> Vec<String> {
+    let width = |column: usize| rows.iter().map(|row| row[column].chars().count()).max().unwrap_or(0);
+    let widths = Vec::from_iter((0..rows[0].len()).map(width));
+    let line = |row: &Vec<String>| {
+        let rest = row.iter().zip(&widths).skip(1).map(|(cell, width)| format!("  {cell:>width$}"));
+        format!("  {:1$}", row[0], widths[0]) + &String::from_iter(rest)
+    };
+    rows.iter().map(line).collect()
+}

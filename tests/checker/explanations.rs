@@ -1,0 +1,80 @@
+//! A violation says how it came about, and becomes a regression test.
+
+use super::statuses::{said, with};
+use crate::common::folder;
+
+fn in_one_line(text: &str) -> String {
+    Vec::from_iter(text.split_whitespace()).join(" ")
+}
+
+#[test]
+fn a_lost_write_is_explained_by_the_fate_of_each_of_its_three_copies() {
+    let (code, text) = said(&with("power.json"), "check power.json --seeds 166..166 --details");
+    let text = in_one_line(&text);
+    assert!(code == 1 && text.contains("put of k5 is sent, and through n4 is acknowledged by n1 and n4"), "{text}");
+    for fate in
+        ["n1 loses power before it has flushed", "n4 loses power before it has flushed", "keeps the write from n3"]
+    {
+        assert!(text.contains(fate), "{fate}: {text}");
+    }
+}
+
+/// Each of these examples has one stale read, whose cause its `about` states.
+#[test]
+fn a_stale_read_says_who_acknowledged_who_answered_and_why_they_do_not_overlap() {
+    let causes = [
+        ("ce-3-sloppy-stale-after-ack", "and B and C answered; a stand-in counted towards a sloppy quorum"),
+        (
+            "ce-4-quorum-member-loses-disk",
+            "A and B acknowledged it and B and C answered; each replica that is in both quorums has lost",
+        ),
+        (
+            "ce-7-read-one-write-all --where acks=count",
+            "the stand-in D acknowledged it and A answered; a stand-in counted",
+        ),
+    ];
+    for (example, why) in causes {
+        let (_, text) = said(&folder(&[]), &format!("trace {example}"));
+        let stale = text.lines().find(|line| line.contains("STALE"));
+        assert!(stale.is_some_and(|line| line.contains(why)) && text.contains("answers itself: "), "{text}");
+    }
+}
+
+#[test]
+fn a_check_knows_the_cause_of_stale_reads_that_are_too_rare_for_an_experiment() {
+    let (_, text) = said(&with("power.json"), "check power.json --seeds 170 --format json -q");
+    let result: serde_json::Value = serde_json::from_str(&text).unwrap();
+    let stale = result["harms"].as_array().unwrap().iter().find(|harm| harm["kind"] == "stale_reads").unwrap();
+    // The quorums are strict and overlap, and no disk is lost.
+    assert!(stale["cause"].as_str().unwrap().ends_with("went down before it had flushed the write"), "{stale}");
+}
+
+#[test]
+fn a_shrunk_test_fails_with_the_sloppy_quorum_that_it_names_and_passes_with_a_strict_one() {
+    let place = with("sessions.json");
+    let shrink = "shrink sessions.json --set cluster.replication.quorum=sloppy --seed 3 --test -o test.json";
+    assert_eq!(said(&place, shrink).0, 0);
+    assert_eq!(said(&place, "run test.json -o before").0, 1);
+    place.write("test.json", place.read("test.json").replace(r#""quorum": "sloppy""#, r#""quorum": "strict""#));
+    assert_eq!(said(&place, "run test.json -o after").0, 0);
+}
+
+#[test]
+fn a_lost_update_shrinks_to_two_updates() {
+    let place = with("lost-update.json");
+    let (code, text) = said(&place, "shrink lost-update.json --chaos --seed 1 -o small.json");
+    let small = place.read("small.json");
+    assert!(code == 0 && text.contains("its diagram is"), "{text}");
+    assert_eq!([r#""update""#, r#""client""#].map(|word| small.matches(word).count()), [2, 2], "{small}");
+}
+
+#[test]
+fn shrinking_stored_results_takes_the_seed_that_has_failed() {
+    let place = with("sessions.json");
+    let sloppy = "sessions.json --set cluster.replication.quorum=sloppy";
+    let fails = |seed: &u32| said(&place, &format!("run {sloppy} --seed {seed} -o {seed}")).0 == 1;
+    let first = (1..=3).find(fails).filter(|seed| *seed > 1).expect("seed 1 passes, and a later one fails");
+    assert_eq!(said(&place, &format!("sweep {sloppy} --seeds 1..{first} -o all")).0, 1);
+    let (code, text) = said(&place, "shrink all/ --budget 20");
+    assert!(code == 0 && text.contains(&format!("-{first}-read_your_writes.json")), "{text}");
+}

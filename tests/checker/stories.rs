@@ -1,0 +1,159 @@
+//! `check --exhaustive` finds the fewest faults that violate a property.
+
+use dynamo_sim::{ExhaustiveCheck, ExhaustiveOptions, Scenario, Status};
+use serde_json::{Value as Json, json};
+
+use super::statuses::{said, with};
+use crate::common::{read, read_json};
+
+fn stories(file: &Json, faults: u32) -> ExhaustiveCheck {
+    let mut options = ExhaustiveOptions::default();
+    options.faults = faults;
+    Scenario::from_text(&file.to_string()).unwrap().check_exhaustively_with(&options).unwrap()
+}
+
+#[test]
+fn three_faults_lose_a_write_of_cassandra_and_the_story_is_a_regression_test() {
+    let place = with("power.json");
+    assert!(said(&place, "check power.json --seeds 3").1.contains("--exhaustive"));
+    let (code, text) = said(&place, "check power.json --exhaustive");
+    assert!(
+        code == 1 && text.contains("3 faults violate no_lost_acknowledged_writes, and no story with 2 does"),
+        "{text}"
+    );
+    let repeat = text.lines().find_map(|line| line.strip_prefix("    repeat  dynamo-sim ")).unwrap();
+    let (code, replayed) = said(&place, repeat);
+    assert!(code == 1 && replayed.contains("no_lost_acknowledged_writes: violated"), "{replayed}");
+    assert_eq!(said(&place, &format!("{repeat} --force --set cluster.storage.flush=before_ack")).0, 0);
+    assert_eq!(said(&place, "check power.json --exhaustive --faults 2").0, 0);
+    assert_eq!(said(&place, "check power.json --exhaustive -j 1").1, text);
+}
+
+#[test]
+fn a_search_that_runs_out_of_stories_is_inconclusive_in_every_format() {
+    let place = with("power.json");
+    let marks = [
+        ("text", "raise --budget"),
+        ("json", r#""status": "inconclusive""#),
+        ("junit", "<error"),
+        ("markdown", "Inconclusive"),
+    ];
+    for (format, mark) in marks {
+        let (code, text) = said(&place, &format!("check power.json --exhaustive --budget 40 --format {format}"));
+        assert!(code == 3 && text.contains(mark), "{text}");
+    }
+}
+
+#[test]
+fn a_story_passes_once_a_strict_quorum_has_made_its_operations_fail() {
+    let place = with("riak.json");
+    let (code, text) = said(&place, "check riak.json --exhaustive -o out");
+    assert!(code == 1 && text.contains("a stand-in counted towards a sloppy quorum"), "{text}");
+    assert_eq!(said(&place, "run out/riak-read_your_writes.json -o before").0, 1);
+    assert_eq!(
+        said(&place, "run out/riak-read_your_writes.json -o after --set cluster.replication.quorum=strict").0,
+        0
+    );
+}
+
+#[test]
+#[ignore = "slow"]
+fn three_lost_disks_make_a_read_of_three_replicas_stale() {
+    let check = stories(&read_json("tests/data/check/five.json"), 3);
+    let [finding] = check.findings() else { panic!("{}", check.text()) };
+    assert_eq!((finding.faults, finding.survives), (Some(3), Some(2)));
+    let story = Scenario::from_text(finding.story.as_ref().unwrap()).unwrap();
+    assert_eq!(story.run().unwrap().status(), Status::Violated);
+}
+
+/// Every copy of a write must be lost. A read misses it if all replicas that are in both quorums have lost it.
+#[test]
+fn lost_disks_under_a_strict_quorum_take_as_many_faults_as_arithmetic_says() {
+    for (n, r, w) in (1..=5u32).flat_map(|n| (1..=n).flat_map(move |r| (1..=n).map(move |w| (n, r, w)))) {
+        let file = json!({
+            "version": 2, "duration": "10s", "chaos": ["wipe"],
+            "cluster": { "nodes": 5, "replication": { "n": n, "r": r, "w": w, "quorum": "strict" } },
+            "clients": [{ "arrival": "closed", "mix": { "get": 1, "put": 1 } }],
+            "expect": ["no_lost_acknowledged_writes", "stale.reads = 0"],
+        });
+        let fewest = Vec::from_iter(stories(&file, 5).findings().iter().map(|finding| finding.faults));
+        assert_eq!(fewest, [Some(n), Some((r + w).saturating_sub(n))], "N={n} R={r} W={w}");
+    }
+}
+
+/// The eighth example needs eleven coordinators.
+#[test]
+#[ignore = "slow"]
+fn stories_find_the_harms_of_the_counterexamples_from_their_clusters_alone() {
+    let harms = [
+        ("ce-1-new-old-inversion", "monotonic_reads", 0, "under way or has failed"),
+        ("ce-2-failed-write-visible", "monotonic_reads", 0, "under way or has failed"),
+        ("ce-3-sloppy-stale-after-ack", "regular", 1, ""),
+        ("ce-4-quorum-member-loses-disk", "regular", 1, "lost its disk"),
+        ("ce-6-same-coordinator", "no_lost_acknowledged_writes", 0, "vector clock"),
+        ("ce-7-read-one-write-all", "regular", 1, ""),
+    ];
+    for (example, property, faults, cause) in harms {
+        let cluster = read_json(format!("scenarios/{example}.json"))["cluster"].take();
+        let file =
+            json!({ "version": 2, "duration": "10s", "cluster": cluster, "chaos": { "wipe": "on", "skew": "on" } });
+        let check = stories(&file, faults);
+        let found = check.findings().iter().find(|finding| finding.property == property).unwrap();
+        assert!(found.cause.as_ref().is_some_and(|own| own.contains(cause)), "{example}: {}", check.details());
+    }
+}
+
+/// Each replica that two quorums would share must be replaced by a stand-in in one of them.
+#[test]
+#[ignore = "slow"]
+fn the_grid_of_the_readme_is_what_stories_and_arithmetic_give() {
+    let check = stories(&read_json("tests/data/check/crashes.json"), 3);
+    for (quorum, findings) in ["strict", "sloppy"].into_iter().zip(check.findings().chunks(9)) {
+        let shared = (1..=3u32).flat_map(|r| (1..=3).map(move |w| (r + w).saturating_sub(3)));
+        let fewest = Vec::from_iter(shared.map(|shared| (quorum == "sloppy" || shared == 0).then_some(shared)));
+        assert_eq!(Vec::from_iter(findings.iter().map(|finding| finding.faults)), fewest);
+        let cells = Vec::from_iter(fewest.iter().map(|faults| faults.map_or("> 3".into(), |it| it.to_string())));
+        assert!(read("README.md").contains(&format!("| {quorum} | {} |", cells.join(" | "))));
+    }
+}
+
+/// The configurations are those that `check` draws without a file, also with each store.
+#[test]
+#[ignore = "slow"]
+#[expect(clippy::disallowed_methods, reason = "the variable only says how many configurations are drawn")]
+fn no_story_violates_a_guarantee_of_a_drawn_configuration() {
+    use dynamo_sim::scenario::swarm;
+    let count = std::env::var("DRAWN_CONFIGURATIONS").map_or(5, |count| count.parse().unwrap());
+    let mut violated = Vec::new();
+    for seed in 1..=count {
+        let store =
+            [None, Some("cassandra-4.1"), Some("cassandra-5.0"), Some("scylladb-6"), Some("riak-3")][seed as usize % 5];
+        let set = Vec::from_iter(store.map(|store| ("store".to_string(), store.to_string())));
+        let (loaded, _) = swarm::load(&swarm::built_in(), &set, Some(seed)).unwrap();
+        let mut file: Json = serde_json::from_str(&loaded.settings[0].spec.single(seed).to_string()).unwrap();
+        file["expect"] = json!(["all"]);
+        let mut options = ExhaustiveOptions::default();
+        (options.faults, options.budget) = (1, 400);
+        let check = Scenario::from_text(&file.to_string()).unwrap().check_exhaustively_with(&options).unwrap();
+        assert!(check.story_count() > 0, "seed {seed}");
+        let failed = check.findings().iter().filter(|finding| finding.status == Status::Violated);
+        violated.extend(failed.map(|it| format!("seed {seed}: {}: {:?} {:?}", it.property, it.steps, it.cause)));
+    }
+    assert!(violated.is_empty(), "{violated:#?}");
+}
+
+/// A node that joins without data answers for its keys before the former owner has handed them over.
+#[test]
+fn one_join_without_data_makes_a_read_of_one_replica_stale() {
+    let file = json!({
+        "version": 2, "duration": "10s", "chaos": ["join"], "expect": ["read_your_writes"],
+        "cluster": { "nodes": 3, "spares": 1, "transfer": { "joins": "empty" }, "replication": { "n": 2, "r": 1, "w": 2, "quorum": "strict" } },
+        "clients": [{ "arrival": "closed", "mix": { "get": 1, "put": 1 } }],
+    });
+    let check = stories(&file, 1);
+    assert!(
+        check.findings()[0].faults == Some(1) && check.text().contains("owners of the key changed"),
+        "{}",
+        check.text()
+    );
+}

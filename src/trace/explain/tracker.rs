@@ -81,6 +81,9 @@ pub(super) struct Operation {
     pub fates: Vec<(SimTime, NodeId, Fate)>,
 }
 
+/// A write that a node holds, with the owner if it holds a hint.
+type Held = (OpId, Option<NodeId>);
+
 /// Watches one key, or all.
 #[derive(Debug)]
 pub(crate) struct WriteTracker<'a> {
@@ -89,8 +92,7 @@ pub(crate) struct WriteTracker<'a> {
     operations: Map<OpId, Operation>,
     /// The operations of each key, in the order in which they began. If all keys are watched, reads are left out.
     by_key: BTreeMap<KeyId, VecDeque<OpId>>,
-    /// The writes that a node holds of a key, with the owner if it holds a hint.
-    held: Map<(KeyId, NodeId), Vec<(OpId, Option<NodeId>)>>,
+    held: Map<(KeyId, NodeId), Vec<Held>>,
     /// The read that has ended last, which is forgotten next if all keys are watched.
     last_read: Option<OpId>,
     placement: Option<Rc<Placement>>,
@@ -313,10 +315,10 @@ impl Observer for WriteTracker<'_> {
                 };
                 self.on_write_request(now, header, fate);
             }
-            Observation::Placed { placement, .. } => {
-                if self.placement.as_ref().is_none_or(|known| placement.in_force.len() > known.in_force.len()) {
-                    self.former_placement = self.placement.replace(Rc::clone(placement));
-                }
+            Observation::Placed { placement, .. }
+                if self.placement.as_ref().is_none_or(|known| placement.in_force.len() > known.in_force.len()) =>
+            {
+                self.former_placement = self.placement.replace(Rc::clone(placement));
             }
             Observation::DataLost { node, crash, nodes } => {
                 self.on_data_lost((now, node), crash.unwrap_or(DiskFate::Lost), nodes);

@@ -4,7 +4,7 @@ use serde_json::{Value as Json, json};
 
 use super::decode::Decode;
 use super::name_table::NameTable;
-use super::spec::{DistSpec, Mechanism, Spec};
+use super::spec::{DistSpec, Spec};
 use super::{Draft, layout};
 use crate::kernel::time::Span;
 
@@ -38,14 +38,18 @@ impl StoryFile {
         if storage.buffer.as_on().is_some() && storage.write != DistSpec::Constant(Span::ZERO) {
             json["cluster"]["storage"]["write"] = slow.encode();
         }
-        // A node that is back can be read before it has its hints.
-        let delay = |hop: Span| match spec.cluster.hints {
-            Mechanism::On(_) => json!({ "by_leg": { "hint": slow.encode(), "other": hop.encode() } }),
-            Mechanism::Off => hop.encode(),
+        // A node that is back can be read before it has its hints, and one that has joined before it has its ranges.
+        let names = NameTable::of(spec);
+        let slow_legs =
+            [("hint", spec.cluster.hints.as_on().is_some()), ("transfer", names.nodes.iter().any(|it| !it.member))];
+        let slow_legs = slow_legs.iter().filter(|(_, is_used)| *is_used).map(|(leg, _)| (*leg, slow.encode()));
+        let delay = |hop: Span| match slow_legs.clone().count() {
+            0 => hop.encode(),
+            _ => json!({ "by_leg": Json::from_iter(slow_legs.clone().chain([("other", hop.encode())])) }),
         };
         json["network"] = kept(&file["network"], &["connections", "reconnect_every"]);
         json["network"]["within_region"] = delay(hop);
-        if NameTable::of(spec).regions.len() > 1 {
+        if names.regions.len() > 1 {
             json["network"]["between_regions"] = delay(hop * 2);
         }
         StoryFile(json)

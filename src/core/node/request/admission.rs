@@ -69,9 +69,9 @@ fn limits(cx: &Context) -> RequestAdmission {
     if cx.is_within_client() { RequestAdmission::default() } else { cx.shared.config.coordination.admission }
 }
 
-/// How long after its arrival a put may still wait for a coordinator.
+/// How long a put may take from its arrival, by the shorter of its own timeout and that of admission.
 #[inline(always)]
-pub(super) fn time_to_forward(cx: &Context, header: RequestHeader) -> Option<Span> {
+pub(super) fn time_for_put(cx: &Context, header: RequestHeader) -> Option<Span> {
     let timeout = profile(cx, header.profile).put_timeout;
     match cx.shared.config.coordination.admission.timeout {
         Some(longest) => Some(timeout.map_or(longest, |timeout| timeout.min(longest))),

@@ -12,7 +12,7 @@ use crate::node::Context;
 use crate::node::members::heartbeat;
 use crate::node::message::{Message, Put};
 use crate::node::outputs::{BackgroundTimer, RequestHeader, Timer};
-use crate::node::request::admission::time_to_forward;
+use crate::node::request::admission::time_for_put;
 use crate::node::request::tally::{Request, Work};
 use crate::node::request::{Requests, profile, profile_on, unreachable_with_unique_ids, vnodes};
 use crate::protocol::config::{Coordination, Quorum, QuorumSettings, QuorumSettingsId, Unavailable, WriteCoordinator};
@@ -149,7 +149,7 @@ fn choose_coordinator(cx: &Context, placement: &Placement, arrival: &Arrival, tr
 
 /// How long a put that arrived at `began_at` may still wait for a coordinator.
 fn time_left(cx: &Context, header: RequestHeader, began_at: SimTime) -> Option<Span> {
-    time_to_forward(cx, header).map(|timeout| Span(timeout.0.saturating_sub(cx.now.since(began_at).0)))
+    time_for_put(cx, header).map(|timeout| Span(timeout.0.saturating_sub(cx.now.since(began_at).0)))
 }
 
 /// Sets the timer of a forwarded put: to the time that its coordinator has for an answer, or to what is left of the
@@ -238,7 +238,7 @@ impl Requests {
         let RequestHeader { op, attempt, key, profile: profile_id, .. } = header;
         let message = Message::Put { key, profile: profile_id, forwarded: id, again, put };
         cx.out.send(Endpoint::node(to), op, attempt, message);
-        set_forward_timer(cx, id, began_at, time_to_forward(cx, header));
+        set_forward_timer(cx, id, began_at, time_for_put(cx, header));
     }
 
     /// Ends a forwarded put that the coordinator has accepted or refused. A refusal is passed on to the client.

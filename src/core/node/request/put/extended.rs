@@ -9,7 +9,7 @@ use crate::node::request::forward::{Arrival, refuse};
 use crate::node::request::put::{accept, acknowledge};
 use crate::node::request::quorum::Access;
 use crate::node::request::tally::{Request, Work};
-use crate::node::request::{Requests, hinting, plan, probes, set_first_timer, set_later_timer, timeout_of};
+use crate::node::request::{Requests, hinting, plan, probes, set_first_timer, set_later_timer};
 use crate::protocol::config::{OwnCopy, QuorumSettings};
 use crate::protocol::level::Scope;
 use crate::protocol::operation::{Outcome, RequestId};
@@ -103,7 +103,8 @@ impl Requests {
     pub(in crate::node::request) fn finish_put(&mut self, cx: &mut Context, id: RequestId) {
         let request = self.open.get_mut(id).expect("the caller found it");
         let is_unanswered = request.targets.iter().any(|target| target.reply_state.is_open());
-        if is_unanswered && cx.shared.config.coordinators_hint() && timeout_of(cx, request).is_some() {
+        let has_deadline = || admission::time_for_put(cx, request.header).is_some();
+        if is_unanswered && cx.shared.config.coordinators_hint() && has_deadline() {
             return;
         }
         hinting::hint_for_silent(self, cx, id);

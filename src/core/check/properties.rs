@@ -226,34 +226,33 @@ pub fn judge(property: Property, rings: &Rings<'_>, violations: Option<&Violatio
         return Finding::NotJudged("the linearizability check exceeded measure.check_budget on a key");
     }
     match (violations.of(property), violations.backlog) {
-        (Some(_), Some(queue))
-            if OF_A_CLUSTER_AT_REST.contains(&property)
-                || (property, queue) == (Property::ViewsConverge, Queue::Moves) =>
-        {
-            Finding::NotJudged(match queue {
-                Queue::Storage => "a node's storage queue was not empty at the end; raise `settle`",
-                Queue::Repair => {
-                    "anti-entropy still waited for a disk, bandwidth or its throttle at the end; raise `settle`"
-                }
-                Queue::Clients => "operations of clients were still queued late in `settle`; raise it",
-                Queue::Moves => "a join or leave went on until shortly before the end; raise `settle`",
-                Queue::Cpu => "a node's CPU queue was not empty at the end; raise `settle`",
-                Queue::Network => "requests were still queued or in flight in the network at the end; raise `settle`",
-            })
-        }
+        (Some(_), Some(queue)) if may_come_true(property, queue) => Finding::NotJudged(match queue {
+            Queue::Storage => "a node's storage queue was not empty at the end; raise `settle`",
+            Queue::Repair => {
+                "anti-entropy still waited for a disk, bandwidth or its throttle at the end; raise `settle`"
+            }
+            Queue::Clients => "operations of clients were still queued late in `settle`; raise it",
+            Queue::Moves => "a join or leave went on until shortly before the end; raise `settle`",
+            Queue::Gossip => "gossip was still queued in the network at the end; raise `settle`",
+            Queue::Hints => "a late write left a hint shortly before the end; raise `settle`",
+            Queue::Cpu => "a node's CPU queue was not empty at the end; raise `settle`",
+            Queue::Network => "requests were still queued or in flight in the network at the end; raise `settle`",
+        }),
         (Some((violations, example)), _) => Finding::Violated { violations, example: example.to_string() },
         (None, _) => Finding::Held,
     }
 }
 
-/// Work that still waits at the end of a run could make these true.
-const OF_A_CLUSTER_AT_REST: [Property; 5] = [
-    Property::Convergence,
-    Property::NewestWriteWins,
-    Property::NoResurrectedSiblings,
-    Property::HintsFindOwners,
-    Property::NothingLeaks,
-];
+/// Whether work that still waits at the end of a run could make a property true.
+fn may_come_true(property: Property, queue: Queue) -> bool {
+    use Property::*;
+    match property {
+        HintsFindOwners => true,
+        Convergence | NewestWriteWins | NoResurrectedSiblings | NothingLeaks => queue != Queue::Hints,
+        ViewsConverge => matches!(queue, Queue::Moves | Queue::Gossip),
+        _ => false,
+    }
+}
 
 /// A ring, and the command that made it; `None` for the initial ring.
 type RingAfter = (Option<Admin>, Ring);

@@ -337,6 +337,10 @@ pub enum Queue {
     Clients,
     /// Membership changes whose last step was too late for gossip to spread it.
     Moves,
+    /// Gossip that waits in the network while the views of the members differ.
+    Gossip,
+    /// Hints that were stored too late in the cool-down for a scan to deliver them.
+    Hints,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

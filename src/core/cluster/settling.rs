@@ -76,6 +76,10 @@ pub(super) fn backlog(env: &Environment<'_>) -> Option<Queue> {
         }
         _ => false,
     };
+    let is_slow_gossip = |due: Due<&Event, &RunTimer>| match due {
+        Due::Event(Event::Deliver(it)) => it.header.leg == Leg::Gossip && env.now > it.sent_at + IN_PASSING,
+        _ => false,
+    };
     let waits_for_cpu = |node: usize| {
         env.backlogs.get(node).is_some_and(|all| all.iter().any(|(_, one)| !one.header.op.is_background()))
     };
@@ -88,6 +92,8 @@ pub(super) fn backlog(env: &Environment<'_>) -> Option<Queue> {
     let gossip = changed_at.zip(env.config.node.membership.gossip_every);
     if gossip.is_some_and(|(at, every)| env.now.since(at).0 / every.0.max(1) < GOSSIP_ROUNDS) {
         Some(Queue::Moves)
+    } else if !env.views.are_equal() && env.agenda.earliest(is_slow_gossip).is_some() {
+        Some(Queue::Gossip)
     } else if running().any(|node| env.nodes[node].operations_in_storage().next().is_some()) {
         Some(Queue::Storage)
     } else if running().any(waits_for_cpu) {

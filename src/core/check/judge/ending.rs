@@ -32,6 +32,7 @@ impl Judge<'_> {
         self.replicas.take_stock(nodes, &self.truth.keys);
         self.found.backlog = ending.backlog.or(self.were_clients_late().then_some(Queue::Clients));
         self.numbers.may_still_converge = self.may_still_converge(ending);
+        self.found.backlog = self.found.backlog.or(self.are_all_hints_new(nodes).then_some(Queue::Hints));
         self.check_operations(ending);
         self.check_messages(ending);
         self.check_hints(nodes);
@@ -76,6 +77,14 @@ impl Judge<'_> {
                 });
             }
         }
+    }
+
+    /// Whether there are hints, and all were stored in the second half of the cool-down, less than two scans ago.
+    fn are_all_hints_new(&self, nodes: Inspector<'_>) -> bool {
+        let Some(every) = self.config.node.hints.and_then(|hints| hints.scan_every) else { return false };
+        let recently = Span(every.0.saturating_mul(2).min(self.config.settle.0 / 2));
+        let oldest = nodes.iter().filter_map(|node| node.hints().oldest_at()).min();
+        oldest.is_some_and(|oldest| self.now.since(oldest) < recently)
     }
 
     /// Whether the run ended so soon that replicas which differ say nothing about the cluster.

@@ -161,3 +161,19 @@ fn a_stale_read_is_not_a_resurrected_delete_if_a_put_has_replaced_the_tombstone(
     let metrics = &folder.json("out/summary.json")["metrics"];
     assert_eq!((&metrics["stale.reads"], &metrics["resurrected.items"]), (&1.into(), &0.into()));
 }
+
+/// Bob's put loses to the timestamp of Ann's, and he hears of its success only after all disks are gone.
+#[test]
+fn a_write_that_has_hidden_a_later_one_is_lost_with_the_disks() {
+    for heard_after in ["1ms", "500ms"] {
+        let folder = with_client_clocks(&format!(
+            r#""expect": ["losses_are_explained"], "script": [{{ "at": "0s", "skew": {{ "nodes": "client:ann", "by": "2s" }} }},
+            {{ "at": "1s", "client": "ann", "put": {{ "key": "a", "value": "1" }} }},
+            {{ "at": "2s", "client": "bob", "put": {{ "key": "a", "value": "2", "legs": {{ "client_response": "{heard_after}" }} }} }},
+            {{ "at": "2.1s", "wipe": {{ "nodes": "all" }} }}]"#
+        ));
+        folder.ok("run s.json -o out");
+        let metrics = &folder.json("out/summary.json")["metrics"];
+        assert_eq!((&metrics["lost.disk_loss"], &metrics["lost.last_write_wins"]), (&1.into(), &1.into()));
+    }
+}

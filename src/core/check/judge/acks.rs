@@ -54,6 +54,11 @@ impl Judge<'_> {
         quorum == Quorum::Strict || self.config.node.stand_in_acks == Counting::Ignore
     }
 
+    /// Whether any operation counts the answers of stand-ins.
+    pub(super) fn hints_may_count(&self) -> bool {
+        !(0..self.config.node.profiles.len()).all(|number| self.is_strict(QuorumSettingsId(number as _)))
+    }
+
     /// At an ack, W distinct nodes hold the write durably; in a strict quorum as owners.
     fn is_honest(
         &mut self,

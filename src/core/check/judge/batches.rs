@@ -67,6 +67,9 @@ impl Judge<'_> {
         (key, version, redirected): (KeyId, &Version, bool),
         nodes: Inspector<'_>,
     ) {
+        if self.hints_may_count() {
+            self.truth.key_mut(key).had_hint(node, version, self.scheme);
+        }
         let has = |node: NodeId| {
             let held = nodes.get(node).map_or(&[][..], |node| node.versions(key));
             held.iter().any(|held| self.truth.stands_for(key, held, version, self.scheme))

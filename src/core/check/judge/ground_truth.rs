@@ -287,6 +287,17 @@ impl KeyTruth {
         }
     }
 
+    /// A node has had a hint, for which it may have acknowledged any write that the hint covers.
+    pub fn had_hint(&mut self, node: NodeId, hint: &Version, scheme: Scheme) {
+        for write in &mut self.log.writes {
+            let is_known = write.rare.as_ref().is_some_and(|rare| rare.hinted_by.contains(&node));
+            let version = write.version.as_ref().filter(|_| !is_known).and_then(WeakVersion::get);
+            if version.is_some_and(|older| covers(hint, &older, scheme)) {
+                write.rare_mut().hinted_by.push(node);
+            }
+        }
+    }
+
     /// A client sends a write. A blind one replaces what is there without having read it.
     pub fn began(&mut self, op: OpId, is_blind: bool, spent: &mut Spent, memo: &Memo) {
         self.make_room(spent, memo);
@@ -596,13 +607,15 @@ impl KeyTruth {
         unseen
     }
 
-    /// A client has heard that its write is done: it stands, and what it had seen does not any more.
-    pub fn acked(&mut self, version: &Version, now: SimTime, memo: &Memo) {
+    /// A client has heard that its write is done: it stands, and what it had seen does not any more. `newest` is the
+    /// version with the highest timestamp, under last write wins.
+    pub fn acked(&mut self, version: &Version, newest: Option<&Version>, now: SimTime, memo: &Memo) {
         let Some(at) = self.log.position(version) else { return };
         let Write { put, event, .. } = self.log.writes[at];
         self.log.writes[index_of(put)].acked = 1;
         if self.loss_causes.is_some() {
-            self.share_loss_causes(event, memo);
+            let winner = newest.filter(|newest| !covers(version, newest, Scheme::LastWriteWins));
+            self.share_loss_causes(event, winner, memo);
         }
         let is_hidden = self.is_hidden(put);
         let KeyTruth { log, standing, .. } = self;

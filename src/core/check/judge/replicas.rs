@@ -15,7 +15,6 @@ use crate::kernel::ids::{KeyId, NodeId};
 use crate::kernel::time::{SimTime, Span};
 use crate::measure::metrics::{LossCause, SessionGuarantee};
 use crate::measure::wording::counted;
-use crate::protocol::config::QuorumSettingsId;
 use crate::protocol::disk::DiskFate;
 use crate::protocol::node_event::AppliedBy;
 use crate::ring::Placement;
@@ -368,8 +367,7 @@ impl Judge<'_> {
     /// A stand-in has stored a hint.
     pub(super) fn on_hint_stored(&mut self, node: NodeId, key: KeyId, version: &Version, nodes: Inspector<'_>) {
         // A log has a hint of every write. Under last write wins its holder matters only if it counts towards W.
-        let mut profiles = (0..self.config.node.profiles.len()).map(|number| QuorumSettingsId(number as _));
-        let may_matter = self.scheme != Scheme::LastWriteWins || !profiles.all(|profile| self.is_strict(profile));
+        let may_matter = self.scheme != Scheme::LastWriteWins || self.hints_may_count();
         if may_matter && let Some(write) = self.truth.key_mut(key).find_mut(version) {
             write.rare_mut().hinted_by.push(node);
         }

@@ -154,8 +154,10 @@ impl Judge<'_> {
         let Some(version) = version else { return };
         self.numbers.acked += 1;
         self.conditions.last_change = self.now;
-        self.truth.key_mut(key).acked(version, self.now, &self.memo);
-        if matches!(self.scheme, Scheme::LastWriteWins) {
+        let has_timestamps = matches!(self.scheme, Scheme::LastWriteWins);
+        let newest = if has_timestamps { self.conditions.newest.get(key) } else { None };
+        self.truth.key_mut(key).acked(version, newest, self.now, &self.memo);
+        if has_timestamps {
             self.truth.key_mut(key).settle(version);
             self.check_whether_hidden(key, version);
         }

@@ -110,10 +110,13 @@ impl KeyTruth {
     }
 
     /// A write is acknowledged. Those that it had seen survive only through it, so they share its loss causes.
+    /// If it has lost to a `winner` with a higher timestamp, the puts of that one keep their own.
     #[inline(never)]
-    pub(super) fn share_loss_causes(&mut self, version: Event, memo: &Memo) {
+    pub(super) fn share_loss_causes(&mut self, version: Event, winner: Option<&Version>, memo: &Memo) {
         let Some(causes) = &mut self.loss_causes else { return };
         let Write { put, past, .. } = &self.log.writes[index_of(version)];
+        let others = winner.and_then(|winner| self.log.find(winner)).map(|winner| past.without(&winner.puts(), memo));
+        let past = others.as_ref().unwrap_or(past);
         causes
             .sets()
             .for_each(|puts| if puts.has(*put) { puts.merge(past, memo) } else { *puts = puts.without(past, memo) });

@@ -70,7 +70,7 @@ impl Story {
     fn ack(&mut self, version: &Version) {
         let op = self.key().find(version).expect("it was made").op;
         self.truth.key_mut(KEY).ended(op, SimTime(1), |_, write| write.fate = Fate::Acked);
-        self.truth.key_mut(KEY).acked(version, SimTime(1), &Memo::default());
+        self.truth.key_mut(KEY).acked(version, None, SimTime(1), &Memo::default());
     }
 
     fn acked(&mut self, node: u32, context: &[&Version]) -> Version {

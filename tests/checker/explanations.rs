@@ -78,3 +78,32 @@ fn shrinking_stored_results_takes_the_seed_that_has_failed() {
     let (code, text) = said(&place, "shrink all/ --budget 20");
     assert!(code == 0 && text.contains(&format!("-{first}-read_your_writes.json")), "{text}");
 }
+
+/// n1 hears nothing of the put that it has forwarded, and forwards it again after the peer timeout of 100 ms.
+#[test]
+fn a_put_that_is_coordinated_twice_explains_why_its_value_returns() {
+    let scenario = r#"{ "version": 2, "expect": ["linearizable"], "network": { "within_region": "1ms" },
+      "cluster": { "nodes": 4, "ring": { "owners": ["n2", "n3", "n4", "n1"] }, "replication": { "quorum": "strict" } },
+      "keys": { "K": { "first": "n2" } }, "script": [
+        { "at": "0s", "client": "ann", "put": { "key": "K", "value": "old", "via": "n1", "legs": { "forward": { "n2": "150ms" } } } },
+        { "at": "120ms", "client": "bob", "update": { "key": "K", "add": "new", "remove": "old", "via": "n3" } },
+        { "at": "300ms", "client": "bob", "get": { "key": "K", "via": "n3" } }] }"#;
+    let (code, text) = said(&folder(&[("twice.json", scenario)]), "check twice.json --as-is --seeds 1");
+    let text = in_one_line(&text);
+    assert!(code == 1 && text.contains("At 151 ms n2 coordinates the write again"), "{text}");
+    assert!(text.contains("one write was coordinated twice"), "{text}");
+}
+
+/// n1 stamps a put with 2.1 s. Its clock is right again at 1 s, but it stamps Ann's next put with no less.
+#[test]
+fn a_skew_that_has_ended_is_named_as_the_cause_of_a_timestamp() {
+    let scenario = r#"{ "version": 2, "expect": ["read_your_writes"],
+      "cluster": { "nodes": 3, "versioning": "last_write_wins", "replication": { "quorum": "strict" } }, "script": [
+        { "at": "0s", "for": "1s", "skew": { "nodes": "n1", "by": "2s" } },
+        { "at": "100ms", "client": "ann", "put": { "key": "other", "value": "0", "via": "n1" } },
+        { "at": "1.1s", "client": "ann", "put": { "key": "K", "value": "1", "via": "n1" } },
+        { "at": "1.2s", "client": "bob", "put": { "key": "K", "value": "2", "via": "n2" } },
+        { "at": "1.3s", "client": "bob", "get": { "key": "K" } }] }"#;
+    let (code, text) = said(&folder(&[("skew.json", scenario)]), "check skew.json --as-is --seeds 1");
+    assert!(code == 1 && in_one_line(&text).contains("(clock of n1 2 s ahead until shortly before"), "{text}");
+}

@@ -54,7 +54,10 @@ impl WriteTracker<'_> {
         match property {
             Regular | ReadYourWrites | MonotonicReads | Linearizable => {
                 let is_meant = |read: &&Operation| property == Linearizable || read.ended_at() == at;
-                self.reads().filter(is_meant).find_map(|read| self.explain_read(read, property))
+                let missed = self.reads().filter(is_meant).find_map(|read| self.explain_read(read, property));
+                missed.or_else(|| {
+                    self.reads().filter(|_| property == Linearizable).find_map(|it| self.explain_return(it))
+                })
             }
             NoLostAcknowledgedWrites | RecreatedKeysSurvive | PruningIsSafe => Some(self.explain_loss(write?)),
             MonotonicWrites | WritesFollowReads => self.explain_order(write?, property, (*site.nodes.first()?, at)),
@@ -98,6 +101,22 @@ impl WriteTracker<'_> {
         events.extend(lacking.map(|node| self.absence(write, *node, read.answered_at(*node))));
         events.push((read.ended_at(), format!("{}, and misses the write", self.clause(read))));
         Some(Explanation::new(events, self.cause_in_words(read, write)))
+    }
+
+    /// A read returns a write that another had replaced, since a second version was made of it.
+    fn explain_return(&self, read: &Operation) -> Option<Explanation> {
+        let mut repeated = self.writes().filter(|write| write.made.len() > 1 && read.returns(write));
+        let (write, heir) = repeated.find_map(|write| {
+            let is_heir = |heir: &&Operation| heir.began > write.began && self.replaces(heir, write);
+            let mut heirs = self.writes().filter(is_heir);
+            Some((write, heirs.find(|heir| heir.is_acknowledged_by(read.began) || read.returns(heir))?))
+        })?;
+        let again = |(at, node): &(SimTime, NodeId)| (*at, format!("{} coordinates the write again", self.name(*node)));
+        let mut events = Vec::from_iter([self.write_event(write)].into_iter().chain(write.made[1..].iter().map(again)));
+        events.push((heir.began, format!("{}; it replaces the first version of the write", self.write_event(heir).1)));
+        events.push((read.ended_at(), format!("{}, and returns the write again", self.clause(read))));
+        let cause = "one write was coordinated twice after a timeout, and its second version brings the value back";
+        Some(Explanation::new(events, cause.into()))
     }
 
     fn explain_missing_initial_value(&self, read: &Operation) -> Option<Explanation> {

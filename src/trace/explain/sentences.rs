@@ -149,8 +149,15 @@ impl WriteTracker<'_> {
     pub(super) fn why_hidden(&self, write: &Operation, rival: &Operation) -> String {
         let (winner, loser) = (self.subject(rival), self.subject(write));
         let stamps = [write, rival].map(|it| it.version.as_ref().map(Version::stamp));
-        let skew =
-            rival.skew.or(write.skew).map(|step| self.names.action(&self.names.config.steps[step as usize].action));
+        let skews = [write.skew.filter(|skew| !skew.has_ended), rival.skew];
+        let skew = skews.into_iter().flatten().max_by_key(|skew| !skew.has_ended).map(|skew| {
+            let words = self.names.action(&self.names.config.steps[skew.step as usize].action);
+            if skew.has_ended {
+                format!("{words} until shortly before, and its timestamps never go back")
+            } else {
+                words
+            }
+        });
         let is_truncated = [write, rival].iter().any(|it| it.version.as_ref().is_some_and(Version::is_truncated));
         match self.names.config.node.versioning.scheme {
             Scheme::LastWriteWins if stamps[0] == stamps[1] => {

@@ -75,10 +75,18 @@ pub(super) struct Operation {
     pub version: Option<Version>,
     /// The writes in its context.
     pub parents: Vec<OpId>,
-    /// The step that skewed the clock which has stamped it.
-    pub skew: Option<u32>,
+    /// The latest skew of the clock that has stamped it.
+    pub skew: Option<Skew>,
+    /// When a version was made of it, and where. That happens twice if a forwarded write seems lost, or is retried.
+    pub made: Vec<(SimTime, NodeId)>,
     /// In the order of time. A read has an arrival for each answer.
     pub fates: Vec<(SimTime, NodeId, Fate)>,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Skew {
+    pub step: u32,
+    pub has_ended: bool,
 }
 
 /// A write that a node holds, with the owner if it holds a hint.
@@ -98,7 +106,7 @@ pub(crate) struct WriteTracker<'a> {
     placement: Option<Rc<Placement>>,
     former_placement: Option<Rc<Placement>>,
     lost_disks: Vec<(SimTime, NodeId)>,
-    skews: Vec<u32>,
+    skews: Vec<Skew>,
     /// The number of stale reads of each cause; `None` if it is not known.
     pub stale_reads: BTreeMap<Option<Cause>, u64>,
     /// The reads that missed a write of their own session, likewise.
@@ -159,10 +167,10 @@ impl<'a> WriteTracker<'a> {
             return;
         }
         let (owners, former_owners, suspected, counted, read, parents, fates) = Default::default();
-        let (ended, coordinator, version, skew) = Default::default();
+        let (ended, coordinator, version, skew, made) = Default::default();
         #[rustfmt::skip]
         let operation = Operation {
-            id, kind, key, is_part, began, ended, coordinator, owners, former_owners, suspected, counted, read, version, parents, skew, fates,
+            id, kind, key, is_part, began, ended, coordinator, owners, former_owners, suspected, counted, read, version, parents, skew, made, fates,
         };
         self.operations.insert(id, operation);
         if kind != OpKind::Get || self.only.is_some() {
@@ -236,14 +244,15 @@ impl<'a> WriteTracker<'a> {
     fn on_node_event(&mut self, at @ (now, node): (SimTime, NodeId), event: &NodeEvent, nodes: Inspector<'_>) {
         match event {
             NodeEvent::Coordinated { op, version, context, .. } => {
-                let is_of_it = |step: &u32| match &self.names.config.steps[*step as usize].action {
+                let is_of_it = |skew: &Skew| match &self.names.config.steps[skew.step as usize].action {
                     Action::Fault(Fault::Skew { nodes, clients, .. }) => nodes.contains(&node) || !clients.is_empty(),
                     _ => false,
                 };
-                let skew = self.skews.iter().copied().rfind(is_of_it);
+                let skew = self.skews.iter().copied().filter(is_of_it).max_by_key(|skew| !skew.has_ended);
                 let Some(write) = self.on_coordinator(*op, node, nodes) else { return };
                 write.parents = context.iter().map(|parent| operation_of(parent.write())).collect();
                 (write.version, write.skew) = (Some(version.clone()), skew);
+                write.made.push((now, node));
             }
             NodeEvent::Counted { op, from, .. } => {
                 let operation = self.on_coordinator(*op, node, nodes).filter(|it| it.ended.is_none());
@@ -323,8 +332,14 @@ impl Observer for WriteTracker<'_> {
             Observation::DataLost { node, crash, nodes } => {
                 self.on_data_lost((now, node), crash.unwrap_or(DiskFate::Lost), nodes);
             }
-            Observation::FaultBegins { step } => self.skews.push(step),
-            Observation::FaultEnds { step, .. } => self.skews.retain(|active| *active != step),
+            Observation::FaultBegins { step } => {
+                let is_skew =
+                    matches!(self.names.config.steps[step as usize].action, Action::Fault(Fault::Skew { .. }));
+                self.skews.extend(is_skew.then_some(Skew { step, has_ended: false }));
+            }
+            Observation::FaultEnds { step, .. } => {
+                self.skews.iter_mut().filter(|skew| skew.step == step).for_each(|skew| skew.has_ended = true);
+            }
             _ => {}
         }
     }

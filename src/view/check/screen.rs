@@ -22,7 +22,11 @@ impl Report<'_> {
     /// The summary of the check, which fits on one screen.
     pub fn text(&self) -> String {
         let shown = self.seeds.violations().into_iter().take(VIOLATIONS_SHOWN);
-        let asserted = Vec::from_iter(shown.filter_map(|(what, _)| self.harm_of_violation(what)));
+        // Where several harms make up a violation, each has a line, so that the numbers of runs add up.
+        let harm = |(what, runs): (&str, Vec<_>)| {
+            self.harm_of_violation(what).filter(|harm| harm.runs_with >= runs.len() as u64)
+        };
+        let asserted = Vec::from_iter(shown.filter_map(harm));
         let others = self.worst_harms().filter(|harm| !asserted.contains(harm));
         let mut others = Vec::from_iter(others.map(|harm| {
             let healthy = if harm.occurs_without_faults() == Some(true) { "; also without faults" } else { "" };

@@ -9,6 +9,7 @@ env:
   DYNAMO_SIM_REV: COMMIT
   SCENARIO: cluster.json
   SEEDS: 80
+  # Take 1 if the scenario expects "all", which needs far more stories.
   FAULTS: 3
   DRILLS: node-down rolling-restart
   DRILL_SEEDS: 10

@@ -79,18 +79,19 @@ fn shrinking_stored_results_takes_the_seed_that_has_failed() {
     assert!(code == 0 && text.contains(&format!("-{first}-read_your_writes.json")), "{text}");
 }
 
-/// n1 hears nothing of the put that it has forwarded, and forwards it again after the peer timeout of 100 ms.
+/// n1 forwards the put at 1 ms, and again after the peer timeout of 100 ms. Each forward takes 150 ms.
 #[test]
 fn a_put_that_is_coordinated_twice_explains_why_its_value_returns() {
     let scenario = r#"{ "version": 2, "expect": ["linearizable"], "network": { "within_region": "1ms" },
       "cluster": { "nodes": 4, "ring": { "owners": ["n2", "n3", "n4", "n1"] }, "replication": { "quorum": "strict" } },
       "keys": { "K": { "first": "n2" } }, "script": [
-        { "at": "0s", "client": "ann", "put": { "key": "K", "value": "old", "via": "n1", "legs": { "forward": { "n2": "150ms" } } } },
-        { "at": "120ms", "client": "bob", "update": { "key": "K", "add": "new", "remove": "old", "via": "n3" } },
-        { "at": "300ms", "client": "bob", "get": { "key": "K", "via": "n3" } }] }"#;
+        { "at": "0s", "client": "ann", "put": { "key": "K", "value": "old", "via": "n1", "legs": { "forward": "150ms" } } },
+        { "at": "160ms", "client": "bob", "get": { "key": "K", "via": "n3" } },
+        { "at": "170ms", "client": "bob", "put": { "key": "K", "value": "new", "via": "n3" } },
+        { "at": "500ms", "client": "bob", "get": { "key": "K", "via": "n3" } }] }"#;
     let (code, text) = said(&folder(&[("twice.json", scenario)]), "check twice.json --as-is --seeds 1");
     let text = in_one_line(&text);
-    assert!(code == 1 && text.contains("At 151 ms n2 coordinates the write again"), "{text}");
+    assert!(code == 1 && text.contains("At 251 ms n3 coordinates the write again"), "{text}");
     assert!(text.contains("one write was coordinated twice"), "{text}");
 }
 
@@ -105,5 +106,5 @@ fn a_skew_that_has_ended_is_named_as_the_cause_of_a_timestamp() {
         { "at": "1.2s", "client": "bob", "put": { "key": "K", "value": "2", "via": "n2" } },
         { "at": "1.3s", "client": "bob", "get": { "key": "K" } }] }"#;
     let (code, text) = said(&folder(&[("skew.json", scenario)]), "check skew.json --as-is --seeds 1");
-    assert!(code == 1 && in_one_line(&text).contains("(clock of n1 2 s ahead until shortly before"), "{text}");
+    assert!(code == 1 && in_one_line(&text).contains("(clock of n1 2000 ms ahead until shortly before"), "{text}");
 }

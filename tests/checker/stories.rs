@@ -1,10 +1,13 @@
 //! `check --exhaustive` finds the fewest faults that violate a property.
 
+use std::process::Command;
+
+use dynamo_sim::scenario::swarm;
 use dynamo_sim::{ExhaustiveCheck, ExhaustiveOptions, Scenario, Status};
 use serde_json::{Value as Json, json};
 
 use super::statuses::{said, with};
-use crate::common::{read, read_json};
+use crate::common::{PROGRAM, first_lines, folder, other_build, printed, read, read_json, status};
 
 fn stories(file: &Json, faults: u32) -> ExhaustiveCheck {
     let mut options = ExhaustiveOptions::default();
@@ -81,25 +84,30 @@ fn lost_disks_under_a_strict_quorum_take_as_many_faults_as_arithmetic_says() {
     }
 }
 
-/// The eighth example needs eleven coordinators.
+/// Naming the property keeps the search short. The eighth example needs eleven coordinators.
 #[test]
 #[ignore = "slow"]
 fn stories_find_the_harms_of_the_counterexamples_from_their_clusters_alone() {
+    let lost = "no_lost_acknowledged_writes";
     let harms = [
-        ("ce-1-new-old-inversion", "monotonic_reads", 0, "under way or has failed"),
-        ("ce-2-failed-write-visible", "monotonic_reads", 0, "under way or has failed"),
-        ("ce-3-sloppy-stale-after-ack", "regular", 1, ""),
-        ("ce-4-quorum-member-loses-disk", "regular", 1, "lost its disk"),
-        ("ce-6-same-coordinator", "no_lost_acknowledged_writes", 0, "vector clock"),
-        ("ce-7-read-one-write-all", "regular", 1, ""),
+        ("ce-1-new-old-inversion", "put", "monotonic_reads", 0, "under way or has failed"),
+        ("ce-2-failed-write-visible", "put", "monotonic_reads", 0, "under way or has failed"),
+        ("ce-3-sloppy-stale-after-ack", "put", "regular", 1, "a stand-in counted"),
+        ("ce-4-quorum-member-loses-disk", "put", "regular", 1, "lost its disk"),
+        ("ce-5-skewed-clock", "put", lost, 1, "came first but has the higher timestamp (clock of"),
+        ("ce-6-same-coordinator", "update", lost, 0, "vector clock"),
+        ("ce-7-read-one-write-all", "put", "read_your_writes", 1, "a stand-in counted"),
     ];
-    for (example, property, faults, cause) in harms {
-        let cluster = read_json(format!("scenarios/{example}.json"))["cluster"].take();
-        let file =
-            json!({ "version": 2, "duration": "10s", "cluster": cluster, "chaos": { "wipe": "on", "skew": "on" } });
-        let check = stories(&file, faults);
-        let found = check.findings().iter().find(|finding| finding.property == property).unwrap();
-        assert!(found.cause.as_ref().is_some_and(|own| own.contains(cause)), "{example}: {}", check.details());
+    for (example, write, property, faults, cause) in harms {
+        let file = json!({
+            "version": 2, "duration": "10s", "chaos": { "wipe": "on", "skew": "on" }, "expect": [property],
+            "cluster": read_json(format!("scenarios/{example}.json"))["cluster"],
+            "clients": [{ "count": 2, "arrival": "closed", "mix": { "get": 1, write: 1 } }],
+        });
+        let check = stories(&file, 1);
+        let found = &check.findings()[0];
+        let has_cause = found.cause.as_ref().is_some_and(|own| own.contains(cause));
+        assert!(found.faults == Some(faults) && has_cause, "{example}: {}", check.details());
     }
 }
 
@@ -117,29 +125,46 @@ fn the_grid_of_the_readme_is_what_stories_and_arithmetic_give() {
     }
 }
 
-/// The configurations are those that `check` draws without a file, also with each store.
-#[test]
-#[ignore = "slow"]
-#[expect(clippy::disallowed_methods, reason = "the variable only says how many configurations are drawn")]
-fn no_story_violates_a_guarantee_of_a_drawn_configuration() {
-    use dynamo_sim::scenario::swarm;
-    let count = std::env::var("DRAWN_CONFIGURATIONS").map_or(5, |count| count.parse().unwrap());
-    let mut violated = Vec::new();
-    for seed in 1..=count {
+/// Tries stories on the configurations that `check` draws without a file, also with each store.
+fn assert_that_no_story_violates_a_guarantee(configurations: u64, budget: &str) {
+    let (place, mut violated) = (folder(&[]), Vec::new());
+    for seed in 1..=configurations {
         let store =
             [None, Some("cassandra-4.1"), Some("cassandra-5.0"), Some("scylladb-6"), Some("riak-3")][seed as usize % 5];
         let set = Vec::from_iter(store.map(|store| ("store".to_string(), store.to_string())));
         let (loaded, _) = swarm::load(&swarm::built_in(), &set, Some(seed)).unwrap();
         let mut file: Json = serde_json::from_str(&loaded.settings[0].spec.single(seed).to_string()).unwrap();
         file["expect"] = json!(["all"]);
-        let mut options = ExhaustiveOptions::default();
-        (options.faults, options.budget) = (1, 400);
-        let check = Scenario::from_text(&file.to_string()).unwrap().check_exhaustively_with(&options).unwrap();
-        assert!(check.story_count() > 0, "seed {seed}");
-        let failed = check.findings().iter().filter(|finding| finding.status == Status::Violated);
-        violated.extend(failed.map(|it| format!("seed {seed}: {}: {:?} {:?}", it.property, it.steps, it.cause)));
+        // With two kinds of operation, and mostly one client, the budget reaches the stories that have a fault.
+        let mut group = file["clients"][0].take();
+        let write = ["put", "update", "put", "delete"][seed as usize % 4];
+        group["mix"] = json!({ "get": 1, write: 1 });
+        group["count"] = json!(if seed % 3 == 0 { 2 } else { 1 });
+        file["clients"] = json!([group]);
+        place.write("drawn.json", file.to_string());
+        let output = Command::new(other_build().unwrap_or(PROGRAM.into()))
+            .args(["check", "drawn.json", "--exhaustive", "--faults", "1", "--budget", budget])
+            .current_dir(place.path())
+            .output()
+            .unwrap();
+        println!("seed {seed}: {}", first_lines(1, &printed(&output)));
+        if ![0, 3].contains(&status(&output)) {
+            violated.push(format!("seed {seed}: {file}\n{}", printed(&output)));
+        }
     }
-    assert!(violated.is_empty(), "{violated:#?}");
+    assert!(violated.is_empty(), "{}", violated.join("\n"));
+}
+
+#[test]
+#[ignore = "slow"]
+fn no_story_violates_a_guarantee_of_a_few_drawn_configurations() {
+    assert_that_no_story_violates_a_guarantee(5, "400");
+}
+
+#[test]
+#[ignore = "too slow for CI: 600,000 stories; DYNAMO_SIM may name a release build"]
+fn no_story_violates_a_guarantee_of_many_drawn_configurations() {
+    assert_that_no_story_violates_a_guarantee(200, "3000");
 }
 
 /// A node that joins without data answers for its keys before the former owner has handed them over.

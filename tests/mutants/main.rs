@@ -296,6 +296,20 @@ fn a_seeded_bug_that_repeats_a_node_in_a_preference_list_is_reported_as_a_violat
     assert!(matches!(found, Finding::Violated { violations: 1.., .. }), "{found:?}");
 }
 
+/// Neither bug needs a fault: a late write is enough to show it.
+#[test]
+fn stories_catch_a_dishonest_acknowledgement_and_a_read_without_merging() {
+    let file = r#"{ "version": 2, "duration": "10s", "expect": ["acks_are_honest", "regular"],
+      "cluster": { "nodes": 3, "replication": { "quorum": "strict" } },
+      "clients": [ { "arrival": "closed", "mix": { "get": 1, "put": 1 } } ] }"#;
+    let folder = folder(&[("s.json", file)]);
+    assert_eq!(program(&folder, "check s.json --exhaustive --faults 0").0, Some(0));
+    for (mutant, property) in [("M01", "acks_are_honest"), ("M04", "regular")] {
+        let verdict = format!("{property} is violated without any fault");
+        folder.exits(&format!("check s.json --exhaustive --faults 0 --mutant {mutant}"), 1, &[&verdict]);
+    }
+}
+
 /// Three settings of twelve seeds; the bug is met in two runs of the first.
 const POINTS: &str = r#"{
   "version": 1, "duration": "500ms", "settle": "1s", "cluster": { "nodes": 5 },

@@ -72,7 +72,10 @@ impl Report {
             }
             (Status::Inconclusive, Some(first), _) => {
                 let budget = stories(self.limits.stories);
-                format!("Inconclusive: {}, but {budget} were too few to go on; raise --budget.", first.sentence())
+                format!(
+                    "Inconclusive: {}, but {budget} were too few to go on; raise --budget, or lower --faults.",
+                    first.sentence()
+                )
             }
             (_, Some(first), _) if first.faults.is_none() => {
                 format!("Failed: {}, though one was expected to.", first.sentence())

@@ -126,6 +126,7 @@ fn the_grid_of_the_readme_is_what_stories_and_arithmetic_give() {
 }
 
 /// Tries stories on the configurations that `check` draws without a file, also with each store.
+#[expect(clippy::disallowed_macros, reason = "with --nocapture it shows how far each search has come")]
 fn assert_that_no_story_violates_a_guarantee(configurations: u64, budget: &str) {
     let (place, mut violated) = (folder(&[]), Vec::new());
     for seed in 1..=configurations {

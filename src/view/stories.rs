@@ -98,7 +98,8 @@ impl Report {
             finding.status = if searched.stories == 0 { Status::Inconclusive } else { finding.status };
             if let Answer::Violated { story, spec, example } = answer {
                 let (steps, cause) = telling::told(stage, &story, &spec, goal.property)?;
-                let about = format!("Violates {} with {}.", finding.property, counted(story.faults(), "fault"));
+                let about =
+                    format!("A test of {}: a story with {}.", finding.property, counted(story.faults(), "fault"));
                 finding.story = Some(stage.file_of(&spec, goal, &about));
                 (finding.steps, finding.cause) = (steps, Some(cause.unwrap_or(example)));
             }

@@ -184,3 +184,53 @@ fn one_join_without_data_makes_a_read_of_one_replica_stale() {
         check.text()
     );
 }
+
+/// The new ring's write quorum and the old ring's read quorum need not meet while only some nodes know that the join is
+/// complete.
+#[test]
+fn one_join_makes_a_read_of_a_strict_quorum_stale_while_its_end_spreads() {
+    let file = json!({
+        "version": 2, "duration": "10s", "chaos": ["join"], "expect": ["regular"],
+        "cluster": { "nodes": 3, "spares": 1, "replication": { "quorum": "strict" } },
+        "clients": [{ "arrival": "closed", "mix": { "get": 1, "put": 1 } }],
+    });
+    let check = stories(&file, 1);
+    assert!(
+        check.findings()[0].faults == Some(1) && check.text().contains("owners of the key changed"),
+        "{}",
+        check.text()
+    );
+}
+
+/// With N = 2 and W = 1, a write rests on hints alone only if both owners are down.
+#[test]
+fn two_crashes_lose_a_write_whose_hints_expire() {
+    for (ttl, faults) in [("2s", Some(2)), ("never", None)] {
+        let file = json!({
+            "version": 2, "duration": "10s", "chaos": ["crash"], "expect": ["no_lost_acknowledged_writes"],
+            "cluster": { "nodes": 4, "versioning": "dotted", "replication": { "n": 2, "r": 1, "w": 1 }, "hints": { "ttl": ttl } },
+            "clients": [{ "arrival": "closed", "mix": { "put": 1 } }],
+        });
+        let check = stories(&file, 2);
+        assert_eq!(check.findings()[0].faults, faults, "{}", check.text());
+        let is_told =
+            ["a hint that expired", "is down during the following put and wait"].map(|it| check.text().contains(it));
+        assert_eq!(is_told, [faults.is_some(); 2], "{}", check.text());
+    }
+}
+
+/// With W = N the put waits for its late message. A get that still began at the old time would overlap it, and could
+/// return the old value without being stale.
+#[test]
+fn the_read_of_a_story_waits_for_a_write_that_has_become_slower() {
+    let file = json!({
+        "version": 2, "duration": "10s", "chaos": ["crash"], "expect": ["stale.reads = 0"],
+        "cluster": { "nodes": 3, "replication": { "r": 1, "w": 1, "quorum": "strict" } },
+        "clients": [
+            { "name": "writers", "arrival": "closed", "mix": { "put": 1 } },
+            { "name": "readers", "arrival": "closed", "mix": { "get": 1 } }],
+    });
+    let place = folder(&[("story.json", stories(&file, 0).findings()[0].story.as_ref().unwrap())]);
+    place.exits("trace story.json", 0, &["get K: v0"]);
+    place.exits("trace story.json --set cluster.replication.w=3", 0, &["get K: v1"]);
+}

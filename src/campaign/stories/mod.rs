@@ -23,4 +23,4 @@ pub(crate) use plots::Next;
 pub(crate) use script::KEY;
 pub(crate) use search::{Answer, Limits, Search, Searched};
 pub(crate) use stage::Stage;
-pub(crate) use story::{Outage, Story, Twist};
+pub(crate) use story::{Act, Outage, Story, Twist};

@@ -4,7 +4,7 @@
 //! that holds something of the key (Alvaro et al., "Lineage-driven Fault Injection", 2015).
 
 use super::plots::{Client, Cue, Next};
-use super::probe::Observed;
+use super::probe::{NodeState, Observed};
 use super::stage::{Part, Stage};
 use super::state::Row;
 use super::story::{Act, Outage, Story, Twist};
@@ -19,9 +19,6 @@ use crate::workload::OpKind;
 
 const MAY_BE_LATE: [Leg; 3] = [Leg::WriteRequest, Leg::ReadResponse, Leg::ReadRepair];
 const MAY_BE_LOST: [Leg; 5] = [Leg::WriteRequest, Leg::WriteAck, Leg::ReadRequest, Leg::ReadRepair, Leg::Forward];
-
-/// The moments of a join at which the next operation may begin, in half rounds of gossip.
-const HALF_ROUNDS: [u8; 6] = [1, 2, 3, 4, 6, 10];
 
 /// A story that has run.
 pub(super) struct Moves<'a> {
@@ -58,24 +55,34 @@ impl Moves<'_> {
                 let is_spared = |node| act.twists.iter().all(|twist| twist.node() != Some(node));
                 let spared = self.distinct(rows).into_iter().filter(|(_, node)| is_spared(*node));
                 twists.extend(spared.flat_map(|(at, node)| self.in_gap(at, node)));
-                let has_join = self.story.twists().any(|twist| matches!(twist, Twist::Join(_)));
+                let has_join = self.story.has_join();
                 twists.extend(self.stage.joiner.filter(|_| !has_join).map(Twist::Join));
-                let expires = self.stage.tombstone_life().is_some();
+                let (tombstones, hints) = (self.stage.tombstone_life().is_some(), self.stage.hint_life().is_some());
+                let may_expire = |it: &NodeState| it.has_tombstone && tombstones || !it.hints.is_empty() && hints;
                 let mut nodes = self.seen.nodes.iter();
                 let is_pending =
-                    nodes.any(|it| !it.awaited.is_empty() || it.is_coordinating || it.has_tombstone && expires);
-                let joins_now = act.twists.iter().any(|twist| matches!(twist, Twist::Join(_)));
-                let waits = HALF_ROUNDS
-                    .map(Some)
-                    .into_iter()
-                    .filter(|_| joins_now)
-                    .chain((is_pending || has_join).then_some(None));
+                    has_join || nodes.any(|it| !it.awaited.is_empty() || it.is_coordinating || may_expire(it));
                 let has_wait = act.twists.iter().any(|twist| matches!(twist, Twist::Wait(_)));
-                twists.extend(waits.filter(|_| !has_wait).map(Twist::Wait));
+                twists.extend((is_pending && !has_wait).then_some(Twist::Wait(None)));
             }
         }
         twists.retain(|twist| !act.twists.contains(twist));
         twists
+    }
+
+    /// If the story has just waited for a join, those that wait only until a node has learnt of one of its steps.
+    pub fn shorter_waits(&self) -> Vec<Story> {
+        let (act, pause) = (self.story.last(), self.stage.pace.pause);
+        let changes = self.seen.view_changes.iter().filter(|at| **at > act.at + pause);
+        let mut waits = Vec::from_iter(changes.map(|at| pause * (at.0 - act.at.0).div_ceil(pause.0)));
+        waits.dedup();
+        let shortened = |wait| {
+            let mut story = self.story.clone();
+            let last = story.acts.last_mut()?.twists.last_mut().filter(|twist| **twist == Twist::Wait(None))?;
+            *last = Twist::Wait(Some(wait));
+            Some(story)
+        };
+        waits.into_iter().filter_map(shortened).collect()
     }
 
     /// Whether late answers alone let any R replicas answer a read, so that no fault adds anything.
@@ -191,7 +198,7 @@ impl Moves<'_> {
             true => earlier.map(|(_, via)| via).filter(is_running),
             false => None,
         };
-        let has_joined = self.story.twists().any(|twist| matches!(twist, Twist::Join(_)));
+        let has_joined = self.story.has_join();
         contacts.extend(
             stage.joiner.filter(|node| has_joined && is_running(node) && role.contacts.contains(&node.index())),
         );

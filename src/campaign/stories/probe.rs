@@ -28,6 +28,8 @@ pub(super) struct NodeState {
     pub is_coordinating: bool,
     /// The operations whose messages are on their way to it.
     pub awaited: Vec<u64>,
+    /// The hash of its view of the members.
+    pub view: u64,
 }
 
 #[derive(Clone, Default, Debug)]
@@ -47,6 +49,8 @@ pub(super) struct Observed {
     was_under_way: bool,
     /// The last write that was acknowledged.
     pub latest_write: Option<u64>,
+    /// When a node has learnt of a step of a join.
+    pub view_changes: Vec<Span>,
 }
 
 impl Observed {
@@ -105,6 +109,7 @@ impl<'a> Probe<'a> {
                 suspects: node.suspects().collect(),
                 is_coordinating: node.requests_open() > 0,
                 awaited: awaited.map(|header| header.op.0).collect(),
+                view: node.view().hash() as u64,
             })
         };
         self.seen.nodes = self.parts.iter().map(|part| state(part).unwrap_or_default()).collect();
@@ -114,7 +119,7 @@ impl<'a> Probe<'a> {
 
 impl Observer for Probe<'_> {
     fn interest(&self) -> Interest {
-        Interest { operations: true, messages: true, faults: true, answers: true, ..Interest::default() }
+        Interest { operations: true, messages: true, faults: true, notes: true, answers: true, ..Interest::default() }
     }
 
     fn observe(&mut self, now: SimTime, observation: &Observation<'_>) {
@@ -149,6 +154,9 @@ impl Observer for Probe<'_> {
                 let leg = if matches!(self.current, Some((_, true))) { Leg::ReadResponse } else { Leg::WriteAck };
                 self.seen.counted.extend(from.iter().map(|replica| (leg, *replica)));
                 self.seen.coordinator = Some(*node);
+            }
+            Observation::Node { node, note: NodeEvent::ViewChanged, .. } if self.seen.at.is_none() => {
+                self.seen.view_changes.extend(self.parts.iter().any(|part| part.node == *node).then_some(Span(now.0)));
             }
             Observation::Inspected { nodes } => self.inspect(now, *nodes),
             _ => {}

@@ -85,6 +85,31 @@ impl Stage {
         Spec { keys: Map(keys), script: writer.steps, ..spec }
     }
 
+    /// Lets each step follow the operation before it. At fixed times, a change that makes a write slower would let the
+    /// read overlap it, and the story would pass whether or not the cluster is mended.
+    pub(super) fn in_sequence(&self, story: &Story, spec: &Spec) -> Spec {
+        let (mut spec, mut operations) = (spec.clone(), Vec::new());
+        let pairs = story.acts.windows(2).filter_map(|pair| Some((pair[0].operation?.0, &pair[0].twists, pair[1].at)));
+        for (number, (cue, twists, gap_at)) in pairs.enumerate() {
+            let name = Name(format!("op-{}", number + 1));
+            operations.extend((cue.next == Next::AfterIt).then(|| (name, gap_at, self.rest_after(twists))));
+        }
+        for step in &mut spec.script {
+            let Some((name, gap_at, rest)) = operations.iter().rfind(|(_, gap_at, _)| step.at >= Some(*gap_at)) else {
+                continue;
+            };
+            let plus = step.at.take().map(|at| DistSpec::Constant(Span(at.0 - gap_at.0) + *rest + self.pace.pause));
+            (step.after, step.plus) = (Some(name.clone()), plus);
+        }
+        spec
+    }
+
+    /// How long after its end an operation with these twists has no more answers under way.
+    fn rest_after(&self, twists: &[Twist]) -> Span {
+        let has_slow_answer = twists.iter().any(|twist| matches!(twist, Twist::Late(Leg::ReadResponse, _)));
+        self.pace.pause + if has_slow_answer { self.pace.slow } else { Span::ZERO }
+    }
+
     pub(crate) fn config_of(&self, spec: &Spec) -> Result<RunConfig, InputError> {
         let config = config_or_error(spec, spec.seed.0, &self.files)?;
         Ok(RunConfig { precomputed: Arc::clone(&self.precomputed), ..config })
@@ -105,20 +130,18 @@ impl Stage {
 
     /// How much time passes in a gap, if it has a wait.
     pub(crate) fn wait_in(&self, story: &Story, gap: usize) -> Option<Span> {
-        let rounds = story.acts[gap]
-            .twists
-            .iter()
-            .find_map(|it| if let Twist::Wait(rounds) = it { Some(*rounds) } else { None })?;
-        if let Some(rounds) = rounds {
-            let period = self.spec.cluster.membership.gossip_every.0?;
-            return Some(Span(period.0 / 2) * rounds.into());
+        let twists = &story.acts[gap].twists;
+        let given = twists.iter().find_map(|it| if let Twist::Wait(time) = it { Some(*time) } else { None })?;
+        if given.is_some() {
+            return given;
         }
         let so_far = || story.acts[..=gap].iter();
         let has_join = so_far().flat_map(|act| &act.twists).any(|twist| matches!(twist, Twist::Join(_)));
         let has_delete = so_far().any(|act| act.operation.is_some_and(|(cue, _)| cue.kind == OpKind::Delete));
         let of_join = has_join.then(|| self.spec.cluster.transfer.wait + JOIN_TIME);
         let of_tombstones = self.tombstone_life().filter(|_| has_delete).map(|life| life * 2 + self.pace.patience());
-        Some(of_join.into_iter().chain(of_tombstones).fold(self.pace.patience(), Span::max))
+        let of_hints = self.hint_life().filter(|_| twists.iter().any(|twist| matches!(twist, Twist::StaysOut(_))));
+        Some([of_join, of_tombstones, of_hints].into_iter().flatten().fold(self.pace.patience(), Span::max))
     }
 
     /// How long a story waits until an outage is noticed; `None` if no time is needed.
@@ -224,8 +247,7 @@ impl Writer<'_> {
         let count = self.story.acts[..=number].iter().filter(|act| act.operation.is_some()).count();
         let name = Name(format!("op-{count}"));
         self.steps.push(Step { name: Some(name.clone()), ..self.request(at, (cue, via), (KEY, count), twists) });
-        let has_slow_answer = twists.iter().any(|twist| matches!(twist, Twist::Late(Leg::ReadResponse, _)));
-        let rest = pace.pause + if has_slow_answer { pace.slow } else { Span::ZERO };
+        let rest = self.stage.rest_after(twists);
         match cue.next {
             Next::AfterIt => (rest, Some(name)),
             Next::WhileUnderWay => (at + rest + pace.pause, None),

@@ -211,19 +211,21 @@ impl<'a> Search<'a> {
         }
         let Some(at) = ended_at.map(|at| self.rounded(at)) else { return Ok(played) };
         let story = job.story.followed_by(Act { at, operation: None, twists: Vec::new() });
-        let settled = |ending| -> Result<(Spec, RunResult), InputError> {
-            let spec = stage.spec_of(&story, ending);
+        let settled = |spec: Spec| -> Result<(Spec, RunResult), InputError> {
             let run = simulate_observed(&stage.config_of(&spec)?, 0, &self.checks[1], false, Vec::new());
             Ok((spec, run))
         };
-        let plain = settled(Ending::Settled(at))?;
+        let plain = settled(stage.spec_of(&story, Ending::Settled(at)))?;
         played.digest ^= plain.1.end.digest;
         for (number, goal) in open().filter(|(_, goal)| goal.violation_in(&plain.1).is_some()) {
-            let with_control = (story.faults() > 0).then(|| settled(Ending::WithControl(at))).transpose()?;
             let key_in = |run: &RunResult| run.end.violations.get(goal.property.name()).map(|site| site.keys.clone());
-            let with_control =
-                with_control.filter(|(_, run)| goal.violation_in(run).is_some() && key_in(run) == key_in(&plain.1));
-            let (spec, run) = with_control.as_ref().unwrap_or(&plain);
+            let is_alike =
+                |(_, run): &(Spec, RunResult)| goal.violation_in(run).is_some() && key_in(run) == key_in(&plain.1);
+            let with_control = (story.faults() > 0).then(|| stage.spec_of(&story, Ending::WithControl(at)));
+            let with_control = with_control.and_then(|spec| settled(spec).ok()).filter(is_alike);
+            let at_fixed_times = with_control.as_ref().unwrap_or(&plain);
+            let in_sequence = settled(stage.in_sequence(&story, &at_fixed_times.0)).ok().filter(is_alike);
+            let (spec, run) = in_sequence.as_ref().unwrap_or(at_fixed_times);
             let (story, example) = (story.clone(), goal.violation_in(run).unwrap_or_default());
             played.violations.push((number, Answer::Violated { story, spec: Box::new(spec.clone()), example }));
         }
@@ -261,6 +263,7 @@ impl<'a> Search<'a> {
         let (rows, mut within) =
             (stage.rows(story, &seen), stage.rows_within(story, &seen, before, is_last_read && self.prunes));
         within.iter_mut().zip(&rows).filter(|_| !is_last_read).for_each(|(row, after)| row.extend(after));
+        moves.shorter_waits().into_iter().for_each(|shorter| self.push(shorter, before, None));
         if self.is_new(0, stage.key(story, &seen, &within, !is_last_read), story) {
             let has_later_write = next.iter().any(|cue| cue.kind != OpKind::Get);
             let is_idle = |twist: &Twist| needs_acknowledgement && matches!(twist, Twist::Lost(Leg::WriteAck, _));

@@ -42,7 +42,7 @@ const MISORDERED: [Threat; 6] = [
     Threat::TimestampsRenewed,
 ];
 
-/// Stories wait for tombstones to expire only if they do so within this time.
+/// Stories wait for tombstones and hints to expire only if they do so within this time.
 const LONGEST_WAIT: Span = Span::from_secs(300);
 
 /// The times of a story, which follow from the shortest timeout of the cluster.
@@ -212,14 +212,21 @@ impl Stage {
         let keeps_long =
             self.tombstone_life().is_none() && matches!(cluster.deletes, Deletes::Tombstone { keep: Some(_), .. });
         let all = [
-            (self.joiner.is_some(), "leaves, every moment of a join"),
+            (self.joiner.is_some(), "leaves, other orders in which nodes learn of a join"),
             (any(|group| group.retries > 0), "retries of clients"),
             (any(|group| group.shares().remove > 0.0), "removals from sets"),
             (any(ClientGroup::deletes) && keeps_long, "outages that outlast tombstones"),
-            (hints.is_some_and(|it| it.ttl.or(it.window).is_some()), "outages that outlast hints"),
+            (hints.is_some_and(|it| it.window.is_some() || it.ttl > Some(LONGEST_WAIT)), "outages that outlast hints"),
             (matches!(cluster.versioning, Versioning::VectorClock(_)), "clocks that grow until they are truncated"),
         ];
         all.into_iter().filter_map(|(applies, words)| applies.then_some(words))
+    }
+
+    /// How long it takes until a scan has dropped an undelivered hint, if a story can wait for that.
+    pub(super) fn hint_life(&self) -> Option<Span> {
+        let hints = self.spec.cluster.hints.as_on()?;
+        let scans = hints.scan_every.map_or(Span::ZERO, |every| every.min(LONGEST_WAIT) * 2);
+        hints.ttl.filter(|ttl| *ttl <= LONGEST_WAIT).map(|ttl| ttl + scans + self.pace.patience())
     }
 
     /// How long tombstones are kept, if a story can wait until they have expired.

@@ -38,6 +38,7 @@ impl Stage {
             let is_suspected = seen.nodes.iter().any(|other| other.suspects.contains(&part.node));
             let mut row = vec![part.class, outage, state.suspects.len() as u64];
             row.extend([is_suspected, state.is_unflushed, state.is_coordinating].map(u64::from));
+            row.extend(story.has_join().then_some(state.view));
             push_list(&mut row, state.versions.iter().copied());
             push_list(&mut row, state.awaited.iter().copied());
             push_list(&mut row, state.hints.iter().map(|(_, write)| *write));
@@ -89,8 +90,6 @@ impl Stage {
                 act.twists.iter().filter(lasts).map(|it| it.code()).chain(act.operation.map(|it| it.0.code())),
             );
         }
-        let since_join = story.twists().skip_while(|twist| !matches!(twist, Twist::Join(_)));
-        push_list(&mut all, since_join.filter(|twist| matches!(twist, Twist::Wait(_))).map(Twist::code));
         push_list(&mut all, seen.history.iter().copied());
         let mut order = Vec::from_iter(0..rows.len());
         sort::by(&mut order, |one, other| rows[*one].cmp(&rows[*other]));

@@ -33,9 +33,9 @@ pub(crate) enum Twist {
     Crash(NodeId, DiskFate),
     Wipe(NodeId),
     Join(NodeId),
-    /// Time passes, so that late messages arrive, a join completes and tombstones expire. With a number, only so many
-    /// half rounds of gossip do, after which some nodes know of a join and others do not.
-    Wait(Option<u8>),
+    /// Time passes, so that late messages arrive, a join completes, and tombstones and hints expire. With a span, only
+    /// so much does, after which one more node has learnt of a step of the join.
+    Wait(Option<Span>),
 }
 
 impl Twist {
@@ -65,9 +65,9 @@ impl Twist {
             Twist::Wipe(_) => (7, 0),
             Twist::Join(_) => (8, 0),
             Twist::Wait(None) => (9, 0),
-            Twist::Wait(Some(rounds)) => (9, rounds as u64),
+            Twist::Wait(Some(time)) => (9, time.0),
         };
-        kind << 8 | detail
+        detail << 8 | kind
     }
 }
 
@@ -99,6 +99,10 @@ impl Story {
 
     pub fn faults(&self) -> u32 {
         self.twists().filter(|twist| twist.is_fault()).count() as u32
+    }
+
+    pub(super) fn has_join(&self) -> bool {
+        self.twists().any(|twist| matches!(twist, Twist::Join(_)))
     }
 
     pub fn cues(&self) -> Vec<Cue> {

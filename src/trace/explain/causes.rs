@@ -125,7 +125,7 @@ impl WriteTracker<'_> {
             match fate.1 {
                 Fate::Destroyed(DiskFate::Lost) => Some(Cause::LostDisk),
                 Fate::Destroyed(_) => Some(Cause::Unflushed),
-                Fate::Discarded | Fate::CleanedUp => Some(Cause::Discarded),
+                Fate::Discarded | Fate::HintDropped | Fate::CleanedUp => Some(Cause::Discarded),
                 _ => None,
             }
         };

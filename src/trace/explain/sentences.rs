@@ -117,6 +117,7 @@ impl WriteTracker<'_> {
             Fate::Destroyed(DiskFate::Kept) => format!("{name} crashes while the write is only in its memory"),
             Fate::Discarded if write.is_delete() => format!("{name} discards the tombstone"),
             Fate::Discarded => format!("{name} discards the write"),
+            Fate::HintDropped => format!("the hint in which {name} has kept the write expires"),
             Fate::HandedOver => format!("{name} hands the write over to an owner, and deletes its own copy"),
             Fate::CleanedUp => format!("a cleanup of {name} deletes the write"),
         };
@@ -182,6 +183,7 @@ impl WriteTracker<'_> {
             Fate::Destroyed(DiskFate::Lost) => Some("lost with a disk"),
             Fate::Destroyed(_) => Some("acknowledged but not yet flushed when its node went down"),
             Fate::Discarded | Fate::CleanedUp => Some("discarded"),
+            Fate::HintDropped => Some("a hint that expired before its owner was back"),
             _ => None,
         });
         match Vec::from_iter(std::collections::BTreeSet::from_iter(ends)) {

@@ -39,8 +39,10 @@ pub(super) enum Fate {
     Displaced(OpId),
     /// What the crash did to the disk.
     Destroyed(DiskFate),
-    /// A tombstone or a hint has expired, or the store of hints is full.
+    /// A tombstone has expired, or the store of hints is full.
     Discarded,
+    /// Its hint has expired.
+    HintDropped,
     /// The node has passed its copy or its hint on to the owners.
     HandedOver,
     CleanedUp,
@@ -260,10 +262,10 @@ impl<'a> WriteTracker<'a> {
             }
             NodeEvent::Replied { op, .. } => self.on_reply(at, *op, nodes),
             NodeEvent::Shed { op, .. } => self.note(*op, (now, node, Fate::Shed)),
-            NodeEvent::Applied { key, .. }
-            | NodeEvent::HintStored { key, .. }
-            | NodeEvent::HintDropped { key, .. }
-            | NodeEvent::Reaped { key } => self.poll(at, *key, Fate::Discarded, nodes),
+            NodeEvent::HintDropped { key, .. } => self.poll(at, *key, Fate::HintDropped, nodes),
+            NodeEvent::Applied { key, .. } | NodeEvent::HintStored { key, .. } | NodeEvent::Reaped { key } => {
+                self.poll(at, *key, Fate::Discarded, nodes)
+            }
             NodeEvent::HintDelivered { key, .. } | NodeEvent::Removed { key } => {
                 self.poll(at, *key, Fate::HandedOver, nodes);
             }

@@ -72,8 +72,9 @@ impl Report {
             }
             (Status::Inconclusive, Some(first), _) => {
                 let budget = stories(self.limits.stories);
+                let fewer = first.survives.map_or(String::new(), |faults| format!(", or take --faults {faults}"));
                 format!(
-                    "Inconclusive: {}, but {budget} were too few to go on; raise --budget, or lower --faults.",
+                    "Inconclusive: {}, but {budget} were too few to go on; raise --budget{fewer}.",
                     first.sentence()
                 )
             }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use crate::campaign::runs::result::Checks;
 use crate::campaign::runs::simulate::simulate_observed;
-use crate::campaign::stories::{KEY, Next, Outage, Stage, Story, Twist};
+use crate::campaign::stories::{Act, KEY, Next, Outage, Stage, Story, Twist};
 use crate::check::Property;
 use crate::measure::wording::{capitalized, length};
 use crate::network::Leg;
@@ -69,9 +69,12 @@ fn sentence(stage: &Stage, story: &Story, act: usize, twist: Twist) -> Option<St
         Twist::Lost(leg, _) => format!("During the following {operation}, the {} {name} is lost.", message(leg)),
         Twist::Out { node, how, is_noticed } => {
             let end = story.end_of_outage(act, node).map(|gap| gap.at);
-            let during =
-                story.acts[act..].iter().filter(|it| it.operation.is_some() && end.is_none_or(|end| it.at < end));
-            let during = with_and(during.filter_map(|it| Some(verb(it.operation?.0.kind).to_string())).collect());
+            let word = |it: &Act| match it.operation {
+                Some((cue, _)) => Some(verb(cue.kind).to_string()),
+                None => it.twists.iter().any(|twist| matches!(twist, Twist::Wait(_))).then(|| "wait".into()),
+            };
+            let during = story.acts[act..].iter().filter(|it| end.is_none_or(|end| it.at < end));
+            let during = with_and(during.filter_map(word).collect());
             let state = match how {
                 Outage::Down => "down",
                 Outage::CutOff => "cut off from the other nodes",

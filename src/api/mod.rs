@@ -37,6 +37,8 @@ mod predict;
 mod program;
 mod references;
 mod replay;
+#[cfg(feature = "cli")]
+mod reproduction;
 mod results;
 mod run;
 mod scenario;

@@ -17,7 +17,7 @@ use crate::results::run_dir::RunDir;
 use crate::results::single_run::SingleRun;
 use crate::results::{ongoing, tables};
 
-const HISTORY: &str = "history.jsonl";
+pub(super) const HISTORY: &str = "history.jsonl";
 
 /// A finished run. It dereferences to its [`Results`].
 pub struct Run {
@@ -154,6 +154,13 @@ impl Run {
     #[cfg(feature = "cli")]
     pub fn text(&self, width: usize) -> String {
         self.results.text(width)
+    }
+}
+
+#[cfg(feature = "cli")]
+impl Run {
+    pub(super) fn into_results(self) -> Results {
+        self.results
     }
 }
 

@@ -69,7 +69,7 @@ impl Results {
         build.into_iter().chain(changed.map(|(name, _)| format!("The code of policy {name} has changed."))).collect()
     }
 
-    fn digests_by_run(&self) -> Result<BTreeMap<(u32, u64), Option<u128>>, Error> {
+    pub(super) fn digests_by_run(&self) -> Result<BTreeMap<(u32, u64), Option<u128>>, Error> {
         let digest = |text: &str| u128::from_str_radix(text, 16).ok();
         let of_row = |row: Row<'_>| {
             Some(((row.text("setting").parse().ok()?, row.text("seed").parse().ok()?), digest(row.text("digest"))))

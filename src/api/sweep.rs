@@ -8,7 +8,7 @@ use std::str::FromStr;
 use std::sync::Arc;
 
 use super::plan::is_same_path;
-use super::{Coverage, Destination, Error, Existing, Plan, Results, Scenario, Status, SweepWriter};
+use super::{Coverage, Destination, Error, Existing, Job, Plan, Results, Scenario, Status, SweepWriter};
 use crate::campaign::MAX_RUNS;
 use crate::campaign::advice::sampling::Sampling;
 use crate::campaign::aggregate::Aggregate;
@@ -57,10 +57,19 @@ impl Scenario {
 impl Plan {
     /// Simulates all settings with all seeds in memory, like [`Scenario::sweep`].
     pub fn sweep(&self) -> Result<Sweep, Error> {
+        self.sweep_of(None, false)
+    }
+
+    /// Simulates `only` these runs in memory, or else all that are needed.
+    pub(super) fn sweep_of(&self, mut only: Option<Vec<Job>>, has_long_tables: bool) -> Result<Sweep, Error> {
         let (mut aggregate, mut texts, codec) =
             (Aggregate::default(), BTreeMap::new(), Codec::for_campaign(&self.campaign));
         let mut rounds = Rounds::default();
-        while let jobs @ [_, ..] = &self.round(None, &aggregate, &mut rounds)?[..] {
+        while let jobs @ [_, ..] = &match &mut only {
+            Some(jobs) => std::mem::take(jobs),
+            None => self.round(None, &aggregate, &mut rounds)?,
+        }[..]
+        {
             self.simulate(jobs, aggregate.count(), &mut rounds, |record| {
                 texts.insert((record.kept.setting, record.kept.seed), codec.encode(&record));
                 aggregate.insert(record);
@@ -69,7 +78,7 @@ impl Plan {
         }
         self.conclude(aggregate, |sweep| {
             let (mut files, mut runs) =
-                (sweep.in_memory().map_err(|error| Error::stored(error.to_string()))?, Vec::new());
+                (sweep.in_memory(has_long_tables).map_err(|error| Error::stored(error.to_string()))?, Vec::new());
             let provenance = Provenance::of(&self.campaign, None);
             journal::write(&mut runs, &provenance, &codec, texts.into_values().map(Ok)).expect("memory can be written");
             files.push((journal::FINISHED, runs));
@@ -202,6 +211,11 @@ impl Plan {
 }
 
 impl Sweep {
+    #[cfg(feature = "cli")]
+    pub(super) fn into_results(self) -> Results {
+        self.results
+    }
+
     /// The number of runs that were reused from earlier results in the sweep's directory instead of being simulated.
     pub fn reused_runs(&self) -> usize {
         self.reused

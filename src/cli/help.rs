@@ -22,10 +22,11 @@ const USES: &str = "  dynamo-sim run quickstart               replay a scenario
 pub(super) const REPLAY: &str = "\
 Examples:
   dynamo-sim replay results/quickstart/run-1                   a stored run
-  dynamo-sim replay results/curves/sweep --setting 4 --seed 2  one run of a stored sweep
+  dynamo-sim replay results/curves/sweep                       all runs and numbers of a sweep
+  dynamo-sim replay results/curves/sweep --setting 4 --seed 2  one of its runs
   dynamo-sim replay mine.json --seed 7 --verify                in two processes
 
-Exit status with results or --expect-digest: 0 if the digest is the same, otherwise 1.";
+Exit status with results or --expect-digest: 0 if all is the same, otherwise 1.";
 
 pub(super) const RUN: &str = "\
 Examples:

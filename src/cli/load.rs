@@ -61,11 +61,17 @@ pub(super) fn open(file: &str, set: &[(String, String)], seeds: Option<Seeds>) -
 
 /// The scenario of the results in a directory; `None` if the argument is a file or an example.
 pub(super) fn stored(argument: &str) -> Result<Option<Scenario>, Stop> {
+    is_of_results(argument).then(|| scenario_of(&super::compare::open(Path::new(argument))?)).transpose()
+}
+
+/// Whether an argument names a directory of results, and not a file or an example.
+pub(super) fn is_of_results(argument: &str) -> bool {
     let path = Path::new(argument);
-    if argument == "-" || !path.is_dir() || Scenario::example(argument).is_ok() && !Results::are_in(path) {
-        return Ok(None);
-    }
-    Ok(Some(super::compare::open(path)?.scenario(policies())?.max_memory(memory_limit())))
+    argument != "-" && path.is_dir() && (Scenario::example(argument).is_err() || Results::are_in(path))
+}
+
+pub(super) fn scenario_of(results: &Results) -> Result<Scenario, Stop> {
+    Ok(results.scenario(policies())?.max_memory(memory_limit()))
 }
 
 /// Warns if a file is the scenario of stored results but would not reproduce their runs.

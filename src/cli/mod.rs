@@ -98,7 +98,7 @@ enum Command {
     /// Print the events of a run, all or only those of a key, node, operation or time
     #[command(after_help = help::TRACE, arg = no_progress())]
     Trace(trace::TraceArguments),
-    /// Repeat a run from its results or its scenario, and check its digest
+    /// Repeat stored runs and check their digests and numbers, or repeat a run of a scenario
     #[command(after_help = help::REPLAY, arg = no_progress())]
     Replay(replay::ReplayArguments),
     /// Predict staleness and latency by the WARS model, and compare with runs

@@ -1,10 +1,14 @@
-//! `replay`: repeats a run.
+//! `replay`: repeats a run, or all runs of stored results.
 
+use std::path::Path;
+
+use super::host::{Display, Terminal};
 use super::options::ValueError;
 use super::out::{Stop, print_styled, say, terminal_width};
 use super::trace::RunSelector;
 use super::verify::{self, Twin};
-use super::{BROKEN, HELD};
+use super::{BROKEN, HELD, load};
+use crate::Results;
 
 /// Arguments of `replay`.
 #[derive(Debug, clap::Args)]
@@ -17,7 +21,10 @@ pub(super) struct ReplayArguments {
     /// Simulate the run in two processes and compare them event by event
     #[arg(long)]
     verify: bool,
-    /// Print all tables and faults
+    /// Number of parallel runs; does not affect the result
+    #[arg(short, long, value_name = "N", value_parser = super::count::<u16>(1..=u16::MAX.into()))]
+    jobs: Option<u16>,
+    /// Print all tables and faults, or all differences
     #[arg(long, conflicts_with = "verify")]
     details: bool,
     /// For the second process of a verification: print one line per event
@@ -37,6 +44,13 @@ fn digest(text: &str) -> Result<u128, ValueError> {
 /// Repeats a run.
 pub(super) fn replay(arguments: &ReplayArguments) -> Result<u8, Stop> {
     let ReplayArguments { which, expect_digest, .. } = arguments;
+    let is_of_one_run = arguments.verify || arguments.stream || expect_digest.is_some() || which.names_a_run();
+    if !is_of_one_run && load::is_of_results(&which.file) {
+        let all = Results::open_all(Path::new(&which.file))?;
+        if all.len() > 1 || all.iter().any(Results::is_sweep) {
+            return replay_all(&all, arguments);
+        }
+    }
     let scenario = which.scenario()?;
     if arguments.stream {
         return verify::stream(&scenario.trace()?);
@@ -58,6 +72,19 @@ pub(super) fn replay(arguments: &ReplayArguments) -> Result<u8, Stop> {
         None => replay.status().exit_code(),
     };
     Ok(compare(*expect_digest, replay.digest()).unwrap_or(status))
+}
+
+/// Repeats every run of a sweep or a suite.
+fn replay_all(all: &[Results], arguments: &ReplayArguments) -> Result<u8, Stop> {
+    let scenarios = all.iter().map(load::scenario_of).collect::<Result<Vec<_>, _>>()?;
+    let mut status = HELD;
+    for (results, scenario) in all.iter().zip(scenarios) {
+        let found = Terminal::new(arguments.jobs, Display::Progress).with(scenario, |it| results.reproduce(it))?;
+        let name = results.path().filter(|_| all.len() > 1).map(|path| path.display().to_string());
+        print_styled(&found.screen(name.as_deref(), arguments.details, terminal_width()))?;
+        status = if found.is_confirmed() { status } else { BROKEN };
+    }
+    Ok(status)
 }
 
 /// The exit status for a digest that differs from the expected one; `None` otherwise.

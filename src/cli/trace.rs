@@ -132,6 +132,11 @@ struct ExportArguments {
 }
 
 impl RunSelector {
+    /// Whether any option chooses a run, or changes it.
+    pub fn names_a_run(&self) -> bool {
+        self.seed.is_some() || self.setting.is_some() || self.chaos || !self.place.is_empty() || !self.set.is_empty()
+    }
+
     pub fn scenario(&self) -> Result<Scenario, Stop> {
         let scenario = match load::stored(&self.file)? {
             Some(_) if self.chaos || !self.set.is_empty() => {

@@ -103,19 +103,27 @@ impl Sweep<'_> {
     /// # Errors
     /// The numbers of the runs cannot be read.
     pub fn files(&self) -> Result<Vec<(&'static str, Vec<u8>)>, String> {
-        self.in_memory().map_err(|error| error.to_string())
+        self.in_memory(false).map_err(|error| error.to_string())
     }
 
-    pub(crate) fn in_memory(&self) -> io::Result<Vec<(&'static str, Vec<u8>)>> {
+    pub(crate) fn in_memory(&self, has_long_tables: bool) -> io::Result<Vec<(&'static str, Vec<u8>)>> {
         let Results { folded: aggregate, kept, judgements, .. } = self.results;
         let mut runs = Vec::new();
         tables::runs(&self.campaign.loaded, aggregate, kept, judgements, &mut runs).map_err(io::Error::other)?;
         let mut files = self.medians()?;
         files.push(("runs.csv", runs));
-        if !self.campaign.loaded.shown.series.is_empty() {
-            let mut series = Vec::new();
-            TidyTable::Series.of_sweep(&self.campaign.loaded, aggregate, &mut series)?;
-            files.push((TidyTable::Series.file(), series));
+        if has_long_tables {
+            let mut long = Vec::new();
+            self.long(&mut long).map_err(|error| io::Error::other(error.to_string()))?;
+            files.push(("long.csv", long));
+        }
+        let has_series = !self.campaign.loaded.shown.series.is_empty();
+        for (table, is_wanted) in [(TidyTable::Slices, has_long_tables), (TidyTable::Series, has_series)] {
+            if is_wanted {
+                let mut text = Vec::new();
+                table.of_sweep(&self.campaign.loaded, aggregate, &mut text)?;
+                files.push((table.file(), text));
+            }
         }
         Ok(files)
     }

@@ -15,6 +15,7 @@ mod notes;
 mod opening;
 mod operations;
 mod phases;
+mod reproduction;
 mod run;
 mod script;
 mod settings;
@@ -28,6 +29,7 @@ use crate::check::Verdict;
 use crate::measure::wording::counted;
 pub use changes::changes;
 pub use nines::nines;
+pub(crate) use reproduction::Reproduction;
 pub use run::{replayed, run};
 pub use sweep::sweep;
 

@@ -4,7 +4,7 @@ use std::fs;
 
 use dynamo_sim::{Policies, Scenario};
 
-use crate::common::{Folder, copy, folder, root};
+use crate::common::{Folder, copy, folder, forge, reseal, root};
 
 const SCENARIO: &str = r#"// The comment must survive the name scenario.json.
 { "version": 1, "duration": "300ms", "cluster": { "nodes": 3 },
@@ -46,7 +46,64 @@ fn any_run_of_a_sweep_replays() {
     for (which, at) in [("--setting 0", 0), ("--where r=2 --seed 5", 3)] {
         place.exits(&format!("replay paper {which}"), 0, &[SAME, digests[at].as_str().unwrap()]);
     }
-    place.refused("replay paper", 2, "choose one with --setting");
+    place.refused("replay paper --seed 4", 2, "choose one with --setting");
+}
+
+const SWEEP: &str = "sweep in/study/a.jsonc --seeds 2 --axis r=1,2";
+
+#[test]
+fn all_runs_replay_however_they_were_asked_for() {
+    let commands = [
+        (format!("{SWEEP} --long --show get.latency.p90 --require get.latency.p50<1s --by get.latency.mean"), "4 runs"),
+        (format!("{SWEEP} --precision 0.5 --budget 6"), "12 runs"),
+        ("run in/study/a.jsonc ce-3-sloppy-stale-after-ack".into(), "paper/a: Reproduced: the digests of 1 run"),
+    ];
+    for (command, runs) in commands {
+        let project = project();
+        project.run(&format!("{command} -o paper"));
+        assert!(!project.exits("replay paper", 0, &[runs, "and all "]).contains("Not compared"), "{command}");
+    }
+}
+
+/// The digests stay right, and so do the hashes of all files.
+#[test]
+fn an_edited_number_in_any_file_fails_the_replay() {
+    let place = published(project(), &format!("{SWEEP} --long"));
+    let names = Vec::from_iter(place.files("paper").into_keys());
+    let mut edited = 0;
+    for name in
+        names.iter().filter(|name| !["manifest.json", "scenario.json"].contains(&name.as_str()) && !name.contains('/'))
+    {
+        // The last digit of a file that follows a decimal point.
+        let text = place.read(&format!("paper/{name}"));
+        let is_decimal =
+            |at: &usize| text.as_bytes()[at - 1].is_ascii_digit() && text.as_bytes()[at + 1].is_ascii_digit();
+        let Some(at) = text.rmatch_indices('.').map(|(at, _)| at).find(is_decimal) else { continue };
+        let digit = if &text[at + 1..at + 2] == "7" { "8" } else { "7" };
+        forge(&place.join("paper"), name, &[&text[..=at], digit, &text[at + 2..]].concat());
+        place.exits(
+            "replay paper",
+            1,
+            &["Not reproduced: the digests of 4 runs are the same, but 1 value differs", name],
+        );
+        forge(&place.join("paper"), name, &text);
+        edited += 1;
+    }
+    assert!(edited >= 7, "{edited} of {names:?}");
+}
+
+#[test]
+fn the_numbers_of_another_build_are_listed_and_only_its_digests_decide() {
+    let place = published(project(), SWEEP);
+    let runs = place.read("paper/runs.csv");
+    let count = &place.table("paper/runs.csv")[0]["get.count"];
+    let forged = runs.replacen(&format!(",{count},"), ",999,", 1);
+    forge(&place.join("paper"), "runs.csv", &forged);
+    reseal(&place.join("paper"), |manifest| manifest["build"] = "0123456789ab".into());
+    place.exits("replay paper", 0, &["1 value differs, which another build", &format!("stored 999, now {count}")]);
+    let digest = &place.table("paper/runs.csv")[3]["digest"];
+    forge(&place.join("paper"), "runs.csv", &runs.replace(digest.as_str(), &"0".repeat(32)));
+    place.exits("replay paper", 1, &["another digest in 1 of 4 runs", "--setting 1 --seed 2"]);
 }
 
 #[test]

@@ -5,6 +5,8 @@
 mod conditions;
 mod edits;
 mod family;
+#[cfg(feature = "cli")]
+pub(crate) mod files;
 mod fisher;
 mod groups;
 mod guarantees;

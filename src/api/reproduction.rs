@@ -1,0 +1,59 @@
+//! Repeats all runs of stored results, and compares their digests and their numbers.
+
+use super::{Error, Job, Results, Scenario};
+use crate::results::compare::files::Differences;
+use crate::results::journal;
+use crate::results::provenance::Build;
+use crate::results::summary::Summary;
+use crate::view::terminal::Reproduction;
+
+/// How the order of an answer begins if `--by` has chosen it.
+const ORDERS: [&str; 4] = ["lowest ", "highest ", "fewest ", "first listed "];
+
+impl Results {
+    /// `scenario` is that of [`Results::scenario`].
+    pub(crate) fn reproduce(&self, scenario: Scenario) -> Result<Reproduction, Error> {
+        let caveats = scenario.stored.as_ref().map_or(Vec::new(), |stored| stored.caveats.clone());
+        let (stored_digests, again) = (self.digests_by_run()?, self.simulated_again(self.with_options(scenario))?);
+        let digests = again.digests_by_run()?;
+        let other_runs = stored_digests.iter().filter(|(run, digest)| digests.get(run) != Some(digest));
+        let is_same_build = self.manifest.provenance().build() == Build::current();
+        let (mut differences, mut left_out) = (Differences::new(is_same_build), Vec::new());
+        for name in self.file_names().filter(|name| *name != "scenario.json" && !name.contains('/')) {
+            // A sweep that has reused earlier runs keeps all that those had recorded.
+            let has_more = name == journal::FINISHED && self.manifest.recorded != again.manifest.recorded;
+            match again.store.has(name) && !has_more {
+                true => differences.compare(name, &self.file(name)?, &again.file(name)?)?,
+                false => left_out.push(name.to_string()),
+            }
+        }
+        let (runs, other_runs) = (stored_digests.len(), other_runs.map(|(run, _)| *run).collect());
+        Ok(Reproduction { runs, other_runs, is_same_build, differences, left_out, caveats })
+    }
+
+    /// Adds `--show` and `--by`, which only the summary records.
+    fn with_options(&self, mut scenario: Scenario) -> Scenario {
+        let (columns, answer) = match &self.summary {
+            Summary::Run(run) => (&run.columns, None),
+            Summary::Sweep(sweep) => (&sweep.columns, sweep.answer.as_ref()),
+        };
+        scenario.shown.extend(columns.iter().filter(|it| it.asked).filter_map(|it| it.query()));
+        let order = answer.and_then(|answer| ORDERS.iter().find_map(|start| answer.order.strip_prefix(start)));
+        let ranked = order.and_then(|order| scenario.clone().rank_by(order.split(", then").next()?).ok());
+        ranked.unwrap_or(scenario).history(self.store.has(super::run::HISTORY))
+    }
+
+    /// Only the stored runs are simulated, since a sweep may be partial, or have added seeds as they were needed.
+    fn simulated_again(&self, scenario: Scenario) -> Result<Results, Error> {
+        if !self.is_sweep() {
+            return Ok(scenario.run()?.into_results());
+        }
+        let mut campaign = scenario.sweep_campaign()?;
+        campaign.sampling = self.manifest.provenance().sampling;
+        let place = |number: u32| campaign.loaded.settings.iter().position(|setting| setting.number == number);
+        let runs = self.digests_by_run()?.into_keys();
+        let jobs = Vec::from_iter(runs.filter_map(|(number, seed)| Some(Job { setting: place(number)?, seed })));
+        let has_long_tables = self.store.has("long.csv") || self.store.has("slices.csv");
+        Ok(scenario.plan(campaign)?.sweep_of(Some(jobs), has_long_tables)?.into_results())
+    }
+}

@@ -222,7 +222,7 @@ const NOT_DRAWN: &[(&str, &[&str])] = &[
     ),
     (
         "it is drawn below the name of a key or a leg",
-        &["keys", "script.get.legs.lost", "script.put.legs.lost", "script.delete.legs.lost"],
+        &["keys", "script.get.legs.lost", "script.put.legs.lost", "script.delete.legs.lost", "script.update.legs.lost"],
     ),
     (
         "it only moves the rows of a trace in time",

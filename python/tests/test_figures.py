@@ -29,7 +29,7 @@ def test_the_data_of_a_figure_joins_marks_with_their_settings(sweep: ds.Sweep) -
     for figure in (sweep.figures["trade-off"], sweep.figure(y="harms.stale_reads.fraction", x="r")):
         assert len(figure.data) >= 9
         for row in figure.data:
-            assert row["y"] == pytest.approx(stale[row["setting"]], rel=1e-5)
+            assert row["y"] == stale[row["setting"]]
             assert row["overlap"] == row["guaranteed"] == (row["r"] + row["w"] > 3)
     assert set(sweep.figure("quorums", where={"w": [1, 3]}).data["w"]) == {1, 3}
 

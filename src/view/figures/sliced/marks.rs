@@ -4,17 +4,29 @@ use std::collections::BTreeMap;
 
 use super::{Content, Subject, Trace};
 use crate::check::expectation::Query;
+use crate::measure::wording::significant;
 use crate::plot::figure::{Form, Point, Scale, SeriesStyle};
 use crate::results::numbers::{Gap, Numbers, Reduced, Slice, Statistic, Unanswered};
 use crate::results::settings_table::Column;
 use crate::scenario::input_error::InputError;
 use crate::scenario::show::custom::{Abscissa, CustomFigure, POOLED, Plotted, Source};
-use crate::view::figures::common::{axis, distinct, listed, lower, with_interval};
+use crate::view::figures::common::{Estimate, axis, distinct, listed, lower, with_interval};
 use crate::view::figures::metric::scale_of;
 
 use crate::view::figures::settings::Settings;
 use crate::view::figures::units::NumericAxis;
 use crate::view::place::settle_note;
+
+/// Whether a number is named as a column of all runs together.
+fn is_total(number: &Plotted) -> bool {
+    number.column.starts_with("harms.") || number.column.starts_with(POOLED)
+}
+
+/// A number that is named as a column has the digits of that column.
+fn estimate(number: &Plotted, value: &Reduced) -> Option<Estimate> {
+    let (value, interval) = value.estimate()?;
+    Some((if is_total(number) { significant(value, 6) } else { value }, interval))
+}
 
 /// The value of a number for each subject.
 fn values(
@@ -25,10 +37,9 @@ fn values(
 ) -> Vec<Reduced> {
     let of_column = |setting: usize| {
         let row = settings?.numbered(setting)?.medians(number.narrow.window.as_deref().unwrap_or("all"))?;
-        let is_total = number.column.starts_with("harms.") || number.column.starts_with(POOLED);
         Some(Reduced::new(
             with_interval(row, &number.column)?,
-            if is_total { Statistic::Pooled } else { Statistic::Median },
+            if is_total(number) { Statistic::Pooled } else { Statistic::Median },
         ))
     };
     let value = |one: &Subject| match (number.within(one.split), &number.source) {
@@ -76,7 +87,7 @@ pub(super) fn content<'a>(
             }
         }
         Abscissa::Number(x) => {
-            (x.axis(), SeriesStyle::Dots, Vec::from_iter(all[figure.y.len()].1.iter().map(Reduced::estimate)))
+            (x.axis(), SeriesStyle::Dots, Vec::from_iter(all[figure.y.len()].1.iter().map(|it| estimate(x, it))))
         }
         Abscissa::Time | Abscissa::Values { .. } => unreachable!("series and distributions have no marks"),
     };
@@ -84,9 +95,9 @@ pub(super) fn content<'a>(
         x.scale = scale_of(places.iter().flatten().map(|(x, _)| *x).filter(|x| x.is_finite()));
     }
     let mut traces = Vec::new();
-    for (y, (_, own)) in all.iter().take(figure.y.len()).enumerate() {
+    for (y, (number, own)) in all.iter().take(figure.y.len()).enumerate() {
         for ((subject, place), value) in subjects.iter().zip(&places).zip(own) {
-            let point = place.zip(value.estimate());
+            let point = place.zip(estimate(number, value));
             let setting = settings.map(|_| subject.setting as u64);
             let point = point.map(|((x, x_interval), (y, y_interval))| Point {
                 x,

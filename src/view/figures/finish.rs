@@ -30,7 +30,7 @@ impl AxisChange {
 /// `R=quorum`. Words within a sentence do not match, since consistency levels are called `one`, `any` and `all`.
 fn part_at(label: &str, at: usize, old: &str) -> Option<usize> {
     let (before, after) = (&label[..at], label[at..].strip_prefix(old)?);
-    let begins = before.is_empty() || ["=", "/", ", ", ": "].iter().any(|mark| before.ends_with(mark));
+    let begins = before.is_empty() || ["=", "/", ", ", ": ", "; "].iter().any(|mark| before.ends_with(mark));
     let ends = after.is_empty() || ["=", "/", ", ", ": ", "†"].iter().any(|mark| after.starts_with(mark));
     (begins && ends && !old.is_empty()).then_some(old.len())
 }
@@ -64,6 +64,8 @@ pub fn rename(drawing: &mut Drawing, rules: &[(String, &str)]) {
             let (length, text) = found.max_by_key(|(length, _)| *length).unwrap_or(same);
             renamed.push_str(text);
             at += length;
+            // Without its name, a value needs no sign.
+            at += usize::from(text.is_empty() && label[at..].starts_with('='));
         }
         *label = renamed;
     }

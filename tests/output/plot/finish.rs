@@ -174,3 +174,24 @@ fn poppler_finds_the_font_the_size_and_the_labels() {
         assert!(labels.contains(label) && !labels.contains("Error"), "{label}: {labels}");
     }
 }
+
+/// The axis lists its loads out of order. Each curve must still rise along them.
+#[test]
+fn one_metric_against_another_is_a_curve_along_the_remaining_axis() {
+    let scenario = r#"{ "version": 2, "duration": "2s", "cluster": { "nodes": 3, "replication": { "w": 1 } },
+      "network": { "within_region": { "exponential": { "mean": "5ms" } } },
+      "clients": [{ "name": "app", "rate": "100/s", "keys": 2 }],
+      "sweep": { "seeds": 2, "axes": { "r": [1, 2], "clients.app.rate": ["400/s", "100/s", "200/s"] } } }"#;
+    let folder = folder(&[("s.json", scenario)]);
+    folder.ok("sweep s.json -o out");
+    let plot = "plot out --y harms.stale_reads.fraction --x ops.throughput --by r --rename r=";
+    folder.exits(&format!("{plot} --no-title -o f.csv"), 0, &["Along each curve, rate is 100/s, 200/s, 400/s."]);
+    let (marks, settings) = (folder.table("f.csv"), folder.table("out/summary.csv"));
+    let along = Vec::from_iter(marks.iter().map(|row| format!("{} {}", row["series"], row["rate"])));
+    assert_eq!(along, ["1 100/s", "1 200/s", "1 400/s", "2 100/s", "2 200/s", "2 400/s"]);
+    assert!(marks.iter().any(|mark| number(mark, "y") > 0.0));
+    for mark in &marks {
+        let setting = &settings[number(mark, "setting") as usize];
+        assert_eq!(number(mark, "y"), number(setting, "harms.stale_reads.fraction"), "as in the table");
+    }
+}

@@ -10,6 +10,7 @@ use crate::scenario::show::custom::{Abscissa, CustomFigure, Dimension};
 use crate::view::figures::common::{PANELS_MAX, SERIES_MAX, distinct, listed, not_drawn_note, series};
 use crate::view::figures::metric::scale_of;
 use crate::view::figures::quantity::shared_label;
+use crate::view::figures::units::NumericAxis;
 
 /// The largest number of panels in a grid.
 const GRID_PANELS_MAX: usize = 36;
@@ -116,10 +117,28 @@ impl<'a> Arrangement<'a> {
         parts.join(", ")
     }
 
+    /// The axis along which the marks of one metric against another are joined, if only one is left and it is numeric.
+    /// Its values come in ascending order.
+    fn along(&self) -> Option<(&'a Dimension, Vec<String>)> {
+        let ([dimension @ Dimension::Axis(name)], [_]) = (&self.others[self.of_panels..], &self.axes[..]) else {
+            return None;
+        };
+        let mut values = distinct(self.content.traces.iter().map(|trace| trace.subject.value(dimension)));
+        let axis = NumericAxis::of_labels(name, &values)?;
+        let place = |value: &str| axis.position_of_label(value).unwrap_or(f64::INFINITY);
+        values.sort_by(|one, other| place(one).total_cmp(&place(other)));
+        Some((*dimension, values))
+    }
+
     fn lines(&self, cell: &Cell, names: &[String]) -> Vec<Series> {
+        let mut traces = cell.traces.clone();
+        // Beyond saturation, throughput falls as the load rises, so a curve may turn back.
+        if let Some((dimension, values)) = self.along() {
+            traces.sort_by_key(|trace| values.iter().position(|value| value == trace.subject.value(dimension)));
+        }
         let line = |(color, name): (usize, &String)| {
             let mut points = Vec::new();
-            for trace in cell.traces.iter().filter(|trace| self.line_name(trace) == *name) {
+            for trace in traces.iter().filter(|trace| self.line_name(trace) == *name) {
                 let label = (self.panel_dimensions().len() < self.others.len())
                     .then(|| trace.subject.label(|one| self.others[self.of_panels..].contains(&one)));
                 points.extend(trace.points.iter().map(|point| Point { label: label.clone(), ..point.clone() }));
@@ -196,9 +215,12 @@ pub(super) fn drawing(
     layout: Layout,
 ) -> Drawing {
     let arrangement = Arrangement::new(figure, &content);
+    let along = arrangement.along().filter(|_| layout == Layout::Any);
+    let layout = if along.is_some() { Layout::Joined } else { layout };
     let (mut cells, mut notes, x) = (arrangement.cells(), content.notes.clone(), content.x.clone());
     let names = Vec::from_iter(cells.iter().flat_map(|cell| &cell.traces).map(|trace| arrangement.line_name(trace)));
     let mut names = distinct(names.iter().map(String::as_str));
+    notes.extend(along.map(|(axis, values)| format!("Along each curve, {} is {}.", axis.name(), values.join(", "))));
     notes.extend(not_drawn_note(&names, SERIES_MAX * arrangement.axes.len()));
     names.truncate(SERIES_MAX * arrangement.axes.len());
     let (stroke, naming) =

@@ -393,8 +393,8 @@ class Sweep(Result):
         return f"<p>{escape(repr(self)[1:-1])}</p>{answer}{table._repr_html_()}"
 
 
-class Check:
-    """The result of a check over many seeds. `summary` is the JSON of `dynamo-sim check`."""
+class _Verdict:
+    """The JSON and the screen of either kind of check."""
 
     def __init__(self, summary: dict[str, Any], screen: str = "") -> None:
         self.summary = summary
@@ -405,7 +405,11 @@ class Check:
 
     @property
     def status(self) -> str:
-        return self.summary["status"]
+        return str(self.summary["status"])
+
+
+class Check(_Verdict):
+    """The result of a check over many seeds. `summary` is the JSON of `dynamo-sim check`."""
 
     @property
     def ok(self) -> bool:
@@ -434,19 +438,8 @@ class Check:
         return f"<Check of {self.summary['scenario']}: {seeds['count']} seeds, {seeds['failing']} failing, {self.status}{harms}>"
 
 
-class ExhaustiveCheck:
+class ExhaustiveCheck(_Verdict):
     """The result of trying every small story. `summary` is the JSON of `dynamo-sim check --exhaustive`."""
-
-    def __init__(self, summary: dict[str, Any], screen: str = "") -> None:
-        self.summary = summary
-        self._screen = screen
-
-    def __str__(self) -> str:
-        return plain(self._screen) or repr(self)
-
-    @property
-    def status(self) -> str:
-        return str(self.summary["status"])
 
     @property
     def ok(self) -> bool:

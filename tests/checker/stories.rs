@@ -169,37 +169,29 @@ fn no_story_violates_a_guarantee_of_many_drawn_configurations() {
     assert_that_no_story_violates_a_guarantee(200, "3000");
 }
 
+fn assert_that_one_join_violates(property: &str, cluster: &Json) {
+    let file = json!({
+        "version": 2, "duration": "10s", "chaos": ["join"], "expect": [property], "cluster": cluster,
+        "clients": [{ "arrival": "closed", "mix": { "get": 1, "put": 1 } }],
+    });
+    let (check, cause) = (stories(&file, 1), "owners of the key changed");
+    assert!(check.findings()[0].faults == Some(1) && check.text().contains(cause), "{}", check.text());
+}
+
 /// A node that joins without data answers for its keys before the former owner has handed them over.
 #[test]
 fn one_join_without_data_makes_a_read_of_one_replica_stale() {
-    let file = json!({
-        "version": 2, "duration": "10s", "chaos": ["join"], "expect": ["read_your_writes"],
-        "cluster": { "nodes": 3, "spares": 1, "transfer": { "joins": "empty" }, "replication": { "n": 2, "r": 1, "w": 2, "quorum": "strict" } },
-        "clients": [{ "arrival": "closed", "mix": { "get": 1, "put": 1 } }],
-    });
-    let check = stories(&file, 1);
-    assert!(
-        check.findings()[0].faults == Some(1) && check.text().contains("owners of the key changed"),
-        "{}",
-        check.text()
-    );
+    let replication = json!({ "n": 2, "r": 1, "w": 2, "quorum": "strict" });
+    let cluster = json!({ "nodes": 3, "spares": 1, "transfer": { "joins": "empty" }, "replication": replication });
+    assert_that_one_join_violates("read_your_writes", &cluster);
 }
 
 /// The new ring's write quorum and the old ring's read quorum need not meet while only some nodes know that the join is
 /// complete.
 #[test]
 fn one_join_makes_a_read_of_a_strict_quorum_stale_while_its_end_spreads() {
-    let file = json!({
-        "version": 2, "duration": "10s", "chaos": ["join"], "expect": ["regular"],
-        "cluster": { "nodes": 3, "spares": 1, "replication": { "quorum": "strict" } },
-        "clients": [{ "arrival": "closed", "mix": { "get": 1, "put": 1 } }],
-    });
-    let check = stories(&file, 1);
-    assert!(
-        check.findings()[0].faults == Some(1) && check.text().contains("owners of the key changed"),
-        "{}",
-        check.text()
-    );
+    let cluster = json!({ "nodes": 3, "spares": 1, "replication": { "quorum": "strict" } });
+    assert_that_one_join_violates("regular", &cluster);
 }
 
 /// With N = 2 and W = 1, a write rests on hints alone only if both owners are down.

@@ -63,6 +63,8 @@ const RUNS: &[Chosen] = &[
             ("script.up", r#"{"at":"1s","for":"1s","slow":{"nodes":"region:east","network":3}}"#),
         ],
     ),
+    // The driver avoids slow replicas.
+    ("tests/data/cassandra/scenarios/link-43.json", 0, 1, &[("clients.quorum", "null"), ("clients.all.stop", "25s")]),
 ];
 
 fn config(file: &str, setting: usize, seed: u64, changes: Set<'_>) -> RunConfig {

@@ -3,6 +3,7 @@
 
 use crate::kernel::by_session::BySession;
 use crate::kernel::ids::OpId;
+use crate::kernel::time::SimTime;
 
 #[derive(Clone, Copy, Debug)]
 struct Wait {
@@ -11,11 +12,18 @@ struct Wait {
     connection: u32,
 }
 
+/// What a driver that chooses replicas by load knows of a connection.
+#[derive(Clone, Copy, Default, Debug)]
+struct Load {
+    outstanding: u32,
+    /// When the last two responses came, the earlier one first.
+    answered_at: [Option<SimTime>; 2],
+}
+
 #[derive(Default, Debug)]
 pub(super) struct Waits {
     waits: BySession<(OpId, u16), Wait>,
-    /// The number of outstanding requests on each connection, for drivers that choose replicas by load.
-    on_connection: Vec<u32>,
+    on_connection: Vec<Load>,
 }
 
 impl Waits {
@@ -27,14 +35,19 @@ impl Waits {
     /// Counts a request towards the load of a connection until the request ends.
     pub fn count_on(&mut self, (op, attempt): (OpId, u16), connection: u32) {
         if self.on_connection.len() <= connection as usize {
-            self.on_connection.resize(connection as usize + 1, 0);
+            self.on_connection.resize(connection as usize + 1, Load::default());
         }
-        self.on_connection[connection as usize] += 1;
+        self.on_connection[connection as usize].outstanding += 1;
         self.waits.get_mut(op.session(), (op, attempt)).expect("its wait has begun").connection = connection;
     }
 
     pub fn open_on(&self, connection: u32) -> u32 {
-        self.on_connection.get(connection as usize).copied().unwrap_or(0)
+        self.on_connection.get(connection as usize).map_or(0, |load| load.outstanding)
+    }
+
+    /// When the response before the last one came on a connection.
+    pub fn second_last_response(&self, connection: u32) -> Option<SimTime> {
+        self.on_connection.get(connection as usize)?.answered_at[0]
     }
 
     #[inline]
@@ -53,7 +66,18 @@ impl Waits {
     pub fn end(&mut self, op: OpId, attempt: u16) -> Option<u32> {
         let Wait { slot, connection } = self.waits.remove(op.session(), (op, attempt))?;
         if connection > 0 {
-            self.on_connection[connection as usize] -= 1;
+            self.on_connection[connection as usize].outstanding -= 1;
+        }
+        Some(slot)
+    }
+
+    /// As [`Waits::end`], for an attempt that the node has answered, be it with an error.
+    #[inline(always)]
+    pub fn end_by_response(&mut self, now: SimTime, op: OpId, attempt: u16) -> Option<u32> {
+        let Wait { slot, connection } = self.waits.remove(op.session(), (op, attempt))?;
+        if connection > 0 {
+            let load = &mut self.on_connection[connection as usize];
+            *load = Load { outstanding: load.outstanding - 1, answered_at: [load.answered_at[1], Some(now)] };
         }
         Some(slot)
     }

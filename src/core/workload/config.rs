@@ -334,6 +334,8 @@ pub struct Driver {
     pub stays_local: bool,
     /// Which replica such a client prefers.
     pub order: ReplicaOrder,
+    /// Whether [`ReplicaOrder::TwoChoices`] tries those replicas last that are busy and hardly answer.
+    pub avoids_slow_replicas: bool,
     /// If clients learn of failures only by their effects: how often they try to reconnect to a node that they have
     /// given up. `None`: they know at once whom they can reach.
     pub reconnect: Option<Span>,

@@ -150,6 +150,10 @@ fn driver(group: &from::ClientGroup) -> to::Driver {
             RingAware(ring) | ClientDriven(ring) => ring.order,
             from::Routing::LoadBalancer(_) => to::ReplicaOrder::Random,
         },
+        avoids_slow_replicas: matches!(
+            &group.failures_known,
+            from::FailuresKnown::ByEffects(effects) if effects.driver == from::DriverKind::Java4
+        ),
         reconnect: match &group.failures_known {
             from::FailuresKnown::AtOnce => None,
             from::FailuresKnown::ByEffects(driver) => Some(driver.reconnect),

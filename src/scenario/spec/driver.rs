@@ -121,7 +121,8 @@ words! {
     pub enum DriverKind {
         /// It gives the node up at the first timeout, as no real driver does.
         Ideal = "ideal",
-        /// The Java driver 4: after 35 s, or when more than 256 requests have timed out.
+        /// The Java driver 4: after 35 s, or when more than 256 requests have timed out. With `two_choices` it also avoids
+        /// slow replicas.
         Java4 = "java-4",
         /// The Java driver 3: after 30 s and one more timeout. Meanwhile at most 1,024 requests wait for the node.
         Java3 = "java-3",

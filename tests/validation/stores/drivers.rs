@@ -85,3 +85,32 @@ fn the_java_driver_3_limits_the_requests_that_wait_for_a_silent_node() {
         assert!(run.notices().iter().any(|notice| notice.contains("1,024 requests in flight")));
     }
 }
+
+/// When each request went to n1 or n2, in milliseconds after both have paused. All nodes are replicas.
+fn sent_to_two_paused(nodes: u32, rate: &str, delay: &str, driver: &str) -> Vec<u64> {
+    let scenario = json!({ "version": 1, "store": "cassandra-4.1", "duration": "12s",
+        "cluster": { "nodes": nodes, "replication": { "n": nodes } }, "network": { "client": delay },
+        "clients": [{ "rate": rate, "mix": { "put": 1 }, "timeout": "12s",
+            "failures_known": { "by_effects": { "driver": driver } } }] });
+    let story = story(scenario, &[json!({ "at": "2s", "pause": ["n1", "n2"] })]);
+    let sent = story.sent.iter().filter(|sent| sent.from == "client" && ["n1", "n2"].contains(&&*sent.to));
+    sent.filter_map(|sent| (sent.at.0 / 1_000_000).checked_sub(2_000)).collect()
+}
+
+#[test]
+fn the_java_driver_4_avoids_replicas_with_ten_requests_in_flight_and_no_responses() {
+    // They win only against each other, by turns, until one has ten.
+    assert_eq!(sent_to_two_paused(5, "50/s", "1us", "java-4").len(), 10 + 9);
+    // With 80 in flight each, they are slow 200 ms after their last responses, which travel for 100 ms.
+    let last = *sent_to_two_paused(5, "2000/s", "100ms", "java-4").last().unwrap();
+    assert!((270..=300).contains(&last), "{last}");
+}
+
+/// A request then goes to them if both choices fall on them: in one of six pairs of four nodes, or of ten of five.
+#[test]
+fn slow_replicas_keep_their_share_if_they_are_half_of_all_or_the_driver_is_another() {
+    for (nodes, driver, pairs) in [(4, "java-4", 6.0), (5, "python", 10.0)] {
+        let sent = sent_to_two_paused(nodes, "500/s", "100ms", driver).iter().filter(|ms| **ms >= 2_000).count() as f64;
+        assert!((sent * pairs / 4_000.0 - 1.0).abs() < 0.15, "{driver}: {sent}");
+    }
+}

@@ -375,7 +375,7 @@ impl Clients {
                 return;
             }
         };
-        if let Some(slot) = env.waits.end(op, attempt) {
+        if let Some(slot) = env.waits.end_by_response(env.now, op, attempt) {
             self.on_end(env, script, (slot as usize, attempt), answer);
         }
     }

@@ -4,6 +4,7 @@ A delay is injected if it is written as {"shifted": {"by": MACHINE, "of": INJECT
 takes by itself, and is only simulated.
 """
 
+import copy
 import math
 from statistics import NormalDist
 from typing import Any, NamedTuple
@@ -54,6 +55,20 @@ def injected(scenario: Json) -> dict[str, list[Lognormal]]:
         for name, place in PLACES.items()
         if isinstance(fields.get(name), dict) and "shifted" in fields[name]
     }
+
+
+def as_simulated(scenario: Json) -> Json:
+    """The scenario with factors of `slow` that give a simulated disk the mean time of the real one.
+
+    A real node multiplies only the injected delay, and the simulator also the machine's own time.
+    """
+    delays = {name: parts for name, parts in injected(scenario).items() if name in ("read", "write")}
+    sleep = sum(weight * median * math.exp(sigma**2 / 2) for parts in delays.values() for weight, median, sigma in parts)
+    own = sum(amount(scenario["cluster"]["storage"][name]["shifted"]["by"], name) for name in delays)
+    scenario = copy.deepcopy(scenario)
+    for slow in (step["slow"] for step in scenario.get("script", []) if "slow" in step):
+        slow["storage"] = round((own + slow.get("storage", 1) * sleep) / (own + sleep), 4)
+    return scenario
 
 
 def is_timed(scenario: Json) -> bool:

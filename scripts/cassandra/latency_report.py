@@ -93,6 +93,7 @@ class TimedExperiment:
         self.scenario["network"] |= rules.get("calibration", {})
         for access in delays.injected(self.scenario).keys() & {"read", "write"}:
             self.scenario["cluster"]["storage"][access]["shifted"]["by"] = f"{storage_overhead_us(access)}us"
+        self.scenario = delays.as_simulated(self.scenario)
         self.runs = [json.loads(line) for line in (DATA / "measured" / f"{name}.jsonl").read_text().splitlines()]
         self.predicted: list[Measures] = json.loads((DATA / "predicted" / f"{name}.json").read_text())["predicted"]
         runs = [simulator.operations_of(self.scenario, 1)]

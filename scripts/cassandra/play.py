@@ -38,12 +38,13 @@ class Experiment:
             print(f"{file} lists no tokens, so both sides get the same random ones.", file=sys.stderr)
         self.name, self.scenario = Path(file).stem, plan.with_tokens(scenario)
         self.victims, self.is_timed = plan.victims(self.scenario), delays.is_timed(scenario)
-        histories = [simulator.simulate(self.scenario, 1)]
+        simulated = delays.as_simulated(self.scenario)
+        histories = [simulator.simulate(simulated, 1)]
         self.operations = histories[0].operations
         # A trace has only the keys that are used, and a stream needs all.
         moves_data = bool(histories[0].times("change_begins"))
-        with simulator.replaying(self.scenario) as replay:
-            histories += [simulator.simulate(self.scenario if moves_data else replay, seed) for seed in SEEDS[1:]]
+        with simulator.replaying(simulated) as replay:
+            histories += [simulator.simulate(simulated if moves_data else replay, seed) for seed in SEEDS[1:]]
         self.prediction: Json = {
             "predicted_by": simulator.program("--version").strip(),
             "predicted": [self.measures(history) for history in histories],

@@ -16,6 +16,7 @@ use crate::scenario::files::nodetool::Subject;
 use crate::scenario::files::nodetool::from_percent;
 use crate::scenario::files::paste::Place;
 use crate::scenario::input_error::InputError;
+use crate::scenario::quantity::unambiguous_count;
 use crate::scenario::scalars::parse_duration;
 
 /// The replication of a keyspace.
@@ -213,7 +214,7 @@ impl<'a> Schema<'a> {
             let is_set = text.parse::<f64>().is_ok_and(|number| number > 0.0);
             match *name {
                 "gc_grace_seconds" => {
-                    let seconds: u32 = text.parse().map_err(|_| wrong("a whole number of seconds"))?;
+                    let seconds: u32 = unambiguous_count(&text).ok_or_else(|| wrong("a whole number of seconds"))?;
                     let grace = time(Span(u64::from(seconds) * 1_000_000_000));
                     writer.take_field("grace of tombstones", "cluster.deletes.tombstone.keep", grace.clone(), place);
                     // The grace period also limits the lifetime of hints.
@@ -323,10 +324,8 @@ fn replication(
             continue;
         }
         let (total, transient) = text.split_once('/').unwrap_or((text, "0"));
-        let count = total
-            .trim()
-            .parse::<u8>()
-            .map_err(|_| InputError::new("not a replication factor").field(key).allowed("0 to 255"))?;
+        let count = unambiguous_count::<u8>(total)
+            .ok_or_else(|| InputError::new("not a replication factor").field(key).allowed("0 to 255"))?;
         if transient.trim() != "0" {
             writer.leave_out("transient replicas", format!("all {count} replicas of {key} are full ones here"), place);
         }

@@ -10,6 +10,7 @@ use super::read::ycsb::Property;
 use super::writer::{Writer, encoded, shown};
 use crate::measure::wording::{self, counted, share};
 use crate::scenario::input_error::InputError;
+use crate::scenario::quantity::unambiguous_count;
 use crate::scenario::rules::SESSIONS;
 use crate::scenario::scalars::Size;
 use crate::scenario::text::excerpt;
@@ -74,7 +75,7 @@ impl<'a> Workload<'a> {
     fn count(&mut self, name: &str, range: RangeInclusive<u64>) -> Result<Option<u64>, InputError> {
         let Some(property) = self.get(name) else { return Ok(None) };
         let error = || property.error("not a count in range").allowed(format!("{} to {}", range.start(), range.end()));
-        property.value.parse().ok().filter(|count| range.contains(count)).map(Some).ok_or_else(error)
+        unambiguous_count(&property.value).filter(|count| range.contains(count)).map(Some).ok_or_else(error)
     }
 
     fn number(&mut self, name: &str, default: f64, most: f64) -> Result<f64, InputError> {
@@ -220,7 +221,7 @@ impl<'a> Workload<'a> {
             self.writer.set("clients.0.count", json!(threads));
             self.take("sessions", threads.to_string(), &["threadcount"]);
         }
-        let is_unlimited = self.get("target").is_some_and(|target| matches!(target.value.parse::<i32>(), Ok(..=0)));
+        let is_unlimited = self.get("target").is_some_and(|target| matches!(target.value.parse::<f64>(), Ok(..=0.0)));
         let target = if is_unlimited { None } else { self.count("target", 0..=i32::MAX as u64)? };
         if threads.or(target).is_none() || !self.writer.retract("load", "clients.app.arrival.open.rate") {
             self.used.remove("target");

@@ -18,10 +18,7 @@ pub(crate) fn parse_number(text: &str) -> Result<f64, InputError> {
 
 /// A whole number in any spelling: `1000000`, `1e6`, `1_000_000`, `20.0`.
 pub(crate) fn parse_count(text: &str) -> Result<u64, InputError> {
-    let count = quantity::number(text, Context::default()).and_then(|number| {
-        let whole = number.times(1).ok().filter(|_| !text.contains('%'));
-        whole.and_then(|whole| u64::try_from(whole).ok()).ok_or(Refusal::NotANumber)
-    });
+    let count = quantity::count(text, quantity::DecimalMark::Unknown);
     count.map_err(|refusal| refusal.error(text, "count", "a whole number 0 … 2^64−1"))
 }
 

@@ -332,7 +332,7 @@ impl Reader {
         }
         let count = |cell: &str| {
             let error = || InputError::new("not a count").field("op_count").got(excerpt(cell)).allowed("1 or more");
-            cell.strip_suffix(".0").unwrap_or(cell).parse().ok().filter(|count| *count > 0).ok_or_else(error)
+            quantity::unambiguous_count(cell).filter(|count| *count > 0).ok_or_else(error)
         };
         let repeats = self.op_count.map_or(Ok(1), |column| count(row.cell(column)))?;
         let key = self.keys.number(&key_of(row.cell(self.key)));

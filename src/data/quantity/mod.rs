@@ -124,6 +124,21 @@ pub fn number(text: &str, context: Context) -> Result<Decimal, Refusal> {
     }
 }
 
+/// A whole number in any spelling: `1000000`, `1e6`, `1_000_000`, `20.0`. The mark decides what `1,000` and `1.000` mean.
+pub fn count<T: TryFrom<u128>>(text: &str, mark: DecimalMark) -> Result<T, Refusal> {
+    // Traces have millions of plain ones.
+    let whole = match text.parse::<u64>() {
+        Ok(plain) => Some(plain.into()),
+        Err(_) => number(text, Context { mark, ..Context::default() })?.times(1).ok().filter(|_| !text.contains('%')),
+    };
+    whole.and_then(|whole| T::try_from(whole).ok()).ok_or(Refusal::NotANumber)
+}
+
+/// A count in a file that does not show its decimal mark, so `1.000` is none.
+pub fn unambiguous_count<T: TryFrom<u128>>(text: &str) -> Option<T> {
+    count(text, DecimalMark::Mixed).ok()
+}
+
 fn with_unit(text: &str, context: Context, unit: impl Fn(&str) -> Unit) -> Result<Decimal, Refusal> {
     let (number, word) = leading(text, context)?;
     if word.is_empty() {
@@ -288,6 +303,16 @@ mod tests {
         assert_eq!(throughput("10MBPS").err(), both("10MB/s", "10Mbit/s"));
         assert_eq!(rate("5/m").err(), both("5/ms", "5/min"));
         assert_eq!(rate("1,500/s").err(), both("1500/s", "1.5/s"));
+    }
+
+    #[test]
+    fn a_count_is_a_whole_number_in_any_spelling() {
+        for text in "20000000|2.0E7|2e+07|20000000.00|20_000_000|20,000,000|20.000.000| 20 000 000".split('|') {
+            assert_eq!(unambiguous_count(text), Some(20_000_000_u32), "{text}");
+        }
+        for text in ["1.5", "-1", "100%", "1.000", "1,000", "5e9", "1e999", "3ms", ""] {
+            assert_eq!(unambiguous_count::<u32>(text), None, "{text}");
+        }
     }
 
     #[test]

@@ -9,6 +9,7 @@ use super::yaml::{self, Entry};
 use crate::kernel::time::Span;
 use crate::scenario::files::paste::{Paste, Place, Role};
 use crate::scenario::input_error::InputError;
+use crate::scenario::quantity::unambiguous_count;
 
 /// The value of a setting.
 #[derive(Clone, Debug, PartialEq)]
@@ -265,7 +266,9 @@ fn value(kind: Kind, text: &str) -> Result<SettingValue, &'static str> {
         Kind::RateIn(bytes) => {
             amount(text, &[("", bytes)]).map(SettingValue::Count).ok_or("a whole number, without a unit")
         }
-        Kind::Count => text.parse::<u32>().map(|count| SettingValue::Count(count.into())).map_err(|_| "a whole number"),
+        Kind::Count => {
+            unambiguous_count::<u32>(text).map(|count| SettingValue::Count(count.into())).ok_or("a whole number")
+        }
         Kind::Tokens => Ok(SettingValue::Count(text.split(',').count() as u64)),
         Kind::Number => {
             let number = text.parse::<f64>().ok().filter(|number| number.is_finite() && *number >= 0.0);

@@ -138,3 +138,8 @@ fn what_cannot_be_simulated_is_refused_with_line_and_name() {
     }
     folder(&[("workload", HEAD)]).refused("run workload", 2, "dynamo-sim import");
 }
+
+#[test]
+fn a_count_may_have_any_spelling() {
+    assert_eq!(clients("recordcount=1e4\nthreadcount=8.0"), clients("recordcount=10000\nthreadcount=8"));
+}

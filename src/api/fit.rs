@@ -34,7 +34,7 @@ pub struct Measurements {
 }
 
 impl Measurements {
-    /// Reads the output of `nodetool proxyhistograms`, of cassandra-stress, YCSB or latte, an HdrHistogram log, or a
+    /// Reads the output of `nodetool proxyhistograms`, of a load generator such as YCSB, an HdrHistogram log, or a
     /// table of samples or quantiles.
     pub fn load(path: impl AsRef<Path>) -> Result<Measurements, Error> {
         Measurements::default().with("", &InputFile::load(path)?)

@@ -54,9 +54,9 @@ pub struct FittedDelay {
 pub struct ComparedQuantile {
     /// Which quantile: 0.99 is P99.
     pub fraction: f64,
-    /// The measured latency in milliseconds; for a histogram bucket, the bucket's geometric middle.
+    /// The measured latency in milliseconds; for the upper edge of a histogram bucket, the bucket's geometric middle.
     pub measured_ms: f64,
-    /// The edges of the histogram bucket in milliseconds, if the file reports only the upper edge.
+    /// The edges of the histogram bucket in milliseconds, if the file reports only its upper edge or its middle.
     pub bucket_ms: Option<(f64, f64)>,
     /// The simulated latency in milliseconds.
     pub simulated_ms: f64,

@@ -32,6 +32,8 @@ pub enum WarningKind {
     Regions,
     /// A node is saturated at a forecast level, so the true latencies may be far higher.
     Saturated,
+    /// A load generator has counted failed requests in its percentiles, so some of these are left out.
+    MeasuredFailures,
 }
 
 impl WarningKind {
@@ -48,6 +50,7 @@ impl WarningKind {
             WarningKind::Assumed => "assumed",
             WarningKind::Regions => "regions",
             WarningKind::Saturated => "saturated",
+            WarningKind::MeasuredFailures => "measured_failures",
         }
     }
 }
@@ -87,6 +90,7 @@ pub(super) fn all(
         );
         warnings.push(warning(WarningKind::Failures, text));
     }
+    warnings.extend(measured_failures(problem));
     warnings.extend(assumptions::all(problem, found));
     warnings.extend(saturated.iter().map(|&(level, count)| {
         let text = format!(
@@ -102,6 +106,18 @@ pub(super) fn all(
     }
     warnings.extend(fitted.forecasts.chunk_by(|one, other| one.level == other.level).filter_map(uncertain_level));
     warnings
+}
+
+fn measured_failures(problem: &Problem<'_>) -> Option<Warning> {
+    let shares = problem.measured.iter().enumerate().filter_map(|(number, series)| {
+        Some(format!("{:.2}% of {} in {}", 100.0 * series.failed?, problem.name(number), series.source))
+    });
+    let shares = Vec::from_iter(shares).join(", ");
+    let text = format!(
+        "the measured percentiles include failed requests: up to {shares}. Those that the failures may decide are left out, \
+         and the others may be off too. Measure without failures, or give the samples"
+    );
+    (!shares.is_empty()).then(|| warning(WarningKind::MeasuredFailures, text))
 }
 
 fn unfinished(problem: &Problem<'_>, found: &SearchResult) -> Option<Warning> {

@@ -20,6 +20,9 @@ const INDEX_COLUMNS: [&str; 13] =
 /// Names of columns that make a table a summary of samples.
 const WEIGHT_COLUMNS: [&str; 9] =
     ["count", "counts", "frequency", "freq", "weight", "quantile", "percentile", "fraction", "cdf"];
+/// Names of columns that say what a row measures.
+const METRIC_COLUMNS: [&str; 11] =
+    ["metric", "measure", "measurement", "variable", "field", "series", "stat", "statistic", "phase", "stage", "unit"];
 
 /// Samples in nanoseconds or bytes.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -77,6 +80,8 @@ impl Samples {
         sheet.skip_summaries();
         let first = sheet.rows().find(|row| row.cells.iter().any(|cell| !is_missing(cell))).ok_or_else(no_rows)?;
         let numbers = value_columns(&mut sheet, &first, dimension)?;
+        let mixed = mixed_metrics(&sheet, numbers[0], &numbers, &|_| true);
+        sheet.notices.extend(mixed.map(|reason| format!("all rows are samples, but {reason}")));
         let mark = sheet.mark(&numbers);
         let mut columns = Vec::new();
         for number in numbers {
@@ -187,6 +192,36 @@ fn value_columns(sheet: &mut Sheet<'_>, first: &Row<'_>, dimension: Dimension) -
         Some(second) => Err(FileErrors::of_line(sheet.line, format!("a second column {}", excerpt(name(second))))),
         None => Ok(chosen),
     }
+}
+
+/// Says so if the rows that count have `values` of several metrics. The columns in `used` have another known meaning.
+pub(super) fn mixed_metrics(
+    sheet: &Sheet<'_>,
+    values: usize,
+    used: &[usize],
+    counts: &dyn Fn(&Row<'_>) -> bool,
+) -> Option<String> {
+    const SHOWN: usize = 12;
+    // A heading such as `value` leaves it to another column to say what was measured.
+    let is_bare = matches!(&*sheet.headings.get(values)?.name, "value" | "");
+    let names_metrics = |at: &usize| {
+        let name = &*sheet.headings[*at].name;
+        METRIC_COLUMNS.contains(&name.trim_end_matches("_name"))
+            || is_bare && ["name", "type", "kind", "label", "event"].contains(&name)
+    };
+    (0..sheet.headings.len()).filter(|at| *at != values && !used.contains(at)).filter(names_metrics).find_map(|at| {
+        let mut names = Vec::<String>::new();
+        for row in sheet.rows().filter(counts) {
+            let name = row.cell(at);
+            if names.len() <= SHOWN && names.iter().all(|known| known != name) && !is_missing(name) && !is_numeric(name)
+            {
+                names.push(name.into());
+            }
+        }
+        let shown = Vec::from_iter(names.iter().take(SHOWN).map(|name| excerpt(name))).join(", ");
+        let (column, more) = (excerpt(&sheet.headings[at].text), if names.len() > SHOWN { ", …" } else { "" });
+        (names.len() > 1).then(|| format!("by the column {column}, the rows measure different things: {shown}{more}"))
+    })
 }
 
 /// The columns that look most like measurements, by their names and units.

@@ -103,7 +103,8 @@ impl<'a> Sheet<'a> {
     pub fn of_format(text: &'a str, names: &[&str], is_row: impl Fn(&Row<'_>) -> bool) -> Option<Sheet<'a>> {
         let first = |table: Table<'a>| Some((table, table.rows().find(|row| !row.is_comment())?));
         let mut firsts = Table::candidates(text).ok()?.into_iter().filter_map(first);
-        let (table, first) = firsts.find(|(_, row)| row.width() == names.len() && is_row(row))?;
+        let (table, first) =
+            firsts.find(|(_, row)| (row.width()..=row.cells.len()).contains(&names.len()) && is_row(row))?;
         Some(Sheet { headings: names.iter().copied().map(Heading::new).collect(), ..Sheet::bare(table, first) })
     }
 

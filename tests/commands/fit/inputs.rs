@@ -24,11 +24,11 @@ fn shown(text: &str) -> String {
 }
 
 /// The operation and the quantiles of each series.
-fn points(text: &str) -> Vec<String> {
+pub(super) fn points(text: &str) -> Vec<String> {
     labelled_points("", text)
 }
 
-fn labelled_points(label: &str, text: &str) -> Vec<String> {
+pub(super) fn labelled_points(label: &str, text: &str) -> Vec<String> {
     let between =
         |series: &str, from: &str, to: &str| series.split_once(from).unwrap().1.split_once(to).unwrap().0.to_string();
     let own = |series: &str| between(series, "kind: ", ",") + &between(series, "points: ", "]");

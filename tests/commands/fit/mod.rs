@@ -5,6 +5,7 @@ mod garage;
 mod generators;
 mod hidden;
 mod inputs;
+mod testers;
 mod uneven;
 
 use std::sync::Arc;

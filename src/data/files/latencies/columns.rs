@@ -1,14 +1,15 @@
 //! Latencies in a table: samples, quantiles if a column has fractions, or percentiles that have a column each.
 
 mod choice;
+mod rows;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::meaning::{Content, Meaning, is_among};
 use super::series::Resolution;
 use super::tools::{self, Tool};
 use super::words::{kind, level, word, ycsb_name_in_heading};
-use crate::files::fractions::{FRACTIONS, fraction, named};
+use crate::files::fractions::{FRACTIONS, fraction};
 use crate::files::heading::Heading;
 use crate::files::sheet::{Column, Sheet, is_missing, is_numeric, is_summary};
 use crate::files::table::Row;
@@ -17,7 +18,7 @@ use crate::input_error::InputError;
 use crate::kernel::sort;
 use crate::kernel::time::Span;
 use crate::measure::wording::{counted, list};
-use crate::quantity::{self, Context, Dimension};
+use crate::quantity::{self, Context, DecimalMark, Dimension};
 use crate::text::excerpt;
 use crate::workload::OpKind;
 
@@ -31,6 +32,18 @@ pub struct SeriesCells {
     pub quantiles: Vec<QuantileRow>,
     pub resolution: Resolution,
     pub count: Option<u64>,
+    /// The share of failed requests among those that the quantiles cover.
+    pub failed: f64,
+}
+
+/// What the label of a file says about its table.
+#[derive(Clone, Copy)]
+pub struct Selection<'a> {
+    pub kind: Option<OpKind>,
+    pub unit: Option<Span>,
+    pub column: Option<&'a str>,
+    /// Only the rows that have this cell count.
+    pub tag: Option<&'a str>,
 }
 
 impl SeriesCells {
@@ -59,6 +72,18 @@ struct Columns {
     op: Option<usize>,
     /// Whether the column of operations has free text.
     op_is_label: bool,
+    /// The name or URL of a request, if the column of operations has its method.
+    request: Option<usize>,
+    /// The operation of all rows, if the user has selected and named them.
+    kind: Option<OpKind>,
+    /// Whether no selected row names an operation, so that none is skipped for lacking one.
+    has_no_operations: bool,
+    /// The cell that a row must have in each of these columns.
+    required: Vec<(usize, String)>,
+    /// JMeter's column of labels, and the labels of parts of requests.
+    sub_results: Option<(usize, BTreeSet<String>)>,
+    /// The number or share of failed requests, beside percentiles.
+    failures: Option<usize>,
     client: Option<usize>,
     level: Option<usize>,
     outcome: Option<usize>,
@@ -69,19 +94,14 @@ struct Columns {
     values: Vec<(Column, Meaning)>,
 }
 
-/// The series of a table; `None` if the text has no column of latencies. The file's label gives the other arguments.
-pub fn read(
-    text: &str,
-    wanted: Option<OpKind>,
-    unit: Option<Span>,
-    column: Option<&str>,
-) -> Result<Option<Parsed<Vec<SeriesCells>>>, FileErrors> {
+/// The series of a table; `None` if the text has no column of latencies.
+pub fn read(text: &str, selection: Selection<'_>) -> Result<Option<Parsed<Vec<SeriesCells>>>, FileErrors> {
     const SKIPPED_MAX: usize = 8;
     let text = tools::with_whole_rows(text);
-    let Some(mut sheet) = sheet(&text) else { return Ok(None) };
-    let Some(columns) = Columns::new(&mut sheet, wanted, unit, column)? else { return Ok(None) };
+    let Some(mut sheet) = tools::sheet_of_vegeta(&text).or_else(|| sheet(&text)) else { return Ok(None) };
+    let Some(columns) = Columns::new(&mut sheet, selection)? else { return Ok(None) };
     let (mut all, mut errors, mut skipped) = (AllCells::new(), FileErrors::default(), BTreeMap::new());
-    for row in sheet.rows() {
+    for row in sheet.rows().filter(|row| columns.is_selected(row)) {
         if let Some(label) = columns.reason_to_skip(&row, &sheet.headings) {
             let label =
                 if skipped.len() < SKIPPED_MAX || skipped.contains_key(&label) { label } else { "others".into() };
@@ -134,13 +154,13 @@ fn medians(cells: &mut SeriesCells) {
     cells.count = None;
 }
 
-fn cell<'a>(row: &'a Row<'_>, column: Option<usize>) -> Option<&'a str> {
-    column.map(|column| row.cell(column)).filter(|cell| !cell.is_empty())
+/// The first column with one of these names.
+fn called(headings: &[Heading], names: &str) -> Option<usize> {
+    headings.iter().position(|heading| is_among(&heading.name, names))
 }
 
-/// Whether a cell is a word for success, or a successful HTTP status.
-fn is_success(cell: &str) -> bool {
-    matches!(cell.parse(), Ok(200..300_u16)) || is_among(cell, "ok success successful succeeded completed true yes")
+fn cell<'a>(row: &'a Row<'_>, column: Option<usize>) -> Option<&'a str> {
+    column.map(|column| row.cell(column)).filter(|cell| !cell.is_empty())
 }
 
 /// Whether most of a column's first cells name operations. Ignoring such a column would mix reads with writes, so its
@@ -152,18 +172,21 @@ fn names_operations(sheet: &Sheet<'_>, column: usize) -> bool {
 }
 
 impl Columns {
-    fn new(
-        sheet: &mut Sheet<'_>,
-        wanted: Option<OpKind>,
-        unit: Option<Span>,
-        name: Option<&str>,
-    ) -> Result<Option<Columns>, FileErrors> {
+    fn new(sheet: &mut Sheet<'_>, selection: Selection<'_>) -> Result<Option<Columns>, FileErrors> {
+        let Selection { kind: wanted, unit, column: name, tag } = selection;
         let Some(first) = sheet.rows().find(|row| row.cells.iter().any(|cell| is_numeric(cell))) else {
             return Ok(None);
         };
         let mut columns = Columns::labels(sheet, &first);
-        let unit = unit.or(columns.tool.and_then(Tool::unit));
-        let chosen = match name.or((columns.tool == Some(Tool::JMeter)).then_some("elapsed")) {
+        let of_tool = columns.tool.and_then(Tool::unit);
+        let has_fixed_unit = columns.tool == Some(Tool::Hey) || columns.tool == Some(Tool::K6) && tag.is_none();
+        if let Some((given, own)) = unit.zip(of_tool).filter(|(given, own)| has_fixed_unit && given != own) {
+            let error =
+                InputError::new(format!("this load generator writes units of {own}, and the label says {given}"));
+            return Err(error.hint("leave `unit` out").on_line(sheet.line).into());
+        }
+        let unit = unit.or(of_tool);
+        let chosen = match name.or(columns.tool.and_then(Tool::column)) {
             Some(name) => choice::named_column(&sheet.headings, name).map(|column| vec![column]),
             None => columns.latencies_without_clock(sheet, &first),
         };
@@ -184,6 +207,17 @@ impl Columns {
             ));
         }
         columns.time = columns.time.filter(|_| is_across);
+        if is_across && columns.time.is_none() {
+            columns.count = columns.count.or(called(&sheet.headings, "request_count requests reqs"));
+            columns.failures = called(&sheet.headings, "failure_count failures fails errors error_count error failed")
+                .filter(|at| {
+                    is_numeric(first.cell(*at))
+                        && (columns.count.is_some() && sheet.headings[*at].unit.is_none()
+                            || first.cell(*at).ends_with('%'))
+                });
+            columns.error = columns.error.filter(|at| Some(*at) != columns.failures);
+        }
+        columns.select_rows(sheet, selection, chosen[0].0).map_err(|error| error.on_line(sheet.line))?;
         let mark = sheet.mark(&chosen.iter().map(|(number, _)| *number).chain(columns.quantile).collect::<Vec<_>>());
         for (number, meaning) in chosen {
             let mut column = sheet.column(number, Dimension::Time, mark)?;
@@ -205,7 +239,7 @@ impl Columns {
     fn labels(sheet: &Sheet<'_>, first: &Row<'_>) -> Columns {
         let headings = &sheet.headings;
         let width = if headings.is_empty() { first.width() } else { headings.len() };
-        let called = |names: &str| headings.iter().position(|heading| is_among(&heading.name, names));
+        let called = |names: &str| called(headings, names);
         // Some headings are ambiguous, so the column's content is checked too.
         let having = |names: &str, is_right: &dyn Fn(&str) -> bool| {
             called(names).filter(|at| sheet.rows().take(100).any(|row| is_right(row.cell(*at))))
@@ -218,30 +252,47 @@ impl Columns {
             }))
             .or_else(|| (0..headings.len()).find(|at| names_operations(sheet, *at)))
             .or(label);
+        let tool = Tool::detect(headings);
+        let method = match tool {
+            Some(Tool::Locust | Tool::K6) => called("type method"),
+            _ => having("method", &|cell| is_among(cell, "get put post patch delete"))
+                .filter(|at| op.is_none_or(|op| op == *at)),
+        };
+        let is_status =
+            |cell: &str| rows::is_success(cell) || matches!(quantity::unambiguous_count(cell), Some(300..600_u16));
         Columns {
-            tool: Tool::detect(headings),
+            tool,
             width,
-            op,
+            op: method.or(op),
+            request: method.and(called("name url").or(method)),
+            sub_results: called("label")
+                .filter(|_| tool == Some(Tool::JMeter))
+                .map(|at| (at, tools::sub_results(sheet, at))),
             // Beside `READ`, a name such as `READ_REPAIR` is something else.
             op_is_label: op.is_some_and(|at| op == label || sheet.rows().all(|row| kind(row.cell(at)).is_none())),
             quantile: called(&FRACTIONS.join(" ")).or((headings.is_empty() && width == 2).then_some(0)),
             client: called("client"),
             level: having("level consistency consistency_level cl", &is_level),
-            outcome: called("outcome status result return success ok")
-                .or(having("response_code response_status status_code http_status http_code code", &is_success)),
+            outcome: called("expected_response outcome status result return success ok")
+                .or(having("response_code response_status status_code http_status http_code code", &is_status)),
             error: called("error failed"),
-            count: called("samples count"),
+            count: called("samples count counts frequency freq"),
             time: called("time timestamp date datetime ts t at"),
             ..Columns::default()
         }
     }
 
-    fn operation(&self, cell: &str) -> Option<OpKind> {
-        tools::operation(self.tool, self.op_is_label, cell)
+    fn operation(&self, row: &Row<'_>) -> Option<OpKind> {
+        self.kind.or_else(|| match self.request {
+            Some(name) => tools::of_request(row.cell(self.op?), row.cell(name)),
+            None => tools::operation(self.tool, self.op_is_label, cell(row, self.op)?),
+        })
     }
 
     fn used(&self) -> impl Iterator<Item = usize> {
-        [self.quantile, self.op, self.client, self.level, self.outcome, self.error, self.count].into_iter().flatten()
+        [self.quantile, self.op, self.client, self.level, self.outcome, self.error, self.count, self.failures]
+            .into_iter()
+            .flatten()
     }
 
     /// A notice that lists the columns that are used and those that are ignored.
@@ -253,26 +304,12 @@ impl Columns {
         let is_taken = |at: usize| self.values.iter().any(|(column, _)| column.number == at);
         let (taken, others) =
             (names(&is_taken), names(&|at| !is_taken(at) && self.used().chain(self.time).all(|used| used != at)));
-        let left_out = if others.is_empty() { others } else { format!("; left out: {others}") };
-        (!taken.is_empty()).then(|| format!("the latencies are those of {taken}{left_out}"))
-    }
-
-    /// Returns the cell that marks a row as a total, a failure or another operation, if there is such a cell.
-    fn reason_to_skip(&self, row: &Row<'_>, headings: &[Heading]) -> Option<String> {
-        if self.tool == Some(Tool::JMeter) && row.cells.iter().any(|cell| tools::is_of_transaction(cell)) {
-            return Some("the total of a transaction".into());
-        }
-        if self.tool == Some(Tool::Locust) && row.cell(0).is_empty() {
-            return Some(excerpt(row.cell(1)));
-        }
-        let is_total = |first: &&str| is_summary(first) && !(self.quantile.is_some() && named(first).is_some());
-        // A status of 1 may be a success or a failure.
-        let is_flag = || self.outcome.is_some_and(|at| is_among(&headings[at].name, "success ok"));
-        let is_failure = |cell: &&str| !(is_success(cell) || *cell == "1" && is_flag());
-        let is_error = |cell: &&str| !is_missing(cell) && !is_among(cell, "0 false no");
-        let reason =
-            Some(row.cell(0)).filter(is_total).or(cell(row, self.op).filter(|op| self.operation(op).is_none()));
-        reason.or(cell(row, self.outcome).filter(is_failure)).or(cell(row, self.error).filter(is_error)).map(excerpt)
+        // The other columns of k6 are tags.
+        let is_complete = others.is_empty() || self.tool == Some(Tool::K6);
+        let left_out = if is_complete { String::new() } else { format!("; left out: {others}") };
+        let cells = Vec::from_iter(self.required.iter().map(|(_, cell)| excerpt(cell))).join(" and ");
+        let rows = if cells.is_empty() { cells } else { format!(" in the rows with {cells}") };
+        (!taken.is_empty()).then(|| format!("the latencies are those of {taken}{rows}{left_out}"))
     }
 
     fn add(&self, row: &Row<'_>, all: &mut AllCells) -> Result<(), InputError> {
@@ -281,21 +318,22 @@ impl Columns {
         let level = level.transpose()?;
         for (column, meaning) in &self.values {
             let Some(value) = column.amount(row).map_err(|error| error.field("latency"))? else { continue };
-            let (kind, client) = (
-                meaning.kind.or(cell(row, self.op).and_then(|op| self.operation(op))),
-                cell(row, self.client).map(String::from),
-            );
+            let (kind, client) = (meaning.kind.or(self.operation(row)), cell(row, self.client).map(String::from));
+            let is_rounded =
+                self.tool == Some(Tool::Locust) && column.context.unit.is_some_and(|ns| ns.floor() == 1_000_000);
             let key = (client.clone(), level.clone(), kind.map(word));
             let cells = all.entry(key).or_insert_with(|| SeriesCells {
                 kind,
                 client,
                 level: level.clone(),
+                resolution: if is_rounded { Resolution::TwoDigits } else { Resolution::Exact },
                 ..SeriesCells::default()
             });
             let earlier = cells.quantiles.first().filter(|first| first.line != row.line);
             if let (Some(Tool::Locust), Some(QuantileRow { line, .. })) = (self.tool, earlier) {
                 let reason = format!("line {line} has the same kind of request, and percentiles cannot be added up");
-                return Err(InputError::new(reason).hint("keep one row of reads and one of writes"));
+                return Err(InputError::new(reason)
+                    .hint("keep one row of reads and one of writes, or choose one, as in `get,tag:NAME=FILE`"));
             }
             let fraction = match (meaning.content, self.quantile) {
                 (Content::Percentile(fraction), _) => fraction,
@@ -309,8 +347,10 @@ impl Columns {
                 }
             };
             cells.quantiles.push(QuantileRow { fraction, value: Span(value), line: row.line });
-            cells.count =
-                cell(row, self.count).and_then(|count| count.strip_suffix(".0").unwrap_or(count).parse().ok());
+            let mark = if column.context.mark == DecimalMark::Comma { DecimalMark::Comma } else { DecimalMark::Point };
+            cells.count = cell(row, self.count).and_then(|count| quantity::count(count, mark).ok());
+            let failures = cell(row, self.failures).filter(|cell| !is_missing(cell));
+            cells.failed = failures.map_or(Ok(0.0), |cell| rows::failed_share(cell, cells.count, mark))?;
         }
         Ok(())
     }

@@ -3,5 +3,5 @@
 pub mod columns;
 mod meaning;
 pub mod series;
-mod tools;
+pub mod tools;
 pub mod words;

@@ -46,9 +46,17 @@ pub enum Resolution {
     Step(Span),
     /// Each latency is the upper edge of a histogram bucket.
     Buckets,
+    /// Latencies are rounded to whole milliseconds, and to two significant digits, as by Locust.
+    TwoDigits,
 }
 
 impl Resolution {
+    /// The step of the clock that has timed these samples, if it is a millisecond or a tenth of one.
+    pub fn of_samples(samples: &[Span]) -> Resolution {
+        let divides_all = |step: &Span| samples.iter().all(|sample| sample.0.is_multiple_of(step.0));
+        [1_000, 100].map(Span::from_us).into_iter().find(divides_all).map_or(Resolution::Exact, Resolution::Step)
+    }
+
     /// Returns `Buckets` if all values are edges of Cassandra's histogram buckets, which begin at a nanosecond or a
     /// microsecond. ScyllaDB prints other values.
     pub fn of_nodetool(points: &[(f64, Span)]) -> Resolution {
@@ -79,6 +87,8 @@ pub struct Series {
     pub max: Option<Span>,
     /// The number of requests, if it is known.
     pub count: Option<u64>,
+    /// The share of failed requests, if percentiles were left out because the tool counts failures in them.
+    pub failed: Option<f64>,
 }
 
 impl Series {
@@ -88,7 +98,12 @@ impl Series {
     }
 
     pub fn bucket_ms(&self, printed: Span) -> Option<(f64, f64)> {
-        (self.resolution == Resolution::Buckets).then(|| (printed.as_ms() / BUCKET, printed.as_ms()))
+        let ms = printed.as_ms();
+        match self.resolution {
+            Resolution::Exact | Resolution::Step(_) => None,
+            Resolution::Buckets => Some((ms / BUCKET, ms)),
+            Resolution::TwoDigits => Some((ms - step_ms(ms - 1.0) / 2.0, ms + step_ms(ms) / 2.0)),
+        }
     }
 
     /// The standard deviation of the logarithm of the true latency, which lies anywhere in its interval.
@@ -97,7 +112,13 @@ impl Series {
             Resolution::Exact => 0.0,
             Resolution::Step(step) => step.0 as f64 / printed.0 as f64,
             Resolution::Buckets => ln(BUCKET),
+            Resolution::TwoDigits => step_ms(printed.as_ms()) / printed.as_ms(),
         };
         width / sqrt(12.0)
     }
+}
+
+/// The step of [`Resolution::TwoDigits`] at a latency.
+fn step_ms(ms: f64) -> f64 {
+    [1.0, 10.0, 100.0].into_iter().find(|step| ms < 100.0 * step).unwrap_or(1_000.0)
 }

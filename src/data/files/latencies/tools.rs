@@ -1,10 +1,13 @@
 //! Load generators whose tables mean something that their headings do not say.
 
 use std::borrow::Cow;
+use std::collections::BTreeSet;
 
 use super::meaning::{is_among, words};
 use super::words::{kind, ycsb_operation};
 use crate::files::heading::Heading;
+use crate::files::sheet::{Sheet, is_numeric};
+use crate::files::table::Row;
 use crate::kernel::time::Span;
 use crate::workload::OpKind;
 
@@ -18,15 +21,24 @@ pub(super) enum Tool {
     BashoBench,
     /// Its statistics, in milliseconds.
     Locust,
+    /// A row has one value of one metric, so a request has several rows.
+    K6,
+    /// A row has a request and its phases, in seconds.
+    Hey,
 }
+
+/// The metric of k6 that times whole requests.
+pub const K6_METRIC: &str = "http_req_duration";
 
 impl Tool {
     pub fn detect(headings: &[Heading]) -> Option<Tool> {
-        const SIGNS: [(Tool, [&str; 3]); 4] = [
+        const SIGNS: [(Tool, [&str; 3]); 6] = [
             (Tool::JMeter, ["timeStamp", "elapsed", "label"]),
             (Tool::GoYcsb, ["operation", "timestamp_us", "latency_us"]),
             (Tool::BashoBench, ["elapsed", "window", "n"]),
             (Tool::Locust, ["Name", "Request Count", "Median Response Time"]),
+            (Tool::K6, ["metric_name", "timestamp", "metric_value"]),
+            (Tool::Hey, ["response-time", "Response-delay", "Response-read"]),
         ];
         let has = |name: &&str| headings.iter().any(|heading| heading.text.eq_ignore_ascii_case(name));
         SIGNS.into_iter().find(|(_, names)| names.iter().all(has)).map(|(tool, _)| tool)
@@ -35,11 +47,29 @@ impl Tool {
     /// The unit of the tool's latencies, for headings that state none.
     pub fn unit(self) -> Option<Span> {
         match self {
-            Tool::JMeter | Tool::Locust => Some(Span::from_us(1_000)),
+            Tool::Hey => Some(Span::from_secs(1)),
+            Tool::JMeter | Tool::Locust | Tool::K6 => Some(Span::from_us(1_000)),
             Tool::BashoBench => Some(Span::from_us(1)),
             Tool::GoYcsb => None,
         }
     }
+
+    /// The column that times whole requests, where others have parts of them.
+    pub fn column(self) -> Option<&'static str> {
+        match self {
+            Tool::JMeter => Some("elapsed"),
+            Tool::K6 => Some("metric_value"),
+            Tool::Hey => Some("response-time"),
+            Tool::GoYcsb | Tool::BashoBench | Tool::Locust => None,
+        }
+    }
+}
+
+/// The output of `vegeta encode --to csv`, which has no header.
+pub(super) fn sheet_of_vegeta(text: &str) -> Option<Sheet<'_>> {
+    const NAMES: &str = "timestamp status latency_ns out_bytes in_bytes error body attack seq method url headers";
+    let is_row = |row: &Row<'_>| (0..5).all(|at| is_numeric(row.cell(at))) && row.cell(10).contains("://");
+    Sheet::of_format(text, &Vec::from_iter(NAMES.split(' ')), is_row)
 }
 
 /// Joins each multi-line row of a JMeter table into one line; the message of a failed assertion spans several lines.
@@ -59,18 +89,34 @@ pub(super) fn with_whole_rows(text: &str) -> Cow<'_, str> {
     if is_quoted { text.into() } else { rows.into() }
 }
 
-/// Whether a cell is the message of a JMeter transaction, whose row sums up the requests before it (`TransactionController`).
-pub(super) fn is_of_transaction(cell: &str) -> bool {
-    cell.starts_with("Number of samples in transaction")
+/// Whether a row is a JMeter transaction, which sums up the requests before it (`TransactionController`).
+pub(super) fn is_transaction(row: &Row<'_>) -> bool {
+    row.cells.iter().any(|cell| cell.starts_with("Number of samples in transaction"))
+}
+
+/// The labels of JMeter's sub-results, such as the steps of a redirect. It numbers those of `Get` from `Get-0` on.
+pub(super) fn sub_results(sheet: &Sheet<'_>, label: usize) -> BTreeSet<String> {
+    let mut labels = BTreeSet::new();
+    labels.extend(sheet.rows().filter(|row| !is_transaction(row)).map(|row| row.cell(label).to_string()));
+    let is_part = |label: &&String| {
+        label.rsplit_once('-').is_some_and(|(whole, number)| {
+            number.parse::<u32>().is_ok() && labels.contains(whole) && labels.contains(&format!("{whole}-0"))
+        })
+    };
+    labels.iter().filter(is_part).cloned().collect()
+}
+
+/// The operation of a request with a method and a name. Some stores take all requests by POST, as in `POST /GetItem`.
+pub(super) fn of_request(method: &str, name: &str) -> Option<OpKind> {
+    let path = name.split_once("://").map_or(name, |(_, rest)| rest.split_once('/').map_or("", |(_, path)| path));
+    let by_name = || operation(None, true, path).filter(|_| !is_among(method, "head options"));
+    kind(method).or_else(by_name).or(is_among(method, "post patch").then_some(OpKind::Put))
 }
 
 /// The operation that a cell names. A label is free text, such as "Read user", and must name only one.
 pub(super) fn operation(tool: Option<Tool>, is_label: bool, cell: &str) -> Option<OpKind> {
     if tool == Some(Tool::GoYcsb) {
         return ycsb_operation(&cell.replace('_', "-"));
-    }
-    if tool == Some(Tool::Locust) && is_among(cell, "post patch") {
-        return Some(OpKind::Put);
     }
     let within = || {
         let words = Some(words(cell))

@@ -4,7 +4,7 @@
 
 use super::Resolution;
 use super::columns::{QuantileRow, SeriesCells};
-use super::report::{Report, latency, lines};
+use super::report::{Report, count, latency, lines};
 use super::words::ycsb_operation;
 use super::ycsb::{BUCKET, centre_in_buckets};
 use crate::kernel::time::Span;
@@ -55,7 +55,7 @@ fn summary(fields: &str, line: u32) -> Result<SeriesCells, InputError> {
         let (name, value) = field.split_once(':').ok_or_else(unknown)?;
         match name {
             "OPS" | "Avg(us)" => {}
-            "Count" => cells.count = Some(value.trim().parse().map_err(|_| unknown())?),
+            "Count" => cells.count = Some(count(value).map_err(|error| error.field(name))?),
             "Min(us)" => fastest = Some(latency(value, 1e3)?),
             _ => {
                 let percent = if name == "Max(us)" { Some("100") } else { name.strip_suffix("th(us)") };

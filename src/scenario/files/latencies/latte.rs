@@ -2,7 +2,7 @@
 
 use super::columns::QuantileRow;
 use super::kind;
-use super::report::{Report, latency, lines};
+use super::report::{Report, count, latency, lines};
 use super::words::level;
 use crate::scenario::files::FileErrors;
 use crate::scenario::files::fractions::named;
@@ -43,7 +43,7 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
             match words[..] {
                 ["Consistency", word] => report.level = level(word),
                 ["Throughput", "[op/s]" | "[req/s]", ..] => report.load = Some(number),
-                ["Errors", _, count, ..] | ["Failed", "Reqs", _, count, ..] if count != "0" => {
+                ["Errors", _, failed, ..] | ["Failed", "Reqs", _, failed, ..] if count(failed) != Ok(0) => {
                     report.errors.push(number)
                 }
                 [_, "[req/op]", count, ..] | ["[req/op]", count, ..] if has_functions => {

@@ -3,10 +3,15 @@
 //! Each line or column that may have latencies is taken, named in a notice, or an error.
 
 mod go_ycsb;
+mod hey;
+mod k6;
 mod label;
 mod latte;
 mod report;
+mod scylla_bench;
 mod stress;
+mod vegeta;
+mod wrk;
 mod ycsb;
 
 pub use label::Label;
@@ -28,11 +33,15 @@ use crate::scenario::text::{ascii_lowercase, excerpt, plain};
 use crate::workload::OpKind;
 
 /// The kinds of content that [`read`] recognises.
-pub const FORMATS: &str = "the output of nodetool proxyhistograms, cassandra-stress, YCSB, go-ycsb and latte, an HdrHistogram log, \
-                           a table of samples such as `get_ms`, or of quantiles such as `quantile,get_ms,put_ms`";
+pub const FORMATS: &str = "the output of nodetool proxyhistograms, cassandra-stress, scylla-bench, YCSB, go-ycsb, latte, \
+                           k6, hey, wrk, wrk2 and vegeta, the CSV of JMeter and Locust, an HdrHistogram log, a table of \
+                           samples such as `get_ms`, or of quantiles such as `quantile,get_ms,put_ms`";
 
 /// The quantiles that are taken from samples, and from a table that has more than these.
 const FRACTIONS: [f64; 9] = [0.1, 0.25, 0.5, 0.75, 0.9, 0.95, 0.98, 0.99, 0.999];
+
+/// A simulation has too few requests for the quantiles beyond these.
+const USABLE: std::ops::RangeInclusive<f64> = 0.01..=0.999;
 
 /// Reads the series of a file, and says which of its parts were skipped.
 ///
@@ -41,14 +50,25 @@ const FRACTIONS: [f64; 9] = [0.1, 0.25, 0.5, 0.75, 0.9, 0.95, 0.98, 0.99, 0.999]
 pub fn read(file: &str, text: &str, label: &Label) -> Result<Parsed<Vec<Series>>, FileErrors> {
     let text = &*plain(text);
     let (tables, lower) = (read_histograms(file, text)?, ascii_lowercase(text));
-    let reports = [ycsb::read(text, &lower)?, go_ycsb::read(text)?, stress::read(text, &lower)?, latte::read(text)?];
+    let reports = [
+        ycsb::read(text, &lower)?,
+        go_ycsb::read(text)?,
+        stress::read(text, &lower)?,
+        latte::read(text)?,
+        scylla_bench::read(text)?,
+        k6::read(text, label.tag.as_deref())?,
+        hey::read(text)?,
+        wrk::read(text)?,
+        vegeta::read(text)?,
+    ];
     let reports: Vec<Report> = reports.into_iter().flatten().filter(|report| !report.operations.is_empty()).collect();
     let mut found = Found { file, label, series: Vec::new(), notes: Vec::new() };
     let (is_log, is_printed) = (histogram_log::is_log(text), !tables.is_empty() || !reports.is_empty());
-    if label.tag.is_some() && !is_log && reports.is_empty() || label.unit.is_some() && is_printed {
-        return Err(FileErrors::of_file(
-            "the label does not fit: only load generators have tags, and reports print their unit",
-        ));
+    if label.tag.is_some() && is_printed && reports.is_empty() {
+        return Err(FileErrors::of_file("the label does not fit: nodetool prints no tags"));
+    }
+    if label.unit.is_some() && is_printed {
+        found.notes.push("`unit` in the label has no effect, since the report prints its own".into());
     }
     if label.column.is_some() && (is_log || is_printed) {
         return Err(FileErrors::of_file("the label does not fit: only tables have columns"));
@@ -81,9 +101,16 @@ struct Found<'a> {
 }
 
 impl Found<'_> {
+    /// Whether the label admits this operation. What is wrong with the series of another one is no error.
+    fn wants(&self, cells: &SeriesCells) -> bool {
+        self.label.kind.zip(cells.kind).is_none_or(|(wanted, own)| wanted == own)
+    }
+
     fn add(&mut self, mut cells: SeriesCells) -> Result<&mut Series, FileErrors> {
         cells.sort_samples();
-        let SeriesCells { kind, client, level, samples, quantiles, resolution, count } = cells;
+        let SeriesCells { kind, client, level, samples, mut quantiles, resolution, count, failed } = cells;
+        let resolution = if samples.is_empty() { resolution } else { Resolution::of_samples(&samples) };
+        let failed = drop_quantiles_of_failures(&mut quantiles, failed)?.then_some(failed);
         let count = Some(samples.len() as u64).filter(|count| *count > 0).or(count);
         let (points, max) = if samples.is_empty() { of_quantiles(quantiles)? } else { of_sorted_samples(&samples)? };
         let label = self.label;
@@ -100,6 +127,7 @@ impl Found<'_> {
             resolution,
             max,
             count,
+            failed,
         });
         Ok(self.series.last_mut().expect("it was just added"))
     }
@@ -160,6 +188,8 @@ impl Found<'_> {
         let is_part = |name: &str| {
             name.ends_with("-wt")
                 || has(&format!("Intended-{name}"))
+                || name == "uncorrected" && has("recorded")
+                || name.strip_prefix("raw").is_some_and(|rest| has(&format!("co-fixed{rest}")))
                 || name.strip_suffix("-st").is_some_and(|own| has(&format!("{own}-rt")))
         };
         let is_alone = all.iter().filter(|(name, _)| !is_part(name)).count() == 1;
@@ -181,7 +211,8 @@ impl Found<'_> {
         let of_ycsb = text.strip_prefix("#[Logging for: ").and_then(|rest| rest.split(']').next());
         let operation = |tag: &str| match of_ycsb {
             Some(name) if tag.is_empty() => label.kind.or(ycsb_operation(name)),
-            _ => kind([".ok", "-rt", "-st"].iter().find_map(|end| tag.strip_suffix(end)).unwrap_or(tag)),
+            _ => kind([".ok", "-rt", "-st"].iter().find_map(|end| tag.strip_suffix(end)).unwrap_or(tag))
+                .or(scylla_bench::operation(tag)),
         };
         let names: Vec<_> = log.tagged.keys().map(|tag| (tag.as_str(), operation(tag))).collect();
         let unit = label.unit.or(of_ycsb.map(|_| Span(1_000)));
@@ -200,9 +231,20 @@ impl Found<'_> {
 
     fn table(&mut self, text: &str) -> Result<(), FileErrors> {
         let unknown = || FileErrors::of_file(format!("no latencies are recognised in it; fit reads {FORMATS}"));
-        let table =
-            columns::read(text, self.label.kind, self.label.unit, self.label.column.as_deref())?.ok_or_else(unknown)?;
+        if text
+            .trim_start_matches(|c: char| c == '[' || c.is_whitespace())
+            .strip_prefix('{')
+            .is_some_and(|rest| rest.trim_start().starts_with('"'))
+        {
+            return Err(InputError::new("fit reads no JSON")
+                .hint("give the load generator's text report or CSV")
+                .into());
+        }
+        let Label { kind, unit, column, tag, .. } = self.label;
+        let selection = columns::Selection { kind: *kind, unit: *unit, column: column.as_deref(), tag: tag.as_deref() };
+        let mut table = columns::read(text, selection)?.ok_or_else(unknown)?;
         self.notes.extend(table.notices);
+        table.value.retain(|cells| self.wants(cells));
         table.value.into_iter().try_for_each(|cells| self.add(cells).map(|_| ()))
     }
 }
@@ -222,6 +264,22 @@ fn of_sorted_samples(values: &[Span]) -> Result<Points, FileErrors> {
     Ok((points, values.last().copied()))
 }
 
+/// Removes the quantiles that this share of failed requests may decide, and returns whether a fit would have used one.
+/// Failures may be the slowest requests or the fastest, so they may be at most a quarter of those on either side.
+fn drop_quantiles_of_failures(rows: &mut Vec<QuantileRow>, failed: f64) -> Result<bool, FileErrors> {
+    let usable = |rows: &[QuantileRow]| rows.iter().filter(|row| USABLE.contains(&row.fraction)).count();
+    let (before, line) = (usable(rows), rows.first().map_or(1, |row| row.line));
+    rows.retain(|row| 4.0 * failed <= row.fraction.min(1.0 - row.fraction));
+    if before > 0 && usable(rows) == 0 {
+        let reason = format!(
+            "failed requests make up to {:.2}% of the latencies, and may decide each percentile",
+            100.0 * failed
+        );
+        return Err(InputError::new(reason).hint("measure without failures, or give the samples").on_line(line).into());
+    }
+    Ok(usable(rows) < before)
+}
+
 fn of_quantiles(mut rows: Vec<QuantileRow>) -> Result<Points, FileErrors> {
     drop_rounded_repeats(&mut rows, |row| (row.fraction, row.value));
     sort::by(&mut rows, |one, other| one.fraction.total_cmp(&other.fraction));
@@ -236,7 +294,7 @@ fn of_quantiles(mut rows: Vec<QuantileRow>) -> Result<Points, FileErrors> {
         return Err(FileErrors::of_line(pair[1].line, format!("this {wrong} in line {}", pair[0].line)));
     }
     let max = rows.last().filter(|row| row.fraction == 1.0).map(|row| row.value);
-    rows.retain(|row| (0.01..=0.999).contains(&row.fraction) && row.value.0 > 0);
+    rows.retain(|row| USABLE.contains(&row.fraction) && row.value.0 > 0);
     let mut points: Vec<(f64, Span)> = rows.iter().map(|row| (row.fraction, row.value)).collect();
     if points.len() > FRACTIONS.len() {
         let next = |fraction: f64| points[points.partition_point(|point| point.0 < fraction).min(points.len() - 1)];

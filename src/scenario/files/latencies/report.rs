@@ -5,8 +5,11 @@ use std::borrow::Cow;
 use super::columns::{QuantileRow, SeriesCells};
 use crate::kernel::time::Span;
 use crate::measure::wording::list;
+use crate::scenario::files::FileErrors;
+use crate::scenario::files::fractions::{fraction, named};
 use crate::scenario::files::paste::undecorated;
 use crate::scenario::input_error::InputError;
+use crate::scenario::quantity::{self, Context, DecimalMark, Dimension};
 use crate::scenario::text::excerpt;
 
 const NAMES_MAX: usize = 256;
@@ -29,6 +32,40 @@ pub(super) struct Report {
 }
 
 impl Report {
+    /// Reads a text line by line. `read` gets the number and the words of each.
+    pub fn of_lines(
+        text: &str,
+        mut read: impl FnMut(&mut Report, u32, &[&str]) -> Result<(), InputError>,
+    ) -> Result<Report, FileErrors> {
+        let (mut report, mut errors) = (Report::default(), FileErrors::default());
+        for (number, line) in lines(text) {
+            read(&mut report, number, &Vec::from_iter(line.split_whitespace()))
+                .unwrap_or_else(|error| errors.add(number, error));
+        }
+        errors.or(report)
+    }
+
+    /// Adds a quantile such as `99.9` or `median`, whose value has a unit. A mean is skipped.
+    pub fn timed_quantile(&mut self, name: &str, (rank, value): (&str, &str), line: u32) -> Result<(), InputError> {
+        if ["mean", "avg"].contains(&rank) {
+            return Ok(());
+        }
+        let fraction = named(rank).or_else(|| named(&format!("p{rank}"))).map(|at| at.to_f64()).filter(|at| *at <= 1.0);
+        let fraction = fraction.ok_or_else(|| InputError::new("not a percentile").got(excerpt(rank)))?;
+        let ns = Dimension::Time
+            .read(value, Context::default())
+            .map_err(|refusal| Dimension::Time.error(&refusal, value))?;
+        let ns = u64::try_from(ns.floor()).ok().filter(|ns| *ns <= Span::MAX.0);
+        let value = Span(ns.ok_or_else(|| InputError::new("too large").got(excerpt(value)))?);
+        self.quantile(name, QuantileRow { fraction, value, line }).map(drop)
+    }
+
+    /// Gives all operations the number of their requests, and the share of failures that their quantiles include.
+    pub fn with_requests(mut self, count: Option<u64>, failed: f64) -> Report {
+        self.operations.iter_mut().for_each(|(_, cells)| (cells.count, cells.failed) = (count, failed));
+        self
+    }
+
     pub fn operation(&mut self, name: &str) -> Result<&mut SeriesCells, InputError> {
         let at = self.operations.iter().position(|(own, _)| own == name).unwrap_or(self.operations.len());
         if at == NAMES_MAX {
@@ -93,4 +130,14 @@ pub(super) fn latency(text: &str, unit_ns: f64) -> Result<Span, InputError> {
         plain.parse::<f64>().ok().map(|number| (number * unit_ns).round()).filter(|ns| (0.0..=HOUR_NS).contains(ns));
     ns.map(|ns| Span(ns as u64))
         .ok_or_else(|| InputError::new("not a latency").got(excerpt(text)).allowed("one number, at most an hour"))
+}
+
+/// A printed count.
+pub(super) fn count(text: &str) -> Result<u64, InputError> {
+    quantity::count(text, DecimalMark::Point).map_err(|refusal| refusal.error(text, "count", "a whole number"))
+}
+
+/// A printed percentage, as a share.
+pub(super) fn share(text: &str) -> Result<f64, InputError> {
+    fraction(text, Context::default(), true)
 }

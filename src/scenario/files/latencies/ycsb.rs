@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::Resolution;
 use super::columns::{QuantileRow, SeriesCells};
-use super::report::{Report, latency, lines};
+use super::report::{Report, count, latency, lines};
 use super::words::{level, ycsb_operation};
 use crate::kernel::time::Span;
 use crate::scenario::files::FileErrors;
@@ -125,13 +125,7 @@ fn metric(
         report.errors.push(line);
     } else if UNUSED.iter().any(|unused| metric.starts_with(unused)) || metric.parse::<f64>().is_ok() {
     } else if word.ends_with("operations") {
-        let count = value()?;
-        let count = count
-            .strip_suffix(".0")
-            .unwrap_or(count)
-            .parse()
-            .map_err(|_| InputError::new("not a count").field(cells[0]))?;
-        report.operation(name)?.count = Some(count);
+        report.operation(name)?.count = Some(count(value()?).map_err(|error| error.field(cells[0]))?);
     } else if let Some(fraction) =
         named(percent.as_deref().unwrap_or(word)).map(|at| at.to_f64()).filter(|at| *at <= 1.0)
     {

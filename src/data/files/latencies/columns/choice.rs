@@ -1,15 +1,24 @@
-//! Which columns of a table have the latencies.
+//! Which columns of a table have the latencies. Where several may, the user must choose.
+
+use std::collections::BTreeSet;
 
 use super::Columns;
-use crate::files::heading::Heading;
-use crate::files::latencies::meaning::{Content, Meaning};
+use crate::files::heading::{Heading, is_unit};
+use crate::files::latencies::meaning::{Content, Meaning, is_among, words};
 use crate::files::latencies::tools::Tool;
+use crate::files::latencies::words::kind;
 use crate::files::samples::likely_columns;
-use crate::files::sheet::Sheet;
+use crate::files::sheet::{Sheet, is_numeric};
 use crate::files::table::Row;
 use crate::input_error::InputError;
-use crate::quantity::Dimension;
+use crate::measure::wording::list;
+use crate::quantity::{Context, Dimension, Unit};
 use crate::text::excerpt;
+
+/// The words in the headings of whole requests, of their phases, and of points in time.
+const WHOLE: &str = "latency lat duration elapsed response resp request req op rtt value total overall took time in";
+const PHASES: &str = "dns connect dial tls handshake wait waiting ttfb send sending receive receiving";
+const INSTANTS: &str = "timestamp stamp ts at start started begin end ended sent date epoch unix offset";
 
 /// The column with this heading, or with this name before its unit.
 pub(super) fn named_column(headings: &[Heading], name: &str) -> Result<(usize, Meaning), InputError> {
@@ -89,6 +98,7 @@ impl Columns {
         };
         let of_operations = those(&|_, own| own.content == Content::Values && own.kind.is_some());
         let plain = those(&|_, own| own.content == Content::Values && own.kind.is_none());
+        let values = those(&|at, own| own.content == Content::Values && is_duration(&headings[at], first.cell(at)));
         let only_plain = |(at, heading): (usize, &Heading)| {
             if plain.iter().any(|own| own.0 == at) { heading.clone() } else { Heading::default() }
         };
@@ -110,10 +120,11 @@ impl Columns {
             headings[*at].name.contains('_') && !headings[*at].is_named_for(Dimension::Time)
         };
         let summary = those(&|at, own| own.content == Content::Summary && headings[at].names_a_quantity());
+        let lone_percentile = percentiles.first().copied();
         let chosen = match () {
             () if is_named
                 && (self.op.is_some() || of_operations.iter().all(is_part))
-                && (percentiles.is_empty() || summary.is_empty()) =>
+                && (percentiles.is_empty() || percentiles.len() == 1 && summary.is_empty()) =>
             {
                 plain
             }
@@ -126,15 +137,44 @@ impl Columns {
                 return Err(InputError::new(reason).hint("export those, with headings such as `read_p99_ms`"));
             }
         };
-        for (at, (second, meaning)) in chosen.iter().enumerate() {
-            if let Some((first, _)) = chosen[..at].iter().find(|(_, own)| own == meaning) {
-                let [first, second] = [first, second].map(|at| excerpt(&headings[*at].text));
-                let error = InputError::new(format!("the columns {first} and {second} may both be the latency"));
-                return Err(error.hint(
-                    "choose one, as in `column:NAME=FILE`, or name the operation in each, as in `get_ms` and `put_ms`",
-                ));
-            }
+        let repeated = chosen.iter().filter(|one| chosen.iter().any(|other| other.0 != one.0 && other.1 == one.1));
+        let mut doubtful = BTreeSet::from_iter(repeated.map(|(at, _)| *at));
+        for (at, meaning) in chosen.iter().filter(|(_, own)| own.content == Content::Values) {
+            let is_sure = (meaning.kind.is_some() || is_whole(&headings[*at])) && values.contains(&(*at, *meaning));
+            let others = values.iter().chain(&lone_percentile).filter(|other| !chosen.contains(other));
+            // Beside `connect_ms`, the columns `write_ms` and `read_ms` are phases too.
+            let is_rival = |(other, own): &&(usize, Meaning)| {
+                !is_sure
+                    || is_whole(&headings[*other])
+                    || own.content != Content::Values
+                    || meaning.kind.is_some() && has_word(&headings[*other], PHASES)
+            };
+            doubtful.extend(others.filter(is_rival).flat_map(|(other, _)| [*at, *other]));
         }
-        Ok(chosen)
+        let names = Vec::from_iter(doubtful.iter().map(|at| excerpt(&headings[*at].text)));
+        let Some((last, others)) = names.split_last() else { return Ok(chosen) };
+        let others = list(others.iter().map(String::as_str), 12);
+        let error = InputError::new(format!("the columns {others} and {last} may each be the latency"));
+        Err(error
+            .hint("choose one, as in `column:NAME=FILE`, or name the operation in each, as in `get_ms` and `put_ms`"))
     }
+}
+
+fn has_word(heading: &Heading, known: &str) -> bool {
+    words(&heading.text).iter().any(|word| is_among(word, known))
+}
+
+/// Whether a column has lengths of time, by its heading and its first cell.
+fn is_duration(heading: &Heading, cell: &str) -> bool {
+    let has_unit = heading.unit_of(Dimension::Time) != Unit::Unknown
+        || cell.contains(char::is_alphabetic) && Dimension::Time.read(cell, Context::default()).is_ok();
+    let is_named = heading.is_named_for(Dimension::Time) || has_word(heading, "time") || kind(&heading.name).is_some();
+    let is_instant =
+        is_among(&heading.name, "time t") || has_word(heading, INSTANTS) && !heading.is_named_for(Dimension::Time);
+    (has_unit || is_named && is_numeric(cell)) && !is_instant
+}
+
+/// Whether a heading stands for the time of a whole request, as `response_time` does and `queue_delay` does not.
+fn is_whole(heading: &Heading) -> bool {
+    words(&heading.text).iter().all(|word| is_among(word, WHOLE) || is_unit(word))
 }

@@ -1,0 +1,107 @@
+//! Which rows of a table time a whole request that has succeeded.
+
+use super::{Columns, Selection, called, cell};
+use crate::files::fractions::named;
+use crate::files::heading::Heading;
+use crate::files::latencies::meaning::is_among;
+use crate::files::latencies::tools::{self, K6_METRIC, Tool};
+use crate::files::latencies::words::kind;
+use crate::files::samples::mixed_metrics;
+use crate::files::sheet::{Sheet, is_missing, is_summary};
+use crate::files::table::Row;
+use crate::input_error::InputError;
+use crate::quantity::{self, Context, DecimalMark, unambiguous_count};
+use crate::text::excerpt;
+
+impl Columns {
+    /// Selects the rows of a tag, or of a tool's own metric, and refuses to pool the `values` of several metrics.
+    pub(super) fn select_rows(
+        &mut self,
+        sheet: &Sheet<'_>,
+        selection: Selection<'_>,
+        values: usize,
+    ) -> Result<(), InputError> {
+        let column_of = |text: &str| sheet.rows().find_map(|row| row.cells.iter().position(|cell| cell == text));
+        if let Some(tag) = selection.tag {
+            let unknown = || {
+                InputError::new(format!("no row has the tag {}", excerpt(tag)))
+                    .hint("a tag is a whole cell, such as the name of a metric")
+            };
+            self.required.push((column_of(tag).ok_or_else(unknown)?, tag.into()));
+        }
+        if let Some(at) = called(&sheet.headings, "metric_name").filter(|_| self.tool == Some(Tool::K6))
+            && self.required.iter().all(|(other, _)| *other != at)
+            && column_of(K6_METRIC).is_some()
+        {
+            self.required.push((at, K6_METRIC.into()));
+        }
+        if selection.tag.is_some() || self.request.is_some() {
+            // The label names the operation of a tag, or of a method such as POST, unless there are several to choose from.
+            let (mut kinds, mut has_plain_method) = (Vec::new(), false);
+            for row in sheet.rows().filter(|row| self.is_selected(row) && cell(row, self.op).is_some()) {
+                kinds.extend(Some(self.operation(&row)).filter(|own| !kinds.contains(own)));
+                has_plain_method |= cell(&row, self.op).and_then(kind).is_some();
+            }
+            self.kind = selection.kind.filter(|_| kinds.len() == 1 && (selection.tag.is_some() || !has_plain_method));
+            self.has_no_operations = kinds == [None];
+        }
+        let counts = |row: &Row<'_>| self.is_selected(row) && self.reason_to_skip(row, &sheet.headings).is_none();
+        match mixed_metrics(sheet, values, &Vec::from_iter(self.used().chain(self.request)), &counts) {
+            Some(reason) => Err(InputError::new(reason).hint("choose the rows of one, as in `tag:NAME=FILE`")),
+            None => Ok(()),
+        }
+    }
+
+    pub(super) fn is_selected(&self, row: &Row<'_>) -> bool {
+        self.required.iter().all(|(at, cell)| row.cell(*at) == cell)
+    }
+
+    /// Returns the cell that marks a row as a total, a failure or another operation, if there is such a cell.
+    pub(super) fn reason_to_skip(&self, row: &Row<'_>, headings: &[Heading]) -> Option<String> {
+        if self.tool == Some(Tool::JMeter) && tools::is_transaction(row) {
+            return Some("the total of a transaction".into());
+        }
+        if self.sub_results.as_ref().is_some_and(|(at, labels)| labels.contains(row.cell(*at))) {
+            return Some("a sub-result of a request".into());
+        }
+        if self.tool == Some(Tool::Locust)
+            && self.op.is_some_and(|at| row.cell(at).is_empty())
+            && self.required.is_empty()
+        {
+            return Some(excerpt(cell(row, self.request).unwrap_or_default()));
+        }
+        let is_total = |first: &&str| is_summary(first) && !(self.quantile.is_some() && named(first).is_some());
+        // A status of 1 may be a success or a failure.
+        let is_flag = || self.outcome.is_some_and(|at| is_among(&headings[at].name, "success ok"));
+        let is_failure = |cell: &&str| !(is_success(cell) || unambiguous_count(cell) == Some(1) && is_flag());
+        let is_error = |cell: &&str| !is_missing(cell) && !is_among(cell, "false no") && !is_zero(cell);
+        let reason = Some(row.cell(0))
+            .filter(is_total)
+            .or(cell(row, self.op).filter(|_| !self.has_no_operations && self.operation(row).is_none()));
+        reason.or(cell(row, self.outcome).filter(is_failure)).or(cell(row, self.error).filter(is_error)).map(excerpt)
+    }
+}
+
+/// Whether a cell is a word for success, or a successful HTTP status.
+pub(super) fn is_success(cell: &str) -> bool {
+    is_among(cell, "ok success successful succeeded completed true yes")
+        || matches!(unambiguous_count(cell), Some(200..300_u16))
+}
+
+fn is_zero(cell: &str) -> bool {
+    quantity::number(cell, Context::default()).is_ok_and(|number| number.digits == 0)
+}
+
+/// The share of failed requests, from a percentage or from their number among `all`.
+pub(super) fn failed_share(cell: &str, all: Option<u64>, mark: DecimalMark) -> Result<f64, InputError> {
+    let share = if cell.ends_with('%') || is_zero(cell) {
+        quantity::number(cell, Context { mark, ..Context::default() }).ok().map(|share| share.to_f64())
+    } else {
+        quantity::count::<u64>(cell, mark).ok().zip(all).map(|(failed, all)| failed as f64 / all as f64)
+    };
+    share.filter(|share| *share <= 1.0).ok_or_else(|| {
+        InputError::new("not a number of failures")
+            .got(excerpt(cell))
+            .allowed("a percentage, or a count up to that of the requests")
+    })
+}

@@ -1,0 +1,61 @@
+//! The summary of k6: `http_req_duration...: avg=4.1ms med=3.71ms p(95)=6.53ms`, with lines for some tags below it.
+
+use dynamo_sim_data::files::latencies::tools::K6_METRIC;
+
+use super::report::{Report, count, share};
+use crate::scenario::files::FileErrors;
+use crate::scenario::input_error::InputError;
+use crate::scenario::text::contains;
+
+/// The line of the requests that succeeded.
+const SUCCESSES: &str = "expected_response:true";
+
+/// The latencies of HTTP requests, or of the metric or the line in braces that `tag` names. `None` if the text is not k6's.
+pub(super) fn read(text: &str, tag: Option<&str>) -> Result<Option<Report>, FileErrors> {
+    if !contains(text, "..:") || !contains(text, " med=") && !contains(text, " p(") {
+        return Ok(None);
+    }
+    // A full summary goes on to repeat the metrics for each scenario and group.
+    let totals = ["█ SCENARIO:", "█ GROUP:"].iter().fold(text, |text, title| text.split(title).next().unwrap_or(text));
+    let (mut metric, mut trends, mut all, mut failed) = (String::new(), Vec::new(), None, 0.0);
+    let mut report = Report::of_lines(totals, |report, line, words| {
+        let joined = words.join(" ");
+        let Some((name, values)) = joined.split_once("..: ") else { return Ok(()) };
+        let is_part = name.contains('{');
+        let name = name.trim_matches(['✓', '✗', ' ', '.', '{', '}']);
+        if !is_part {
+            metric = name.into();
+        }
+        let first = values.split(' ').next().unwrap_or(values);
+        match name {
+            "http_reqs" => (all, report.load) = (Some(count(first)?), Some(line)),
+            "http_req_failed" => {
+                failed = share(first)?;
+                report.errors.extend((failed > 0.0).then_some(line));
+            }
+            _ if first.contains('=') && (!is_part || metric == K6_METRIC) => {
+                trends.push((name.to_string(), values.to_string(), line))
+            }
+            _ => {}
+        }
+        Ok(())
+    })?;
+    let names = || trends.iter().map(|(name, ..)| name.as_str());
+    let wanted = tag.or(names().find(|name| *name == SUCCESSES)).unwrap_or(K6_METRIC);
+    if names().all(|name| name != wanted) {
+        let error = InputError::new(format!("no metric {wanted:?}; `tag:NAME=FILE` chooses one"));
+        return Err(error.suggest(wanted, names()).into());
+    }
+    for (name, values, line) in trends.iter().filter(|(name, ..)| name == wanted) {
+        for (rank, value) in values.split(' ').map(|pair| pair.split_once('=').unwrap_or((pair, ""))) {
+            let rank = if rank == "med" { "median" } else { rank.trim_matches(['p', '(', ')']) };
+            if rank != "count" && !(rank == "median" && values.contains("p(50)")) {
+                report.timed_quantile(name, (rank, value), *line).map_err(|error| error.on_line(*line))?;
+            }
+        }
+    }
+    if tag.is_none() {
+        report.notes.push(format!("{K6_METRIC} mixes all HTTP methods; `k6 run --out csv=FILE` keeps them apart"));
+    }
+    Ok(Some(report.with_requests(all.filter(|_| tag.is_none()), if wanted == SUCCESSES { 0.0 } else { failed })))
+}

@@ -1,0 +1,56 @@
+//! The results of scylla-bench: sections such as `c-o fixed read latency :`, with lines such as `99th: 6.651903ms`.
+
+use super::report::{Report, count};
+use super::words::{kind, level};
+use crate::scenario::files::FileErrors;
+use crate::scenario::input_error::InputError;
+use crate::scenario::text::contains;
+use crate::workload::OpKind;
+
+/// `None` if the text is not of scylla-bench. Sections get the names that they have in its histogram logs.
+pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
+    if !contains(text, "99.9th:") || !["Time (avg):", "latency :"].iter().any(|sign| contains(text, sign)) {
+        return Ok(None);
+    }
+    let (mut section, mut mode, mut succeeded, mut failed) = (None::<String>, None, None, 0);
+    let mut report = Report::of_lines(text, |report, line, words| {
+        match (words, &section) {
+            (["Mode:", name @ ("read" | "write" | "mixed")], _) => mode = kind(name),
+            (["Mode:", name], _) => {
+                return Err(InputError::new("these requests are not simulated")
+                    .field("Mode")
+                    .got(*name)
+                    .allowed("read, write, mixed"));
+            }
+            (["Consistency", "level:", name], _) => report.level = level(name),
+            (["Total", "ops:", number], _) => succeeded = Some(count(number)?),
+            (["Total", "errors:", number], _) => {
+                failed = count(number)?;
+                report.errors.extend((failed > 0).then_some(line));
+            }
+            (["Operations/s:", _], _) => report.load = Some(line),
+            ([name @ .., "latency", ":"] | [name @ .., "latency:" | "Latency:"], _) => {
+                section = Some(name.join("-").replace("c-o", "co"))
+            }
+            ([rank, value @ ..], Some(name)) if rank.ends_with("th:") || ["max:", "median:"].contains(rank) => {
+                report.timed_quantile(name, (rank.trim_end_matches(['t', 'h', ':']), &value.join(" ")), line)?;
+            }
+            _ => {}
+        }
+        Ok(())
+    })?;
+    for (name, cells) in &mut report.operations {
+        cells.kind = operation(name).or(mode);
+        // Only the sections of all requests include those that timed out.
+        if let (None, Some(succeeded)) = (operation(name), succeeded) {
+            (cells.count, cells.failed) =
+                (Some(succeeded), failed as f64 / succeeded.saturating_add(failed).max(1) as f64);
+        }
+    }
+    Ok(Some(report))
+}
+
+/// The operation of a section of a mixed run, such as `co-fixed-read`.
+pub(super) fn operation(name: &str) -> Option<OpKind> {
+    kind(name.strip_prefix("raw-").or(name.strip_prefix("co-fixed-"))?)
+}

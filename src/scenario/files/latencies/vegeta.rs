@@ -1,0 +1,35 @@
+//! The text report of vegeta: `Latencies [mean, 50, 99] 8ms, 7.1ms, 18.4ms`. Its percentiles include failed requests.
+
+use super::report::{Report, count, share};
+use crate::scenario::files::FileErrors;
+use crate::scenario::input_error::InputError;
+use crate::scenario::text::contains;
+
+/// `None` if the text is not vegeta's.
+pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
+    if !contains(text, "Latencies") || !contains(text, "mean, 50") {
+        return Ok(None);
+    }
+    let (mut all, mut failed) = (None, 0.0);
+    let report = Report::of_lines(text, |report, line, words| {
+        let rest = words[1..].concat();
+        let Some((names, values)) = rest.strip_prefix('[').and_then(|rest| rest.split_once(']')) else { return Ok(()) };
+        let [names, values] = [names, values].map(|list| Vec::from_iter(list.split(',')));
+        match words[0] {
+            "Requests" => (all, report.load) = (Some(count(values[0])?), Some(line)),
+            "Success" => {
+                failed = 1.0 - share(values[0])?;
+                report.errors.extend((failed > 0.0).then_some(line));
+            }
+            "Latencies" if names.len() != values.len() => {
+                return Err(
+                    InputError::new("each name in the brackets needs one latency").hint("is the line cut or wrapped?")
+                );
+            }
+            "Latencies" => names.into_iter().zip(values).try_for_each(|pair| report.timed_quantile("", pair, line))?,
+            _ => {}
+        }
+        Ok(())
+    })?;
+    Ok(Some(report.with_requests(all, failed)))
+}

@@ -12,7 +12,7 @@ jobs:
   check:
     runs-on: ubuntu-latest
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       # Pinned, because each release of Clippy adds lints.
       - run: rustup default 1.95.0 && rustup component add clippy rustfmt
       - run: scripts/check.sh
@@ -23,7 +23,7 @@ jobs:
       matrix:
         target: [x86_64-unknown-linux-gnu, x86_64-pc-windows-msvc]
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - run: rustup default "$(sed -n 's/^rust-version = "\(.*\)"/\1/p' Cargo.toml)"
       - run: rustup target add ${{ matrix.target }}
       - run: cargo check --locked --all-targets --target ${{ matrix.target }}

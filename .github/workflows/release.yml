@@ -23,8 +23,8 @@ jobs:
     steps:
       # The licences of the crates are links.
       - run: git config --global core.symlinks true
-      - uses: actions/checkout@v4
-      - uses: actions/setup-python@v5
+      - uses: actions/checkout@v7
+      - uses: actions/setup-python@v7
         with:
           python-version: "3.12"
       - run: rustup default 1.95.0 && rustup component add llvm-tools
@@ -33,7 +33,7 @@ jobs:
       - if: runner.os != 'Linux'
         run: scripts/pack.sh
       - run: scripts/wheels.sh target/packed
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: ${{ matrix.os }}
           path: target/packed
@@ -45,8 +45,8 @@ jobs:
     permissions:
       contents: write
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/download-artifact@v4
+      - uses: actions/checkout@v7
+      - uses: actions/download-artifact@v8
         with:
           path: target/packed
           merge-multiple: true

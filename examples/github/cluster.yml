@@ -19,7 +19,7 @@ jobs:
   simulate:
     runs-on: ubuntu-latest
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 2
       - name: Check out the baseline
@@ -29,7 +29,7 @@ jobs:
           if [ ! -f "$RUNNER_TEMP/base/$BASE" ]; then
             printf 'The base branch has no %s yet, so nothing is compared.\n\n' "$BASE" >> "$GITHUB_STEP_SUMMARY"
           fi
-      - uses: actions/cache/restore@v4
+      - uses: actions/cache/restore@v5
         id: program
         with:
           path: ~/.cargo/bin/dynamo-sim
@@ -41,7 +41,7 @@ jobs:
           cargo +stable install --locked --git "$DYNAMO_SIM_GIT" --rev "$DYNAMO_SIM_REV" dynamo-sim
       - name: Save it before a check can fail
         if: steps.program.outputs.cache-hit != 'true'
-        uses: actions/cache/save@v4
+        uses: actions/cache/save@v5
         with:
           path: ~/.cargo/bin/dynamo-sim
           key: ${{ steps.program.outputs.cache-primary-key }}
@@ -74,7 +74,7 @@ jobs:
           dynamo-sim compare results/base results/pr --format markdown >> "$GITHUB_STEP_SUMMARY"
       - name: Keep the results, which the replay commands need
         if: failure()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v7
         with:
           name: results
           path: results

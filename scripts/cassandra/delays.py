@@ -63,7 +63,7 @@ def as_simulated(scenario: Json) -> Json:
     A real node multiplies only the injected delay, and the simulator also the machine's own time.
     """
     delays = {name: parts for name, parts in injected(scenario).items() if name in ("read", "write")}
-    sleep = sum(weight * median * math.exp(sigma**2 / 2) for parts in delays.values() for weight, median, sigma in parts)
+    sleep = sum(one.weight * one.median_s * math.exp(one.sigma**2 / 2) for parts in delays.values() for one in parts)
     own = sum(amount(scenario["cluster"]["storage"][name]["shifted"]["by"], name) for name in delays)
     scenario = copy.deepcopy(scenario)
     for slow in (step["slow"] for step in scenario.get("script", []) if "slow" in step):

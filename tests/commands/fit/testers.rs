@@ -59,7 +59,7 @@ fn percentiles_that_failures_may_decide_are_left_out_with_a_warning() {
     is_read("", &file("locust-failing.csv"), "get_ms,put_ms 50,8,12 66,10,14 75,11,16 80,12,17");
     is_read("", &file("no-errors.csv"), "put_ms 50,1.07 99,1.64");
     is_read("", &file("no-errors.csv").replace("0.00%", "1%"), "put_ms 50,1.07");
-    is_refused("", &file("no-errors.csv").replace("0.00%", "30%"), "m:2: failed requests make up to 30.00%");
+    is_refused("", &file("no-errors.csv").replace("0.00%", "30%"), "are up to 30.00% of all");
     let warns = |name| {
         compared(&small(), &file(name)).warnings().iter().any(|one| one.kind == FitWarningKind::MeasuredFailures)
     };
@@ -138,13 +138,15 @@ fn a_table_with_several_candidates_is_refused_with_their_names() {
         "latency_ms,read_ms",
         "connect_ms,read_ms",
         "rows_read,took_ms",
+        "ttime,seconds",
+        "time_ms,threads",
         "duration_s,p99_ms",
     ] {
         let (text, (first, second)) = (table(head, "4,1"), head.split_once(',').unwrap());
         is_refused("get,unit:ms", &text, &format!("m:1: the columns {first:?} and {second:?} may each be"));
         is_read(&format!("get,unit:ms,column:{first}"), &text.replace("4,1", "4ms,1"), "get_ms 50,4");
     }
-    for head in ["latency_ms,connect_ms", "query_ms,start_time_ms", "read_ms,scan_ms", "latency_ms,response_bytes"] {
+    for head in ["latency_ms,connect_ms", "query_ms,timestamp_ms", "read_ms,scan_ms", "latency_ms,response_bytes"] {
         is_read("get", &table(head, "4,1"), "get_ms 50,4");
     }
 }
@@ -158,4 +160,12 @@ fn rows_of_different_metrics_are_not_pooled() {
         is_refused("get,tag:reqest", &text, "no row has the tag");
     }
     is_refused("get", &table("latency_ms,frequency", "4,70"), "rows are not single samples");
+}
+
+#[test]
+fn percentages_timestamps_and_totals_are_no_latencies() {
+    is_read("get", "Percentage served,Time in ms\n0,4.5\n50,11.6\n99,46\n", "get_ms 50,11.6 99,46");
+    is_refused("get", &table("seconds", "1798691386"), "are they timestamps");
+    is_refused("get", &table("id,took", "1,4"), "m:1: the column \"took\" has no unit");
+    is_read("get", "Type,Name,p50_ms\nGET,/a,12\nPUT,/a,30\n,All,15\n", "get_ms 50,12");
 }

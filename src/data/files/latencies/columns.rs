@@ -18,7 +18,7 @@ use crate::input_error::InputError;
 use crate::kernel::sort;
 use crate::kernel::time::Span;
 use crate::measure::wording::{counted, list};
-use crate::quantity::{self, Context, DecimalMark, Dimension};
+use crate::quantity::{self, Context, DecimalMark, Dimension, Refusal};
 use crate::text::excerpt;
 use crate::workload::OpKind;
 
@@ -178,6 +178,10 @@ impl Columns {
             return Ok(None);
         };
         let mut columns = Columns::labels(sheet, &first);
+        if called(&sheet.headings, "total_median_response_time").is_some() && name.is_none() {
+            let error = InputError::new("the rows of Locust's history overlap").hint("give its file NAME_stats.csv");
+            return Err(error.on_line(sheet.line).into());
+        }
         let of_tool = columns.tool.and_then(Tool::unit);
         let has_fixed_unit = columns.tool == Some(Tool::Hey) || columns.tool == Some(Tool::K6) && tag.is_none();
         if let Some((given, own)) = unit.zip(of_tool).filter(|(given, own)| has_fixed_unit && given != own) {
@@ -208,14 +212,7 @@ impl Columns {
         }
         columns.time = columns.time.filter(|_| is_across);
         if is_across && columns.time.is_none() {
-            columns.count = columns.count.or(called(&sheet.headings, "request_count requests reqs"));
-            columns.failures = called(&sheet.headings, "failure_count failures fails errors error_count error failed")
-                .filter(|at| {
-                    is_numeric(first.cell(*at))
-                        && (columns.count.is_some() && sheet.headings[*at].unit.is_none()
-                            || first.cell(*at).ends_with('%'))
-                });
-            columns.error = columns.error.filter(|at| Some(*at) != columns.failures);
+            columns.find_failures(&sheet.headings, &first);
         }
         columns.select_rows(sheet, selection, chosen[0].0).map_err(|error| error.on_line(sheet.line))?;
         let mark = sheet.mark(&chosen.iter().map(|(number, _)| *number).chain(columns.quantile).collect::<Vec<_>>());
@@ -224,6 +221,19 @@ impl Columns {
             let of_label = unit.and_then(|unit| quantity::number(&unit.0.to_string(), Context::default()).ok());
             column.context.unit = column.context.unit.or(of_label);
             sheet.inherit_unit(&mut column);
+            let lacks_unit =
+                |row: Row<'_>| Dimension::Time.read(row.cell(number), column.context) == Err(Refusal::NoUnit);
+            if let Some(heading) = sheet
+                .headings
+                .get(number)
+                .filter(|_| sheet.rows().filter(|row| columns.counts(row, &sheet.headings)).take(1).any(lacks_unit))
+            {
+                let error = InputError::new(format!("the column {} has no unit", excerpt(&heading.text)));
+                return Err(error
+                    .hint("if it has the latencies, give one, as in `unit:ms=FILE`")
+                    .on_line(sheet.line)
+                    .into());
+            }
             columns.values.push((column, meaning));
         }
         let context = Context { unit: None, ..columns.values[0].0.context };
@@ -233,6 +243,16 @@ impl Columns {
         };
         columns.is_percent = columns.quantile.is_some() && sheet.rows().any(is_above_one);
         Ok(Some(columns))
+    }
+
+    /// Finds the columns that count the requests and the failures behind a row of percentiles.
+    fn find_failures(&mut self, headings: &[Heading], first: &Row<'_>) {
+        self.count = self.count.or(called(headings, "request_count requests reqs"));
+        self.failures = called(headings, "failure_count failures fails errors error_count error failed").filter(|at| {
+            is_numeric(first.cell(*at))
+                && (self.count.is_some() && headings[*at].unit.is_none() || first.cell(*at).ends_with('%'))
+        });
+        self.error = self.error.filter(|at| Some(*at) != self.failures);
     }
 
     /// Finds the columns that classify a row, such as its operation, client and consistency level.
@@ -270,7 +290,9 @@ impl Columns {
                 .map(|at| (at, tools::sub_results(sheet, at))),
             // Beside `READ`, a name such as `READ_REPAIR` is something else.
             op_is_label: op.is_some_and(|at| op == label || sheet.rows().all(|row| kind(row.cell(at)).is_none())),
-            quantile: called(&FRACTIONS.join(" ")).or((headings.is_empty() && width == 2).then_some(0)),
+            quantile: called(&FRACTIONS.join(" "))
+                .or(called("percentage_served"))
+                .or((headings.is_empty() && width == 2).then_some(0)),
             client: called("client"),
             level: having("level consistency consistency_level cl", &is_level),
             outcome: called("expected_response outcome status result return success ok")

@@ -32,11 +32,12 @@ pub const K6_METRIC: &str = "http_req_duration";
 
 impl Tool {
     pub fn detect(headings: &[Heading]) -> Option<Tool> {
-        const SIGNS: [(Tool, [&str; 3]); 6] = [
+        const SIGNS: [(Tool, [&str; 3]); 7] = [
             (Tool::JMeter, ["timeStamp", "elapsed", "label"]),
             (Tool::GoYcsb, ["operation", "timestamp_us", "latency_us"]),
             (Tool::BashoBench, ["elapsed", "window", "n"]),
             (Tool::Locust, ["Name", "Request Count", "Median Response Time"]),
+            (Tool::Locust, ["Name", "# requests", "Median response time"]),
             (Tool::K6, ["metric_name", "timestamp", "metric_value"]),
             (Tool::Hey, ["response-time", "Response-delay", "Response-read"]),
         ];

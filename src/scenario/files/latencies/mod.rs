@@ -113,6 +113,10 @@ impl Found<'_> {
         let failed = drop_quantiles_of_failures(&mut quantiles, failed)?.then_some(failed);
         let count = Some(samples.len() as u64).filter(|count| *count > 0).or(count);
         let (points, max) = if samples.is_empty() { of_quantiles(quantiles)? } else { of_sorted_samples(&samples)? };
+        if let Some((_, lowest)) = points.first().filter(|(_, lowest)| *lowest > Span::from_secs(3_600)) {
+            let error = InputError::new(format!("its latencies would begin at {lowest}")).allowed("at most an hour");
+            return Err(error.hint("are they timestamps, or in another unit?").into());
+        }
         let label = self.label;
         if let Some((own, given)) = level.as_ref().zip(label.setup.level.as_ref()).filter(|(own, given)| own != given) {
             return Err(FileErrors::of_file(format!("it was measured at {own}, and its label says {given}")));
@@ -230,7 +234,11 @@ impl Found<'_> {
     }
 
     fn table(&mut self, text: &str) -> Result<(), FileErrors> {
-        let unknown = || FileErrors::of_file(format!("no latencies are recognised in it; fit reads {FORMATS}"));
+        let unknown = || {
+            FileErrors::of_file(format!(
+                "no latencies are recognised in it; fit reads {FORMATS}. A report needs its final summary"
+            ))
+        };
         if text
             .trim_start_matches(|c: char| c == '[' || c.is_whitespace())
             .strip_prefix('{')
@@ -272,7 +280,7 @@ fn drop_quantiles_of_failures(rows: &mut Vec<QuantileRow>, failed: f64) -> Resul
     rows.retain(|row| 4.0 * failed <= row.fraction.min(1.0 - row.fraction));
     if before > 0 && usable(rows) == 0 {
         let reason = format!(
-            "failed requests make up to {:.2}% of the latencies, and may decide each percentile",
+            "failed requests, and any that they held up, are up to {:.2}% of all, and may decide each percentile",
             100.0 * failed
         );
         return Err(InputError::new(reason).hint("measure without failures, or give the samples").on_line(line).into());

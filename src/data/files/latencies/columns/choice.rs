@@ -19,6 +19,8 @@ use crate::text::excerpt;
 const WHOLE: &str = "latency lat duration elapsed response resp request req op rtt value total overall took time in";
 const PHASES: &str = "dns connect dial tls handshake wait waiting ttfb send sending receive receiving";
 const INSTANTS: &str = "timestamp stamp ts at start started begin end ended sent date epoch unix offset";
+/// The words in the headings of row numbers.
+const POSITIONS: &str = "index id seq unnamed";
 
 /// The column with this heading, or with this name before its unit.
 pub(super) fn named_column(headings: &[Heading], name: &str) -> Result<(usize, Meaning), InputError> {
@@ -91,14 +93,15 @@ impl Columns {
             return Ok(Vec::from_iter(matches!(self.width, 1 | 2).then(|| (self.width - 1, bare))));
         }
         let meanings = headings.iter().map(Meaning::from_heading).enumerate();
-        let candidates: Vec<(usize, Meaning)> =
-            meanings.filter(|(at, _)| self.used().all(|used| used != *at)).collect();
+        let candidates: Vec<(usize, Meaning)> = meanings
+            .filter(|(at, _)| self.used().all(|used| used != *at))
+            .filter(|(_, own)| self.quantile.is_none() || !matches!(own.content, Content::Percentile(_)))
+            .collect();
         let those = |is_wanted: &dyn Fn(usize, Meaning) -> bool| {
             Vec::from_iter(candidates.iter().copied().filter(|(at, own)| is_wanted(*at, *own)))
         };
         let of_operations = those(&|_, own| own.content == Content::Values && own.kind.is_some());
         let plain = those(&|_, own| own.content == Content::Values && own.kind.is_none());
-        let values = those(&|at, own| own.content == Content::Values && is_duration(&headings[at], first.cell(at)));
         let only_plain = |(at, heading): (usize, &Heading)| {
             if plain.iter().any(|own| own.0 == at) { heading.clone() } else { Heading::default() }
         };
@@ -111,16 +114,13 @@ impl Columns {
                 && headings[at].name.starts_with("median")
                 && headings.iter().any(|own| own.text == "50%")
         };
-        let percentiles = those(&|at, own| {
-            matches!(own.content, Content::Percentile(_)) && self.quantile.is_none() && !is_repeated(at)
-        });
+        let percentiles = those(&|at, own| matches!(own.content, Content::Percentile(_)) && !is_repeated(at));
         let is_named = plain.iter().any(|(at, _)| headings[*at].is_named_for(Dimension::Time));
         // Next to `latency_ms`, a column such as `read_repair_ms` is only a component of the latency.
         let is_part = |(at, _): &(usize, Meaning)| {
             headings[*at].name.contains('_') && !headings[*at].is_named_for(Dimension::Time)
         };
         let summary = those(&|at, own| own.content == Content::Summary && headings[at].names_a_quantity());
-        let lone_percentile = percentiles.first().copied();
         let chosen = match () {
             () if is_named
                 && (self.op.is_some() || of_operations.iter().all(is_part))
@@ -137,27 +137,54 @@ impl Columns {
                 return Err(InputError::new(reason).hint("export those, with headings such as `read_p99_ms`"));
             }
         };
-        let repeated = chosen.iter().filter(|one| chosen.iter().any(|other| other.0 != one.0 && other.1 == one.1));
-        let mut doubtful = BTreeSet::from_iter(repeated.map(|(at, _)| *at));
-        for (at, meaning) in chosen.iter().filter(|(_, own)| own.content == Content::Values) {
-            let is_sure = (meaning.kind.is_some() || is_whole(&headings[*at])) && values.contains(&(*at, *meaning));
-            let others = values.iter().chain(&lone_percentile).filter(|other| !chosen.contains(other));
-            // Beside `connect_ms`, the columns `write_ms` and `read_ms` are phases too.
-            let is_rival = |(other, own): &&(usize, Meaning)| {
-                !is_sure
-                    || is_whole(&headings[*other])
-                    || own.content != Content::Values
-                    || meaning.kind.is_some() && has_word(&headings[*other], PHASES)
-            };
-            doubtful.extend(others.filter(is_rival).flat_map(|(other, _)| [*at, *other]));
-        }
-        let names = Vec::from_iter(doubtful.iter().map(|at| excerpt(&headings[*at].text)));
-        let Some((last, others)) = names.split_last() else { return Ok(chosen) };
-        let others = list(others.iter().map(String::as_str), 12);
-        let error = InputError::new(format!("the columns {others} and {last} may each be the latency"));
-        Err(error
-            .hint("choose one, as in `column:NAME=FILE`, or name the operation in each, as in `get_ms` and `put_ms`"))
+        refuse_rivals(&chosen, &candidates, headings, first)?;
+        Ok(chosen)
     }
+}
+
+/// Refuses the chosen columns if another of the `candidates` may as well be the latency.
+fn refuse_rivals(
+    chosen: &[(usize, Meaning)],
+    candidates: &[(usize, Meaning)],
+    headings: &[Heading],
+    first: &Row<'_>,
+) -> Result<(), InputError> {
+    let those = |is_wanted: &dyn Fn(usize, Meaning) -> bool| {
+        Vec::from_iter(candidates.iter().copied().filter(|(at, own)| is_wanted(*at, *own)))
+    };
+    let percentiles = those(&|_, own| matches!(own.content, Content::Percentile(_)));
+    let durations = those(&|at, own| own.content == Content::Values && is_duration(&headings[at], first.cell(at)));
+    let numbers = those(&|at, own| {
+        let is_position =
+            has_word(&headings[at], POSITIONS) || has_word(&headings[at], INSTANTS) || headings[at].text.is_empty();
+        let is_clock = is_among(&headings[at].text, "time t");
+        durations.contains(&(at, own))
+            || own.content == Content::Values && is_numeric(first.cell(at)) && !is_position && !is_clock
+    });
+    let repeated = chosen.iter().filter(|one| chosen.iter().any(|other| other.0 != one.0 && other.1 == one.1));
+    let mut doubtful = BTreeSet::from_iter(repeated.map(|(at, _)| *at));
+    for (at, meaning) in chosen.iter().filter(|(_, own)| own.content == Content::Values) {
+        // If nothing but a unit, or nothing at all, speaks for a column, then any number is as likely.
+        let is_guess = !durations.contains(&(*at, *meaning)) || headings[*at].is_bare_unit();
+        let is_sure = !is_guess && (meaning.kind.is_some() || is_whole(&headings[*at]));
+        let others = if is_guess { &numbers } else { &durations }
+            .iter()
+            .chain(&percentiles)
+            .filter(|other| !chosen.contains(other));
+        // Beside `connect_ms`, the columns `write_ms` and `read_ms` are phases too.
+        let is_rival = |(other, own): &&(usize, Meaning)| {
+            !is_sure
+                || is_whole(&headings[*other])
+                || own.content != Content::Values
+                || meaning.kind.is_some() && has_word(&headings[*other], PHASES)
+        };
+        doubtful.extend(others.filter(is_rival).flat_map(|(other, _)| [*at, *other]));
+    }
+    let names = Vec::from_iter(doubtful.iter().map(|at| excerpt(&headings[*at].text)));
+    let Some((last, others)) = names.split_last() else { return Ok(()) };
+    let others = list(others.iter().map(String::as_str), 12);
+    let error = InputError::new(format!("the columns {others} and {last} may each be the latency"));
+    Err(error.hint("choose one, as in `column:NAME=FILE`, or name the operation in each, as in `get_ms` and `put_ms`"))
 }
 
 fn has_word(heading: &Heading, known: &str) -> bool {

@@ -35,6 +35,7 @@ impl Columns {
         {
             self.required.push((at, K6_METRIC.into()));
         }
+        self.op = self.op.filter(|at| sheet.rows().any(|row| self.is_selected(&row) && !row.cell(*at).is_empty()));
         if selection.tag.is_some() || self.request.is_some() {
             // The label names the operation of a tag, or of a method such as POST, unless there are several to choose from.
             let (mut kinds, mut has_plain_method) = (Vec::new(), false);
@@ -45,11 +46,15 @@ impl Columns {
             self.kind = selection.kind.filter(|_| kinds.len() == 1 && (selection.tag.is_some() || !has_plain_method));
             self.has_no_operations = kinds == [None];
         }
-        let counts = |row: &Row<'_>| self.is_selected(row) && self.reason_to_skip(row, &sheet.headings).is_none();
+        let counts = |row: &Row<'_>| self.counts(row, &sheet.headings);
         match mixed_metrics(sheet, values, &Vec::from_iter(self.used().chain(self.request)), &counts) {
             Some(reason) => Err(InputError::new(reason).hint("choose the rows of one, as in `tag:NAME=FILE`")),
             None => Ok(()),
         }
+    }
+
+    pub(super) fn counts(&self, row: &Row<'_>, headings: &[Heading]) -> bool {
+        self.is_selected(row) && self.reason_to_skip(row, headings).is_none()
     }
 
     pub(super) fn is_selected(&self, row: &Row<'_>) -> bool {
@@ -64,11 +69,9 @@ impl Columns {
         if self.sub_results.as_ref().is_some_and(|(at, labels)| labels.contains(row.cell(*at))) {
             return Some("a sub-result of a request".into());
         }
-        if self.tool == Some(Tool::Locust)
-            && self.op.is_some_and(|at| row.cell(at).is_empty())
-            && self.required.is_empty()
-        {
-            return Some(excerpt(cell(row, self.request).unwrap_or_default()));
+        // Among rows that name their operations, one without is a total, as Locust's `Aggregated`.
+        if self.op.is_some_and(|at| row.cell(at).is_empty()) {
+            return Some(cell(row, self.request).map_or("no operation".into(), excerpt));
         }
         let is_total = |first: &&str| is_summary(first) && !(self.quantile.is_some() && named(first).is_some());
         // A status of 1 may be a success or a failure.

@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-use super::VerdictFormat;
-use super::out::{Stop, print_data, print_styled, refuse, terminal_width};
+use super::out::{Stop, print_data, print_styled, refuse, say, terminal_width};
+use super::{VerdictFormat, renewed};
 use crate::{CompareOptions, Results, ScenarioReport, SuiteReport, parse};
 
 #[derive(Debug, clap::Args)]
@@ -27,7 +27,15 @@ pub(super) struct CompareArguments {
 /// Compares two stored results, or two suites.
 pub(super) fn compare(arguments: &CompareArguments) -> Result<u8, Stop> {
     let options = arguments.tolerance.map_or_else(CompareOptions::default, |tolerance| CompareOptions { tolerance });
-    let (old, new) = (open_all(&arguments.old)?, open_all(&arguments.new)?);
+    let (old, mut new) = (open_all(&arguments.old)?, open_all(&arguments.new)?);
+    if let Some(mixed) = [&arguments.old, &arguments.new].into_iter().find(|path| renewed::is_mixed(path)) {
+        let why = "has the results of one scenario and those of a suite; write the current ones to an empty directory";
+        return refuse(format!("{}: {why}", mixed.display()));
+    }
+    new.retain(|results| renewed::outdated(&arguments.new, results).inspect(|note| say(note)).is_none());
+    if new.is_empty() {
+        return refuse(format!("{}: no scenario of its last suite has finished", arguments.new.display()));
+    }
     let ([only_old], [only_new]) = (&old[..], &new[..]) else {
         let report = compare_suites([(&arguments.old, &old), (&arguments.new, &new)], &options)?;
         return super::suite::print(&report, arguments.format, arguments.details);

@@ -27,6 +27,7 @@ mod out;
 mod panics;
 mod plot;
 mod predict;
+mod renewed;
 mod replay;
 mod report;
 mod run;

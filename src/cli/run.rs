@@ -5,9 +5,9 @@ mod tests;
 
 use super::host::{Display, Terminal};
 use super::out::{Stop, print_data, print_file, print_results, refuse, terminal_width};
-use super::suite::Suite;
+use super::suite::{Part, Suite};
 use super::sweep::{self, SweepOptions};
-use super::{Common, Format, HELD, RunArguments, VerdictFormat, load};
+use super::{Common, Format, HELD, RunArguments, VerdictFormat, load, renewed};
 use crate::{Plan, Results, Run, Scenario, ScenarioReport, Sweep};
 
 /// Runs scenarios and writes their results.
@@ -43,6 +43,10 @@ fn suite(arguments: &RunArguments) -> Result<u8, Stop> {
         Format::Markdown => VerdictFormat::Markdown,
         Format::Csv => return refuse("--format csv: takes one scenario, since each has its own columns; use json"),
     };
+    let out = common.results.out.as_deref();
+    if Part::of_this_process().is_none() {
+        out.map_or(Ok(()), |out| renewed::begin(out, common.results.force))?;
+    }
     Suite { command: "run", files, format, details: common.details, quiet: common.results.quiet }.run(|file, part| {
         let scenario = common.scenario(file)?;
         // An invalid scenario still reserves its folder, or a later scenario of the same name would overwrite its
@@ -52,8 +56,9 @@ fn suite(arguments: &RunArguments) -> Result<u8, Stop> {
             part.take_folder(&plan.as_ref().map_or_else(|_| scenario.intended_name(), |plan| plan.name().into()));
         let plan = plan?;
         let mut own = Common { folder: Some(folder.clone()), ..common.clone() };
-        own.results.out = own.results.out.map(|out| out.join(folder));
+        own.results.out = own.results.out.map(|out| out.join(&folder));
         let report = |results: &Results| {
+            out.map_or(Ok(()), |out| renewed::add(out, &folder))?;
             let mut report = ScenarioReport::of_results(file, &results.for_ci(), results.path());
             report.json = String::from_utf8_lossy(&results.file("summary.json")?).into();
             report.details = results.details(terminal_width());

@@ -31,7 +31,7 @@ pub(super) struct Part {
 }
 
 impl Part {
-    fn of_this_process() -> Option<Part> {
+    pub fn of_this_process() -> Option<Part> {
         let task = apart::task()?;
         let mut words = task.split('/');
         Some(Part {

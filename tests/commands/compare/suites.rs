@@ -83,3 +83,24 @@ fn a_sweep_names_its_first_violating_seeds_with_their_commands() {
         assert!(folder.read("page.html").contains(&format!("dynamo-sim replay DIR --seed {seed}\"")));
     }
 }
+
+#[test]
+fn results_that_a_forced_suite_did_not_renew_are_not_new() {
+    let folder = suite();
+    folder.ok("run a.json b.json -o new");
+    folder.ok("run a.json c.json -o new --force");
+    folder.exits("compare old new", 3, &["b missing in new", "a Identical"]);
+    folder.ok("run a.json b.json -o new --force");
+    folder.exits("compare old new", 0, &["b Identical"]);
+    folder.write("b.json", "{");
+    folder.exits("run a.json b.json -o new --force", 2, &[]);
+    folder.exits("compare old new", 3, &["b missing in new"]);
+}
+
+#[test]
+fn the_results_of_one_scenario_do_not_hide_a_later_suite() {
+    let folder = suite();
+    folder.ok("run a.json -o new");
+    folder.ok("run a.json b.json -o new --set r=1");
+    folder.refused("compare old/a new", 2, "the results of one scenario and those of a suite");
+}

@@ -15,7 +15,7 @@ pub(super) struct ChooseArguments {
     #[command(flatten)]
     bounds: Bounds,
     /// Seeds that a setting needs to meet the bounds; the default is 80
-    #[arg(long, value_name = "SEEDS")]
+    #[arg(long, value_name = "SEEDS", value_parser = crate::parse::count)]
     budget: Option<u64>,
     /// The seeds that a setting may get, instead of a budget: a count, or `first..last`
     #[arg(long, value_name = "A..B", value_parser = parse::seeds, conflicts_with = "budget")]

@@ -30,7 +30,7 @@ pub(super) struct NinesArguments {
     #[arg(long, value_name = "SHARE", value_parser = parse::share)]
     precision: Option<f64>,
     /// Check the losses by at most so many episodes for a setting; with --precision alone, 20000
-    #[arg(long, value_name = "EPISODES")]
+    #[arg(long, value_name = "EPISODES", value_parser = crate::parse::count)]
     budget: Option<u64>,
     /// Seed of the ring and the episodes, instead of the scenario's
     #[arg(long, value_name = "N", value_parser = parse::seed)]

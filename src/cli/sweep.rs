@@ -25,7 +25,7 @@ pub(super) struct SweepArguments {
     #[arg(long, value_name = "SHARE", value_parser = parse::share, conflicts_with = "shard")]
     precision: Option<f64>,
     /// Most seeds for a setting with --precision; the default is 200
-    #[arg(long, value_name = "SEEDS", requires = "precision")]
+    #[arg(long, value_name = "SEEDS", requires = "precision", value_parser = crate::parse::count)]
     budget: Option<u64>,
 }
 

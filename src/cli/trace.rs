@@ -31,7 +31,7 @@ pub(super) struct RunSelector {
     #[arg(long, value_name = "N", value_parser = parse::seed)]
     seed: Option<u64>,
     /// The setting of the sweep, counted from 0
-    #[arg(long, value_name = "N")]
+    #[arg(long, value_name = "N", value_parser = super::count::<u32>(0..=u32::MAX.into()))]
     setting: Option<u32>,
     /// The setting with this value on an axis; may be repeated
     #[arg(long = "where", value_name = "AXIS=VALUE", value_parser = assignment)]

@@ -85,7 +85,7 @@ const GAPS: &[Gap] = &[
     ),
     gap(
         BOTH,
-        Sign::Scenario(repairs_after_tombstones_expire),
+        Sign::Scenario(|spec| tombstones_expire(spec) && repairs(spec)),
         "an expired tombstone is streamed until it is compacted, so a repair may still delete what it covers; here it is gone \
          immediately, which is the worst case",
     ),
@@ -266,7 +266,18 @@ const GAPS: &[Gap] = &[
         Sign::None,
         "a join that skips the ranges of a node that is down (`consistent.rangemovement=false`)",
     ),
-    gap(SCYLLADB, Sign::None, "tablets, shards and heat-weighted load balancing"),
+    gap(
+        SCYLLADB,
+        Sign::Scenario(|_| true),
+        "new keyspaces use tablets by default; here copies are placed and moved by tokens, as with tablets off",
+    ),
+    gap(
+        SCYLLADB,
+        Sign::Scenario(tombstones_expire),
+        "with tablets, a tombstone is kept until a repair by default; here it expires, as in `tombstone_gc` mode `timeout`, \
+         so deleted values can return",
+    ),
+    gap(SCYLLADB, Sign::None, "shards and heat-weighted load balancing"),
     gap(
         RIAK,
         Sign::None,
@@ -418,11 +429,11 @@ fn repairs(spec: &Spec) -> bool {
     any_action(spec, starts) || spec.cluster.anti_entropy.as_on().is_some_and(|repair| repair.every.is_some())
 }
 
-fn repairs_after_tombstones_expire(spec: &Spec) -> bool {
+fn tombstones_expire(spec: &Spec) -> bool {
     let Deletes::Tombstone { keep: Some(keep), .. } = spec.cluster.deletes else { return false };
     let deletes = spec.clients.iter().any(|group| group.deletes())
         || any_action(spec, |action| matches!(action, Action::Delete(_)));
-    deletes && repairs(spec) && spec.duration.is_none_or(|duration| keep < duration + spec.settle)
+    deletes && spec.duration.is_none_or(|duration| keep < duration + spec.settle)
 }
 
 fn deletes_blindly(spec: &Spec) -> bool {

@@ -92,8 +92,9 @@ fn a_modelling_gap_gets_a_notice_only_for_its_store_and_in_runs_that_reach_it() 
         let scenario = with(scenario, "cluster.replication.n.per_region", 3);
         open(&scenario).run().unwrap().notices().iter().filter(|notice| notice.starts_with("differs from")).count()
     };
-    assert_eq!(notices(json!("scylladb-6"), "each_quorum"), 1);
-    assert_eq!(notices(json!("scylladb-6"), "quorum"), 0);
+    // One is always about tablets.
+    assert_eq!(notices(json!("scylladb-6"), "each_quorum"), 2);
+    assert_eq!(notices(json!("scylladb-6"), "quorum"), 1);
     assert_eq!(notices(json!("cassandra-5.0"), "each_quorum"), 0);
     assert_eq!(notices(Json::Null, "each_quorum"), 0);
 }
@@ -147,4 +148,13 @@ fn requests_in_flight_follow_a_lowered_replication_factor() {
         let scenario = read_json(crate::common::root().join(format!("tests/data/stores/fewer_copies/{name}.json")));
         assert_eq!(fault_of(&scenario, None), None, "{name}");
     }
+}
+
+#[test]
+fn the_scylladb_preset_says_that_it_has_no_tablets_and_that_its_tombstones_expire() {
+    let text = r#"{ "version": 2, "store": "scylladb-6", "duration": "2s", "cluster": { "nodes": 3 },
+        "clients": [{ "rate": "9/s", "mix": { "delete": 1 } }] }"#;
+    let notices = |keep| crate::common::load_text(text, &[("cluster.deletes.tombstone.keep", keep)]).notices.join("");
+    assert!(notices("10d").contains("use tablets by default") && !notices("10d").contains("until a repair"));
+    assert!(notices("1s").contains("until a repair"));
 }

@@ -19,6 +19,8 @@ const SWITCHES: [(&str, &str, [&str; 2]); 7] = [
     ("token_aware ring_aware", "clients.#.routing", ["ring_aware", "load_balancer"]),
 ];
 
+const PERCENT: [&str; 3] = ["percent", "percentage", "pct"];
+
 /// The mend for the unknown field at `steps` of `object`, whose name is `name` in snake case.
 pub(super) fn translated(root: &Shapes<'_>, object: &Node, steps: &[String], name: &str) -> Option<Mend> {
     let (written, above) = steps.split_last()?;
@@ -39,7 +41,7 @@ pub(super) fn translated(root: &Shapes<'_>, object: &Node, steps: &[String], nam
                 None => (places::meant(root, above, negated?).into_iter().next()?, json!(is_on)),
             }
         }
-        _ if shapes.is("ClientGroup") => (inside("mix"), mix(object, operation(name)?, share(value)?)?),
+        _ if shapes.is("ClientGroup") => (inside("mix"), mix(object, name, share(name, value)?)?),
         _ => return None,
     };
     Some(Mend { from: steps.into(), to, value: Node::from_json(&meant, &value.origin) })
@@ -48,7 +50,10 @@ pub(super) fn translated(root: &Shapes<'_>, object: &Node, steps: &[String], nam
 /// The field of `mix` for a name such as `writes`, `read_ratio` or YCSB's `updateproportion`.
 fn operation(name: &str) -> Option<&'static str> {
     let name = name.to_lowercase();
-    let stem = ["ratio", "fraction", "share", "proportion"].iter().find_map(|suffix| name.strip_suffix(suffix));
+    let stem = ["ratio", "fraction", "share", "proportion"]
+        .iter()
+        .chain(&PERCENT)
+        .find_map(|suffix| name.strip_suffix(suffix));
     match stem.unwrap_or(&name).trim_end_matches(['_', 's']) {
         "read" | "get" => Some("get"),
         "write" | "put" => Some("put"),
@@ -58,25 +63,36 @@ fn operation(name: &str) -> Option<&'static str> {
     }
 }
 
-fn share(node: &Node) -> Option<f64> {
+fn share(name: &str, node: &Node) -> Option<f64> {
     let (Value::Number(text) | Value::Text(text)) = &node.value else { return None };
-    parse_number(text).ok()
+    let is_percent = PERCENT.iter().any(|suffix| name.to_lowercase().ends_with(suffix)) && !text.contains('%');
+    parse_number(&format!("{text}{}", if is_percent { "%" } else { "" })).ok()
 }
 
-/// The weights that give an operation its share. Those of `mix` are relative, so the rest needs a weight too.
-fn mix(group: &Node, own: &str, weight: f64) -> Option<Json> {
-    let entries = |node: &Node| if let Value::Map(entries) = &node.value { entries.clone() } else { Vec::new() };
-    let all = entries(group).into_iter().chain(group.get("mix").into_iter().flat_map(entries));
-    let shares = Vec::from_iter(all.filter_map(|entry| operation(&entry.name).zip(share(&entry.node))));
-    let total: f64 = shares.iter().map(|(_, share)| share).sum();
-    if weight >= 1.0 {
-        // Unless they are percentages, `"writes": 2` is more likely W.
-        return ((total - 100.0).abs() < 1e-9).then(|| json!({ own: weight }));
+/// The weights that give each operation its share. Those of `mix` are relative, so the rest needs a weight too.
+fn mix(group: &Node, name: &str, weight: f64) -> Option<Json> {
+    let (own, Value::Map(entries)) = (operation(name)?, &group.value) else { return None };
+    if let Some(mix) = group.given("mix") {
+        return (share(own, mix.get(own)?)? == weight).then(|| mix.to_json());
     }
-    let (mut mix, rest) = (json!({ own: weight }), ((1.0 - total) * 1e9).round() / 1e9);
-    let unnamed = ["get", "put"].into_iter().find(|other| shares.iter().all(|(named, _)| named != other));
-    if let Some(other) = unnamed.filter(|_| rest > 0.0) {
+    let shares = entries.iter().filter_map(|entry| operation(&entry.name).zip(share(&entry.name, &entry.node)));
+    let mut mix = Json::from_iter(shares.chain([(own, weight)]));
+    let total: f64 = mix.as_object()?.values().filter_map(Json::as_f64).sum();
+    // Unless they are percentages, `"writes": 2` may as well be W.
+    if weight > 1.0 || weight == 1.0 && ["read", "write"].contains(&name.trim_end_matches('s')) {
+        return ((total - 100.0).abs() < 1e-9).then_some(mix);
+    }
+    let rest = ((1.0 - total) * 1e9).round() / 1e9;
+    if let Some(other) = ["get", "put"].into_iter().find(|other| mix.get(other).is_none() && rest > 0.0) {
         mix[other] = rest.into();
     }
     Some(mix)
+}
+
+/// The message for an unknown field of a group that counts operations, if no fragment is sure to say the same.
+pub(super) fn unclear_share(group: &Node, name: &str) -> Option<String> {
+    operation(name)?;
+    mix(group, &name.to_lowercase(), share(name, group.get(name)?)?).is_none().then(|| {
+        "unknown field; the shares of operations are the weights of `mix`, and the replicas that must answer are `r` and `w`".into()
+    })
 }

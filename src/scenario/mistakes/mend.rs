@@ -121,6 +121,7 @@ fn merge(own: &mut Node, new: Node) -> bool {
         return true;
     }
     match (&mut own.value, new.value) {
+        (Value::Number(own), Value::Number(new)) => *own == new,
         (Value::List(list), Value::List(more)) => {
             list.extend(more);
             true

@@ -268,6 +268,9 @@ impl Mender<'_> {
             }
             ["expect", _, "window"] => Some(format!("{}; {WINDOWS}", mistake.problem.message)),
             ["clients", _, "rate"] => Some("only one of `rate` and `arrival` may be given".into()),
+            ["clients", _, name] if mistake.kind == MistakeKind::UnknownField => {
+                meanings::unclear_share(node_at(&self.tree, &mistake.steps[..2])?, name)
+            }
             _ => None,
         }
     }

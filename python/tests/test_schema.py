@@ -45,11 +45,13 @@ def test_the_schema_of_scenarios_takes_short_forms_and_refuses_near_misses():
     validator = jsonschema.Draft202012Validator(ds.schema())
     validator.check_schema(ds.schema())
     short = json.loads(SHORT.read_text())
-    for file in [SHORT, *(RELEASED.parents[1] / "scenarios").glob("*.json")]:
-        validator.validate(json.loads(file.read_text()))
+    cluster = {"nodes": 6, "replication": {"n": {"dc1": 3, "dc2": 3}, "r": "LOCAL_QUORUM"}}
+    validator.validate({**short, "cluster": cluster, "chaos": {"faults": ["crash"]}, "expect": ["no_stale_reads"]})
     validator.validate({**short, "expect": [{"metric": "put.latency.p99.99", "below": "1s"}]})
     for wrong in [
         {"version": 3},
+        {"chaos": {"faults": ["fire"]}},
+        {"cluster": {"nodes": 3, "replication": {"n": {"per_regoin": 3}}}},
         {"clients": [{"rate": "1/s"}, {"rate": "2/s"}]},
         {"clients": [{"rate": "1/s", "arrival": "closed"}]},
         {"clients": [{"count": 2}]},
@@ -58,6 +60,22 @@ def test_the_schema_of_scenarios_takes_short_forms_and_refuses_near_misses():
         {"sweep": {"axes": {"r": 1}}},
     ]:
         assert not validator.is_valid({**short, **wrong}), wrong
+
+
+def test_every_scenario_file_that_the_program_accepts_fits_the_schema():
+    validator, valid = jsonschema.Draft202012Validator(ds.schema()), 0
+    for folder in ["scenarios", "examples", "benches", "tests"]:
+        for file in (RELEASED.parents[1] / folder).rglob("*.json"):
+            try:
+                tree = json.loads(file.read_bytes())
+            except ValueError:
+                continue
+            if validator.is_valid(tree):
+                valid += 1
+            elif isinstance(tree, dict) and tree.keys() & {"version", "extends"}:
+                command = [sys.executable, "-m", "dynamo_sim", "validate", file]
+                assert subprocess.run(command, capture_output=True).returncode == 2, file
+    assert valid > 300
 
 
 def test_short_overrides_give_the_run_of_long_ones():

@@ -102,7 +102,7 @@ impl Source for StoredSource {
     fn stem(&self) -> &str {
         &self.stem
     }
-    fn short_forms_replace(&self) -> bool {
+    fn is_before_0_11(&self) -> bool {
         self.version[..] < [0, 11][..]
     }
     fn file(&self, name: &str) -> Result<Vec<u8>, String> {

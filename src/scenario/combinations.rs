@@ -16,7 +16,7 @@ impl<'a> Draft<'a> {
         let base = self.base();
         (0..base.as_ref().map_or(0, |base| sweep::size(&base.sweep))).filter_map(move |number| {
             let axes = &base.as_ref()?.sweep;
-            let tree = (&self.tree, self.source.short_forms_replace());
+            let tree = (&self.tree, self.source.is_before_0_11());
             let mut combination = sweep::combination_of(number, axes, tree, &self.schema, &mut Errors::default())?;
             if let json::Value::Map(entries) = &mut combination.tree.value {
                 entries.retain(|entry| !["sweep", "expect"].contains(&entry.name.as_str()));
@@ -27,7 +27,7 @@ impl<'a> Draft<'a> {
 
     /// Decodes the scenario with all defaults, and reads no more files than those need; `None` if it has errors.
     pub(crate) fn with_defaults(&self) -> Option<Spec> {
-        let (mut spec, tree) = decode_with_defaults(&self.tree)?;
+        let (mut spec, tree) = decode_with_defaults(&self.tree, self.source)?;
         spec.check_and_derive_peer_timeout(&tree, self.source);
         Some(spec)
     }

@@ -394,6 +394,12 @@ None => "; docs/reference/properties.md lists all, such as no_lost_acknowledged_
     // A sweep skips the settings in which the property cannot hold. It is an error only if no setting remains.
     if let Some(reason) = reasons.first().filter(|_| reasons.len() == named.len()) {
         checker.fail("property", format!("`{name}` cannot hold: {reason} – remove it, or set `must` to \"break\""));
+    } else if let Some(reason) = reasons.first() {
+        checker.cx.notice(format!(
+            "property {name} is not asserted in {} of {} settings: {reason}",
+            reasons.len(),
+            named.len()
+        ));
     }
 }
 

@@ -238,7 +238,7 @@ fn forget_replaced_origins(base: &mut Node, written: &mut Written, own: &Node) {
 }
 
 /// Objects merge field by field, unless they are different forms of a choice. Anything else replaces what the base has.
-fn merge((base, written): (&mut Node, &mut Written), (own, own_written): (Node, Written), shapes: &Shapes) {
+fn merge((base, written): (&mut Node, &mut Written), (mut own, mut own_written): (Node, Written), shapes: &Shapes) {
     let is = |entry: &Entry, other: &Entry| {
         entry.name == other.name
             || shapes.field_name(&entry.name).is_some_and(|name| name.eq_ignore_ascii_case(&other.name))
@@ -253,7 +253,14 @@ fn merge((base, written): (&mut Node, &mut Written), (own, own_written): (Node, 
     let has_form =
         |known: &[Entry], own: &[Entry]| !own.iter().any(|one| known.iter().any(|other| are_forms(one, other)));
     // A short form, such as a list of faults, stands for an object.
-    if matches!((&base.value, &own.value), (Value::List(_) | Value::Number(_), Value::Map(_))) {
+    let has_regions =
+        shapes.is("RegionalCopies") && base.get("per_region").is_some() != own.get("per_region").is_some();
+    if has_regions {
+        short_forms::expand(shapes, &mut own);
+        own_written = Written::new(&own, &own_written.name.1, own_written.place.0);
+    }
+    let is_short = has_regions || shapes.is("Chaos") && base.get("faults").is_some();
+    if is_short || matches!((&base.value, &own.value), (Value::List(_) | Value::Number(_), Value::Map(_))) {
         short_forms::expand(shapes, base);
         *written = Written::new(base, &written.name.1, written.place.0);
     }

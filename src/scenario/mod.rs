@@ -55,6 +55,7 @@ pub mod sweep;
 mod synonyms;
 mod version;
 pub mod visit;
+mod write_coordinator;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -190,7 +191,7 @@ impl<'a> Draft<'a> {
         for (path, value) in overrides {
             let origin = Origin::Command(format!("{path}={value}").into());
             let node = command_value(value, &origin);
-            let field = match source.short_forms_replace() {
+            let field = match source.is_before_0_11() {
                 true => path.clone(),
                 false => short_forms::path_for(&node, path, &draft.tree, &draft.schema),
             };
@@ -285,7 +286,7 @@ impl<'a> Draft<'a> {
 
     /// Decodes the scenario without applying its axes or reading its files; `None` if it has errors.
     pub(crate) fn base(&self) -> Option<Spec> {
-        decode_with_defaults(&self.tree).map(|(spec, _)| spec)
+        decode_with_defaults(&self.tree, self.source).map(|(spec, _)| spec)
     }
 
     /// Decodes and checks the scenario, and reads its data files.
@@ -306,7 +307,7 @@ impl<'a> Draft<'a> {
 
     fn understand_into(&self, cx: &mut Errors) -> Option<Loaded> {
         let Draft { source, tree, schema, overrides, with_commas } = self;
-        let Some((mut base, with_defaults)) = decode_with_defaults(tree) else {
+        let Some((mut base, with_defaults)) = decode_with_defaults(tree, *source) else {
             // The rules between fields are checked in the same round, if it is clear what the file means.
             let mut mended = Draft { tree: mistakes::explain(tree, schema, cx)?, ..self.clone() };
             spelling::respell_axes(&mut mended.tree, schema);
@@ -406,10 +407,13 @@ impl<'a> Draft<'a> {
 }
 
 /// Decodes a scenario with the defaults of its store and version. Also returns the tree that has these defaults.
-fn decode_with_defaults(tree: &Node) -> Option<(Spec, Node)> {
+fn decode_with_defaults(tree: &Node, source: &dyn Source) -> Option<(Spec, Node)> {
     let (with_defaults, cx) = (version::with_defaults(tree), &mut Errors::default());
     let mut spec = Spec::decode(&with_defaults, cx).filter(|_| cx.is_empty())?;
     spec.derives_peer_timeout = version::is_second(tree) && peer_timeout::is_omitted(&with_defaults);
+    if !source.is_before_0_11() {
+        write_coordinator::derive(&mut spec, &with_defaults);
+    }
     Some((spec, with_defaults))
 }
 
@@ -444,10 +448,11 @@ fn expand(
     let mut common: Option<Vec<Problem>> = None;
     let mut undecodable = mistakes::Combinations::default();
     for number in 0..sweep::size(&base.sweep) {
-        let of = (tree, source.short_forms_replace());
+        let of = (tree, source.is_before_0_11());
         let Some(mut combination) = sweep::combination_of(number, &base.sweep, of, schema, cx) else { continue };
         let store = stores::Store::from_tree(&combination.tree);
-        let Some((mut spec, with_defaults)) = only_setting.take().or_else(|| decode_with_defaults(&combination.tree))
+        let Some((mut spec, with_defaults)) =
+            only_setting.take().or_else(|| decode_with_defaults(&combination.tree, source))
         else {
             undecodable.explain(&combination.tree, schema, cx);
             continue;

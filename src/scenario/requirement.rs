@@ -26,12 +26,15 @@ const SIGNS: [(&str, BoundKind); 8] = [
     ("=", BoundKind::Equals),
 ];
 
+/// It stands for a bound, and not for the property `regular`, which a sweep does not assert where quorums do not overlap.
+pub(super) const NO_STALE_READS: &str = "no_stale_reads";
+
 /// The expectation that a bound or the name of a property stands for, as a scenario has it.
 ///
 /// # Errors
 /// What is wrong with the text.
 pub fn parse(text: &str) -> Result<Json, InputError> {
-    let text = text.trim();
+    let text = if text.trim().eq_ignore_ascii_case(NO_STALE_READS) { "stale.reads = 0" } else { text.trim() };
     if Property::from_name(text).is_some() {
         return Ok(json!({ "property": text }));
     }

@@ -29,6 +29,9 @@ pub(crate) fn long_path(path: &str) -> String {
     let is = |step: &str, name: &str| step.eq_ignore_ascii_case(name);
     match Vec::from_iter(path.split('.'))[..] {
         ["n" | "r" | "w" | "N" | "R" | "W"] => format!("cluster.replication.{}", path.to_lowercase()),
+        ["n" | "N", region] | ["cluster", "replication", "n", region] if is_region(region) => {
+            format!("cluster.replication.n.per_region.{region}")
+        }
         [list, group, field] if is(list, "clients") && is(field, "rate") => {
             format!("clients.{group}.arrival.open.rate")
         }
@@ -78,10 +81,10 @@ pub(super) fn expand(shapes: &Shapes<'_>, node: &mut Node) {
     }
     match &mut node.value {
         Value::Text(text) if shapes.is("Expectation") => {
-            // Without a sign or a dot it can only be a property, and a misspelled one gets its hint later.
+            // Without a sign or a dot an unknown text is a misspelled property, which gets its hint later.
             let is_property = text.trim().chars().all(|c| c.is_alphanumeric() || c == '_');
-            let long = if is_property { Ok(json!({ "property": text.trim() })) } else { requirement::parse(text) };
-            if let Ok(long) = long {
+            let long = requirement::parse(text).ok().or(is_property.then(|| json!({ "property": text.trim() })));
+            if let Some(long) = long {
                 *node = Node::from_json(&long, &node.origin);
             }
         }
@@ -92,6 +95,12 @@ pub(super) fn expand(shapes: &Shapes<'_>, node: &mut Node) {
             if let Some((_, field)) = ACTIONS.iter().find(|(action, _)| shapes.is(action)) {
                 *node = node.clone().under(field);
             }
+        }
+        Value::Map(entries) if shapes.is("Chaos") => expand_faults(entries),
+        Value::Map(entries)
+            if shapes.is("RegionalCopies") && !entries.is_empty() && entries.iter().all(|one| is_region(&one.name)) =>
+        {
+            *node = node.clone().under("per_region")
         }
         Value::Map(entries) if shapes.is("ClientGroup") => expand_rate(entries),
         Value::Map(_) if shapes.is("Axis") => expand_objects(node),
@@ -124,6 +133,29 @@ fn only_classes(listed: &[Node], origin: &Origin) -> Vec<Entry> {
     let is_listed = |name: &str| listed.iter().filter_map(Node::as_text).any(|class| class.eq_ignore_ascii_case(name));
     entries.extend(Chaos::USUAL.into_iter().filter(|name| !is_listed(name)).map(|name| entry(name, "off", origin)));
     entries
+}
+
+/// Expands the list `faults` of `chaos`. It decides which classes are on, and these keep their fields.
+pub(super) fn expand_faults(chaos: &mut Vec<Entry>) {
+    let is = |entry: &Entry, name: &str| entry.name.eq_ignore_ascii_case(name);
+    chaos.retain(|entry| !is(entry, "faults") || entry.node.value != Value::Null);
+    let Some(faults) = chaos.iter().find(|entry| is(entry, "faults")).map(|entry| entry.node.clone()) else { return };
+    let listed = if let Value::List(listed) = &faults.value { &listed[..] } else { std::slice::from_ref(&faults) };
+    let Some(names) = listed.iter().map(Node::as_text).collect::<Option<Vec<_>>>() else { return };
+    chaos.retain(|entry| {
+        let is_replaced = Chaos::USUAL.iter().chain(&Chaos::ON_REQUEST).chain(&["faults"]).any(|name| is(entry, name));
+        !is_replaced || matches!(entry.node.value, Value::Map(_)) && names.iter().any(|name| is(entry, name))
+    });
+    for class in only_classes(listed, &faults.origin) {
+        if !chaos.iter().any(|own| is(own, &class.name)) {
+            chaos.push(class);
+        }
+    }
+}
+
+/// Whether a field of an `n` is the name of a region. A misspelled `per_region` keeps its hint.
+fn is_region(field: &str) -> bool {
+    field != "*" && !["per_", "perregion"].iter().any(|start| field.to_lowercase().starts_with(start))
 }
 
 fn expand_rate(group: &mut Vec<Entry>) {
@@ -198,7 +230,24 @@ pub(super) fn add_to_schema(defs: &mut Json) {
     let classes = [&Chaos::USUAL[..], &Chaos::ON_REQUEST].concat();
     let listed =
         json!({ "type": "array", "items": { "enum": classes }, "description": "Only these classes of faults." });
+    defs["Chaos"]["properties"]["faults"] = listed.clone();
+    also_allow(&mut defs["Chaos"]["properties"]["faults"], listed["items"].clone());
     also_allow(&mut defs["Chaos"], listed);
+    let by_region = json!({
+        "type": "object", "description": "The copies by the name of the region.", "minProperties": 1,
+        "propertyNames": { "not": { "pattern": "^per_" } }, "additionalProperties": { "type": "integer", "minimum": 0 },
+    });
+    also_allow(&mut defs["RegionalCopies"], by_region);
+    // Cassandra's manual writes levels in capitals.
+    let capitals = Vec::from_iter(
+        defs["Level"]["oneOf"][1]["enum"]
+            .as_array()
+            .into_iter()
+            .flatten()
+            .filter_map(Json::as_str)
+            .map(str::to_uppercase),
+    );
+    also_allow(&mut defs["Level"], json!({ "enum": capitals }));
     let keys = json!({ "type": "integer", "minimum": 1, "description": "So many keys, chosen uniformly." });
     also_allow(&mut defs["KeyChoice"], keys);
     for definition in ["Expectation", "Versus"] {
@@ -207,7 +256,8 @@ pub(super) fn add_to_schema(defs: &mut Json) {
     }
     let text = json!({
         "type": "string", "description": "A property, or a bound such as `get.latency.p99 < 20ms`.",
-        "anyOf": [{ "enum": defs["Expectation"]["properties"]["property"]["enum"] }, { "pattern": "[<>=≤≥]" }],
+        "anyOf": [{ "enum": defs["Expectation"]["properties"]["property"]["enum"] },
+            { "const": requirement::NO_STALE_READS }, { "pattern": "[<>=≤≥]" }],
     });
     also_allow(&mut defs["Expectation"], text);
     defs["Axis"]["properties"]["values"]["items"] = json!({});

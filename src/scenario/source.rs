@@ -45,9 +45,10 @@ pub trait Source: Sync {
     fn bases(&self) -> Option<&Result<Arc<Bases>, Errors>> {
         None
     }
-    /// Whether a short form in an override or an axis replaces the whole object, as in results before version 0.11.
+    /// Whether it is of results before version 0.11. There a short form in an override or an axis replaces the whole
+    /// object, and a sweep skips a local level of writes that has no `write_coordinator`.
     #[doc(hidden)]
-    fn short_forms_replace(&self) -> bool {
+    fn is_before_0_11(&self) -> bool {
         false
     }
     /// The content of a data file. `name` is relative to the scenario.
@@ -132,8 +133,8 @@ impl Source for Edited<'_> {
     fn parsed_files(&self) -> Option<&ParsedFiles> {
         self.of.parsed_files()
     }
-    fn short_forms_replace(&self) -> bool {
-        self.of.short_forms_replace()
+    fn is_before_0_11(&self) -> bool {
+        self.of.is_before_0_11()
     }
 }
 
@@ -177,8 +178,8 @@ impl Source for CachingSource {
     fn bases(&self) -> Option<&Result<Arc<Bases>, Errors>> {
         self.0.bases()
     }
-    fn short_forms_replace(&self) -> bool {
-        self.0.short_forms_replace()
+    fn is_before_0_11(&self) -> bool {
+        self.0.is_before_0_11()
     }
     fn file(&self, name: &str) -> Result<Vec<u8>, String> {
         self.0.file(name)

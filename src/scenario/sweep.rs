@@ -197,11 +197,11 @@ pub fn combination(number: u64, sweep: &Sweep, tree: &Node, schema: &Json, cx: &
     combination_of(number, sweep, (tree, false), schema, cx)
 }
 
-/// As [`combination`], for a tree with the [`short_forms_replace`](super::source::Source::short_forms_replace) of its source.
+/// As [`combination`], for a tree with the [`is_before_0_11`](super::source::Source::short_forms_replace) of its source.
 pub(super) fn combination_of(
     number: u64,
     sweep: &Sweep,
-    (tree, short_forms_replace): (&Node, bool),
+    (tree, is_before_0_11): (&Node, bool),
     schema: &Json,
     cx: &mut Errors,
 ) -> Option<Combination> {
@@ -224,7 +224,7 @@ pub(super) fn combination_of(
         let set =
             if axis.cases || axis.name.0 == "fit" && axis.points.is_some() { paths::vary } else { paths::set_as_given };
         for (path, node) in settings_of(axis, at, &value, &origin) {
-            let field = if short_forms_replace { path.into() } else { path_for(&node, path, &tree, schema) };
+            let field = if is_before_0_11 { path.into() } else { path_for(&node, path, &tree, schema) };
             if let Some(given) = paths::get(&tree, &field).and_then(|own| overridden_by_axis(axis, path, own)) {
                 let reason =
                     format!("the axis {:?} of the sweep sets this field, so --set would have no effect", axis.name.0);

@@ -77,13 +77,13 @@ fn one_value_that_looks_like_several_gets_a_notice() {
     }
 }
 
-/// The scenario with the fragments of its errors in the place of the fields `mistaken` of the object at `pointer`.
+/// The scenario with the fragment of its first error in the place of the fields `mistaken` of the object at `pointer`.
 fn as_advised(pointer: &str, mistaken: &Json) -> Json {
     let mut file = scenario(&json!({}), &json!({}));
     let clean = file.clone();
     file.pointer_mut(pointer).unwrap().as_object_mut().unwrap().extend(mistaken.as_object().unwrap().clone());
     let (said, mut file) = (errors(&file), clean);
-    for advice in said.lines().filter_map(|line| line.split_once("; write `")) {
+    for advice in said.lines().filter_map(|line| line.split_once("; write `")).take(1) {
         let (fragment, place) = advice.1.split_once('`').unwrap();
         let place = place.split('`').nth(1).map_or(pointer.into(), |path| format!("/{}", path.replace('.', "/")));
         merge(file.pointer_mut(&place).unwrap(), serde_json::from_str(&format!("{{{fragment}}}")).unwrap());
@@ -102,6 +102,7 @@ fn merge(own: &mut Json, new: Json) {
 fn following_the_advice_gives_what_the_words_said() {
     let of_groups = [
         (json!({ "writes": 0.1 }), json!({ "mix": { "get": 0.9, "put": 0.1 } })),
+        (json!({ "write_percent": 0.5 }), json!({ "mix": { "get": 0.995, "put": 0.005 } })),
         (json!({ "readRatio": "95%" }), json!({ "mix": { "get": 0.95, "put": 0.05 } })),
         (json!({ "reads": 90, "writes": 10 }), json!({ "mix": { "get": 90, "put": 10 } })),
         (json!({ "puts": 0.2, "deletes": 0.05 }), json!({ "mix": { "get": 0.75, "put": 0.2, "delete": 0.05 } })),
@@ -222,4 +223,95 @@ fn a_ring_aware_client_prefers_any_replica_to_a_nearer_node_under_a_strict_quoru
         "script": [{ "at": "0s", "crash": "n1" }],
         "expect": ["coordinator.share at n4 < 0.37", "coordinator.share at n4 > 0.29"] }"#;
     folder(&[("a.json", file)]).ok("run a.json");
+}
+
+const TWO_REGIONS: &str = r#"{ "version": 2, "duration": "1s", "clients": [{ "rate": "20/s" }],
+    "cluster": { "nodes": 6, "regions": ["dc1", "dc2"], "replication": { "n": { "per_region": 3 } } },
+    "network": { "between_regions": "5ms" } }"#;
+
+#[test]
+fn what_has_one_clear_meaning_gives_the_scenario_of_its_long_form() {
+    for (path, short, long) in [
+        ("n", r#"{"dc1":3,"dc2":2}"#, r#"{"per_region":{"dc1":3,"dc2":2}}"#),
+        (
+            "script",
+            r#"[{"at":"0s","replicate":{"n":{"dc1":3}}}]"#,
+            r#"[{"at":"0s","replicate":{"n":{"per_region":{"dc1":3}}}}]"#,
+        ),
+        (
+            "chaos",
+            r#"{"faults":["crash","wipe"],"crash":{"for":"1s"}}"#,
+            r#"{"crash":{"for":"1s"},"wipe":{},"pause":"off","slow":"off","cut":"off","link":"off"}"#,
+        ),
+        ("expect", r#"["no_stale_reads"]"#, r#"["stale.reads = 0"]"#),
+    ] {
+        let [got, wanted] = [short, long].map(|value| load_text(TWO_REGIONS, &[(path, value)]).base);
+        assert!(got == wanted, "{short}");
+    }
+    let said = |name| errors(&serde_json::from_str(&TWO_REGIONS.replace("per_region", name)).unwrap());
+    assert!(said("per_regoin").contains("per_region") && said("dc3").contains("unknown region \"dc3\""));
+}
+
+#[test]
+fn the_contacted_node_coordinates_by_default_only_where_a_write_is_local() {
+    let coordination = |set: &[(&str, &str)]| load_text(TWO_REGIONS, set).settings[0].spec.cluster.coordination.clone();
+    let contacted = coordination(&[("cluster.coordination.write_coordinator", "contacted")]);
+    assert!(["w", "clients.0.w"].iter().all(|path| coordination(&[(path, "local_quorum")]) == contacted));
+    assert!(coordination(&[("w", "local_quorum"), ("clients.0.w", "all")]) == coordination(&[]));
+}
+
+#[test]
+fn a_released_sweep_that_skipped_a_local_level_replays_as_it_ran() {
+    let folder = folder(&[]);
+    copy(&root().join("tests/released/a26844c/local"), &folder.join("old"));
+    folder.exits("replay old", 0, &["Reproduced"]);
+}
+
+#[test]
+fn no_fragment_is_offered_for_a_share_that_it_might_change() {
+    for group in [json!({ "read_ratio": 0.8, "mix": { "get": 1, "put": 1 } }), json!({ "reads": 3, "writes": 1 })] {
+        let said = errors(&scenario(&json!({}), &group));
+        assert!(
+            said.contains("the weights of `mix`") && !said.contains("write `") && !said.contains("did you"),
+            "{said}"
+        );
+    }
+    assert!(!errors(&scenario(&json!({}), &json!({ "reads": 80, "writes": 20 }))).contains("`w`"));
+}
+
+#[test]
+fn short_and_long_forms_combine_in_bases_overrides_and_axes() {
+    let part = |n: Json, chaos: Json| json!({ "cluster": { "replication": { "n": n } }, "chaos": chaos });
+    let cuts = json!({ "cut": { "for": "1s" }, "wipe": {}, "pause": "off" });
+    for (mut base, mut own, set) in [
+        (
+            part(json!({ "per_region": { "dc1": 3, "dc2": 2 } }), cuts.clone()),
+            part(json!({ "dc2": 1 }), json!({ "faults": ["pause"] })),
+            "",
+        ),
+        (
+            part(json!({ "dc1": 3, "dc2": 2 }), json!({ "faults": [] })),
+            part(json!({ "per_region": { "dc2": 1 } }), json!({ "pause": "on" })),
+            "",
+        ),
+        (part(json!({ "dc1": 3, "dc2": 2 }), cuts), json!({}), " --set n.dc2=1 --set chaos.faults=pause"),
+    ] {
+        (base["extends"], own["extends"]) = ("first.json".into(), "base.json".into());
+        let folder =
+            folder(&[("first.json", TWO_REGIONS), ("base.json", &base.to_string()), ("a.json", &own.to_string())]);
+        let expanded = String::from_utf8(folder.run(&format!("validate --expand a.json{set}")).stdout).unwrap();
+        let wanted = [("n", r#"{"per_region":{"dc1":3,"dc2":1}}"#), ("chaos", r#"["pause"]"#)];
+        assert!(load_text(&expanded, &[]).base == load_text(TWO_REGIONS, &wanted).base, "{expanded}");
+    }
+    let sweep = load_text(TWO_REGIONS, &[("sweep.axes", r#"{"chaos.faults":["cut","pause"]}"#)]);
+    assert!(sweep.settings[1].spec.chaos == load_text(TWO_REGIONS, &[("chaos", r#"["pause"]"#)]).base.chaos);
+    assert!(load_text(TWO_REGIONS, &[("n", r#"{"dc2":2}"#)]).notices.join("").contains("\"dc1\" is not named"));
+}
+
+#[test]
+fn stale_reads_in_one_setting_do_not_pass_in_silence() {
+    let folder = folder(&[("a.json", TWO_REGIONS)]);
+    let sweep = "sweep a.json --force --axis r=1,6 --set w=1 --set clients.0.keys=1 --set clients.0.count=2 --set clients.0.rate=200/s --set cluster.replication.quorum=strict";
+    folder.exits(&format!(r#"{sweep} --set expect=["no_stale_reads"]"#), 1, &[]);
+    folder.exits(&format!(r#"{sweep} --set expect=["regular"]"#), 0, &["not asserted in 1 of 2 settings"]);
 }

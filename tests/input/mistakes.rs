@@ -27,15 +27,7 @@ fn guessed_files_get_one_error_for_each_mistake() {
         ("vnodes", &[r#""ring": { "random_tokens": { "per_node": 64 } }"#]),
         ("lww", &[r#""versioning": "last_write_wins""#, r#""skew": { "by": "100ms""#]),
         ("expectations", &["`expect`", "`at_most`", "`at_most`"]),
-        (
-            "store",
-            &[
-                r#""store": "cassandra-4.1"` at the top level"#,
-                r#""nodes": 6"#,
-                r#""n": { "per_region": { "dc1": 3, "dc2": 3 } }"#,
-                "region:dc1",
-            ],
-        ),
+        ("store", &[r#""store": "cassandra-4.1"` at the top level"#, r#""nodes": 6"#, "region:dc1"]),
         ("metrics", &["`measure`", "`bucket`", r#""series": ["get.latency.p99", "update.success"]` at the top level"#]),
     ];
     for (name, fragments) in files {

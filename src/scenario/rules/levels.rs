@@ -1,6 +1,7 @@
 //! Rules about copies for each region, consistency levels, and the fields that go with them.
 
-use super::Rules;
+use super::{Rules, WRITE_COORDINATOR};
+use crate::cluster::notice::NoticeKind;
 use crate::measure::wording::counted;
 use crate::protocol::config::{HintHolder, KeptFrom, Quorum, WriteCoordinator};
 use crate::protocol::level::{Count, Scope};
@@ -100,6 +101,11 @@ fn per_region(rules: &mut Rules<'_>) -> bool {
     for (region, copies) in name_table.regions.iter().zip(Replicas::of(rules.spec, name_table).per_region) {
         let holders = name_table.holders_in(region) as u64;
         placed += holders.min(copies.into());
+        if holders > 0
+            && matches!(&replication.per_region, Some(PerRegion::Named(named)) if named.get(region).is_none())
+        {
+            rules.notice(PATH, format!("region {region:?} is not named, so it has no copies"));
+        }
         if holders < copies.into() {
             let nodes = counted(holders, "node");
             rules.notice(
@@ -185,7 +191,12 @@ fn demands(rules: &mut Rules<'_>) {
     {
         let message =
             "must be \"contacted\" where writes have a local level, or a write may be forwarded to another region";
-        rules.fail("cluster.coordination.write_coordinator", message);
+        rules.fail(WRITE_COORDINATOR, message);
+    } else if cluster.coordination.write_coordinator == WriteCoordinator::Contacted
+        && paths::get(rules.tree, WRITE_COORDINATOR).is_none()
+    {
+        let text = format!("{WRITE_COORDINATOR} is \"contacted\" where writes have a local level");
+        rules.cx.notice_of_kind(NoticeKind::DerivedDefault, &text);
     }
     if demands.all().any(|demand| demand.answers.level.is_some()) && !demands.meet(&demands.reads, &demands.writes) {
         let is_local = demands.all().any(|demand| demand.has(Scope::Local));

@@ -28,6 +28,8 @@ use super::spec::Spec;
 use crate::kernel::time::Span;
 use crate::measure::wording::list;
 
+pub(super) const WRITE_COORDINATOR: &str = "cluster.coordination.write_coordinator";
+
 /// Checks one setting: errors and notices go to `cx`.
 pub fn check(spec: &Spec, tree: &Node, cx: &mut Errors) {
     if !limits::check_list_lengths(spec, tree, cx) {

@@ -165,6 +165,8 @@ fn rows_of_different_metrics_are_not_pooled() {
 #[test]
 fn percentages_timestamps_and_totals_are_no_latencies() {
     is_read("get", "Percentage served,Time in ms\n0,4.5\n50,11.6\n99,46\n", "get_ms 50,11.6 99,46");
+    is_refused("get,unit:s", "mid point,percentile,count\n0.0015,58,58\n0.0025,96,38\n", "no latencies");
+    is_read("get", "Samples: 900 with 2% failures\nquantile,ms\n0.5,4\n0.99,900\n", "get_ms 50,4");
     is_refused("get", &table("seconds", "1798691386"), "are they timestamps");
     is_refused("get", &table("id,took", "1,4"), "m:1: the column \"took\" has no unit");
     is_read("get", "Type,Name,p50_ms\nGET,/a,12\nPUT,/a,30\n,All,15\n", "get_ms 50,12");

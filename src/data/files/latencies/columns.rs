@@ -122,6 +122,9 @@ pub fn read(text: &str, selection: Selection<'_>) -> Result<Option<Parsed<Vec<Se
             "each percentile is the median of its rows; over the whole time it is higher if it has spikes".into(),
         );
     }
+    if let Some(failed) = text.lines().take(sheet.line as usize - 1).find_map(rows::stated_failures) {
+        all.values_mut().for_each(|cells| cells.failed = cells.failed.max(failed));
+    }
     errors.or(Some(Parsed { value: all.into_values().collect(), notices }))
 }
 

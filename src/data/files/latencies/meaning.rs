@@ -10,7 +10,7 @@ use crate::workload::OpKind;
 /// little about the distribution of latencies.
 const NON_LATENCY_WORDS: &str =
     "timeout limit threshold sla slo target deadline count ops rate throughput size errors retries";
-const SUMMARIES: &str = "mean avg average min max std stddev stdev sd sum";
+const SUMMARIES: &str = "mean avg average min max std stddev stdev sd sum mid midpoint";
 
 /// Numbers that are percentiles even without a `p`.
 const COMMON_PERCENTILES: &str = "50 75 90 95 98 99 99.9 999 0.5 0.75 0.9 0.95 0.98 0.99 0.999";
@@ -21,7 +21,7 @@ pub(super) enum Content {
     Values,
     /// Each row holds the quantile at this fraction.
     Percentile(f64),
-    /// A mean or an extreme.
+    /// A mean, an extreme, or the middle of a bucket.
     Summary,
     Other,
 }

@@ -236,7 +236,7 @@ impl Found<'_> {
     fn table(&mut self, text: &str) -> Result<(), FileErrors> {
         let unknown = || {
             FileErrors::of_file(format!(
-                "no latencies are recognised in it; fit reads {FORMATS}. A report needs its final summary"
+                "no latencies are recognised in it; fit reads {FORMATS}. Reports of these tools need their final summaries"
             ))
         };
         if text
@@ -246,6 +246,11 @@ impl Found<'_> {
         {
             return Err(InputError::new("fit reads no JSON")
                 .hint("give the load generator's text report or CSV")
+                .into());
+        }
+        if text.lines().any(|line| line.contains("  # reqs") || line.contains("100% # reqs")) {
+            return Err(InputError::new("this is the console output of Locust")
+                .hint("run it with --csv NAME, and give NAME_stats.csv")
                 .into());
         }
         let Label { kind, unit, column, tag, .. } = self.label;
@@ -299,7 +304,8 @@ fn of_quantiles(mut rows: Vec<QuantileRow>) -> Result<Points, FileErrors> {
         } else {
             "is faster than the lower quantile"
         };
-        return Err(FileErrors::of_line(pair[1].line, format!("this {wrong} in line {}", pair[0].line)));
+        let error = InputError::new(format!("this {wrong} in line {}", pair[0].line)).on_line(pair[1].line);
+        return Err(error.hint("if the rows are of several runs, choose one by a cell, as in `tag:CELL=FILE`").into());
     }
     let max = rows.last().filter(|row| row.fraction == 1.0).map(|row| row.value);
     rows.retain(|row| USABLE.contains(&row.fraction) && row.value.0 > 0);

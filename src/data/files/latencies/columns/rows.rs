@@ -108,3 +108,10 @@ pub(super) fn failed_share(cell: &str, all: Option<u64>, mark: DecimalMark) -> R
             .allowed("a percentage, or a count up to that of the requests")
     })
 }
+
+/// The share of failures that a title states, as in `Samples count: 940, 14.89% failures`.
+pub(super) fn stated_failures(title: &str) -> Option<f64> {
+    let words = Vec::from_iter(title.split_whitespace().map(|word| word.trim_matches([',', '.', '(', ')'])));
+    let pair = words.windows(2).find(|pair| pair[0].ends_with('%') && is_among(pair[1], "failures failed errors"))?;
+    failed_share(pair[0], None, DecimalMark::Unknown).ok()
+}

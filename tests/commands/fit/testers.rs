@@ -82,6 +82,7 @@ fn the_percentiles_of_locust_are_rounded_and_its_names_tell_posts_apart() {
     let rows = "Type,Name,Request Count,Median Response Time\nPOST,/GetItem,900,8\nPOST,/kv,900,120\n";
     assert_eq!(bucket(rows), Some((115.0, 125.0)));
     is_read("", rows, "get_ms,put_ms 50,8,120");
+    is_read("", &rows.replace("/kv", "/update"), "get_ms,put_ms 50,8,120");
     is_read("get,tag:/kv", rows, "get_ms 50,120");
     is_read("get", &rows.replace("POST,/GetItem", ",Aggregated"), "get_ms 50,120");
 }
@@ -159,6 +160,7 @@ fn rows_of_different_metrics_are_not_pooled() {
         is_read("get,tag:request", &text, "get_ms 50,4");
         is_refused("get,tag:reqest", &text, "no row has the tag");
     }
+    is_read("get,tag:2", "threads,p50_ms\n1,2\n2,5\n", "get_ms 50,5");
     is_refused("get", &table("latency_ms,frequency", "4,70"), "rows are not single samples");
 }
 

@@ -111,7 +111,11 @@ pub(super) fn sub_results(sheet: &Sheet<'_>, label: usize) -> BTreeSet<String> {
 pub(super) fn of_request(method: &str, name: &str) -> Option<OpKind> {
     let path = name.split_once("://").map_or(name, |(_, rest)| rest.split_once('/').map_or("", |(_, path)| path));
     let by_name = || operation(None, true, path).filter(|_| !is_among(method, "head options"));
-    kind(method).or_else(by_name).or(is_among(method, "post patch").then_some(OpKind::Put))
+    let is_write = is_among(method, "post patch");
+    // `POST /update` is one request, and an update is two.
+    kind(method)
+        .or_else(|| by_name().filter(|kind| !is_write || *kind != OpKind::Update))
+        .or(is_write.then_some(OpKind::Put))
 }
 
 /// The operation that a cell names. A label is free text, such as "Read user", and must name only one.

@@ -21,7 +21,9 @@ impl Columns {
         selection: Selection<'_>,
         values: usize,
     ) -> Result<(), InputError> {
-        let column_of = |text: &str| sheet.rows().find_map(|row| row.cells.iter().position(|cell| cell == text));
+        // A tag such as `2` may also occur among the measurements, which stand to the right of what names a row.
+        let column_of =
+            |text: &str| sheet.rows().filter_map(|row| row.cells.iter().position(|cell| cell == text)).min();
         if let Some(tag) = selection.tag {
             let unknown = || {
                 InputError::new(format!("no row has the tag {}", excerpt(tag)))
@@ -31,7 +33,7 @@ impl Columns {
         }
         if let Some(at) = called(&sheet.headings, "metric_name").filter(|_| self.tool == Some(Tool::K6))
             && self.required.iter().all(|(other, _)| *other != at)
-            && column_of(K6_METRIC).is_some()
+            && sheet.rows().any(|row| row.cell(at) == K6_METRIC)
         {
             self.required.push((at, K6_METRIC.into()));
         }

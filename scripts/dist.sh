@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Builds target/dist/dynamo-sim, the program that is given away. A profile of a few runs guides the compiler, and the program then
-# needs a fifth fewer instructions. Needs llvm-profdata: that of the toolchain (`rustup component add llvm-tools`), or another of
+# needs fewer instructions. Needs llvm-profdata: that of the toolchain (`rustup component add llvm-tools`), or another of
 # LLVM 19 or later (Debian's package llvm-19). Leaves the profile at target/dist/profile, for `scripts/wheels.sh`.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -16,8 +16,17 @@ mkdir -p target/dist
 # With the target named, build scripts are left alone, and functions have the names that they have in wheels.
 host=$(rustc -vV | sed -n 's/^host: //p')
 cargo=(cargo build --target "$host")
+instrument=-Cprofile-generate=$work/raw
+if [[ $host == *linux-gnu ]]; then
+  # A program needs the C library that it was linked with. Zig links for the old one that the wheels need.
+  python3 -m venv "$work/tools"
+  "$work/tools/bin/pip" install --quiet --disable-pip-version-check cargo-zigbuild ziglang
+  cargo=(env "PATH=$work/tools/bin:$PATH" cargo zigbuild --target "$host.2.17")
+  # cargo-zigbuild changes the names of functions, so a profile fits only if both builds use it. Zig cannot link the profiler.
+  instrument+=$'\x1f-Clinker=cc'
+fi
 build() { CARGO_ENCODED_RUSTFLAGS=$1 "${cargo[@]}" --profile dist --target-dir "$work"; }
-build "-Cprofile-generate=$work/raw"
+build "$instrument"
 play() {
   "$work/$host/dist/dynamo-sim" "$@" --quiet --out "$work/out" >/dev/null
   rm -rf "$work/out"
@@ -36,12 +45,6 @@ for tool in "${tools[@]}"; do
   rm -f target/dist/profile
 done
 [ -f target/dist/profile ]
-if [[ $host == *linux-gnu ]]; then
-  # A program needs the C library that it was linked with. Zig links for the old one that the wheels need.
-  python3 -m venv "$work/tools"
-  "$work/tools/bin/pip" install --quiet --disable-pip-version-check cargo-zigbuild ziglang
-  cargo=(env "PATH=$work/tools/bin:$PATH" cargo zigbuild --target "$host.2.17")
-fi
 build "-Cprofile-use=$PWD/target/dist/profile"
 cp "$work/$host/dist/dynamo-sim" target/dist/
 ls -l target/dist/dynamo-sim

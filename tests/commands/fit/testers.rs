@@ -147,7 +147,17 @@ fn a_table_with_several_candidates_is_refused_with_their_names() {
         is_refused("get,unit:ms", &text, &format!("m:1: the columns {first:?} and {second:?} may each be"));
         is_read(&format!("get,unit:ms,column:{first}"), &text.replace("4,1", "4ms,1"), "get_ms 50,4");
     }
-    for head in ["latency_ms,connect_ms", "query_ms,timestamp_ms", "read_ms,scan_ms", "latency_ms,response_bytes"] {
+    for head in [
+        "latency_ms,connect_ms",
+        "query_ms,timestamp_ms",
+        "read_ms,scan_ms",
+        "latency_ms,value",
+        "get_ms,total_ms",
+        "get_ms,wait_ms",
+        "ms,thread",
+        "client_latency_ms,connect_ms",
+        "latency_ms,response_bytes",
+    ] {
         is_read("get", &table(head, "4,1"), "get_ms 50,4");
     }
 }

@@ -16,7 +16,8 @@ use crate::quantity::{Context, Dimension, Unit};
 use crate::text::excerpt;
 
 /// The words in the headings of whole requests, of their phases, and of points in time.
-const WHOLE: &str = "latency lat duration elapsed response resp request req op rtt value total overall took time in";
+const WHOLE: &str =
+    "latency lat duration elapsed response resp request req op client rtt value total overall took time in";
 const PHASES: &str = "dns connect dial tls handshake wait waiting ttfb send sending receive receiving";
 const INSTANTS: &str = "timestamp stamp ts at start started begin end ended sent date epoch unix offset";
 /// The words in the headings of row numbers.
@@ -164,19 +165,20 @@ fn refuse_rivals(
     let repeated = chosen.iter().filter(|one| chosen.iter().any(|other| other.0 != one.0 && other.1 == one.1));
     let mut doubtful = BTreeSet::from_iter(repeated.map(|(at, _)| *at));
     for (at, meaning) in chosen.iter().filter(|(_, own)| own.content == Content::Values) {
-        // If nothing but a unit, or nothing at all, speaks for a column, then any number is as likely.
-        let is_guess = !durations.contains(&(*at, *meaning)) || headings[*at].is_bare_unit();
+        // If nothing speaks for a column, any number is as likely. Bare seconds are often a clock.
+        let is_guess = !durations.contains(&(*at, *meaning)) || is_among(&headings[*at].text, "s sec secs seconds");
         let is_sure = !is_guess && (meaning.kind.is_some() || is_whole(&headings[*at]));
         let others = if is_guess { &numbers } else { &durations }
             .iter()
             .chain(&percentiles)
             .filter(|other| !chosen.contains(other));
-        // Beside `connect_ms`, the columns `write_ms` and `read_ms` are phases too.
-        let is_rival = |(other, own): &&(usize, Meaning)| {
-            !is_sure
-                || is_whole(&headings[*other])
-                || own.content != Content::Values
-                || meaning.kind.is_some() && has_word(&headings[*other], PHASES)
+        let is_rival = |(other, own): &&(usize, Meaning)| match &headings[*other] {
+            _ if !is_sure || own.content != Content::Values => true,
+            // A `value` without a unit is what was stored.
+            other if is_among(&other.text, "value") => false,
+            other if meaning.kind.is_none() => is_whole(other),
+            // Beside `total_ms` or `connect_ms`, `read_ms` may be a phase of a request, which `get_ms` cannot.
+            other => has_word(&headings[*at], "read write") && (is_whole(other) || has_word(other, PHASES)),
         };
         doubtful.extend(others.filter(is_rival).flat_map(|(other, _)| [*at, *other]));
     }

@@ -259,7 +259,9 @@ fn merge((base, written): (&mut Node, &mut Written), (mut own, mut own_written):
         short_forms::expand(shapes, &mut own);
         own_written = Written::new(&own, &own_written.name.1, own_written.place.0);
     }
-    let is_short = has_regions || shapes.is("Chaos") && base.get("faults").is_some();
+    let lists_faults = |chaos: &Node| shapes.is("Chaos") && chaos.get("faults").is_some();
+    let has_own_list = lists_faults(&own);
+    let is_short = has_regions || lists_faults(base) && !has_own_list;
     if is_short || matches!((&base.value, &own.value), (Value::List(_) | Value::Number(_), Value::Map(_))) {
         short_forms::expand(shapes, base);
         *written = Written::new(base, &written.name.1, written.place.0);
@@ -283,8 +285,23 @@ fn merge((base, written): (&mut Node, &mut Written), (mut own, mut own_written):
                     }
                 }
             }
+            // The file's list also switches off the classes that its base describes.
+            if has_own_list && short_forms::unlisted_class(known).is_some() {
+                expand_faults(known, written);
+            }
         }
         (_, value) => (base.value, *written) = (value, own_written),
+    }
+}
+
+/// Expands the list of faults in a merged `chaos`. The fields that stay keep the files that they came from.
+fn expand_faults(chaos: &mut Vec<Entry>, written: &mut Written) {
+    let mut before = Vec::from_iter(chaos.clone().into_iter().zip(written.parts.drain(..)));
+    short_forms::expand_faults(chaos);
+    for entry in chaos {
+        let kept = before.iter().position(|(old, _)| old.name == entry.name && old.node == entry.node);
+        let new = || Written::new(&entry.node, &entry.origin, written.place.0);
+        written.parts.push(kept.map_or_else(new, |at| before.remove(at).1));
     }
 }
 

@@ -96,7 +96,7 @@ pub(super) fn expand(shapes: &Shapes<'_>, node: &mut Node) {
                 *node = node.clone().under(field);
             }
         }
-        Value::Map(entries) if shapes.is("Chaos") => expand_faults(entries),
+        Value::Map(entries) if shapes.is("Chaos") && unlisted_class(entries).is_none() => expand_faults(entries),
         Value::Map(entries)
             if shapes.is("RegionalCopies") && !entries.is_empty() && entries.iter().all(|one| is_region(&one.name)) =>
         {
@@ -135,12 +135,31 @@ fn only_classes(listed: &[Node], origin: &Origin) -> Vec<Entry> {
     entries
 }
 
+/// A class that has fields although `faults` leaves it out. Expanding the list would lose them, which a later list
+/// would not expect.
+pub(super) fn unlisted_class(chaos: &[Entry]) -> Option<&str> {
+    let faults =
+        &chaos.iter().find(|entry| entry.name.eq_ignore_ascii_case("faults") && entry.node.value != Value::Null)?.node;
+    let is_listed =
+        |name: &str| members(faults).iter().filter_map(Node::as_text).any(|own| own.eq_ignore_ascii_case(name));
+    chaos
+        .iter()
+        .filter(|entry| matches!(entry.node.value, Value::Map(_)))
+        .map(|entry| &*entry.name)
+        .find(|name| !is_listed(name) && *name != "faults")
+}
+
+/// The members of a list, or else the value itself.
+fn members(node: &Node) -> &[Node] {
+    if let Value::List(list) = &node.value { list } else { std::slice::from_ref(node) }
+}
+
 /// Expands the list `faults` of `chaos`. It decides which classes are on, and these keep their fields.
 pub(super) fn expand_faults(chaos: &mut Vec<Entry>) {
     let is = |entry: &Entry, name: &str| entry.name.eq_ignore_ascii_case(name);
     chaos.retain(|entry| !is(entry, "faults") || entry.node.value != Value::Null);
     let Some(faults) = chaos.iter().find(|entry| is(entry, "faults")).map(|entry| entry.node.clone()) else { return };
-    let listed = if let Value::List(listed) = &faults.value { &listed[..] } else { std::slice::from_ref(&faults) };
+    let listed = members(&faults);
     let Some(names) = listed.iter().map(Node::as_text).collect::<Option<Vec<_>>>() else { return };
     chaos.retain(|entry| {
         let is_replaced = Chaos::USUAL.iter().chain(&Chaos::ON_REQUEST).chain(&["faults"]).any(|name| is(entry, name));

@@ -315,3 +315,16 @@ fn stale_reads_in_one_setting_do_not_pass_in_silence() {
     folder.exits(&format!(r#"{sweep} --set expect=["no_stale_reads"]"#), 1, &[]);
     folder.exits(&format!(r#"{sweep} --set expect=["regular"]"#), 0, &["not asserted in 1 of 2 settings"]);
 }
+
+#[test]
+fn a_list_of_faults_drops_no_fields_of_its_own_file() {
+    let mut file = scenario(&json!({}), &json!({}));
+    file["chaos"] = json!({ "faults": ["cut"], "crash": { "every": "2s" } });
+    assert!(errors(&file).contains("chaos.faults: leaves out \"crash\""), "{}", errors(&file));
+    let relisted = load_text(&file.to_string(), &[("chaos.faults", "crash")]).base;
+    file["chaos"]["faults"] = json!(["crash"]);
+    assert!(relisted == load_text(&file.to_string(), &[]).base);
+    file["chaos"] = json!({ "cut": {}, "crash": { "every": "often" } });
+    let own = r#"{ "extends": "base.json", "chaos": { "faults": ["crash"] } }"#;
+    folder(&[("base.json", &file.to_string()), ("a.json", own)]).refused("validate a.json", 2, "base.json:1:");
+}

@@ -267,6 +267,13 @@ impl Mender<'_> {
                 })
             }
             ["expect", _, "window"] => Some(format!("{}; {WINDOWS}", mistake.problem.message)),
+            ["chaos", "faults"] => {
+                let Value::Map(chaos) = &self.tree.get("chaos")?.value else { return None };
+                Some(match super::short_forms::unlisted_class(chaos) {
+                    Some(class) => format!("leaves out {class:?}, which has fields; list it, or remove them"),
+                    None => r#"needs a whole list of classes, like ["crash", "pause"]"#.into(),
+                })
+            }
             ["clients", _, "rate"] => Some("only one of `rate` and `arrival` may be given".into()),
             ["clients", _, name] if mistake.kind == MistakeKind::UnknownField => {
                 meanings::unclear_share(node_at(&self.tree, &mistake.steps[..2])?, name)

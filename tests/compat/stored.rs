@@ -13,7 +13,7 @@ use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
 use crate::common::{Folder, Table, copy, folder, root};
 
 /// The folders of `tests/released`.
-const RELEASES: [&str; 18] = [
+const RELEASES: [&str; 19] = [
     "be0eea6",
     "1b82a3f",
     "format-3",
@@ -32,6 +32,7 @@ const RELEASES: [&str; 18] = [
     "format-11",
     "a26844c",
     "format-12",
+    "e9d9a48",
 ];
 const MERGE: &str = "merge stored.json shard-1-of-2 shard-2-of-2 -o merged";
 const RESUME: &str = "sweep stored.json --seeds 1..5000 --resume -o interrupted";
@@ -173,8 +174,13 @@ fn a_released_sweep_keeps_its_figures() {
 }
 
 #[test]
+fn a_released_suite_opens_and_equals_itself() {
+    Folder::of("e9d9a48").exits("compare suite suite", 0, &["first", "second", "Identical"]);
+}
+
+#[test]
 fn choose_and_drill_results_of_old_releases_can_still_be_reported() {
-    for release in ["46b460d", "a1474f7", "1aa1273", "2e1e0a6", "191f355", "a26844c"] {
+    for release in ["46b460d", "a1474f7", "1aa1273", "2e1e0a6", "191f355", "a26844c", "e9d9a48"] {
         let folder = Folder::of(release);
         folder.exits("report choose --text", 0, &["R=1"]);
         folder.exits("report drill --text", 0, &["node-down", "node-pause"]);

@@ -193,6 +193,7 @@ fn results_of_every_release_can_be_compared_and_missing_histograms_are_reported(
         ("2e1e0a6", true),
         ("191f355", true),
         ("a26844c", true),
+        ("e9d9a48", true),
     ] {
         let old = stored(&format!("{release}/sweep"));
         let changes = old.compare(&sweep).unwrap();

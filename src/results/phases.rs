@@ -273,10 +273,10 @@ fn harm_in(row: &Row, windows: &[Option<&str>], kind: HarmKind) -> Option<Events
 }
 
 fn latency(metric: &Metric, pooled: &PooledQuantile<'_>) -> PhaseLatency {
-    let (operations, failed, reduced) = (pooled.times.operations(), pooled.times.failed, pooled.reduced(TAIL));
+    let (operations, failed, cell) = (pooled.times.operations(), pooled.times.failed, pooled.cell(TAIL));
     let has_samples = operations >= metric.samples_needed();
-    let value = reduced.value.ok().filter(|value| value.is_finite());
-    let interval = reduced.interval.filter(|_| has_samples && value.is_some());
+    let value = cell.value.ok().filter(|value| value.is_finite());
+    let interval = cell.interval.filter(|_| has_samples && value.is_some());
     PhaseLatency {
         of: metric.to_string(),
         operations,

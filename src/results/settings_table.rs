@@ -22,8 +22,8 @@ use crate::campaign::advice::evidence::{ALL, pooled_in};
 use crate::campaign::advice::latency::{Latency, STATS};
 use crate::campaign::advice::precision::LatencyEstimate;
 use crate::campaign::harms::HarmKind;
+use crate::campaign::statistics::cell::{Cell, Gap, Statistic};
 use crate::campaign::statistics::latencies::Percentile;
-use crate::campaign::statistics::reduction::{Gap, Reduced, Statistic};
 use crate::check::expectation::{Narrow, Query};
 use crate::encoding::{keyed, record};
 use crate::kernel::sort;
@@ -61,7 +61,7 @@ record! {
         /// Whether it is a metric that the settings change. Headline and figures begin with such columns. Since format 12.
         pub leads: bool [Sparse],
         /// By setting.
-        pub cells: Vec<Cell>,
+        pub cells: Vec<StoredCell>,
     }
 }
 
@@ -69,7 +69,7 @@ record! {
     /// One number of a setting, in the unit of its metric. It has no field if there are no data.
     #[derive(Clone, Copy, PartialEq, Debug, Default)]
     #[non_exhaustive]
-    pub struct Cell {
+    pub struct StoredCell {
         pub value: Option<f64> [Sparse],
         /// Whether it is a time that had not ended with the runs.
         pub never: bool [Sparse],
@@ -128,36 +128,40 @@ impl Column {
     }
 }
 
-impl Cell {
-    pub(crate) fn from_reduced(metric: &Metric, reduced: &Reduced) -> Cell {
-        let runs_unfinished = Some(reduced.runs_unfinished).filter(|runs| *runs > 0);
-        let Ok(value) = reduced.value else {
-            let is = |gap| reduced.value == Err(gap);
-            return Cell {
+impl StoredCell {
+    pub(crate) fn from_cell(metric: &Metric, cell: &Cell) -> StoredCell {
+        let runs_unfinished = Some(cell.runs_unfinished).filter(|runs| *runs > 0);
+        let Ok(value) = cell.value else {
+            let is = |gap| cell.value == Err(gap);
+            return StoredCell {
                 never: is(Gap::Never),
-                at_least: reduced.least,
+                at_least: cell.least,
                 runs_unfinished: runs_unfinished.filter(|_| is(Gap::Never)),
                 off: is(Gap::Off),
-                failed: is(Gap::Failures).then_some(reduced.failed),
-                ..Cell::default()
+                failed: is(Gap::Failures).then_some(cell.failed),
+                ..StoredCell::default()
             };
         };
-        let (lowest_seed, highest) = reduced.range.filter(|_| reduced.are_seeds_apart).unzip();
-        let ranks_failures_last = metric.quantile().is_some() && reduced.statistic == Statistic::Pooled;
+        let (lowest_seed, highest) = cell.range.filter(|_| cell.are_seeds_apart).unzip();
+        let ranks_failures_last = metric.quantile().is_some() && cell.statistic == Statistic::Pooled;
         let includes_failed = metric.distribution().is_some_and(Distribution::has_failures) && !ranks_failures_last;
-        Cell {
+        StoredCell {
             value: Some(value),
             lowest_seed,
             highest_seed: highest.filter(|value| value.is_finite()),
-            includes_failed: Some(reduced.failed).filter(|share| includes_failed && *share >= FAILED_MIN),
-            runs_without: Some(reduced.runs_without).filter(|runs| *runs > 0),
+            includes_failed: Some(cell.failed).filter(|share| includes_failed && *share >= FAILED_MIN),
+            runs_without: Some(cell.runs_without).filter(|runs| *runs > 0),
             runs_unfinished,
-            ..Cell::default()
+            ..StoredCell::default()
         }
     }
 
-    fn from_value(value: Option<f64>) -> Cell {
-        Cell { value: value.filter(|value| value.is_finite()), never: value == Some(f64::INFINITY), ..Cell::default() }
+    fn from_value(value: Option<f64>) -> StoredCell {
+        StoredCell {
+            value: value.filter(|value| value.is_finite()),
+            never: value == Some(f64::INFINITY),
+            ..StoredCell::default()
+        }
     }
 
     /// The value for comparing cells; infinite for a time that was never reached or a percentile that failed.
@@ -260,8 +264,8 @@ fn of_successes(metric: &Metric) -> Metric {
 }
 
 /// The greatest value over the least. `floor` is added to both, so that a count of 0 beside 1 is no great difference.
-fn spread(cells: &[Cell], floor: f64) -> f64 {
-    let sizes = || cells.iter().filter_map(Cell::size);
+fn spread(cells: &[StoredCell], floor: f64) -> f64 {
+    let sizes = || cells.iter().filter_map(StoredCell::size);
     match sizes().reduce(f64::min).zip(sizes().reduce(f64::max)) {
         Some((least, most)) if least < most => (most + floor) / (least + floor),
         _ => 1.0,
@@ -274,7 +278,7 @@ impl Columns<'_> {
     }
 
     /// Adds a column, unless it is there already or has no data. Returns it if it is new.
-    fn add(&mut self, query: &Query, average: Average, cells: Vec<Cell>) -> Option<&mut Column> {
+    fn add(&mut self, query: &Query, average: Average, cells: Vec<StoredCell>) -> Option<&mut Column> {
         let query = without_all(query);
         if self.shown.contains(&query) || cells.iter().all(|cell| cell.size().is_none()) {
             return None;
@@ -294,10 +298,10 @@ impl Columns<'_> {
         }
         for (column, window) in keys {
             let cell = |one: &LatencyEstimate| match one.failed {
-                Some(_) => Cell { failed: one.failed, ..Cell::default() },
-                None => Cell {
+                Some(_) => StoredCell { failed: one.failed, ..StoredCell::default() },
+                None => StoredCell {
                     reach: Some(one.reach()).filter(|reach| reach.is_finite()),
-                    ..Cell::from_value(Some(one.value))
+                    ..StoredCell::from_value(Some(one.value))
                 },
             };
             let is_match = |one: &&LatencyEstimate| one.metric == column && one.window == window;
@@ -319,11 +323,11 @@ impl Columns<'_> {
             bounds.filter(|(query, _)| !is_harm(query) || query.metric.unit() != Unit::Count).unzip();
         for ((query, (at, limit)), mut own) in queries.iter().zip(bounds).zip(self.columns_of(&queries)?) {
             // No run measures nines, and a sampled run knows only its failures.
-            let is_empty = own.cells.iter().all(|cell| *cell == Cell::default());
+            let is_empty = own.cells.iter().all(|cell| *cell == StoredCell::default());
             for setting in answer.settings.iter().filter(|_| is_empty) {
                 let BoundFit { value, failed, .. } = setting.bounds[at];
                 own.cells[setting.setting] =
-                    Cell { failed: failed.filter(|_| value.is_none()), ..Cell::from_value(value) };
+                    StoredCell { failed: failed.filter(|_| value.is_none()), ..StoredCell::from_value(value) };
             }
             if let Some(column) = self.add(query, if is_empty { Average::Verdict } else { own.average }, own.cells) {
                 column.limit = Some(limit);
@@ -338,8 +342,8 @@ impl Columns<'_> {
         for (kind, metric) in HarmKind::ALL.into_iter().zip(bounded) {
             let harms = || advice.harms.iter().filter(|harm| harm.kind == kind);
             if harms().any(|harm| harm.total > 0) && !self.has(&metric) {
-                let mut cells = vec![Cell::default(); advice.contenders.len()];
-                harms().for_each(|harm| cells[harm.setting] = Cell::from_value(Some(harm.fraction)));
+                let mut cells = vec![StoredCell::default(); advice.contenders.len()];
+                harms().for_each(|harm| cells[harm.setting] = StoredCell::from_value(Some(harm.fraction)));
                 let of_metric = column(&in_window(&metric, ALL), Average::Pooled, cells);
                 self.columns.push(Column { of: kind.key().into(), narrowed: String::new(), ..of_metric });
             }
@@ -406,14 +410,13 @@ impl Columns<'_> {
             let all = all.map(|one| {
                 one.map(|one| {
                     if one.has_samples() {
-                        one.reduced
+                        one.cell
                     } else {
-                        Reduced::gap(Gap::TooFewSamples, Statistic::Pooled)
-                            .with_failures(&query.metric, one.reduced.failed)
+                        Cell::gap(Gap::TooFewSamples, Statistic::Pooled).with_failures(&query.metric, one.cell.failed)
                     }
                 })
             });
-            Some(Column::from_reduced(query, &all.collect::<Option<Vec<_>>>()?))
+            Some(Column::from_cells(query, &all.collect::<Option<Vec<_>>>()?))
         };
         let others = Vec::from_iter(queries.iter().filter(|query| pooled(query).is_none()).cloned());
         let mut others = asked::of_sweep(self.loaded, &others, &self.results.folded)?.into_iter();
@@ -455,7 +458,7 @@ impl Columns<'_> {
     }
 }
 
-fn column(query: &Query, average: Average, cells: Vec<Cell>) -> Column {
+fn column(query: &Query, average: Average, cells: Vec<StoredCell>) -> Column {
     Column {
         of: query.metric.to_string(),
         narrowed: query.narrow.to_string().trim().into(),

@@ -3,10 +3,10 @@
 use std::io;
 
 use crate::campaign::aggregate::{Aggregate, Distributions};
+use crate::campaign::statistics::cell::Cell;
 use crate::campaign::statistics::estimate::{Events, TAIL};
 use crate::campaign::statistics::latencies::{Percentile, Times};
 use crate::campaign::statistics::quantile::PooledQuantile;
-use crate::campaign::statistics::reduction::Reduced;
 use crate::check::expectation::Query;
 use crate::measure::Metric;
 use crate::measure::metrics::{MetricOp, OpClass, Stat};
@@ -25,7 +25,7 @@ pub struct Latency {
     /// The wider interval at the confidence level that verdicts use.
     pub joint_interval: Option<(f64, f64)>,
     /// The estimate as tables show it.
-    pub(crate) reduced: Reduced,
+    pub(crate) cell: Cell,
 }
 
 fn milliseconds(times: Times<'_>, q: f64) -> f64 {
@@ -68,14 +68,14 @@ impl<'a> Estimator<'a> {
     /// Computes the estimates and intervals. `tail` is the one-sided error probability of a verdict.
     pub fn finish(self, tail: f64) -> Vec<Latency> {
         let latency = |(percentile, pooled): (Percentile, PooledQuantile<'_>)| {
-            let (reduced, failed) =
-                (pooled.reduced(TAIL), Events { count: pooled.times.failed, operations: pooled.times.operations() });
+            let (cell, failed) =
+                (pooled.cell(TAIL), Events { count: pooled.times.failed, operations: pooled.times.operations() });
             Latency {
-                value: reduced.value.unwrap_or(f64::INFINITY),
+                value: cell.value.unwrap_or(f64::INFINITY),
                 failed,
-                interval: reduced.interval,
+                interval: cell.interval,
                 joint_interval: pooled.interval(tail),
-                reduced: reduced.with_failures(&percentile.metric, failed.fraction()),
+                cell: cell.with_failures(&percentile.metric, failed.fraction()),
                 percentile,
             }
         };

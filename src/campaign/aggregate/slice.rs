@@ -5,10 +5,11 @@ use dynamo_sim_data::packed_run::{pack_samples, unpack_samples};
 use super::{Distributions, Row};
 use crate::campaign::harms::HarmKind;
 use crate::campaign::harms::total::Harm;
+use crate::campaign::statistics::cell::{Cell, Gap, Statistic};
 use crate::campaign::statistics::estimate::{Events, TAIL};
 use crate::campaign::statistics::latencies::{Percentile, Population};
 use crate::campaign::statistics::ratio::ratio;
-use crate::campaign::statistics::reduction::{Gap, Reduced, Rule, RunPart, Statistic, reduce};
+use crate::campaign::statistics::reduction::{Rule, RunPart, reduce};
 use crate::check::expectation::{Narrow, Query};
 use crate::measure::metrics::{Distribution, MetricOp};
 use crate::measure::samples::Samples;
@@ -34,7 +35,7 @@ pub(crate) struct Slice {
 pub(crate) struct SliceOfSetting {
     pub runs: Vec<RunPart>,
     /// The median from `windows.csv`, for results that lack the values of single runs.
-    pub stored_median: Option<Reduced>,
+    pub stored_median: Option<Cell>,
     sample: u64,
     /// The number of events, summed over the runs, that the count omits because they fall into the window `settle`.
     in_settle: f64,
@@ -82,22 +83,22 @@ impl Slice {
     }
 
     /// The number of each setting. If some setting lacks the parts to pool, all have medians, and so stay comparable.
-    pub fn reduced(&self, rule: Rule) -> Vec<Reduced> {
+    pub fn cells(&self, rule: Rule) -> Vec<Cell> {
         let of =
             |own: &SliceOfSetting| own.stored_median.unwrap_or_else(|| reduce(&self.query.metric, &own.runs, rule));
         let all = Vec::from_iter(self.settings.iter().map(of));
         let has_medians = all.iter().any(|one| one.statistic == Statistic::Median && one.value != Err(Gap::NoData));
         let has_others = all.iter().any(|one| one.statistic != Statistic::Median);
         let has_seeds = self.settings.iter().any(|own| own.runs.len() > 1);
-        if has_medians && has_others && has_seeds { self.reduced(Rule { medians: true, ..rule }) } else { all }
+        if has_medians && has_others && has_seeds { self.cells(Rule { medians: true, ..rule }) } else { all }
     }
 
     /// The number of one setting over that of another. With `of_failures` it is the complement of a success rate.
-    pub fn ratio(&self, settings: [usize; 2], medians: bool, of_failures: bool) -> Reduced {
+    pub fn ratio(&self, settings: [usize; 2], medians: bool, of_failures: bool) -> Cell {
         let metric = &self.query.metric;
         ratio(metric, settings.map(|setting| &self.settings[setting].runs[..]), &|runs, has_interval| {
-            let reduced = reduce(metric, runs, Rule { medians, skips_intervals: !has_interval, tail: Some(TAIL) });
-            if of_failures { reduced.complement() } else { reduced }
+            let cell = reduce(metric, runs, Rule { medians, skips_intervals: !has_interval, tail: Some(TAIL) });
+            if of_failures { cell.complement() } else { cell }
         })
     }
 

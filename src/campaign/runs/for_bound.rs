@@ -1,8 +1,8 @@
 //! A metric of one run as a bound judges it: with the operations that failed as the slowest.
 
 use super::names::scope;
+use crate::campaign::statistics::cell::failures_reach;
 use crate::campaign::statistics::latencies::{Percentile, Pool, Times};
-use crate::campaign::statistics::reduction::failures_reach;
 use crate::check::expectation::Query;
 use crate::cluster::config::RunConfig;
 use crate::measure::metrics::Distribution;

@@ -1,5 +1,6 @@
 //! How the numbers of several runs become one value with an interval. It knows metrics, and nothing of bounds or advice.
 
+pub(crate) mod cell;
 pub mod estimate;
 pub(crate) mod latencies;
 mod medians;

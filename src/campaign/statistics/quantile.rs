@@ -2,9 +2,9 @@
 //!
 //! Source: Woodruff, "Confidence intervals for medians and other position measures", 1952.
 
+use super::cell::{Cell, Statistic};
 use super::estimate::{Events, independent, lower_limit, upper_limit};
 use super::latencies::Times;
-use super::reduction::{Reduced, Statistic};
 use crate::kernel::math::pow;
 use crate::measure::Metric;
 use crate::measure::metrics::Distribution;
@@ -74,12 +74,12 @@ impl<'a> PooledQuantile<'a> {
             .then(|| (self.value(1.0 - most), if is_bounded { self.value(1.0 - least) } else { f64::INFINITY }))
     }
 
-    pub fn reduced(&self, tail: f64) -> Reduced {
+    pub fn cell(&self, tail: f64) -> Cell {
         let end = |sample| if sample == u64::MAX { f64::INFINITY } else { self.of.in_unit(sample) };
-        Reduced {
+        Cell {
             range: (self.above.len() > 1).then(|| (end(self.range.0), end(self.range.1))),
             are_seeds_apart: self.are_seeds_apart,
-            ..Reduced::new((self.value(self.q), self.interval(tail)), Statistic::Pooled)
+            ..Cell::new((self.value(self.q), self.interval(tail)), Statistic::Pooled)
         }
     }
 }

@@ -6,8 +6,9 @@
 
 use std::collections::BTreeSet;
 
+use super::cell::{Cell, Gap, Statistic};
 use super::medians::median_interval;
-use super::reduction::{Gap, Reduced, RunPart, Statistic};
+use super::reduction::RunPart;
 use crate::kernel::math::sqrt;
 use crate::measure::Metric;
 
@@ -18,12 +19,12 @@ const GROUPS_MAX: usize = 20;
 const ROUNDING: f64 = 1.004;
 
 /// `reduce` gives the number of some runs, on request with its confidence interval. The ratio has no value unless both numbers have one and the lower is above 0.
-pub(crate) fn ratio(metric: &Metric, runs: [&[RunPart]; 2], reduce: &dyn Fn(&[RunPart], bool) -> Reduced) -> Reduced {
+pub(crate) fn ratio(metric: &Metric, runs: [&[RunPart]; 2], reduce: &dyn Fn(&[RunPart], bool) -> Cell) -> Cell {
     let [own, baseline] = runs.map(|own| reduce(own, true));
     let statistic = own.statistic;
     let [a, b] = match (own.value, baseline.value) {
         (Ok(own), Ok(baseline)) if baseline > 0.0 => [own, baseline],
-        _ => return Reduced::gap(Gap::NoData, statistic),
+        _ => return Cell::gap(Gap::NoData, statistic),
     };
     if statistic == Statistic::Median {
         return of_pairs(runs, &|runs| reduce(runs, false));
@@ -38,11 +39,11 @@ pub(crate) fn ratio(metric: &Metric, runs: [&[RunPart]; 2], reduce: &dyn Fn(&[Ru
             (low / rounding, high * rounding)
         },
     );
-    Reduced::new((a / b, interval), statistic)
+    Cell::new((a / b, interval), statistic)
 }
 
 /// The median of the ratios of equal seeds. The jackknife does not work for medians.
-fn of_pairs([own, baseline]: [&[RunPart]; 2], reduce: &dyn Fn(&[RunPart]) -> Reduced) -> Reduced {
+fn of_pairs([own, baseline]: [&[RunPart]; 2], reduce: &dyn Fn(&[RunPart]) -> Cell) -> Cell {
     let value = |run: &RunPart| match reduce(std::slice::from_ref(run)).value {
         Ok(value) => Some(value),
         Err(gap) => matches!(gap, Gap::Never | Gap::Failures).then_some(f64::INFINITY),
@@ -51,16 +52,16 @@ fn of_pairs([own, baseline]: [&[RunPart]; 2], reduce: &dyn Fn(&[RunPart]) -> Red
     let pairs = own.iter().filter_map(|run| value(run).zip(value(baseline.get(&run.seed)?)));
     let ratios = Vec::from_iter(pairs.map(|(own, baseline)| own / baseline).filter(|ratio| !ratio.is_nan()));
     match median_interval(&ratios).filter(|found| found.median.is_finite()) {
-        Some(found) => Reduced {
+        Some(found) => Cell {
             runs_without: own.len() - ratios.len(),
-            ..Reduced::new((found.median, (found.seeds > 1).then_some((found.low, found.high))), Statistic::Median)
+            ..Cell::new((found.median, (found.seeds > 1).then_some((found.low, found.high))), Statistic::Median)
         },
-        None => Reduced::gap(Gap::NoData, Statistic::Median),
+        None => Cell::gap(Gap::NoData, Statistic::Median),
     }
 }
 
 /// The correlation of the errors of two settings, from leaving the same seeds out of both. 0 if the runs cannot tell.
-fn correlation(runs: [&[RunPart]; 2], reduce: &dyn Fn(&[RunPart]) -> Reduced) -> f64 {
+fn correlation(runs: [&[RunPart]; 2], reduce: &dyn Fn(&[RunPart]) -> Cell) -> f64 {
     let seeds = Vec::from_iter(BTreeSet::from_iter(runs.into_iter().flatten().map(|run| run.seed)));
     let groups = runs.iter().map(|own| own.len()).fold(GROUPS_MAX, usize::min);
     let deviations = |own: &[RunPart]| {
@@ -93,7 +94,7 @@ mod tests {
     use super::*;
     use crate::measure::MetricValue;
 
-    fn of(name: &str, own: &[f64], baseline: &[f64]) -> Reduced {
+    fn of(name: &str, own: &[f64], baseline: &[f64]) -> Cell {
         let metric = Metric::from_path(name).unwrap();
         let runs =
             |all: &[f64]| Vec::from_iter((1..).zip(all).map(|(seed, it)| RunPart::new(seed, MetricValue::Number(*it))));

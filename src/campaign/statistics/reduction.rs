@@ -1,6 +1,7 @@
 //! Reduces the runs of a setting to one value, by the kind of the metric. Tables, figures, reports, bounds and rankings
 //! have no other rule.
 
+use super::cell::{Cell, Gap, Statistic, failures_reach};
 use super::estimate::{Events, TAIL, exact, independent, mean, pooled};
 use super::medians::median_interval;
 use super::quantile::PooledQuantile;
@@ -9,9 +10,6 @@ use crate::measure::buckets::Times;
 use crate::measure::metrics::{Distribution, Kind, Unit};
 use crate::measure::samples::Samples;
 use crate::measure::{Metric, MetricValue};
-
-/// A value with its interval, if it has one.
-pub(crate) type Estimate = (f64, Option<(f64, f64)>);
 
 /// What one run knows of a number.
 #[derive(Clone, Debug)]
@@ -27,46 +25,6 @@ pub(crate) struct RunPart {
     pub samples: Option<Samples>,
     /// Whether the mechanism that the metric measures was off.
     pub is_off: bool,
-}
-
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(crate) enum Statistic {
-    Median,
-    Mean,
-    Pooled,
-}
-
-/// Why a number has no value.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Gap {
-    Off,
-    NoData,
-    TooFewSamples,
-    /// A time that had not ended with the run.
-    Never,
-    /// Failed operations reach a latency.
-    Failures,
-}
-
-/// A number of one setting.
-#[derive(Clone, Copy, PartialEq, Debug)]
-pub(crate) struct Reduced {
-    pub value: Result<f64, Gap>,
-    pub statistic: Statistic,
-    /// The confidence interval of a pooled value or a median, or the range of the seeds around a mean.
-    pub interval: Option<(f64, f64)>,
-    /// The lowest and the highest value of a seed.
-    pub range: Option<(f64, f64)>,
-    /// Whether a pooled value hides seeds that are far from it.
-    pub are_seeds_apart: bool,
-    /// Of a latency: the share of operations that failed.
-    pub failed: f64,
-    /// The runs that a mean or median omits because they had no such event, such as a recovery.
-    pub runs_without: usize,
-    /// In the place of a time that had not ended: what it is at least, if the runs tell.
-    pub least: Option<f64>,
-    /// The runs in which a time had not ended, unless that is so in all.
-    pub runs_unfinished: usize,
 }
 
 #[derive(Clone, Copy, Default, Debug)]
@@ -96,51 +54,7 @@ impl RunPart {
     }
 }
 
-impl Reduced {
-    pub fn gap(gap: Gap, statistic: Statistic) -> Reduced {
-        Reduced { value: Err(gap), ..Reduced::new((0.0, None), statistic) }
-    }
-
-    pub fn new((value, interval): Estimate, statistic: Statistic) -> Reduced {
-        let value = if value.is_finite() { Ok(value) } else { Err(Gap::Never) };
-        Reduced {
-            value,
-            statistic,
-            interval,
-            range: None,
-            are_seeds_apart: false,
-            failed: 0.0,
-            runs_without: 0,
-            least: None,
-            runs_unfinished: 0,
-        }
-    }
-
-    pub fn estimate(&self) -> Option<Estimate> {
-        Some((self.value.ok()?, self.interval))
-    }
-
-    /// The share of failures from a success rate.
-    pub fn complement(self) -> Reduced {
-        let [interval, range] = [self.interval, self.range].map(|ends| ends.map(|(low, high)| (1.0 - high, 1.0 - low)));
-        Reduced { value: self.value.map(|share| 1.0 - share), interval, range, ..self }
-    }
-
-    /// Gives a latency the share of its operations that failed, which takes the place of a value that they reach.
-    pub fn with_failures(self, metric: &Metric, failed: f64) -> Reduced {
-        let is_unknown = self.value == Err(Gap::Never) && self.least.is_none();
-        let is_reached = failed > 0.0 && (is_unknown || failures_reach(metric, failed));
-        Reduced { failed, ..if is_reached { Reduced::gap(Gap::Failures, self.statistic) } else { self } }
-    }
-}
-
-/// Whether so many operations failed that a latency has no value. A mean counts as the median does.
-pub(crate) fn failures_reach(metric: &Metric, failed: f64) -> bool {
-    let has_failures = metric.distribution().is_some_and(Distribution::has_failures);
-    failed == 1.0 || has_failures && failed > 1.0 - metric.quantile().unwrap_or(0.5) + 1e-12
-}
-
-pub(crate) fn reduce(metric: &Metric, runs: &[RunPart], rule: Rule) -> Reduced {
+pub(crate) fn reduce(metric: &Metric, runs: &[RunPart], rule: Rule) -> Cell {
     let statistic = match metric.kind() {
         _ if rule.medians => Statistic::Median,
         Kind::Count | Kind::Level(_) => Statistic::Mean,
@@ -148,9 +62,9 @@ pub(crate) fn reduce(metric: &Metric, runs: &[RunPart], rule: Rule) -> Reduced {
         _ => Statistic::Median,
     };
     let with_data = Vec::from_iter(runs.iter().filter(|run| run.has_data()));
-    let reduced = match statistic {
-        _ if !runs.is_empty() && runs.iter().all(|run| run.is_off) => Reduced::gap(Gap::Off, statistic),
-        _ if with_data.is_empty() => Reduced::gap(Gap::NoData, statistic),
+    let cell = match statistic {
+        _ if !runs.is_empty() && runs.iter().all(|run| run.is_off) => Cell::gap(Gap::Off, statistic),
+        _ if with_data.is_empty() => Cell::gap(Gap::NoData, statistic),
         Statistic::Pooled => {
             of_samples(metric, &with_data, rule).or_else(|| of_weights(metric, &with_data, rule)).unwrap_or_else(|| {
                 of_values(
@@ -166,10 +80,10 @@ pub(crate) fn reduce(metric: &Metric, runs: &[RunPart], rule: Rule) -> Reduced {
     let failed = Events::sum(&Vec::from_iter(runs.iter().filter_map(|run| run.failures))).fraction();
     // Operations that never ended count as failed, and are reported so.
     let unfinished = runs.iter().filter(|run| failed == 0.0 && run.value.or_infinite() == Some(f64::INFINITY)).count();
-    Reduced {
+    Cell {
         runs_unfinished: if unfinished < runs.len() { unfinished } else { 0 },
-        are_seeds_apart: reduced.are_seeds_apart && unfinished == 0,
-        ..reduced.with_failures(metric, failed)
+        are_seeds_apart: cell.are_seeds_apart && unfinished == 0,
+        ..cell.with_failures(metric, failed)
     }
 }
 
@@ -179,7 +93,7 @@ fn range(values: &[f64]) -> Option<(f64, f64)> {
 }
 
 /// From the value of each run. Only a maximum can be pooled that way.
-fn of_values(metric: &Metric, runs: &[RunPart], statistic: Statistic, rule: Rule) -> Reduced {
+fn of_values(metric: &Metric, runs: &[RunPart], statistic: Statistic, rule: Rule) -> Cell {
     // Results omit a count of which a run had no occasion. Lasting divergence is omitted where it is unknown.
     let is_count = metric.kind() == Kind::Count && *metric != Metric::DivergentKeysLasting;
     // Each value, and what it is at least.
@@ -189,7 +103,7 @@ fn of_values(metric: &Metric, runs: &[RunPart], statistic: Statistic, rule: Rule
             _ if run.failures.is_some_and(|all| failures_reach(metric, all.fraction())) && run.has_data() => {
                 Some((f64::INFINITY, f64::INFINITY))
             }
-            MetricValue::TooFewSamples => return Reduced::gap(Gap::TooFewSamples, statistic),
+            MetricValue::TooFewSamples => return Cell::gap(Gap::TooFewSamples, statistic),
             MetricValue::AtLeast(least) => Some((f64::INFINITY, least)),
             MetricValue::NothingToMeasure if is_count => Some((0.0, 0.0)),
             value => value.number().into_iter().chain(run.floor).reduce(f64::max).map(|value| (value, value)),
@@ -207,18 +121,18 @@ fn of_values(metric: &Metric, runs: &[RunPart], statistic: Statistic, rule: Rule
             Statistic::Pooled => (range.map_or(values[0], |(_, highest)| highest), None),
         })
     };
-    let Some(own) = estimate(&values) else { return Reduced::gap(Gap::NoData, statistic) };
+    let Some(own) = estimate(&values) else { return Cell::gap(Gap::NoData, statistic) };
     let least = own.0.is_infinite().then(|| estimate(&leasts)).flatten().map(|(least, _)| least);
-    Reduced {
+    Cell {
         range: range(&values),
         runs_without: if statistic == Statistic::Pooled { 0 } else { runs.len() - values.len() },
         least: least.filter(|least| least.is_finite()),
-        ..Reduced::new(own, statistic)
+        ..Cell::new(own, statistic)
     }
 }
 
 /// The sum of the numerators over the sum of the denominators; `None` if a run lacks its weight.
-fn of_weights(metric: &Metric, runs: &[&RunPart], rule: Rule) -> Option<Reduced> {
+fn of_weights(metric: &Metric, runs: &[&RunPart], rule: Rule) -> Option<Cell> {
     metric.quantile().is_none().then_some(())?;
     let is_unfinished = runs.iter().any(|run| matches!(run.value, MetricValue::AtLeast(_)));
     let runs = runs.iter().filter_map(|run| Some((run.least()?, run.weight)));
@@ -227,7 +141,7 @@ fn of_weights(metric: &Metric, runs: &[&RunPart], rule: Rule) -> Option<Reduced>
     let (pairs, whole, count) = (|| values.iter().zip(&weights), weights.iter().sum::<f64>(), values.len() as f64);
     let value = (whole > 0.0).then(|| pairs().map(|(value, weight)| value * weight).sum::<f64>() / whole)?;
     if is_unfinished {
-        return Some(Reduced { least: Some(value), ..Reduced::gap(Gap::Never, Statistic::Pooled) });
+        return Some(Cell { least: Some(value), ..Cell::gap(Gap::Never, Statistic::Pooled) });
     }
     let is_fraction = metric.unit() == Unit::Fraction && values.iter().all(|share| *share <= 1.0);
     let nearest_end = if is_fraction { value.min(1.0 - value) } else { value };
@@ -246,14 +160,14 @@ fn of_weights(metric: &Metric, runs: &[&RunPart], rule: Rule) -> Option<Reduced>
     };
     // Closed clients send most in their fast seeds, which then outweigh the others.
     let are_seeds_apart = (values.iter().sum::<f64>() / count - value).abs() > 0.25 * nearest_end + 1e-12;
-    Some(Reduced { range: range(&values), are_seeds_apart, ..Reduced::new((value, interval), Statistic::Pooled) })
+    Some(Cell { range: range(&values), are_seeds_apart, ..Cell::new((value, interval), Statistic::Pooled) })
 }
 
 /// From the samples of all runs together; `None` if a run lacks them, or if the metric needs none.
-fn of_samples(metric: &Metric, parts: &[&RunPart], rule: Rule) -> Option<Reduced> {
+fn of_samples(metric: &Metric, parts: &[&RunPart], rule: Rule) -> Option<Cell> {
     // Stored samples are rounded, so a single run keeps the value that its expectations see.
     if let [RunPart { value: MetricValue::Number(value), failures: None | Some(Events { count: 0, .. }), .. }] = parts {
-        return Some(Reduced::new((*value, None), Statistic::Pooled));
+        return Some(Cell::new((*value, None), Statistic::Pooled));
     }
     let runs: Vec<(u64, &Samples)> =
         parts.iter().map(|run| Some((run.seed, run.samples.as_ref()?))).collect::<Option<_>>()?;
@@ -265,25 +179,25 @@ fn of_samples(metric: &Metric, parts: &[&RunPart], rule: Rule) -> Option<Reduced
         let (value, band) = (fresh as f64 / reads as f64, freshness.band(after.0).map(|(low, high, _)| (low, high)));
         let band = rule.tail.map_or(band, |tail| fresh_share_interval(&runs, after.0, value, tail));
         return Some(match reads < metric.samples_needed() && !is_in_all(1.0) {
-            true => Reduced::gap(Gap::TooFewSamples, Statistic::Pooled),
-            false => Reduced::new((value, band), Statistic::Pooled),
+            true => Cell::gap(Gap::TooFewSamples, Statistic::Pooled),
+            false => Cell::new((value, band), Statistic::Pooled),
         });
     }
     let (of, q) = (metric.distribution()?, metric.quantile()?);
     if of == Distribution::Visibility && is_in_all(0.0) {
-        return Some(Reduced::new((0.0, None), Statistic::Pooled));
+        return Some(Cell::new((0.0, None), Statistic::Pooled));
     }
     if all.count(of) < metric.samples_needed() {
-        return Some(Reduced::gap(Gap::TooFewSamples, Statistic::Pooled));
+        return Some(Cell::gap(Gap::TooFewSamples, Statistic::Pooled));
     }
-    let Some(times) = all.times(of) else { return Some(Reduced::new((all.quantile(of, q), None), Statistic::Pooled)) };
+    let Some(times) = all.times(of) else { return Some(Cell::new((all.quantile(of, q), None), Statistic::Pooled)) };
     let mut quantile = PooledQuantile::new(metric, times)?;
     runs.iter().filter_map(|(_, run)| run.times(of)).for_each(|run| quantile.add(run));
-    let reduced = quantile.reduced(rule.tail.unwrap_or(TAIL));
-    let is_unfinished = reduced.value == Err(Gap::Never) && of.operations().is_none();
-    Some(Reduced {
+    let cell = quantile.cell(rule.tail.unwrap_or(TAIL));
+    let is_unfinished = cell.value == Err(Gap::Never) && of.operations().is_none();
+    Some(Cell {
         least: is_unfinished.then(|| least_quantile(parts, of, times, q)).filter(|least| least.is_finite()),
-        ..reduced
+        ..cell
     })
 }
 
@@ -310,7 +224,7 @@ mod tests {
     use super::*;
     use MetricValue::{AtLeast, Never, NothingToMeasure, Number, TooFewSamples};
 
-    fn of(name: &str, runs: &[(MetricValue, f64)]) -> Reduced {
+    fn of(name: &str, runs: &[(MetricValue, f64)]) -> Cell {
         let run = |&(value, weight)| RunPart { weight: (weight > 0.0).then_some(weight), ..RunPart::new(0, value) };
         reduce(&Metric::from_path(name).unwrap(), &Vec::from_iter(runs.iter().map(run)), Rule::default())
     }

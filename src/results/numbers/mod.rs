@@ -16,7 +16,8 @@ pub(crate) use crate::campaign::aggregate::slice::Slice;
 use crate::campaign::aggregate::slice::SliceOfSetting;
 use crate::campaign::harms::CheckHarmKind;
 pub(crate) use crate::campaign::runs::series::FaultSpan;
-pub(crate) use crate::campaign::statistics::reduction::{Estimate, Gap, Reduced, Rule, Statistic};
+pub(crate) use crate::campaign::statistics::cell::{Cell, Estimate, Gap, Statistic};
+pub(crate) use crate::campaign::statistics::reduction::Rule;
 use crate::check::expectation::{Narrow, Query};
 use crate::measure::Metric;
 pub(crate) use crate::measure::samples::Samples;
@@ -91,7 +92,7 @@ pub(crate) struct Numbers<'a> {
     has_chaos: bool,
     pub rule: Rule,
     /// The numbers that [`Numbers::prepare`] has reduced, by setting.
-    prepared: RefCell<BTreeMap<Query, Vec<Reduced>>>,
+    prepared: RefCell<BTreeMap<Query, Vec<Cell>>>,
 }
 
 impl<'a> Numbers<'a> {
@@ -194,21 +195,21 @@ impl<'a> Numbers<'a> {
         self.slices(queries)?.into_iter().map(of).collect()
     }
 
-    /// Reduces numbers for [`Numbers::reduced`] in one pass over the runs. If those cannot be read, the tables of medians
+    /// Reduces numbers for [`Numbers::cell`] in one pass over the runs. If those cannot be read, the tables of medians
     /// still serve the standard figures.
     pub fn prepare(&self, queries: impl IntoIterator<Item = Query>) {
         let mut prepared = self.prepared.borrow_mut();
         let queries = Vec::from_iter(queries.into_iter().filter(|query| !prepared.contains_key(query)));
         let slices = self.gather(&queries).unwrap_or_else(|_| self.with_stored_medians(self.empty_slices(&queries)));
-        prepared.extend(slices.iter().map(|slice| (slice.query.clone(), slice.reduced(self.rule))));
+        prepared.extend(slices.iter().map(|slice| (slice.query.clone(), slice.cells(self.rule))));
     }
 
     /// A number that runs store unasked, in one setting.
-    pub fn reduced(&self, query: &Query, setting: usize) -> Reduced {
+    pub fn cell(&self, query: &Query, setting: usize) -> Cell {
         if !self.prepared.borrow().contains_key(query) {
             self.prepare([query.clone()]);
         }
-        self.prepared.borrow()[query].get(setting).copied().unwrap_or(Reduced::gap(Gap::NoData, Statistic::Median))
+        self.prepared.borrow()[query].get(setting).copied().unwrap_or(Cell::gap(Gap::NoData, Statistic::Median))
     }
 
     fn empty_slices(&self, queries: &[Query]) -> Vec<Slice> {
@@ -242,12 +243,10 @@ impl<'a> Numbers<'a> {
                 let own = row.number("setting").and_then(|setting| slice.settings.get_mut(setting as usize));
                 let Some((own, median)) = own.filter(|_| is_it).zip(row.number(&column)) else { continue };
                 let [low, high] = [".low", ".high"].map(|end| row.number(&format!("{column}{end}")));
-                let reduced = Reduced::new(
-                    (median, low.zip(high).filter(|_| row.number("seeds") > Some(1.0))),
-                    Statistic::Median,
-                );
+                let cell =
+                    Cell::new((median, low.zip(high).filter(|_| row.number("seeds") > Some(1.0))), Statistic::Median);
                 let success = || row.number(&metric.distribution()?.operations()?.success().column());
-                own.stored_median = Some(reduced.with_failures(metric, 1.0 - success().unwrap_or(1.0)));
+                own.stored_median = Some(cell.with_failures(metric, 1.0 - success().unwrap_or(1.0)));
             }
         }
         slices

@@ -5,8 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::runs::query_of;
 use super::write::TidyTable;
 use super::{Numbers, Unanswered};
+use crate::campaign::statistics::cell::Cell;
 use crate::campaign::statistics::estimate::Events;
-use crate::campaign::statistics::reduction::{Reduced, Rule, RunPart, reduce};
+use crate::campaign::statistics::reduction::{Rule, RunPart, reduce};
 use crate::check::expectation::Query;
 use crate::kernel::time::Span;
 use crate::measure::metrics::Distribution;
@@ -43,7 +44,7 @@ impl SeriesPoint {
     }
 
     /// Reduces one bucket of the runs of a setting.
-    pub(crate) fn reduced(runs: &[SeriesPoint], metric: &Metric, rule: Rule) -> Reduced {
+    pub(crate) fn cell(runs: &[SeriesPoint], metric: &Metric, rule: Rule) -> Cell {
         let part = |run: &SeriesPoint| {
             let none = if run.samples > 0 { MetricValue::TooFewSamples } else { MetricValue::NothingToMeasure };
             RunPart {

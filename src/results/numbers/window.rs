@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use super::{Cell, Gap, Rule, Statistic};
 use super::{Estimate, Numbers, Unanswered};
-use super::{Gap, Reduced, Rule, Statistic};
 use crate::check::expectation::{Narrow, Query};
 use crate::measure::Metric;
 use crate::measure::metrics::{MetricOp, OpClass, Stat};
@@ -23,7 +23,7 @@ fn metrics() -> Vec<Metric> {
 }
 
 /// The cells of a setting, under the names that `windows.csv` has for them.
-fn cells(numbers: &[(&Metric, Vec<Reduced>)], setting: usize) -> BTreeMap<String, String> {
+fn cells(numbers: &[(&Metric, Vec<Cell>)], setting: usize) -> BTreeMap<String, String> {
     let mut cells = BTreeMap::new();
     let mut put = |column: String, estimate: Option<Estimate>| {
         let (low, high) = estimate.and_then(|(_, interval)| interval).unzip();
@@ -62,7 +62,7 @@ impl Numbers<'_> {
             return Err(self.not_stored_error(&format!("the counts of operations in `{window}`"), "").into());
         }
         (values.answer, values.frontier, values.columns) = (None, None, Vec::new());
-        let numbers = Vec::from_iter(slices.iter().map(|slice| (&slice.query.metric, slice.reduced(Rule::default()))));
+        let numbers = Vec::from_iter(slices.iter().map(|slice| (&slice.query.metric, slice.cells(Rule::default()))));
         for setting in settings {
             let mut cells = cells(&numbers, setting);
             cells.extend([("setting".into(), setting.to_string()), ("window".into(), window.into())]);

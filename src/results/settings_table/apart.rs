@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 
-use super::{Average, Cell, Column, DISTINCT_RATIO, column, spread, without_all};
+use super::{Average, Column, DISTINCT_RATIO, StoredCell, column, spread, without_all};
 use crate::campaign::Results;
 use crate::campaign::advice::evidence::ALL;
 use crate::campaign::harms::HarmKind;
@@ -44,7 +44,7 @@ impl Place {
         without_all(&Query { metric, narrow })
     }
 
-    fn column(&self, metric: Metric, cells: Vec<Cell>) -> Column {
+    fn column(&self, metric: Metric, cells: Vec<StoredCell>) -> Column {
         Column { apart: Some(self.clone()), ..column(&self.query(metric), Average::Pooled, cells) }
     }
 }
@@ -61,10 +61,10 @@ pub(super) fn latencies(results: &Results) -> io::Result<Vec<Column>> {
             let failed = all?.times(&with_failures).map(|times| times.failed as f64 / times.operations() as f64);
             // If most operations fail, show the failure rate, since the few successes are not representative.
             if failed? > 0.5 {
-                return Some(Cell { failed, ..Cell::default() });
+                return Some(StoredCell { failed, ..StoredCell::default() });
             }
             let times = all?.times(&percentile).filter(|times| times.operations() >= metric.samples_needed())?;
-            Some(Cell::from_value(Some(times.quantile(percentile.q)? as f64 / 1e6)))
+            Some(StoredCell::from_value(Some(times.quantile(percentile.q)? as f64 / 1e6)))
         });
         subset.column(metric.clone(), cells.map(Option::unwrap_or_default).collect())
     };
@@ -137,7 +137,8 @@ pub(super) fn outage(results: &Results) -> io::Result<Option<Column>> {
     let least = whole.map(|harm| DISTINCT_RATIO * harm.fraction).fold(OUTAGE_MIN, f64::max);
     let worst = names.iter().zip(&sums).max_by(|a, b| greatest(a.1).total_cmp(&greatest(b.1)));
     Ok(worst.filter(|(_, sums)| greatest(sums) > least).map(|(name, sums)| {
-        let cells = sums.iter().map(|events| Cell::from_value((events.operations > 0).then(|| events.fraction())));
+        let cells =
+            sums.iter().map(|events| StoredCell::from_value((events.operations > 0).then(|| events.fraction())));
         let subset = Place { step: (*name != DURING).then(|| name.to_string()), ..Place::new(Some(name), None) };
         Column {
             of: HarmKind::FailedOperations.key().into(),
@@ -175,7 +176,8 @@ pub(super) fn groups(results: &Results) -> io::Result<Vec<Column>> {
             exceeds(most, least).then_some((most.0 - least.0, [worst, best]))
         });
         Some(gaps.max_by(|a, b| a.0.total_cmp(&b.0))?.1.map(|subset| {
-            let cells = (0..settings).map(|setting| Cell::from_value(share(subset, setting).map(|(share, _)| share)));
+            let cells =
+                (0..settings).map(|setting| StoredCell::from_value(share(subset, setting).map(|(share, _)| share)));
             Column { of: kind.key().into(), ..subset.column(Metric::Count(MetricOp::Ops), cells.collect()) }
         }))
     };

@@ -2,10 +2,11 @@
 
 use std::io;
 
-use super::{Average, Cell, Column, column};
+use super::{Average, Column, StoredCell, column};
 use crate::campaign::aggregate::slice::Slice;
 use crate::campaign::aggregate::{Aggregate, Record};
-use crate::campaign::statistics::reduction::{Reduced, Rule, Statistic};
+use crate::campaign::statistics::cell::{Cell, Statistic};
+use crate::campaign::statistics::reduction::Rule;
 use crate::check::expectation::Query;
 use crate::scenario::Loaded;
 
@@ -15,17 +16,17 @@ impl Column {
         Column {
             asked: true,
             in_settle: slice.in_settle(),
-            ..Column::from_reduced(&slice.query, &slice.reduced(Rule::default()))
+            ..Column::from_cells(&slice.query, &slice.cells(Rule::default()))
         }
     }
 
-    pub(crate) fn from_reduced(query: &Query, settings: &[Reduced]) -> Column {
+    pub(crate) fn from_cells(query: &Query, settings: &[Cell]) -> Column {
         let average = match settings.iter().map(|one| one.statistic).max() {
             Some(Statistic::Pooled) => Average::Pooled,
             Some(Statistic::Mean) => Average::Mean,
             Some(Statistic::Median) | None => Average::Median,
         };
-        column(query, average, settings.iter().map(|one| Cell::from_reduced(&query.metric, one)).collect())
+        column(query, average, settings.iter().map(|one| StoredCell::from_cell(&query.metric, one)).collect())
     }
 
     /// Appends this column to a table, merging it with an existing column for the same query.

@@ -5,7 +5,7 @@ use super::settings::{Setting, Settings, in_window};
 use crate::campaign::harms::HarmKind;
 use crate::measure::metrics::{Metric, OpClass};
 use crate::plot::figure::{Axis, Figure, Form, Panel, Point, Scale, Series, SeriesStyle};
-use crate::results::numbers::{Reduced, Statistic};
+use crate::results::numbers::{Cell, Statistic};
 use crate::results::reader::Row;
 
 /// The names of the windows that do not belong to a single fault.
@@ -31,10 +31,10 @@ pub(super) fn prepare(settings: &Settings) {
 }
 
 /// The fault window in which a success rate is lowest, and that rate.
-fn worst_window<'a>(setting: &Setting<'a>, column: &str) -> Option<(&'a str, Reduced)> {
+fn worst_window<'a>(setting: &Setting<'a>, column: &str) -> Option<(&'a str, Cell)> {
     let (metric, rows) =
         (Metric::from_path(column)?, fault_windows(setting).filter(|row| row.number(column).is_some()));
-    let all = rows.map(|row| (row.text("window"), setting.reduced(metric.clone(), row.text("window"))));
+    let all = rows.map(|row| (row.text("window"), setting.cell(metric.clone(), row.text("window"))));
     all.filter_map(|one| Some((one.1.value.ok()?, one))).min_by(|a, b| a.0.total_cmp(&b.0)).map(|(_, one)| one)
 }
 

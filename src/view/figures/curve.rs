@@ -79,8 +79,7 @@ pub fn curve(settings: &Settings) -> Option<Figure> {
         has_bands: settings.seeds.0 >= SEEDS_MIN as u64,
     };
     let Latencies { mut panels, failures, are_pooled } = latencies(settings, &lines);
-    let is_median =
-        |one: &Setting| one.reduced(Metric::Throughput(MetricOp::Ops), "all").statistic == Statistic::Median;
+    let is_median = |one: &Setting| one.cell(Metric::Throughput(MetricOp::Ops), "all").statistic == Statistic::Median;
     let values = match are_pooled {
         true if !settings.list.iter().any(is_median) => "Pooled over the seeds",
         true => "Percentiles are pooled, throughput is the median",
@@ -141,7 +140,7 @@ fn throughput(settings: &Settings, lines: &Lines<'_>) -> (Panel, Option<String>)
     let is_stored = settings.list.iter().any(|setting| with_interval(&setting.summary, METRIC).is_some());
     let metric = if is_stored { METRIC } else { "ops.goodput_per_s" };
     let y = Axis { least: Some(0.0), ..metric_axis(metric, Scale::Linear) };
-    let series = lines.series(|setting| setting.reduced(Metric::from_column(metric)?, "all").estimate());
+    let series = lines.series(|setting| setting.cell(Metric::from_column(metric)?, "all").estimate());
     let doubt = "These results count operations where they began, so goodput is too high beyond saturation.";
     let of_gets =
         settings.files.settings.has("multi_get.count").then_some("Throughput counts each get of a multi-get.");

@@ -10,7 +10,7 @@ use crate::campaign::harms::HarmKind;
 use crate::measure::Metric;
 use crate::plot::Drawing;
 use crate::plot::figure::{Axis, Figure, Form, Panel, Point, Scale, SeriesStyle};
-use crate::results::numbers::{Gap, Reduced, Unanswered};
+use crate::results::numbers::{Cell, Gap, Unanswered};
 use crate::results::reader::{Row, SweepFiles};
 use crate::scenario::show::custom::Plotted;
 
@@ -64,12 +64,12 @@ pub fn by_setting(settings: &Settings, column: &str) -> Option<Figure> {
 }
 
 /// `is_explained` tells the settings on which the figure may have a note.
-fn rows(settings: &Settings, column: &str, is_explained: fn(&Setting, &Reduced) -> bool) -> Option<Figure> {
+fn rows(settings: &Settings, column: &str, is_explained: fn(&Setting, &Cell) -> bool) -> Option<Figure> {
     let (y, number) = (settings.as_axis()?, Plotted::named(column, &[]).ok()?);
     let metric = number.metric()?;
-    let all = Vec::from_iter(settings.list.iter().map(|one| (one, one.reduced(metric.clone(), "all"))));
-    let points = Vec::from_iter(all.iter().enumerate().filter_map(|(at, (setting, reduced))| {
-        let (x, x_interval) = reduced.estimate()?;
+    let all = Vec::from_iter(settings.list.iter().map(|one| (one, one.cell(metric.clone(), "all"))));
+    let points = Vec::from_iter(all.iter().enumerate().filter_map(|(at, (setting, cell))| {
+        let (x, x_interval) = cell.estimate()?;
         Some(Point { x, y: at as f64, x_interval, ..setting.point() })
     }));
     (!points.is_empty() || all.iter().any(|(_, own)| own.value == Err(Gap::Failures))).then_some(())?;
@@ -101,11 +101,11 @@ pub fn convergence(settings: &Settings) -> Option<Figure> {
     if !sweep.settings.rows().any(is_some) {
         return None;
     }
-    fn is_cut_short(one: &Setting, time: &Reduced) -> bool {
+    fn is_cut_short(one: &Setting, time: &Cell) -> bool {
         one.stored.lacks_settle && time.value == Err(Gap::Never)
     }
     let mut figure = rows(settings, TIME, |one, time| !is_cut_short(one, time))?;
-    if settings.list.iter().any(|one| is_cut_short(one, &one.reduced(Metric::ConvergenceTime, "all"))) {
+    if settings.list.iter().any(|one| is_cut_short(one, &one.cell(Metric::ConvergenceTime, "all"))) {
         settings.request.includes_sparse.then_some(())?;
         figure
             .notes

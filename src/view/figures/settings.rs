@@ -17,7 +17,7 @@ use crate::measure::Metric;
 use crate::measure::share::percent;
 use crate::plot::apart;
 use crate::plot::figure::{Axis, Form, Point, Scale};
-use crate::results::numbers::{Files, Gap, Numbers, Reduced, Statistic};
+use crate::results::numbers::{Cell, Files, Gap, Numbers, Statistic};
 use crate::results::reader::{Row, SweepFiles, Table};
 use crate::results::summary::{Levels, SettingOfSweep};
 use crate::scenario::sweep::written_name;
@@ -77,8 +77,8 @@ impl<'a> Setting<'a> {
         guarantee(self.stored, kind)
     }
 
-    pub(super) fn reduced(&self, metric: Metric, window: &str) -> Reduced {
-        self.numbers.reduced(&in_window(metric, window), self.number)
+    pub(super) fn cell(&self, metric: Metric, window: &str) -> Cell {
+        self.numbers.cell(&in_window(metric, window), self.number)
     }
 
     /// The setting's medians in a window. The window `all` is the whole run.
@@ -369,7 +369,7 @@ impl<'a> Settings<'a> {
     }
 
     /// Describes the points and intervals of some numbers of one metric.
-    pub(super) fn description<'r>(&self, numbers: impl IntoIterator<Item = &'r Reduced>) -> String {
+    pub(super) fn description<'r>(&self, numbers: impl IntoIterator<Item = &'r Cell>) -> String {
         let known = Vec::from_iter(numbers.into_iter().filter(|one| one.value != Err(Gap::NoData) && self.seeds.1 > 1));
         match known.iter().map(|one| (one.statistic, one.interval.is_some())).max() {
             Some((Statistic::Pooled, true)) => "Pooled, with 95 % confidence intervals.".into(),

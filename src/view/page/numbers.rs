@@ -5,9 +5,9 @@ use serde_json::{Value as Json, json};
 use crate::check::expectation::Query;
 use crate::encoding::Encoded;
 use crate::measure::metrics::{Metric, OpClass, Stat};
-use crate::results::numbers::{Numbers, Reduced};
+use crate::results::numbers::{Cell, Numbers};
 use crate::results::reader::Results;
-use crate::results::settings_table::{Cell, Column};
+use crate::results::settings_table::{Column, StoredCell};
 use crate::view::figures::common::distinct;
 use crate::view::figures::in_window;
 
@@ -17,14 +17,14 @@ pub(super) fn of(results: &Results) -> Json {
     let (queries, settings) = (queries(results, &numbers), numbers.settings().len());
     numbers.prepare(queries.iter().cloned());
     let entry = |query: &Query| {
-        let all = Vec::from_iter((0..settings).map(|setting| numbers.reduced(query, setting)));
-        let Column { average, cells, .. } = Column::from_reduced(query, &all);
-        let cell = |(cell, reduced): (&Cell, &Reduced)| {
-            let mut json = cell.encode();
-            json["interval"] = json!(reduced.interval);
+        let all = Vec::from_iter((0..settings).map(|setting| numbers.cell(query, setting)));
+        let Column { average, cells, .. } = Column::from_cells(query, &all);
+        let cell = |(stored, cell): (&StoredCell, &Cell)| {
+            let mut json = stored.encode();
+            json["interval"] = json!(cell.interval);
             json
         };
-        let has_data = cells.iter().any(|cell| *cell != Cell::default());
+        let has_data = cells.iter().any(|cell| *cell != StoredCell::default());
         has_data.then(|| {
             (
                 query.to_string(),

@@ -6,7 +6,7 @@ use crate::campaign::harms::HarmKind;
 use crate::measure::Metric;
 use crate::measure::metrics::Unit;
 use crate::measure::wording::{beside, brief, counted, quantity, share, significant};
-use crate::results::settings_table::{Average, Cell, Column};
+use crate::results::settings_table::{Average, Column, StoredCell};
 use crate::results::summary::{SettingOfSweep, SummaryOfSweep};
 use crate::scenario::sweep::written_name;
 use crate::view::percentile::Percentile;
@@ -35,7 +35,7 @@ pub(super) fn settings(out: &mut String, sweep: &SummaryOfSweep, verbosity: Verb
     };
     out.push_str(&parts.join("\n"));
     let lacks_cells =
-        |is_asked: bool| shown.iter().any(|one| one.asked == is_asked && one.cells.contains(&Cell::default()));
+        |is_asked: bool| shown.iter().any(|one| one.asked == is_asked && one.cells.contains(&StoredCell::default()));
     let mut notes = Vec::from_iter(equal_in_all(&constant));
     notes.extend(headings.note(&[&shown[..], &constant].concat()));
     notes.extend(
@@ -82,7 +82,7 @@ fn without_constant<'a>(
     verbosity: Verbosity,
 ) -> (Vec<&'a Column>, Vec<&'a Column>) {
     let is_constant = |column: &&Column| {
-        let text = |own: &Cell| own.value.map(|_| cell(column, Some(own)));
+        let text = |own: &StoredCell| own.value.map(|_| cell(column, Some(own)));
         let first = column.cells.first().and_then(text);
         !column.asked && column.apart.is_none() && first.is_some() && column.cells.iter().all(|own| text(own) == first)
     };
@@ -249,7 +249,7 @@ fn unit(column: &Column) -> Unit {
 }
 
 /// A number without its unit, which the heading has.
-fn cell(column: &Column, cell: Option<&Cell>) -> String {
+fn cell(column: &Column, cell: Option<&StoredCell>) -> String {
     let cell = cell.copied().unwrap_or_default();
     let Some(value) = cell.value else {
         return gap(&cell, |least| number(column, least)).unwrap_or("–".into()) + &remarks(column, &cell);
@@ -272,14 +272,14 @@ fn number(column: &Column, value: f64) -> String {
 }
 
 /// What stands in the place of a value.
-fn gap(cell: &Cell, shown: impl Fn(f64) -> String) -> Option<String> {
+fn gap(cell: &StoredCell, shown: impl Fn(f64) -> String) -> Option<String> {
     let word = [(cell.never, "never"), (cell.off, "off")].into_iter().find(|(is_so, _)| *is_so);
     let least = cell.at_least.map(|least| format!("≥ {}", shown(least)));
     cell.failed.map(|failed| format!("{} fail", share(failed))).or(least).or(word.map(|(_, word)| word.into()))
 }
 
 /// What a value would hide, in brackets.
-fn remarks(column: &Column, cell: &Cell) -> String {
+fn remarks(column: &Column, cell: &StoredCell) -> String {
     let highest = || cell.highest_seed.map_or("failures".into(), |value| number(column, value));
     let all = [
         cell.lowest_seed.map(|lowest| format!("seeds {} to {}", number(column, lowest), highest())),

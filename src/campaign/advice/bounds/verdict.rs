@@ -14,10 +14,11 @@ use super::{BoundFit, Fit};
 use crate::campaign::advice::latency::Latency;
 use crate::campaign::harms::total::missed_problem_note;
 use crate::campaign::nines::{TOO_CLOSE, margin};
+use crate::campaign::statistics::cell::{Cell, Gap, Statistic};
 use crate::campaign::statistics::estimate::{
     Estimate, Events, SEEDS_MIN, mean, median, pooled, slow_share_upper_limit,
 };
-use crate::campaign::statistics::reduction::{Gap, Reduced, Rule, RunPart, Statistic, reduce};
+use crate::campaign::statistics::reduction::{Rule, RunPart, reduce};
 use crate::campaign::verdicts::sampled::Doubt;
 use crate::check::expectation::{BoundKind, Over, Query};
 use crate::measure::metrics::{Kind, LevelStat, Unit};
@@ -218,11 +219,7 @@ impl Requirement {
                     parts.get(at).copied().flatten().cloned().unwrap_or(RunPart::new(0, self.as_metric(*reading)))
                 };
                 let runs = Vec::from_iter(readings.iter().enumerate().map(run));
-                self.of_reduced(
-                    &reduce(&query.metric, &runs, Rule { tail: Some(tail), ..Rule::default() }),
-                    &runs,
-                    tail,
-                )
+                self.of_cell(&reduce(&query.metric, &runs, Rule { tail: Some(tail), ..Rule::default() }), &runs, tail)
             }
             _ if values.is_empty() => Judged::default(),
             (_, Some(Over::Median)) => of_runs(median(&values, tail)),
@@ -234,12 +231,12 @@ impl Requirement {
         Judged { interval: judged.interval.map(|(low, high)| (low.max(0.0), high.min(most))), ..judged }
     }
 
-    fn of_reduced(&self, reduced: &Reduced, runs: &[RunPart], tail: f64) -> Judged {
+    fn of_cell(&self, cell: &Cell, runs: &[RunPart], tail: f64) -> Judged {
         let values = Vec::from_iter(runs.iter().filter_map(|run| run.value.or_infinite()));
         let pools_samples = !self.judges_each_run() && runs.iter().all(|run| run.samples.is_some() || !run.has_data());
         let count = if pools_samples { runs.iter().filter(|run| run.has_data()).count() } else { values.len() };
         let beyond_all = Some((f64::INFINITY, f64::INFINITY));
-        let judged = match (reduced.value, reduced.least) {
+        let judged = match (cell.value, cell.least) {
             (Ok(value), _) => {
                 // Where pooling gives no interval, the spread of the runs does.
                 let spread = || {
@@ -247,15 +244,13 @@ impl Requirement {
                     let half = if middle.is_finite() { interval?.1 - middle } else { middle };
                     Some((value - half, value + half))
                 };
-                let interval = reduced.interval.filter(|_| reduced.statistic != Statistic::Median);
+                let interval = cell.interval.filter(|_| cell.statistic != Statistic::Median);
                 let pools_samples = pools_samples && interval.is_some();
                 Judged { value: Some(value), interval: interval.or_else(spread), pools_samples, ..Judged::default() }
             }
             (Err(Gap::Never), Some(least)) => Judged { pools_samples, ..Judged::at_least(least, least, count) },
             (Err(Gap::Never), None) => Judged { value: Some(f64::INFINITY), interval: beyond_all, ..Judged::default() },
-            (Err(Gap::Failures), _) => {
-                Judged { failed: Some(reduced.failed), interval: beyond_all, ..Judged::default() }
-            }
+            (Err(Gap::Failures), _) => Judged { failed: Some(cell.failed), interval: beyond_all, ..Judged::default() },
             (Err(Gap::Off | Gap::NoData | Gap::TooFewSamples), _) => Judged::default(),
         };
         let range = || Some((values.iter().copied().reduce(f64::min)?, values.iter().copied().reduce(f64::max)?));

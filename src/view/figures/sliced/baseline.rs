@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use super::Subject;
 use crate::check::expectation::Query;
-use crate::results::numbers::{Gap, Reduced, Slice, Statistic};
+use crate::results::numbers::{Cell, Gap, Slice, Statistic};
 use crate::scenario::input_error::InputError;
 use crate::scenario::quantity::label_meant;
 use crate::scenario::show::custom::{Plotted, Source};
@@ -54,9 +54,9 @@ impl<'a> Baseline<'a> {
         number: &Plotted,
         subjects: &[Subject],
         slices: &[Slice],
-        reduced: &BTreeMap<&Query, Vec<Reduced>>,
+        cell: &BTreeMap<&Query, Vec<Cell>>,
         notes: &mut Vec<String>,
-    ) -> Result<Vec<Reduced>, InputError> {
+    ) -> Result<Vec<Cell>, InputError> {
         if slices.iter().flat_map(|slice| &slice.settings).any(|own| own.stored_median.is_some()) {
             let error = InputError::new("a ratio needs the value of each run, and these results have only medians");
             return Err(error.field("--baseline").hint("run the sweep again"));
@@ -65,11 +65,11 @@ impl<'a> Baseline<'a> {
         for subject in subjects {
             let query = number.within(subject.split).expect("a column has no baseline");
             let slice = slices.iter().find(|slice| slice.query == query).expect("each query has a slice");
-            let (own, baseline) = (reduced[&query][subject.setting], self.of[subject.setting]);
+            let (own, baseline) = (cell[&query][subject.setting], self.of[subject.setting]);
             let (medians, of_failures) =
                 (own.statistic == Statistic::Median, matches!(number.source, Source::Failures(_)));
             let ratio = baseline.map(|baseline| slice.ratio([subject.setting, baseline], medians, of_failures));
-            let mut ratio = ratio.unwrap_or(Reduced::gap(Gap::NoData, own.statistic));
+            let mut ratio = ratio.unwrap_or(Cell::gap(Gap::NoData, own.statistic));
             let is_baseline = baseline == Some(subject.setting);
             ratio.interval.take_if(|_| is_baseline);
             let why = match (ratio.value, ratio.interval) {
@@ -98,7 +98,7 @@ impl<'a> Baseline<'a> {
     }
 
     /// Says what the ratios and their intervals are.
-    pub fn description(&self, ratios: &[Vec<Reduced>]) -> String {
+    pub fn description(&self, ratios: &[Vec<Cell>]) -> String {
         let known = || ratios.iter().flatten().filter(|ratio| ratio.value.is_ok() && self.settings.seeds.1 > 1);
         let (medians, others): (Vec<_>, Vec<_>) = known().partition(|ratio| ratio.statistic == Statistic::Median);
         let of_others = others.first().map(|_| "Ratios have 95 % confidence intervals from paired seeds.".to_string());

@@ -6,10 +6,10 @@ use super::Subject;
 use super::values::Values;
 use crate::measure::metrics::Unit;
 use crate::measure::wording::{quantity, share};
-use crate::plot::grids::{Cell, Grid, Grids, Section, Side};
+use crate::plot::grids::{Cell as GridCell, Grid, Grids, Section, Side};
 use crate::plot::legend::Sign;
 use crate::plot::table::{Column, Row, Table};
-use crate::results::numbers::{Gap, Reduced};
+use crate::results::numbers::{Cell, Gap};
 use crate::scenario::input_error::InputError;
 use crate::scenario::show::custom::{Abscissa, CustomFigure, Dimension};
 use crate::view::figures::common::{distinct, not_drawn_note, value_label};
@@ -29,25 +29,25 @@ fn number(value: f64, unit: Unit) -> String {
     format!("{digits}{}{}{percent}", if digits.contains('.') { "" } else { "." }, "0".repeat(3 - shown))
 }
 
-pub(super) fn cell(reduced: &Reduced, unit: Unit, setting: usize) -> Cell {
+pub(super) fn cell(cell: &Cell, unit: Unit, setting: usize) -> GridCell {
     let shown = |value: f64| if value.is_finite() { number(value, unit) } else { "∞".into() };
-    let (value, text) = match reduced.value {
+    let (value, text) = match cell.value {
         Ok(value) => (Some(value), shown(value)),
-        Err(Gap::Failures) => (Some(f64::INFINITY), format!("{} fail", share(reduced.failed))),
+        Err(Gap::Failures) => (Some(f64::INFINITY), format!("{} fail", share(cell.failed))),
         Err(Gap::Never) => {
-            (Some(f64::INFINITY), reduced.least.map_or("never".into(), |least| format!("≥ {}", shown(least))))
+            (Some(f64::INFINITY), cell.least.map_or("never".into(), |least| format!("≥ {}", shown(least))))
         }
         Err(Gap::Off) => (None, "off".into()),
         Err(Gap::NoData | Gap::TooFewSamples) => (None, "–".into()),
     };
-    let interval = reduced.interval.filter(|_| reduced.value.is_ok());
+    let interval = cell.interval.filter(|_| cell.value.is_ok());
     let detail = interval.filter(|(low, high)| low < high).map_or(String::new(), |(low, high)| {
         // One event in a few runs gives a lower end with a dozen zeros.
         let low = if low < value.unwrap_or(0.0) / 1e3 { 0.0 } else { low };
         let low = shown(low);
         format!("{}–{}", if high.is_finite() { low.trim_end_matches('%') } else { &low }, shown(high))
     });
-    Cell { value, interval, text, detail, is_beyond: false, setting: setting as u64 }
+    GridCell { value, interval, text, detail, is_beyond: false, setting: setting as u64 }
 }
 
 /// The dimensions of the subjects, apart from that of `x`.
@@ -130,7 +130,7 @@ pub(super) fn table(figure: &CustomFigure, subjects: &[Subject], values: &Values
             }
         }
     }
-    let (keys, blank) = (other_dimensions(figure, subjects), Cell { text: "–".into(), ..Cell::default() });
+    let (keys, blank) = (other_dimensions(figure, subjects), GridCell { text: "–".into(), ..GridCell::default() });
     let (mut rows, mut numbered) = (Vec::new(), BTreeMap::new());
     for (at, subject) in subjects.iter().enumerate() {
         let labels = Vec::from_iter(keys.iter().map(|key| subject.value(key).to_string()));

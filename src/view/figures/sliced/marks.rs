@@ -5,7 +5,7 @@ use super::values::{Values, is_total};
 use super::{Content, Subject, Trace};
 use crate::measure::wording::significant;
 use crate::plot::figure::{Form, Point, Scale, SeriesStyle};
-use crate::results::numbers::Reduced;
+use crate::results::numbers::Cell;
 use crate::scenario::show::custom::{Abscissa, CustomFigure, Plotted};
 use crate::scenario::show::options::Kind;
 use crate::view::figures::common::{Estimate, axis, distinct};
@@ -13,7 +13,7 @@ use crate::view::figures::metric::scale_of;
 use crate::view::figures::units::NumericAxis;
 
 /// A number that is named as a column has the digits of that column.
-fn estimate(number: &Plotted, value: &Reduced) -> Option<Estimate> {
+fn estimate(number: &Plotted, value: &Cell) -> Option<Estimate> {
     let (value, interval) = value.estimate()?;
     Some((if is_total(number) { significant(value, 6) } else { value }, interval))
 }

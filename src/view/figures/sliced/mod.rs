@@ -24,7 +24,7 @@ use crate::plot::Drawing;
 use crate::plot::figure::{Axis, Figure, Point, SeriesStyle, Shade};
 use crate::plot::grids::Grids;
 use crate::plot::table::Table;
-use crate::results::numbers::{Files, Numbers, Reduced, Unanswered};
+use crate::results::numbers::{Cell, Files, Numbers, Unanswered};
 use crate::results::reader::Results;
 use crate::scenario::input_error::InputError;
 use crate::scenario::show::custom::{Abscissa, CustomFigure, Dimension, Plotted, Split};
@@ -200,7 +200,7 @@ fn of_cells(
     let (name, title) = name_and_title(figure, values.relative.as_ref().map(|(label, _)| label));
     let (about, mut notes) =
         (about(numbers, settings, &values.statistic), [&values.warnings[..], &values.notes].concat());
-    let is_open = |one: &Reduced| one.value.is_ok() && one.interval.is_some_and(|(_, high)| high.is_infinite());
+    let is_open = |one: &Cell| one.value.is_ok() && one.interval.is_some_and(|(_, high)| high.is_infinite());
     let has_open_end =
         (figure.kind == Kind::Table || values.relative.is_none()) && values.absolute.iter().flatten().any(is_open);
     notes.extend(has_open_end.then(|| "∞: the runs are too few for an upper limit.".into()));

@@ -2,13 +2,13 @@
 
 use crate::measure::metrics::Distribution;
 use crate::measure::wording::{counted, quantity, share};
-use crate::results::numbers::{Gap, Reduced, Statistic};
+use crate::results::numbers::{Cell, Gap, Statistic};
 use crate::results::settings_table::FAILED_MIN;
 use crate::scenario::show::custom::Plotted;
 use crate::view::figures::common::{NOT_REACHED, distinct, listed};
 
 /// The notes on a number, from its value for each named mark.
-pub(in crate::view::figures) fn of_marks(number: &Plotted, marks: &[(String, Reduced)]) -> Vec<String> {
+pub(in crate::view::figures) fn of_marks(number: &Plotted, marks: &[(String, Cell)]) -> Vec<String> {
     let name = number.metric().map_or(number.column.clone(), ToString::to_string);
     let has_failures = number.metric().and_then(|metric| metric.distribution()).is_some_and(Distribution::has_failures);
     let is_quantile = number.metric().is_some_and(|metric| metric.quantile().is_some());

@@ -9,11 +9,11 @@ const OPERATIONS_MIN: f64 = 100.0;
 
 /// The stretches of time in which failures reach a latency, each with the share of operations that fail.
 pub(super) fn failures(buckets: &[Bucket]) -> Vec<String> {
-    let fails = |one: &Bucket| one.reduced.value == Err(Gap::Failures);
+    let fails = |one: &Bucket| one.cell.value == Err(Gap::Failures);
     let stretches = buckets.chunk_by(|one, next| fails(one) == fails(next)).filter(|own| fails(&own[0]));
     let words = |own: &[Bucket]| {
-        let most = own.iter().map(|one| one.reduced.failed).fold(0.0, f64::max);
-        let up_to = if own.iter().any(|one| one.reduced.failed < most) { "up to " } else { "" };
+        let most = own.iter().map(|one| one.cell.failed).fold(0.0, f64::max);
+        let up_to = if own.iter().any(|one| one.cell.failed < most) { "up to " } else { "" };
         format!("{} to {} ({up_to}{} fail)", duration(own[0].at_ms), duration(own[own.len() - 1].to_ms), share(most))
     };
     stretches.map(words).collect()

@@ -5,7 +5,7 @@ use crate::measure::metrics::{Kind, LevelStat, Metric, OpClass};
 use crate::measure::wording::duration;
 use crate::plot::figure::{Axis, Form, Point, Scale, SeriesStyle, Shade};
 use crate::results::numbers::series::{AllSeries, SeriesPoint, gaps};
-use crate::results::numbers::{FaultSpan, Files, Gap, Numbers, Reduced, Statistic, Unanswered};
+use crate::results::numbers::{Cell, FaultSpan, Files, Gap, Numbers, Statistic, Unanswered};
 use crate::results::settings_table::FAILED_MIN;
 use crate::scenario::show::custom::{CustomFigure, Plotted, Source};
 use crate::view::figures::common::{NOT_REACHED, axis, distinct, listed};
@@ -21,7 +21,7 @@ const STALL: &str =
 pub(super) struct Bucket {
     pub at_ms: f64,
     pub to_ms: f64,
-    pub reduced: Reduced,
+    pub cell: Cell,
     /// Of a latency: the mean number of operations in a run.
     pub operations: f64,
 }
@@ -78,9 +78,8 @@ pub(super) fn content<'a>(
             .then(|| "Faults that differ between the seeds are not shaded.".into()),
         is_cut.then(|| "The last bucket is shorter, so its counts are lower.".into()),
     ];
-    let trace = |line: &Line<'a>| {
-        time.trace(numbers, line, &figure.y[line.y], |one| (one.reduced.value.ok(), one.reduced.range))
-    };
+    let trace =
+        |line: &Line<'a>| time.trace(numbers, line, &figure.y[line.y], |one| (one.cell.value.ok(), one.cell.range));
     let mut content = Content {
         baseline: None,
         x: Axis {
@@ -97,7 +96,7 @@ pub(super) fn content<'a>(
     };
     content.warnings.extend(unfinished(&lines, figure));
     let has_stall = add_outages(&mut content, numbers, &lines, &time);
-    if lines.iter().flat_map(|line| &line.buckets).any(|one| one.reduced.value == Err(Gap::TooFewSamples)) {
+    if lines.iter().flat_map(|line| &line.buckets).any(|one| one.cell.value == Err(Gap::TooFewSamples)) {
         // Longer buckets would close the gaps, but erase the stall.
         let why = if has_stall { Some("some buckets have too few samples".into()) } else { gaps(&series) };
         content.warnings.extend(why.map(|why| format!("There are gaps, because {why}.")));
@@ -107,7 +106,7 @@ pub(super) fn content<'a>(
 
 /// Names the stretches that have no value because a time that began in them never ended.
 fn unfinished(lines: &[Line], figure: &CustomFigure) -> Option<String> {
-    let is_open = |one: &Bucket| one.reduced.value == Err(Gap::Never);
+    let is_open = |one: &Bucket| one.cell.value == Err(Gap::Never);
     let mut stretches = Vec::new();
     for line in lines {
         for own in line.buckets.chunk_by(|one, next| is_open(one) == is_open(next)).filter(|own| is_open(&own[0])) {
@@ -128,11 +127,11 @@ fn buckets(numbers: &Numbers, series: &AllSeries, number: &Plotted, subject: &Su
     let mut own = Vec::from_iter(own.filter(|point| point.at_ms < end_ms).copied());
     own.sort_by(|one, other| one.at_ms.total_cmp(&other.at_ms));
     let bucket = |runs: &[SeriesPoint]| {
-        let reduced = SeriesPoint::reduced(runs, &query.metric, numbers.rule);
+        let cell = SeriesPoint::cell(runs, &query.metric, numbers.rule);
         Bucket {
             at_ms: runs[0].at_ms,
             to_ms: runs[0].to_ms,
-            reduced: if let Source::Failures(_) = number.source { reduced.complement() } else { reduced },
+            cell: if let Source::Failures(_) = number.source { cell.complement() } else { cell },
             operations: runs.iter().map(|run| run.operations(&query.metric)).sum::<u64>() as f64 / runs.len() as f64,
         }
     };
@@ -168,7 +167,7 @@ fn counting(series: &AllSeries) -> &'static str {
 fn statistic(lines: &[Line], figure: &CustomFigure) -> String {
     let of = |y: usize| {
         let all = lines.iter().filter(|line| line.y == y).flat_map(|line| &line.buckets);
-        Some(match all.filter(|one| one.reduced.range.is_some()).map(|one| one.reduced.statistic).min()? {
+        Some(match all.filter(|one| one.cell.range.is_some()).map(|one| one.cell.statistic).min()? {
             Statistic::Median => "medians",
             Statistic::Mean => "means",
             Statistic::Pooled => "pooled",
@@ -215,10 +214,8 @@ fn add_outages<'a>(content: &mut Content<'a>, numbers: &Numbers, lines: &[Line<'
                 content.y.push(more);
             }
         };
-        if !stretches.is_empty()
-            || own.iter().flat_map(|line| &line.buckets).any(|one| one.reduced.failed >= FAILED_MIN)
-        {
-            add(Source::Failures(class), class.success(), |one| (one.operations > 0.0).then_some(one.reduced.failed));
+        if !stretches.is_empty() || own.iter().flat_map(|line| &line.buckets).any(|one| one.cell.failed >= FAILED_MIN) {
+            add(Source::Failures(class), class.success(), |one| (one.operations > 0.0).then_some(one.cell.failed));
         }
         let stalls = |line: &Line| outages::has_stall(&line.buckets, numbers.parts.duration.as_ms());
         if numbers.parts.has_closed_clients && own.iter().any(stalls) {

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::Subject;
 use super::baseline::Baseline;
 use crate::check::expectation::Query;
-use crate::results::numbers::{Gap, Numbers, Reduced, Slice, Statistic, Unanswered};
+use crate::results::numbers::{Cell, Gap, Numbers, Slice, Statistic, Unanswered};
 use crate::results::settings_table::Column;
 use crate::scenario::input_error::InputError;
 use crate::scenario::show::custom::{CustomFigure, POOLED, Plotted, Source};
@@ -16,9 +16,9 @@ use crate::view::place::settle_note;
 
 pub(super) struct Values {
     /// For each number of the figure, its value for each subject.
-    pub absolute: Vec<Vec<Reduced>>,
+    pub absolute: Vec<Vec<Cell>>,
     /// With a baseline: its label, and the ratios of the numbers in `y`.
-    pub relative: Option<(String, Vec<Vec<Reduced>>)>,
+    pub relative: Option<(String, Vec<Vec<Cell>>)>,
     /// What the values and their intervals are.
     pub statistic: String,
     pub notes: Vec<String>,
@@ -35,25 +35,25 @@ pub(super) fn is_total(number: &Plotted) -> bool {
 fn of_subjects(
     number: &Plotted,
     subjects: &[Subject],
-    reduced: &BTreeMap<&Query, Vec<Reduced>>,
+    cell: &BTreeMap<&Query, Vec<Cell>>,
     settings: Option<&Settings>,
-) -> Vec<Reduced> {
+) -> Vec<Cell> {
     let of_column = |setting: usize| {
         let row = settings?.numbered(setting)?.medians(number.narrow.window.as_deref().unwrap_or("all"))?;
-        Some(Reduced::new(
+        Some(Cell::new(
             with_interval(row, &number.column)?,
             if is_total(number) { Statistic::Pooled } else { Statistic::Median },
         ))
     };
     let value = |one: &Subject| match (number.within(one.split), &number.source) {
-        (Some(query), Source::Failures(_)) => reduced[&query][one.setting].complement(),
-        (Some(query), _) => reduced[&query][one.setting],
-        (None, _) => of_column(one.setting).unwrap_or(Reduced::gap(Gap::NoData, Statistic::Median)),
+        (Some(query), Source::Failures(_)) => cell[&query][one.setting].complement(),
+        (Some(query), _) => cell[&query][one.setting],
+        (None, _) => of_column(one.setting).unwrap_or(Cell::gap(Gap::NoData, Statistic::Median)),
     };
     subjects.iter().map(value).collect()
 }
 
-fn notes(number: &Plotted, subjects: &[Subject], values: &[Reduced], slices: &[Slice]) -> Vec<String> {
+fn notes(number: &Plotted, subjects: &[Subject], values: &[Cell], slices: &[Slice]) -> Vec<String> {
     let marks = Vec::from_iter(subjects.iter().zip(values).map(|(one, value)| (one.label(|_| true), *value)));
     let first = subjects.first().and_then(|one| number.within(one.split));
     let slice = slices.iter().find(|slice| Some(&slice.query) == first.as_ref() && slice.in_settle().is_some());
@@ -69,10 +69,10 @@ impl Values {
         settings: Option<&Settings>,
     ) -> Result<Values, Unanswered> {
         let slices = numbers.slices(&figure.queries())?;
-        let reduced = BTreeMap::from_iter(slices.iter().map(|slice| (&slice.query, slice.reduced(numbers.rule))));
+        let cell = BTreeMap::from_iter(slices.iter().map(|slice| (&slice.query, slice.cells(numbers.rule))));
         let all =
-            Vec::from_iter(figure.numbers().map(|number| (number, of_subjects(number, subjects, &reduced, settings))));
-        let is_median = |one: &Reduced| one.value.is_ok() && one.statistic == Statistic::Median;
+            Vec::from_iter(figure.numbers().map(|number| (number, of_subjects(number, subjects, &cell, settings))));
+        let is_median = |one: &Cell| one.value.is_ok() && one.statistic == Statistic::Median;
         if let Some((number, _)) = all.iter().find(|(number, own)| number.is_pooled() && own.iter().any(is_median)) {
             let error = InputError::new(format!("`{number}` is asked for, but its numbers are medians of the runs"));
             return Err(error.hint("leave out `pooled.`").into());
@@ -84,8 +84,8 @@ impl Values {
         let mut relative = None;
         if !figure.baseline.is_empty() {
             let baseline = Baseline::new(&figure.baseline, settings)?;
-            let ratios = figure.y.iter().map(|number| baseline.ratios(number, subjects, &slices, &reduced, &mut notes));
-            let ratios: Vec<Vec<Reduced>> = ratios.collect::<Result<_, _>>()?;
+            let ratios = figure.y.iter().map(|number| baseline.ratios(number, subjects, &slices, &cell, &mut notes));
+            let ratios: Vec<Vec<Cell>> = ratios.collect::<Result<_, _>>()?;
             // Only a table has the numbers themselves beside their ratios, and only the ratios are drawn of a number on y.
             let has_both = figure.kind == Kind::Table || all.len() > ratios.len();
             statistic =
@@ -95,7 +95,7 @@ impl Values {
         let notes = distinct(notes.iter().map(String::as_str));
         // Whoever takes only the data must learn of a value that is withheld although runs have one.
         let is_withheld = |slice: &Slice| {
-            slice.settings.iter().zip(&reduced[&slice.query]).any(|(own, all)| {
+            slice.settings.iter().zip(&cell[&slice.query]).any(|(own, all)| {
                 matches!(all.value, Err(Gap::Failures | Gap::TooFewSamples))
                     && own.runs.iter().any(|run| run.value.number().is_some())
             })
@@ -105,13 +105,13 @@ impl Values {
     }
 
     /// What is drawn of the number with this index in `y`.
-    pub fn drawn(&self, y: usize) -> &[Reduced] {
+    pub fn drawn(&self, y: usize) -> &[Cell] {
         self.relative.as_ref().map_or(&self.absolute[y], |(_, ratios)| &ratios[y])
     }
 }
 
 /// Describes the statistic behind the points and intervals, separately for each number if they differ.
-fn statistic(all: &[(&Plotted, Vec<Reduced>)], settings: &Settings) -> String {
+fn statistic(all: &[(&Plotted, Vec<Cell>)], settings: &Settings) -> String {
     let mut kinds: BTreeMap<String, Vec<String>> = BTreeMap::new();
     all.iter().for_each(|(number, own)| kinds.entry(settings.description(own)).or_default().push(number.to_string()));
     let mut kinds = Vec::from_iter(kinds);

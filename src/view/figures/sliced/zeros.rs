@@ -3,7 +3,7 @@
 use crate::check::expectation::Narrow;
 use crate::plot::Drawing;
 use crate::plot::facets::Naming;
-use crate::plot::grids::Cell;
+use crate::plot::grids::Cell as GridCell;
 use crate::scenario::show::custom::{Abscissa, CustomFigure};
 use crate::view::figures::harms::{ZERO_LABELS, Zero, kind_of, never_note, zero_note};
 use crate::view::figures::settings::Settings;
@@ -19,7 +19,7 @@ pub(super) fn explain(drawing: &mut Drawing, figure: &CustomFigure, settings: &S
         (Vec::from_iter(of_whole_runs.filter_map(|number| kind_of(&number.column))), Vec::from_iter(&settings.list));
     drawing.notes_mut().extend(zero_note(&all, &kinds));
     let zero = |setting: u64, kind| Zero::from_setting(settings.numbered(setting as usize)?, kind);
-    let name = |cell: &mut Cell, kind| {
+    let name = |cell: &mut GridCell, kind| {
         let zero = zero(cell.setting, kind).filter(|_| cell.value == Some(0.0) && cell.detail.is_empty());
         zero.into_iter().for_each(|zero| cell.detail = ZERO_LABELS[zero.shelf()].into());
     };

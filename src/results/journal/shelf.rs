@@ -1,0 +1,87 @@
+//! Reads the rows of runs back from the lines of a journal, which lie in a file or in memory.
+
+use std::fs::File;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use dynamo_sim_data::packed_run::{line_of, with_json};
+use serde_json::Value as Json;
+
+use super::codec::{self, Codec, latencies_of, row_of};
+use super::layout::Layout;
+use super::{Checksum, TRAILER_LEN, open};
+use crate::campaign::aggregate::{Distributions, Row, Rows, UnknownValues};
+use crate::results::error::{Cause, StoredError, system};
+use crate::results::files::OutputError;
+use crate::results::line_ends::restore_line;
+use crate::results::untrusted;
+
+/// Reads the rows of a journal from disk on demand.
+#[derive(Debug)]
+pub struct Shelf {
+    path: PathBuf,
+    /// The open journal; `None` if it is opened again for each row.
+    file: Option<File>,
+    layout: Arc<Layout>,
+}
+
+impl Shelf {
+    /// Opens an existing journal. It must stay open if it is removed before its rows are read, but a process cannot
+    /// keep very many journals open.
+    ///
+    /// # Errors
+    /// The file cannot be opened.
+    pub fn open(path: &Path, codec: &Codec, stays_open: bool) -> Result<Arc<Shelf>, OutputError> {
+        let fail = |error: std::io::Error| OutputError { path: path.to_path_buf(), reason: error.to_string() };
+        let file = stays_open.then(|| untrusted::open(path)).transpose().map_err(fail)?;
+        // A journal without a readable first line has no rows, and reading it says why.
+        let schema = open(path).ok().flatten().map(|opened| opened.head.schema);
+        let layout = schema.map_or_else(|| Arc::clone(&codec.own), |schema| codec.layout(schema));
+        Ok(Arc::new(Shelf { path: path.to_path_buf(), file, layout }))
+    }
+
+    /// Parses the line at offset `at`, and returns what `pick` extracts from it.
+    fn stored<T>(&self, at: u64, pick: impl Fn(&Json, &Layout) -> Option<T>) -> Result<T, StoredError> {
+        let mut line = self.line(at).map_err(system(&self.path))?;
+        restore_line(&mut line);
+        let mut found = None;
+        with_json(&line, &mut |json| found = pick(json, &self.layout));
+        found.ok_or_else(|| Cause::ChangedMeanwhile.at(&self.path))
+    }
+
+    fn line(&self, at: u64) -> std::io::Result<Vec<u8>> {
+        match &self.file {
+            Some(file) => line_of(file, at),
+            None => line_of(&untrusted::open(&self.path)?, at),
+        }
+    }
+}
+
+impl Rows for Shelf {
+    fn row(&self, at: u64) -> Result<Row, String> {
+        Ok(self.stored(at, row_of)?.row)
+    }
+
+    fn whole_row(&self, at: u64) -> std::io::Result<Row> {
+        Ok(self.stored(at, codec::whole_row_of)?)
+    }
+
+    fn unknown(&self, at: u64) -> std::io::Result<UnknownValues> {
+        Ok(self.stored(at, row_of)?.unknown)
+    }
+
+    fn latencies(&self, at: u64) -> std::io::Result<Distributions> {
+        Ok(self.stored(at, |json, layout| latencies_of(json, layout, &row_of(json, layout)?.row))?)
+    }
+
+    fn text(&self, at: u64) -> std::io::Result<String> {
+        let read = |at| self.line(at).map_err(system(&self.path));
+        let mut line = read(at)?;
+        let mut before = read(at.saturating_sub(TRAILER_LEN as u64 + restore_line(&mut line)))?;
+        restore_line(&mut before);
+        // Verify the line first, since the text gets a new checksum that would otherwise hide damage.
+        let is_intact = Checksum::read(&before).is_some_and(|mut before| before.verify_next(&line));
+        let own = is_intact.then(|| std::str::from_utf8(&line[..line.len() - TRAILER_LEN]).ok()).flatten();
+        Ok(own.map(|own| format!("{own}}}")).ok_or_else(|| Cause::DamagedAt { byte: at }.at(&self.path))?)
+    }
+}

@@ -248,6 +248,7 @@ impl Scenario {
                 self.error("settings are ranked among those that meet the bounds, and there is no bound".into())
             );
         }
+        campaign.options.by.clone_from(&self.goal.rank_by);
         campaign.rank_by = self.order(|| Ok(campaign.loaded.clone()))?;
         if let Some(RankBy::Metric { query, .. }) = &mut campaign.rank_by {
             let parts = campaign.loaded.parts();

@@ -3,18 +3,16 @@
 use super::{Error, Job, Results, Scenario};
 use crate::results::compare::files::Differences;
 use crate::results::journal;
+use crate::results::legacy_text::rankings_from_legacy_text;
 use crate::results::provenance::Build;
 use crate::results::summary::Summary;
 use crate::view::terminal::Reproduction;
-
-/// How the order of an answer begins if `--by` has chosen it.
-const ORDERS: [&str; 4] = ["lowest ", "highest ", "fewest ", "first listed "];
 
 impl Results {
     /// `scenario` is that of [`Results::scenario`].
     pub(crate) fn reproduce(&self, scenario: Scenario) -> Result<Reproduction, Error> {
         let caveats = scenario.stored.as_ref().map_or(Vec::new(), |stored| stored.caveats.clone());
-        let (stored_digests, again) = (self.digests_by_run()?, self.simulated_again(self.with_options(scenario))?);
+        let (stored_digests, again) = (self.digests_by_run()?, self.simulated_again(self.with_options(scenario)?)?);
         let digests = again.digests_by_run()?;
         let other_runs = stored_digests.iter().filter(|(run, digest)| digests.get(run) != Some(digest));
         let is_same_build = self.manifest.provenance().build() == Build::current();
@@ -31,18 +29,26 @@ impl Results {
         Ok(Reproduction { runs, other_runs, is_same_build, differences, left_out, caveats })
     }
 
-    /// Adds `--show` and `--by`, which only the summary records.
-    fn with_options(&self, mut scenario: Scenario) -> Scenario {
+    /// Adds `--show`, `--by` and `--history`, which are no overrides.
+    fn with_options(&self, scenario: Scenario) -> Result<Scenario, Error> {
+        let scenario = scenario.history(self.store.has(super::run::HISTORY));
+        if self.manifest.format() < 13 {
+            return Ok(self.with_options_of_the_summary(scenario));
+        }
+        let request = self.manifest.request.clone().unwrap_or_default();
+        let scenario = request.show.iter().try_fold(scenario, |scenario, name| scenario.show(name))?;
+        request.by.iter().try_fold(scenario, |scenario, by| scenario.rank_by(by))
+    }
+
+    /// Earlier manifests lack the request, so it is inferred from what it has led to.
+    fn with_options_of_the_summary(&self, mut scenario: Scenario) -> Scenario {
         let (columns, answer) = match &self.summary {
             Summary::Run(run) => (&run.columns, None),
             Summary::Sweep(sweep) => (&sweep.columns, sweep.answer.as_ref()),
         };
         scenario.shown.extend(columns.iter().filter(|it| it.asked).filter_map(|it| it.query()));
-        let order = answer.and_then(|answer| answer.order.split(", then").next()).unwrap_or_default();
-        // A metric is ranked with its direction, and an axis by its name alone.
-        let names = [Some(order), ORDERS.iter().find_map(|start| order.strip_prefix(start))].into_iter().flatten();
-        let ranked = names.filter(|name| !name.is_empty()).find_map(|name| scenario.clone().rank_by(name).ok());
-        ranked.unwrap_or(scenario).history(self.store.has(super::run::HISTORY))
+        let mut names = answer.into_iter().flat_map(|answer| rankings_from_legacy_text(&answer.order));
+        names.find_map(|name| scenario.clone().rank_by(name).ok()).unwrap_or(scenario)
     }
 
     /// Only the stored runs are simulated, since a sweep may be partial, or have added seeds as they were needed.

@@ -303,7 +303,9 @@ impl Scenario {
     pub(super) fn campaign(&self) -> Result<Campaign, Error> {
         self.refuse_a_choice()?;
         let (loaded, seeds) = self.loaded()?;
-        Campaign::from_scenario(loaded, seeds).map_err(|reason| self.error(reason))
+        let mut campaign = Campaign::from_scenario(loaded, seeds).map_err(|reason| self.error(reason))?;
+        campaign.options.show = self.shown.iter().map(Query::to_string).collect();
+        Ok(campaign)
     }
 
     pub(super) fn refuse_a_choice(&self) -> Result<(), Error> {

@@ -13,7 +13,7 @@ impl Results {
     /// be larger than memory. Results of an earlier format need them immediately.
     pub fn open_lazily(path: impl AsRef<Path>) -> Result<Results, Error> {
         let stored = StoredResults::read(path.as_ref())?;
-        if !stored.declared.has_current_format() || stored.declared.shard.is_some() {
+        if stored.declared.needs_upgrade() || stored.declared.shard.is_some() {
             return Results::open(path);
         }
         Results::written(path.as_ref())
@@ -21,7 +21,7 @@ impl Results {
 
     /// `summary.json` in the current format. What an earlier format lacks is computed from its other files.
     pub fn summary_json(&self) -> Result<Vec<u8>, Error> {
-        if self.manifest.has_current_format() {
+        if !self.manifest.needs_upgrade() {
             return self.file(SUMMARY);
         }
         let json = match &self.summary {

@@ -1,6 +1,5 @@
 //! All settings of a scenario with all seeds: in memory, in a directory, or in shards that are merged.
 
-use std::collections::BTreeMap;
 use std::fmt;
 use std::ops::Deref;
 use std::path::PathBuf;
@@ -14,7 +13,7 @@ use crate::campaign::advice::sampling::Sampling;
 use crate::campaign::aggregate::Aggregate;
 use crate::campaign::plan::rounds::Rounds;
 use crate::campaign::runs::result::RunSummary;
-use crate::results::journal::Codec;
+use crate::results::journal::{Codec, Shelf};
 use crate::results::merge::{MergedRuns, join, withdraw_unpaired};
 use crate::results::ongoing::{self, OpenSweep, SET_ASIDE};
 use crate::results::provenance::Provenance;
@@ -62,8 +61,7 @@ impl Plan {
 
     /// Simulates `only` these runs in memory, or else all that are needed.
     pub(super) fn sweep_of(&self, mut only: Option<Vec<Job>>, has_long_tables: bool) -> Result<Sweep, Error> {
-        let (mut aggregate, mut texts, codec) =
-            (Aggregate::default(), BTreeMap::new(), Codec::for_campaign(&self.campaign));
+        let (mut aggregate, codec) = (Aggregate::default(), Codec::for_campaign(&self.campaign));
         let mut rounds = Rounds::default();
         while let jobs @ [_, ..] = &match &mut only {
             Some(jobs) => std::mem::take(jobs),
@@ -71,8 +69,8 @@ impl Plan {
         }[..]
         {
             self.simulate(jobs, aggregate.count(), &mut rounds, |record| {
-                texts.insert((record.kept.setting, record.kept.seed), codec.encode(&record));
-                aggregate.insert(record);
+                let line = Shelf::in_memory(&record, &codec);
+                aggregate.insert_stored(record, line, 0);
                 Ok(())
             })?;
         }
@@ -80,7 +78,8 @@ impl Plan {
             let (mut files, mut runs) =
                 (sweep.in_memory(has_long_tables).map_err(|error| Error::stored(error.to_string()))?, Vec::new());
             let provenance = Provenance::of(&self.campaign, None);
-            journal::write(&mut runs, &provenance, &codec, texts.into_values().map(Ok)).expect("memory can be written");
+            journal::write(&mut runs, &provenance, &codec, sweep.results.folded.texts())
+                .expect("memory can be written");
             files.push((journal::FINISHED, runs));
             files.push(("scenario.json", self.campaign.loaded.text.clone().into_bytes()));
             self.results(files, &sweep.results.kept.digests())

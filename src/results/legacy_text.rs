@@ -5,6 +5,15 @@ use crate::campaign::verdicts::ruling::Decision;
 use crate::check::Verdict;
 use crate::cluster::notice::{NoticeKind, NoticeKinds};
 
+/// What `--by` may have been, the likeliest first, from the order of an answer before format 13. A metric is named with its
+/// direction, and an axis without.
+pub(crate) fn rankings_from_legacy_text(order: &str) -> impl Iterator<Item = &str> {
+    let is_by_cost = order.starts_with("lowest N, then lowest R+W");
+    let order = order.split(", then").next().filter(|order| !is_by_cost && !order.is_empty());
+    let axis = ["lowest ", "highest ", "fewest ", "first listed "].iter().find_map(|start| order?.strip_prefix(start));
+    order.into_iter().chain(axis)
+}
+
 /// Recognizes notices up to version 0.6, which stored no kinds.
 pub(crate) fn kinds_from_legacy_text<'a>(notices: impl IntoIterator<Item = &'a String>) -> NoticeKinds {
     let mut kinds = NoticeKinds::default();

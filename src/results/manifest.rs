@@ -7,12 +7,13 @@ use super::provenance::{
 };
 use serde_json::Value as Json;
 
+use crate::campaign::SummaryOptions;
 use crate::campaign::advice::sampling::Sampling;
 use crate::encoding::{Named, keyed, record};
 use crate::scenario::policies::HASH_PREFIX;
 
 /// The format that this program writes. `docs/results.md` lists what each one has added.
-pub(super) const FORMAT: u64 = 12;
+pub(super) const FORMAT: u64 = 13;
 
 /// All fields of format 1.
 const FIRST_FIELDS: [&str; 7] = ["scenario_hash", "program", "set", "shard", "seeds", "digests", "files"];
@@ -60,6 +61,8 @@ record! {
         pub sampling: Option<SamplingRule> [Sparse],
         /// The series and numbers that the runs have recorded on demand. Since format 10.
         pub recorded: Vec<String> [Sparse],
+        /// The options `--by` and `--show`, if there were any. Since format 13.
+        pub(crate) request: Option<SummaryOptions> [Sparse],
         /// The hash of each other file.
         pub files: Named<String> [Sparse],
         /// The hash of the manifest without this field. Format 1 has none.
@@ -169,6 +172,11 @@ impl ManifestFile {
         Build { program: self.program.clone(), mark: self.build.as_deref().unwrap_or(unmarked).into() }
     }
 
+    /// Whether its `summary.json` lacks something that opening the results computes from their tables.
+    pub(crate) fn needs_upgrade(&self) -> bool {
+        self.format() < 12
+    }
+
     pub(crate) fn has_current_format(&self) -> bool {
         self.format() == FORMAT
     }
@@ -193,6 +201,7 @@ impl ManifestFile {
             sampling: SamplingRule::sampling(self.sampling.as_ref()),
             aliases: Vec::new(),
             recorded: self.recorded.clone(),
+            options: self.request.clone().unwrap_or_default(),
         }
     }
 
@@ -214,6 +223,7 @@ impl ManifestFile {
         }
         self.data = if runs.data.is_none() { Some(None) } else { (!data.is_empty()).then_some(Some(data)) };
         self.recorded.clone_from(&runs.recorded);
+        self.request = Some(runs.options.clone()).filter(|own| *own != SummaryOptions::default());
         self.partial = runs.partial.map(|(runs, of)| PartialRuns { runs, of });
         self.sampling = SamplingRule::from_sampling(runs.sampling, Some(runs.header.seeds));
     }

@@ -5,8 +5,8 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use crate::campaign::Campaign;
 use crate::campaign::advice::sampling::Sampling;
+use crate::campaign::{Campaign, SummaryOptions};
 use crate::scenario::policies::HASH_PREFIX;
 
 /// Marks what this source simulates and measures: a hash of the files in `tests/golden` that pin runs, metrics and stores,
@@ -102,6 +102,8 @@ pub struct Provenance {
     pub(super) aliases: Vec<String>,
     /// The series and numbers that the runs have recorded on demand.
     pub(super) recorded: Vec<String>,
+    /// Runs with other options are the same runs.
+    pub(super) options: SummaryOptions,
 }
 
 impl Provenance {
@@ -118,6 +120,7 @@ impl Provenance {
         Provenance {
             data: Some(data.collect()),
             recorded: campaign.loaded.shown.recorded(),
+            options: campaign.options.clone(),
             aliases,
             sampling: campaign.sampling,
             ..Provenance::from(header)
@@ -163,6 +166,7 @@ impl From<Header> for Provenance {
             sampling: Sampling::Fixed,
             aliases: Vec::new(),
             recorded: Vec::new(),
+            options: SummaryOptions::default(),
         }
     }
 }

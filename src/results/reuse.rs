@@ -46,7 +46,10 @@ impl EarlierRuns {
             && campaign.rank_by.is_none()
             && has_same_columns_and_figures(path, &campaign.loaded.shown);
         let header = Header { seeds: campaign.seeds, ..earlier.header };
-        if !continues || is_repeat || (Provenance { header, sampling: wanted.sampling, ..earlier }) != wanted {
+        if !continues
+            || is_repeat
+            || (Provenance { header, sampling: wanted.sampling, options: wanted.options.clone(), ..earlier }) != wanted
+        {
             return None;
         }
         stored.check(journal::FINISHED).ok()?;

@@ -46,6 +46,8 @@ const QUANTILES: [f64; 20] = [
     0.01, 0.05, 0.1, 0.2, 0.3, 0.4, 0.5, 0.6, 0.7, 0.8, 0.9, 0.95, 0.98, 0.99, 0.995, 0.998, 0.999, 0.9995, 0.9999, 1.0,
 ];
 
+type Content<'a> = Box<dyn Fn(&mut dyn Write) -> io::Result<()> + 'a>;
+
 /// A sweep that is over.
 #[derive(Clone, Copy)]
 pub struct Sweep<'a> {
@@ -76,25 +78,11 @@ impl Sweep<'_> {
     /// # Errors
     /// Which file cannot be written, and why: perhaps because the numbers of the runs cannot be read again.
     pub fn write(&self, directory: &mut RunDir, long: bool) -> Result<(), OutputError> {
-        let Results { folded: aggregate, kept, judgements, .. } = self.results;
-        let loaded = &self.campaign.loaded;
-        directory.stream("runs.csv", |out| tables::runs(loaded, aggregate, kept, judgements, out))?;
-        if long {
-            directory.stream("long.csv", |out| self.long(out).map_err(|error| error.to_string()))?;
+        let (path, keeps_journal) = (directory.path().to_path_buf(), directory.provenance().keeps_journal());
+        for (name, content) in self.contents(long, keeps_journal) {
+            directory.stream(name, |out| content(out).map_err(|error| error.to_string()))?;
         }
-        // Results without a journal always get `slices.csv`, since no other file has these values.
-        for (table, is_wanted) in [
-            (TidyTable::Slices, long || !directory.provenance().keeps_journal()),
-            (TidyTable::Series, !loaded.shown.series.is_empty()),
-        ] {
-            if is_wanted {
-                directory.stream(table.file(), |out| {
-                    table.of_sweep(loaded, aggregate, out).map_err(|error| error.to_string())
-                })?;
-            }
-        }
-        let unread = |error: io::Error| OutputError { path: directory.path().to_path_buf(), reason: error.to_string() };
-        let files = self.medians().map_err(unread)?;
+        let files = self.medians().map_err(|error| OutputError { path, reason: error.to_string() })?;
         files.iter().try_for_each(|(name, bytes)| directory.write(name, bytes))
     }
 
@@ -106,26 +94,31 @@ impl Sweep<'_> {
         self.in_memory(false).map_err(|error| error.to_string())
     }
 
-    pub(crate) fn in_memory(&self, has_long_tables: bool) -> io::Result<Vec<(&'static str, Vec<u8>)>> {
-        let Results { folded: aggregate, kept, judgements, .. } = self.results;
-        let mut runs = Vec::new();
-        tables::runs(&self.campaign.loaded, aggregate, kept, judgements, &mut runs).map_err(io::Error::other)?;
+    pub(crate) fn in_memory(&self, long: bool) -> io::Result<Vec<(&'static str, Vec<u8>)>> {
         let mut files = self.medians()?;
-        files.push(("runs.csv", runs));
-        if has_long_tables {
-            let mut long = Vec::new();
-            self.long(&mut long).map_err(|error| io::Error::other(error.to_string()))?;
-            files.push(("long.csv", long));
-        }
-        let has_series = !self.campaign.loaded.shown.series.is_empty();
-        for (table, is_wanted) in [(TidyTable::Slices, has_long_tables), (TidyTable::Series, has_series)] {
-            if is_wanted {
-                let mut text = Vec::new();
-                table.of_sweep(&self.campaign.loaded, aggregate, &mut text)?;
-                files.push((table.file(), text));
-            }
+        for (name, content) in self.contents(long, true) {
+            let mut bytes = Vec::new();
+            content(&mut bytes)?;
+            files.push((name, bytes));
         }
         Ok(files)
+    }
+
+    /// The tables that grow with the number of runs, each with the function that writes it.
+    fn contents(&self, long: bool, keeps_journal: bool) -> Vec<(&'static str, Content<'_>)> {
+        let (loaded, Results { folded: aggregate, kept, judgements, .. }) = (&self.campaign.loaded, self.results);
+        let runs: Content =
+            Box::new(|out| tables::runs(loaded, aggregate, kept, judgements, out).map_err(io::Error::other));
+        let mut all = vec![("runs.csv", runs)];
+        if long {
+            all.push(("long.csv", Box::new(|out| self.long(out))));
+        }
+        // Results without a journal always get `slices.csv`, since no other file has these values.
+        let tidy = [(TidyTable::Slices, long || !keeps_journal), (TidyTable::Series, !loaded.shown.series.is_empty())];
+        for (table, _) in tidy.into_iter().filter(|(_, is_wanted)| *is_wanted) {
+            all.push((table.file(), Box::new(move |out| table.of_sweep(loaded, aggregate, out))));
+        }
+        all
     }
 
     /// Builds the files that summarize each setting, whose size does not grow with the number of seeds.

@@ -37,7 +37,7 @@ use crate::encoding::Encoded;
 use crate::measure::metrics::{MetricOp, Stat, Unit};
 use crate::measure::{Metric, MetricValue};
 use crate::protocol::config::QuorumSettings;
-use crate::results::legacy_text::{decision_from_legacy_text, kinds_from_legacy_text};
+use crate::results::legacy_text::{decision_from_legacy_text, kinds_from_legacy_text, rankings_from_legacy_text};
 
 use crate::scenario::source::Memory;
 use crate::scenario::{Draft, Loaded};
@@ -245,7 +245,7 @@ fn recomputed_advice(sweep: &SweepFiles, loaded: Loaded, order: &str) -> Option<
     if campaign.requirements.is_empty() && origin.sampling == Sampling::Fixed {
         return None;
     }
-    let (direction, metric) = RankBy::direction(order);
+    let (direction, metric) = RankBy::direction(rankings_from_legacy_text(order).next().unwrap_or_default());
     (campaign.sampling, campaign.rank_by) = (
         origin.sampling,
         direction.zip(metric.parse().ok()).map(|(prefers_more, query)| RankBy::Metric { query, prefers_more }),

@@ -23,7 +23,6 @@ use super::runs::summaries::RunSummaries;
 use super::statistics::latencies::Percentile;
 use crate::kernel::sort;
 use crate::measure::Metric;
-use crate::measure::freshness::Freshness;
 pub use distributions::Distributions;
 pub use dynamo_sim_data::packed_run::{OUTCOMES, UnknownValues, Values};
 pub use dynamo_sim_data::run_numbers::Numbers;
@@ -117,15 +116,13 @@ pub struct Aggregate {
 }
 
 impl Aggregate {
-    /// Adds a run. Returns whether it was new; one that is there already changes nothing.
+    /// Adds a run that is in no journal, for released functions and single runs. Returns whether it was new; one that is there already changes nothing.
     pub(crate) fn insert(&mut self, record: Record) -> bool {
         let Record { kept, row, distributions } = record;
         let row = Arc::new(row);
         let run = (kept.setting, kept.seed);
         let is_new = self.take(kept, &row, &distributions, Place::Here(Arc::clone(&row)));
-        self.latencies
-            .entry(run)
-            .or_insert(Arc::new(Distributions { freshness: Freshness::default(), ..distributions }));
+        self.latencies.entry(run).or_insert(Arc::new(distributions));
         is_new
     }
 

@@ -3,6 +3,7 @@
 mod judging;
 pub(crate) mod rounds;
 
+use crate::encoding::record;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -36,6 +37,18 @@ use crate::scenario::{Loaded, build};
 /// The maximum number of runs in one campaign. A larger request is assumed to be a typing error.
 pub const MAX_RUNS: u64 = 1_000_000;
 
+record! {
+    /// The options that shape the summary of results, and change no run.
+    #[derive(Clone, PartialEq, Eq, Debug, Default)]
+    #[non_exhaustive]
+    pub struct SummaryOptions {
+        /// The ranking, as `--by` has it.
+        pub by: Option<String> [Sparse],
+        /// The numbers of `--show`.
+        pub show: Vec<String> [Sparse],
+    }
+}
+
 /// A validated plan to run each setting of a scenario with each seed.
 #[derive(Clone, Debug)]
 pub struct Campaign {
@@ -55,6 +68,8 @@ pub struct Campaign {
     pub requirements: Vec<Requirement>,
     /// The metric or axis that ranks the settings in the answer; `None` to rank by cost.
     pub(crate) rank_by: Option<RankBy>,
+    /// What the user has asked of the summary. The manifest records it, so that a replay can ask the same.
+    pub(crate) options: SummaryOptions,
     /// The computed durability and availability risks that expectations about nines need.
     risks: Arc<Risks>,
     /// Data computed for the first run and shared by the others, if there are several.
@@ -118,6 +133,7 @@ impl Campaign {
             seeds,
             sampling: Sampling::Fixed,
             rank_by: None,
+            options: SummaryOptions::default(),
             precomputed: Arc::default(),
         };
         // An invalid configuration is reported later, when its run is to be simulated.

@@ -10,19 +10,27 @@ use serde_json::Value as Json;
 use super::codec::{self, Codec, latencies_of, row_of};
 use super::layout::Layout;
 use super::{Checksum, TRAILER_LEN, open};
-use crate::campaign::aggregate::{Distributions, Row, Rows, UnknownValues};
+use crate::campaign::aggregate::{Distributions, Record, Row, Rows, UnknownValues};
 use crate::results::error::{Cause, StoredError, system};
 use crate::results::files::OutputError;
 use crate::results::line_ends::restore_line;
 use crate::results::untrusted;
 
-/// Reads the rows of a journal from disk on demand.
+/// Reads the rows of a journal on demand.
 #[derive(Debug)]
 pub struct Shelf {
     path: PathBuf,
-    /// The open journal; `None` if it is opened again for each row.
-    file: Option<File>,
+    medium: Medium,
     layout: Arc<Layout>,
+}
+
+#[derive(Debug)]
+enum Medium {
+    Open(File),
+    /// The file is opened again for each row.
+    Closed,
+    /// The line of a single run, without a checksum.
+    Memory(String),
 }
 
 impl Shelf {
@@ -37,7 +45,13 @@ impl Shelf {
         // A journal without a readable first line has no rows, and reading it says why.
         let schema = open(path).ok().flatten().map(|opened| opened.head.schema);
         let layout = schema.map_or_else(|| Arc::clone(&codec.own), |schema| codec.layout(schema));
-        Ok(Arc::new(Shelf { path: path.to_path_buf(), file, layout }))
+        Ok(Arc::new(Shelf { path: path.to_path_buf(), medium: file.map_or(Medium::Closed, Medium::Open), layout }))
+    }
+
+    /// Keeps one run in memory as a journal would, so that it reads back as it does from disk.
+    pub(crate) fn in_memory(record: &Record, codec: &Codec) -> Arc<Shelf> {
+        let (medium, layout) = (Medium::Memory(codec.encode(record)), Arc::clone(&codec.own));
+        Arc::new(Shelf { path: super::FINISHED.into(), medium, layout })
     }
 
     /// Parses the line at offset `at`, and returns what `pick` extracts from it.
@@ -50,9 +64,10 @@ impl Shelf {
     }
 
     fn line(&self, at: u64) -> std::io::Result<Vec<u8>> {
-        match &self.file {
-            Some(file) => line_of(file, at),
-            None => line_of(&untrusted::open(&self.path)?, at),
+        match &self.medium {
+            Medium::Open(file) => line_of(file, at),
+            Medium::Closed => line_of(&untrusted::open(&self.path)?, at),
+            Medium::Memory(text) => Ok(text.clone().into_bytes()),
         }
     }
 }
@@ -75,6 +90,9 @@ impl Rows for Shelf {
     }
 
     fn text(&self, at: u64) -> std::io::Result<String> {
+        if let Medium::Memory(text) = &self.medium {
+            return Ok(text.clone());
+        }
         let read = |at| self.line(at).map_err(system(&self.path));
         let mut line = read(at)?;
         let mut before = read(at.saturating_sub(TRAILER_LEN as u64 + restore_line(&mut line)))?;

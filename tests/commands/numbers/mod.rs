@@ -2,6 +2,7 @@
 
 mod bounds;
 mod histories;
+mod one_road;
 mod one_value;
 mod series;
 mod show;

@@ -1,0 +1,171 @@
+//! A sweep gives the same results in memory, on disk, from shards, resumed and replayed.
+
+use dynamo_sim::measure::Metric;
+use dynamo_sim::{Coverage, Destination, Existing, Results, Scenario, Shard};
+
+use crate::common::{Dice, copy_of, folder, one_line, printed, root};
+
+fn files(results: &Results) -> Vec<(String, String)> {
+    let text = |name: &str| String::from_utf8_lossy(&results.file(name).unwrap()).into_owned();
+    let mut all = Vec::from_iter(results.file_names().map(|name| (name.to_string(), text(name))));
+    all.sort();
+    all
+}
+
+#[track_caller]
+fn assert_one_road(scenario: &Scenario, case: &str) {
+    let (plan, folder) = (scenario.validate().expect(case), folder(&[]));
+    let on_disk = files(&plan.sweep_into(folder.join("disk")).unwrap());
+    let shards = [1, 2].map(|number| {
+        let path = folder.join(&format!("shard-{number}"));
+        plan.shard_into(Shard::new(number, 2).unwrap(), &path).unwrap();
+        path
+    });
+    // The first lines of a finished journal are what a killed sweep would have left.
+    folder.write(
+        "resumed/journal.partial",
+        String::from_iter(folder.read("disk/journal.jsonl").split_inclusive('\n').take(3)),
+    );
+    let roads = [
+        ("in memory", plan.sweep()),
+        ("from shards", plan.merge(&shards, Coverage::Complete, folder.join("merged"))),
+        ("resumed", plan.sweep_into(Destination::new(folder.join("resumed")).existing(Existing::Resume))),
+    ];
+    for (road, sweep) in roads {
+        let own = files(&sweep.unwrap());
+        assert!(own.iter().map(|(name, _)| name).eq(on_disk.iter().map(|(name, _)| name)), "{case}, {road}");
+        // The manifest differs whenever another file does.
+        for ((name, own), (_, stored)) in own.iter().zip(&on_disk).rev() {
+            let first = own.lines().zip(stored.lines()).find(|(own, stored)| own != stored);
+            assert!(own == stored, "{case}, {road}: {name} has {first:?}");
+        }
+    }
+    let said = one_line(&printed(&folder.run("replay disk --details")));
+    assert!(said.contains("✓ Reproduced"), "{case}: {said}");
+}
+
+fn handed(name: &str) -> Scenario {
+    Scenario::load(root().join("tests/data/numbers").join(name)).unwrap()
+}
+
+#[test]
+fn a_bound_on_freshness_has_one_verdict() {
+    let scenario = handed("busy.json").axis("r", "r", [1, 2]).unwrap().seeds(6);
+    assert_one_road(&scenario.require("fresh_at(5ms)>96%").unwrap(), "busy.json");
+}
+
+#[test]
+fn an_axis_named_like_a_word_of_the_answer_is_not_taken_for_a_ranking() {
+    assert_one_road(&handed("named.json"), "named.json");
+    assert_one_road(&handed("named.json").rank_by("R").unwrap(), "named.json by R");
+}
+
+#[test]
+fn results_that_did_not_record_their_ranking_replay_with_it() {
+    let folder = copy_of(&["numbers"]);
+    for by in ["", "--by N", "--by get.latency.p50"] {
+        folder.ok(&format!("sweep named.json --show hints.created {by} -o old --force"));
+        crate::common::reseal(&folder.join("old"), |manifest| {
+            manifest["format"] = 12.into();
+            manifest.as_object_mut().unwrap().shift_remove("request");
+        });
+        folder.exits("replay old", 0, &["✓ Reproduced"]);
+    }
+}
+
+/// A small sweep with a fault, and with a bound, a ranking and a column on drawn numbers.
+fn drawn(seed: u64) -> (Scenario, String) {
+    let mut dice = Dice::new(seed);
+    let text = format!(
+        r#"{{ "version": 2, "duration": "600ms", "settle": "{}",
+      "cluster": {{ "nodes": 4, "replication": {{ "w": {}, "quorum": "{}" }}, "read_repair": "{}" }},
+      "network": {{ "within_region": {{ "exponential": {{ "mean": "2ms" }} }} }},
+      "clients": [ {{ "name": "app", "rate": "200/s", "keys": 5, "timeout": "100ms", "mix": {{ "get": 2, "put": 1 }} }},
+        {{ "name": "probe", "rate": "50/s", "keys": "new", "key_prefix": "p", "mix": {{ "write_then_read": 1 }} }} ],
+      "script": [ {{ "name": "away", "at": "200ms", "for": "200ms", "{}": "n2" }} ],
+      "sweep": {{ "seeds": 5, "axes": {{ "r": [1, 3] }} }} }}"#,
+        dice.pick(&["0s", "1s"]),
+        dice.between(1, 3),
+        dice.pick(&["strict", "sloppy"]),
+        dice.pick(&["on", "off"]),
+        dice.pick(&["crash", "pause"]),
+    );
+    let scenario = Scenario::from_text(&text).unwrap();
+    let rare = ["fresh_at(3ms)", "visibility.p90", "stale.age.p50", "get.latency.p95"].map(String::from);
+    let usual = Vec::from_iter(Metric::all().iter().map(Metric::to_string));
+    let mut number = || {
+        loop {
+            let all = dice.pick(&[&rare[..], &usual, &usual]);
+            let name = dice.pick(all) + dice.pick(&["", "", " in away", " of app", " in after of probe"]);
+            if scenario.clone().show(&name).is_ok_and(|shown| shown.validate().is_ok()) {
+                return name;
+            }
+        }
+    };
+    loop {
+        let [bounded, ranked, shown] = [number(), number(), number()];
+        let bounds = ["< 5ms", "> 90%", "< 100", "< 1kB"].map(|limit| format!("{bounded} {limit}"));
+        let with = |bound: &String| {
+            let all = scenario.clone().require(bound).ok()?.rank_by(&ranked).ok()?.show(&shown).ok()?;
+            all.validate()
+                .is_ok()
+                .then(|| (all, format!("draw {seed}: --require '{bound}' --by '{ranked}' --show '{shown}'")))
+        };
+        if let Some(found) = bounds.iter().find_map(with) {
+            return found;
+        }
+    }
+}
+
+fn assert_drawn(seeds: std::ops::Range<u64>) {
+    seeds.map(drawn).for_each(|(scenario, case)| assert_one_road(&scenario, &case));
+}
+
+#[test]
+fn drawn_sweeps_have_one_road() {
+    assert_drawn(0..2);
+}
+
+#[test]
+#[ignore = "slow"]
+fn many_drawn_sweeps_have_one_road() {
+    assert_drawn(2..40);
+}
+
+/// The examples whose three seeds take more than a second.
+const LONG_EXAMPLES: [&str; 26] = [
+    "ablations",
+    "background-work",
+    "black-friday",
+    "curves",
+    "fan-out",
+    "figure-4",
+    "figure-6",
+    "hints-wake-up",
+    "join-under-load",
+    "node-dies",
+    "nrw-tradeoff",
+    "order-statistics",
+    "paper-figure-4",
+    "paper-figure-5",
+    "paper-figure-6",
+    "paper-versions",
+    "pbs-lnkd-disk",
+    "pbs-lnkd-ssd",
+    "pbs-wan",
+    "pbs-ymmr",
+    "presets",
+    "quickstart",
+    "quorum-choice",
+    "table-2",
+    "write-buffer",
+    "zone-down",
+];
+
+#[test]
+#[ignore = "slow"]
+fn the_short_examples_have_one_road() {
+    for name in Scenario::examples().filter(|name| !LONG_EXAMPLES.contains(name)) {
+        assert_one_road(&Scenario::example(name).unwrap().seeds(3), name);
+    }
+}

@@ -1,18 +1,12 @@
 //! The paths and names that released versions had. New code uses the items that these point to.
 //!
-//! Each module here but the adapter is named after the module that re-exports its contents.
+//! Each module here but the adapter and its shapes is named after the module that re-exports its contents.
 
 #![allow(deprecated, reason = "these are the released entry points")]
 
 #[cfg_attr(test, deprecated = "today's code has today's types; only released functions convert")]
 pub(crate) mod adapter;
-
-/// The type of the released field `Campaign::wanted`.
-pub type CampaignChecks = adapter::runs::Wanted;
-
-/// Where a collection of runs keeps their released shape, once a released method has lent it out.
-#[expect(clippy::disallowed_types, reason = "a cache of one value, and no global state")]
-pub(crate) type KeptCache = std::sync::OnceLock<Vec<std::sync::Arc<adapter::runs::Kept>>>;
+pub(crate) mod shapes;
 
 pub mod campaign {
     pub use self::play::{Kept, KeptRuns, Played, Wanted, play};

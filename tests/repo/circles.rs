@@ -154,6 +154,18 @@ fn the_campaign_has_floors_and_no_circle_of_more_than_four_files() {
 }
 
 #[test]
+fn the_released_shapes_that_the_campaign_holds_do_not_lead_back_to_it() {
+    let of_released = |path: &Module| path.starts_with(&["crate".into(), "released".into()]);
+    let held = Vec::from_iter(
+        rust_files_below("src/campaign").iter().flat_map(|file| paths_of(&read(file))).filter(of_released),
+    );
+    assert!(!held.is_empty() && held.iter().all(|path| path[2] == "shapes"), "{held:?}");
+    for path in paths_of(&read("src/released/shapes.rs")) {
+        assert!(path[0] == "std" || ["check", "measure"].contains(&path[1].as_str()), "{path:?}");
+    }
+}
+
+#[test]
 fn the_scanner_reads_nested_imports_and_paths_in_expressions() {
     let text = "//! crate::a\nuse crate::b::{c, d::{e, f}};\nfn g() { super::h::i(); }";
     let paths = Vec::from_iter(paths_of(text).iter().map(|path| path.join(" ")));

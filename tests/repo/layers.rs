@@ -54,9 +54,9 @@ const AUDITED: &[&str] = &[
 
 /// The fields that only released methods fill and read, and the reader of the old journals.
 const REACH_RELEASED: &[(&str, &str)] = &[
-    ("campaign/plan/mod.rs", "crate::released::CampaignChecks"),
-    ("campaign/aggregate/mod.rs", "crate::released::KeptCache"),
-    ("campaign/runs/summaries.rs", "crate::released::KeptCache"),
+    ("campaign/plan/mod.rs", "crate::released::shapes::Wanted"),
+    ("campaign/aggregate/mod.rs", "crate::released::shapes::KeptCache"),
+    ("campaign/runs/summaries.rs", "crate::released::shapes::KeptCache"),
     ("results/journal/formats_to_13.rs", "crate::released::adapter::facts"),
 ];
 

@@ -112,7 +112,7 @@ pub struct Aggregate {
     /// Whether any row has client groups. This flag and `has_notices` let callers skip reading the rows.
     pub(crate) has_groups: bool,
     pub(crate) has_notices: bool,
-    pub(crate) released: crate::released::KeptCache,
+    pub(crate) released: crate::released::shapes::KeptCache,
 }
 
 impl Aggregate {

@@ -59,7 +59,7 @@ pub struct Campaign {
     /// What each run must evaluate for the expectations.
     pub(crate) checks: Arc<Checks>,
     /// `checks` in the shape of released versions. Only their functions fill it and read it.
-    pub wanted: crate::released::CampaignChecks,
+    pub wanted: crate::released::shapes::Wanted,
     /// First and last seed.
     pub seeds: (u64, u64),
     /// How many of these seeds each setting gets.

@@ -22,7 +22,7 @@ pub struct RunSummaries {
     runs: Vec<Arc<RunSummary>>,
     /// The setting and the seed of each run that violates an expectation. A judgement names only the first.
     pub(crate) violating: BTreeSet<(u32, u64)>,
-    pub(crate) released: crate::released::KeptCache,
+    pub(crate) released: crate::released::shapes::KeptCache,
 }
 
 impl RunSummaries {

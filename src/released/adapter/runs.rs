@@ -1,6 +1,6 @@
 //! One run in its released shapes.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::facts::{carried_by, carrier, from_answer, to_answer};
@@ -17,15 +17,8 @@ use crate::cluster::outcome::RunEnd;
 use crate::kernel::time::SimTime;
 use crate::measure::{Measured, MetricValue};
 use crate::protocol::coverage::Coverage;
+pub use crate::released::shapes::{Kept, Wanted};
 use crate::scenario::Loaded;
-
-/// `Checks`, with the facts among the queries.
-#[derive(Clone, PartialEq, Debug, Default)]
-pub struct Wanted {
-    pub queries: BTreeSet<Query>,
-    pub properties: BTreeSet<Property>,
-    pub marks: bool,
-}
 
 impl Wanted {
     pub fn of(expectations: &[Expectation]) -> Wanted {
@@ -122,18 +115,6 @@ impl Played {
     pub(super) fn today(&self) -> RunResult {
         self.clone().into_today()
     }
-}
-
-/// `RunSummary`, with answers and findings in the order of a [`Wanted`].
-#[derive(Clone, PartialEq, Debug)]
-pub struct Kept {
-    pub setting: u32,
-    pub seed: u64,
-    pub digest: u128,
-    pub broken_step: Option<String>,
-    pub answers: Vec<MetricValue>,
-    pub findings: Vec<Finding>,
-    pub failed: Option<String>,
 }
 
 impl Kept {

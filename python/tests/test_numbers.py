@@ -1,5 +1,8 @@
 """Numbers by window and group, and over time."""
 
+import csv
+from pathlib import Path
+
 import pytest
 
 import dynamo_sim
@@ -33,3 +36,11 @@ def test_series_are_the_same_through_dask(threaded_client):
     assert len(here.series) == 3 * 2 * 3
     assert here.files["series.csv"] == there.files["series.csv"]
     assert there.figure(y="get.count", x="client", window="late").data["y"] == [80, 20]
+
+
+def test_each_kind_of_cell_has_the_text_of_the_screen(tmp_path):
+    data = Path(__file__).parents[2] / "tests/data/numbers"
+    sweep = dynamo_sim.sweep(data / "cells.json", overrides={"sweep.axes": {"cluster.hints": ["on", "off"]}})
+    for row in csv.DictReader((data / "cells.csv").read_text(encoding="utf-8").splitlines()):
+        table = sweep.figure(y=row["number"], kind="table").save(tmp_path / "table.md")
+        assert f"| on | {row['text']}" in table.read_text(encoding="utf-8"), row["kind"]

@@ -5,6 +5,7 @@
 
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
+use crate::campaign::statistics::cell::{Cell, Gap, Statistic};
 use std::io;
 
 use crate::campaign::advice::Advice;
@@ -93,14 +94,21 @@ impl PhaseKind {
 
 impl Phase {
     /// A percentile, if it has a value or failures reach it.
-    pub(crate) fn latency(&self, op: MetricOp, stat: Stat) -> Option<&PhaseLatency> {
+    fn latency(&self, op: MetricOp, stat: Stat) -> Option<&PhaseLatency> {
         self.stored(op, stat).filter(|one| one.value.or(one.failed).is_some())
     }
 
-    /// As [`Phase::latency`]. A median stands in for a tail that has too few samples, so failures in the tail replace it.
-    pub(crate) fn shown_latency(&self, op: MetricOp, stat: Stat) -> Option<&PhaseLatency> {
+    /// The cell of a percentile. A median stands in for a tail that has too few samples, so failures in the tail replace it.
+    pub(crate) fn cell(&self, op: MetricOp, stat: Stat) -> Cell {
         let failing = self.latency(op, Stat::P99).filter(|tail| stat == Stat::P50 && tail.failed.is_some());
-        failing.or_else(|| self.latency(op, stat))
+        match failing.or_else(|| self.stored(op, stat)) {
+            Some(&PhaseLatency { failed: Some(share), .. }) => Cell::failing(share),
+            Some(&PhaseLatency { value: Some(ms), low, high, .. }) => {
+                Cell::new((ms, low.map(|low| (low, high.unwrap_or(f64::INFINITY)))), Statistic::Pooled)
+            }
+            Some(_) => Cell::gap(Gap::TooFewSamples, Statistic::Pooled),
+            None => Cell::gap(Gap::NoData, Statistic::Pooled),
+        }
     }
 
     /// Whether writes fail in the tail although their own level may not be the cause.
@@ -130,19 +138,8 @@ pub(crate) fn find(all: &[Phase], setting: usize, is_from_fault: bool) -> Option
     own.into_iter().find(|one| (one.kind == PhaseKind::FromFault) == is_from_fault)
 }
 
-/// The percentile to show without the fault or from it on. It is the same for both, unless that would be the median: a short
-/// time before the fault must not hide the tail under it.
-pub(crate) fn shown_percentile<'a>(
-    phases: impl Iterator<Item = &'a Phase> + Clone,
-    is_from_fault: bool,
-    op: MetricOp,
-) -> Option<Stat> {
-    let common = common_percentile(phases.clone(), op).filter(|stat| *stat != Stat::P50);
-    common.or_else(|| common_percentile(phases.filter(|one| (one.kind == PhaseKind::FromFault) == is_from_fault), op))
-}
-
-/// The highest percentile among those that the most of these phases have.
-fn common_percentile<'a>(phases: impl Iterator<Item = &'a Phase> + Clone, op: MetricOp) -> Option<Stat> {
+/// The highest percentile among those that the most of these phases have. Phases are compared, so they share one.
+pub(crate) fn common_percentile<'a>(phases: impl Iterator<Item = &'a Phase> + Clone, op: MetricOp) -> Option<Stat> {
     let known = STATS.map(|stat| (phases.clone().filter(|one| one.latency(op, stat).is_some()).count(), stat));
     known.into_iter().rev().max_by_key(|(count, _)| *count).filter(|(count, _)| *count > 0).map(|(_, stat)| stat)
 }

@@ -74,6 +74,11 @@ impl Table {
         pairs.map(|pair| &pair[0]).chain(self.header.iter().filter(is_total)).cloned().collect()
     }
 
+    /// The place of a column.
+    pub(crate) fn index(&self, column: &str) -> Option<usize> {
+        self.column_indices.get(column).copied()
+    }
+
     /// Whether it has a column.
     pub fn has(&self, column: &str) -> bool {
         self.header.iter().any(|name| name == column)
@@ -101,6 +106,11 @@ impl<'a> Row<'a> {
     /// The number of a cell, if it holds one.
     pub fn number(&self, column: &str) -> Option<f64> {
         self.text(column).parse().ok()
+    }
+
+    /// The number of the cell at a place that [`Table::index`] has given.
+    pub(crate) fn number_at(&self, index: usize) -> Option<f64> {
+        self.cells.get(index)?.parse().ok()
     }
 
     /// The number in each cell, in order; `None` for a cell that holds no number.
@@ -162,6 +172,13 @@ pub struct SweepFiles {
     /// The window that `windows` and the harms were narrowed to, for figures.
     pub window: Option<String>,
     pub(crate) store: Store,
+}
+
+impl SweepFiles {
+    /// The number of runs, also of those in which the simulator failed.
+    pub(crate) fn run_count(&self) -> usize {
+        self.runs.rows.len()
+    }
 }
 
 /// Columns that hold texts, besides those of axes.

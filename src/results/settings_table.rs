@@ -28,13 +28,11 @@ use crate::check::expectation::{Narrow, Query};
 use crate::encoding::{keyed, record};
 use crate::kernel::sort;
 use crate::measure::Metric;
-use crate::measure::metrics::{Distribution, MetricOp, Stat, Unit};
+use crate::measure::metrics::{MetricOp, Stat, Unit};
 use crate::scenario::Loaded;
 
 /// A metric distinguishes settings if its greatest value is at least this multiple of its least.
 const DISTINCT_RATIO: f64 = 1.25;
-/// A smaller share of failures is not mentioned beside a latency.
-pub(crate) const FAILED_MIN: f64 = 0.01;
 /// If as many columns tell the settings apart, a further one is added only for the mechanism that an axis sets.
 const TELLING_ENOUGH: usize = 3;
 
@@ -66,7 +64,7 @@ record! {
 }
 
 record! {
-    /// One number of a setting, in the unit of its metric. It has no field if there are no data.
+    /// A cell as files have it, in the unit of its metric. It has no field if there are no data.
     #[derive(Clone, Copy, PartialEq, Debug, Default)]
     #[non_exhaustive]
     pub struct StoredCell {
@@ -90,6 +88,10 @@ record! {
         pub at_least: Option<f64> [Sparse],
         /// The runs in which the time had not ended, unless that is so in all.
         pub runs_unfinished: Option<usize> [Sparse],
+        /// Whether the runs had too few samples for it. This and the next field exist since format 13.
+        pub too_few: bool [Sparse],
+        /// Whether none of the events happened that it describes.
+        pub no_event: bool [Sparse],
     }
 }
 
@@ -126,33 +128,59 @@ impl Column {
     pub(crate) fn query(&self) -> Option<Query> {
         Query::as_written(&format!("{} {}", self.of, self.narrowed)).ok()
     }
+
+    /// The cell of a setting. Files have no intervals.
+    pub(crate) fn cell(&self, setting: usize) -> Cell {
+        let own = self.cells.get(setting).copied().unwrap_or_default();
+        own.cell(match self.average {
+            Average::Median => Statistic::Median,
+            Average::Mean => Statistic::Mean,
+            Average::Verdict | Average::Precise | Average::Pooled => Statistic::Pooled,
+        })
+    }
 }
 
 impl StoredCell {
-    pub(crate) fn from_cell(metric: &Metric, cell: &Cell) -> StoredCell {
-        let runs_unfinished = Some(cell.runs_unfinished).filter(|runs| *runs > 0);
-        let Ok(value) = cell.value else {
-            let is = |gap| cell.value == Err(gap);
-            return StoredCell {
-                never: is(Gap::Never),
-                at_least: cell.least,
-                runs_unfinished: runs_unfinished.filter(|_| is(Gap::Never)),
-                off: is(Gap::Off),
-                failed: is(Gap::Failures).then_some(cell.failed),
-                ..StoredCell::default()
-            };
-        };
-        let (lowest_seed, highest) = cell.range.filter(|_| cell.are_seeds_apart).unzip();
-        let ranks_failures_last = metric.quantile().is_some() && cell.statistic == Statistic::Pooled;
-        let includes_failed = metric.distribution().is_some_and(Distribution::has_failures) && !ranks_failures_last;
+    pub(crate) fn from_cell(cell: &Cell) -> StoredCell {
+        let is = |gap| cell.value == Err(gap);
+        let (lowest_seed, highest) = cell.range.filter(|_| cell.are_seeds_apart && cell.value.is_ok()).unzip();
         StoredCell {
-            value: Some(value),
+            value: cell.value.ok(),
+            never: is(Gap::Never),
+            failed: cell.failures(),
+            reach: None,
+            off: is(Gap::Off),
             lowest_seed,
             highest_seed: highest.filter(|value| value.is_finite()),
-            includes_failed: Some(cell.failed).filter(|share| includes_failed && *share >= FAILED_MIN),
-            runs_without: Some(cell.runs_without).filter(|runs| *runs > 0),
-            runs_unfinished,
-            ..StoredCell::default()
+            includes_failed: cell.includes_failed.filter(|_| cell.value.is_ok()),
+            runs_without: Some(cell.runs_without).filter(|runs| *runs > 0 && cell.value.is_ok()),
+            at_least: cell.least,
+            runs_unfinished: Some(cell.runs_unfinished)
+                .filter(|runs| *runs > 0 && (cell.value.is_ok() || is(Gap::Never))),
+            too_few: is(Gap::TooFewSamples),
+            no_event: is(Gap::NoEvent),
+        }
+    }
+
+    pub(crate) fn cell(&self, statistic: Statistic) -> Cell {
+        let gaps = [
+            (self.failed.is_some(), Gap::Failures),
+            (self.never, Gap::Never),
+            (self.off, Gap::Off),
+            (self.no_event, Gap::NoEvent),
+            (self.too_few, Gap::TooFewSamples),
+        ];
+        let gap = gaps.into_iter().find(|(is_it, _)| *is_it).map_or(Gap::NoData, |(_, gap)| gap);
+        Cell {
+            value: self.value.ok_or(gap),
+            range: self.lowest_seed.map(|lowest| (lowest, self.highest_seed.unwrap_or(f64::INFINITY))),
+            are_seeds_apart: self.lowest_seed.is_some(),
+            failed: self.failed.or(self.includes_failed).unwrap_or(0.0),
+            includes_failed: self.includes_failed,
+            runs_without: self.runs_without.unwrap_or(0),
+            least: self.at_least,
+            runs_unfinished: self.runs_unfinished.unwrap_or(0),
+            ..Cell::gap(gap, statistic)
         }
     }
 
@@ -323,7 +351,7 @@ impl Columns<'_> {
             bounds.filter(|(query, _)| !is_harm(query) || query.metric.unit() != Unit::Count).unzip();
         for ((query, (at, limit)), mut own) in queries.iter().zip(bounds).zip(self.columns_of(&queries)?) {
             // No run measures nines, and a sampled run knows only its failures.
-            let is_empty = own.cells.iter().all(|cell| *cell == StoredCell::default());
+            let is_empty = own.cells.iter().all(|cell| StoredCell { too_few: false, ..*cell } == StoredCell::default());
             for setting in answer.settings.iter().filter(|_| is_empty) {
                 let BoundFit { value, failed, .. } = setting.bounds[at];
                 own.cells[setting.setting] =
@@ -407,15 +435,7 @@ impl Columns<'_> {
         let pooled = |query: &Query| {
             let wanted = Percentile::from_query(query)?;
             let all = self.results.advice.pooled.iter().map(|own| own.iter().find(|one| one.percentile == wanted));
-            let all = all.map(|one| {
-                one.map(|one| {
-                    if one.has_samples() {
-                        one.cell
-                    } else {
-                        Cell::gap(Gap::TooFewSamples, Statistic::Pooled).with_failures(&query.metric, one.cell.failed)
-                    }
-                })
-            });
+            let all = all.map(|one| one.map(|one| one.cell));
             Some(Column::from_cells(query, &all.collect::<Option<Vec<_>>>()?))
         };
         let others = Vec::from_iter(queries.iter().filter(|query| pooled(query).is_none()).cloned());

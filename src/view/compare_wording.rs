@@ -1,10 +1,13 @@
 //! Puts a comparison into words that the terminal and the CI reports share.
 
+use super::cell::{NO_DATA, ZERO_LABELS, in_brackets, shelf, text};
 use crate::campaign::harms::CheckHarmKind;
 use crate::check::Property;
 use crate::measure::Metric;
 use crate::measure::wording::{brief, count, counted, duration, list, share};
 use crate::results::compare::{Change, ChangeVerdict, Changes};
+use crate::results::numbers::{Statistic, Zero};
+use crate::results::settings_table::StoredCell;
 
 /// The verdict in one sentence.
 pub(super) fn answer(changes: &Changes) -> String {
@@ -85,21 +88,26 @@ pub(super) fn changed_and_unchanged_rows(changes: &Changes) -> (Vec<&Change>, Ve
 
 /// The name of a row, its old and new value, and its verdict.
 pub(super) fn cells(row: &Change) -> [String; 4] {
-    let value = |value: Option<f64>, runs: Option<usize>, is_guaranteed: bool| match (value, runs) {
-        (None, _) if is_guaranteed && row.unit == "guarantee" => "guaranteed".into(),
-        (_, Some(0)) if is_guaranteed => "never".into(),
-        (Some(rate), None) if row.unit == "per_s" => format!("{}/s", brief(rate)),
-        (Some(mean), Some(runs @ 1..)) if row.unit == "count" => {
-            format!("{} in {}", count((mean * row.seeds as f64).round() as u64), counted(runs, "run"))
+    let number = |value: f64| match &row.unit[..] {
+        "per_s" => format!("{}/s", brief(value)),
+        "number" | "count" => brief(value),
+        "fraction" => share(value),
+        _ => duration(value),
+    };
+    let value = |value: Option<f64>, stored: Option<StoredCell>, runs: Option<usize>, is_guaranteed: bool| {
+        let zero = if is_guaranteed { Zero::Guaranteed } else { Zero::Unseen { runs: row.seeds } };
+        match (stored.map(|stored| stored.cell(Statistic::Pooled)), value, runs) {
+            (Some(cell), ..) => text(&cell, &number) + &in_brackets(&cell, &number),
+            (_, None, _) if is_guaranteed && row.unit == "guarantee" => "guaranteed".into(),
+            (.., Some(0)) => ZERO_LABELS[shelf(zero)].into(),
+            (_, None, _) => NO_DATA.into(),
+            (_, Some(f64::INFINITY), _) => "not over".into(),
+            (_, Some(mean), Some(runs)) if row.unit == "count" => {
+                format!("{} in {}", count((mean * row.seeds as f64).round() as u64), counted(runs, "run"))
+            }
+            (_, Some(value), Some(runs)) if row.seeds > 1 => format!("{} in {}", number(value), counted(runs, "run")),
+            (_, Some(value), _) => number(value),
         }
-        (None, _) => "–".into(),
-        (Some(f64::INFINITY), _) => "not over".into(),
-        (Some(number), None) if row.unit == "number" => brief(number),
-        (Some(fraction), None) if row.unit == "fraction" => share(fraction),
-        (Some(ms), None) => duration(ms),
-        (_, Some(0)) => "0".into(),
-        (Some(fraction), _) if row.seeds == 1 => share(fraction),
-        (Some(fraction), Some(runs)) => format!("{} in {}", share(fraction), counted(runs, "run")),
     };
     let separator = match row.reason.as_str() {
         "" => "",
@@ -108,8 +116,8 @@ pub(super) fn cells(row: &Change) -> [String; 4] {
         _ => "; ",
     };
     let verdict = format!("{}{separator}{}", row.verdict.words(), row.reason);
-    let old = value(row.old, row.old_runs_with, row.old_guaranteed);
-    [name(row), old, value(row.new, row.new_runs_with, row.new_guaranteed), verdict]
+    let old = value(row.old, row.old_cell, row.old_runs_with, row.old_guaranteed);
+    [name(row), old, value(row.new, row.new_cell, row.new_runs_with, row.new_guaranteed), verdict]
 }
 
 /// The commands that repeat the worst runs of these rows, each once.

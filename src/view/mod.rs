@@ -4,6 +4,7 @@
 
 mod cases;
 mod caveats;
+mod cell;
 pub(crate) mod check;
 pub mod check_wording;
 pub(crate) mod ci;

@@ -105,7 +105,7 @@ fn the_status_of_choose_says_whether_some_setting_meets_the_bounds() {
     place.exits(
         "choose quick.json --require get.latency.p999<1s --budget 6 -o few",
         3,
-        &["may have missed rare slow operations", "more seeds (--budget) may decide"],
+        &["too few samples: 620 of 10,000; add seeds"],
     );
     place.exits(
         "choose quick.json --require recovery.time<1s -o none --details",

@@ -13,7 +13,7 @@ use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
 use crate::common::{Folder, Table, copy, folder, root};
 
 /// The folders of `tests/released`.
-const RELEASES: [&str; 19] = [
+const RELEASES: [&str; 20] = [
     "be0eea6",
     "1b82a3f",
     "format-3",
@@ -33,6 +33,7 @@ const RELEASES: [&str; 19] = [
     "a26844c",
     "format-12",
     "e9d9a48",
+    "format-13",
 ];
 const MERGE: &str = "merge stored.json shard-1-of-2 shard-2-of-2 -o merged";
 const RESUME: &str = "sweep stored.json --seeds 1..5000 --resume -o interrupted";

@@ -3,5 +3,5 @@
 mod advice_figures;
 mod diagrams;
 mod exports;
-mod page;
+pub mod page;
 mod plot;

@@ -374,6 +374,43 @@ fn the_views_of_runs_and_sweeps_get_only_stored_results() {
     assert!(wrong.is_empty(), "store it in `results::summary`, and show that:\n{}", wrong.join("\n"));
 }
 
+/// The ways to the numbers of single runs and to the rows of a sweep's tables, from which a view could compute its own.
+const ROWS: &[&str] = &[
+    ".runs.rows(",
+    ".runs.header(",
+    ".settings.rows(",
+    ".windows.rows(",
+    ".differences.rows(",
+    ".latency.rows(",
+    ".histograms",
+    "own.runs",
+    "each_run(",
+    "RunPart",
+    "buckets::Buckets",
+    "stored_median",
+    "reduce(&",
+];
+
+#[test]
+fn views_and_rankings_read_cells_and_distributions() {
+    let mut files = rust_files_below("src/view");
+    files.extend(["ranking.rs", "answer.rs"].map(|file| root().join("src/campaign/advice").join(file)));
+    let found = |file: &Path, words: &[&str]| {
+        // A chain of calls may span lines.
+        let code: String = read(file).lines().map(|line| line.split("//").next().unwrap().trim()).collect();
+        let code = code.split("#[cfg(test)]mod tests").next().unwrap().to_owned();
+        Vec::from_iter(words.iter().filter(|one| code.contains(*one)).map(|one| format!("{}: {one}", file.display())))
+    };
+    let wrong = Vec::from_iter(files.iter().flat_map(|file| found(file, ROWS)));
+    assert!(wrong.is_empty(), "ask `results::numbers` for a cell:\n{}", wrong.join("\n"));
+    assert!(found(Path::new("src/results/numbers/tables.rs"), ROWS).len() > 2, "the test finds them where they belong");
+    // A script would need the columns of the files to choose a statistic.
+    for script in ["page.js", "chooser.js", "numbers.js"] {
+        let columns = ["pooled.", "latency_ok", "DATA.tables", ".average"];
+        assert_eq!(found(&Path::new("src/view/page").join(script), &columns), [""; 0]);
+    }
+}
+
 #[test]
 fn the_import_scanner_recognizes_every_form_of_use() {
     assert_eq!(named("crate::", "use crate::kernel::time::SimTime;"), ["kernel"]);

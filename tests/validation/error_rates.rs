@@ -69,8 +69,8 @@ impl Study {
             draws.shuffle(&mut places);
             places[..seeds].sort_unstable();
             let own = |runs: &Vec<Sample>| places[..seeds].iter().map(|place| runs[*place].clone()).collect();
-            let evidence =
-                Evidence { settings: pool.evidence.settings.iter().map(own).collect(), ..Evidence::default() };
+            let mut evidence = Evidence::new(0);
+            evidence.settings = pool.evidence.settings.iter().map(own).collect();
             let frontier = Frontier::of(&pool.contenders, &evidence).filter(|frontier| frontier.conclusive);
             frontier.expect("they are compared").dominated.iter().any(|one| settings.contains(&one.setting))
         });

@@ -29,7 +29,7 @@ record! {
         /// The answer in one sentence.
         pub statement: String,
         /// The number of the first setting that meets all bounds; one for each load if the load varies. Empty if none meets
-        /// them, or if only the load varies.
+        /// them, if only the load varies, or if there are too few samples to rank them.
         pub best: Vec<usize>,
         /// What orders the settings, in words; empty if they cost the same.
         pub order: String,
@@ -134,9 +134,12 @@ pub(super) fn answer(
         a.fit.cmp(&b.fit).then(ranking.compare(a.setting, b.setting)).then(a.setting.cmp(&b.setting))
     });
     let loads: BTreeSet<&str> = contenders.iter().map(|contender| contender.load.as_str()).collect();
+    let withheld =
+        rank_by.and_then(RankBy::query).filter(|_| lacks_samples(&settings, contenders, &first_cases, &ranking));
     let mut served = BTreeSet::new();
-    let best =
-        settings.iter().filter(|judged| judged.fit == Fit::Meets && served.insert(&contenders[judged.setting].load));
+    let best = settings.iter().filter(|judged| {
+        withheld.is_none() && judged.fit == Fit::Meets && served.insert(&contenders[judged.setting].load)
+    });
     let only_load_varies = loads.len() > 1 && loads.len() == first_cases.len();
     let level = "95 % confidence; a failed operation counts as slow";
     let unranked = rank_by.and_then(RankBy::query).filter(|_| ranking.by.is_none());
@@ -144,7 +147,7 @@ pub(super) fn answer(
     let mut answer = Answer {
         statement: String::new(),
         best: best.map(|judged| judged.setting).filter(|_| !only_load_varies).collect(),
-        order: ranking.order(),
+        order: if withheld.is_some() { String::new() } else { ranking.order() },
         bounds: trial.requirements.iter().map(|requirement| requirement.bound.clone()).collect(),
         settings,
         notes: std::iter::once(level.to_string()).chain(unranked).collect(),
@@ -169,6 +172,13 @@ pub(super) fn answer(
             (loads.len() > 1, contenders.len() / first_cases.len().max(1)),
         ),
     };
+    answer.statement.extend(withheld.map(|query| {
+        format!(
+            "; no winner: too few samples for {}, which needs {}",
+            subject(query),
+            count(query.metric.samples_needed())
+        )
+    }));
     // The runs in which a bound had anything to measure may be fewer than the seeds.
     let meeting = answer.with(Fit::Meets).map(|judged| &evidence.settings[judged.setting]);
     let measured =
@@ -182,6 +192,20 @@ pub(super) fn answer(
     let runs = meeting.flat_map(|samples| run_counts(samples)).min();
     answer.warnings.extend(runs.and_then(few_seeds));
     answer
+}
+
+/// Whether a setting that may meet the bounds has a rival, and too few samples to be ranked against it.
+fn lacks_samples(
+    settings: &[SettingFit],
+    contenders: &[Contender],
+    first_cases: &BTreeSet<usize>,
+    ranking: &Ranking<'_>,
+) -> bool {
+    let open = settings.iter().filter(|judged| judged.fit != Fit::Fails && first_cases.contains(&judged.setting));
+    let open = Vec::from_iter(open.map(|judged| judged.setting));
+    let has_rival =
+        |one: usize| open.iter().any(|other| *other != one && contenders[*other].load == contenders[one].load);
+    open.iter().any(|one| ranking.lacks_samples(*one) && has_rival(*one))
 }
 
 /// Whether a setting is recommended, and all passing settings meet every bound by a guarantee of their configuration.

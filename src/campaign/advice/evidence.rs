@@ -11,7 +11,7 @@ use crate::campaign::harms::total::Harm;
 use crate::campaign::harms::{CheckHarmKind, HarmKind};
 use crate::campaign::runs::notices::recovery;
 use crate::campaign::runs::result::RunSummary;
-use crate::campaign::statistics::cell::Gap;
+use crate::campaign::statistics::cell::{Cell, Gap, Statistic};
 use crate::campaign::statistics::estimate::Events;
 use crate::campaign::statistics::latencies::Percentile;
 use crate::campaign::statistics::reduction::{Rule, RunPart, reduce};
@@ -114,8 +114,8 @@ pub struct Evidence {
     pub settings: Vec<Vec<Sample>>,
     /// The pooled percentiles, by setting.
     pub latencies: Vec<Vec<Latency>>,
-    /// The metric that settings are ranked by, by setting, as tables show it. A time that has not ended is infinite.
-    pub ranks: Vec<Option<f64>>,
+    /// The metric that settings are ranked by, by setting.
+    pub(super) ranks: Vec<Cell>,
 }
 
 /// Specifies what to extract from each run besides its harms and latencies.
@@ -144,7 +144,8 @@ impl Questions<'_> {
 impl Evidence {
     /// Creates empty evidence. `settings` is the number of settings.
     pub fn new(settings: usize) -> Evidence {
-        let (latencies, ranks) = (vec![Vec::new(); settings], vec![None; settings]);
+        let (latencies, ranks) =
+            (vec![Vec::new(); settings], vec![Cell::gap(Gap::NoData, Statistic::Median); settings]);
         Evidence { settings: vec![Vec::new(); settings], latencies, ranks }
     }
 
@@ -229,16 +230,10 @@ impl Evidence {
 
     fn rank(&mut self, setting: usize, all: Option<&Distributions>, questions: Questions<'_>) {
         let Some(query) = questions.rank_by.and_then(RankBy::query) else { return };
-        let pooled = Percentile::from_query(query).zip(all).and_then(|(one, all)| Latency::value_of(&one, all));
+        let pooled = Percentile::from_query(query).zip(all).and_then(|(one, all)| Latency::cell_of(&one, all));
         let runs = Vec::from_iter(self.settings[setting].iter().filter_map(|sample| sample.rank.as_deref().cloned()));
-        let reduced = || reduce(&query.metric, &runs, Rule { skips_intervals: true, ..Rule::default() }).value;
-        self.ranks[setting] = pooled.or_else(|| match reduced() {
-            Ok(value) => Some(value),
-            Err(Gap::Never | Gap::Failures) => Some(f64::INFINITY),
-            // A mechanism that is off costs nothing.
-            Err(Gap::Off) => runs.iter().find_map(|run| run.value.number()),
-            Err(Gap::NoData | Gap::TooFewSamples) => None,
-        });
+        self.ranks[setting] =
+            pooled.unwrap_or_else(|| reduce(&query.metric, &runs, Rule { skips_intervals: true, ..Rule::default() }));
     }
 }
 

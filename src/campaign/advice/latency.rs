@@ -5,7 +5,7 @@ use std::io;
 use crate::campaign::aggregate::{Aggregate, Distributions};
 use crate::campaign::statistics::cell::Cell;
 use crate::campaign::statistics::estimate::{Events, TAIL};
-use crate::campaign::statistics::latencies::{Percentile, Times};
+use crate::campaign::statistics::latencies::Percentile;
 use crate::campaign::statistics::quantile::PooledQuantile;
 use crate::check::expectation::Query;
 use crate::measure::Metric;
@@ -28,14 +28,10 @@ pub struct Latency {
     pub(crate) cell: Cell,
 }
 
-fn milliseconds(times: Times<'_>, q: f64) -> f64 {
-    times.quantile(q).map_or(f64::INFINITY, |ns| ns as f64 / 1e6)
-}
-
 impl Latency {
-    /// The estimate alone, from the sum of all runs.
-    pub(super) fn value_of(percentile: &Percentile, all: &Distributions) -> Option<f64> {
-        all.times(percentile).map(|times| milliseconds(times, percentile.q))
+    /// The cell without its interval, from the sum of all runs.
+    pub(crate) fn cell_of(percentile: &Percentile, all: &Distributions) -> Option<Cell> {
+        Some(PooledQuantile::new(&percentile.metric, all.times(percentile)?)?.of_latency(&percentile.metric, TAIL))
     }
 
     /// Whether there are enough operations for this percentile, by the same rule as for a single run.
@@ -75,7 +71,7 @@ impl<'a> Estimator<'a> {
                 failed,
                 interval: cell.interval,
                 joint_interval: pooled.interval(tail),
-                cell: cell.with_failures(&percentile.metric, failed.fraction()),
+                cell: pooled.of_latency(&percentile.metric, TAIL),
                 percentile,
             }
         };

@@ -1,5 +1,6 @@
 //! The order of settings with the same verdict: by cost, by a metric, or along an axis.
 
+use crate::campaign::statistics::cell::Gap;
 use std::cmp::Ordering;
 
 use super::axes::Contender;
@@ -95,38 +96,58 @@ impl RankBy {
 pub(crate) struct Ranking<'a> {
     /// The requested ranking; `None` if there is none, or if no run has its metric.
     pub by: Option<&'a RankBy>,
-    /// The sort key of each setting: its value in the requested ranking, then its cost. Smaller keys come first.
-    keys: Vec<(f64, (u32, u32))>,
+    /// The sort key of each setting. Smaller keys come first.
+    keys: Vec<Key>,
+}
+
+#[derive(Clone, Copy, PartialEq)]
+struct Key {
+    /// Its place in the requested ranking, as [`Cell::rank`](crate::campaign::statistics::cell::Cell::rank) gives it.
+    place: (u8, f64),
+    cost: (u32, u32),
+    lacks_samples: bool,
+}
+
+fn compare_places(a: &(u8, f64), b: &(u8, f64)) -> Ordering {
+    a.0.cmp(&b.0).then(a.1.total_cmp(&b.1))
 }
 
 impl<'a> Ranking<'a> {
     pub fn new(contenders: &[Contender], evidence: &Evidence, by: Option<&'a RankBy>) -> Ranking<'a> {
-        let by = by.filter(|by| by.query().is_none() || evidence.ranks.iter().any(Option::is_some));
-        let own = |setting: usize| match (by, evidence.ranks[setting]) {
-            (None, _) => 0.0,
-            (Some(RankBy::Axis { values, .. }), _) => values[setting],
-            (Some(RankBy::Metric { prefers_more: true, .. }), Some(value)) => -value,
-            (Some(RankBy::Metric { .. }), value) => value.unwrap_or(f64::INFINITY),
+        let is = |gap: Gap, setting: usize| evidence.ranks[setting].value == Err(gap);
+        let by = by.filter(|by| by.query().is_none() || !(0..contenders.len()).all(|setting| is(Gap::NoData, setting)));
+        let place = |setting: usize| match by {
+            None => (0, 0.0),
+            Some(RankBy::Axis { values, .. }) => (0, values[setting]),
+            Some(RankBy::Metric { prefers_more, .. }) => evidence.ranks[setting].rank(*prefers_more),
         };
-        let mut keys: Vec<_> = contenders.iter().enumerate().map(|(setting, one)| (own(setting), one.cost())).collect();
-        // A candidate ranks as its worst case that has a value.
-        for settings in super::cases::candidates(contenders).into_iter().filter(|settings| settings.len() > 1) {
-            let has_value =
-                |setting: &&usize| by.and_then(RankBy::query).is_none() || evidence.ranks[**setting].is_some();
-            let worst = settings.iter().filter(has_value).map(|setting| keys[*setting].0).reduce(f64::max);
-            let cost = settings.iter().map(|setting| keys[*setting].1).max().unwrap_or_default();
-            settings.iter().for_each(|setting| keys[*setting] = (worst.unwrap_or(f64::INFINITY), cost));
+        let mut keys = vec![Key { place: (0, 0.0), cost: (0, 0), lacks_samples: false }; contenders.len()];
+        // A candidate ranks as its worst case that has the number.
+        for cases in super::cases::candidates(contenders) {
+            let with_data =
+                cases.iter().filter(|case| by.and_then(RankBy::query).is_none() || !is(Gap::NoData, **case));
+            let key = Key {
+                place: with_data.map(|case| place(*case)).max_by(compare_places).unwrap_or(place(cases[0])),
+                cost: cases.iter().map(|case| contenders[*case].cost()).max().unwrap_or_default(),
+                lacks_samples: cases.iter().any(|case| is(Gap::TooFewSamples, *case)),
+            };
+            cases.iter().for_each(|case| keys[*case] = key);
         }
         Ranking { by, keys }
     }
 
-    /// The setting's sort key in the requested ranking; lower is better. 0 if no ranking was requested.
+    /// The setting's value in the requested ranking; lower is better. 0 if no ranking was requested.
     pub(super) fn key(&self, setting: usize) -> f64 {
-        self.keys[setting].0
+        if let (0, value) = self.keys[setting].place { value } else { f64::INFINITY }
+    }
+
+    /// Whether the setting has too few samples to be ranked.
+    pub fn lacks_samples(&self, setting: usize) -> bool {
+        self.keys[setting].lacks_samples
     }
 
     pub fn compare(&self, a: usize, b: usize) -> Ordering {
-        self.keys[a].0.total_cmp(&self.keys[b].0).then(self.keys[a].1.cmp(&self.keys[b].1))
+        compare_places(&self.keys[a].place, &self.keys[b].place).then(self.keys[a].cost.cmp(&self.keys[b].cost))
     }
 
     /// Describes the order; empty if all settings tie.

@@ -1,5 +1,6 @@
 //! The record that a finished run adds to a sweep: its summary, its row of numbers and its distributions.
 
+use crate::campaign::statistics::cell::{Gap, absence};
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::campaign::harms::HarmKind;
@@ -119,6 +120,11 @@ impl Row {
     /// Looks up a metric for a window, clients, nodes or step among all numbers of the row.
     pub(crate) fn value(&self, metric: &Metric, narrow: &Narrow) -> Option<MetricValue> {
         listed(self.lists(), metric, narrow).or_else(|| named(self.single(), metric, narrow).copied())
+    }
+
+    /// Why it may have nothing to measure for a number.
+    pub(crate) fn absence(&self, Query { metric, narrow }: &Query) -> Option<Gap> {
+        absence(metric, &|metric| self.number(metric), &|metric| self.value(metric, narrow)?.number())
     }
 
     /// Gives a number a value in the place of any that it has.

@@ -79,7 +79,7 @@ impl Slice {
 
     /// Whether the results have any data for this metric.
     pub fn is_stored(&self) -> bool {
-        self.is_in_some_runs || self.settings.iter().any(|own| own.stored_median.is_some())
+        self.is_in_some_runs || self.has_only_medians()
     }
 
     /// The number of each setting. If some setting lacks the parts to pool, all have medians, and so stay comparable.
@@ -87,10 +87,25 @@ impl Slice {
         let of =
             |own: &SliceOfSetting| own.stored_median.unwrap_or_else(|| reduce(&self.query.metric, &own.runs, rule));
         let all = Vec::from_iter(self.settings.iter().map(of));
-        let has_medians = all.iter().any(|one| one.statistic == Statistic::Median && one.value != Err(Gap::NoData));
+        let has_medians = all
+            .iter()
+            .any(|one| one.statistic == Statistic::Median && !matches!(one.value, Err(Gap::NoData | Gap::NoEvent)));
         let has_others = all.iter().any(|one| one.statistic != Statistic::Median);
         let has_seeds = self.settings.iter().any(|own| own.runs.len() > 1);
         if has_medians && has_others && has_seeds { self.cells(Rule { medians: true, ..rule }) } else { all }
+    }
+
+    /// Whether a setting's cell withholds a value although some of its runs have one.
+    pub fn withholds(&self, cells: &[Cell]) -> bool {
+        self.settings.iter().zip(cells).any(|(own, cell)| {
+            matches!(cell.value, Err(Gap::Failures | Gap::TooFewSamples))
+                && own.runs.iter().any(|run| run.value.number().is_some())
+        })
+    }
+
+    /// Whether the results have only the medians of some setting, and not the values of its runs.
+    pub fn has_only_medians(&self) -> bool {
+        self.settings.iter().any(|own| own.stored_median.is_some())
     }
 
     /// The number of one setting over that of another. With `of_failures` it is the complement of a success rate.
@@ -137,10 +152,9 @@ impl RunPart {
             Some(Samples::Histogram(ok, failed)) => Some(Events { count: *failed, operations: ok.count + failed }),
             _ => Some(events(1.0 - number(class.success())?, number(class.count())?)),
         });
-        let sign = metric.sign_of_mechanism().filter(|sign| row.sample() == 1 || !sign.needs_full_load());
         let mut run = RunPart {
             weight: weight_from_counts(row, query).or_else(|| row.weight(metric, narrow)),
-            is_off: sign.is_some_and(|sign| row.number(&sign).is_none()),
+            absence: row.absence(query),
             failures,
             samples,
             ..RunPart::new(seed, value.unwrap_or(MetricValue::NothingToMeasure))

@@ -3,6 +3,7 @@
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
 use super::HarmKind;
+use crate::campaign::statistics::cell::{Cell, Statistic, Zero};
 use crate::campaign::statistics::estimate::{Events, RUNS_WITH_EVENTS_MIN, TAIL, pooled};
 use crate::encoding::record;
 use crate::measure::share::exact;
@@ -50,6 +51,16 @@ impl Harm {
         let (low, high) = interval.unwrap_or((0.0, 1.0));
         let runs_with = runs.iter().filter(|run| run.count > 0).count();
         Some(Harm { setting, kind, total, operations, runs_with, runs: runs.len(), fraction, low, high })
+    }
+
+    /// Its share. A zero has no interval, since its upper limit is a share of runs and not of operations.
+    pub(crate) fn cell(&self, is_ruled_out: bool) -> Cell {
+        let interval = (self.total > 0 && self.runs > 1).then_some((self.low, self.high));
+        let zero = if is_ruled_out { Zero::Guaranteed } else { Zero::Unseen { runs: self.runs } };
+        Cell {
+            if_zero: Some(zero).filter(|_| self.total == 0),
+            ..Cell::new((self.fraction, interval), Statistic::Pooled)
+        }
     }
 
     /// Whether so few runs had this harm that the interval may miss a rare bad run.

@@ -76,7 +76,7 @@ impl Rounds {
     }
 
     /// For each load, raises the seeds of the best-ranked candidate that can still meet the bounds to its next
-    /// analysis.
+    /// analysis. Before that, all candidates get the seeds that they need to be ranked.
     fn confirm(&mut self, campaign: &Campaign, aggregate: &Aggregate, seeds: &mut [usize]) -> io::Result<()> {
         self.catch_up(campaign, aggregate)?;
         self.load_contenders(campaign)?;
@@ -89,10 +89,17 @@ impl Rounds {
         for mut rivals in loads.into_values() {
             sort::by(&mut rivals, |a, b| ranking.compare(a[0], b[0]).then(a.cmp(b)));
             let judge = |setting: &usize| (*setting, trial.judge(&self.evidence.settings[*setting]));
-            let mut verdicts = rivals.iter().map(|cases| cases.iter().map(judge).collect::<Vec<_>>());
-            let first = verdicts
-                .find(|cases| cases.iter().all(|(_, one)| one.fit == Fit::Meets || one.next_analysis.is_some()));
-            for (setting, verdict) in first.into_iter().flatten() {
+            let verdicts = rivals.iter().map(|cases| cases.iter().map(judge).collect::<Vec<_>>());
+            let mut open = verdicts
+                .filter(|cases| cases.iter().all(|(_, one)| one.fit == Fit::Meets || one.next_analysis.is_some()));
+            let first = open.next();
+            // Candidates without a rank come last, and any of them may turn out to be the best.
+            let has_unranked = rivals.iter().any(|cases| ranking.lacks_samples(cases[0]));
+            let all = first.iter().cloned().chain(open.take(if has_unranked { usize::MAX } else { 0 }));
+            let unranked =
+                all.flatten().filter(|(setting, one)| ranking.lacks_samples(*setting) && one.next_analysis.is_some());
+            let unranked = Vec::from_iter(unranked);
+            for (setting, verdict) in if unranked.is_empty() { first.unwrap_or_default() } else { unranked } {
                 seeds[setting] = verdict.next_analysis.unwrap_or(seeds[setting]);
             }
         }

@@ -2,7 +2,7 @@
 //!
 //! Source: Woodruff, "Confidence intervals for medians and other position measures", 1952.
 
-use super::cell::{Cell, Statistic};
+use super::cell::{Cell, Gap, Statistic};
 use super::estimate::{Events, independent, lower_limit, upper_limit};
 use super::latencies::Times;
 use crate::kernel::math::pow;
@@ -72,6 +72,14 @@ impl<'a> PooledQuantile<'a> {
         let is_bounded = pow(self.q, above.min(near)) <= tail;
         (self.q < 1.0)
             .then(|| (self.value(1.0 - most), if is_bounded { self.value(1.0 - least) } else { f64::INFINITY }))
+    }
+
+    /// The cell of a percentile of latency, which is withheld without enough operations.
+    pub fn of_latency(&self, metric: &Metric, tail: f64) -> Cell {
+        let all = Events { count: self.times.failed, operations: self.times.operations() };
+        let has_samples = all.operations >= self.samples_needed;
+        let cell = if has_samples { self.cell(tail) } else { Cell::gap(Gap::TooFewSamples, Statistic::Pooled) };
+        cell.with_failures(metric, all.fraction())
     }
 
     pub fn cell(&self, tail: f64) -> Cell {

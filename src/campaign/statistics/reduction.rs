@@ -23,8 +23,8 @@ pub(crate) struct RunPart {
     /// Of a latency: the failed operations, and all.
     pub failures: Option<Events>,
     pub samples: Option<Samples>,
-    /// Whether the mechanism that the metric measures was off.
-    pub is_off: bool,
+    /// Whether the mechanism that the metric measures was off, or had no event.
+    pub absence: Option<Gap>,
 }
 
 #[derive(Clone, Copy, Default, Debug)]
@@ -39,7 +39,7 @@ pub(crate) struct Rule {
 
 impl RunPart {
     pub fn new(seed: u64, value: MetricValue) -> RunPart {
-        RunPart { seed, value, floor: None, weight: None, failures: None, samples: None, is_off: false }
+        RunPart { seed, value, floor: None, weight: None, failures: None, samples: None, absence: None }
     }
 
     /// Its value, or what that is at least.
@@ -63,7 +63,10 @@ pub(crate) fn reduce(metric: &Metric, runs: &[RunPart], rule: Rule) -> Cell {
     };
     let with_data = Vec::from_iter(runs.iter().filter(|run| run.has_data()));
     let cell = match statistic {
-        _ if !runs.is_empty() && runs.iter().all(|run| run.is_off) => Cell::gap(Gap::Off, statistic),
+        _ if !runs.is_empty() && runs.iter().all(|run| run.absence == Some(Gap::Off)) => Cell::gap(Gap::Off, statistic),
+        _ if with_data.is_empty() && !runs.is_empty() && runs.iter().all(|run| run.absence.is_some()) => {
+            Cell::gap(Gap::NoEvent, statistic)
+        }
         _ if with_data.is_empty() => Cell::gap(Gap::NoData, statistic),
         Statistic::Pooled => {
             of_samples(metric, &with_data, rule).or_else(|| of_weights(metric, &with_data, rule)).unwrap_or_else(|| {

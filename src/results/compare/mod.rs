@@ -23,8 +23,10 @@ mod tests;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::error::{Cause, StoredError};
+use super::settings_table::StoredCell;
 use crate::campaign::Status;
 use crate::campaign::harms::total::few_seeds;
+use crate::campaign::statistics::cell::Cell;
 use crate::campaign::statistics::estimate::SEEDS_MIN;
 use crate::encoding::{keyed, record};
 use crate::measure::wording::{counted, list};
@@ -96,7 +98,8 @@ record! {
         pub measure: String,
         /// `fraction`, `ms`, `per_s`, `count` (the mean of a run), `number`, or `guarantee` for a row without values.
         pub unit: String,
-        /// Of all paired runs together. A time that never ended in one of them is infinite, and `null` in JSON.
+        /// Of the paired runs, as tables have it. A latency is of the successful operations. A time that never ended in one of
+        /// the runs is infinite, and `null` in JSON.
         pub old: Option<f64>,
         pub new: Option<f64>,
         /// Of a harm: the paired runs that had any.
@@ -121,6 +124,21 @@ record! {
         pub new_guaranteed: bool,
         /// If the change has taken a guarantee away: what can now go wrong, and why.
         pub lost_guarantee: Option<String>,
+        /// What tables show for the two sides, where a number cannot say it: a share of failures, a lower bound, a
+        /// mechanism that is off.
+        pub(crate) old_cell: Option<StoredCell> [Sparse],
+        pub(crate) new_cell: Option<StoredCell> [Sparse],
+    }
+}
+
+impl Change {
+    /// Shows what the tables of the two sides have. A test may rest on other values, such as the mean of the runs.
+    fn show(&mut self, cells: [Cell; 2]) {
+        let sides = [(&mut self.old, &mut self.old_cell), (&mut self.new, &mut self.new_cell)];
+        for ((value, stored), cell) in sides.into_iter().zip(cells) {
+            *value = value.map(|own| cell.value.ok().filter(|_| own.is_finite()).unwrap_or(own));
+            *stored = (*value != cell.value.ok()).then(|| StoredCell::from_cell(&cell));
+        }
     }
 }
 

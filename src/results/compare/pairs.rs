@@ -1,5 +1,10 @@
 //! Pairs the runs of a setting, and measures how they differ. An array of two has the old side first.
 
+use crate::campaign::aggregate::slice::Slice;
+use crate::campaign::statistics::cell::{Cell, Statistic};
+use crate::campaign::statistics::reduction::Rule;
+use crate::check::expectation::Query;
+use crate::scenario::show::parts::Parts;
 use std::collections::BTreeMap;
 
 use super::family::Family;
@@ -9,7 +14,7 @@ use super::run::{OPS, StoredRun, over_the_same_time};
 use super::{Change, QUANTILES};
 use crate::campaign::harms::{Among, CheckHarmKind};
 use crate::campaign::statistics::estimate::{Events, SEEDS_MIN, TAIL, mean_and_error};
-use crate::campaign::statistics::latencies::Times;
+use crate::campaign::statistics::latencies::{Pool, Times};
 use crate::kernel::math::sqrt;
 use crate::measure::Metric;
 use crate::measure::buckets::Buckets;
@@ -37,6 +42,8 @@ pub(super) struct Pairs<'a> {
     are_drills: bool,
     /// Whether the sides differ in nothing but their seeds.
     pub is_unchanged: bool,
+    /// The windows and groups of each side, where its scenario is known.
+    pub parts: [Parts; 2],
 }
 
 impl<'a> Pairs<'a> {
@@ -52,6 +59,7 @@ impl<'a> Pairs<'a> {
             pairs: split(old, new).zip(split(new, old)).map(Into::into).collect(),
             are_drills,
             is_unchanged: false,
+            parts: Default::default(),
         }
     }
 
@@ -66,10 +74,32 @@ impl<'a> Pairs<'a> {
         }
     }
 
+    /// The cells that the tables of the paired runs have; `None` unless both sides have a number to compare.
+    pub fn cells(&self, queries: [&Query; 2]) -> Option<[Cell; 2]> {
+        let slices = [0, 1].map(|side| {
+            let mut slice = Slice::new(queries[side], &self.parts[side], 1);
+            self.pairs
+                .iter()
+                .map(|pair| pair[side])
+                .for_each(|run| slice.add(0, run.seed, &run.record.0, &run.record.1));
+            slice
+        });
+        let cells = |medians| {
+            slices.each_ref().map(|slice| slice.cells(Rule { medians, skips_intervals: true, tail: None })[0])
+        };
+        let own = cells(false);
+        Some(if own[0].statistic == own[1].statistic { own } else { cells(true) })
+            .filter(|both| both.iter().all(|cell| cell.size().is_some()))
+    }
+
     /// The rows that need no histograms.
     pub fn harms_and_recovery(&self) -> Vec<Measurement> {
         let in_family = |metric: Metric| {
-            move |row: Option<Measurement>| Some(Measurement { family: Family::from_metric(&metric), ..row? })
+            move |row: Option<Measurement>| {
+                let (row, query) = (row?, Query { metric: metric.clone(), narrow: Default::default() });
+                let cells = (row.subject != Subject::Unrepaired).then(|| self.cells([&query; 2])).flatten();
+                Some(Measurement { family: Family::from_metric(&metric), cells, ..row })
+            }
         };
         let copies = [
             self.never_reached("copies still missing", |run| run.restored_ms),
@@ -226,11 +256,12 @@ impl<'a> Pairs<'a> {
     }
 
     /// The latencies of an operation of [`OPS`] in all pairs; `None` for a side that has not stored them.
-    pub fn pooled(&self, op: usize) -> [Option<Buckets>; 2] {
+    pub fn pooled(&self, op: usize) -> [Option<Pool>; 2] {
         [0, 1].map(|side| {
-            self.pairs.iter().try_fold(Buckets::default(), |mut all, pair| {
-                all.add(&pair[side].latencies.as_ref()?[op]);
-                Some(all)
+            self.pairs.iter().try_fold(Pool::default(), |mut all, pair| {
+                let own = &pair[side].latencies.as_ref()?[op];
+                all.ok.add(&own.ok);
+                Some(Pool { failed: all.failed + own.failed, ..all })
             })
         })
     }
@@ -245,19 +276,36 @@ impl<'a> Pairs<'a> {
     }
 
     /// The row for one percentile. A single run has too few operations for its own percentile, so the test compares
-    /// each run's share of slow operations.
-    pub fn latency(&self, op: usize, q: f64, [old, new]: [&Buckets; 2]) -> Option<Measurement> {
-        let values = [quantile_ms(old, q)?, quantile_ms(new, q)?];
-        let slower = |run: &StoredRun, ms: f64| {
-            let ok = run.latencies.as_ref().map(|all| &all[op]).filter(|ok| ok.count > 0)?;
-            let count = Times { ok, failed: 0 }.count_from((1e6 * ms).round() as u64 + 1, false);
-            Some(Events { count, operations: ok.count })
+    /// each run's share of slow operations. Where failures reach the percentile, they count among those.
+    pub fn latency(&self, op: usize, q: f64, pools: [&Pool; 2]) -> Option<Measurement> {
+        let failed = pools.map(|pool| pool.failed as f64 / (pool.ok.count + pool.failed).max(1) as f64);
+        let is_reached = [0, 1].map(|side| failed[side] > 1.0 - q && pools[side].failed as f64 >= BEYOND_MIN);
+        let [old, new] =
+            [0, 1].map(|side| quantile_ms(&pools[side].ok, q).or(is_reached[side].then_some(f64::INFINITY)));
+        let values = [old?, new?];
+        // The successes of a side whose percentile failures reach say nothing of where that lies.
+        let middle = match is_reached {
+            [true, false] => values[1],
+            [false, true] => values[0],
+            _ => values.into_iter().filter(|ms| ms.is_finite()).reduce(|old, new| sqrt(old * new))?,
         };
-        let slow = self.each(|run| Some(slower(run, sqrt(values[0] * values[1]))?.fraction()));
+        let counts_failures = is_reached.contains(&true);
+        let slower = |run: &StoredRun, ms: f64| {
+            let own = &run.latencies.as_ref()?[op];
+            let times = Times { ok: &own.ok, failed: if counts_failures { own.failed } else { 0 } };
+            let count = times.count_from(((1e6 * ms).round() as u64).saturating_add(1), false);
+            Some(Events { count, operations: times.operations() }).filter(|all| all.operations > 0)
+        };
+        let slow = self.each(|run| Some(slower(run, middle)?.fraction()));
         let mut found = self.values(Subject::Latency, &percentile_name(op, q), "ms", values.map(Some)).with(&slow);
-        let of_pair =
-            |pair: &[&StoredRun; 2]| pair.map(|run| slower(run, sqrt(values[0] * values[1])).unwrap_or_default());
+        let of_pair = |pair: &[&StoredRun; 2]| pair.map(|run| slower(run, middle).unwrap_or_default());
         found.has_only_higher_share = !has_event_count_risen(self.pairs.iter().map(of_pair));
+        found.cells = counts_failures.then(|| {
+            [0, 1].map(|side| match is_reached[side] {
+                true => Cell::failing(failed[side]),
+                false => Cell { failed: failed[side], ..Cell::new((values[side], None), Statistic::Pooled) },
+            })
+        });
         let far_slower = |run: &StoredRun| slower(run, FAR_SLOWER * values[0]);
         let most_old = self.all[0].iter().filter_map(far_slower).map(Events::fraction).fold(0.0, f64::max);
         let of_many = |run: &StoredRun| Some(far_slower(run).filter(|it| it.count as f64 >= BEYOND_MIN)?.fraction());
@@ -266,7 +314,7 @@ impl<'a> Pairs<'a> {
         });
         Some(Measurement {
             family: Family::from_metric(&OPS[op].latency(Stat::P50)),
-            percentile: Some((q, new.clone())),
+            percentile: Some((q, pools[1].ok.clone())),
             ..found
         })
     }

@@ -6,10 +6,12 @@ use super::family::Family;
 use super::pairs::FAR_SLOWER;
 use super::{Change, ChangeVerdict};
 use crate::campaign::harms::CheckHarmKind;
+use crate::campaign::statistics::cell::Cell;
 use crate::campaign::statistics::estimate::{SEEDS_MIN, TAIL, mean_and_error};
 use crate::measure::buckets::Buckets;
+use crate::measure::metrics::Unit;
 use crate::measure::share::student;
-use crate::measure::wording::counted;
+use crate::measure::wording::{counted, quantity};
 
 /// What a row measures.
 #[derive(Clone, Copy, PartialEq, Eq, Default)]
@@ -60,6 +62,8 @@ pub(super) struct Measurement {
     pub has_only_higher_share: bool,
     /// For a percentile: its quantile, such as 0.99, and the new latencies.
     pub percentile: Option<(f64, Buckets)>,
+    /// What tables show, if that may not be the values of `row`.
+    pub cells: Option<[Cell; 2]>,
 }
 
 /// Gives the rows of a whole table their verdicts.
@@ -68,6 +72,7 @@ pub(super) fn judge(table: Vec<&mut Measurement>, tolerance: f64) {
     for one in table {
         (one.row.verdict, one.row.reason) = one.verdict(tail, tolerance);
         one.show_unfinished();
+        one.cells.into_iter().for_each(|cells| one.row.show(cells));
     }
 }
 
@@ -83,6 +88,16 @@ pub(super) fn by_share(old: f64, new: f64) -> String {
     // Show a decimal near 100 %, since "by 100%" would suggest a fall to zero.
     let digits = usize::from(percent < 10.0 || (99.5..100.0).contains(&percent));
     format!("by {percent:.digits$}%")
+}
+
+/// The values of which a reason gives the change, with the words that it then needs. They are those of the cells, unless
+/// these have not moved as the `means` of the runs have.
+pub(super) fn moved(means: [f64; 2], cells: Option<[Cell; 2]>) -> ([f64; 2], &'static str) {
+    match cells.map(|both| both.map(|cell| cell.size().filter(|size| size.is_finite()))) {
+        Some([Some(old), Some(new)]) if old.total_cmp(&new) == means[0].total_cmp(&means[1]) => ([old, new], ""),
+        Some(_) => (means, " in the mean of the runs"),
+        None => (means, ""),
+    }
 }
 
 impl Measurement {
@@ -127,11 +142,31 @@ impl Measurement {
         let critical = student(tail, self.differences.len() - 1);
         (self.row.t, self.row.t_critical) = ((error > 0.0).then(|| mean / error), Some(critical));
         let margin = critical * error;
-        let relative = |value: f64| format!("{:+.1}%", 100.0 * (value / old - 1.0));
-        let by = (self.row.old_runs_with.is_none() && old > 0.0).then(|| relative(new));
         let exceeds = |one: f64, other: f64| one > other * (1.0 + tolerance) && one - other > self.resolution;
         let (rose, fell) = (exceeds(new, old), exceeds(old, new));
-        let (looks_worse, looks_better) = if self.subject == Subject::Throughput { (fell, rose) } else { (rose, fell) };
+        let (mut looks_worse, mut looks_better) =
+            if self.subject == Subject::Throughput { (fell, rose) } else { (rose, fell) };
+        let ([from, to], of) = moved([old, new], self.cells.filter(|_| self.has_unfinished == [false; 2]));
+        let relative = |value: f64| format!("{:+.1}%", 100.0 * (value / from - 1.0));
+        let has_size = self.row.old_runs_with.is_none() && from > 0.0;
+        let (mut by, mut size) = has_size.then(|| (relative(to) + of, by_share(from, to) + of)).unzip();
+        // Failures rank last, so a percentile that they reach is never better, however fast the successes are.
+        let failing = self.cells.filter(|both| both.iter().any(|cell| cell.failures().is_some()));
+        if let Some([before, after]) = failing {
+            let is_reached = after.failures().is_some();
+            let have_moved =
+                if is_reached { exceeds(after.failed, before.failed) } else { exceeds(before.failed, after.failed) };
+            let words = match (have_moved && (mean > 0.0) == is_reached, is_reached) {
+                (true, true) => "failures reach it".into(),
+                (true, false) => "failures no longer reach it".into(),
+                (false, _) => {
+                    format!("successes took {}, and now {}", quantity(old, Unit::Ms), quantity(new, Unit::Ms))
+                }
+            };
+            looks_worse |= is_reached && have_moved;
+            looks_better = !is_reached && (looks_better || have_moved);
+            (by, size) = (Some(words.clone()), Some(words));
+        }
         let harms_more_runs = |tail: f64| looks_worse && self.harmed_runs_p_value.is_some_and(|chance| chance < tail);
         let is_worse = mean > margin && looks_worse || harms_more_runs(tail);
         // A percentile at the edge of a slow mode doubles by chance.
@@ -143,8 +178,8 @@ impl Measurement {
             self.row.worst_seed = seed;
             let numbers = self.outlier_numbers.take().filter(|_| !is_worse).map(|numbers| format!(": {numbers}"));
             let text = text.map(|text| text + &numbers.unwrap_or_default());
-            if is_worse && by.is_some() {
-                return (Worse, by_share(old, new) + &text.map_or(String::new(), |text| format!(" (most in {text})")));
+            if let Some(size) = size.filter(|_| is_worse) {
+                return (Worse, size + &text.map_or(String::new(), |text| format!(" (most in {text})")));
             }
             return (if is_worse { Worse } else { Undecided }, Vec::from_iter(by.into_iter().chain(text)).join(", "));
         }
@@ -152,9 +187,11 @@ impl Measurement {
             return (TooRare, "use the same seeds on both sides".into());
         }
         if -mean > margin && looks_better && !self.is_only_shorter {
-            return (Better, by.map_or(String::new(), |_| by_share(old, new)));
+            return (Better, size.unwrap_or_default());
         }
-        let Some((q, latencies)) = &self.percentile else { return (NoChangeSeen, String::new()) };
+        let Some((q, latencies)) = self.percentile.as_ref().filter(|_| failing.is_none()) else {
+            return (NoChangeSeen, String::new());
+        };
         let bound = (q + margin < 1.0 && old > 0.0).then(|| latencies.quantile(q + margin) as f64 / 1e6);
         self.row.at_most = bound.map(|bound| bound / old - 1.0);
         (NoChangeSeen, bound.map_or("no bound".into(), |bound| format!("at most {}", relative(bound))))

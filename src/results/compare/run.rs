@@ -1,6 +1,7 @@
 //! The numbers of a stored run that are compared.
 
 use std::collections::BTreeMap;
+use std::rc::Rc;
 
 use super::shifts::{self, Numbers};
 use crate::campaign::aggregate::groups::GroupCounts;
@@ -9,11 +10,11 @@ use crate::campaign::harms::refutation::evidence;
 use crate::campaign::harms::{Among, CheckHarmKind};
 use crate::campaign::runs::region_timeline::RegionTimeline;
 use crate::campaign::statistics::estimate::Events;
-use crate::campaign::statistics::latencies::Population;
+use crate::campaign::statistics::latencies::{Percentile, Pool};
 use crate::check::Property;
+use crate::check::expectation::{Narrow, Query};
 use crate::measure::Metric;
-use crate::measure::buckets::Buckets;
-use crate::measure::metrics::{MetricOp, OpClass};
+use crate::measure::metrics::{MetricOp, OpClass, Stat};
 
 /// The operations whose latency is compared. An update counts as a get and a put.
 pub(super) const OPS: [OpClass; 3] =
@@ -36,14 +37,15 @@ pub(super) struct StoredRun {
     pub restored_ms: Option<f64>,
     /// Successful operations per second.
     pub throughput: Option<f64>,
-    /// The latencies of the answered operations, for each of [`OPS`]; `None` if no histograms were stored.
-    pub latencies: Option<[Buckets; 3]>,
+    /// The latencies and the failures of each of [`OPS`]; `None` if no histograms were stored.
+    pub latencies: Option<[Pool; 3]>,
     /// For a drill with a fault: its timeline, and the number of real operations that each simulated one stands for.
     pub drill: Option<(Box<RegionTimeline>, u64)>,
     pub groups: Vec<(String, StoredRun)>,
-    /// For the second tier: all metrics, and the latencies of the whole run as [`Distributions`] has them.
+    /// For the second tier: all metrics.
     pub numbers: Numbers,
-    pub histograms: BTreeMap<(usize, usize), Buckets>,
+    /// What cells are made from.
+    pub record: Rc<(Row, Distributions)>,
 }
 
 impl StoredRun {
@@ -74,17 +76,17 @@ impl StoredRun {
     }
 
     /// A run from a journal.
-    pub fn from_record(seed: u64, digest: &str, row: &Row, latencies: &Distributions, is_drill: bool) -> StoredRun {
+    pub fn from_record(seed: u64, digest: &str, record: (Row, Distributions), is_drill: bool) -> StoredRun {
+        let (row, latencies) = &record;
         let mut run = StoredRun::from_metrics(seed, digest, &|metric| row.number(metric));
-        (run.numbers, run.histograms) = (shifts::numbers(row), latencies.latency.clone());
-        run.latencies = Some(OPS.map(|op| latencies.latency.get(&(op.index(), 0)).cloned().unwrap_or_default()));
+        (run.numbers, run.latencies) = (shifts::numbers(row), Some(answered(latencies, None, None)));
         if let Some(timeline) = row.course.as_ref().filter(|timeline| is_drill && !timeline.faults.is_empty()) {
             run.narrow_to_the_fault(timeline, row.sample(), latencies);
         }
         let succeeded: u64 = row.groups.iter().map(|group| group.operations.saturating_sub(group.failed)).sum();
         run.groups =
             row.groups.iter().map(|group| (group.name.clone(), run.part(group, succeeded, latencies))).collect();
-        run
+        StoredRun { record: record.into(), ..run }
     }
 
     /// Restricts latencies and throughput to the time of the fault. A drill lasts until it has recovered, so over the
@@ -97,8 +99,9 @@ impl StoredRun {
         }
         let pools = answered(latencies, Some("during"), None);
         // Version 0.5 measured these latencies, but stored only their P99.
-        let is_lacking = during()
-            .any(|one| one.read_p99.is_some() && pools[0].count == 0 || one.write_p99.is_some() && pools[1].count == 0);
+        let is_lacking = during().any(|one| {
+            one.read_p99.is_some() && pools[0].ok.count == 0 || one.write_p99.is_some() && pools[1].ok.count == 0
+        });
         self.latencies = (!is_lacking).then_some(pools);
         let (mut faulty_ns, mut counted_to) = (0, 0);
         for &(from, to) in &timeline.faults {
@@ -127,10 +130,12 @@ impl StoredRun {
     }
 }
 
-fn answered(latencies: &Distributions, window: Option<&str>, client: Option<&String>) -> [Buckets; 3] {
+fn answered(latencies: &Distributions, window: Option<&str>, client: Option<&String>) -> [Pool; 3] {
     OPS.map(|op| {
-        let population = Population { client: client.cloned(), ..Population::for_all_clients(op, window) };
-        latencies.pools.get(&population).map(|pool| pool.ok.clone()).unwrap_or_default()
+        let narrow = Narrow { window: window.map(String::from), client: client.cloned(), ..Narrow::default() };
+        let all = Percentile::from_query(&Query { metric: op.latency(Stat::P50), narrow });
+        all.and_then(|all| latencies.times(&all))
+            .map_or_else(Pool::default, |all| Pool { ok: all.ok.clone(), failed: all.failed })
     })
 }
 

@@ -1,12 +1,15 @@
 //! The second tier of a comparison tests every stored metric, so that changes outside the main table are found too. It
 //! has its own significance level and a larger tolerance, so it does not reduce the power of the first tier.
 
+use super::pairs::Pairs;
+use crate::campaign::statistics::cell::Cell;
+use crate::check::expectation::{Narrow, Query};
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::ChangeVerdict::{Better, Changed, Undecided, Worse};
 use super::conditions::Conditions;
 use super::family::Family;
-use super::rule::{Measurement, by_share};
+use super::rule::{Measurement, by_share, moved};
 use super::run::StoredRun;
 use super::shifts::{Shift, shifts};
 use super::{Change, ChangeVerdict};
@@ -41,17 +44,14 @@ struct Candidate {
     family: Family,
     /// Whether a change in the metric can be better or worse for clients, rather than merely descriptive.
     is_client_visible: bool,
+    cells: Option<[Cell; 2]>,
 }
 
 impl SecondTier {
     /// Collects the metrics that moved by more than the tolerance. Rates are skipped where the length of the run or
     /// window may differ.
-    pub fn from_pairs(
-        pairs: &[[&StoredRun; 2]],
-        conditions: &Conditions,
-        are_drills: bool,
-        tolerance: f64,
-    ) -> SecondTier {
+    pub fn from_pairs(all: &Pairs<'_>, conditions: &Conditions, are_drills: bool, tolerance: f64) -> SecondTier {
+        let pairs = &all.pairs;
         let (mut tests, mut large) = ([BTreeSet::new(), BTreeSet::new()], Vec::new());
         let least = 1.0 + tolerance.max(TOLERANCE_MIN);
         for shift in shifts(pairs, &|name| conditions.old_name_of(name).into()) {
@@ -66,7 +66,17 @@ impl SecondTier {
             if shift.factor() > least
                 && !((has_own_length || conditions.load) && has_only_higher_share(&shift, pairs, least))
             {
-                large.push(Candidate { family: Family::from_metric(&shift.metric), shift, is_client_visible });
+                let query = |clients: Option<&str>| Query {
+                    metric: shift.metric.clone(),
+                    narrow: Narrow {
+                        window: shift.part.window.clone(),
+                        client: clients.map(String::from),
+                        ..Narrow::default()
+                    },
+                };
+                let clients = shift.part.clients.as_deref();
+                let cells = all.cells([&query(clients.map(|name| conditions.old_name_of(name))), &query(clients)]);
+                large.push(Candidate { family: Family::from_metric(&shift.metric), shift, is_client_visible, cells });
             }
         }
         SecondTier { large, tests: tests.map(|all| all.len()) }
@@ -105,7 +115,7 @@ impl SecondTier {
     }
 
     fn row(&self, entry: &Candidate, tail: f64, conditions: &Conditions) -> Option<Change> {
-        let Candidate { shift, is_client_visible, .. } = entry;
+        let Candidate { shift, is_client_visible, cells, .. } = entry;
         let is_bad = *is_client_visible && shift.mean > 0.0 && !self.is_offset_by_related_metric(entry);
         let (verdict, doubt) = match conditions.confounder_of(&shift.metric) {
             _ if !is_clear(shift, tail) => {
@@ -116,20 +126,25 @@ impl SecondTier {
             None if *is_client_visible && shift.mean < 0.0 && conditions.differences().is_none() => (Better, None),
             _ => (Changed, None),
         };
+        if entry.is_contradicted(verdict) {
+            return None;
+        }
         let mean = |side: usize| if shift.never_ended[side] > 0 { Some(f64::INFINITY) } else { shift.means[side] };
-        Some(Change {
+        let mut row = Change {
             measure: format!("{}{}", shift.metric, words(&shift.part)),
             unit: unit(&shift.metric).into(),
             old: mean(0),
             new: mean(1),
             seeds: shift.pairs,
             verdict,
-            reason: Vec::from_iter(size(shift, verdict).into_iter().chain(doubt.map(String::from))).join(", "),
+            reason: Vec::from_iter(size(entry, verdict).into_iter().chain(doubt.map(String::from))).join(", "),
             t: (shift.error > 0.0).then(|| shift.mean / shift.error),
             t_critical: Some(student(tail, shift.pairs - 1)),
             worst_seed: (is_bad && doubt.is_none()).then_some(shift.worst_seed),
             ..Change::default()
-        })
+        };
+        cells.iter().for_each(|cells| row.show(*cells));
+        Some(row)
     }
 
     /// Whether the metric is one detail of a harm and a related metric has fallen: for example, timeouts became
@@ -148,6 +163,22 @@ impl SecondTier {
 }
 
 impl Candidate {
+    /// Whether the cells deny what the values of single runs suggest. These count a failure with the time that it took, and
+    /// their mean may move where the pooled value does not.
+    fn is_contradicted(&self, verdict: ChangeVerdict) -> bool {
+        let Some(cells) = self.cells else { return false };
+        let tail = self.shift.metric.quantile().map(|q| 1.0 - q);
+        let is_reached = |cell: Cell| cell.failures().is_some() || tail.is_some_and(|tail| cell.failed > tail);
+        match (cells.map(is_reached), self.shift.means) {
+            ([_, true], _) => verdict > Undecided,
+            ([true, false], _) => verdict <= Undecided,
+            (_, [Some(old), Some(new)]) if self.shift.never_ended == [0; 2] => {
+                verdict > Undecided && !moved([old, new], self.cells).1.is_empty()
+            }
+            _ => false,
+        }
+    }
+
     /// The weight by which the metric that represents a family is chosen. The largest change wins, but a window or a
     /// client group needs a clear lead over the whole run.
     fn weight(&self) -> f64 {
@@ -182,7 +213,7 @@ fn has_only_higher_share(shift: &Shift, pairs: &[[&StoredRun; 2]], least: f64) -
     // A percentile can jump with a small change of a share, so the slow operations of the whole runs are counted.
     let slower = |ok: &Buckets| Times { ok, failed: 0 }.count_from((1e6 * sqrt(old * new)) as u64, false);
     let of_run = |run: &StoredRun| {
-        run.histograms.range((op.index(), 0)..(op.index() + 1, 0)).map(|(_, all)| slower(all)).sum::<u64>()
+        run.record.1.latency.range((op.index(), 0)..(op.index() + 1, 0)).map(|(_, all)| slower(all)).sum::<u64>()
     };
     let slow = [0, 1].map(|side| pairs.iter().map(|pair| of_run(pair[side])).sum::<u64>() as f64);
     length * least < 1.0 && slow[worse] <= least * slow[better]
@@ -205,14 +236,18 @@ fn unit(metric: &Metric) -> &'static str {
     }
 }
 
-fn size(shift: &Shift, verdict: ChangeVerdict) -> Option<String> {
+fn size(Candidate { shift, cells, .. }: &Candidate, verdict: ChangeVerdict) -> Option<String> {
     match (shift.never_ended, shift.means) {
         ([0, new @ (1..)], _) => Some(format!("never ended in {}", counted(new, "run"))),
         ([old @ (1..), 0], _) => Some(format!("never ended in {}", counted(old, "old run"))),
         ([old @ (1..), new], _) => Some(format!("never ended in {} and {old} old", counted(new, "new run"))),
-        _ if shift.metric.unit() == Unit::Fraction => None,
-        (_, [Some(old), Some(new)]) if old > 0.0 && matches!(verdict, Worse | Better) => Some(by_share(old, new)),
-        (_, [Some(old), Some(new)]) if old > 0.0 => Some(format!("{:+.0}%", 100.0 * (new / old - 1.0))),
+        _ if cells.is_some_and(|[_, new]| new.failures().is_some()) => Some("failures reach it".into()),
+        _ if shift.metric.unit() == Unit::Fraction || cells.iter().flatten().any(|cell| cell.value.is_err()) => None,
+        (_, [Some(old), Some(new)]) => match moved([old, new], *cells) {
+            ([0.0, _], _) => None,
+            ([old, new], of) if matches!(verdict, Worse | Better) => Some(by_share(old, new) + of),
+            ([old, new], of) => Some(format!("{:+.0}%{of}", 100.0 * (new / old - 1.0))),
+        },
         _ => None,
     }
 }
@@ -230,7 +265,7 @@ mod tests {
             let (never_ended, operations) = ([0; 2], [1e4; 2]);
             let shift =
                 Shift { metric, part, pairs: 10, means, never_ended, operations, mean, error: 0.01, worst_seed: 1 };
-            Candidate { shift, family, is_client_visible: true }
+            Candidate { shift, family, is_client_visible: true, cells: None }
         };
         SecondTier { large: changes.iter().map(candidate).collect(), tests: [1, changes.len()] }
     }

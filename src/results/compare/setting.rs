@@ -52,6 +52,9 @@ impl<'a> Comparison<'a> {
     ) -> Result<Comparison<'a>, StoredError> {
         let runs = [sides[0].runs(settings[0].number)?, sides[1].runs(settings[1].number)?];
         let mut pairs = Pairs::new(&runs[0], &runs[1], sides.iter().all(|side| side.has_cases()));
+        for (parts, setting) in pairs.parts.iter_mut().zip(settings) {
+            setting.spec.iter().for_each(|spec| parts.add(spec));
+        }
         let specs = settings[0].spec.as_ref().zip(settings[1].spec.as_ref());
         pairs.is_unchanged = specs.is_some_and(|(old, new)| old.single(0) == new.single(0))
             && sides[0].files.build() == sides[1].files.build()
@@ -109,7 +112,7 @@ impl<'a> Comparison<'a> {
         if old.build() != new.build() && pairs.pairs.iter().all(|[old, new]| old.digest == new.digest) {
             return;
         }
-        self.second_tier = SecondTier::from_pairs(&pairs.pairs, &self.conditions, self.sides[0].has_cases(), tolerance);
+        self.second_tier = SecondTier::from_pairs(pairs, &self.conditions, self.sides[0].has_cases(), tolerance);
         let has_parts = pairs.pairs.iter().flatten().any(|run| run.numbers.len() > 1);
         for (side, name) in self.sides.iter().zip(SIDES) {
             if has_parts && (side.journal.is_none() || side.files.manifest().format() < 9) {
@@ -130,20 +133,20 @@ impl<'a> Comparison<'a> {
             }));
             for q in QUANTILES {
                 let values = [0, 1].map(|at| match &pooled[at] {
-                    Some(buckets) => quantile_ms(buckets, q),
+                    Some(pool) => quantile_ms(&pool.ok, q),
                     None if sides[at].has_cases() => None,
                     None => sides[at].quantile(self.settings[at].number, kind, q),
                 });
                 let row = match &pooled {
-                    // If the new side answered nothing, that is not a lack of samples, so it falls through to a row
+                    // If the new side has no such operations, that is not a lack of samples, so it falls through to a row
                     // without a test.
-                    [Some(old), Some(new)] if new.count > 0 => pairs.latency(op, q, [old, new]),
+                    [Some(old), Some(new)] if new.ok.count + new.failed > 0 => pairs.latency(op, q, [old, new]),
                     // Without a test, the noise of the far tail would look like a change.
                     _ if q > 0.99 => continue,
                     _ => (values != [None; 2])
                         .then(|| pairs.values(Subject::Latency, &percentile_name(op, q), "ms", values)),
                 };
-                if row.is_none() && pooled.iter().flatten().any(|buckets| buckets.count > 0) {
+                if row.is_none() && pooled.iter().flatten().any(|pool| pool.ok.count > 0) {
                     too_few.push(percentile_name(op, q));
                 }
                 self.rows.extend(row);

@@ -1,6 +1,7 @@
 //! How each stored metric of a setting has moved, in the whole run and in each part. It knows metrics only by their
 //! unit, direction and scope. An array of two has the old side first.
 
+use crate::campaign::statistics::cell::absence;
 use std::collections::BTreeMap;
 
 use super::pairs::RECOVERY_RESOLUTION_MS;
@@ -76,10 +77,20 @@ pub(super) fn shifts(pairs: &[[&StoredRun; 2]], old_name: &dyn Fn(&str) -> Strin
             let Some(of_old) = old.numbers.get(&old_part) else { continue };
             let operations = [of_old, of_new].map(|all| number(all, &Metric::Count(MetricOp::Ops)).unwrap_or(0.0));
             let samples = all.entry(part).or_default();
-            for (metric, value) in of_old {
-                let sample =
-                    number(of_new, metric).map(|own| Sample { seed: new.seed, values: [*value, own], operations });
-                samples.entry(metric).or_default().extend(sample);
+            // A cost is zero where its mechanism is off, or had nothing to do.
+            let value = |run: &StoredRun, own: &[(Metric, f64)], metric: &Metric| {
+                let is_absent = || absence(metric, &|it| run.record.0.number(it), &|it| number(own, it)).is_some();
+                number(own, metric)
+                    .or_else(|| (metric.direction() == Direction::Descriptive && is_absent()).then_some(0.0))
+            };
+            for (metric, _) in of_old.iter().chain(of_new.iter().filter(|(metric, _)| number(of_old, metric).is_none()))
+            {
+                let values = value(old, of_old, metric).zip(value(new, of_new, metric));
+                samples.entry(metric).or_default().extend(values.map(|both| Sample {
+                    seed: new.seed,
+                    values: both.into(),
+                    operations,
+                }));
             }
         }
     }

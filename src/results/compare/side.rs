@@ -1,14 +1,15 @@
 //! One side of a comparison: its settings and their runs, from stored results.
 
+use super::shifts;
 use std::collections::BTreeMap;
 
 use super::run::StoredRun;
-use crate::campaign::aggregate::parts::Part;
+use crate::campaign::aggregate::Row;
 use crate::campaign::harms::guarantees::{PropertyGuarantee, guarantees};
 use crate::campaign::harms::refutation::withdraw;
 use crate::campaign::runs::notices::kind::{HasNotices, Notice};
-use crate::measure::Metric;
 use crate::measure::metrics::OpClass;
+use crate::measure::{Metric, MetricValue};
 use crate::results::command;
 use crate::results::error::StoredError;
 use crate::results::journal::{FINISHED, FinishedJournal};
@@ -130,12 +131,15 @@ impl<'a> Side<'a> {
             let (seed, digest) = (cells.text("seed").parse().unwrap_or(0), cells.text("digest"));
             let Some(journal) = &self.journal else {
                 let mut run = StoredRun::from_metrics(seed, digest, &|metric| cells.number(&metric.column()));
-                let all = columns.iter().filter_map(|(column, metric)| Some((metric.clone(), cells.number(column)?)));
-                run.numbers.insert(Part::default(), all.collect());
+                let value =
+                    |number: f64| if number.is_finite() { MetricValue::Number(number) } else { MetricValue::Never };
+                let all =
+                    columns.iter().filter_map(|(column, metric)| Some((metric.clone(), value(cells.number(column)?))));
+                let row = Row { columns: all.collect(), ..Row::default() };
+                (run.numbers, run.record) = (shifts::numbers(&row), (row, Default::default()).into());
                 return Ok(run);
             };
-            let (row, latencies) = journal.run(setting, seed)?;
-            Ok(StoredRun::from_record(seed, digest, &row, &latencies, self.has_cases()))
+            Ok(StoredRun::from_record(seed, digest, journal.run(setting, seed)?, self.has_cases()))
         };
         self.rows.get(&setting).into_iter().flatten().map(run).collect()
     }

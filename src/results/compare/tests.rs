@@ -98,7 +98,7 @@ fn rates(settings: &[[&[StoredRun]; 2]], seeds: usize, resamples: usize) -> [f64
         let pairs = Pairs::new(&old, &new, false);
         let harms = pairs.harms_and_recovery().into_iter();
         let harms = harms.filter(|one| one.subject != rule::Subject::Harm(CheckHarmKind::Divergence));
-        (Vec::from_iter(harms.chain(pairs.latencies())), SecondTier::from_pairs(&pairs.pairs, &conditions, false, 0.05))
+        (Vec::from_iter(harms.chain(pairs.latencies())), SecondTier::from_pairs(&pairs, &conditions, false, 0.05))
     };
     let table = |_| {
         let (first, second): (Vec<_>, Vec<_>) = settings.iter().map(&mut tiers).unzip();

@@ -1,9 +1,13 @@
 //! Looks up any metric in stored results by name. For a metric that the results lack, the error says how to record it.
 
+mod differences;
 pub(super) mod distributions;
 mod runs;
 pub(crate) mod series;
+mod tables;
+mod tails;
 mod window;
+mod worst;
 pub(crate) mod write;
 
 use super::command::{assignments, quoted};
@@ -11,12 +15,12 @@ use super::error::{StoredError, system};
 use super::file_store::Store;
 use super::journal::FINISHED;
 use super::manifest::ManifestFile;
-use super::reader::{Results, RunFiles, SweepFiles};
+use super::reader::{Results, Row, RunFiles, SweepFiles};
 pub(crate) use crate::campaign::aggregate::slice::Slice;
 use crate::campaign::aggregate::slice::SliceOfSetting;
 use crate::campaign::harms::CheckHarmKind;
 pub(crate) use crate::campaign::runs::series::FaultSpan;
-pub(crate) use crate::campaign::statistics::cell::{Cell, Estimate, Gap, Statistic};
+pub(crate) use crate::campaign::statistics::cell::{Cell, Estimate, FAILED_MIN, Gap, Statistic, Zero};
 pub(crate) use crate::campaign::statistics::reduction::Rule;
 use crate::check::expectation::{Narrow, Query};
 use crate::measure::Metric;
@@ -29,6 +33,8 @@ use crate::scenario::source::Memory;
 use crate::scenario::sweep::axis_paths;
 use std::cell::RefCell;
 use std::collections::BTreeMap;
+use std::rc::Rc;
+pub(crate) use tails::SLOWER_OPERATIONS_MIN;
 use write::TidyTable;
 
 /// Why stored results give no answer.
@@ -93,7 +99,13 @@ pub(crate) struct Numbers<'a> {
     pub rule: Rule,
     /// The numbers that [`Numbers::prepare`] has reduced, by setting.
     prepared: RefCell<BTreeMap<Query, Vec<Cell>>>,
+    rows: Vec<Vec<(&'a str, Row<'a>)>>,
+    /// The columns of a sweep's tables, once they were asked for.
+    columns: RefCell<BTreeMap<(String, String), BySetting>>,
 }
+
+/// A cell for each setting.
+type BySetting = Rc<[Cell]>;
 
 impl<'a> Numbers<'a> {
     pub fn new(files: Files<'a>) -> Numbers<'a> {
@@ -135,6 +147,8 @@ impl<'a> Numbers<'a> {
             has_chaos,
             rule: Rule::default(),
             prepared: RefCell::default(),
+            rows: tables::rows(files),
+            columns: RefCell::default(),
         }
     }
 
@@ -201,7 +215,14 @@ impl<'a> Numbers<'a> {
         let mut prepared = self.prepared.borrow_mut();
         let queries = Vec::from_iter(queries.into_iter().filter(|query| !prepared.contains_key(query)));
         let slices = self.gather(&queries).unwrap_or_else(|_| self.with_stored_medians(self.empty_slices(&queries)));
-        prepared.extend(slices.iter().map(|slice| (slice.query.clone(), slice.cells(self.rule))));
+        prepared.extend(slices.iter().map(|slice| (slice.query.clone(), self.cells(slice))));
+    }
+
+    /// The cell of each setting.
+    pub fn cells(&self, slice: &Slice) -> Vec<Cell> {
+        let cells = slice.cells(self.rule);
+        let Files::Sweep(sweep) = self.files else { return cells };
+        sweep.values.settings.iter().zip(cells).map(|(own, cell)| own.with_zero(&slice.query.metric, cell)).collect()
     }
 
     /// A number that runs store unasked, in one setting.
@@ -229,24 +250,14 @@ impl<'a> Numbers<'a> {
 
     /// Gives a number that no run has its medians from `summary.csv` or `windows.csv`.
     fn with_stored_medians(&self, mut slices: Vec<Slice>) -> Vec<Slice> {
-        let Files::Sweep(sweep) = self.files else { return slices };
         for slice in slices.iter_mut().filter(|slice| !slice.is_in_some_runs) {
-            let Query { metric, narrow } = &slice.stored;
-            let (table, column) =
-                (if narrow.window.is_some() { &sweep.windows } else { &sweep.settings }, metric.column());
-            for row in table.rows().take_while(|_| table.has(&column)) {
-                let is_it = *narrow
-                    == Narrow {
-                        window: narrow.window.as_ref().map(|_| row.text("window").into()),
-                        ..Narrow::default()
-                    };
-                let own = row.number("setting").and_then(|setting| slice.settings.get_mut(setting as usize));
-                let Some((own, median)) = own.filter(|_| is_it).zip(row.number(&column)) else { continue };
-                let [low, high] = [".low", ".high"].map(|end| row.number(&format!("{column}{end}")));
-                let cell =
-                    Cell::new((median, low.zip(high).filter(|_| row.number("seeds") > Some(1.0))), Statistic::Median);
-                let success = || row.number(&metric.distribution()?.operations()?.success().column());
-                own.stored_median = Some(cell.with_failures(metric, 1.0 - success().unwrap_or(1.0)));
+            let Query { metric, narrow: Narrow { window, client: None, nodes: None, step: None } } = &slice.stored
+            else {
+                continue;
+            };
+            let medians = self.column(&metric.column(), window.as_deref().unwrap_or("all"));
+            for (own, median) in slice.settings.iter_mut().zip(medians.iter()) {
+                own.stored_median = Some(*median).filter(|median| median.size().is_some());
             }
         }
         slices

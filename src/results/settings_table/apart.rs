@@ -1,5 +1,6 @@
 //! Columns for the window, group or region in which the settings differ most, which totals would hide.
 
+use crate::campaign::advice::latency::Latency;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 
@@ -63,8 +64,7 @@ pub(super) fn latencies(results: &Results) -> io::Result<Vec<Column>> {
             if failed? > 0.5 {
                 return Some(StoredCell { failed, ..StoredCell::default() });
             }
-            let times = all?.times(&percentile).filter(|times| times.operations() >= metric.samples_needed())?;
-            Some(StoredCell::from_value(Some(times.quantile(percentile.q)? as f64 / 1e6)))
+            Latency::cell_of(&percentile, all?).as_ref().map(StoredCell::from_cell)
         });
         subset.column(metric.clone(), cells.map(Option::unwrap_or_default).collect())
     };

@@ -26,7 +26,7 @@ impl Column {
             Some(Statistic::Mean) => Average::Mean,
             Some(Statistic::Median) | None => Average::Median,
         };
-        column(query, average, settings.iter().map(|one| StoredCell::from_cell(&query.metric, one)).collect())
+        column(query, average, settings.iter().map(StoredCell::from_cell).collect())
     }
 
     /// Appends this column to a table, merging it with an existing column for the same query.

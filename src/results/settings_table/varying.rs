@@ -144,7 +144,7 @@ fn spread_beyond_seeds(metric: &Metric, numbers: &Numbers) -> f64 {
     // The runs' values alone suffice to choose a column.
     let run = |number: &Option<f64>| RunPart::new(0, number.map_or(MetricValue::NothingToMeasure, MetricValue::Number));
     let cell = numbers.iter().map(|seeds| reduce(metric, &Vec::from_iter(seeds.iter().map(run)), Rule::default()));
-    let cells = Vec::from_iter(cell.map(|one| StoredCell::from_cell(metric, &one)));
+    let cells = Vec::from_iter(cell.map(|one| StoredCell::from_cell(&one)));
     let is_event_count = metric.unit() == Unit::Count && metric.is_additive();
     spread(&cells, if is_event_count { COUNT_FLOOR } else { 0.0 })
 }

@@ -2,6 +2,7 @@
 
 #![allow(missing_docs, reason = "a field whose name says it has no comment")]
 
+mod cells;
 pub(crate) mod expectation_kind;
 pub(crate) mod expectation_words;
 pub(crate) mod of_run;

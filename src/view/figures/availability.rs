@@ -1,41 +1,17 @@
 //! How many operations succeed during the worst fault.
 
 use super::common::{OPERATIONS, axis, distinct, plural, series, window_words};
-use super::settings::{Setting, Settings, in_window};
+use super::settings::{Setting, Settings};
 use crate::campaign::harms::HarmKind;
-use crate::measure::metrics::{Metric, OpClass};
+use crate::measure::metrics::Metric;
 use crate::plot::figure::{Axis, Figure, Form, Panel, Point, Scale, Series, SeriesStyle};
 use crate::results::numbers::{Cell, Statistic};
-use crate::results::reader::Row;
 
-/// The names of the windows that do not belong to a single fault.
-const OTHER_WINDOWS: [&str; 6] = ["all", "before", "after", "settle", "during", "warmup"];
 const RECOVERY: &str = "recovery";
 
-/// The windows of faults and of the recovery. Random faults have no windows of their own, so `during` is used for them.
-fn fault_windows<'a>(setting: &Setting<'a>) -> impl Iterator<Item = Row<'a>> {
-    let is_fault = |window: &str| !OTHER_WINDOWS.contains(&window);
-    let are_named = setting.windows.iter().map(|row| row.text("window")).any(|name| is_fault(name) && name != RECOVERY);
-    // A sweep that was narrowed to one window has only that window, so it is always used.
-    let is_alone = setting.windows.len() == 1 && setting.windows[0].text("seeds").is_empty();
-    let is_taken = move |window: &str| is_alone || is_fault(window) || window == "during" && !are_named;
-    setting.windows.iter().copied().filter(move |row| is_taken(row.text("window")))
-}
-
-/// Reduces the success rates in all windows of faults, in one pass over the runs.
-pub(super) fn prepare(settings: &Settings) {
-    let windows = distinct(settings.list.iter().flat_map(fault_windows).map(|row| row.text("window")));
-    let rates =
-        OpClass::ALL.iter().map(|class| class.success()).filter(|rate| settings.files.windows.has(&rate.column()));
-    settings.numbers.prepare(rates.flat_map(|rate| windows.iter().map(move |window| in_window(rate.clone(), window))));
-}
-
-/// The fault window in which a success rate is lowest, and that rate.
+/// The window of a fault in which a success rate is lowest, and that rate.
 fn worst_window<'a>(setting: &Setting<'a>, column: &str) -> Option<(&'a str, Cell)> {
-    let (metric, rows) =
-        (Metric::from_path(column)?, fault_windows(setting).filter(|row| row.number(column).is_some()));
-    let all = rows.map(|row| (row.text("window"), setting.cell(metric.clone(), row.text("window"))));
-    all.filter_map(|one| Some((one.1.value.ok()?, one))).min_by(|a, b| a.0.total_cmp(&b.0)).map(|(_, one)| one)
+    setting.numbers.worst_window(&Metric::from_path(column)?, setting.number)
 }
 
 /// The operations that fail during one fault.
@@ -56,7 +32,7 @@ pub fn worst_failures<'a>(setting: &Setting<'a>) -> Option<Failures<'a>> {
 
 /// A scenario may name windows, and have no fault.
 fn worst_words<'a>(settings: impl IntoIterator<Item = &'a Setting<'a>>) -> &'static str {
-    if settings.into_iter().any(|one| one.medians("during").is_some() || one.numbers.parts.is_disturbed) {
+    if settings.into_iter().any(|one| one.windows.contains(&"during") || one.numbers.parts.is_disturbed) {
         "during the worst fault"
     } else {
         "in the worst window"
@@ -75,7 +51,7 @@ pub fn fault_words(settings: &[&Setting]) -> String {
 /// A figure of each setting's success rate in its worst window.
 pub fn availability(settings: &Settings) -> Option<Figure> {
     let y = settings.as_axis()?;
-    let windows = distinct(settings.list.iter().flat_map(fault_windows).map(|row| row.text("window")));
+    let windows = distinct(settings.list.iter().flat_map(|one| settings.numbers.fault_windows(one.number)));
     let faults: Vec<&String> = windows.iter().filter(|window| *window != RECOVERY).collect();
     let only_fault = if let [one] = faults[..] { Some(one.as_str()) } else { None };
     let (mut has_recovery, mut rates) = (false, Vec::new());

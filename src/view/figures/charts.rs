@@ -2,7 +2,6 @@
 
 use super::availability::worst_failures;
 use super::common::{Estimate, axis, series};
-use super::harms::pooled;
 use super::levels::{Latencies, Measures, Parameter};
 use super::settings::{Setting, Settings};
 use super::{HALVES, Request, drawings, metric, visibility};
@@ -46,7 +45,7 @@ fn trade_off(settings: &Settings, side: Parameter, name: &str) -> Option<Figure>
     let latencies = Latencies::from_settings(settings);
     let panel = |label: &str, height: fn(&Setting) -> Option<Estimate>| {
         let point = |setting: &Setting| {
-            let (x, x_interval) = latencies.tail(setting, side)?.time()?;
+            let (x, x_interval) = latencies.tail(setting, side)?.estimate()?;
             let (y, y_interval) = height(setting)?;
             Some(Point { x, y, x_interval, y_interval, label: Some(settings.label(setting)), ..setting.point() })
         };
@@ -58,7 +57,7 @@ fn trade_off(settings: &Settings, side: Parameter, name: &str) -> Option<Figure>
         let has_harm = series.iter().flat_map(|series| &series.points).any(|point| point.y > 0.0);
         has_harm.then(|| Panel { title: String::new(), y: axis(label, Scale::Log, Form::Percent), series })
     };
-    let stale = panel("Stale reads", |setting| setting.harm(HarmKind::StaleReads).map(pooled))?;
+    let stale = panel("Stale reads", |setting| setting.harm_cell(HarmKind::StaleReads)?.estimate())?;
     let failed = panel("Failures during the worst fault", |setting| Some((worst_failures(setting)?.share, None)));
     let operation = if side == Parameter::R { "Read" } else { "Write" };
     (settings.list.len() > 1).then(|| Figure {

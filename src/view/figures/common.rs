@@ -61,22 +61,10 @@ pub fn finite(row: &Row<'_>, column: &str) -> Option<f64> {
     row.number(column).filter(|value| value.is_finite())
 }
 
-/// A median and its confidence interval. The upper end is infinite if some runs never reached the event. A single seed
-/// gives no interval.
-pub fn with_interval(row: &Row<'_>, column: &str) -> Option<Estimate> {
-    let value = finite(row, column)?;
-    let ends = (finite(row, &format!("{column}.low")), row.number(&format!("{column}.high")));
-    let interval = match ends {
-        (Some(low), Some(high)) if low < high || row.number("seeds") > Some(1.0) => Some((low, high)),
-        _ => None,
-    };
-    Some((value, interval))
-}
-
 /// The requested latency percentile of an operation, or else the highest percentile that is known for the most
 /// settings. It covers only successes, unless `with_failures` is set or the results store no such percentile.
 pub(super) fn tail<'a>(settings: &Settings, op: &'a str, window: &str, with_failures: bool) -> Option<Percentile<'a>> {
-    let has = |setting: &Setting, column: &str| setting.medians(window).and_then(|row| row.number(column)).is_some();
+    let has = |setting: &Setting, column: &str| setting.column(column, window).size().is_some();
     let quantiles = ["p50", "p99", "p999"].map(|quantile| settings.request.percentile.unwrap_or(quantile));
     let mut kinds = Percentile::by_preference(op, "").into_iter().filter(|kind| kind.has_failures || !with_failures);
     kinds.find_map(|kind| {
@@ -91,19 +79,10 @@ pub fn tail_latency(settings: &Settings, op: &str, window: &str) -> Option<Strin
     tail(settings, op, window, true).map(Percentile::column)
 }
 
-/// The share of operations that failed, if it is so large that the pooled percentile in `column` falls among the
-/// failures.
-pub fn failed_share(row: &Row<'_>, column: &str) -> Option<f64> {
-    let op = column.strip_prefix(POOLED)?.split('.').next()?;
-    row.number(column)
-        .filter(|time| time.is_infinite())
-        .and_then(|_| row.number(&format!("{POOLED}{op}.failed.fraction")))
-}
-
 /// A note that names the settings which cannot be plotted because their percentile falls among failed operations.
 pub fn failing_settings_note(settings: &Settings, window: &str, column: &str) -> Option<String> {
     let failing = settings.list.iter().filter_map(|setting| {
-        Some(format!("{} ({})", settings.label(setting), share(failed_share(setting.medians(window)?, column)?)))
+        Some(format!("{} ({})", settings.label(setting), share(setting.column(column, window).failures()?)))
     });
     let failing: Vec<String> = failing.collect();
     (!failing.is_empty()).then(|| {

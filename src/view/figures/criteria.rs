@@ -1,15 +1,17 @@
 //! The columns of a scorecard: read latency, write latency, staleness, failures, and whatever else has a bound.
 
-use super::common::{capital, failed_share, metric_words, tail, window_words, with_interval};
-use super::harms::{harm_text, pooled, share_text};
+use super::common::{capital, metric_words, tail, window_words};
+use super::harms::{bar, share_text};
 use super::settings::{Setting, Settings};
 use crate::campaign::advice::answer::{Bound, BoundFit, Fit};
 use crate::campaign::harms::HarmKind;
+use crate::results::numbers::{Cell, Zero};
+use crate::view::cell::{NO_DATA, ZERO_LABELS, shelf};
 
 use crate::measure::Metric;
 use crate::measure::metrics::Unit;
 use crate::measure::wording::{beside, count, counted, limit, quantity};
-use crate::plot::scorecard::{Cell, Column, Verdict};
+use crate::plot::scorecard::{Cell as Bar, Column, Verdict};
 use crate::results::settings_table::Column as StoredColumn;
 use crate::results::tables::POOLED;
 use crate::view::percentile::Percentile;
@@ -79,7 +81,7 @@ pub enum Source {
 pub struct Criterion {
     pub column: Column,
     /// A cell for each setting that is drawn.
-    pub cells: Vec<Cell>,
+    pub cells: Vec<Bar>,
     pub source: Source,
     pub is_latency: bool,
     /// The remark on a setting that violates this criterion's bound.
@@ -96,7 +98,7 @@ pub fn all(settings: &Settings, drawn: &[&Setting]) -> Vec<Criterion> {
     };
     // Extra columns are added only without bounds, since bounds say which metrics matter to the user.
     let columns = || settings.files.values.columns.iter().filter(|_| bounds.is_empty());
-    let place = |topic: Topic| columns().find_map(|column| stored_column_criterion(drawn, column, topic));
+    let place = |topic: Topic| columns().find_map(|column| stored_column_criterion(settings, drawn, column, topic));
     // A narrow figure has no room for two extra columns, so each then replaces the default column of its topic.
     let is_crowded = TOPICS.into_iter().filter_map(place).count() > 1;
     let mut criteria = Vec::new();
@@ -129,7 +131,7 @@ fn statistic(column: &str, after: &str) -> String {
 }
 
 /// The value that fills a whole bar. Bars far beyond a bound are cut off, so that the bound stays visible.
-fn full_bar(cells: &[Cell], bound: Option<f64>, unit: Unit) -> Option<f64> {
+fn full_bar(cells: &[Bar], bound: Option<f64>, unit: Unit) -> Option<f64> {
     let values: Vec<f64> = cells.iter().filter_map(|cell| cell.value).filter(|value| value.is_finite()).collect();
     let most = values.iter().copied().chain(bound).reduce(f64::max)?;
     Some(
@@ -139,27 +141,15 @@ fn full_bar(cells: &[Cell], bound: Option<f64>, unit: Unit) -> Option<f64> {
     )
 }
 
-fn empty_cell() -> Cell {
-    Cell { text: "–".into(), ..Cell::default() }
-}
-
-/// The cell of a percentile that falls among failed operations. Its bar is longer than all others.
-fn failing_cell(failed: f64) -> Cell {
-    Cell { value: Some(f64::INFINITY), text: format!("{} fail", share_text(failed)), ..Cell::default() }
+fn empty_cell() -> Bar {
+    Bar { text: NO_DATA.into(), ..Bar::default() }
 }
 
 fn latency_criterion(settings: &Settings, drawn: &[&Setting], op: &str, topic: Topic) -> Option<Criterion> {
     let window = settings.latency_window();
     let percentile = tail(settings, op, window, false)?;
     let metric = percentile.column();
-    let cell = |setting: &&Setting| {
-        let row = setting.medians(window)?;
-        let Some((value, interval)) = with_interval(row, &metric) else {
-            return failed_share(row, &metric).map(failing_cell);
-        };
-        Some(Cell { value: Some(value), interval, text: quantity(value, Unit::Ms), ..Cell::default() })
-    };
-    let cells: Vec<Cell> = drawn.iter().map(|setting| cell(setting).unwrap_or_else(empty_cell)).collect();
+    let cells = Vec::from_iter(drawn.iter().map(|one| bar(&one.column(&metric, window), &|ms| quantity(ms, Unit::Ms))));
     let details = vec![format!("{} {}", percentile.label(""), window_words(window))];
     let column = Column { title: topic.title(), details, bounds: Vec::new(), most: full_bar(&cells, None, Unit::Ms) };
     let source = if percentile.is_median_of_runs { Source::Medians } else { Source::Pooled };
@@ -168,7 +158,12 @@ fn latency_criterion(settings: &Settings, drawn: &[&Setting], op: &str, topic: T
 
 /// Makes a criterion from a column of the terminal's table, if that column is about `topic` and is narrowed to the
 /// window or clients where settings differ most.
-fn stored_column_criterion(drawn: &[&Setting], stored: &StoredColumn, topic: Topic) -> Option<Criterion> {
+fn stored_column_criterion(
+    settings: &Settings,
+    drawn: &[&Setting],
+    stored: &StoredColumn,
+    topic: Topic,
+) -> Option<Criterion> {
     let place = place_words(stored.apart.as_ref()?, "\"").join(" ");
     let (detail, unit) = match (topic, Percentile::in_table(stored)) {
         (Topic::ReadLatency, Some(one @ Percentile { op: "get", .. }))
@@ -178,13 +173,8 @@ fn stored_column_criterion(drawn: &[&Setting], stored: &StoredColumn, topic: Top
         (Topic::Harm(kind), _) if kind.key() == stored.of => (place, Unit::Fraction),
         _ => return None,
     };
-    let cell = |setting: &&Setting| {
-        let stored_cell = stored.cells.get(setting.number)?;
-        let Some(value) = stored_cell.value else { return stored_cell.failed.map(failing_cell) };
-        let text = if let Topic::Harm(kind) = topic { harm_text(setting, kind, value) } else { quantity(value, unit) };
-        Some(Cell { value: Some(value), text, ..Cell::default() })
-    };
-    let cells: Vec<Cell> = drawn.iter().map(|setting| cell(setting).unwrap_or_else(empty_cell)).collect();
+    let number = |value: f64| if unit == Unit::Fraction { share_text(value) } else { quantity(value, unit) };
+    let cells = Vec::from_iter(drawn.iter().map(|one| bar(&settings.files.values.cell(stored, one.number), &number)));
     let most = full_bar(&cells, None, unit);
     let column = Column { title: topic.title(), details: vec![detail], bounds: Vec::new(), most };
     Some(Criterion { column, cells, source: Source::Pooled, is_latency: unit == Unit::Ms, complaint: String::new() })
@@ -198,14 +188,13 @@ fn harm_criterion(drawn: &[&Setting], kind: HarmKind, window: &str) -> Option<Cr
         .find(|harm| harm.total > 0 || kind != HarmKind::LostWrites)?;
     let cell = |setting: &&Setting| {
         let harm = setting.harm(kind)?;
-        let (value, interval) = pooled(harm);
         let is_rare = (1..harm.runs).contains(&harm.runs_with);
         let note =
             format!("{} in {} of {}", count(harm.total), count(harm.runs_with as u64), counted(harm.runs, "run"));
         let note = if is_rare { note } else { String::new() };
-        Some(Cell { value: Some(value), interval, text: harm_text(setting, kind, value), note, ..Cell::default() })
+        Some(Bar { note, ..bar(&setting.stored.harm_cell(harm), &share_text) })
     };
-    let cells: Vec<Cell> = drawn.iter().map(|setting| cell(setting).unwrap_or_else(empty_cell)).collect();
+    let cells: Vec<Bar> = drawn.iter().map(|setting| cell(setting).unwrap_or_else(empty_cell)).collect();
     let (title, details) = (Topic::Harm(kind).title(), vec![window_words(window)]);
     let column = Column { title, details, bounds: Vec::new(), most: full_bar(&cells, None, Unit::Fraction) };
     Some(Criterion { column, cells, source: Source::Harm(kind), is_latency: false, complaint: String::new() })
@@ -226,7 +215,7 @@ impl Display {
         if self.is_inverted { ((1.0 - value) * 1e12).round() / 1e12 } else { value }
     }
 
-    fn cell(self, setting: &Setting, fit: &BoundFit, bound: &Bound) -> Cell {
+    fn cell(self, setting: &Setting, fit: &BoundFit, bound: &Bound) -> Bar {
         let seeds = setting.fit.as_ref().map_or(0, |fit| fit.seeds);
         let runs = format!("in {} of {}", count(fit.violated_runs as u64), counted(seeds, "run"));
         let is_beyond = |(value, limit): (f64, f64)| value != limit && (value > limit) == bound.is_upper;
@@ -243,12 +232,12 @@ impl Display {
             Fit::Undecided => Verdict::Undecided,
         };
         if let Some(failed) = fit.failed {
-            return Cell { verdict, ..failing_cell(failed) };
+            return Bar { verdict, ..bar(&Cell::failing(failed), &share_text) };
         }
         let Some(value) = fit.value.map(|value| self.value(value)) else {
             // The configuration cannot provide the property, so no run checks it.
             let is_ruled_out = self.limit.is_none() && fit.fit == Fit::Fails;
-            return Cell { verdict, text: if is_ruled_out { "possible" } else { "–" }.into(), ..Cell::default() };
+            return Bar { verdict, text: if is_ruled_out { "possible" } else { "–" }.into(), ..Bar::default() };
         };
         let ends = fit.low.map(|low| (self.value(low), self.value(fit.high.unwrap_or(f64::INFINITY))));
         let text = match self.limit {
@@ -258,7 +247,7 @@ impl Display {
             Some(limit) => beside(value, limit, self.unit),
         };
         let is_on_average = fit.fit == Fit::Meets && fit.violated_runs > 0 && !has_failed;
-        Cell {
+        Bar {
             value: Some(value),
             interval: ends.map(|(a, b)| (a.min(b), a.max(b))).filter(|_| self.limit.is_some()),
             text,
@@ -283,12 +272,13 @@ fn bound_criterion(drawn: &[&Setting], at: usize, bound: &Bound, topic: Option<T
         fit.map_or_else(empty_cell, |fit| display.cell(setting, fit, bound)),
         topic,
     ) {
-        (cell @ Cell { value: Some(0.0), .. }, Some(Topic::Harm(kind))) => {
-            Cell { text: harm_text(setting, kind, 0.0), ..cell }
+        (cell @ Bar { value: Some(0.0), .. }, Some(Topic::Harm(kind))) => {
+            let zero = setting.harm_cell(kind).and_then(|whole| whole.zero()).unwrap_or(Zero::Unseen { runs: 0 });
+            Bar { text: ZERO_LABELS[shelf(zero)].into(), ..cell }
         }
         (cell, _) => cell,
     };
-    let cells: Vec<Cell> = drawn.iter().zip(fits()).map(cell).collect();
+    let cells: Vec<Bar> = drawn.iter().zip(fits()).map(cell).collect();
     let name = known.as_ref().map_or_else(|| bound.text.clone(), Metric::to_string);
     let scope = match (&bound.window, &bound.scope) {
         _ if unit == Unit::Risk => "from the failure rates".into(),

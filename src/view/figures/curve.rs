@@ -2,7 +2,7 @@
 
 use super::common::{
     Estimate, LINES_MAX, axis, distinct, failing_settings_note, listed, metric_axis, metric_label, not_drawn_note,
-    series, tail_latency, window_words, with_interval,
+    series, tail_latency, window_words,
 };
 use super::metric::scale_of;
 use super::settings::{Setting, Settings};
@@ -137,13 +137,12 @@ fn panel(label: String, series: Vec<Series>) -> Panel {
 /// The throughput panel, with a note if the panel could be misread.
 fn throughput(settings: &Settings, lines: &Lines<'_>) -> (Panel, Option<String>) {
     const METRIC: &str = "ops.throughput_per_s";
-    let is_stored = settings.list.iter().any(|setting| with_interval(&setting.summary, METRIC).is_some());
+    let is_stored = settings.list.iter().any(|setting| setting.column(METRIC, "all").value.is_ok());
     let metric = if is_stored { METRIC } else { "ops.goodput_per_s" };
     let y = Axis { least: Some(0.0), ..metric_axis(metric, Scale::Linear) };
     let series = lines.series(|setting| setting.cell(Metric::from_column(metric)?, "all").estimate());
     let doubt = "These results count operations where they began, so goodput is too high beyond saturation.";
-    let of_gets =
-        settings.files.settings.has("multi_get.count").then_some("Throughput counts each get of a multi-get.");
+    let of_gets = settings.has("multi_get.count").then_some("Throughput counts each get of a multi-get.");
     (Panel { title: String::new(), y, series }, (!is_stored).then_some(doubt).or(of_gets).map(String::from))
 }
 
@@ -166,7 +165,8 @@ fn latencies(settings: &Settings, lines: &Lines<'_>) -> Latencies {
         for metric in ["multi_get", "get", "put"].iter().filter_map(|op| tail_latency(settings, op, "all")) {
             are_pooled = metric.starts_with(POOLED);
             failures.extend(failing_settings_note(settings, "all", &metric));
-            panels.push(panel(metric_label(&metric), lines.series(|setting| with_interval(&setting.summary, &metric))));
+            panels
+                .push(panel(metric_label(&metric), lines.series(|setting| setting.column(&metric, "all").estimate())));
         }
     }
     Latencies { panels, failures, are_pooled }

@@ -1,12 +1,14 @@
 //! Lost writes, stale reads and failures by setting: totals over all runs, since a median hides a rare harm.
 
-use super::common::{Estimate, NAMES_MAX, capital, listed};
+use super::common::{NAMES_MAX, capital, listed};
 use super::settings::{Setting, Settings};
 use crate::campaign::harms::HarmKind;
 use crate::campaign::harms::total::Harm;
 use crate::kernel::sort;
 use crate::measure::wording::{count, counted, share, significant};
-use crate::plot::scorecard::{Cell, Column, Row, Scorecard};
+use crate::plot::scorecard::{Cell as Bar, Column, Row, Scorecard};
+use crate::results::numbers::{Cell, Zero};
+use crate::view::cell::{limit_of_zeros, text};
 use crate::view::harm_words;
 
 /// The name of the operations of which a harm is a share.
@@ -32,72 +34,39 @@ pub fn share_column(kind: HarmKind) -> String {
     format!("harms.{}.fraction", kind.key())
 }
 
-/// The pooled share of a harm with its interval. A zero has no interval, since its upper bound is a share of runs and
-/// not of operations. A note explains the zero instead.
-pub fn pooled(harm: &Harm) -> Estimate {
-    (harm.fraction, (harm.total > 0 && harm.runs > 1).then_some((harm.low, harm.high)))
+/// The cells of these harms in the whole runs of some settings.
+fn cells(settings: &[&Setting], kinds: &[HarmKind]) -> Vec<Cell> {
+    settings.iter().flat_map(|one| kinds.iter().filter_map(|kind| one.harm_cell(*kind))).collect()
 }
 
-/// Why a setting shows a zero for a harm.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Zero {
-    /// The harm is possible, but occurred in no run.
-    NoneSeen,
-    /// The setting's configuration rules the harm out.
-    Never,
-}
-
-/// The label of each kind of [`Zero`].
-pub const ZERO_LABELS: [&str; 2] = ["none seen", "never"];
-
-impl Zero {
-    /// Classifies a setting's zero. Returns `None` if the harm occurred, even against a guarantee, or was not measured.
-    pub fn from_setting(setting: &Setting, kind: HarmKind) -> Option<Zero> {
-        Zero::of(setting, setting.harm(kind)?)
-    }
-
-    /// As [`Zero::from_setting`], for the harm in a part of the setting's runs.
-    pub fn of(setting: &Setting, harm: &Harm) -> Option<Zero> {
-        (harm.total == 0)
-            .then(|| if setting.guarantee(harm.kind) == Some(Ok(())) { Zero::Never } else { Zero::NoneSeen })
-    }
-
-    pub fn shelf(self) -> usize {
-        self as usize
-    }
-}
-
-/// The text of a cell with a harm's share. A zero is written as its kind of [`Zero`].
-pub fn harm_text(setting: &Setting, kind: HarmKind, fraction: f64) -> String {
-    match fraction {
-        0.0 => ZERO_LABELS[Zero::from_setting(setting, kind).unwrap_or(Zero::NoneSeen).shelf()].into(),
-        _ => share_text(fraction),
-    }
-}
-
-/// The harms of these settings and kinds whose zero is of the kind `zero`.
-fn zeros<'a>(settings: &[&'a Setting], kinds: &[HarmKind], zero: Zero) -> Vec<&'a Harm> {
-    let pairs = settings.iter().flat_map(|&setting| kinds.iter().map(move |&kind| (setting, kind)));
-    pairs
-        .filter(|(one, kind)| Zero::from_setting(one, *kind) == Some(zero))
-        .filter_map(|(one, kind)| one.harm(kind))
-        .collect()
-}
-
-/// A note that a possible harm which was not seen is not ruled out. The note gives the number of runs of the setting
-/// with the fewest runs.
+/// A note that a possible harm which was not seen is not ruled out.
 pub fn zero_note(settings: &[&Setting], kinds: &[HarmKind]) -> Option<String> {
-    let zero = zeros(settings, kinds, Zero::NoneSeen).into_iter().min_by_key(|harm| harm.runs)?;
-    Some(format!("None seen in {} is no guarantee.", counted(zero.runs, "run")))
+    limit_of_zeros(&cells(settings, kinds)).map(|limit| limit + ".")
 }
 
 /// A note on the assumptions behind guaranteed zeros, if there are any.
 pub fn never_note(settings: &[&Setting], kinds: &[HarmKind]) -> Option<String> {
+    cells(settings, kinds)
+        .iter()
+        .find(|cell| cell.zero() == Some(Zero::Guaranteed))
+        .map(|_| assumptions(settings, kinds))
+}
+
+/// What the guaranteed zeros of these harms rest on, and what they do not cover.
+pub fn assumptions(settings: &[&Setting], kinds: &[HarmKind]) -> String {
     let note = "Never: the configuration rules it out, with the faults of this scenario";
     let caveat = settings.iter().find_map(|one| kinds.iter().find_map(|kind| one.stored.caveat(kind.in_catalogue())));
-    zeros(settings, kinds, Zero::Never)
-        .first()
-        .map(|_| caveat.map_or(format!("{note}."), |it| format!("{note}; {it}.")))
+    caveat.map_or(format!("{note}."), |it| format!("{note}; {it}."))
+}
+
+/// A cell of a scorecard. What lies beyond all values has the longest bar.
+pub(super) fn bar(cell: &Cell, number: &dyn Fn(f64) -> String) -> Bar {
+    Bar {
+        value: cell.size(),
+        interval: cell.estimate().and_then(|(_, ends)| ends),
+        text: text(cell, number),
+        ..Bar::default()
+    }
 }
 
 /// The notes that explain both kinds of zeros.
@@ -150,7 +119,8 @@ pub fn figure(settings: &Settings, kind: HarmKind, name: &str) -> Option<Scoreca
         some if some == harmed => notes.push("The intervals are rough, because fewer than 10 runs had any.".into()),
         _ => notes.push(format!("Rough intervals, because fewer than 10 runs had any: {}.", listed(&rough))),
     }
-    let reach = |harm: &Harm| pooled(harm).1.map_or(harm.fraction, |(_, high)| high.min(2.0 * most.fraction));
+    let reach =
+        |harm: &Harm| harm.cell(false).interval.map_or(harm.fraction, |(_, high)| high.min(2.0 * most.fraction));
     let longest = harms.iter().map(|(_, harm)| reach(harm)).fold(0.0, f64::max);
     let column = |title: String, most| Column { title, most, ..Column::default() };
     Some(Scorecard {
@@ -169,14 +139,14 @@ pub fn figure(settings: &Settings, kind: HarmKind, name: &str) -> Option<Scoreca
 }
 
 fn row(settings: &Settings, setting: &Setting, harm: &Harm) -> Row {
-    let (fraction, interval) = pooled(harm);
-    let is_open = Zero::from_setting(setting, harm.kind) == Some(Zero::NoneSeen);
+    let cell = setting.stored.harm_cell(harm);
+    let is_open = matches!(cell.zero(), Some(Zero::Unseen { .. }));
     let bound = if is_open { format!(" (≤ {})", share(harm.high)) } else { String::new() };
     let runs = format!("{} of {}{bound}", count(harm.runs_with as u64), count(harm.runs as u64));
     let cells = vec![
-        Cell { value: Some(fraction), interval, text: harm_text(setting, harm.kind, fraction), ..Cell::default() },
-        Cell { value: Some(harm.runs_with as f64 / harm.runs as f64), text: runs, ..Cell::default() },
-        Cell { value: Some(harm.total as f64), text: count(harm.total), ..Cell::default() },
+        bar(&cell, &share_text),
+        Bar { value: Some(harm.runs_with as f64 / harm.runs as f64), text: runs, ..Bar::default() },
+        Bar { value: Some(harm.total as f64), text: count(harm.total), ..Bar::default() },
     ];
     Row { labels: settings.parts(setting), cells, setting: Some(setting.number as u64), ..Row::default() }
 }

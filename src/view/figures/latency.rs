@@ -1,49 +1,12 @@
 //! Plots latencies as the share of operations that are slower (a complementary CDF), which shows the tail.
 
 use super::common::{LINES_MAX, OPERATIONS, PANELS_MAX, axis, distinct, plural, run_subtitle};
-use super::common::{finite, listed, not_drawn_note, series, value_label};
+use super::common::{listed, not_drawn_note, series, value_label};
 use super::settings::{Setting, Settings};
 use crate::plot::figure::{Figure, Form, Panel, Point, Scale, SeriesStyle};
-use crate::results::reader::{Row, RunFiles};
+use crate::results::reader::RunFiles;
 
-/// A line ends where fewer than this number of operations are slower.
-pub(super) const SLOWER_OPERATIONS_MIN: f64 = 10.0;
 const ENDS: &str = "a line ends where fewer than ten are slower";
-
-/// The line of one kind of operation, from the bins of its histogram if the results have them.
-fn points(bins: &[Row<'_>], quantiles: &[Row<'_>], op: &str) -> Vec<Point> {
-    let bin = |row: &Row<'_>| Some([finite(row, "from_ms")?, finite(row, "to_ms")?, finite(row, "count")?]);
-    let bins: Vec<[f64; 3]> = bins.iter().filter(|row| row.text("op") == op).filter_map(bin).collect();
-    if bins.is_empty() {
-        return quantile_points(quantiles, op);
-    }
-    let total: f64 = bins.iter().map(|[.., count]| count).sum();
-    let (mut points, mut slower) = (Vec::<Point>::new(), total);
-    for [from, to, count] in bins {
-        if slower <= SLOWER_OPERATIONS_MIN {
-            break;
-        }
-        // The line stays level across a gap between two bins.
-        if points.last().is_none_or(|last| from > 1.02 * last.x) {
-            points.push(Point { x: from, y: slower / total, ..Point::default() });
-        }
-        slower -= count;
-        points.push(Point { x: to, y: slower.max(SLOWER_OPERATIONS_MIN) / total, ..Point::default() });
-    }
-    points
-}
-
-/// The quantiles of one kind of operation that succeeded; those without enough samples are left out.
-fn quantile_points(rows: &[Row<'_>], op: &str) -> Vec<Point> {
-    let successes = rows.iter().copied().filter(|row| row.text("op") == op && row.text("outcome") == "ok");
-    let point = |row: Row<'_>| {
-        let slower = 1.0 - finite(&row, "quantile")?;
-        let x = finite(&row, "latency_ms")?;
-        // The maximum has a share of 0, which a logarithmic axis cannot show.
-        (slower > 1e-9).then_some(Point { x, y: slower, ..Point::default() })
-    };
-    successes.filter_map(point).collect()
-}
 
 fn figure(name: &str, title: String, about: String, panels: Vec<Panel>, notes: Vec<String>) -> Figure {
     Figure {
@@ -59,9 +22,8 @@ fn figure(name: &str, title: String, about: String, panels: Vec<Panel>, notes: V
 
 /// The latency figure of one run, with all kinds of operations.
 pub fn of_run(run: &RunFiles) -> Option<Figure> {
-    let [bins, quantiles] = [&run.histograms, &run.latency].map(|table| table.rows().collect::<Vec<_>>());
     let lines = OPERATIONS.iter().enumerate().filter_map(|(color, op)| {
-        let points = points(&bins, &quantiles, op);
+        let points = Vec::from_iter(run.tail(op).into_iter().map(|[x, y]| Point { x, y, ..Point::default() }));
         (!points.is_empty()).then(|| series(plural(op), color, SeriesStyle::Line, points))
     });
     let lines: Vec<_> = lines.collect();
@@ -77,22 +39,17 @@ pub fn of_run(run: &RunFiles) -> Option<Figure> {
 /// The latency figure of a sweep. Up to five settings share one panel. With more, one axis selects the panel and
 /// another the colour, which is `by` if that names an axis. With a single axis, each panel holds the next few settings.
 pub fn of_sweep(settings: &Settings, op: &str, by: &str) -> Option<Figure> {
-    let curves: Vec<(&Setting, Vec<Point>)> = settings
-        .list
-        .iter()
-        .map(|setting| {
-            let points = points(&setting.histograms, &setting.latency, op).into_iter();
-            (setting, points.map(|point| Point { setting: setting.point().setting, ..point }).collect::<Vec<_>>())
-        })
-        .filter(|(_, points)| !points.is_empty())
-        .collect();
+    let tails = settings.numbers.tails(op);
+    let points = |one: &Setting| Vec::from_iter(tails[one.number].iter().map(|&[x, y]| Point { x, y, ..one.point() }));
+    let curves =
+        Vec::from_iter(settings.list.iter().map(|one| (one, points(one))).filter(|(_, points)| !points.is_empty()));
     if curves.is_empty() {
         return None;
     }
     let y = || axis(format!("Share of {} that are slower", plural(op)), Scale::Log, Form::Percent);
     let mut notes = Vec::new();
     let mut panels = Vec::new();
-    if !settings.files.histograms.has("count") {
+    if settings.numbers.are_tails_coarse() {
         notes.push("These results have no histograms, so lines join a few quantiles.".into());
     }
     let about = format!("Successful operations, pooled over all seeds; {ENDS}.");

@@ -2,14 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::common::{
-    Estimate, distinct, failed_share, file_name, listed, metric_words, not_drawn_note, window_words, with_interval,
-};
+use super::common::{Estimate, distinct, file_name, listed, metric_words, not_drawn_note, window_words};
 use super::settings::{Setting, Settings};
 use crate::campaign::advice::axes::CANDIDATES;
 use crate::campaign::harms::HarmKind;
-use crate::campaign::harms::total::Harm;
 use crate::kernel::sort;
+use crate::results::numbers::Cell;
 use crate::results::summary::Levels;
 use crate::scenario::sweep::written_name;
 use crate::view::percentile::Percentile;
@@ -139,40 +137,21 @@ pub fn mixed_note(settings: &Settings) -> Option<String> {
     Some(format!("Clients use several levels at once, written as in {mixed}. The numbers are of all clients together."))
 }
 
-/// A percentile of latency.
-#[derive(Clone, Copy)]
-pub enum Tail {
-    Time(Estimate),
-    /// Failures reach it, and this is their share.
-    Fails(f64),
-}
-
-impl Tail {
-    pub fn time(self) -> Option<Estimate> {
-        if let Tail::Time(estimate) = self { Some(estimate) } else { None }
-    }
-
-    pub fn failed(self) -> Option<f64> {
-        if let Tail::Fails(share) = self { Some(share) } else { None }
-    }
-}
-
 /// The numbers from which curves and grids are drawn.
-pub trait Measures {
+pub(super) trait Measures {
     /// The latency of reads if `side` is R, or of writes if `side` is W.
-    fn tail(&self, setting: &Setting, side: Parameter) -> Option<Tail>;
-    fn harm(&self, setting: &Setting, kind: HarmKind) -> Option<Harm>;
+    fn tail(&self, setting: &Setting, side: Parameter) -> Option<Cell>;
+    fn harm(&self, setting: &Setting, kind: HarmKind) -> Option<Cell>;
 }
 
 impl Measures for Latencies {
-    fn tail(&self, setting: &Setting, side: Parameter) -> Option<Tail> {
-        let with_failures = Percentile { has_failures: true, ..self.of(side) }.column();
-        let failed = failed_share(setting.medians(&self.window)?, &with_failures);
-        failed.map(Tail::Fails).or_else(|| self.estimate(setting, side).map(Tail::Time))
+    fn tail(&self, setting: &Setting, side: Parameter) -> Option<Cell> {
+        let with_failures = setting.column(&Percentile { has_failures: true, ..self.of(side) }.column(), &self.window);
+        Some(if with_failures.failures().is_some() { with_failures } else { self.cell(setting, side) })
     }
 
-    fn harm(&self, setting: &Setting, kind: HarmKind) -> Option<Harm> {
-        setting.harm(kind).copied()
+    fn harm(&self, setting: &Setting, kind: HarmKind) -> Option<Cell> {
+        setting.harm_cell(kind)
     }
 }
 
@@ -187,14 +166,15 @@ impl Latencies {
     /// Chooses the requested percentile, or else the highest whose intervals all span less than a factor of 2.
     pub fn from_settings(settings: &Settings) -> Latencies {
         let is_stored = |kind: &Percentile| {
-            let mut rows = settings.list.iter().filter_map(|setting| setting.medians(settings.latency_window()));
-            rows.any(|row| ["get", "put"].iter().any(|op| row.number(&Percentile { op, ..*kind }.column()).is_some()))
+            let has =
+                |one: &Setting, op| one.column(&Percentile { op, ..*kind }.column(), settings.latency_window()).size();
+            settings.list.iter().any(|one| has(one, "get").or(has(one, "put")).is_some())
         };
         let kinds = Percentile::by_preference("", "50");
         let kind = kinds.into_iter().find(is_stored).unwrap_or(kinds[3]);
         let at = |percentile| Latencies { percentile, window: settings.latency_window().into(), kind };
         let estimates = |percentile| {
-            let both = |setting| [Parameter::R, Parameter::W].map(|side| at(percentile).estimate(setting, side));
+            let both = |setting| [Parameter::R, Parameter::W].map(|side| at(percentile).cell(setting, side).estimate());
             settings.list.iter().flat_map(both).flatten().collect::<Vec<Estimate>>()
         };
         let all = PERCENTILES.map(|percentile| (percentile, estimates(percentile)));
@@ -209,8 +189,8 @@ impl Latencies {
         Percentile { op: if side == Parameter::R { "get" } else { "put" }, digits: &self.percentile[1..], ..self.kind }
     }
 
-    fn estimate(&self, setting: &Setting, side: Parameter) -> Option<Estimate> {
-        with_interval(setting.medians(&self.window)?, &self.of(side).column())
+    fn cell(&self, setting: &Setting, side: Parameter) -> Cell {
+        setting.column(&self.of(side).column(), &self.window)
     }
 
     /// The name of the percentile, such as `P99.9`.
@@ -226,20 +206,12 @@ impl Latencies {
         let mut notes = vec![format!("Latency is the {name}{of}, {window}. Stale reads are pooled over {of_harms}.")];
         for &side in sides {
             let column = self.of(side).column();
-            let success = if side == Parameter::R { "get.success" } else { "put.success" };
-            let missing = drawn.iter().filter(|setting| self.tail(setting, side).is_none());
-            let (failing, few): (Vec<&Setting>, Vec<&Setting>) = missing.partition(|setting| {
-                setting.medians(&self.window).is_some_and(|row| {
-                    row.number(&column).is_some() || row.number(success).is_some_and(|share| share < 0.5)
-                })
-            });
-            for (why, such) in [("failures reach", failing), ("there are too few samples for", few)] {
-                let labels: Vec<String> = such.iter().map(|setting| settings.label(setting)).collect();
-                let which = if such.len() == drawn.len() { "all settings".into() } else { listed(&labels) };
-                notes.extend(
-                    such.first().map(|_| format!("No latency, because {why} the {}: {which}.", metric_words(&column))),
-                );
-            }
+            let lacks = |setting: &&&Setting| self.tail(setting, side).is_none_or(|cell| cell.size().is_none());
+            let labels = Vec::from_iter(drawn.iter().filter(lacks).map(|setting| settings.label(setting)));
+            let which = if labels.len() == drawn.len() { "all settings".into() } else { listed(&labels) };
+            notes.extend(labels.first().map(|_| {
+                format!("No latency, because there are too few samples for the {}: {which}.", metric_words(&column))
+            }));
         }
         notes
     }

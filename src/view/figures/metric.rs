@@ -11,7 +11,7 @@ use crate::measure::Metric;
 use crate::plot::Drawing;
 use crate::plot::figure::{Axis, Figure, Form, Panel, Point, Scale, SeriesStyle};
 use crate::results::numbers::{Cell, Gap, Unanswered};
-use crate::results::reader::{Row, SweepFiles};
+use crate::results::reader::SweepFiles;
 use crate::scenario::show::custom::Plotted;
 
 /// The largest number of figures of the metrics that the settings change.
@@ -37,10 +37,11 @@ pub(crate) fn custom_figure_hint(results: &crate::results::reader::Results) -> S
     let request = Request::default();
     let settings = Settings::new(sweep, &request);
     let differs = |metric: &String| {
-        let mut values = settings.list.iter().filter_map(|setting| common::finite(&setting.summary, metric));
+        let mut values = settings.list.iter().filter_map(|setting| setting.column(metric, "all").value.ok());
         values.next().is_some_and(|first| values.any(|value| value != first))
     };
-    let options = sweep.settings.metrics().into_iter().filter(differs).take(4).map(|metric| format!(" --y {metric}"));
+    let options =
+        settings.numbers.column_names().into_iter().filter(differs).take(4).map(|metric| format!(" --y {metric}"));
     match options.collect::<String>().as_str() {
         "" => "no metric differs between settings".into(),
         options => format!("to draw what differs between settings, use{options}"),
@@ -95,12 +96,8 @@ fn rows(settings: &Settings, column: &str, is_explained: fn(&Setting, &Cell) -> 
 /// Time from the last write or end of a fault until all replicas agree, by setting.
 pub fn convergence(settings: &Settings) -> Option<Figure> {
     const TIME: &str = "convergence.time_ms";
-    let sweep = settings.files;
     // A run without writes after a fault has a convergence time of 0, which is not worth a figure.
-    let is_some = |row: Row<'_>| row.number(TIME).is_some_and(|time| time > 0.0);
-    if !sweep.settings.rows().any(is_some) {
-        return None;
-    }
+    settings.numbers.column(TIME, "all").iter().find(|time| time.size() > Some(0.0))?;
     fn is_cut_short(one: &Setting, time: &Cell) -> bool {
         one.stored.lacks_settle && time.value == Err(Gap::Never)
     }
@@ -125,7 +122,7 @@ pub fn balance(settings: &Settings) -> Option<Figure> {
     let sweep = settings.files;
     let axis = settings.axes.iter().find(|axis| *axis == FIELD || sweep.axis_varies(axis, FIELD))?;
     let is_numeric = |setting: &Setting| number(setting.value(axis)).is_some();
-    if !sweep.settings.has(BALANCE) || !settings.list.iter().all(is_numeric) {
+    if !settings.has(BALANCE) || !settings.list.iter().all(is_numeric) {
         return None;
     }
     let (mut figure, mut sizes) = (sliced::chart(settings, BALANCE, axis, None).ok()?, Vec::new());
@@ -159,10 +156,12 @@ pub fn expectation_figures(settings: &Settings, others: &[Drawing]) -> Vec<Figur
     };
     let is_something = |column: &str| {
         let is_harmed = |kind| settings.list.iter().any(|one| one.harm(kind).is_some_and(|harm| harm.total > 0));
-        let mut rows = sweep.settings.rows().chain(sweep.runs.rows());
-        let is_chosen = |row: &Row<'_>| row.number("setting").and_then(|at| settings.numbered(at as usize)).is_some();
-        kind_of(column).is_some_and(is_harmed)
-            || rows.any(|row| row.number(column).is_some_and(|value| value != 0.0) && is_chosen(&row))
+        let totals = settings.numbers.totals(|name| name == column);
+        let is_above_zero = |one: &Setting| {
+            one.column(column, "all").size() > Some(0.0)
+                || totals.get(&one.number).is_some_and(|own| own.values().any(|sum| *sum != 0.0))
+        };
+        kind_of(column).is_some_and(is_harmed) || settings.list.iter().any(is_above_zero)
     };
     let columns: Vec<String> = words.filter_map(|word| Some(Metric::from_column(word)?.column())).collect();
     let wanted = columns.iter().map(String::as_str).filter(|column| !is_shown(column) && is_something(column));

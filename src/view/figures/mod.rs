@@ -140,7 +140,7 @@ pub(crate) fn requested(results: &Results, request: &Request) -> Vec<Drawing> {
         Results::Run(run) => OF_RUNS.iter().filter_map(|(_, make)| make(run)).map(Drawing::Chart).collect(),
         Results::Sweep(sweep) => {
             let settings = Settings::new(sweep, request);
-            availability::prepare(&settings);
+            settings.numbers.prepare_success_rates();
             let mut makers = of_sweep(sweep).to_vec();
             // Named consistency levels have no natural order, so their grid is easier to read than their curves.
             let are_named = levels::has_named_levels(&settings.list.iter().collect::<Vec<_>>());

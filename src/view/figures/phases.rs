@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 
 use super::common::{capital, value_label};
-use super::levels::{self, Group, Measures, Parameter, Tail};
+use super::levels::{self, Group, Measures, Parameter};
 use super::settings::{Setting, Settings};
 use crate::campaign::harms::HarmKind;
-use crate::campaign::harms::total::Harm;
 use crate::measure::metrics::Stat;
+use crate::results::numbers::Cell;
 use crate::results::phases::{self, Phase, PhaseKind, SIDES};
 use crate::view::percentile::{WRITE_FAILS_WITH_READ, name_of, seeds_for_p999};
 
@@ -43,10 +43,8 @@ pub fn files<'a>(settings: &'a Settings<'a>, figure: &str) -> Vec<Stages<'a>> {
         let mut rows = rows(all, group, axis);
         let drawn = Vec::from_iter(rows.iter().flat_map(|row| row.settings.iter().filter_map(|one| row.phase(one))));
         let asked = settings.request.percentile.and_then(|word| Stat::ALL.iter().copied().find(|it| it.word() == word));
-        for row in &mut rows {
-            row.stats =
-                SIDES.map(|op| asked.or(phases::shown_percentile(drawn.iter().copied(), row.is_from_fault, op)));
-        }
+        let stats = SIDES.map(|op| asked.or(phases::common_percentile(drawn.iter().copied(), op)));
+        rows.iter_mut().for_each(|row| row.stats = stats);
         let of_reads = rows.first()?.stats[0].filter(|_| asked.is_none()).map(name_of).unwrap_or_default();
         let is_short = asked.is_none_or(|stat| stat == Stat::P999);
         let seeds = settings
@@ -122,14 +120,12 @@ impl<'a> Stage<'a> {
 }
 
 impl Measures for Stage<'_> {
-    fn tail(&self, setting: &Setting, side: Parameter) -> Option<Tail> {
+    fn tail(&self, setting: &Setting, side: Parameter) -> Option<Cell> {
         let side = usize::from(side == Parameter::W);
-        let own = self.phase(setting)?.shown_latency(SIDES[side], self.stats[side]?)?;
-        let interval = own.low.map(|low| (low, own.high.unwrap_or(f64::INFINITY)));
-        own.failed.map(Tail::Fails).or(own.value.map(|ms| Tail::Time((ms, interval))))
+        Some(self.phase(setting)?.cell(SIDES[side], self.stats[side]?))
     }
 
-    fn harm(&self, setting: &Setting, kind: HarmKind) -> Option<Harm> {
-        self.phase(setting)?.harm(kind).copied()
+    fn harm(&self, setting: &Setting, kind: HarmKind) -> Option<Cell> {
+        Some(setting.stored.harm_cell(self.phase(setting)?.harm(kind)?))
     }
 }

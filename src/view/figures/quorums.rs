@@ -2,17 +2,17 @@
 
 use super::availability::{fault_words, worst_failures};
 use super::common::{Estimate, capital, distinct};
-use super::harms::{Zero, pooled, zero_note};
-use super::levels::{self, Group, Latencies, Measures, Parameter, Tail, has_named_levels};
+use super::harms::zero_note;
+use super::levels::{self, Group, Latencies, Measures, Parameter, has_named_levels};
 use super::phases::{self, Stages};
 use super::settings::{Setting, Settings};
 use crate::campaign::harms::HarmKind;
-use crate::campaign::harms::total::Harm;
 use crate::check::evaluate::median;
 use crate::measure::wording::significant;
 use crate::plot::apart;
-use crate::plot::grids::{Cell, Grid, Grids, Section, Side};
+use crate::plot::grids::{Cell as GridCell, Grid, Grids, Section, Side};
 use crate::plot::legend::{Key, Sign};
+use crate::results::numbers::{Cell, Zero};
 use crate::view::numbers::failed_range;
 
 /// A margin shows a range of latencies instead of their median if they differ by more than this factor.
@@ -45,11 +45,11 @@ pub fn under_faults(settings: &Settings, name: &str) -> Vec<Grids> {
         {
             let margins = (kind == HarmKind::StaleReads).then_some(stage as &dyn Measures);
             if margins.is_none()
-                && stage.settings.iter().filter_map(|one| stage.harm(one, kind)).all(|harm| harm.total == 0)
+                && stage.settings.iter().filter_map(|one| stage.harm(one, kind)).all(|harm| harm.zero().is_some())
             {
                 continue;
             }
-            let cell = |setting: &Setting| harm_cell(setting, stage.harm(setting, kind).as_ref());
+            let cell = |setting: &Setting| harm_cell(setting, stage.harm(setting, kind));
             let [reads, writes] = [Parameter::R, Parameter::W].map(|side| stage.percentile(side));
             let names =
                 if reads == writes { format!("{reads} latency") } else { format!("read {reads}, write {writes}") };
@@ -59,10 +59,10 @@ pub fn under_faults(settings: &Settings, name: &str) -> Vec<Grids> {
                 grids: Parameter::N.split(&stage.settings).iter().map(|(_, own)| grid(own, margins, &cell)).collect(),
             });
         }
-        let lost = |setting: &Setting| setting.harm(HarmKind::LostWrites).copied();
+        let lost = |setting: &Setting| setting.harm_cell(HarmKind::LostWrites);
         let last = &file.rows[file.rows.len() - 1].settings;
-        if last.iter().filter_map(|one| lost(one)).any(|harm| harm.total > 0) {
-            let cell = |setting: &Setting| harm_cell(setting, lost(setting).as_ref());
+        if last.iter().filter_map(|one| lost(one)).any(|harm| harm.zero().is_none()) {
+            let cell = |setting: &Setting| harm_cell(setting, lost(setting));
             let grids = Parameter::N.split(last).iter().map(|(_, own)| grid(own, None, &cell)).collect();
             sections.push(Section { title: "Whole runs: lost writes (%)".into(), aside: String::new(), grids });
         }
@@ -114,7 +114,7 @@ fn figure(settings: &Settings, latencies: &Latencies, group: &Group) -> Option<G
     for &kind in &kinds {
         let is_of_faults = kind == HarmKind::FailedOperations && failures().any(|worst| worst.share > 0.0);
         let cell = |setting: &Setting| {
-            if is_of_faults { failures_cell(setting) } else { harm_cell(setting, setting.harm(kind)) }
+            if is_of_faults { failures_cell(setting) } else { harm_cell(setting, setting.harm_cell(kind)) }
         };
         let margins = sections.is_empty().then_some(latencies as &dyn Measures);
         let when = if is_of_faults { format!(" {}", fault_words(all)) } else { String::new() };
@@ -140,10 +140,14 @@ fn figure(settings: &Settings, latencies: &Latencies, group: &Group) -> Option<G
     })
 }
 
-fn grid(settings: &[&Setting], margins: Option<&dyn Measures>, cell: &dyn Fn(&Setting) -> Cell) -> Grid {
+fn grid(settings: &[&Setting], margins: Option<&dyn Measures>, cell: &dyn Fn(&Setting) -> GridCell) -> Grid {
     let side = |parameter: Parameter, operation: &str| {
         let margin = |measures: &dyn Measures| {
-            let tails = |own: &[&Setting]| Vec::from_iter(own.iter().filter_map(|one| measures.tail(one, parameter)));
+            let tails = |own: &[&Setting]| {
+                Vec::from_iter(
+                    own.iter().filter_map(|one| measures.tail(one, parameter)).filter(|cell| cell.size().is_some()),
+                )
+            };
             parameter.split(settings).iter().map(|(_, own)| margin(&tails(own))).collect()
         };
         Side {
@@ -168,14 +172,14 @@ fn grid(settings: &[&Setting], margins: Option<&dyn Measures>, cell: &dyn Fn(&Se
 }
 
 /// If failures reach the percentile in any setting of a row or column, their share stands in the place of its times.
-fn margin(tails: &[Tail]) -> String {
-    if let Some(failed) = failed_range(tails.iter().filter_map(|tail| tail.failed())) {
+fn margin(tails: &[Cell]) -> String {
+    if let Some(failed) = failed_range(tails.iter().filter_map(|tail| tail.failures())) {
         return format!(
             "{}{failed} fail",
-            if tails.iter().all(|tail| tail.failed().is_some()) { "" } else { "up to " }
+            if tails.iter().all(|tail| tail.failures().is_some()) { "" } else { "up to " }
         );
     }
-    let times = Vec::from_iter(tails.iter().filter_map(|tail| Some(tail.time()?.0)));
+    let times = Vec::from_iter(tails.iter().filter_map(|tail| tail.value.ok()));
     match [f64::min, f64::max].map(|end| times.iter().copied().reduce(end)) {
         [Some(least), Some(most)] if most > SIMILAR * least => format!("{}–{}", two_digits(least), two_digits(most)),
         [Some(_), _] => two_digits(median(&times)),
@@ -190,7 +194,7 @@ fn two_digits(value: f64) -> String {
     apart(&format!("{rounded:.*}", scaled.take_while(|value| *value > 0.0 && *value < 9.95).count()))
 }
 
-fn cell(setting: &Setting, estimate: Option<Estimate>, zero: &str) -> Cell {
+fn cell(setting: &Setting, estimate: Option<Estimate>, zero: &str) -> GridCell {
     let (value, interval) = estimate.unzip();
     let text = match value {
         None => "–".into(),
@@ -198,7 +202,7 @@ fn cell(setting: &Setting, estimate: Option<Estimate>, zero: &str) -> Cell {
         Some(0.995..1.0) => ">99".into(),
         Some(share) => two_digits(100.0 * share),
     };
-    Cell {
+    GridCell {
         value,
         interval: interval.flatten(),
         text,
@@ -208,15 +212,15 @@ fn cell(setting: &Setting, estimate: Option<Estimate>, zero: &str) -> Cell {
     }
 }
 
-fn harm_cell(setting: &Setting, harm: Option<&Harm>) -> Cell {
-    let zero = if harm.and_then(|harm| Zero::of(setting, harm)) == Some(Zero::Never) { GUARANTEED } else { NONE_SEEN };
-    cell(setting, harm.map(pooled), zero)
+fn harm_cell(setting: &Setting, harm: Option<Cell>) -> GridCell {
+    let zero = if harm.and_then(|harm| harm.zero()) == Some(Zero::Guaranteed) { GUARANTEED } else { NONE_SEEN };
+    cell(setting, harm.and_then(|harm| harm.estimate()), zero)
 }
 
-fn failures_cell(setting: &Setting) -> Cell {
+fn failures_cell(setting: &Setting) -> GridCell {
     let worst = worst_failures(setting);
     let is_of_all_runs = worst.as_ref().is_some_and(|worst| worst.is_pooled)
-        || Zero::from_setting(setting, HarmKind::FailedOperations).is_some();
+        || setting.harm(HarmKind::FailedOperations).is_some_and(|harm| harm.total == 0);
     cell(
         setting,
         worst.map(|worst| (worst.share, worst.interval)),

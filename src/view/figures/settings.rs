@@ -1,4 +1,4 @@
-//! The settings of a sweep as figures need them: their labels, and their rows of each table.
+//! The settings of a sweep as figures need them: their labels, and their cells.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -36,11 +36,8 @@ pub struct Setting<'a> {
     /// The N, R and W that clients use; R and W may be the names of consistency levels, or lists where groups differ.
     pub levels: [String; 3],
     pub stored: &'a SettingOfSweep,
-    /// Its row of `summary.csv`.
-    pub summary: Row<'a>,
-    pub windows: Vec<Row<'a>>,
-    pub latency: Vec<Row<'a>>,
-    pub histograms: Vec<Row<'a>>,
+    /// The names of its windows.
+    pub windows: Vec<&'a str>,
     pub staleness: Vec<Row<'a>>,
     pub harms: Vec<Harm>,
     /// The setting's verdict on each bound of the sweep.
@@ -81,12 +78,14 @@ impl<'a> Setting<'a> {
         self.numbers.cell(&in_window(metric, window), self.number)
     }
 
-    /// The setting's medians in a window. The window `all` is the whole run.
-    pub fn medians(&self, window: &str) -> Option<&Row<'a>> {
-        match window {
-            "all" => Some(&self.summary),
-            _ => self.windows.iter().find(|row| row.text("window") == window),
-        }
+    /// Its cell in a column of the stored tables. The window `all` is the whole run.
+    pub(super) fn column(&self, column: &str, window: &str) -> Cell {
+        self.numbers.cell_in(column, window, self.number)
+    }
+
+    /// The share of a harm in its whole runs.
+    pub(super) fn harm_cell(&self, kind: HarmKind) -> Option<Cell> {
+        self.harm(kind).map(|harm| self.stored.harm_cell(harm))
     }
 }
 
@@ -134,9 +133,9 @@ fn by_setting(table: &Table) -> BTreeMap<&str, Vec<Row<'_>>> {
 }
 
 /// N, R and W as clients use them. A word that the user has given to a value of such an axis is kept.
-fn quorum(row: &Row<'_>, levels: &[String; 3]) -> [String; 3] {
+fn quorum(setting: &SettingOfSweep, levels: &[String; 3]) -> [String; 3] {
     std::array::from_fn(|at| {
-        let (label, level) = (row.text(QUORUM_AXES[at]), &levels[at]);
+        let (label, level) = (setting.values.get(QUORUM_AXES[at]).map_or("", String::as_str), &levels[at]);
         let is_word = !label.is_empty() && label.parse::<u8>().is_err() && !level.contains(Levels::SEPARATOR);
         if is_word { label.into() } else { level.clone() }
     })
@@ -156,25 +155,19 @@ impl<'a> Settings<'a> {
         let mut numbers = Numbers::new(Files::Sweep(files));
         numbers.rule.medians = request.medians;
         let numbers = Rc::new(numbers);
-        let mut tables = [&files.windows, &files.latency, &files.histograms, &files.staleness].map(by_setting);
-        let setting = |(about, summary): (&'a SettingOfSweep, Row<'a>)| {
-            let number = summary.text("setting");
-            let [windows, latency, histograms, staleness] =
-                tables.each_mut().map(|table| table.remove(number).unwrap_or_default());
+        let mut staleness = by_setting(&files.staleness);
+        let setting = |about: &'a SettingOfSweep| {
             let named = about.levels.as_ref().map(|levels| (levels.r.clone(), levels.w.clone()));
             let (r, w) = named.unwrap_or_else(|| (about.r.to_string(), about.w.to_string()));
             let levels = [about.n.to_string(), r, w];
             Setting {
                 number: about.setting,
-                values: all_axes.iter().map(|axis| (axis.clone(), summary.text(axis))).collect(),
-                quorum: quorum(&summary, &levels),
+                values: about.values.0.iter().map(|(axis, value)| (axis.clone(), value.as_str())).collect(),
+                quorum: quorum(about, &levels),
                 levels,
                 stored: about,
-                histograms,
-                summary,
-                windows,
-                latency,
-                staleness,
+                windows: numbers.windows(about.setting).collect(),
+                staleness: staleness.remove(&*about.setting.to_string()).unwrap_or_default(),
                 harms: Vec::new(),
 
                 fit: None,
@@ -184,7 +177,7 @@ impl<'a> Settings<'a> {
                 numbers: Rc::clone(&numbers),
             }
         };
-        let all = files.values.settings.iter().zip(files.settings.rows()).map(setting);
+        let all = files.values.settings.iter().map(setting);
         let mut list: Vec<Setting> = all.collect();
         let styles = Styles::new(&numbers, quorum_dimensions(&list));
         list.retain(|setting| request.chooses(setting.stored));
@@ -194,7 +187,7 @@ impl<'a> Settings<'a> {
         // Settings have equal levels if an axis varies a level of the cluster that no client uses.
         let have_distinct_levels = list.iter().map(|one| &one.levels).collect::<BTreeSet<_>>().len() == list.len();
         let are_quorums = !axes.is_empty() && have_distinct_levels && axes.iter().all(is_of_quorums);
-        let seeds = || list.iter().filter_map(|setting| setting.summary.number("seeds")).map(|seeds| seeds as u64);
+        let seeds = || list.iter().filter_map(|setting| numbers.seeds(setting.number));
         let seeds = (seeds().min().unwrap_or(0), seeds().max().unwrap_or(0));
         let frontier = files.values.frontier.as_ref();
         let mut settings =
@@ -229,6 +222,11 @@ impl<'a> Settings<'a> {
         self.list.get(self.list.binary_search_by_key(&number, |setting| setting.number).ok()?)
     }
 
+    /// Whether any of the selected settings has a column for its whole runs.
+    pub fn has(&self, column: &str) -> bool {
+        self.list.iter().any(|one| one.column(column, "all").size().is_some())
+    }
+
     /// Warnings that the answer may be too optimistic.
     pub fn warnings(&self) -> impl Iterator<Item = String> {
         self.answer.into_iter().flat_map(|answer| &answer.warnings).map(|text| format!("{}.", capital(text)))
@@ -251,7 +249,7 @@ impl<'a> Settings<'a> {
 
     /// As [`Settings::in_window`], in a figure of some settings.
     pub fn in_window_of(drawn: &[&Setting], label: &str, window: &str) -> String {
-        let windows = || drawn.iter().flat_map(|setting| &setting.windows).map(|row| row.text("window"));
+        let windows = || drawn.iter().flat_map(|setting| &setting.windows).copied();
         let faults =
             match &distinct(windows().filter(|name| !["before", "during", "after", "recovery"].contains(name)))[..] {
                 [only] => format!("{only:?}"),
@@ -370,7 +368,9 @@ impl<'a> Settings<'a> {
 
     /// Describes the points and intervals of some numbers of one metric.
     pub(super) fn description<'r>(&self, numbers: impl IntoIterator<Item = &'r Cell>) -> String {
-        let known = Vec::from_iter(numbers.into_iter().filter(|one| one.value != Err(Gap::NoData) && self.seeds.1 > 1));
+        let known = Vec::from_iter(
+            numbers.into_iter().filter(|one| !matches!(one.value, Err(Gap::NoData | Gap::NoEvent)) && self.seeds.1 > 1),
+        );
         match known.iter().map(|one| (one.statistic, one.interval.is_some())).max() {
             Some((Statistic::Pooled, true)) => "Pooled, with 95 % confidence intervals.".into(),
             Some((Statistic::Pooled, false)) => "Pooled over the seeds.".into(),

@@ -2,8 +2,8 @@
 
 use super::availability::{fault_words, worst_failures};
 use super::common::axis;
-use super::harms::{ZERO_LABELS, Zero, pooled, zero_notes};
-use super::levels::{self, Group, Latencies, Measures, Parameter, Tail, has_named_levels};
+use super::harms::zero_notes;
+use super::levels::{self, Group, Latencies, Measures, Parameter, has_named_levels};
 use super::phases::{self, Stage, Stages};
 use super::settings::{Setting, Settings};
 use super::styles::Styles;
@@ -13,6 +13,7 @@ use crate::kernel::sort;
 use crate::plot::facets::{Dot, Facet, Facets, Guide, Line, Naming, Row, Stroke};
 use crate::plot::figure::{Form, Point, Scale};
 use crate::plot::legend::Sign;
+use crate::view::cell::{ZERO_LABELS, shelf};
 use crate::view::numbers::failed_range;
 
 /// A value of R or W is flagged if more than this share of operations fails during a fault in each of its settings.
@@ -62,28 +63,15 @@ pub fn under_faults(settings: &Settings, name: &str) -> Vec<Facets> {
     let figure_of = |file: Stages| {
         let mut sides = vec![Parameter::R, Parameter::W];
         sides.retain(|side| side.values(&file.settings).len() > 1);
-        // The axis names the percentile, unless the rows have different ones.
-        let shared = |side| {
-            Some(file.rows[0].percentile(side)).filter(|own| file.rows.iter().all(|row| row.percentile(side) == *own))
-        };
         let row = |stage: &Stage| {
             let by_n = Parameter::N.split(&stage.settings);
             let builder =
                 PanelBuilder { styles: &settings.styles, measures: stage, all: &file.settings, flags_failures: false };
-            let mut panels =
+            let panels =
                 Vec::from_iter(by_n.iter().flat_map(|(_, own)| builder.panels(own, &sides, &own[0].stored.n_label())));
-            for panel in panels.iter_mut().filter(|panel| shared(sides[panel.x]).is_none()) {
-                panel.title += &format!(", {}", stage.percentile(sides[panel.x]));
-            }
             Row { title: stage.title.clone(), panels }
         };
-        let label = |side: Parameter| {
-            format!(
-                "{} latency{} (ms)",
-                operation(side),
-                shared(side).map_or(String::new(), |name| format!(", {name}"))
-            )
-        };
+        let label = |side: Parameter| format!("{} latency, {} (ms)", operation(side), file.rows[0].percentile(side));
         let labels = (Vec::from_iter(sides.iter().copied().map(label)), "Stale reads".into());
         let figure = frame(settings, &file.settings, file.rows.iter().map(row).collect(), labels)?;
         Some(Facets {
@@ -228,13 +216,13 @@ impl PanelBuilder<'_> {
         let (mut steps, mut beyond) = (Vec::new(), Vec::new());
         for (value, own) in raised.split(settings) {
             let (failing, own): (Vec<_>, Vec<_>) =
-                own.into_iter().partition(|one| tail(one).and_then(Tail::failed).is_some());
-            let times = Vec::from_iter(own.iter().filter_map(|one| Some(tail(one)?.time()?.0)));
+                own.into_iter().partition(|one| tail(one).is_some_and(|cell| cell.failures().is_some()));
+            let times = Vec::from_iter(own.iter().filter_map(|one| tail(one)?.value.ok()));
             let fails = |one: &&Setting| worst_failures(one).is_some_and(|worst| worst.share > MANY_FAILURES);
             let label =
                 if self.flags_failures && own.iter().all(fails) { format!("{value}†") } else { value.clone() };
             steps.extend((!times.is_empty()).then(|| (Guide { x: median(&times), label, foot: String::new() }, own)));
-            let foot = foot(&Vec::from_iter(failing.iter().filter_map(|one| tail(one)?.failed())));
+            let foot = foot(&Vec::from_iter(failing.iter().filter_map(|one| tail(one)?.failures())));
             beyond.extend(foot.map(|foot| (Guide { x: f64::INFINITY, label: value, foot }, failing)));
         }
         if has_named_levels(settings) {
@@ -245,14 +233,14 @@ impl PanelBuilder<'_> {
     }
 
     fn dot(&self, setting: &Setting, raised: Parameter) -> Option<Dot> {
-        let (x, x_interval) = self.measures.tail(setting, raised)?.time().unwrap_or((f64::INFINITY, None));
-        let stale = self.measures.harm(setting, StaleReads)?;
-        let (y, y_interval) = pooled(&stale);
+        let (tail, stale) = (self.measures.tail(setting, raised)?, self.measures.harm(setting, StaleReads)?);
+        let (x, x_interval) = tail.estimate().or(tail.failures().map(|_| (f64::INFINITY, None)))?;
+        let (y, y_interval) = stale.estimate()?;
         let label = Some(raised.label(raised.value_in(setting)));
         Some(Dot {
             point: Point { x, y, x_interval, y_interval, label, ..setting.point() },
             is_hollow: !setting.overlaps(),
-            shelf: Zero::of(setting, &stale).map(Zero::shelf),
+            shelf: stale.zero().map(shelf),
             guide: None,
         })
     }

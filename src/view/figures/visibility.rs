@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use super::common::{LINES_MAX, axis, finite, listed, run_subtitle, series};
-use super::harms::{ZERO_LABELS, Zero, zero_note};
+use super::harms::zero_note;
 use super::levels::{self, Parameter, has_named_levels};
 use super::settings::{Setting, Settings};
 use crate::campaign::harms::HarmKind::StaleReads;
@@ -15,6 +15,7 @@ use crate::plot::facets::{self, Dot, Facet, Facets, Line, Naming, Stroke};
 use crate::plot::figure::{Axis, Figure, Form, Panel, Point, Scale, Series, SeriesStyle};
 use crate::plot::legend::{Key, Sign};
 use crate::results::reader::{Row, RunFiles};
+use crate::view::cell::{GUARANTEED, UNSEEN, ZERO_LABELS, shelf};
 
 const NAME: &str = "visibility";
 const TITLE: &str = "How soon a write becomes visible (t-visibility)";
@@ -108,7 +109,7 @@ fn curves(settings: &Settings, least: f64) -> Curves {
 }
 
 fn dot(setting: &Setting, fresh: &Point) -> Dot {
-    let shelf = (fresh.y >= 1.0).then(|| Zero::NoneSeen.shelf());
+    let shelf = (fresh.y >= 1.0).then_some(UNSEEN);
     let y_interval = fresh.y_interval.filter(|_| shelf.is_none()).map(|(low, high)| (1.0 - high, 1.0 - low));
     Dot { shelf, ..Point { x: fresh.x, y: 1.0 - fresh.y, y_interval, ..setting.point() }.into() }
 }
@@ -220,9 +221,10 @@ fn rows<'a>(settings: &'a Settings<'a>, curves: &Curves, stroke: Stroke) -> Vec<
 /// Legend entries that explain why some settings have no line.
 fn missing_line_keys(settings: &Settings, curves: &Curves) -> Vec<Key> {
     let measured: Vec<&Setting> = settings.list.iter().filter(|setting| setting.harm(StaleReads).is_some()).collect();
-    let key = |(zero, words): (Option<Zero>, &str)| {
+    let key = |(zero, words): (Option<usize>, &str)| {
         let is_such = |setting: &Setting| {
-            Zero::from_setting(setting, StaleReads) == zero && !curves.contains_key(&setting.number)
+            setting.harm_cell(StaleReads).and_then(|cell| cell.zero()).map(shelf) == zero
+                && !curves.contains_key(&setting.number)
         };
         let such: Vec<String> = measured.iter().filter(|one| is_such(one)).map(|one| settings.label(one)).collect();
         let which = match measured.iter().all(|setting| is_such(setting) == setting.overlaps()) {
@@ -233,7 +235,7 @@ fn missing_line_keys(settings: &Settings, curves: &Curves) -> Vec<Key> {
         };
         (!such.is_empty()).then(|| Sign::None.means(format!("{words} {which}")))
     };
-    let kinds = [(Some(Zero::Never), "never stale"), (Some(Zero::NoneSeen), "none seen"), (None, "too few to draw")];
+    let kinds = [(Some(GUARANTEED), "never stale"), (Some(UNSEEN), "none seen"), (None, "too few to draw")];
     kinds.into_iter().filter_map(key).collect()
 }
 

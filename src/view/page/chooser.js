@@ -7,8 +7,6 @@ const QUANTILES = ["p50_ms", "p99_ms", "p999_ms"];
 /** Which window the latencies of the page are of: one choice for all of it, so that no two of them disagree. */
 const LATENCIES = { before: "before the first fault", during: "during the faults", after: "after the faults", all: "in the whole run" };
 const latencyName = (kind) => LATENCIES[kind] || `during “${kind}”`;
-/** Metrics that are pooled over the runs: a median would hide what a few of them had. */
-const POOLED = { "lost.fraction": "lost_writes", "stale.fraction": "stale_reads" };
 const HARMS = { lost_writes: "Lost acknowledged writes", stale_reads: "Stale reads", failed_operations: "Failed operations" };
 const GUARANTEED = "guaranteed by this configuration under the faults of this scenario";
 
@@ -26,35 +24,29 @@ const SWITCHED = /^(get|put|update|multi_get)\.latency\.p(50|99|999)_ms$/;
 /** The settings of a sweep with their numbers, and what is known of two of them together. */
 class Sweep {
   constructor() {
-    const { summary, tables } = DATA;
-    this.axes = summary.axes;
-    [this.windows, this.staleness, this.differences] = [tables.windows, tables.staleness, tables.differences].map(rowsOf);
-    const rows = new Map(rowsOf(tables.settings).map((row) => [Number(row.setting), row]));
-    this.settings = summary.settings.map((setting) => ({ ...setting, row: rows.get(setting.setting) || {} }));
-    this.numbered = new Map(this.settings.map((setting) => [setting.setting, setting]));
+        const { summary } = DATA;
+    [this.axes, this.settings, this.metrics, this.staleness] = [summary.axes, summary.settings, DATA.metrics, rowsOf(DATA.staleness)];
+this.numbered = new Map(this.settings.map((setting) => [setting.setting, setting]));
     this.frontier = summary.frontier || null;
     this.answer = summary.answer || null;
     this.fits = new Map(this.answer ? this.answer.settings.map((fit) => [fit.setting, fit]) : []);
-    [this.windowsOf, this.stalenessOf, this.harmsOf] = [this.windows, this.staleness, summary.harms || []].map(bySetting);
+    [this.stalenessOf, this.harmsOf] = [this.staleness, summary.harms || []].map(bySetting);
     // A number that some seeds lack has an interval of another level: it is in the tables.
-    const isEven = new Set(this.settings.map(({ row }) => row.seeds)).size < 2;
+    const isEven = new Set(this.settings.map(({ runs }) => runs)).size < 2;
     this.spread = `${isEven && isNumber(summary.level) ? `${plain(Math.round(summary.level * 1000) / 10)} % ` : ""}confidence interval of the median`;
-    const hasLatency = (window) => this.windows.some((row) => row.window === window && OPERATIONS.some((operation) => row[`${operation}.latency.p50_ms`]));
-    const bound = this.answer && this.answer.bounds.find(({ metric }) => SWITCHED.test(metric));
+    const hasLatency = (window) => DATA.latency_windows.includes(window);
+const bound = this.answer && this.answer.bounds.find(({ metric }) => SWITCHED.test(metric));
     const apart = (summary.columns || []).find((column) => column.apart && !(column.of in HARMS))?.apart;
     // As the answer has it, or else where settings are furthest apart, or as the frontier has it.
     const window = (bound || apart || this.frontier)?.window;
     this.latency = hasLatency(window) ? window : "all";
-    this.latencies = [...new Set([...Object.keys(LATENCIES).filter((one) => one === "all" || hasLatency(one)), this.latency])];
+    this.latencies = [...new Set([...Object.keys(LATENCIES).filter(hasLatency), this.latency])];
     this.withFailures = Boolean(bound);
-    this.sources = new Map();
-    this.metrics = tables.settings.header.filter((name, _, all) => all.includes(`${name}.low`) && !name.startsWith("pooled."));
-    this.isPooled = tables.settings.header.some((name) => name.startsWith("pooled."));
-  }
+    }
 
   /** What numbers and their intervals are. */
   inBrackets(where) {
-    const percentiles = this.isPooled ? ". Percentiles are of successful operations unless they say “with failures”, which rank last" : "";
+    const percentiles = DATA.is_pooled ? ". Percentiles are of successful operations unless they say “with failures”, which rank last" : "";
     return DATA.summary.seeds.length < 2 ? "One seed, so there are no intervals"
       : `Numbers are pooled over the seeds unless marked; ${where}: the 95 % confidence interval, the range around a mean, or the ${this.spread}${percentiles}`;
   }
@@ -71,37 +63,20 @@ class Sweep {
     return values.length ? values.join(" ") : "the only setting";
   }
 
-  /** What a label must add to a number that is not pooled. */
-  statistic(metric, window) {
-    const average = metric in POOLED || DATA.summary.seeds.length < 2 ? "pooled" : numberOf(metric, window)?.average ?? "median";
-    return average === "pooled" ? "" : `, ${average} of runs`;
+    /** The cells of a metric; latencies are those that the page shows. */
+  number(metric) {
+    return DATA.numbers[SWITCHED.test(metric) ? `${metric} in ${this.latency}${this.withFailures ? " with failures" : ""}` : metric];
   }
 
-  /** A number of all seeds with its interval; latencies are those that the page shows. */
+  label(metric) {
+    return this.number(metric)?.label ?? [dotted(metric), this.number(metric)?.statistic];
+  }
+
   metric(setting, metric) {
-    if (metric in POOLED && this.harm(setting, POOLED[metric])) return this.share(setting, POOLED[metric]);
-    if (!SWITCHED.test(metric)) return reduced(metric, "all", setting.setting) ?? ranged(setting.row, metric);
-    const row = this.latencyRow(setting);
-    const found = ranged(row, this.percentile(metric).column);
-    const failed = toNumber(row[`pooled.${metric.split(".")[0]}.failed.fraction`]);
-    return found.value === Infinity && failed ? { value: Infinity, note: `${percent(failed)} fail` } : found;
+    return cellOf(this.number(metric), setting.setting);
   }
 
-  latencyRow(setting) {
-    return this.latency === "all" ? setting.row : this.windowsOf(setting).find((one) => one.window === this.latency) || {};
-  }
-
-  /** The label and the column of a percentile, which are the same for all settings. */
-  percentile(metric) {
-    const key = `${metric} ${this.latency} ${this.withFailures}`;
-    if (!this.sources.has(key)) {
-      const all = DATA.percentiles[metric].filter((one) => one.has_failures || !this.withFailures);
-      this.sources.set(key, all.find(({ column }) => this.settings.some((setting) => this.latencyRow(setting)[column])) || all[0]);
-    }
-    return this.sources.get(key);
-  }
-
-  harm(setting, kind) {
+harm(setting, kind) {
     return this.harmsOf(setting).find((harm) => harm.kind === kind);
   }
 
@@ -109,15 +84,7 @@ class Sweep {
   total(setting, kind) {
     const harm = this.harm(setting, kind);
     if (!harm) return { value: null };
-    const property = { stale_reads: "regular", lost_writes: "no_lost_acknowledged_writes" }[kind];
-    const isGuaranteed = harm.total === 0 && standing(setting, property)?.guaranteed;
-    return { value: harm.total, note: isGuaranteed ? GUARANTEED : harm.text.slice(harm.text.indexOf("in ")) };
-  }
-
-  /** The share of a harm, pooled over the runs. */
-  share(setting, kind) {
-    const harm = this.harm(setting, kind);
-    return harm ? { value: harm.fraction, ...(harm.total > 0 && harm.runs > 1 && { low: harm.low, high: harm.high }) } : { value: null };
+    return { value: harm.total, note: this.metric(setting, kind).isGuaranteed ? GUARANTEED : harm.text.slice(harm.text.indexOf("in ")) };
   }
 
   wrong(setting) {
@@ -131,26 +98,19 @@ class Sweep {
     return row ? { value: toNumber(row.fresh), ...(row.independent && { low: toNumber(row.low), high: toNumber(row.high) }), note: `${plain(toNumber(row.reads))} reads` } : { value: null };
   }
 
-  /** The least success of an operation in a window of a fault or phase. */
+    /** The least success of an operation in a window of a fault. */
   worst(setting, operation) {
-    const own = this.windowsOf(setting).filter((row) => !["before", "after"].includes(row.window));
-    // `during` is all faults together; each by itself says more.
-    const single = own.filter((row) => row.window !== "during");
-    const all = (single.length ? single : own).map((row) => ({ ...(reduced(`${operation}.success`, row.window, setting.setting) ?? { value: null }), note: `in ${row.window}${this.statistic(`${operation}.success`, row.window)}` }));
-    return all.filter((one) => one.value !== null).reduce((worst, one) => (worst.value === null || one.value < worst.value ? one : worst), { value: null });
+    const number = this.number(`worst.${operation}`);
+    const window = number.windows[setting.setting];
+    return { ...cellOf(number, setting.setting), note: window && `in ${window}${number.statistic}` };
   }
 
-  /** How two settings differ, seed by seed where that is known. */
+  /** How two settings differ, seed by seed, where that is known. */
   paired(setting, versus, metric) {
-    // Files pair latencies of all operations only.
-    const isOfAll = this.latency === "all" && (this.withFailures || ![setting, versus].some((one) => this.harm(one, "failed_operations")?.total));
-    if (metric in POOLED || (SWITCHED.test(metric) && !isOfAll)) return null;
-    const find = (a, b) => this.differences.find((row) => Number(row.setting) === a.setting && Number(row.versus) === b.setting && row.metric === metric);
-    const there = find(setting, versus);
-    if (there) return { value: toNumber(there.difference), low: toNumber(there.low), high: toNumber(there.high), isPaired: true };
-    const back = find(versus, setting);
-    const turned = (text) => (toNumber(text) === null ? null : 0 - toNumber(text));
-    return back ? { value: turned(back.difference), low: turned(back.high), high: turned(back.low), isPaired: true } : null;
+    const find = (a, b) => this.number(metric)?.paired?.find(([own, other]) => own === a.setting && other === b.setting)?.slice(2);
+    const [there, back] = [find(setting, versus), find(versus, setting)?.map((end) => (end === null ? null : 0 - end))];
+    const [value, low, high] = there ?? (back ? [back[0], back[2], back[1]] : [null]);
+    return value === null ? null : { value, low, high, isPaired: true };
   }
 }
 
@@ -384,15 +344,15 @@ class Chooser {
       if (this.times.length > 1) fresh(this.times[this.after], `P(fresh) after ${plain(this.times[this.after])} ms`, "fresh.after");
     }
     for (const operation of OPERATIONS) {
-      for (const name of QUANTILES.map((suffix) => `${operation}.latency.${suffix}`)) metric(name, sweep.percentile(name).label, `Latency ${latencyName(sweep.latency)}`);
+      for (const name of QUANTILES.map((suffix) => `${operation}.latency.${suffix}`)) metric(name, sweep.label(name), `Latency ${latencyName(sweep.latency)}`);
     }
     for (const operation of OPERATIONS) {
       if (sweep.settings.some((setting) => sweep.worst(setting, operation).value !== null)) {
-        rows.push({ key: `worst.${operation}`, label: `${operation} success rate`, group: sweep.windows.some((row) => row.window === "during") ? "During the worst fault" : "In the worst window", form: "percent", of: (setting) => sweep.worst(setting, operation) });
+        rows.push({ key: `worst.${operation}`, label: `${operation} success rate`, group: DATA.has_faults ? "During the worst fault" : "In the worst window", form: "percent", of: (setting) => sweep.worst(setting, operation) });
       }
     }
     const extra = sweep.frontier ? sweep.frontier.of.filter((name) => !rows.some((row) => row.metric === name)) : [];
-    for (const name of extra) metric(name, [dotted(name), sweep.statistic(name)], "Other criteria of the frontier");
+    for (const name of extra) metric(name, sweep.label(name), "Other criteria of the frontier");
     return rows;
   }
 
@@ -400,10 +360,8 @@ class Chooser {
     if (!versus || versus === this.chosen) return null;
     const paired = row.metric && this.sweep.paired(this.chosen, versus, row.metric);
     const [now, then] = [row.of(this.chosen).value, row.of(versus).value];
-    // Typical runs may differ in another way than all runs together do.
-    const agrees = paired && !(this.sweep.isPooled && SWITCHED.test(row.metric) && !(paired.low <= now - then && now - then <= paired.high));
-    if (agrees && paired.value !== null) return paired;
-    return !isNumber(now) || !isNumber(then) ? null : { value: now - then, isPaired: false };
+        if (paired) return paired;
+return !isNumber(now) || !isNumber(then) ? null : { value: now - then, isPaired: false };
   }
 
   drawDifference(row, versus) {
@@ -443,8 +401,8 @@ class Chooser {
     const versus = this.pinned || this.before;
     const rows = this.rows();
     const cell = (row, setting) => {
-      const { value, low, high, note } = row.of(setting);
-      return [shown(value, row.form), interval(low, high, row.form), note && el("span", { class: "interval" }, ` ${note}`)];
+      const own = row.of(setting);
+      return [shownCell(own, row.form), interval(own.low, own.high, row.form), own.note && el("span", { class: "interval" }, ` ${own.note}`)];
     };
     const body = [];
     let group = null;
@@ -469,6 +427,6 @@ class Chooser {
       el("thead", {}, el("tr", {}, el("th", { scope: "col" }, "What clients see"), el("th", { scope: "col" }, "● chosen"),
         versus && el("th", { scope: "col" }, this.pinned ? "◇ pinned" : "◇ previous"), versus && el("th", { scope: "col" }, "difference"), el("th", { scope: "col", class: "strip-cell" }, "among all settings"))),
       el("tbody", {}, body))),
-    el("p", { class: "small-print" }, `${sweep.inBrackets("in brackets")}. The share of stale reads and P(fresh) are pooled over all seeds${DATA.tables.staleness.header.includes("independent") ? ", with 95 % confidence intervals" : ""}. `, hasUnpaired ? "* Not paired by seed: the difference of the two numbers." : ""));
+    el("p", { class: "small-print" }, `${sweep.inBrackets("in brackets")}. The share of stale reads and P(fresh) are pooled over all seeds${DATA.staleness.header.includes("independent") ? ", with 95 % confidence intervals" : ""}. `, hasUnpaired ? "* Not paired by seed: the difference of the two numbers." : ""));
   }
 }

@@ -1,6 +1,5 @@
 //! The data that the HTML report embeds: the files of a run or a sweep as one JSON value.
 
-use std::collections::BTreeMap;
 use std::path::Path;
 
 use serde_json::{Value as Json, json};
@@ -9,11 +8,9 @@ use crate::encoding::Encoded;
 use crate::results::error::{Cause, StoredError};
 use crate::results::reader::{Results, RunFiles, SweepFiles, Table};
 use crate::results::summary::SummaryOfSweep;
-use crate::results::tables::POOLED;
 use crate::scenario::sweep::written_name;
 use crate::view::cases::{CaseSheet, Selection};
 use crate::view::caveats::Caveats;
-use crate::view::percentile::Percentile;
 use crate::view::{ONE_WORKER, assumed_delays, headline};
 
 /// The data of a page.
@@ -38,7 +35,6 @@ fn of_run(run: &RunFiles) -> Json {
         "one_worker": run.values.assumes_one_worker.then_some(ONE_WORKER),
         "assumed_delays": assumed_delays(&run.values.assumed_delays, usize::MAX),
         "has_step_expectations": run.values.steps.iter().any(|step| step.held.is_some()),
-        "percentiles": percentiles(true),
         "summary": run.values.encode(),
         "manifest": run.origin.encode(),
         "scenario": run.scenario,
@@ -54,7 +50,6 @@ fn repeats(sweep: &SweepFiles) -> Vec<String> {
 }
 
 fn of_sweep(sweep: &SweepFiles) -> Result<Json, StoredError> {
-    let table = |name: &str, table: &Table| rows(&sweep.path.join(name), table);
     let shown = sweep.values.as_shown();
     let mut data = json!({
         "kind": "sweep",
@@ -71,16 +66,11 @@ fn of_sweep(sweep: &SweepFiles) -> Result<Json, StoredError> {
         "manifest": sweep.origin.encode(),
         "scenario": sweep.scenario,
         "axis_names": sweep.values.axes.iter().map(|axis| (&axis.name[..], written_name(&axis.name))).collect::<Json>(),
-        "runs": sweep.runs.rows().count(),
-        "percentiles": percentiles(false),
-        "counts": counts(sweep),
+        "runs": sweep.run_count(),
     });
     // These large values are assigned separately, because `json!` would copy them.
     data["summary"] = shown.encode();
-    data["tables"]["settings"] = table("summary.csv", &sweep.settings)?;
-    data["tables"]["windows"] = table("windows.csv", &sweep.windows)?;
-    data["tables"]["staleness"] = table("staleness.csv", &sweep.staleness)?;
-    data["tables"]["differences"] = table("differences.csv", &sweep.differences)?;
+    data["staleness"] = rows(&sweep.path.join("staleness.csv"), &sweep.staleness)?;
     Ok(data)
 }
 
@@ -99,43 +89,6 @@ fn cases(sweep: &SummaryOfSweep, is_choice: bool) -> Option<Json> {
     Some(json!({
         "rows": rows, "all": full, "losses": losses, "findings": findings, "legend": legend, "assumptions": assumptions,
     }))
-}
-
-/// The harms of each setting, summed over its runs. A median over seeds would hide a loss in a single run.
-fn counts(sweep: &SweepFiles) -> Json {
-    let is_wanted = |name: &&String| {
-        let is_loss = name.starts_with("lost.") && *name != "lost.fraction";
-        is_loss || name.starts_with("ops.failures.") || *name == "ops.count"
-    };
-    let columns: Vec<&String> = sweep.runs.header().iter().filter(is_wanted).collect();
-    let mut settings: BTreeMap<&str, BTreeMap<&str, f64>> = BTreeMap::new();
-    for row in sweep.runs.rows() {
-        let sums = settings.entry(row.text("setting")).or_default();
-        for name in &columns {
-            // A count that no run measured stays absent instead of becoming 0.
-            if let Some(count) = row.number(name) {
-                *sums.entry(name.as_str()).or_default() += count;
-            }
-        }
-    }
-    json!(settings)
-}
-
-/// For each percentile, the columns that may have it with their labels, in the order of preference.
-fn percentiles(is_run: bool) -> Json {
-    let source = |one: Percentile| {
-        let column = if is_run { one.column().replace(POOLED, "") } else { one.column() };
-        json!({ "column": column, "label": format!("{} {}", one.op, one.label("")), "has_failures": one.has_failures })
-    };
-    let columns_for = |op, digits| {
-        let sources =
-            Percentile::by_preference(op, digits).into_iter().filter(|one| !(is_run && one.is_median_of_runs));
-        (format!("{op}.latency.p{digits}_ms"), Json::from_iter(sources.map(source)))
-    };
-    ["get", "put", "update", "multi_get"]
-        .into_iter()
-        .flat_map(|op| ["50", "99", "999"].map(|digits| columns_for(op, digits)))
-        .collect()
 }
 
 /// A table as header and rows. Cells stay texts, so that what a reader sees is what the file says.

@@ -52,8 +52,7 @@ pub(crate) fn page_of(
     playback: Option<&str>,
 ) -> Result<String, StoredError> {
     let mut data = data::page_data(results)?;
-    data["numbers"] = numbers::of(results);
-    data["file_columns"] = numbers::file_columns(results);
+    numbers::add(&mut data, results);
     data["build"] = results.build().to_string().into();
     data["made_by"] = program().into();
     data["omissions"] = results

@@ -64,28 +64,17 @@ function dotted(name) {
 /** The rows of a CSV file: cells under their names. */
 const rowsOf = ({ header, rows }) => rows.map((cells) => Object.fromEntries(header.map((name, at) => [name, cells[at]])));
 
-/** A number of a row with its interval, which has columns of its own beside it; that of one seed has the level 0 and says nothing. */
-function ranged(row, column) {
-  const [value, low, high, level] = ["", ".low", ".high", ".level"].map((part) => toNumber(row[column + part]));
-  const hasInterval = `${column}.level` in row ? level > 0 : low < high;
-  return hasInterval ? { value, low, high } : { value };
+/** A cell of DATA.numbers or DATA.asked: its value with the ends of its interval, and the text that stands in its place. */
+function cellOf(number, setting) {
+  const cell = number?.cells[setting];
+  if (!cell) return { value: null };
+  const [value, ends] = Array.isArray(cell) ? [cell[0], cell.length > 1 && cell.slice(1)] : [cell.is_beyond ? Infinity : cell.value, cell.ends];
+  return { value, ...(ends && { low: ends[0], high: ends[1] ?? Infinity }), text: cell.text ?? undefined, remarks: cell.remarks, isGuaranteed: cell.is_guaranteed };
 }
 
-/** The entry of DATA.numbers for a column in a window, if there is one. */
-const numberOf = (column, window = "all") => [column, column.replace(/_(ms|bytes|per_s)$/, "")].map((name) => DATA.numbers[window === "all" ? name : `${name} in ${window}`]).find(Boolean);
+/** The text of a cell, or its value. */
+const shownCell = ({ value, text }, form) => (text === undefined ? shown(value, form) : isNumber(value) ? el("data", { value: String(value) }, text) : text);
 
-const failing = (share) => `${percent(Number(share.toPrecision(3)))} fail`;
-
-/** A number as figures and screens have it, where that may differ from the files. */
-function reduced(column, window, setting) {
-  const cell = numberOf(column, window)?.cells[setting];
-  if (!cell) return undefined;
-  const ends = cell.interval && { low: cell.interval[0], high: cell.interval[1] ?? Infinity };
-  return cell.failed ? { value: Infinity, note: failing(cell.failed) } : { value: cell.never ? Infinity : cell.value ?? null, ...ends };
-}
-
-/** A metric of a run in a window, or the share of failures where these reach it. */
-function shownOfRun(stored, column, window) {
-  const { value = stored, note } = reduced(column, window, 0) ?? {};
-  return note ?? shown(value, formOf(column));
-}
+/** A metric of a run in a window: its cell if there is one, or else the number of the summary. */
+const cellOfRun = (stored, column, window) => (DATA.numbers[`${column} in ${window}`] ? cellOf(DATA.numbers[`${column} in ${window}`], 0) : { value: stored });
+const shownOfRun = (stored, column, window) => shownCell(cellOfRun(stored, column, window), formOf(column));

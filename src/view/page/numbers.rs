@@ -1,82 +1,206 @@
-//! The numbers of the report's tables for which the result files have another statistic than figures and screens.
+//! The cells of the report's tables. Its script lays them out, and chooses no statistic.
 
-use serde_json::{Value as Json, json};
+use std::collections::BTreeSet;
 
+use serde_json::{Map, Value as Json, json};
+
+use crate::campaign::harms::HarmKind;
 use crate::check::expectation::Query;
-use crate::encoding::Encoded;
-use crate::measure::metrics::{Metric, OpClass, Stat};
-use crate::results::numbers::{Cell, Numbers};
-use crate::results::reader::Results;
-use crate::results::settings_table::{Column, StoredCell};
-use crate::view::figures::common::distinct;
+use crate::measure::metrics::{Metric, OpClass, Stat, Unit};
+use crate::measure::wording::quantity;
+use crate::results::numbers::{Cell, Files, Gap, Numbers, Statistic, Zero};
+use crate::results::reader::{Results, RunFiles, SweepFiles};
+use crate::results::settings_table::Column;
+use crate::results::tables::POOLED;
+use crate::view::cell::{remarks, text};
+use crate::view::figures::common::{OPERATIONS, distinct};
 use crate::view::figures::in_window;
+use crate::view::percentile::{Percentile, WITH_FAILURES};
 
-/// By name: the statistic, and a cell with its interval for each setting.
-pub(super) fn of(results: &Results) -> Json {
+const DIGITS: [&str; 3] = ["50", "99", "999"];
+
+/// Adds the cells of the results to the data of their page.
+pub(super) fn add(data: &mut Json, results: &Results) {
     let numbers = Numbers::new(results.into());
-    let (queries, settings) = (queries(results, &numbers), numbers.settings().len());
-    numbers.prepare(queries.iter().cloned());
-    let entry = |query: &Query| {
-        let all = Vec::from_iter((0..settings).map(|setting| numbers.cell(query, setting)));
-        let Column { average, cells, .. } = Column::from_cells(query, &all);
-        let cell = |(stored, cell): (&StoredCell, &Cell)| {
-            let mut json = stored.encode();
-            json["interval"] = json!(cell.interval);
-            json
-        };
-        let has_data = cells.iter().any(|cell| *cell != StoredCell::default());
-        has_data.then(|| {
-            (
-                query.to_string(),
-                json!({ "average": average.encode(), "cells": Json::from_iter(cells.iter().zip(&all).map(cell)) }),
-            )
-        })
-    };
-    queries.iter().filter_map(entry).collect()
-}
-
-/// For each metric of the table of settings, its name in files, which ends with its unit.
-pub(super) fn file_columns(results: &Results) -> Json {
     let columns = match results {
-        Results::Run(run) => &run.values.columns,
-        Results::Sweep(sweep) => &sweep.values.columns,
+        Results::Run(run) => {
+            data["numbers"] = of_run(run, &numbers).into();
+            data["percentiles"] = OPERATIONS.into_iter().map(|op| (op, percentiles_of_run(run, op))).collect();
+            &run.values.columns
+        }
+        Results::Sweep(sweep) => {
+            add_sweep(data, sweep, &numbers);
+            &sweep.values.columns
+        }
     };
-    columns.iter().filter_map(|one| Some((one.of.clone(), one.query()?.metric.column()))).collect()
+    data["asked"] = columns.iter().filter(|column| column.asked).map(|column| asked(column, numbers.files)).collect();
 }
 
-fn queries(results: &Results, numbers: &Numbers) -> Vec<Query> {
-    let (metrics, windows, others): (Vec<Metric>, _, _) = match results {
-        // The files count a failure with the time that it took.
-        Results::Run(run) => {
-            let classes = OpClass::ALL.iter().filter(|_| numbers.files.has_failures());
-            (
-                classes.flat_map(|class| Stat::ALL.iter().map(|stat| class.latency(*stat))).collect(),
-                distinct(run.values.windows.names()),
-                Vec::new(),
-            )
-        }
-        // The files have medians.
-        Results::Sweep(sweep) => {
-            let rates =
-                OpClass::ALL.iter().map(|class| class.success()).filter(|rate| sweep.settings.has(&rate.column()));
-            let shown = sweep.values.columns.iter().filter_map(Column::query).map(|query| query.metric);
-            let criteria = sweep
-                .values
-                .frontier
-                .iter()
-                .flat_map(|frontier| &frontier.of)
-                .filter_map(|name| Metric::from_column(name));
-            let others = shown
-                .filter(|metric| !metric.is_pooled_percentile())
-                .chain(criteria.filter(|metric| metric.quantile().is_none()));
-            let others =
-                others.filter(|metric| sweep.settings.has(&metric.column())).map(|metric| in_window(metric, "all"));
-            (rates.collect(), distinct(sweep.windows.rows().map(|row| row.text("window"))), others.collect())
-        }
+/// A plain value is a list with the ends of its interval, since a large sweep has very many.
+fn encoded(cell: &Cell, unit: Unit) -> Json {
+    let number = &|value| quantity(value, unit);
+    let (ends, remarks) = (cell.estimate().and_then(|(_, ends)| ends), remarks(cell, number));
+    match (cell.value, ends) {
+        (Err(Gap::NoData), _) => Json::Null,
+        (Ok(value), None) if remarks.is_empty() && cell.zero().is_none() => json!([value]),
+        (Ok(value), Some((low, high))) if remarks.is_empty() && cell.zero().is_none() => json!([value, low, high]),
+        _ => json!({
+            "value": cell.size(),
+            "is_beyond": cell.size() == Some(f64::INFINITY),
+            "ends": ends,
+            "text": (cell.value.is_err() || cell.zero().is_some()).then(|| text(cell, number)),
+            "is_guaranteed": cell.zero() == Some(Zero::Guaranteed),
+            "remarks": remarks,
+        }),
+    }
+}
+
+/// The cells of a number, and what its label must add unless they are pooled.
+fn entry(cells: &[Cell], unit: Unit, files: Files<'_>) -> Json {
+    let statistic = match cells.iter().map(|cell| cell.statistic).max().filter(|_| files.has_seeds()) {
+        Some(Statistic::Median) => ", median of runs",
+        Some(Statistic::Mean) => ", mean of runs",
+        Some(Statistic::Pooled) | None => "",
     };
-    let windows = ["all"].into_iter().chain(windows.iter().map(String::as_str));
-    windows
-        .flat_map(|window| metrics.iter().map(move |metric| in_window(metric.clone(), window)))
-        .chain(others)
+    Json::from_iter([
+        ("statistic", statistic.into()),
+        ("cells", Json::from_iter(cells.iter().map(|cell| encoded(cell, unit)))),
+    ])
+}
+
+fn asked(column: &Column, files: Files<'_>) -> Json {
+    let cell =
+        |at: usize| if let Files::Sweep(sweep) = files { sweep.values.cell(column, at) } else { column.cell(at) };
+    let metric = column.query().map(|query| query.metric);
+    let mut json = entry(
+        &Vec::from_iter((0..column.cells.len()).map(cell)),
+        metric.as_ref().map_or(Unit::Fraction, Metric::unit),
+        files,
+    );
+    json["name"] = format!("{} {}", column.of, column.narrowed).trim().into();
+    json["column"] = metric.map_or(column.of.clone(), |metric| metric.column()).into();
+    json
+}
+
+/// The latencies in each window. The files count a failure with the time that it took.
+fn of_run(run: &RunFiles, numbers: &Numbers) -> Map<String, Json> {
+    let classes = OpClass::ALL.iter().filter(|_| numbers.files.has_failures());
+    let metrics = Vec::from_iter(classes.flat_map(|class| Stat::ALL.iter().map(|stat| class.latency(*stat))));
+    let windows = ["all"].into_iter().chain(run.values.windows.names());
+    let all = Vec::from_iter(
+        windows.flat_map(|window| metrics.iter().map(move |metric| (window, in_window(metric.clone(), window)))),
+    );
+    numbers.prepare(all.iter().map(|(_, query)| query.clone()));
+    let cells = all.iter().map(|(window, query)| (window, query, numbers.cell(query, 0)));
+    let cells = cells.filter(|(.., cell)| cell.size().is_some());
+    cells
+        .map(|(window, query, cell)| {
+            (format!("{} in {window}", query.metric.column()), entry(&[cell], Unit::Ms, numbers.files))
+        })
         .collect()
+}
+
+/// The labels and columns of a run's percentiles: of successes, and then with failures if there were any.
+fn percentiles_of_run(run: &RunFiles, op: &str) -> Json {
+    let of = |has_failures| DIGITS.map(|digits| Percentile { op, digits, has_failures, is_median_of_runs: false });
+    let column = |one: Percentile| one.column().replace(POOLED, "");
+    let has_succeeded = run.values.metrics.get(&format!("{op}.success")).and_then(|rate| rate.number()) == Some(1.0)
+        && run.values.metrics.get(&column(of(false)[0])).is_some();
+    let all = of(false).into_iter().chain(of(true).into_iter().filter(|_| !has_succeeded));
+    all.map(|one| json!({ "column": column(one), "label": format!("{op} {}", one.label("")) })).collect()
+}
+
+fn add_sweep(data: &mut Json, sweep: &SweepFiles, numbers: &Numbers) {
+    let (files, settings) = (numbers.files, &sweep.values.settings);
+    let mut names = numbers.column_names();
+    data["is_pooled"] = names.iter().any(|name| name.starts_with(POOLED)).into();
+    let header = BTreeSet::from_iter(sweep.settings.header());
+    names.retain(|name| !name.starts_with(POOLED) && header.contains(&format!("{name}.low")));
+    let (shown, differences) = (shown_queries(sweep, &names), numbers.differences());
+    numbers.prepare(shown.iter().cloned());
+    let mut all = Map::new();
+    for name in &names {
+        let query = shown.iter().find(|query| query.metric.column() == *name);
+        let cells = match query {
+            Some(query) => (0..settings.len()).map(|setting| numbers.cell(query, setting)).collect(),
+            None => numbers.column(name, "all"),
+        };
+        let mut own = entry(&cells, query.map_or(Unit::Ratio, |query| query.metric.unit()), files);
+        own["paired"] = json!(differences.agreeing(name, &cells));
+        all.insert(name.clone(), own);
+    }
+    for (kind, name) in HarmKind::ALL.into_iter().zip(["lost.fraction", "stale.fraction", ""]) {
+        let mut cells = vec![Cell::gap(Gap::NoData, Statistic::Pooled); settings.len()];
+        for harm in sweep.values.harms.iter().filter(|harm| harm.kind == kind && harm.setting < settings.len()) {
+            cells[harm.setting] = settings[harm.setting].harm_cell(harm);
+        }
+        if cells.iter().any(|cell| cell.value.is_ok()) {
+            all.extend(
+                [kind.key(), name]
+                    .into_iter()
+                    .filter(|key| !key.is_empty())
+                    .map(|key| (key.into(), entry(&cells, Unit::Fraction, files))),
+            );
+        }
+    }
+    let windows = distinct(["all"].into_iter().chain((0..settings.len()).flat_map(|at| numbers.windows(at))));
+    let has_latency = |window: &String| {
+        let has = |op| numbers.column(&format!("{op}.latency.p50_ms"), window).iter().any(|cell| cell.size().is_some());
+        window == "all" || OPERATIONS.into_iter().any(has)
+    };
+    let windows = Vec::from_iter(windows.into_iter().filter(has_latency));
+    for (op, digits) in OPERATIONS.into_iter().flat_map(|op| DIGITS.map(|digits| (op, digits))) {
+        let name = format!("{op}.latency.p{digits}_ms");
+        for (window, with_failures) in
+            windows.iter().filter(|_| names.contains(&name)).flat_map(|window| [(window, false), (window, true)])
+        {
+            let kinds =
+                Percentile::by_preference(op, digits).into_iter().filter(|one| one.has_failures || !with_failures);
+            let kinds = Vec::from_iter(kinds.map(|one| (one, numbers.column(&one.column(), window))));
+            let (kind, cells) =
+                kinds.iter().find(|(_, cells)| cells.iter().any(|cell| cell.size().is_some())).unwrap_or(&kinds[0]);
+            let mut own = entry(cells, Unit::Ms, files);
+            own["label"] = format!("{op} {}", kind.label("")).into();
+            // Files pair the latencies of whole runs, and of all their operations.
+            let is_paired = window == "all" && (with_failures || !files.has_failures());
+            own["paired"] = json!(if is_paired { differences.agreeing(&name, cells) } else { Vec::new() });
+            all.insert(
+                format!(
+                    "{name} in {window}{}",
+                    if with_failures { format!(" {WITH_FAILURES}") } else { String::new() }
+                ),
+                own,
+            );
+        }
+    }
+    all.extend(worst_success_rates(numbers, settings.len()));
+    data["counts"] = json!(numbers.totals(|name| {
+        name.starts_with("lost.") && name != "lost.fraction" || name.starts_with("ops.failures.") || name == "ops.count"
+    }));
+    (data["numbers"], data["metrics"], data["latency_windows"]) = (all.into(), json!(names), json!(windows));
+    data["has_faults"] = (0..settings.len()).any(|at| numbers.windows(at).any(|name| name == "during")).into();
+}
+
+/// The numbers that screens and figures have too. Other metrics are shown with the medians of the files.
+fn shown_queries(sweep: &SweepFiles, names: &[String]) -> Vec<Query> {
+    let rates = OpClass::ALL.iter().map(|class| class.success());
+    let shown = sweep.values.columns.iter().filter_map(Column::query).map(|query| query.metric);
+    let criteria =
+        sweep.values.frontier.iter().flat_map(|frontier| &frontier.of).filter_map(|name| Metric::from_column(name));
+    let all = rates
+        .chain(shown.filter(|metric| !metric.is_pooled_percentile()))
+        .chain(criteria.filter(|metric| metric.quantile().is_none()));
+    all.filter(|metric| names.contains(&metric.column())).map(|metric| in_window(metric, "all")).collect()
+}
+
+/// For each kind of operation, its success rate in the worst window of each setting.
+fn worst_success_rates(numbers: &Numbers, settings: usize) -> impl Iterator<Item = (String, Json)> {
+    numbers.prepare_success_rates();
+    OpClass::ALL.iter().map(move |class| {
+        let all = Vec::from_iter((0..settings).map(|at| numbers.worst_window(&class.success(), at)));
+        let cells = all.iter().map(|one| one.map_or(Cell::gap(Gap::NoData, Statistic::Median), |(_, cell)| cell));
+        let mut own = entry(&Vec::from_iter(cells), Unit::Fraction, numbers.files);
+        own["windows"] = all.iter().map(|one| one.map(|(window, _)| window)).collect();
+        (format!("worst.{}", class.word()), own)
+    })
 }

@@ -147,13 +147,6 @@ function takeAway(sweep, chooser) {
   return parts.length > 0 && section("summary", "Summary", parts);
 }
 
-/** The labels and columns of a run's percentiles: of successes, then with failures if there were any. */
-function percentiles(operation) {
-  const { metrics } = summary;
-  const [ofSuccesses, ofAll] = [0, 1].map((at) => QUANTILES.map((suffix) => DATA.percentiles[`${operation}.latency.${suffix}`][at]));
-  return metrics[`${operation}.success`] === 1 && ofSuccesses[0].column in metrics ? ofSuccesses : [...ofSuccesses, ...ofAll];
-}
-
 /** What a recovery has left undone. */
 function stillMissing() {
   const keys = summary.metrics["divergent_keys.end"];
@@ -165,26 +158,26 @@ function keyNumbers() {
   const metrics = summary.metrics;
   const tiles = [];
   const tile = (label, metric, note) => {
-    const own = reduced(metric, "all", 0);
-    tiles.push(own?.note ? el("div", { class: "tile", "data-metric": metric }, el("dt", {}, label), el("dd", {}, own.note)) : tileOf(label, own?.value ?? metrics[metric], formOf(metric), note, metric));
+    const own = cellOfRun(metrics[metric], metric, "all");
+    tiles.push(own.text ? el("div", { class: "tile", "data-metric": metric }, el("dt", {}, label), el("dd", {}, own.text)) : tileOf(label, own.value, formOf(metric), note, metric));
   };
   for (const operation of OPERATIONS.filter((name) => metrics[`${name}.count`] > 0 && !(name === "put" && metrics["put.count"] === metrics["update.count"]))) {
     tile(`${operation} success rate`, `${operation}.success`, `of ${plain(metrics[`${operation}.count`])}`);
-    for (const { label, column } of percentiles(operation)) tile(label, column);
+    for (const { label, column } of DATA.percentiles[operation]) tile(label, column);
   }
   tile("hints delivered", "hints.delivered");
   tile("read repairs", "read_repair.writes");
   tile("siblings per read", "siblings.mean");
   tile("recovered after", "recovered.after_ms", `nodes are trusted and have their hints${stillMissing()}`);
   tile("all copies on disk after", "recovery.time_ms");
-  const asked = askedColumns().map((column) => el("tr", {}, el("th", { scope: "row" }, askedLabel(column)), askedCell(column, 0)));
+  const asked = DATA.asked.map((column) => el("tr", {}, el("th", { scope: "row" }, askedLabel(column)), askedCell(column, 0)));
   return (asked.length > 0 || tiles.some(Boolean)) && section("key-numbers", "Key numbers", asked.length > 0 && simpleTable("Numbers that were asked for", ["number", "value"], asked), el("dl", { class: "tiles" }, tiles), phases());
 }
 
 /** The key numbers before, during and after the faults. */
 function phases() {
   const names = ["before", "during", "after"].filter((name) => summary.windows[name]?.["ops.count"] > 0);
-  const metrics = [...OPERATIONS.flatMap((name) => [[`${name}.success`, `${name} success rate`], ...percentiles(name).map(({ column, label }) => [column, label])]), ["stale.fraction", "stale reads"]];
+  const metrics = [...OPERATIONS.flatMap((name) => [[`${name}.success`, `${name} success rate`], ...DATA.percentiles[name].map(({ column, label }) => [column, label])]), ["stale.fraction", "stale reads"]];
   const rows = metrics.filter(([metric]) => names.some((name) => isNumber(summary.windows[name][metric]))).map(([metric, label]) =>
     el("tr", { "data-phases": metric }, el("th", { scope: "row" }, label), names.map((name) => el("td", { class: "number" }, shownOfRun(summary.windows[name][metric], metric, name)))));
   return names.length > 1 && [simpleTable("Before, during and after the faults", ["faults", ...names], rows),
@@ -290,31 +283,22 @@ function sortable(label, columns, items, options) {
 }
 
 /** The numbers that `show` or `--show` names, as the terminal has them. */
-const askedColumns = () => (summary.columns || []).filter((column) => column.asked);
-const askedName = (column) => `${column.of} ${column.narrowed ?? ""}`.trim();
-const askedLabel = (column) => [dotted(askedName(column)), summary.seeds?.length > 1 && ["mean", "median"].includes(column.average) ? `, ${column.average} of runs` : ""];
+const askedLabel = (number) => [dotted(number.name), number.statistic];
 
-function askedCell(column, setting) {
-  const [cell, form] = [column.cells[setting], formOf(DATA.file_columns[column.of] ?? column.of)];
-  const gap = cell.failed ? failing(cell.failed) : isNumber(cell.at_least) ? ["≥ ", shown(cell.at_least, form)] : cell.never ? "never" : cell.off && "off";
-  const remarks = [
-    isNumber(cell.lowest_seed) && ["seeds ", shown(cell.lowest_seed, form), " to ", isNumber(cell.highest_seed) ? shown(cell.highest_seed, form) : "failures"],
-    cell.includes_failed && failing(cell.includes_failed),
-    cell.runs_without && `none in ${plain(cell.runs_without)} of the runs`,
-    cell.runs_unfinished && `not over in ${plain(cell.runs_unfinished)} of the runs`,
-  ];
-  return el("td", { class: "number", "data-asked": askedName(column) }, gap || shown(cell.value ?? null, form), remarks.filter(Boolean).map((remark) => el("span", { class: "note" }, remark)));
+function askedCell(number, setting) {
+  const cell = cellOf(number, setting);
+  return el("td", { class: "number", "data-asked": number.name }, shownCell(cell, formOf(number.column)), (cell.remarks ?? []).map((remark) => el("span", { class: "note" }, remark)));
 }
 
 function settingsTable(sweep, chooser) {
   const metricColumn = (metric) => ({
     get label() {
-      return SWITCHED.test(metric) ? sweep.percentile(metric).label : [dotted(metric), sweep.statistic(metric)];
+      return sweep.label(metric);
     },
     value: (setting) => sweep.metric(setting, metric).value,
     cell: (setting) => {
-      const { value, low, high, note } = sweep.metric(setting, metric);
-      return el("td", { class: "number", "data-metric": metric }, note ?? shown(value, formOf(metric)), interval(low, high, formOf(metric)));
+      const cell = sweep.metric(setting, metric);
+      return el("td", { class: "number", "data-metric": metric }, shownCell(cell, formOf(metric)), interval(cell.low, cell.high, formOf(metric)));
     },
   });
   const harmColumn = (kind) => ({
@@ -335,7 +319,7 @@ function settingsTable(sweep, chooser) {
     { label: "setting", value: (one) => one.setting, cell: (one) => el("td", { class: "number" }, el("button", { type: "button", class: "link", title: "Choose it above", onclick: () => chooser.choose(one.setting) }, String(one.setting)), best.has(one.setting) ? el("span", { class: "star", title: "Pareto-optimal", role: "img", "aria-label": "Pareto-optimal" }, " ★") : "") },
     ...sweep.axes.map(({ name, values }) => ({ label: axisName(name), value: (one) => { const at = values.map(String).indexOf(String(one.values[name])); return at < 0 ? null : at; }, cell: (one) => el("td", {}, String(one.values[name])) })),
     ...(sweep.answer ? [{ label: "bounds", value: (one) => ["meets", "undecided", "fails"].indexOf(sweep.fits.get(one.setting).fit), cell: (one) => el("td", { title: sweep.fits.get(one.setting).text }, mark({ meets: true, fails: false }[sweep.fits.get(one.setting).fit])) }] : []),
-    ...askedColumns().map((column) => ({ label: askedLabel(column), value: (one) => column.cells[one.setting].value ?? null, cell: (one) => askedCell(column, one.setting) })),
+    ...DATA.asked.map((column) => ({ label: askedLabel(column), value: (one) => cellOf(column, one.setting).value, cell: (one) => askedCell(column, one.setting) })),
     ...harms.map(harmColumn),
     ...first.map(metricColumn),
   ];

@@ -3,16 +3,18 @@
 //! With a fault there is one grid before it, and one from it on.
 
 use super::harms::{caveat, is_guaranteed};
-use super::settings::SETTINGS_ON_A_SCREEN;
+use super::settings::{NEVER, SETTINGS_ON_A_SCREEN};
 use super::{align, answer, columns, table};
 use crate::campaign::harms::HarmKind;
 use crate::campaign::harms::total::Harm;
 use crate::encoding::Named;
 use crate::measure::metrics::MetricOp;
 use crate::measure::wording::share;
+use crate::results::numbers::Cell;
 use crate::results::phases::{self, Phase, PhaseKind};
 use crate::results::summary::{AxisOfSweep, SettingOfSweep, SkippedSetting, SummaryOfSweep};
 use crate::scenario::sweep::written_name;
+use crate::view::cell::{NO_DATA, text};
 use crate::view::figures::overlaps;
 use crate::view::numbers::{failed_range, range};
 use crate::view::percentile::{Percentile, WRITE_FAILS_WITH_READ, name_of, seeds_for_p999};
@@ -153,7 +155,7 @@ impl<'a> Grids<'a> {
             (ranks_failures, "failures count as slowest"),
             (self.sweep.phases.iter().any(Phase::fails_writes_with_reads), WRITE_FAILS_WITH_READ),
             (seeds.is_some(), seeds.as_deref().unwrap_or_default()),
-            (has_never, "never: the configuration rules it out"),
+            (has_never, NEVER),
             (!caveat.is_empty(), &caveat),
             (despite_overlap.is_some(), despite_overlap.as_deref().unwrap_or_default()),
             (self.sweep.answer.is_some(), "✓ within bounds, ✗ not, ? undecided"),
@@ -300,18 +302,18 @@ impl<'a> Grids<'a> {
     fn margin(&self, op: MetricOp, phase: Option<bool>) -> Option<Margin> {
         let all = &self.sweep.phases;
         if !all.is_empty() {
-            let stat = phases::shown_percentile(all.iter(), phase == Some(true), op)?;
-            let latency = |setting| phases::find(all, setting, phase == Some(true))?.shown_latency(op, stat);
+            let stat = phases::common_percentile(all.iter(), op)?;
             let cells = (0..self.sweep.settings.len())
-                .map(|at| latency(at).map_or((None, None), |one| (one.value, one.failed)));
+                .map(|at| Some(phases::find(all, at, phase == Some(true))?.cell(op, stat)));
             return Some(Margin { percentile: name_of(stat), cells: cells.collect() });
         }
         let stored =
             self.sweep.tail_latencies.iter().filter_map(|column| Some((Percentile::in_table(column)?, column)));
         let stored = Vec::from_iter(stored.filter(|(percentile, _)| percentile.op == op.word()));
         let ((_, with_failures), (percentile, shown)) = (stored.first()?, stored.last()?);
-        let cells = with_failures.cells.iter().zip(&shown.cells);
-        let cells = cells.map(|(all, own)| (own.value.filter(|_| all.failed.is_none()), all.failed.or(own.failed)));
+        let cell =
+            |at: usize| Some(with_failures.cell(at)).filter(|all| all.failures().is_some()).unwrap_or(shown.cell(at));
+        let cells = (0..shown.cells.len()).map(|at| Some(cell(at)));
         Some(Margin { percentile: percentile.label(""), cells: cells.collect() })
     }
 
@@ -323,12 +325,8 @@ impl<'a> Grids<'a> {
     }
 
     fn cell(&self, setting: usize, Block { kind, phase }: Block, with_verdict: bool) -> String {
-        let text = match self.harm(setting, kind, phase) {
-            None => "–".into(),
-            Some(harm) if harm.total > 0 => share(harm.fraction),
-            Some(harm) if is_guaranteed(harm, self.sweep) => "never".into(),
-            Some(_) => "none seen".into(),
-        };
+        let cell = self.harm(setting, kind, phase).map(|harm| self.sweep.settings[setting].harm_cell(harm));
+        let text = cell.map_or(NO_DATA.into(), |cell| text(&cell, &share));
         match self.sweep.answer.iter().flat_map(|answer| &answer.settings).find(|one| one.setting == setting) {
             Some(verdict) if with_verdict => format!("{text} {}", answer::sign(verdict.fit).1),
             _ => text,
@@ -347,16 +345,20 @@ struct Block {
 /// One percentile of reads or of writes.
 struct Margin {
     percentile: String,
-    /// By setting: the time, or the share of failures if they reach the percentile.
-    cells: Vec<(Option<f64>, Option<f64>)>,
+    /// By setting.
+    cells: Vec<Option<Cell>>,
 }
 
 impl Margin {
     /// The latencies of the settings in a row or column, as a range if they differ.
     fn text(&self, settings: &[usize]) -> String {
-        let cells = || settings.iter().filter_map(|setting| self.cells.get(*setting));
-        let time = range(cells().filter_map(|(ms, _)| *ms)).map(|ms| format!("{ms} ms"));
-        let failed = failed_range(cells().filter_map(|(_, failed)| *failed)).map(|share| format!("{share} fail"));
-        [time, failed].into_iter().flatten().reduce(|time, failed| format!("{time} or {failed}")).unwrap_or("–".into())
+        let cells = || settings.iter().filter_map(|setting| *self.cells.get(*setting)?);
+        let time = range(cells().filter_map(|cell| cell.value.ok())).map(|ms| format!("{ms} ms"));
+        let failed = failed_range(cells().filter_map(|cell| cell.failures())).map(|share| format!("{share} fail"));
+        [time, failed]
+            .into_iter()
+            .flatten()
+            .reduce(|time, failed| format!("{time} or {failed}"))
+            .unwrap_or_else(|| cells().next().map_or(NO_DATA.into(), |cell| text(&cell, &share)))
     }
 }

@@ -6,13 +6,17 @@ use crate::campaign::harms::HarmKind;
 use crate::measure::Metric;
 use crate::measure::metrics::Unit;
 use crate::measure::wording::{beside, brief, counted, quantity, share, significant};
-use crate::results::settings_table::{Average, Column, StoredCell};
+use crate::results::numbers::{Cell, Gap, Zero};
+use crate::results::settings_table::{Average, Column};
 use crate::results::summary::{SettingOfSweep, SummaryOfSweep};
 use crate::scenario::sweep::written_name;
+use crate::view::cell::{NO_DATA, in_brackets, text};
 use crate::view::percentile::Percentile;
 use crate::view::place::narrow_words;
 
 pub(super) const SETTINGS_ON_A_SCREEN: usize = 20;
+
+pub(super) const NEVER: &str = "never: the configuration rules it out";
 
 /// The largest number of grids in the short output for metrics that the user did not ask for.
 const GRIDS_MAX: usize = 2;
@@ -34,16 +38,10 @@ pub(super) fn settings(out: &mut String, sweep: &SummaryOfSweep, verbosity: Verb
         }
     };
     out.push_str(&parts.join("\n"));
-    let lacks_cells =
-        |is_asked: bool| shown.iter().any(|one| one.asked == is_asked && one.cells.contains(&StoredCell::default()));
+    let cells = shown.iter().flat_map(|column| (0..column.cells.len()).map(|setting| sweep.cell(column, setting)));
     let mut notes = Vec::from_iter(equal_in_all(&constant));
     notes.extend(headings.note(&[&shown[..], &constant].concat()));
-    notes.extend(
-        lacks_cells(true).then(|| {
-            format!("– too little data{}", if sweep.is_sampled { ", or not measured in a sample" } else { "" })
-        }),
-    );
-    notes.extend((lacks_cells(false) && !lacks_cells(true)).then(|| "– not measured, or too few samples".into()));
+    notes.extend(legend(&Vec::from_iter(cells), sweep.is_sampled));
     notes.extend(sweep.columns.is_empty().then(|| "summary.csv has the numbers of each setting".into()));
     let more = [(wanted.len() - shown.len(), "more column"), (left_out, "more setting")]
         .into_iter()
@@ -54,6 +52,17 @@ pub(super) fn settings(out: &mut String, sweep: &SummaryOfSweep, verbosity: Verb
         paragraph(out, "  ", 2, &notes.join("; "), width, DIM);
     }
     settle_notes(out, &sweep.columns, width);
+}
+
+/// Explains the texts in these cells that do not explain themselves.
+fn legend(cells: &[Cell], is_sampled: bool) -> impl Iterator<Item = String> {
+    let has = |gap: Gap| cells.iter().any(|cell| cell.value == Err(gap));
+    let all = [
+        (has(Gap::NoData), if is_sampled { "– no data, or not measured in a sample" } else { "– no data" }),
+        (has(Gap::TooFewSamples), "too few: needs more samples"),
+        (cells.iter().any(|cell| cell.zero() == Some(Zero::Guaranteed)), NEVER),
+    ];
+    all.into_iter().filter(|(applies, _)| *applies).map(|(_, words)| words.into())
 }
 
 /// The columns to show. With `show`, the harms of all clients are given in sentences below the table instead.
@@ -82,9 +91,12 @@ fn without_constant<'a>(
     verbosity: Verbosity,
 ) -> (Vec<&'a Column>, Vec<&'a Column>) {
     let is_constant = |column: &&Column| {
-        let text = |own: &StoredCell| own.value.map(|_| cell(column, Some(own)));
-        let first = column.cells.first().and_then(text);
-        !column.asked && column.apart.is_none() && first.is_some() && column.cells.iter().all(|own| text(own) == first)
+        let text = |setting: usize| column.cells[setting].value.map(|_| cell(sweep, column, setting));
+        let first = column.cells.first().and_then(|_| text(0));
+        !column.asked
+            && column.apart.is_none()
+            && first.is_some()
+            && (0..column.cells.len()).all(|at| text(at) == first)
     };
     let is_plain = verbosity == Verbosity::Answer && sweep.answer.is_none() && sweep.precision.is_none();
     if is_plain && !all.iter().all(is_constant) { all.into_iter().partition(is_constant) } else { (Vec::new(), all) }
@@ -134,7 +146,7 @@ fn tables<'a>(
     let labels =
         Vec::from_iter([&labels[0]].into_iter().chain(order.iter().map(|setting| &labels[setting + 1])).cloned());
     let texts = |column: &Column| {
-        let cells = order.iter().map(|setting| cell(column, column.cells.get(*setting)));
+        let cells = order.iter().map(|setting| cell(sweep, column, *setting));
         Vec::from_iter([headings.lines(column).join("\n")].into_iter().chain(cells))
     };
     // Two blanks stand before each column.
@@ -179,7 +191,7 @@ fn grid(sweep: &SummaryOfSweep, column: &Column, headings: &Headings<'_>, width:
                 .iter()
                 .position(|value| setting.values.get(&across.name) == Some(value))
                 .filter(|_| row < SETTINGS_ON_A_SCREEN)?;
-            rows[row][others.len() + at] = cell(column, column.cells.get(setting.setting));
+            rows[row][others.len() + at] = cell(sweep, column, setting.setting);
         }
         let text =
             format!("  {}\n{}", headings.lines(column).join(" "), align(table(&header).add_rows(rows), others.len()));
@@ -193,10 +205,9 @@ pub(super) fn of_run(out: &mut String, columns: &[Column], width: usize) {
     let room = columns.iter().map(|column| name(column).chars().count()).max().unwrap_or(0);
     out.push_str(if columns.is_empty() { "" } else { "\n" });
     for column in columns {
-        let cell = column.cells.first().copied().unwrap_or_default();
-        let value = cell.value.map(|value| quantity(value, unit(column)) + &remarks(column, &cell));
-        let value = value.or_else(|| gap(&cell, |least| quantity(least, unit(column))));
-        let value = value.unwrap_or("too little data".into());
+        let (cell, number) = (column.cell(0), &|value| quantity(value, unit(column)));
+        let value = text(&cell, number) + &in_brackets(&cell, number);
+        let value = if value == NO_DATA { "no data".into() } else { value };
         out.push_str(&format!("  {:room$}  {value}\n", name(column)));
     }
     settle_notes(out, columns, width);
@@ -249,18 +260,17 @@ fn unit(column: &Column) -> Unit {
 }
 
 /// A number without its unit, which the heading has.
-fn cell(column: &Column, cell: Option<&StoredCell>) -> String {
-    let cell = cell.copied().unwrap_or_default();
-    let Some(value) = cell.value else {
-        return gap(&cell, |least| number(column, least)).unwrap_or("–".into()) + &remarks(column, &cell);
-    };
-    match (column.limit, unit(column), cell.reach) {
-        (Some(limit), unit @ (Unit::Fraction | Unit::Risk), _) => beside(value, limit, unit) + &remarks(column, &cell),
-        (Some(limit), ..) => beside(value, limit, Unit::Ratio) + &remarks(column, &cell),
+fn cell(sweep: &SummaryOfSweep, column: &Column, setting: usize) -> String {
+    let (cell, reach) = (sweep.cell(column, setting), column.cells.get(setting).and_then(|stored| stored.reach));
+    let with_digits = |value: f64| match (column.limit, unit(column), reach) {
+        _ if cell.value.is_err() => number(column, value),
+        (Some(limit), unit @ (Unit::Fraction | Unit::Risk), _) => beside(value, limit, unit),
+        (Some(limit), ..) => beside(value, limit, Unit::Ratio),
         (_, _, Some(reach)) => format!("{} ±{}%", brief(value), significant(100.0 * reach, 2)),
         _ if column.average == Average::Precise => format!("{} ±∞", brief(value)),
-        _ => number(column, value) + &remarks(column, &cell),
-    }
+        _ => number(column, value),
+    };
+    text(&cell, &with_digits) + &in_brackets(&cell, &|value| number(column, value))
 }
 
 fn number(column: &Column, value: f64) -> String {
@@ -269,26 +279,4 @@ fn number(column: &Column, value: f64) -> String {
         _ if value.abs() < 1.0 => brief(significant(value, 3)),
         _ => brief(value),
     }
-}
-
-/// What stands in the place of a value.
-fn gap(cell: &StoredCell, shown: impl Fn(f64) -> String) -> Option<String> {
-    let word = [(cell.never, "never"), (cell.off, "off")].into_iter().find(|(is_so, _)| *is_so);
-    let least = cell.at_least.map(|least| format!("≥ {}", shown(least)));
-    cell.failed.map(|failed| format!("{} fail", share(failed))).or(least).or(word.map(|(_, word)| word.into()))
-}
-
-/// What a value would hide, in brackets.
-fn remarks(column: &Column, cell: &StoredCell) -> String {
-    let highest = || cell.highest_seed.map_or("failures".into(), |value| number(column, value));
-    let all = [
-        cell.lowest_seed.map(|lowest| format!("seeds {} to {}", number(column, lowest), highest())),
-        cell.includes_failed.map(|failed| format!("{} fail", share(failed))),
-        cell.runs_without.map(|runs| format!("none in {}", counted(runs, "run"))),
-        cell.runs_unfinished.map(|runs| format!("not over in {}", counted(runs, "run"))),
-    ];
-    all.into_iter()
-        .flatten()
-        .reduce(|all, next| format!("{all}; {next}"))
-        .map_or(String::new(), |all| format!(" ({all})"))
 }

@@ -55,7 +55,7 @@ fn a_violated_expectation_has_the_range_of_all_seeds_and_each_run_that_violates_
 #[test]
 fn a_share_of_fresh_reads_meets_a_limit_only_with_enough_reads() {
     let folder = inputs();
-    says(&folder, "run one-read.json --show fresh_at(0s)", 3, &["too little data", "needs 1,000 reads", "had 1;"]);
+    says(&folder, "run one-read.json --show fresh_at(0s)", 3, &["fresh_at(0s) too few", "needs 1,000 reads", "had 1;"]);
     // Fifty reads come a second after a write each. They are all fresh, which shows 98 % and no more.
     let group = |start: &str, kind: &str| {
         json!({ "name": kind, "start": start, "arrival": { "open": { "rate": "0.5/s", "spacing": "even" } },

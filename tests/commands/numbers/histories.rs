@@ -244,10 +244,17 @@ impl Case {
     }
 
     fn report(&mut self) {
-        let (data, name) = (report_data(&self.folder), Name { op: "get", metric: "success", group: "", ..self.name });
+        let (data, name) = (report_data(&self.folder), self.name);
+        let asked = data["asked"].as_array().unwrap().iter().find(|one| one["name"] == name.text()).unwrap();
         for setting in 0..2 {
-            let cell = &data["numbers"][name.text()]["cells"][setting];
-            self.compare("report", Value::of_cell(cell), name.value(&self.runs[setting]));
+            let (cell, expected) = (&asked["cells"][setting], name.value(&self.runs[setting]));
+            // The text has three digits.
+            let percent = cell["text"].as_str().and_then(|text| text.strip_suffix("% fail")?.parse::<f64>().ok());
+            let found = match (percent, expected) {
+                (Some(percent), Value::Failed(share)) if (percent / share - 100.0).abs() < 0.5 => expected,
+                _ => cell[0].as_f64().map_or(Value::of_cell(cell), Value::Number),
+            };
+            self.compare("report", found, expected);
         }
     }
 

@@ -1,6 +1,7 @@
 //! Asking for a number: by window, group and region, over time, and in a scenario's `show`.
 
 mod bounds;
+mod cells;
 mod histories;
 mod one_road;
 mod one_value;

@@ -37,7 +37,8 @@ fn an_outage_is_a_failed_share_in_a_bucket_a_run_and_a_sweep() {
     let times = drawn(&folder, "--x time --y get.latency.p99", &[("y_label", "P99 of gets with failures (ms)")]);
     assert!(!times.is_empty() && times.iter().all(|ms| *ms > 80.0), "{times:?}");
     // `during` also has the gets that were answered while an earlier one was waiting for the other region.
-    assert!(report_data(&folder)["numbers"]["get.latency.p99 in during"]["cells"][0]["failed"].as_f64() > Some(0.95));
+    let cell = report_data(&folder)["numbers"]["get.latency.p99_ms in during"]["cells"][0].clone();
+    assert!(cell["text"].as_str().unwrap().strip_suffix("% fail").unwrap().parse::<f64>().unwrap() > 95.0, "{cell}");
     says(&folder, "sweep two-faults.json --show 'get.latency.p99 in down'", 0, &["100% fail"]);
     folder.ok("sweep two-faults.json -o plain");
     says(&folder, "report plain --text --show 'get.latency.p99 in down'", 0, &["100% fail"]);

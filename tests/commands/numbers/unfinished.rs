@@ -239,7 +239,12 @@ fn comparisons_and_the_data_of_figures_say_what_is_not_over() {
         let row = rows.iter().find(|row| row["measure"] == name).expect(name);
         assert!(row["old"].is_number() && row["new"].is_null(), "{row}");
     }
-    says(&folder, "compare old new", 1, &["ms not over worse", "where both runs got there", "never ended in 8 runs"]);
+    says(
+        &folder,
+        "compare old new",
+        1,
+        &["ms (not over in 1 run) worse", "where both runs got there", "never ended in 8 runs"],
+    );
     says(
         &folder,
         "plot new --y vulnerability.max --x time -o time.svg",

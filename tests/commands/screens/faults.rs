@@ -93,10 +93,10 @@ fn the_seeds_that_the_screen_asks_for_give_p999() {
 
 /// A tenth of the operations are writes: 300 before the fault, and 1,700 from it on.
 #[test]
-fn a_short_time_before_the_fault_hides_no_tail_and_stale_reads_despite_overlap_have_a_cause() {
+fn a_short_time_before_the_fault_sets_the_percentile_and_stale_reads_despite_overlap_have_a_cause() {
     let slow = r#"--set script=[{"at":"3s","for":"5s","slow":{"nodes":"n2","network":50}}] --set duration=20s --set expect=[]"#;
     let screen = inputs().ok(&format!("sweep crash.json --axis r=1,2 --axis w=1,3 --seeds 1 {slow}"));
-    assert_eq!(["write P50", "write P99"].map(|row| rows(&screen, row).len()), [1, 1], "{screen}");
+    assert_eq!(["write P50", "write P99"].map(|row| rows(&screen, row).len()), [2, 0], "{screen}");
     assert!(one_line(&screen).contains("R+W>N is no guarantee here: the quorum is sloppy"), "{screen}");
 }
 

@@ -7,8 +7,8 @@ use proptest::strategy::ValueTree;
 use proptest::test_runner::TestRunner;
 use serde_json::json;
 
-use super::browser::all_seen;
-use crate::common::{folder, one_line, root, text};
+use super::browser::{all_seen, seen};
+use crate::common::{copy_of, folder, one_line, root, text};
 
 /// Timeouts are far above all delays, so a percentile with failures is far from one without.
 fn scenarios() -> impl Strategy<Value = String> {
@@ -137,4 +137,17 @@ fn a_page_opens_on_the_window_where_settings_differ_and_counts_divergent_keys() 
     let left = format!("{} keys still differ", run["metrics"]["divergent_keys.end"]);
     assert!(seen[0].to_string().contains(&left) && pages[0].contains(r#"data-series="all operations""#), "{}", seen[0]);
     assert_eq!(seen[1], "during the faults");
+}
+
+#[test]
+#[ignore = "needs Chromium"]
+fn each_kind_of_cell_has_the_text_of_the_screen() {
+    let folder = copy_of(&["numbers"]);
+    folder.ok("sweep cells.json --axis cluster.hints=on,off -o new");
+    folder.ok("report new -o page.html");
+    let script = "return Object.fromEntries([...document.querySelectorAll('[data-asked]')].map((cell) => [cell.dataset.asked, cell.textContent]));";
+    let cells = seen(&folder.read("page.html"), script, &[]);
+    for row in folder.table("cells.csv") {
+        assert!(cells[&row["number"]].as_str().is_some_and(|text| text.starts_with(&row["text"])), "{row:?}: {cells}");
+    }
 }

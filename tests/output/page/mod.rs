@@ -3,7 +3,7 @@
 #![allow(clippy::disallowed_types, reason = "tests share one sweep")]
 
 mod agreement;
-mod browser;
+pub mod browser;
 mod labels;
 mod playback;
 mod results;

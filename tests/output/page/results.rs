@@ -86,15 +86,13 @@ fn the_page_of_a_sweep_embeds_its_result_files_exactly() {
     assert_eq!(data["summary"], json("summary.json"));
     assert_eq!(data["manifest"], json("manifest.json"));
     assert_eq!(data["scenario"], read(folder.path().join("choice.json")));
-    let tables =
-        [("settings", "summary"), ("windows", "windows"), ("staleness", "staleness"), ("differences", "differences")];
-    for (table, file) in tables {
-        let mut reader = csv::Reader::from_path(of.join(format!("{file}.csv"))).expect("it is there");
-        let rows: Vec<Vec<String>> = reader.deserialize().map(|row| row.expect("a row")).collect();
-        assert!(!rows.is_empty(), "{file}.csv has rows");
-        assert_eq!(data["tables"][table]["rows"], json!(rows), "{table}");
-        let names: Vec<&str> = reader.headers().expect("a header").iter().collect();
-        assert_eq!(data["tables"][table]["header"], json!(names), "{table}");
+    let mut reader = csv::Reader::from_path(of.join("staleness.csv")).expect("it is there");
+    let rows: Vec<Vec<String>> = reader.deserialize().map(|row| row.expect("a row")).collect();
+    assert!(!rows.is_empty());
+    assert_eq!(data["staleness"]["rows"], json!(rows));
+    for (setting, row) in read_table(of.join("summary.csv")).iter().enumerate() {
+        let sent = &data["numbers"]["messages.all"]["cells"][setting][0];
+        assert_eq!(sent.as_f64(), Some(row["messages.all"].parse().expect("a number")));
     }
     assert_eq!(data["runs"], read_table(of.join("runs.csv")).len());
     assert!(html.matches("<figure ").count() > 2);

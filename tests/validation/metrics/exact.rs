@@ -48,7 +48,8 @@ fn agrees(cell: &Json, expected: &Json) -> bool {
         None => is_near("value", expected.as_f64().unwrap(), None),
         Some("never") => *cell == json!({ "never": true }),
         Some("off") => *cell == json!({ "off": true }),
-        Some("none" | "too few") => *cell == json!({}),
+        Some("too few") => *cell == json!({ "too_few": true }),
+        Some("none") => *cell == json!({}) || *cell == json!({ "no_event": true }),
         Some(text) => match text.split_once(" ± ") {
             Some((value, by)) => is_near("value", value.parse().unwrap(), by.parse().ok()),
             None => is_near("at_least", text.strip_prefix("≥ ").unwrap().parse().unwrap(), None),

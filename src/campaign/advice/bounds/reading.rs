@@ -36,6 +36,8 @@ pub enum Reading {
     AtLeast(f64),
     /// The run had nothing to measure.
     Absent,
+    /// It had nothing to measure because none of the events happened, which meets any upper bound.
+    NoEvent,
     TooFewSamples,
     /// The run failed, or did not keep the value.
     Unknown,
@@ -154,7 +156,17 @@ impl Requirement {
                             self.settings.as_ref().map(|_| Reading::Exempt).or(sampled_reading(None, None));
                         failures_in_sample(&query.metric, row, &for_bound).or(unmeasured).unwrap_or(Reading::Absent)
                     }
-                    Some(MetricValue::NothingToMeasure) => Reading::Absent,
+                    Some(MetricValue::NothingToMeasure) => match row.absence(query) {
+                        // A sample may have missed the events.
+                        Some(_) if self.bound.is_upper && basis.is_none() => {
+                            if self.is_ruled_out(run, row) {
+                                Reading::GuaranteedZero
+                            } else {
+                                Reading::NoEvent
+                            }
+                        }
+                        _ => Reading::Absent,
+                    },
                     _ if percentile.is_some() => self.read_latencies(latencies).unwrap_or(Reading::NotStored),
                     Some(MetricValue::Number(0.0)) if self.is_ruled_out(run, row) => Reading::GuaranteedZero,
                     Some(MetricValue::Number(value)) => {

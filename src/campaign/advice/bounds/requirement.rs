@@ -4,6 +4,7 @@ use super::reading::Reading;
 use super::{Bound, sign};
 use crate::campaign::harms::guarantees_of_zero;
 use crate::campaign::nines::Risks;
+use crate::campaign::statistics::cell::events_of;
 use crate::campaign::statistics::latencies::Percentile;
 use crate::campaign::verdicts::bound_rule;
 use crate::campaign::verdicts::bound_rule::Part;
@@ -147,7 +148,9 @@ impl Requirement {
     }
 
     pub(super) fn guarantees_of_zero(&self) -> Vec<Property> {
-        self.query().map_or_else(Vec::new, |query| guarantees_of_zero(&query.metric))
+        self.query().map_or_else(Vec::new, |query| {
+            guarantees_of_zero(&events_of(&query.metric).unwrap_or_else(|| query.metric.clone()))
+        })
     }
 
     fn ruled_out_in(&self, loaded: &Loaded) -> Vec<Option<Narrow>> {

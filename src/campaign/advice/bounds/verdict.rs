@@ -72,6 +72,15 @@ impl Requirement {
             let verdict = BoundFit { fit: Fit::Meets, value, low, high, violated_runs: 0, note, failed };
             return InterimAnalysis { verdict, is_stuck: false, is_open: false, part: None, scatter: None };
         }
+        // A run without events counts as zero by itself, and adds no sample to those of other runs.
+        let has_no_event =
+            |reading: &Reading| matches!(reading, Reading::NoEvent | Reading::GuaranteedZero | Reading::Absent);
+        if readings.contains(&Reading::NoEvent)
+            && (self.judges_each_run() || self.over.is_some() || readings.iter().all(has_no_event))
+        {
+            let zero = |reading: &Reading| if *reading == Reading::NoEvent { Reading::Value(0.0) } else { *reading };
+            return self.analyze_with(&Vec::from_iter(readings.iter().map(zero)), &[], tail, is_last);
+        }
         let violated_runs = readings.iter().filter(|reading| self.is_violated_by(**reading)).count();
         let (judged, is_by_run) = (self.judged(readings, parts, tail), self.judges_each_run());
         let sides =
@@ -81,6 +90,7 @@ impl Requirement {
         let is_refuted = readings.contains(&Reading::Impossible) || is_by_run && violated_runs > 0;
         let doubt = self.doubt(readings, is_last);
         let gap = doubt.map(Doubt::with_advice).or_else(|| self.gap(readings, &judged, is_refuted || is_sure(false)));
+        let gap = gap.or_else(|| self.too_few_samples(readings).filter(|_| is_last && !is_refuted && !is_sure(false)));
         let is_within = judged.value.is_none_or(|value| self.allows_reading(value));
         let fit = match () {
             () if is_refuted || is_sure(false) => Fit::Fails,
@@ -178,7 +188,7 @@ impl Requirement {
         match reading {
             Reading::AtLeast(least) => MetricValue::AtLeast(least),
             Reading::TooFewSamples => MetricValue::TooFewSamples,
-            Reading::Absent => MetricValue::NothingToMeasure,
+            Reading::Absent | Reading::NoEvent => MetricValue::NothingToMeasure,
             _ => self.value(reading).map_or(MetricValue::NotJudged, MetricValue::Number),
         }
     }
@@ -192,7 +202,7 @@ impl Requirement {
             Reading::Events(events) if self.counts_failures() => Some(1.0 - events.fraction()),
             Reading::Events(events) | Reading::Slow { beyond: events, .. } => Some(events.fraction()),
             Reading::Value(value) | Reading::AtLeast(value) => Some(value),
-            Reading::Absent | Reading::TooFewSamples | Reading::Unknown | Reading::NotStored => None,
+            Reading::Absent | Reading::NoEvent | Reading::TooFewSamples | Reading::Unknown | Reading::NotStored => None,
             Reading::GuaranteedZero => Some(0.0),
             Reading::Sampled { value, .. } => value,
             Reading::Impossible | Reading::Exempt => None,
@@ -251,7 +261,7 @@ impl Requirement {
             (Err(Gap::Never), Some(least)) => Judged { pools_samples, ..Judged::at_least(least, least, count) },
             (Err(Gap::Never), None) => Judged { value: Some(f64::INFINITY), interval: beyond_all, ..Judged::default() },
             (Err(Gap::Failures), _) => Judged { failed: Some(cell.failed), interval: beyond_all, ..Judged::default() },
-            (Err(Gap::Off | Gap::NoData | Gap::TooFewSamples), _) => Judged::default(),
+            (Err(Gap::Off | Gap::NoEvent | Gap::NoData | Gap::TooFewSamples), _) => Judged::default(),
         };
         let range = || Some((values.iter().copied().reduce(f64::min)?, values.iter().copied().reduce(f64::max)?));
         Judged { runs: count, interval: if self.judges_each_run() { range() } else { judged.interval }, ..judged }
@@ -298,6 +308,15 @@ impl Requirement {
         let unfinished =
             judged.least.filter(|least| is_undecided(*least) && self.allows(*least) == self.bound.is_upper);
         gap.or(unfinished.map(|_| self.unfinished_note())).or_else(|| (judged.runs == 0).then(|| "no data".into()))
+    }
+
+    /// A percentile that tables withhold meets no bound.
+    fn too_few_samples(&self, readings: &[Reading]) -> Option<String> {
+        let needed = self.percentile()?.metric.samples_needed();
+        let operations: u64 = readings.iter().filter_map(|reading| reading.near()).map(|all| all.operations).sum();
+        (1..needed).contains(&operations).then(|| {
+            format!("too few samples: {} of {}; add seeds", wording::count(operations), wording::count(needed))
+        })
     }
 
     fn unfinished_note(&self) -> String {

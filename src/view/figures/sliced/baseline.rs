@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use super::Subject;
 use crate::check::expectation::Query;
-use crate::results::numbers::{Cell, Gap, Slice, Statistic};
+use crate::results::numbers::{Cell, Gap, Slice, Statistic, Zero};
 use crate::scenario::input_error::InputError;
 use crate::scenario::quantity::label_meant;
 use crate::scenario::show::custom::{Plotted, Source};
@@ -54,10 +54,10 @@ impl<'a> Baseline<'a> {
         number: &Plotted,
         subjects: &[Subject],
         slices: &[Slice],
-        cell: &BTreeMap<&Query, Vec<Cell>>,
+        cells: &BTreeMap<&Query, Vec<Cell>>,
         notes: &mut Vec<String>,
     ) -> Result<Vec<Cell>, InputError> {
-        if slices.iter().flat_map(|slice| &slice.settings).any(|own| own.stored_median.is_some()) {
+        if slices.iter().any(Slice::has_only_medians) {
             let error = InputError::new("a ratio needs the value of each run, and these results have only medians");
             return Err(error.field("--baseline").hint("run the sweep again"));
         }
@@ -65,19 +65,19 @@ impl<'a> Baseline<'a> {
         for subject in subjects {
             let query = number.within(subject.split).expect("a column has no baseline");
             let slice = slices.iter().find(|slice| slice.query == query).expect("each query has a slice");
-            let (own, baseline) = (cell[&query][subject.setting], self.of[subject.setting]);
+            let (own, baseline) = (cells[&query][subject.setting], self.of[subject.setting]);
             let (medians, of_failures) =
                 (own.statistic == Statistic::Median, matches!(number.source, Source::Failures(_)));
             let ratio = baseline.map(|baseline| slice.ratio([subject.setting, baseline], medians, of_failures));
             let mut ratio = ratio.unwrap_or(Cell::gap(Gap::NoData, own.statistic));
-            let is_baseline = baseline == Some(subject.setting);
-            ratio.interval.take_if(|_| is_baseline);
+            let is_exact = baseline == Some(subject.setting) || own.zero() == Some(Zero::Guaranteed);
+            ratio.interval.take_if(|_| is_exact);
             let why = match (ratio.value, ratio.interval) {
                 // The number itself has a note.
                 _ if own.value.is_err() => None,
                 _ if baseline.is_none() => Some("No ratio of {}, because the sweep has skipped the baseline"),
                 (Err(_), _) => Some("No ratio of {}, because that of the baseline is 0 or has no value"),
-                (_, None) if !is_baseline && self.settings.seeds.1 > 1 => {
+                (_, None) if !is_exact && self.settings.seeds.1 > 1 => {
                     Some("The runs give no interval for the ratio of {}")
                 }
                 (_, Some((_, f64::INFINITY))) => Some("The runs are too few for an upper limit on the ratio of {}"),

@@ -1,15 +1,16 @@
 //! Writes the numbers of a custom figure into cells: those of a heat map, or of a table.
 
+use crate::view::cell::{NO_DATA, text};
 use std::collections::BTreeMap;
 
 use super::Subject;
 use super::values::Values;
 use crate::measure::metrics::Unit;
-use crate::measure::wording::{quantity, share};
+use crate::measure::wording::quantity;
 use crate::plot::grids::{Cell as GridCell, Grid, Grids, Section, Side};
 use crate::plot::legend::Sign;
 use crate::plot::table::{Column, Row, Table};
-use crate::results::numbers::{Cell, Gap};
+use crate::results::numbers::Cell;
 use crate::scenario::input_error::InputError;
 use crate::scenario::show::custom::{Abscissa, CustomFigure, Dimension};
 use crate::view::figures::common::{distinct, not_drawn_note, value_label};
@@ -31,15 +32,7 @@ fn number(value: f64, unit: Unit) -> String {
 
 pub(super) fn cell(cell: &Cell, unit: Unit, setting: usize) -> GridCell {
     let shown = |value: f64| if value.is_finite() { number(value, unit) } else { "∞".into() };
-    let (value, text) = match cell.value {
-        Ok(value) => (Some(value), shown(value)),
-        Err(Gap::Failures) => (Some(f64::INFINITY), format!("{} fail", share(cell.failed))),
-        Err(Gap::Never) => {
-            (Some(f64::INFINITY), cell.least.map_or("never".into(), |least| format!("≥ {}", shown(least))))
-        }
-        Err(Gap::Off) => (None, "off".into()),
-        Err(Gap::NoData | Gap::TooFewSamples) => (None, "–".into()),
-    };
+    let (value, text) = (cell.size().filter(|size| cell.value.is_ok() || size.is_infinite()), text(cell, &shown));
     let interval = cell.interval.filter(|_| cell.value.is_ok());
     let detail = interval.filter(|(low, high)| low < high).map_or(String::new(), |(low, high)| {
         // One event in a few runs gives a lower end with a dozen zeros.
@@ -130,7 +123,7 @@ pub(super) fn table(figure: &CustomFigure, subjects: &[Subject], values: &Values
             }
         }
     }
-    let (keys, blank) = (other_dimensions(figure, subjects), GridCell { text: "–".into(), ..GridCell::default() });
+    let (keys, blank) = (other_dimensions(figure, subjects), GridCell { text: NO_DATA.into(), ..GridCell::default() });
     let (mut rows, mut numbered) = (Vec::new(), BTreeMap::new());
     for (at, subject) in subjects.iter().enumerate() {
         let labels = Vec::from_iter(keys.iter().map(|key| subject.value(key).to_string()));

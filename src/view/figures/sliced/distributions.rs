@@ -4,10 +4,10 @@ use super::{Content, Subject, Trace};
 use crate::measure::metrics::{Distribution, Unit};
 use crate::measure::wording::share;
 use crate::plot::figure::{Axis, Point, Scale, SeriesStyle};
+use crate::results::numbers::SLOWER_OPERATIONS_MIN;
 use crate::results::numbers::{Numbers, Samples, Unanswered};
 use crate::scenario::show::custom::{CustomFigure, Source};
 use crate::view::figures::common::listed;
-use crate::view::figures::latency::SLOWER_OPERATIONS_MIN;
 use crate::view::figures::quantity::shared_label;
 
 /// The points of a line: evenly spaced shares, and more for each decade of the tail.

@@ -8,6 +8,7 @@ use crate::plot::figure::{Form, Point, Scale, SeriesStyle};
 use crate::results::numbers::Cell;
 use crate::scenario::show::custom::{Abscissa, CustomFigure, Plotted};
 use crate::scenario::show::options::Kind;
+use crate::view::cell::NO_DATA;
 use crate::view::figures::common::{Estimate, axis, distinct};
 use crate::view::figures::metric::scale_of;
 use crate::view::figures::units::NumericAxis;
@@ -72,7 +73,7 @@ pub(super) fn content<'a>(
             let gap = || {
                 let reason = cell(&values.absolute[y][at], number.unit(), 0).text;
                 let label =
-                    if values.absolute[y][at].value.is_err() && reason != "–" { reason } else { "no value".into() };
+                    if values.absolute[y][at].value.is_err() && reason != NO_DATA { reason } else { "no value".into() };
                 Some(Point { x: (*place)?.0 + aside, y: f64::NAN, label: Some(label), setting, ..Point::default() })
             };
             let point = point.or_else(|| gap().filter(|_| are_bars));

@@ -139,7 +139,7 @@ fn drawing(
             of_marks(numbers, settings, &figure, &subjects, of_columns, allows_facets)?
         }
     };
-    settings.into_iter().for_each(|settings| zeros::explain(&mut drawing, &figure, settings));
+    settings.into_iter().for_each(|settings| zeros::shelve(&mut drawing, &figure, settings));
     if let Some(note) = left_out {
         *drawing.name_mut() = "table".into();
         warnings.extend((!note.is_empty()).then_some(note));
@@ -272,11 +272,10 @@ fn of_marks(
 fn name_from_columns(figure: &CustomFigure, settings: &Settings) -> Option<String> {
     let column = |number: &Plotted| {
         let Narrow { window, client: None, nodes: None, step: None } = &number.narrow else { return None };
-        let mut rows = settings.list.iter().filter_map(|setting| setting.medians(window.as_deref()?));
-        let is_there = if window.is_some() {
-            rows.any(|row| row.number(&number.column).is_some())
-        } else {
-            settings.files.settings.has(&number.column)
+        let cells = settings.numbers.column(&number.column, window.as_deref().unwrap_or("all"));
+        let is_there = match window {
+            Some(_) => cells.iter().any(|cell| cell.size().is_some()),
+            None => settings.numbers.column_names().contains(&number.column),
         };
         is_there.then(|| format!("{}{}", number.column, number.narrow))
     };

@@ -1,10 +1,10 @@
 //! What a figure says about numbers that it cannot draw, or that could mislead.
 
 use crate::measure::metrics::Distribution;
-use crate::measure::wording::{counted, quantity, share};
-use crate::results::numbers::{Cell, Gap, Statistic};
-use crate::results::settings_table::FAILED_MIN;
+use crate::measure::wording::{counted, quantity};
+use crate::results::numbers::{Cell, FAILED_MIN, Gap, Statistic};
 use crate::scenario::show::custom::Plotted;
+use crate::view::cell::{seeds_apart, text};
 use crate::view::figures::common::{NOT_REACHED, distinct, listed};
 
 /// The notes on a number, from its value for each named mark.
@@ -18,17 +18,16 @@ pub(in crate::view::figures) fn of_marks(number: &Plotted, marks: &[(String, Cel
         let mut add = |note: &str, detail: &str| {
             all.push((note.into(), if detail.is_empty() { mark.clone() } else { format!("{mark} ({detail})") }));
         };
-        let fail = format!("{} fail", share(one.failed));
+        let shown = &|value| quantity(value, number.unit());
+        let fail = text(&Cell::failing(one.failed), shown);
         match one.value {
             Err(Gap::Off) => add(&format!("No {name}, because its mechanism is off"), ""),
+            Err(Gap::NoEvent) => add(&format!("No {name}, because nothing happened that it measures"), ""),
             Err(Gap::TooFewSamples) if one.statistic == Statistic::Median && marks.len() > 1 => {
                 add(&format!("A run has too few samples for {name}, which `--show` would pool"), "")
             }
             Err(Gap::NoData | Gap::TooFewSamples) => add(&format!("Too little data for {name}"), ""),
-            Err(Gap::Never) => add(
-                NOT_REACHED,
-                &one.least.map_or(String::new(), |least| format!("≥ {}", quantity(least, number.unit()))),
-            ),
+            Err(Gap::Never) => add(NOT_REACHED, &one.least.map_or(String::new(), |_| text(one, shown))),
             Err(Gap::Failures) => add(&format!("No {name}, because failures reach it"), &fail),
             Ok(_) if one.failed < FAILED_MIN => {}
             Ok(_) if !has_failures => add("Failures are left out", &fail),
@@ -36,12 +35,8 @@ pub(in crate::view::figures) fn of_marks(number: &Plotted, marks: &[(String, Cel
             Ok(_) if is_quantile => add("Failures may make it higher", &fail),
             Ok(_) => add("A failure counts with the time that it took", &fail),
         }
-        if let Some((lowest, highest)) = one.range.filter(|_| one.are_seeds_apart) {
-            let highest = if highest.is_finite() { quantity(highest, number.unit()) } else { "failures".into() };
-            add(
-                &format!("Seeds differ widely in {name}"),
-                &format!("{} to {highest}", quantity(lowest, number.unit())),
-            );
+        if let Some(range) = seeds_apart(one, shown) {
+            add(&format!("Seeds differ widely in {name}"), &range);
         }
         if one.value.is_ok() && one.runs_without > 0 {
             add(&format!("Some runs have no {name}"), &counted(one.runs_without, "run"));

@@ -4,9 +4,9 @@ use super::{Content, Subject, Trace, outages};
 use crate::measure::metrics::{Kind, LevelStat, Metric, OpClass};
 use crate::measure::wording::duration;
 use crate::plot::figure::{Axis, Form, Point, Scale, SeriesStyle, Shade};
+use crate::results::numbers::FAILED_MIN;
 use crate::results::numbers::series::{AllSeries, SeriesPoint, gaps};
 use crate::results::numbers::{Cell, FaultSpan, Files, Gap, Numbers, Statistic, Unanswered};
-use crate::results::settings_table::FAILED_MIN;
 use crate::scenario::show::custom::{CustomFigure, Plotted, Source};
 use crate::view::figures::common::{NOT_REACHED, axis, distinct, listed};
 

@@ -2,15 +2,15 @@
 
 use std::collections::BTreeMap;
 
-use super::Subject;
 use super::baseline::Baseline;
+use super::{Subject, zeros};
 use crate::check::expectation::Query;
-use crate::results::numbers::{Cell, Gap, Numbers, Slice, Statistic, Unanswered};
+use crate::results::numbers::{Cell, Numbers, Slice, Statistic, Unanswered};
 use crate::results::settings_table::Column;
 use crate::scenario::input_error::InputError;
 use crate::scenario::show::custom::{CustomFigure, POOLED, Plotted, Source};
 use crate::scenario::show::options::Kind;
-use crate::view::figures::common::{distinct, listed, lower, with_interval};
+use crate::view::figures::common::{distinct, listed, lower};
 use crate::view::figures::settings::Settings;
 use crate::view::place::settle_note;
 
@@ -35,20 +35,13 @@ pub(super) fn is_total(number: &Plotted) -> bool {
 fn of_subjects(
     number: &Plotted,
     subjects: &[Subject],
-    cell: &BTreeMap<&Query, Vec<Cell>>,
-    settings: Option<&Settings>,
+    cells: &BTreeMap<&Query, Vec<Cell>>,
+    numbers: &Numbers,
 ) -> Vec<Cell> {
-    let of_column = |setting: usize| {
-        let row = settings?.numbered(setting)?.medians(number.narrow.window.as_deref().unwrap_or("all"))?;
-        Some(Cell::new(
-            with_interval(row, &number.column)?,
-            if is_total(number) { Statistic::Pooled } else { Statistic::Median },
-        ))
-    };
     let value = |one: &Subject| match (number.within(one.split), &number.source) {
-        (Some(query), Source::Failures(_)) => cell[&query][one.setting].complement(),
-        (Some(query), _) => cell[&query][one.setting],
-        (None, _) => of_column(one.setting).unwrap_or(Cell::gap(Gap::NoData, Statistic::Median)),
+        (Some(query), Source::Failures(_)) => cells[&query][one.setting].complement(),
+        (Some(query), _) => cells[&query][one.setting],
+        (None, _) => numbers.cell_in(&number.column, number.narrow.window.as_deref().unwrap_or("all"), one.setting),
     };
     subjects.iter().map(value).collect()
 }
@@ -69,9 +62,9 @@ impl Values {
         settings: Option<&Settings>,
     ) -> Result<Values, Unanswered> {
         let slices = numbers.slices(&figure.queries())?;
-        let cell = BTreeMap::from_iter(slices.iter().map(|slice| (&slice.query, slice.cells(numbers.rule))));
+        let cells = BTreeMap::from_iter(slices.iter().map(|slice| (&slice.query, numbers.cells(slice))));
         let all =
-            Vec::from_iter(figure.numbers().map(|number| (number, of_subjects(number, subjects, &cell, settings))));
+            Vec::from_iter(figure.numbers().map(|number| (number, of_subjects(number, subjects, &cells, numbers))));
         let is_median = |one: &Cell| one.value.is_ok() && one.statistic == Statistic::Median;
         if let Some((number, _)) = all.iter().find(|(number, own)| number.is_pooled() && own.iter().any(is_median)) {
             let error = InputError::new(format!("`{number}` is asked for, but its numbers are medians of the runs"));
@@ -84,7 +77,7 @@ impl Values {
         let mut relative = None;
         if !figure.baseline.is_empty() {
             let baseline = Baseline::new(&figure.baseline, settings)?;
-            let ratios = figure.y.iter().map(|number| baseline.ratios(number, subjects, &slices, &cell, &mut notes));
+            let ratios = figure.y.iter().map(|number| baseline.ratios(number, subjects, &slices, &cells, &mut notes));
             let ratios: Vec<Vec<Cell>> = ratios.collect::<Result<_, _>>()?;
             // Only a table has the numbers themselves beside their ratios, and only the ratios are drawn of a number on y.
             let has_both = figure.kind == Kind::Table || all.len() > ratios.len();
@@ -94,13 +87,10 @@ impl Values {
         }
         let notes = distinct(notes.iter().map(String::as_str));
         // Whoever takes only the data must learn of a value that is withheld although runs have one.
-        let is_withheld = |slice: &Slice| {
-            slice.settings.iter().zip(&cell[&slice.query]).any(|(own, all)| {
-                matches!(all.value, Err(Gap::Failures | Gap::TooFewSamples))
-                    && own.runs.iter().any(|run| run.value.number().is_some())
-            })
-        };
+        let is_withheld = |slice: &Slice| slice.withholds(&cells[&slice.query]);
         let (notes, warnings) = if slices.iter().any(is_withheld) { (Vec::new(), notes) } else { (notes, Vec::new()) };
+        let notes =
+            [notes, settings.map_or(Vec::new(), |settings| zeros::notes(figure, subjects, &all, settings))].concat();
         Ok(Values { absolute: all.into_iter().map(|(_, own)| own).collect(), relative, statistic, notes, warnings })
     }
 

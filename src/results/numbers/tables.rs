@@ -1,0 +1,121 @@
+//! The cells that `summary.csv` and `windows.csv` have ready, which views get without a pass over the runs.
+
+use std::collections::BTreeMap;
+use std::rc::Rc;
+
+use super::{Cell, Files, Gap, Numbers, Statistic};
+use crate::measure::Metric;
+use crate::results::reader::{Row, Table};
+use crate::results::tables::POOLED;
+
+/// The window of whole runs.
+const ALL: &str = "all";
+
+/// A column with the ends of its interval, by their places in a table.
+struct Place {
+    value: Option<usize>,
+    ends: [Option<usize>; 2],
+    seeds: Option<usize>,
+    statistic: Statistic,
+    /// Of a latency: its metric, and where the share of failures or of successes is.
+    latency: Option<(Metric, Option<usize>)>,
+}
+
+impl Place {
+    fn new(table: &Table, column: &str) -> Place {
+        let (name, is_pooled) = column.strip_prefix(POOLED).map_or((column, false), |name| (name, true));
+        let latency = name.contains(".latency").then(|| Metric::from_column(name)).flatten().and_then(|metric| {
+            let class = metric.distribution()?.operations()?;
+            let share =
+                if is_pooled { format!("{POOLED}{}.failed.fraction", class.word()) } else { class.success().column() };
+            Some((metric, table.index(&share)))
+        });
+        Place {
+            value: table.index(column),
+            ends: [".low", ".high"].map(|end| table.index(&format!("{column}{end}"))),
+            seeds: table.index("seeds"),
+            statistic: if is_pooled || column.starts_with("harms.") { Statistic::Pooled } else { Statistic::Median },
+            latency,
+        }
+    }
+
+    fn cell(&self, row: Row<'_>) -> Cell {
+        let number = |at: Option<usize>| row.number_at(at?);
+        let failed = self.latency.as_ref().and_then(|(metric, at)| {
+            let share = number(*at)?;
+            Some((metric, if self.statistic == Statistic::Pooled { share } else { 1.0 - share }))
+        });
+        let Some(value) = number(self.value) else {
+            return match failed {
+                Some((_, 1.0)) => Cell { statistic: self.statistic, ..Cell::failing(1.0) },
+                Some(_) => Cell::gap(Gap::TooFewSamples, self.statistic),
+                None => Cell::gap(Gap::NoData, self.statistic),
+            };
+        };
+        let interval = number(self.ends[0]).zip(number(self.ends[1]));
+        let interval = interval.filter(|(low, high)| low.is_finite() && (low < high || number(self.seeds) > Some(1.0)));
+        let cell = Cell::new((value, interval), self.statistic);
+        failed.map_or(cell, |(metric, share)| cell.with_failures(metric, share))
+    }
+}
+
+/// By setting: its row for whole runs, and then those of its windows.
+pub(super) fn rows(files: Files<'_>) -> Vec<Vec<(&str, Row<'_>)>> {
+    let Files::Sweep(sweep) = files else { return Vec::new() };
+    let mut all = Vec::from_iter(sweep.settings.rows().map(|row| vec![(ALL, row)]));
+    for row in sweep.windows.rows() {
+        let own = row.number("setting").and_then(|setting| all.get_mut(setting as usize));
+        own.into_iter().for_each(|own| own.push((row.text("window"), row)));
+    }
+    all
+}
+
+impl<'a> Numbers<'a> {
+    /// The windows that the runs of a setting had, without `all` and `settle`.
+    pub fn windows(&self, setting: usize) -> impl Iterator<Item = &'a str> {
+        self.rows.get(setting).into_iter().flat_map(|own| &own[1..]).map(|(name, _)| *name)
+    }
+
+    /// The seeds of a setting that have numbers.
+    pub fn seeds(&self, setting: usize) -> Option<u64> {
+        Some(self.rows.get(setting)?[0].1.number("seeds")? as u64)
+    }
+
+    /// The columns that a sweep has for whole runs.
+    pub fn column_names(&self) -> Vec<String> {
+        if let Files::Sweep(sweep) = self.files { sweep.settings.metrics() } else { Vec::new() }
+    }
+
+    /// A column of a sweep in a window, by setting.
+    pub fn column(&self, column: &str, window: &str) -> Rc<[Cell]> {
+        let read = || {
+            let Files::Sweep(sweep) = self.files else { return Rc::default() };
+            let place = Place::new(if window == ALL { &sweep.settings } else { &sweep.windows }, column);
+            let cell = |own: &Vec<(&str, Row<'_>)>| match own.iter().find(|(name, _)| *name == window) {
+                Some((_, row)) => place.cell(*row),
+                None => Cell::gap(Gap::NoData, place.statistic),
+            };
+            self.rows.iter().map(cell).collect()
+        };
+        Rc::clone(self.columns.borrow_mut().entry((column.into(), window.into())).or_insert_with(read))
+    }
+
+    /// The cell of one setting in such a column.
+    pub fn cell_in(&self, column: &str, window: &str, setting: usize) -> Cell {
+        self.column(column, window).get(setting).copied().unwrap_or(Cell::gap(Gap::NoData, Statistic::Median))
+    }
+
+    /// By setting: the sums over its runs of the counts that `is_wanted` accepts. A count that no run measured is absent.
+    pub fn totals(&self, is_wanted: impl Fn(&str) -> bool) -> BTreeMap<usize, BTreeMap<&'a str, f64>> {
+        let mut all: BTreeMap<usize, BTreeMap<&str, f64>> = BTreeMap::new();
+        let Files::Sweep(sweep) = self.files else { return all };
+        let columns = Vec::from_iter(sweep.runs.header().iter().enumerate().filter(|(_, name)| is_wanted(name)));
+        for row in sweep.runs.rows() {
+            let sums = all.entry(row.number("setting").unwrap_or(0.0) as usize).or_default();
+            for (name, count) in columns.iter().filter_map(|(at, name)| Some((name, row.number_at(*at)?))) {
+                *sums.entry(name).or_default() += count;
+            }
+        }
+        all
+    }
+}

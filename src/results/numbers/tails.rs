@@ -1,0 +1,79 @@
+//! The latencies of successful operations as distributions: each time in milliseconds, with the share that is slower.
+
+use super::{Files, Numbers};
+use crate::results::reader::{Row, RunFiles, Table};
+
+/// A line ends where fewer than this number of operations are slower.
+pub(crate) const SLOWER_OPERATIONS_MIN: f64 = 10.0;
+
+impl RunFiles {
+    /// The distribution of one kind of operation.
+    pub(crate) fn tail(&self, op: &str) -> Vec<[f64; 2]> {
+        points(&Vec::from_iter(self.histograms.rows()), &Vec::from_iter(self.latency.rows()), op)
+    }
+}
+
+impl Numbers<'_> {
+    /// The distribution of one kind of operation in each setting of a sweep.
+    pub fn tails(&self, op: &str) -> Vec<Vec<[f64; 2]>> {
+        let Files::Sweep(sweep) = self.files else { return Vec::new() };
+        let [bins, quantiles] =
+            [&sweep.histograms, &sweep.latency].map(|table| by_setting(table, sweep.values.settings.len()));
+        bins.iter().zip(&quantiles).map(|(bins, quantiles)| points(bins, quantiles, op)).collect()
+    }
+
+    /// Whether the distributions have only a few quantiles, as in early formats.
+    pub fn are_tails_coarse(&self) -> bool {
+        matches!(self.files, Files::Sweep(sweep) if !sweep.histograms.has("count"))
+    }
+}
+
+fn by_setting(table: &Table, settings: usize) -> Vec<Vec<Row<'_>>> {
+    let mut all = vec![Vec::new(); settings];
+    for row in table.rows() {
+        row.number("setting")
+            .and_then(|setting| all.get_mut(setting as usize))
+            .into_iter()
+            .for_each(|own| own.push(row));
+    }
+    all
+}
+
+fn finite(row: &Row<'_>, column: &str) -> Option<f64> {
+    row.number(column).filter(|value| value.is_finite())
+}
+
+/// The line of one kind of operation, from the bins of its histogram if the results have them.
+fn points(bins: &[Row<'_>], quantiles: &[Row<'_>], op: &str) -> Vec<[f64; 2]> {
+    let bin = |row: &Row<'_>| Some([finite(row, "from_ms")?, finite(row, "to_ms")?, finite(row, "count")?]);
+    let bins: Vec<[f64; 3]> = bins.iter().filter(|row| row.text("op") == op).filter_map(bin).collect();
+    if bins.is_empty() {
+        return quantile_points(quantiles, op);
+    }
+    let total: f64 = bins.iter().map(|[.., count]| count).sum();
+    let (mut points, mut slower) = (Vec::<[f64; 2]>::new(), total);
+    for [from, to, count] in bins {
+        if slower <= SLOWER_OPERATIONS_MIN {
+            break;
+        }
+        // The line stays level across a gap between two bins.
+        if points.last().is_none_or(|last| from > 1.02 * last[0]) {
+            points.push([from, slower / total]);
+        }
+        slower -= count;
+        points.push([to, slower.max(SLOWER_OPERATIONS_MIN) / total]);
+    }
+    points
+}
+
+/// The quantiles of one kind of operation that succeeded; those without enough samples are left out.
+fn quantile_points(rows: &[Row<'_>], op: &str) -> Vec<[f64; 2]> {
+    let successes = rows.iter().copied().filter(|row| row.text("op") == op && row.text("outcome") == "ok");
+    let point = |row: Row<'_>| {
+        let slower = 1.0 - finite(&row, "quantile")?;
+        let x = finite(&row, "latency_ms")?;
+        // The maximum has a share of 0, which a logarithmic axis cannot show.
+        (slower > 1e-9).then_some([x, slower])
+    };
+    successes.filter_map(point).collect()
+}

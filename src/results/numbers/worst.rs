@@ -1,0 +1,41 @@
+//! The window of the fault in which the most operations fail.
+
+use std::collections::BTreeSet;
+
+use super::{Cell, Files, Numbers};
+use crate::check::expectation::{Narrow, Query};
+use crate::measure::metrics::{Metric, OpClass};
+
+/// The names of the windows that do not belong to a single fault.
+const OTHER_WINDOWS: [&str; 6] = ["all", "before", "after", "settle", "during", "warmup"];
+
+fn in_window(metric: &Metric, window: &str) -> Query {
+    Query { metric: metric.clone(), narrow: Narrow { window: Some(window.into()), ..Narrow::default() } }
+}
+
+impl<'a> Numbers<'a> {
+    /// The windows of a setting's faults and of its recovery. Random faults have none of their own, so `during` stands for them.
+    pub fn fault_windows(&self, setting: usize) -> impl Iterator<Item = &'a str> {
+        let is_fault = |window: &str| !OTHER_WINDOWS.contains(&window);
+        let are_named = self.windows(setting).any(|name| is_fault(name) && name != "recovery");
+        // A sweep that was narrowed to one window has only that.
+        let is_alone = matches!(self.files, Files::Sweep(sweep) if sweep.window.is_some());
+        self.windows(setting).filter(move |window| is_alone || is_fault(window) || *window == "during" && !are_named)
+    }
+
+    /// Reduces the success rates in all such windows, in one pass over the runs.
+    pub fn prepare_success_rates(&self) {
+        let Files::Sweep(sweep) = self.files else { return };
+        let windows = BTreeSet::from_iter((0..sweep.values.settings.len()).flat_map(|at| self.fault_windows(at)));
+        let rates = OpClass::ALL.iter().map(|class| class.success()).filter(|rate| sweep.windows.has(&rate.column()));
+        self.prepare(rates.flat_map(|rate| windows.iter().map(move |window| in_window(&rate, window))));
+    }
+
+    /// The one in which a success rate is lowest, and that rate.
+    pub fn worst_window(&self, rate: &Metric, setting: usize) -> Option<(&'a str, Cell)> {
+        let with_rate =
+            self.fault_windows(setting).filter(|window| self.cell_in(&rate.column(), window, setting).value.is_ok());
+        let all = with_rate.map(|window| (window, self.cell(&in_window(rate, window), setting)));
+        all.filter_map(|one| Some((one.1.value.ok()?, one))).min_by(|a, b| a.0.total_cmp(&b.0)).map(|(_, one)| one)
+    }
+}

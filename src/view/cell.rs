@@ -1,0 +1,67 @@
+//! The words for a cell, which are the same in every view. A view only says how it writes a number.
+
+use crate::campaign::harms::total::unseen;
+use crate::measure::wording::{counted, share};
+use crate::results::numbers::{Cell, Gap, Zero};
+
+pub(super) const NO_DATA: &str = "–";
+/// The labels of the two kinds of zero, and their places, which a logarithmic axis draws as shelves.
+pub(super) const ZERO_LABELS: [&str; 2] = ["none seen", "never"];
+pub(super) const UNSEEN: usize = 0;
+pub(super) const GUARANTEED: usize = 1;
+
+pub(super) fn shelf(zero: Zero) -> usize {
+    if zero == Zero::Guaranteed { GUARANTEED } else { UNSEEN }
+}
+
+/// The value, or what stands in its place.
+pub(super) fn text(cell: &Cell, number: &dyn Fn(f64) -> String) -> String {
+    match (cell.value, cell.zero()) {
+        (_, Some(zero)) => ZERO_LABELS[shelf(zero)].into(),
+        (Ok(value), None) => number(value),
+        (Err(Gap::Never), _) => cell.least.map_or("never".into(), |least| format!("≥ {}", number(least))),
+        (Err(Gap::Failures), _) => format!("{} fail", share(cell.failed)),
+        (Err(Gap::NoEvent), _) => "none".into(),
+        (Err(Gap::Off), _) => "off".into(),
+        (Err(Gap::TooFewSamples), _) => "too few".into(),
+        (Err(Gap::NoData), _) => NO_DATA.into(),
+    }
+}
+
+/// What the text would hide.
+pub(super) fn remarks(cell: &Cell, number: &dyn Fn(f64) -> String) -> Vec<String> {
+    let has_value = cell.value.is_ok();
+    let runs = |runs: usize| (runs > 0).then(|| counted(runs, "run"));
+    let all = [
+        seeds_apart(cell, number).filter(|_| has_value).map(|range| format!("seeds {range}")),
+        cell.includes_failed.filter(|_| has_value).map(|failed| text(&Cell::failing(failed), number)),
+        runs(cell.runs_without).filter(|_| has_value).map(|runs| format!("none in {runs}")),
+        runs(cell.runs_unfinished).map(|runs| format!("not over in {runs}")),
+    ];
+    all.into_iter().flatten().collect()
+}
+
+/// The remarks in brackets, after a blank; empty if there are none.
+pub(super) fn in_brackets(cell: &Cell, number: &dyn Fn(f64) -> String) -> String {
+    let all = remarks(cell, number).join("; ");
+    if all.is_empty() { all } else { format!(" ({all})") }
+}
+
+/// The range of the seeds, if some lie far from the value.
+pub(super) fn seeds_apart(cell: &Cell, number: &dyn Fn(f64) -> String) -> Option<String> {
+    let (lowest, highest) = cell.range.filter(|_| cell.are_seeds_apart)?;
+    Some(format!("{} to {}", number(lowest), if highest.is_finite() { number(highest) } else { "failures".into() }))
+}
+
+/// The upper limit of the zeros among these cells that nothing guarantees. It rests on the fewest runs that any has.
+pub(super) fn limit_of_zeros<'a>(cells: impl IntoIterator<Item = &'a Cell>) -> Option<String> {
+    let runs = |cell: &Cell| if let Zero::Unseen { runs } = cell.zero()? { Some(runs) } else { None };
+    Some(match cells.into_iter().filter_map(runs).min()? {
+        1 => "None seen in 1 run is no guarantee".into(),
+        runs => format!(
+            "None seen in {} is no guarantee: up to {} of runs may have some",
+            counted(runs, "run"),
+            share(unseen(runs))
+        ),
+    })
+}

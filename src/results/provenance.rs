@@ -151,7 +151,7 @@ impl Provenance {
         self.header
             .differs(&wanted.header)
             .or_else(|| Some(format!("it was run with {}", files()?)))
-            .or_else(|| Some(format!("its runs did not record {}; ask for it when they begin", lacking?)))
+            .or_else(|| Some(format!("its runs did not record {}; give it to `--show` when they begin", lacking?)))
     }
 }
 

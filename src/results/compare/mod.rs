@@ -98,8 +98,8 @@ record! {
         pub measure: String,
         /// `fraction`, `ms`, `per_s`, `count` (the mean of a run), `number`, or `guarantee` for a row without values.
         pub unit: String,
-        /// Of the paired runs, as tables have it. A latency is of the successful operations. A time that never ended in one of
-        /// the runs is infinite, and `null` in JSON.
+        /// Of the paired runs, as tables have it. A percentile that failures reach is that of the successes. A time that never ended
+        /// in one of the runs is infinite, and `null` in JSON.
         pub old: Option<f64>,
         pub new: Option<f64>,
         /// Of a harm: the paired runs that had any.

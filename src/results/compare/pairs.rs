@@ -31,6 +31,8 @@ const OUTLIER_COUNT_MIN: f64 = 10.0;
 pub(super) const FAR_SLOWER: f64 = 2.0;
 /// A percentile is compared only if at least this many operations lie beyond it.
 const BEYOND_MIN: f64 = 10.0;
+/// Failures move a percentile once they are this share of the operations beyond it.
+const FAILURES_IN_THE_TAIL: f64 = 0.1;
 /// Recovery is noticed only this often, so smaller differences mean nothing.
 pub(super) const RECOVERY_RESOLUTION_MS: f64 = 100.0;
 
@@ -276,12 +278,18 @@ impl<'a> Pairs<'a> {
     }
 
     /// The row for one percentile. A single run has too few operations for its own percentile, so the test compares
-    /// each run's share of slow operations. Where failures reach the percentile, they count among those.
+    /// each run's share of slow operations. Where failures move the percentile, they count among those, as in tables.
     pub fn latency(&self, op: usize, q: f64, pools: [&Pool; 2]) -> Option<Measurement> {
         let failed = pools.map(|pool| pool.failed as f64 / (pool.ok.count + pool.failed).max(1) as f64);
         let is_reached = [0, 1].map(|side| failed[side] > 1.0 - q && pools[side].failed as f64 >= BEYOND_MIN);
-        let [old, new] =
-            [0, 1].map(|side| quantile_ms(&pools[side].ok, q).or(is_reached[side].then_some(f64::INFINITY)));
+        let counts_failures = (0..2)
+            .any(|side| failed[side] > FAILURES_IN_THE_TAIL * (1.0 - q) && pools[side].failed as f64 >= BEYOND_MIN);
+        let ranked = pools.map(|pool| Pool { failed: if counts_failures { pool.failed } else { 0 }, ..pool.clone() });
+        let [old, new] = [0, 1].map(|side| {
+            let Pool { ok, failed } = &ranked[side];
+            let of_successes = quantile_ms(ok, q).or(is_reached[side].then_some(f64::INFINITY))?;
+            Some(Times { ok, failed: *failed }.quantile(q).map_or(of_successes, |ns| ns as f64 / 1e6))
+        });
         let values = [old?, new?];
         // The successes of a side whose percentile failures reach say nothing of where that lies.
         let middle = match is_reached {
@@ -289,7 +297,6 @@ impl<'a> Pairs<'a> {
             [false, true] => values[0],
             _ => values.into_iter().filter(|ms| ms.is_finite()).reduce(|old, new| sqrt(old * new))?,
         };
-        let counts_failures = is_reached.contains(&true);
         let slower = |run: &StoredRun, ms: f64| {
             let own = &run.latencies.as_ref()?[op];
             let times = Times { ok: &own.ok, failed: if counts_failures { own.failed } else { 0 } };
@@ -314,7 +321,7 @@ impl<'a> Pairs<'a> {
         });
         Some(Measurement {
             family: Family::from_metric(&OPS[op].latency(Stat::P50)),
-            percentile: Some((q, pools[1].ok.clone())),
+            percentile: Some((q, ranked[1].clone())),
             ..found
         })
     }

@@ -8,10 +8,9 @@ use super::{Change, ChangeVerdict};
 use crate::campaign::harms::CheckHarmKind;
 use crate::campaign::statistics::cell::Cell;
 use crate::campaign::statistics::estimate::{SEEDS_MIN, TAIL, mean_and_error};
-use crate::measure::buckets::Buckets;
-use crate::measure::metrics::Unit;
+use crate::campaign::statistics::latencies::{Pool, Times};
 use crate::measure::share::student;
-use crate::measure::wording::{counted, quantity};
+use crate::measure::wording::{counted, share};
 
 /// What a row measures.
 #[derive(Clone, Copy, PartialEq, Eq, Default)]
@@ -61,7 +60,7 @@ pub(super) struct Measurement {
     /// Whether the number of harmed or slow operations has not clearly risen, even if their share has.
     pub has_only_higher_share: bool,
     /// For a percentile: its quantile, such as 0.99, and the new latencies.
-    pub percentile: Option<(f64, Buckets)>,
+    pub percentile: Option<(f64, Pool)>,
     /// What tables show, if that may not be the values of `row`.
     pub cells: Option<[Cell; 2]>,
 }
@@ -160,7 +159,7 @@ impl Measurement {
                 (true, true) => "failures reach it".into(),
                 (true, false) => "failures no longer reach it".into(),
                 (false, _) => {
-                    format!("successes took {}, and now {}", quantity(old, Unit::Ms), quantity(new, Unit::Ms))
+                    format!("{} of operations failed, and now {}", share(before.failed), share(after.failed))
                 }
             };
             looks_worse |= is_reached && have_moved;
@@ -189,10 +188,11 @@ impl Measurement {
         if -mean > margin && looks_better && !self.is_only_shorter {
             return (Better, size.unwrap_or_default());
         }
-        let Some((q, latencies)) = self.percentile.as_ref().filter(|_| failing.is_none()) else {
+        let Some((q, Pool { ok, failed })) = self.percentile.as_ref().filter(|_| failing.is_none()) else {
             return (NoChangeSeen, String::new());
         };
-        let bound = (q + margin < 1.0 && old > 0.0).then(|| latencies.quantile(q + margin) as f64 / 1e6);
+        let bound = (q + margin < 1.0 && old > 0.0).then(|| Times { ok, failed: *failed }.quantile(q + margin));
+        let bound = bound.flatten().map(|ns| ns as f64 / 1e6);
         self.row.at_most = bound.map(|bound| bound / old - 1.0);
         (NoChangeSeen, bound.map_or("no bound".into(), |bound| format!("at most {}", relative(bound))))
     }

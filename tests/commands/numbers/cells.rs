@@ -99,6 +99,17 @@ fn a_percentile_that_failures_reach_is_not_better_and_one_that_they_leave_is_not
 }
 
 #[test]
+fn a_percentile_that_failures_move_is_that_of_the_tables() {
+    let folder = copy_of(&["numbers"]);
+    folder.ok("sweep rw.json --seeds 5 --set sweep.axes={} --set r=3 --set script=[] -o old");
+    folder.ok("sweep rw.json --seeds 5 --set sweep.axes={} --set r=3 --show get.latency.p50 -o new");
+    let median = folder.json("new/summary.json")["columns"][0]["cells"][0]["value"].as_f64().unwrap();
+    let changes: Json = serde_json::from_str(&wide(&folder, "compare old new --format json")).unwrap();
+    let row = changes["rows"].as_array().unwrap().iter().find(|row| row["measure"] == "get P50").unwrap();
+    assert!((row["new"].as_f64().unwrap() - median).abs() < 1e-3, "{row}: {median}");
+}
+
+#[test]
 fn the_time_before_a_fault_and_from_it_on_have_one_percentile() {
     let folder = copy_of(&["numbers"]);
     // Three seeds have 3 × 3 s × 100 = 900 gets before the fault, and P99 needs 1,000.

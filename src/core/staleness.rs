@@ -29,7 +29,7 @@ use crate::version::{Clock, Dot, Entry, Order, Past, Scheme, Siblings, Version, 
 const REMEMBERED: u32 = 1 << 16;
 
 /// After this many acknowledgements of a key without one that replaces all earlier ones, the next one summarizes them.
-const SUMMARIZED: u16 = 16;
+const SUMMARIZED: u8 = 16;
 
 const NONE: u32 = 0;
 
@@ -51,9 +51,11 @@ struct Ack {
     all: Option<Box<Summary>>,
     /// Number of the preceding acknowledgement of the same key.
     previous: u32,
-    flags: u16,
+    /// Its [`fingerprint`] if it replaced all before it, and else 0. It outlasts the entry in the ring buffer.
+    previous_alone: u16,
+    flags: u8,
     /// Acks since the last one that sums up those before it, or replaces them.
-    since: u16,
+    since: u8,
 }
 
 /// Acknowledgements in a form that tells quickly whether a read has seen them all.
@@ -86,12 +88,12 @@ impl Deleted {
 }
 
 /// The version replaces all earlier ones, so the search can stop here.
-const ALONE: u16 = 1;
-const TOMBSTONE: u16 = 2;
+const ALONE: u8 = 1;
+const TOMBSTONE: u8 = 2;
 /// The version is the initial value of the key.
-const FIRST: u16 = 4;
+const FIRST: u8 = 4;
 /// The entry is an acknowledgement, not a placeholder.
-const PRESENT: u16 = 8;
+const PRESENT: u8 = 8;
 
 const NEVER: Ack = Ack {
     at: SimTime::ZERO,
@@ -102,6 +104,7 @@ const NEVER: Ack = Ack {
     deleted: None,
     all: None,
     previous: NONE,
+    previous_alone: 0,
     flags: ALONE,
     since: 0,
 };
@@ -231,7 +234,7 @@ impl Staleness {
     }
 
     #[inline(always)]
-    fn record(&mut self, [began, at]: [SimTime; 2], key: KeyId, version: &Version, flags: u16) {
+    fn record(&mut self, [began, at]: [SimTime; 2], key: KeyId, version: &Version, flags: u8) {
         let before = std::mem::replace(self.newest.get_or_insert_with(key, || NEVER), NEVER);
         let mut flags = flags | PRESENT;
         if self.replaces_all(key, version, &before) {
@@ -249,6 +252,7 @@ impl Staleness {
             _ => {}
         }
         let all = if sums_up { self.sum_up(key, version.dot(), &before).map(Box::new) } else { None };
+        let previous_alone = if before.flags & ALONE == 0 { 0 } else { fingerprint(before.put) };
         let previous = if before.flags & PRESENT == 0 { NONE } else { self.remember(before) };
         let mut deleted = None;
         if version.is_tombstone() {
@@ -271,6 +275,7 @@ impl Staleness {
             deleted,
             all,
             previous,
+            previous_alone,
             flags,
             since,
         };
@@ -470,12 +475,19 @@ impl Staleness {
                 Ok(Some(older)) => ack = older,
                 Ok(None) => return verdict,
                 Err(()) => {
-                    verdict.is_cut = true;
+                    let is_previous = |one: &Version| fingerprint(operation_of(one.write())) == ack.previous_alone;
+                    let ends_among_missed = verdict.oldest_missed[0] == ack.at && !read.iter().any(is_previous);
+                    verdict.is_cut = !verdict.is_stale() || ends_among_missed;
                     return verdict;
                 }
             }
         }
     }
+}
+
+/// Tells two writes apart in all but one of 32,768 cases, and is never 0.
+fn fingerprint(put: OpId) -> u16 {
+    (put.0.wrapping_mul(0x9e37_79b9_7f4a_7c15) >> 48) as u16 | 1
 }
 
 /// Whether the versions together include every event up to these counters.

@@ -5,7 +5,7 @@ use core::time::Duration;
 use hdrhistogram::serialization::V2DeflateSerializer;
 use hdrhistogram::serialization::interval_log::{IntervalLogWriterBuilder, Tag};
 
-use crate::measure::histogram::{Histogram, LARGEST};
+use crate::measure::histogram::Histogram;
 
 /// One interval for each tagged histogram of nanoseconds. No tag has a comma.
 pub fn write(comment: &str, from: Duration, length: Duration, all: &[(String, &Histogram<11>)]) -> Vec<u8> {
@@ -21,8 +21,10 @@ pub fn write(comment: &str, from: Duration, length: Duration, all: &[(String, &H
 
 /// Converts a histogram into an HDR histogram with three significant digits.
 fn hdr(ours: &Histogram<11>) -> hdrhistogram::Histogram<u64> {
-    let bounds = hdrhistogram::Histogram::new_with_bounds(1, LARGEST, 3);
-    let mut histogram = bounds.expect("1 to an hour in three digits is a valid range");
+    // Readers allocate the whole range, so it exceeds about an hour only if a value does.
+    let greatest = ours.range().map_or(0, |(_, greatest)| greatest).max(4_000_000_000_000);
+    let bounds = hdrhistogram::Histogram::new_with_bounds(1, greatest, 3);
+    let mut histogram = bounds.expect("it is a valid range");
     for (least, _, count) in ours.cells() {
         histogram.record_n(least, count).expect("the ranges are the same");
     }

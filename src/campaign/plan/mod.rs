@@ -248,6 +248,7 @@ impl Campaign {
         notices.extend(
             advice::notices::of_settings(&self.loaded, &aggregate, &mut advice).map_err(|error| error.to_string())?,
         );
+        notices.extend(bound_rule::notices(&self.loaded, &self.expectations, &kept, &judgements));
         notices.extend(unrecovered.into_iter().map(|text| Notice::new(NoticeKind::Unrecovered, text)));
         let mut results = Results {
             folded: aggregate,

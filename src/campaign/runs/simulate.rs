@@ -80,6 +80,7 @@ pub(crate) fn simulate_while(
     {
         end.add_notices(load::after(config, measured));
         end.add_notices(rough::notice(config, measured));
+        end.add_notices(super::notices::forgotten::sessions(measured));
         end.notices.extend(throttles::escaped(config, measured));
         let unrecovered = recovery::fault_outlasting_load(config, measured);
         end.add_notices(unrecovered.map(|fault| Notice::new(NoticeKind::Unrecovered, recovery::notice(&fault))));

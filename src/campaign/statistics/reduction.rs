@@ -47,10 +47,12 @@ impl RunPart {
         if let MetricValue::AtLeast(least) = self.value { Some(least) } else { self.value.number() }
     }
 
+    fn is_absent(&self) -> bool {
+        matches!(self.value, MetricValue::NothingToMeasure | MetricValue::NotJudged)
+    }
+
     pub fn has_data(&self) -> bool {
-        self.samples.is_some()
-            || self.floor.is_some()
-            || !matches!(self.value, MetricValue::NothingToMeasure | MetricValue::NotJudged)
+        self.samples.is_some() || self.floor.is_some() || !self.is_absent()
     }
 }
 
@@ -68,6 +70,12 @@ pub(crate) fn reduce(metric: &Metric, runs: &[RunPart], rule: Rule) -> Cell {
             Cell::gap(Gap::NoEvent, statistic)
         }
         _ if with_data.is_empty() => Cell::gap(Gap::NoData, statistic),
+        // The runs in which it is unknown are those with the stalest reads.
+        _ if matches!(metric, Metric::WithinVersions(_) | Metric::WithinVersionsAt(..))
+            && runs.iter().any(|run| run.is_absent() && run.weight > Some(0.0)) =>
+        {
+            Cell::gap(Gap::NoData, statistic)
+        }
         Statistic::Pooled => {
             of_samples(metric, &with_data, rule).or_else(|| of_weights(metric, &with_data, rule)).unwrap_or_else(|| {
                 of_values(
@@ -175,9 +183,14 @@ fn of_samples(metric: &Metric, parts: &[&RunPart], rule: Rule) -> Option<Cell> {
     let runs: Vec<(u64, &Samples)> =
         parts.iter().map(|run| Some((run.seed, run.samples.as_ref()?))).collect::<Option<_>>()?;
     let all = Samples::pooled(&runs);
-    // The runs know what their samples do not: that their quorums overlap.
+    // The runs know what their samples do not: that their quorums overlap, or that one group would hide another.
     let is_in_all = |value: f64| parts.iter().all(|run| run.value == MetricValue::Number(value));
     if let (Metric::FreshAt(after), Samples::Freshness(freshness)) = (metric, &all) {
+        let has_reads =
+            |run: &RunPart| matches!(&run.samples, Some(Samples::Freshness(own)) if own.around(after.0)[1] > 0);
+        if parts.iter().any(|run| run.is_absent() && has_reads(run)) {
+            return Some(Cell::gap(Gap::NoData, Statistic::Pooled));
+        }
         let [fresh, reads] = Some(freshness.around(after.0)).filter(|[_, reads]| *reads > 0)?;
         let (value, band) = (fresh as f64 / reads as f64, freshness.band(after.0).map(|(low, high, _)| (low, high)));
         let band = rule.tail.map_or(band, |tail| fresh_share_interval(&runs, after.0, value, tail));
@@ -193,7 +206,18 @@ fn of_samples(metric: &Metric, parts: &[&RunPart], rule: Rule) -> Option<Cell> {
     if all.count(of) < metric.samples_needed() {
         return Some(Cell::gap(Gap::TooFewSamples, Statistic::Pooled));
     }
-    let Some(times) = all.times(of) else { return Some(Cell::new((all.quantile(of, q), None), Statistic::Pooled)) };
+    let Some(times) = all.times(of) else {
+        let pooled = all.quantile(of, q);
+        let is_known = pooled.is_finite() && !parts.iter().all(|run| matches!(run.value, MetricValue::AtLeast(_)));
+        let of_runs = || parts.iter().filter_map(|run| run.least()).reduce(f64::min);
+        return Some(match is_known {
+            true => Cell::new((pooled, None), Statistic::Pooled),
+            false => Cell {
+                least: if pooled.is_finite() { of_runs() } else { all.least_visibility() },
+                ..Cell::gap(Gap::Never, Statistic::Pooled)
+            },
+        });
+    };
     let mut quantile = PooledQuantile::new(metric, times)?;
     runs.iter().filter_map(|(_, run)| run.times(of)).for_each(|run| quantile.add(run));
     let cell = quantile.cell(rule.tail.unwrap_or(TAIL));

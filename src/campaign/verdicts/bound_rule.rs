@@ -8,6 +8,9 @@
 //!
 //! The metrics of a run do not tell that, so each run keeps some further [facts](crate::campaign::runs::facts).
 
+use crate::campaign::runs::notices::kind::{Notice, NoticeKind};
+use std::collections::BTreeSet;
+
 use super::{doubts, excused, untested};
 use crate::campaign::runs::facts::{Fact, Facts, JudgedRun, RunsWithFacts};
 use crate::campaign::runs::names::REGION;
@@ -84,6 +87,45 @@ pub(crate) fn parts(loaded: &Loaded, expectation: &Expectation) -> Vec<Part> {
     parts
 }
 
+/// For a bound in the window of the scenario's only fault: the same number in `during`.
+fn with_those_under_way(loaded: &Loaded, expectation: &Expectation) -> Option<Query> {
+    let (Subject::Metric { query, versus: None, bounds, .. }, spec) = (&expectation.subject, &loaded.base) else {
+        return None;
+    };
+    let is_upper = bounds.iter().all(|bound| [BoundKind::Below, BoundKind::AtMost].contains(&bound.kind));
+    let counts_harm = matches!(query.metric, Metric::Failures(..) | Metric::Unfinished(_) | Metric::StaleReads);
+    (bounded(expectation).is_some() || counts_harm && is_upper).then_some(())?;
+    let mut faults = spec.script.iter().filter(|step| step.action.disturbs());
+    let (fault, is_alone) =
+        (faults.next()?, faults.next().is_none() && spec.chaos.is_none() && spec.failures.is_none());
+    let is_its_window = fault.name.is_some() && fault.name.as_deref() == query.narrow.window.as_deref();
+    let narrow = Narrow { window: Some("during".into()), ..query.narrow.clone() };
+    (is_alone && is_its_window && fault.repeat.is_none()).then(|| Query { narrow, ..query.clone() })
+}
+
+/// Warns of each bound that holds for the operations that arrive in a fault, but not with those that it interrupted.
+pub(crate) fn notices(
+    loaded: &Loaded,
+    expectations: &[Expectation],
+    runs: &dyn RunsWithFacts,
+    judgements: &[Judgement],
+) -> Vec<Notice> {
+    let notice = |(expectation, number): (&Expectation, u32)| {
+        let Subject::Metric { query: whole, .. } = &expectation.subject else { return None };
+        let own = &with_those_under_way(loaded, expectation)?;
+        let held = judgements.iter().filter(|one| one.expectation == number && one.verdict == Verdict::Held);
+        let held = BTreeSet::from_iter(held.map(|one| one.setting));
+        let mut judged = Clients { runs, expectation, whole, own }.judge().into_iter();
+        judged.find(|one| one.verdict == Verdict::Broken && held.contains(&one.setting))?;
+        let (metric, fault) = (&whole.metric, whole.narrow.window.as_deref()?);
+        Some(format!(
+            "the bound on {metric} holds `in {fault}` but not `in during`, which also has the operations that were under way \
+             when the fault began"
+        ))
+    };
+    expectations.iter().zip(0..).filter_map(notice).map(|text| Notice::new(NoticeKind::Other, text)).collect()
+}
+
 /// The kind of operation whose counts make a share, or whose failures rank last in a percentile.
 pub(crate) fn counted_op(metric: &Metric) -> Option<OpClass> {
     match metric.row() {
@@ -105,7 +147,9 @@ pub(crate) fn checks(loaded: &Loaded, expectations: &[Expectation]) -> Checks {
     checks.facts.extend(expectations.iter().any(untested::names_a_property).then_some(Fact::Opportunities));
     for expectation in expectations {
         let parts = parts(loaded, expectation);
-        for Query { metric, narrow } in bounded(expectation).into_iter().chain(parts.iter().map(|part| &part.query)) {
+        let during = with_those_under_way(loaded, expectation);
+        let queries = bounded(expectation).into_iter().chain(parts.iter().map(|part| &part.query)).chain(&during);
+        for Query { metric, narrow } in queries {
             let counts = counted_op(metric).into_iter().flat_map(|op| [op.count(), op.success()]);
             let query = Query { metric: metric.clone(), narrow: narrow.clone() };
             checks.facts.extend(matches!(metric, Metric::FreshAt(_)).then_some(Fact::Reads(query)));
@@ -150,6 +194,18 @@ pub(crate) fn apply(
 pub(crate) fn range_of_seeds(expectation: &Expectation, setting: u32, runs: &dyn RunsWithFacts) -> Option<[f64; 2]> {
     let clients = bounded(expectation).map(|whole| Clients { runs, expectation, whole, own: whole });
     check::evaluate::range_of_seeds(expectation, setting, clients.as_ref().map_or(runs as &dyn Runs, |clients| clients))
+}
+
+/// The lowest and the highest lower bound of the seeds that have only that. `None` if there are none, or if some seed's
+/// value is truly infinite.
+pub(crate) fn lower_bounds(expectation: &Expectation, setting: u32, runs: &dyn RunsWithFacts) -> Option<[f64; 2]> {
+    let Subject::Metric { query, versus: None, .. } = &expectation.subject else { return None };
+    let clients = bounded(expectation).map(|whole| Clients { runs, expectation, whole, own: whole });
+    let runs = clients.as_ref().map_or(runs as &dyn Runs, |clients| clients);
+    let values = Vec::from_iter((0..runs.seeds(setting)).map(|seed| runs.value(setting, seed, query)));
+    let least =
+        values.iter().filter_map(|value| if let MetricValue::AtLeast(least) = value { Some(*least) } else { None });
+    (!values.contains(&MetricValue::Never)).then_some([least.clone().reduce(f64::min)?, least.reduce(f64::max)?])
 }
 
 fn replace(judgements: &mut [Judgement], expectation: u32, new: Vec<Judgement>) {

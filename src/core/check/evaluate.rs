@@ -7,10 +7,12 @@
 use super::expectation::{Bound, BoundKind, Comparison, Expectation, Over, Query, Subject, Within, shown};
 use super::properties::{Finding, Property};
 use crate::kernel::math::sqrt;
+use crate::measure::Metric;
 use crate::measure::MetricValue;
 use crate::measure::metrics::Unit;
 use crate::measure::share;
 use crate::measure::wording::{count, times};
+use crate::staleness::MISSED_SHOWN;
 
 /// The verdict on an expectation.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -355,6 +357,8 @@ fn over_seeds(seeds: &[SeedVerdict], over: Over, must_break: bool) -> (SeedVerdi
     ((Verdict::Broken, format!("{because}{of}")), Some(by))
 }
 
+const FORGOTTEN: &str = "a read missed more writes than the judge remembers";
+
 fn known(value: MetricValue, query: &Query) -> Result<f64, String> {
     match value {
         MetricValue::Number(number) => Ok(number),
@@ -366,6 +370,15 @@ fn known(value: MetricValue, query: &Query) -> Result<f64, String> {
         MetricValue::NotJudged if query.narrow.nodes.is_some() && !query.metric.has_nodes() => {
             Err("measured only for all nodes together: remove `node`".into())
         }
+        MetricValue::NotJudged if matches!(query.metric, Metric::WithinVersionsAt(versions, _) if versions.0 as usize >= MISSED_SHOWN) => {
+            Err(format!("not measured: with a time, K can be at most {}", MISSED_SHOWN - 1))
+        }
+        MetricValue::NotJudged if matches!(query.metric, Metric::WithinVersions(_) | Metric::WithinVersionsAt(..)) => {
+            Err(format!("not measured: {FORGOTTEN}"))
+        }
+        MetricValue::NotJudged if matches!(query.metric, Metric::FreshAt(_)) => {
+            Err("not measured: a group with stale reads has none that late; ask for each group with `of`".into())
+        }
         MetricValue::NotJudged => Err("not measured: the run was not checked".into()),
         MetricValue::NothingToMeasure => Err("no data".into()),
     }
@@ -375,7 +388,12 @@ fn not_over(least: f64, query: &Query) -> String {
     if query.metric.distribution().is_some_and(|of| of.operations().is_some()) {
         return format!("depends on unfinished operations; the finished ones give {}", shown(least, Unit::Ms));
     }
-    format!("≥ {}, and not over when the run ended", shown(least, Unit::Ms))
+    let why = match query.metric.row() {
+        Metric::StaleAge(_) | Metric::StaleVersions(_) => FORGOTTEN,
+        Metric::Visibility(_) => "no read came late enough to show more",
+        _ => "not over when the run ended",
+    };
+    format!("≥ {}, and {why}", shown(least, query.metric.unit()))
 }
 
 fn holds(

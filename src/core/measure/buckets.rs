@@ -54,6 +54,15 @@ impl Buckets {
             .map(|value| value.clamp(self.min, self.max))
     }
 
+    /// These values without some of them. Their range still bounds the rest.
+    pub(super) fn without(mut self, some: &Buckets) -> Buckets {
+        for (cell, count) in &mut self.cells {
+            *count -= some.cells.binary_search_by_key(cell, |own| own.0).map_or(0, |at| some.cells[at].1);
+        }
+        self.cells.retain(|(_, count)| *count > 0);
+        Buckets { count: self.count - some.count, ..self }
+    }
+
     /// Adds all values of another.
     pub fn add(&mut self, other: &Buckets) {
         // After a few runs nearly all cells are there.

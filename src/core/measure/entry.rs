@@ -13,6 +13,7 @@ pub(super) enum Entry {
     UpdateRestarts,
     Ended(EndedOperation),
     Read(SuccessfulRead),
+    UnpairedRead,
     Written { clock_entries: u64 },
     MultiGetEnded(MultiGetEnd),
 }
@@ -27,6 +28,7 @@ impl Entry {
             Entry::UpdateRestarts => tally.resends.record_restart(),
             Entry::Ended(ref ended) => tally.ended(ended),
             Entry::Read(ref read) => tally.count_read(read),
+            Entry::UnpairedRead => tally.freshness.has_unpaired = true,
             Entry::Written { clock_entries } => tally.clock_entries.record(clock_entries),
             Entry::MultiGetEnded(ref end) => tally.multi_get_ended(end),
         }
@@ -38,7 +40,7 @@ impl Entry {
             Entry::Started { part: false, .. } => tally.crossings.moved[0] += way,
             Entry::Ended(ended) => tally.crossings.ended(ended, way),
             Entry::Read(read) => {
-                tally.crossings.read(&read.verdict, way);
+                tally.crossings.read(read, way);
                 tally.crossings.moved[1] += way;
             }
             _ => {}

@@ -14,7 +14,7 @@ use super::setup::Setup;
 use super::tally::{DurationStats, KINDS, MULTI_GET, Tally};
 use super::window::{WindowTotals, imbalance};
 use crate::cluster::outcome::{Activity, MoveResult};
-use crate::kernel::ids::NodeId;
+use crate::kernel::ids::{GroupId, NodeId};
 use crate::kernel::time::{SimTime, Span};
 use crate::network::TrafficClass;
 use crate::protocol::stats::Stats;
@@ -86,9 +86,9 @@ impl<'a> At<'a> {
     /// The operations that a rate counts; `None` for other metrics.
     pub fn events(&self, metric: &Metric) -> Option<u64> {
         Some(match *metric {
-            Metric::Rate(op) => self.tally.started_and_ok(op as usize)[0],
+            Metric::Rate(op) => self.tally.started_and_ok(op as usize)[0] - self.tally.crossings.early[op as usize],
             Metric::Goodput(op @ (MetricOp::Get | MetricOp::Ops)) => {
-                self.tally.completed(op as usize).saturating_sub(self.tally.stale_completed())
+                self.tally.completed(op as usize).saturating_sub(self.tally.stale_completed(op as usize))
             }
             Metric::Goodput(op) | Metric::Throughput(op) => self.tally.completed(op as usize),
             _ => return None,
@@ -187,23 +187,34 @@ impl<'a> At<'a> {
             Metric::MultiGetUnfinished => count(tally.unfinished(MULTI_GET)),
             Metric::StaleReads => when(reads > 0.0, count(tally.stale)),
             Metric::StaleFraction => ratio(tally.stale as f64, reads),
-            Metric::StaleVersions(_) => of_spread(&tally.missed, metric, 1.0),
-            Metric::StaleAge(_) => of_spread(&tally.stale_age, metric, 1e-6),
+            Metric::StaleVersions(_) => self.unless_cut(metric, of_spread(&tally.missed, metric, 1.0)),
+            Metric::StaleAge(_) => self.unless_cut(metric, of_spread(&tally.stale_age, metric, 1e-6)),
             Metric::FreshAt(after) => {
                 let [fresh, reads] = tally.freshness.around(after.0);
                 let is_short =
                     (1..metric.samples_needed()).contains(&reads) && !setup.is_surely_fresh(&tally.freshness);
-                if is_short { TOO_FEW } else { ratio(fresh as f64, reads as f64) }
+                // An estimate takes reads from a little before its time, too.
+                let is_hiding =
+                    || self.last_seen_stale(0.99).is_some_and(|ns| after.0.0 as f64 > (1.2 * ns).max(ns + 5e4));
+                match () {
+                    () if is_short => TOO_FEW,
+                    () if reads > 0 && is_hiding() => NOT_JUDGED,
+                    () => ratio(fresh as f64, reads as f64),
+                }
             }
-            Metric::Visibility(_) => visibility(setup, &tally.freshness, metric),
+            Metric::Visibility(_) => {
+                let own = visibility(setup, &tally.freshness, metric);
+                let hidden = metric.quantile().and_then(|q| self.last_seen_stale(q)).map(|ns| ns / 1e6);
+                let hidden = hidden.filter(|least| matches!(own.value, MetricValue::Number(ms) if ms > *least));
+                hidden.map_or(own, |least| MetricValue::AtLeast(least).into())
+            }
             Metric::WithinVersions(versions) => {
-                ratio((tally.missed.count() - tally.missed.count_from(u64::from(versions.0) + 1)) as f64, reads)
+                share_within(tally, &|own| Some(own.missed.count_from(u64::from(versions.0) + 1)))
             }
-            Metric::WithinVersionsAt(versions, after) => match tally.missed_age.get(versions.0 as usize) {
-                // The read misses more than K if the one after the K oldest had been acknowledged long enough.
-                Some(ages) => ratio(reads - ages.count_from(after.0.0) as f64, reads),
-                None => NOT_JUDGED,
-            },
+            // The read misses more than K if the one after the K oldest had been acknowledged long enough.
+            Metric::WithinVersionsAt(versions, after) => {
+                share_within(tally, &|own| Some(own.missed_age.get(versions.0 as usize)?.count_from(after.0.0)))
+            }
             Metric::Siblings(_) => of_spread(&tally.siblings, metric, 1.0),
             Metric::SiblingsShare(versions) => {
                 let [these, more] = [0, 1].map(|more| tally.siblings.count_from(u64::from(versions.0) + more));
@@ -339,7 +350,7 @@ impl<'a> At<'a> {
                 let faults = end().faults.iter().filter(|fault| self.covers(fault.step));
                 option(faults.map(|fault| fault.hits).reduce(|sum, hits| sum + hits).map(|hits| hits as f64))
             }
-            Metric::FaultsFailures => option(self.failures_during_faults().map(|failed| failed as f64)),
+            Metric::FaultsFailures => option(run().recorder.outages.of_step(scope.step).map(|failed| failed as f64)),
             Metric::RecoveredAfter => self.recovered_after().into(),
             Metric::FaultsUnhit => {
                 let unhit = end().faults.iter().filter(|fault| fault.hits == 0).count();
@@ -437,16 +448,29 @@ impl<'a> At<'a> {
 
     /// Whether a step is the one in question, or one of its turns.
     fn covers(&self, step: u32) -> bool {
-        self.scope.step.is_none_or(|first| first == self.run().first_turns[step as usize])
+        self.scope.step.is_none_or(|first| first == self.run().recorder.first_turns[step as usize])
     }
 
-    fn failures_during_faults(&self) -> Option<u64> {
-        let outages = &self.run().recorder.outages;
-        if self.scope.step.is_none() {
-            return outages.of_step(None);
-        }
-        let turns = (0..self.run().first_turns.len() as u32).filter(|step| self.covers(*step));
-        turns.filter_map(|step| outages.of_step(Some(step))).reduce(|sum, failed| sum + failed)
+    /// For all clients together: the earliest time after which a group has no reads, although its latest ones were fresh with
+    /// less than this probability. Later reads are of the other groups only, and would hide it.
+    fn last_seen_stale(&self, chance: f64) -> Option<f64> {
+        let (run, whole) =
+            (self.run.filter(|_| self.scope.client.is_none() && self.bucket.is_none())?, &self.tally.freshness);
+        let groups = (0..run.recorder.groups).filter(|_| run.recorder.groups > 1 && whole.pairs() == 0);
+        let groups = groups.map(|group| run.tally(self.scope.window, Some(GroupId(group as u16))));
+        let weighty = groups.filter(|own| own.stale as f64 > (1.0 - chance) * whole.reads() as f64);
+        weighty.filter_map(|own| own.freshness.stale_until(chance)).reduce(f64::min)
+    }
+
+    /// Makes a statistic of stale reads a lower bound if it depends on reads that missed more than the judge remembers.
+    fn unless_cut(&self, metric: &Metric, own: Weighted) -> Weighted {
+        let (MetricValue::Number(least), Some(_), Some(of)) = (own.value, &self.tally.cut, metric.distribution())
+        else {
+            return own;
+        };
+        let known = metric.quantile().and_then(|q| Some(self.samples_of(of)?.quantile(of, q)));
+        let known = known.filter(|value| value.is_finite());
+        Weighted { value: known.map_or(MetricValue::AtLeast(least), MetricValue::Number), ..own }
     }
 
     /// The longest recovery. A change of the members that is not complete has not recovered either.
@@ -562,6 +586,14 @@ fn per_operation(work: u64, counted: u64, moved: i64) -> Weighted {
     Weighted { weight: if own.weight > 0.0 { counted as f64 } else { 0.0 }, ..own }
 }
 
+/// The share of the reads that are not `beyond` a limit. It is unknown if a read may be beyond it by writes that the judge
+/// has forgotten.
+fn share_within(tally: &Tally, beyond: &dyn Fn(&Tally) -> Option<u64>) -> Weighted {
+    let is_known = tally.cut.as_deref().is_none_or(|cut| beyond(cut) == Some(cut.stale));
+    let reads = tally.missed.count();
+    beyond(tally).filter(|_| is_known).map_or(NOT_JUDGED, |beyond| ratio((reads - beyond) as f64, reads as f64))
+}
+
 fn per_class(window: &WindowTotals, class: MessageClass, what: usize) -> u64 {
     match class {
         MessageClass::All => window.traffic.iter().map(|traffic| traffic[what]).sum(),
@@ -668,6 +700,9 @@ fn visibility(setup: &Setup, freshness: &Freshness, metric: &Metric) -> Weighted
         0 => NOTHING,
         _ if setup.is_surely_fresh(freshness) => number(0.0),
         reads if reads < metric.samples_needed() => TOO_FEW,
-        _ => freshness.visibility(metric.quantile().expect("it is one")).map_or(NEVER, |ns| number(ns / 1e6)),
+        _ => match freshness.visibility(metric.quantile().expect("it is one")) {
+            Some(ns) => number(ns / 1e6),
+            None => freshness.latest_read().map_or(NEVER, |ns| MetricValue::AtLeast(ns / 1e6).into()),
+        },
     }
 }

@@ -46,8 +46,8 @@ pub enum Threshold {
     Never,
 }
 
-/// The probability of a fresh read by the time since the newest acknowledgement, in cells about 3 % wide. If there are
-/// pairs of a write and a read whose thresholds are known, only they count; these thresholds have three exact digits.
+/// The probability of a fresh read by the time since the newest acknowledgement, in cells about 3 % wide. If all reads come
+/// from groups that make pairs of a write and a read, only the thresholds of these count, which have three exact digits.
 #[derive(Clone, Debug, Default)]
 pub struct Freshness {
     /// Fresh reads and all reads, by cell.
@@ -64,6 +64,8 @@ pub struct Freshness {
     some_day: u64,
     /// The number of pairs whose reads are never fresh.
     never: u64,
+    /// Whether some reads are of clients that make no pairs, which the thresholds would hide.
+    pub(super) has_unpaired: bool,
 }
 
 impl Freshness {
@@ -113,12 +115,12 @@ impl Freshness {
             let rows = [(at, rest), (range.1, last)];
             rows.into_iter().filter(|(_, pairs)| *pairs > 0).map(|(ns, pairs)| (Threshold::From(Span(ns)), pairs))
         });
-        some_day.chain((self.never > 0).then_some((Threshold::Never, self.never)))
+        some_day.chain((self.never > 0).then_some((Threshold::Never, self.never))).filter(|_| !self.has_unpaired)
     }
 
     /// Pairs of a write and a read.
     pub fn pairs(&self) -> u64 {
-        self.some_day + self.never
+        if self.has_unpaired { 0 } else { self.some_day + self.never }
     }
 
     /// Adds other reads of the same run.
@@ -134,6 +136,7 @@ impl Freshness {
     /// Adds the reads of another run. Neighbouring seeds are in different parts.
     pub fn add_run(&mut self, other: &Freshness, seed: u64) {
         self.by_seed = true;
+        self.has_unpaired |= other.pairs() == 0 && other.reads() > 0;
         self.add_counts(other);
         for (cell, reads) in other.cells() {
             self.add_to_part(cell, (seed % PARTS as u64) as usize, reads);
@@ -144,6 +147,7 @@ impl Freshness {
         self.thresholds.add(&other.thresholds);
         self.some_day += other.some_day;
         self.never += other.never;
+        self.has_unpaired |= other.has_unpaired;
         self.cells.resize(self.cells.len().max(other.cells.len()), [0; 2]);
         for (mine, theirs) in self.cells.iter_mut().zip(&other.cells) {
             mine[0] += theirs[0];
@@ -177,6 +181,12 @@ impl Freshness {
             return self.pairs();
         }
         self.cells.iter().map(|cell| cell[1]).sum()
+    }
+
+    /// How long after an acknowledgement the latest read began, at least, in nanoseconds. `None` for pairs, which tell of
+    /// all times.
+    pub(super) fn latest_read(&self) -> Option<f64> {
+        self.cells().last().filter(|_| self.pairs() == 0).map(|(cell, _)| Times::least(cell) as f64)
     }
 
     /// Whether no read was stale, nor would have been if it had begun earlier.
@@ -261,6 +271,16 @@ impl Freshness {
             let share = chance * self.pairs() as f64 / self.some_day.max(1) as f64;
             return (share <= 1.0 && self.some_day > 0).then(|| self.thresholds.quantile(share, self.some_day) as f64);
         }
+        self.visibility_by_reads(chance)
+    }
+
+    /// The time of the latest read, if even the latest reads are fresh with less than this probability.
+    pub(super) fn stale_until(&self, chance: f64) -> Option<f64> {
+        let (last, _) = self.cells().last().filter(|_| self.visibility_by_reads(chance).is_none())?;
+        Some(Times::least(last) as f64)
+    }
+
+    fn visibility_by_reads(&self, chance: f64) -> Option<f64> {
         let mut pools: Vec<(usize, u64, u64)> = Vec::new();
         for (cell, [fresh, reads]) in self.cells() {
             pools.push((cell, fresh, reads));

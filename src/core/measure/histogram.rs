@@ -6,8 +6,8 @@
 //! cell would be too high on average, and two settings whose quantiles share a cell would appear equal. The
 //! exception is a cell that a constant fills: see `spike`.
 
-/// Greater values are limited to this: a little more than an hour in nanoseconds.
-pub const LARGEST: u64 = 4_000_000_000_000;
+/// Greater values are limited to this: 146 years in nanoseconds.
+pub const LARGEST: u64 = 1 << 62;
 
 /// Cells that searches pass together.
 const BLOCK: usize = 8;
@@ -19,7 +19,7 @@ const FEW: usize = 512;
 /// logarithm.
 #[derive(Clone, Debug, Default)]
 pub struct Histogram<const B: u32> {
-    /// Of a run of cells from `first` on. All cells take 256 kB, and most histograms need a hundredth of them.
+    /// Of a run of cells from `first` on. All cells take 434 kB, and most histograms need a hundredth of them.
     counts: Vec<u64>,
     first: usize,
     /// Cells and counts in any order, while there is no array.
@@ -409,7 +409,7 @@ mod tests {
         let mut theirs = hdrhistogram::Histogram::<u64>::new_with_bounds(1, LARGEST, 3).expect("a valid range");
         let mut value: u64 = 1;
         for step in 0..3_000u64 {
-            value = (value * 21 / 20 + step) % LARGEST;
+            value = (value + value / 20 + step) % LARGEST;
             ours.record(value);
             theirs.record(value).expect("it is in range");
         }

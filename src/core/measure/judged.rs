@@ -69,6 +69,8 @@ pub struct Judged {
     /// By window and region.
     by_region: BTreeMap<(u32, GroupId), JudgedTally>,
     pub(crate) levels: Option<Box<ReplicaLevelRecorder>>,
+    /// The end of the warm-up. Writes that are acknowledged after the load still count, since they may be the slowest.
+    pub(crate) counts_writes_from: SimTime,
     /// The shadowed writes of each group, by window and by bucket.
     shadowed: [BTreeMap<(u32, GroupId), u64>; 2],
     /// Those of the window `all` that are also lost in the end.
@@ -76,6 +78,8 @@ pub struct Judged {
     /// Other acknowledged writes that no node held for a time, and that a later write stands for in the end.
     pub(crate) masked: u64,
     pub(crate) masked_keys: u64,
+    /// About how long the judge remembered what a session had read or written of a key, if it has forgotten any.
+    pub remembers_sessions_for: Option<Span>,
     /// Writes acknowledged to clients.
     pub acked: u64,
     /// Lost writes among them, by cause.
@@ -163,7 +167,9 @@ impl Judged {
 
     #[inline(always)]
     pub(crate) fn count_copies_at_ack(&mut self, now: SimTime, copies: u64) {
-        self.copies_at_ack.record(copies);
+        if now >= self.counts_writes_from {
+            self.copies_at_ack.record(copies);
+        }
         if let Some(levels) = &mut self.levels {
             levels.count_write(now, &|own| own.copies_at_ack.record(copies));
         }
@@ -172,7 +178,9 @@ impl Judged {
     #[inline(always)]
     pub(crate) fn count_vulnerability(&mut self, acked_at: SimTime, until: SimTime) {
         let ns = until.since(acked_at).0;
-        self.vulnerability.record(ns);
+        if acked_at >= self.counts_writes_from {
+            self.vulnerability.record(ns);
+        }
         if let Some(levels) = &mut self.levels {
             levels.count_write(acked_at, &|own| own.vulnerability.ended.record(ns));
         }
@@ -181,9 +189,11 @@ impl Judged {
     /// To be called after the last [`Judged::count_vulnerability`].
     pub(crate) fn count_still_vulnerable(&mut self, acked_at: SimTime, end: SimTime) {
         let ns = end.since(acked_at).0;
-        self.once_vulnerable.get_or_insert_with(|| self.vulnerability.clone());
-        self.still_vulnerable.record(ns);
-        self.vulnerability.record(ns);
+        if acked_at >= self.counts_writes_from {
+            self.once_vulnerable.get_or_insert_with(|| self.vulnerability.clone());
+            self.still_vulnerable.record(ns);
+            self.vulnerability.record(ns);
+        }
         if let Some(levels) = &mut self.levels {
             levels.count_write(acked_at, &|own| own.vulnerability.unfinished.record(ns));
         }

@@ -88,8 +88,6 @@ pub struct Measured {
     /// By window, then by kind.
     loads: Vec<Lazy<Vec<Loads>>>,
     pub(super) series: Vec<Vec<BucketValue>>,
-    /// By step: the one that stands for it in a [`Scope`].
-    pub(super) first_turns: Vec<u32>,
     setup: Setup,
     queue: Queue,
     requests_expire: bool,
@@ -118,7 +116,6 @@ impl Measured {
             members: LazyMembers::of(config, end),
             series: Vec::new(),
             setup: Setup::of(config),
-            first_turns: (0..config.steps.len() as u32).map(|step| config.first_turn(step)).collect(),
             queue: config.node.storage.queue,
             requests_expire: config.node.requests_expire(),
             moved_weight: config.bulk.map_or(1.0, |bulk| bulk.weight),

@@ -1,11 +1,15 @@
 //! What faults cost clients: operations that were under way during a fault, and failed.
 
+use std::collections::BTreeMap;
+
 use crate::kernel::time::SimTime;
 
 /// A fault, and the failures during it.
 #[derive(Clone, Copy, Debug)]
 struct Outage {
     step: u32,
+    /// The place of its step in `of_steps`.
+    place: usize,
     from: SimTime,
     /// The end, of those that are over.
     to: SimTime,
@@ -28,11 +32,17 @@ pub(super) struct Outages {
     over: Vec<Outage>,
     /// Failures during any of them, each once.
     failed: u64,
+    /// The failures during any turn of a step, and the number of the last one, so that each counts once.
+    of_steps: Vec<[u64; 2]>,
+    /// By the first turn of a step.
+    places: BTreeMap<u32, usize>,
 }
 
 impl Outages {
-    pub fn begins(&mut self, now: SimTime, step: u32) {
-        self.active.push(Outage { step, from: now, to: now, failed: Failures::default() });
+    pub fn begins(&mut self, now: SimTime, step: u32, first_turn: u32) {
+        let place = *self.places.entry(first_turn).or_insert(self.of_steps.len());
+        self.of_steps.resize(self.places.len(), [0; 2]);
+        self.active.push(Outage { step, place, from: now, to: now, failed: Failures::default() });
     }
 
     pub fn ends(&mut self, now: SimTime, step: u32) {
@@ -49,6 +59,8 @@ impl Outages {
             outage.failed.all += 1;
             outage.failed.begun_before += u64::from(began < outage.from);
             any = true;
+            let [of_step, last] = &mut self.of_steps[outage.place];
+            *of_step += u64::from(std::mem::replace(last, self.failed + 1) <= self.failed);
         }
         self.failed += u64::from(any);
     }
@@ -62,11 +74,12 @@ impl Outages {
             .map_or_else(Failures::default, |outage| outage.failed)
     }
 
-    /// The failures during the faults of a step, or during any; nothing if there was none.
-    pub fn of_step(&self, step: Option<u32>) -> Option<u64> {
-        let all = self.active.iter().chain(&self.over).filter(|outage| step.is_none_or(|step| step == outage.step));
-        let sum = all.map(|outage| outage.failed.all).reduce(|sum, failed| sum + failed)?;
-        Some(if step.is_some() { sum } else { self.failed })
+    /// The failures during the faults of the step with this first turn, or during any; nothing if there was no such fault.
+    pub fn of_step(&self, first_turn: Option<u32>) -> Option<u64> {
+        match first_turn {
+            Some(step) => Some(self.of_steps[*self.places.get(&step)?][0]),
+            None => (!self.places.is_empty()).then_some(self.failed),
+        }
     }
 }
 
@@ -77,9 +90,9 @@ mod tests {
     #[test]
     fn a_failure_belongs_to_every_fault_that_it_met() {
         let mut outages = Outages::default();
-        outages.begins(SimTime(10), 0);
+        outages.begins(SimTime(10), 0, 0);
         outages.failed(SimTime(5));
-        outages.begins(SimTime(20), 1);
+        outages.begins(SimTime(20), 1, 1);
         outages.failed(SimTime(12));
         outages.ends(SimTime(30), 0);
         outages.failed(SimTime(29));

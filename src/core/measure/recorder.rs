@@ -3,7 +3,7 @@
 //! It observes operations, totals, faults and rare node events: suspicions, hints, tasks that had to wait. It does not
 //! need the node events of every write, and its memory does not grow with the number of operations.
 
-use super::before::HeldBack;
+use super::before::{Held, HeldBack};
 use super::detection::Detection;
 use super::draining::Draining;
 use super::entry::Entry;
@@ -61,6 +61,8 @@ pub struct Recorder {
     pub(super) detection: Detection,
     pub(super) draining: Draining,
     pub(super) outages: Outages,
+    /// By step: the one that stands for it in a [`Scope`].
+    pub(super) first_turns: Vec<u32>,
     pub(super) refusals: Refusals,
     pub(super) levels: Option<Box<LevelRecorder>>,
     last_traffic: Traffic,
@@ -94,6 +96,7 @@ impl Recorder {
             detection: Detection::new(nodes, &config.ring.initial_members),
             draining: Draining::new(config),
             outages: Outages::default(),
+            first_turns: (0..config.steps.len() as u32).map(|step| config.first_turn(step)).collect(),
             refusals: Refusals::default(),
             levels: None,
             last_traffic: Traffic::default(),
@@ -131,7 +134,7 @@ impl Recorder {
         if !mutant::is(Mutant::OMITS_LAST_OPERATIONS) {
             self.tally_up();
         }
-        self.on_before_reaches(SimTime::MAX, false);
+        self.on_before_reaches(SimTime::MAX);
         for op in &end.unfinished {
             self.each_of(op.windows, op.group, op.session, |tally| tally.never_ended(op));
             self.regions.iter_mut().for_each(|regions| regions.never_ended(op));
@@ -185,47 +188,45 @@ impl Recorder {
     #[inline(never)]
     fn count_of(&mut self, windows: u64, group: GroupId, session: SessionId, entry: Entry) {
         let slot = self.slot(group, session);
-        let windows = self.hold_back(windows, slot, || entry);
+        let windows = self.hold_back(windows, (slot, session), || entry);
         self.each_open(windows, slot, |tally| entry.add_to(tally));
     }
 
     /// Keeps an entry for `before` if that is among these windows, and returns the others.
     #[inline(always)]
-    fn hold_back(&mut self, windows: u64, slot: Slot, entry: impl FnOnce() -> Entry) -> u64 {
+    fn hold_back(&mut self, windows: u64, (slot, session): (Slot, SessionId), entry: impl FnOnce() -> Entry) -> u64 {
         if windows & self.held_back.undecided == 0 {
             return windows;
         }
-        self.held_back.keep(slot, entry());
+        self.held_back.keep(slot, session, entry());
         windows & !self.held_back.undecided
     }
 
-    /// Counts in `before` what was due before `until`. At the first fault, the rest counts in `during`.
+    /// Counts in `before` what was due before `until`.
     #[inline(never)]
-    fn on_before_reaches(&mut self, until: SimTime, is_final: bool) {
-        let HeldBack { before, during, .. } = self.held_back;
+    fn on_before_reaches(&mut self, until: SimTime) {
         let mut entries = std::mem::take(&mut self.held_back.entries);
-        entries.retain(|(due, slot, entry)| {
-            if *due < until {
-                self.each_open(before, *slot, |tally| entry.add_to(tally));
-            }
-            *due >= until
-        });
-        if !is_final {
-            self.held_back.entries = entries;
-            return;
+        for held in entries.extract_if(.., |held| held.due < until) {
+            self.each_open(self.held_back.before, held.slot, |tally| held.entry.add_to(tally));
         }
-        self.held_back.undecided = 0;
-        for (_, slot, entry) in entries {
+        self.held_back.entries = entries;
+    }
+
+    /// The first fault begins. Of the operations that `before` does not keep, the open ones count in `during`.
+    #[cold]
+    fn on_before_ends(&mut self, now: SimTime, until: SimTime) {
+        let HeldBack { before, during, .. } = self.held_back;
+        for (Held { slot, entry, .. }, is_open) in self.held_back.end(now) {
             self.each_open(before, slot, |tally| entry.add_crossing_to(tally, 1));
-            self.each_open(during, slot, |tally| {
+            self.each_open(if is_open { during } else { 0 }, slot, |tally| {
                 entry.add_to(tally);
                 entry.add_crossing_to(tally, -1);
+                if let Entry::Started { kind, part } = entry {
+                    tally.crossings.arrived_early(kind, part);
+                }
             });
         }
-        if until < SimTime::MAX {
-            self.windows[before.trailing_zeros() as usize].due_until = Some(until);
-            self.windows[during.trailing_zeros() as usize].due_from = Some(until);
-        }
+        self.windows[before.trailing_zeros() as usize].due_until = Some(until).filter(|until| *until < SimTime::MAX);
     }
 
     #[inline(never)]
@@ -250,12 +251,23 @@ impl Recorder {
         });
     }
 
+    #[inline(never)]
+    fn finish_trial(&mut self, finished: &Finished<'_>) {
+        let Some(trials) = &mut self.trials else { return };
+        let (is_unpaired, decided) = (trials.is_unpaired(finished), trials.finished(finished));
+        decided.iter().for_each(|decided| self.on_decided(decided));
+        if is_unpaired {
+            self.count_of(finished.windows, finished.group, finished.session, Entry::UnpairedRead);
+            self.series.iter_mut().for_each(|series| series.on_unpaired(finished.group, finished.session));
+        }
+    }
+
     fn on_finished(&mut self, finished: &Finished<'_>) {
         let kind = finished.kind as usize;
         let slot = self.slot(finished.group, finished.session);
         let ok = finished.outcome == Outcome::Ok;
         let entry = EndedOperation::of(finished);
-        let windows = self.hold_back(finished.windows, slot, || Entry::Ended(entry));
+        let windows = self.hold_back(finished.windows, (slot, finished.session), || Entry::Ended(entry));
         self.untallied.push((windows, slot, entry));
         if self.untallied.len() == BATCH {
             self.tally_up();
@@ -280,13 +292,14 @@ impl Recorder {
                 let verdict = finished.verdict.expect("a read that succeeded has been judged");
                 self.timeline.read(verdict.is_stale());
                 let read = SuccessfulRead::of(finished, verdict);
-                let windows = self.hold_back(finished.windows, slot, || Entry::Read(read));
+                let windows = self.hold_back(finished.windows, (slot, finished.session), || Entry::Read(read));
                 self.each_open(windows, slot, |tally| tally.count_read(&read));
             }
             OpKind::Put | OpKind::Delete => {
                 if let Some(version) = finished.written {
                     let clock_entries = version.clock().len() as u64;
-                    let windows = self.hold_back(finished.windows, slot, || Entry::Written { clock_entries });
+                    let windows =
+                        self.hold_back(finished.windows, (slot, finished.session), || Entry::Written { clock_entries });
                     self.each_open(windows, slot, |tally| tally.clock_entries.record(clock_entries));
                 }
             }
@@ -453,14 +466,20 @@ impl Observer for Recorder {
             series.observe(now, observation);
         }
         match observation {
-            &Observation::Started { op, kind, group, session, key, windows, part, .. } => {
+            &Observation::Started { op, kind, group, session, key, windows, part, intended_at } => {
                 if let Some(trials) = &mut self.trials {
                     let mark = self.series.as_mut().map_or(windows, |series| series.cohorts.number(windows, None));
                     trials.started(kind, op, group.index(), key, mark);
                 }
                 let slot = self.slot(group, session);
-                let windows = self.hold_back(windows, slot, || Entry::Started { kind, part });
+                let windows = self.hold_back(windows, (slot, session), || Entry::Started { kind, part });
                 self.each_open(windows, slot, |tally| tally.started(kind as usize, part));
+                // It has waited for a lock since before the fault.
+                if intended_at < self.held_back.ended_at {
+                    self.each_open(windows & self.held_back.during, slot, |tally| {
+                        tally.crossings.arrived_early(kind, part)
+                    });
+                }
                 if !part {
                     self.timeline.started();
                 }
@@ -478,16 +497,22 @@ impl Observer for Recorder {
                 self.count_of(end.windows, end.group, end.session, Entry::MultiGetEnded(*end));
             }
             &Observation::Due { at } => self.held_back.due = at,
-            &Observation::BeforeReaches { until, is_final } => self.on_before_reaches(until, is_final),
+            &Observation::BeforeReaches { until, is_final } => {
+                self.on_before_reaches(until);
+                if is_final {
+                    self.on_before_ends(now, until);
+                }
+            }
             Observation::Finished(finished) => {
                 self.on_finished(finished);
-                let decided = self.trials.as_mut().and_then(|trials| trials.finished(finished));
-                decided.iter().for_each(|decided| self.on_decided(decided));
+                if self.trials.is_some() {
+                    self.finish_trial(finished);
+                }
             }
             Observation::Node { node, note: node_event, nodes } => self.on_node_event(now, *node, node_event, *nodes),
             Observation::FaultBegins { step } => {
                 self.timeline.fault_begins(*step);
-                self.outages.begins(now, *step);
+                self.outages.begins(now, *step, self.first_turns[*step as usize]);
                 self.draining.on_fault_begins(*step);
             }
             Observation::FaultEnds { step, had_effect } => {

@@ -5,7 +5,7 @@ use super::formulas::At;
 use super::freshness::Freshness;
 use super::measured::MetricValue;
 use super::metrics::{Distribution, OpClass};
-use super::tally::DurationStats;
+use super::tally::{DurationStats, Tally};
 
 /// A distribution in one run, or in several together.
 #[derive(Clone, Debug)]
@@ -39,6 +39,12 @@ impl Samples {
             Samples::Freshness(freshness) => freshness.visibility(q).map(|ns| ns / 1e6),
         };
         found.unwrap_or(f64::INFINITY)
+    }
+
+    /// What a time until visible is at least, if no read came late enough to show it.
+    pub fn least_visibility(&self) -> Option<f64> {
+        let Samples::Freshness(freshness) = self else { return None };
+        Some(freshness.latest_read()? / 1e6)
     }
 
     /// The samples of all these runs, each with its seed.
@@ -77,6 +83,12 @@ fn of_times<const B: u32>([ended, unfinished]: [&DurationStats<B>; 2]) -> Sample
     Samples::Histogram(Buckets::refined(ended), unfinished.count())
 }
 
+/// Reads that have missed more writes than the judge remembers rank last.
+fn of_reads(tally: &Tally, of: fn(&Tally) -> Buckets) -> Samples {
+    let cut = tally.cut.as_deref().map(of).unwrap_or_default();
+    Samples::Histogram(of(tally).without(&cut), cut.count)
+}
+
 impl At<'_> {
     /// `None` if the run has not measured the distribution.
     pub fn samples_of(&self, distribution: Distribution) -> Option<Samples> {
@@ -90,8 +102,8 @@ impl At<'_> {
             Distribution::LatencyOk(op) => return latency(op.into(), false),
             Distribution::LatencySent(op) => return latency(op.into(), true),
             Distribution::Visibility => return Some(Samples::Freshness(Box::new(tally.freshness.clone()))),
-            Distribution::StaleVersions => Buckets::refined(&tally.missed),
-            Distribution::StaleAge => Buckets::of(&tally.stale_age),
+            Distribution::StaleVersions => return Some(of_reads(tally, |it| Buckets::refined(&it.missed))),
+            Distribution::StaleAge => return Some(of_reads(tally, |it| Buckets::of(&it.stale_age))),
             Distribution::Siblings => Buckets::refined(&tally.siblings),
             Distribution::SiblingsBytes => Buckets::of(&tally.sibling_bytes),
             Distribution::ClockEntries => Buckets::refined(&tally.clock_entries),

@@ -179,6 +179,11 @@ impl SeriesRecorder {
         }
     }
 
+    /// The read that is being observed is of a group that makes no pairs.
+    pub fn on_unpaired(&mut self, group: GroupId, session: SessionId) {
+        self.each(self.cohorts.bucket(), group, session, |tally| tally.freshness.has_unpaired = true);
+    }
+
     /// A pair of a write and a read is decided.
     pub fn on_decided(&mut self, bucket: u32, &Decided { group, session, threshold, .. }: &Decided) {
         let counts = |clients| self.setup.has_session(clients, GroupId(group as u16), session);

@@ -126,7 +126,7 @@ impl Trials {
 
     /// An operation begins, inside the windows of these bits.
     pub fn started(&mut self, kind: OpKind, op: OpId, group: usize, key: KeyId, windows: u64) {
-        if !self.groups.get(group).is_some_and(|makes_pairs| *makes_pairs) {
+        if !self.makes_pairs(group) {
             return;
         }
         match kind {
@@ -150,6 +150,16 @@ impl Trials {
             }
             OpKind::Update | OpKind::Delete => {}
         }
+    }
+
+    fn makes_pairs(&self, group: usize) -> bool {
+        self.groups.get(group) == Some(&true)
+    }
+
+    /// Whether an operation tells about freshness, and its group makes no pairs.
+    pub(super) fn is_unpaired(&self, finished: &Finished<'_>) -> bool {
+        let follows_a_write = finished.verdict.is_some_and(|verdict| verdict.newest_ack.is_some());
+        follows_a_write && finished.outcome == Outcome::Ok && !self.makes_pairs(finished.group.index())
     }
 
     /// The trial whose read this is.

@@ -29,8 +29,7 @@ pub struct WindowTotals {
     pub length: Span,
     /// When it was open.
     intervals: Vec<Range<SimTime>>,
-    /// The times at which its operations were due, where that is not when it was open.
-    pub(super) due_from: Option<SimTime>,
+    /// Until when its operations were due, if that is before it closed.
     pub(super) due_until: Option<SimTime>,
     pub nodes: Vec<Stats>,
     pub traffic: Traffic,
@@ -62,10 +61,10 @@ impl WindowTotals {
 
     /// The window's times, as far as its operations were due in them.
     pub(super) fn of_its_operations(&self) -> Cow<'_, WindowTotals> {
-        let ([open], true) = (&self.intervals[..], self.due_from.or(self.due_until).is_some()) else {
+        let ([open], Some(until)) = (&self.intervals[..], self.due_until) else {
             return Cow::Borrowed(self);
         };
-        let due = self.due_from.unwrap_or(open.start)..self.due_until.map_or(open.end, |until| until.min(open.end));
+        let due = open.start..until.min(open.end);
         Cow::Owned(WindowTotals { length: due.end.since(due.start), intervals: vec![due], ..WindowTotals::default() })
     }
 

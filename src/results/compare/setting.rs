@@ -262,7 +262,9 @@ impl<'a> Comparison<'a> {
                 }
                 _ if row.old.is_none() && lacks_by_format => "the old results are of an earlier format, and lack it",
                 _ if row.old == row.new => return true,
-                Subject::Harm(_) if only_builds_differ && (*has_same_events || is_recounted) => {
+                Subject::Harm(_) | Subject::Unrepaired | Subject::CopiesBack
+                    if only_builds_differ && (*has_same_events || is_recounted) =>
+                {
                     recounted.push(*subject);
                     RECOUNTED
                 }

@@ -39,6 +39,8 @@ pub(super) enum Format {
     Thirteen = 13,
     /// The facts of a run are stored under their own names, and so are the faults that had no effect.
     Fourteen = 14,
+    /// Histograms hold times beyond 4,000 s.
+    Fifteen = 15,
 }
 
 /// The names of the values in the lines of a journal, in the order in which they are stored.
@@ -59,7 +61,7 @@ impl Schema {
     /// The schema that this build writes. Names the answers, facts and findings if `checks` is given.
     pub fn current(checks: Option<&Checks>) -> Schema {
         Schema {
-            format: Format::Fourteen,
+            format: Format::Fifteen,
             columns: Metric::all().iter().map(Metric::column).collect(),
             window_columns: window_vocabulary().iter().map(Metric::column).collect(),
             answers: checks.map(|checks| checks.queries.iter().map(query_name).collect()),
@@ -177,7 +179,7 @@ impl Head {
                 }
                 (schema, SECOND_RELEASE)
             }
-            format @ 6..=14 => {
+            format @ 6..=15 => {
                 let schema = named(
                     json,
                     [
@@ -190,6 +192,7 @@ impl Head {
                         Format::Twelve,
                         Format::Thirteen,
                         Format::Fourteen,
+                        Format::Fifteen,
                     ][format as usize - 6],
                 );
                 schema.zip(json["build"].as_str()).ok_or(Cause::NoJournal)?

@@ -16,7 +16,8 @@ fn in_window(metric: &Metric, window: &str) -> Query {
 impl<'a> Numbers<'a> {
     /// The windows of a setting's faults and of its recovery. Random faults have none of their own, so `during` stands for them.
     pub fn fault_windows(&self, setting: usize) -> impl Iterator<Item = &'a str> {
-        let is_fault = |window: &str| !OTHER_WINDOWS.contains(&window);
+        let own = |window: &str| self.parts.own_windows.iter().any(|name| name == window);
+        let is_fault = move |window: &str| !OTHER_WINDOWS.contains(&window) && !own(window);
         let are_named = self.windows(setting).any(|name| is_fault(name) && name != "recovery");
         // A sweep that was narrowed to one window has only that.
         let is_alone = matches!(self.files, Files::Sweep(sweep) if sweep.window.is_some());

@@ -41,10 +41,13 @@ impl SeedValue {
     /// The lowest and the highest. Empty if the judgement shows what it judged: a mean or a median.
     pub fn range(judgement: &Judgement, campaign: &Campaign, runs: &dyn RunsWithFacts) -> Vec<SeedValue> {
         let expectation = campaign.expectations.get(judgement.expectation as usize);
-        let end = |value: f64| {
-            let words =
-                ExpectationWords::from_judgement(&Judgement { value: Some(value), ..judgement.clone() }, campaign)?;
-            Some(SeedValue { value: value.is_finite().then_some(value), words: words.measured })
+        let lower_bounds = expectation.and_then(|one| bound_rule::lower_bounds(one, judgement.setting, runs));
+        let end = |(at, value): (usize, f64)| {
+            let least = lower_bounds.filter(|_| value == f64::INFINITY).map(|ends| ends[at]);
+            let judged = Judgement { value: least.or(Some(value)), ..judgement.clone() };
+            let words = ExpectationWords::from_judgement(&judged, campaign)?.measured;
+            let words = if least.is_some() { format!("≥ {words}") } else { words };
+            Some(SeedValue { value: value.is_finite().then_some(value), words })
         };
         // One region may have violated it, with a value beyond those of all clients.
         let worst = judgement.broken_by.and(judgement.value);
@@ -53,6 +56,7 @@ impl SeedValue {
             .map(|[low, high]| worst.map_or([low, high], |worst| [low.min(worst), high.max(worst)]))
             .into_iter()
             .flatten()
+            .enumerate()
             .filter_map(end)
             .collect()
     }

@@ -1,5 +1,7 @@
 //! `summary.json` of a run: its numbers, flat where it can be.
 
+use crate::campaign::runs::summaries::RunSummaries;
+use crate::campaign::verdicts::bound_rule;
 use serde_json::Value as Json;
 
 use super::expectation_words::ExpectationWords;
@@ -135,7 +137,9 @@ pub(crate) fn of_campaign(
         assumes_one_worker: loaded.assumes_one_worker,
         ..of_run(&about, config, run)
     };
-    summary.add_notices([loaded.typed(notices), run.end.typed_notices()].concat());
+    let kept = RunSummaries::collect(&campaign.checks, [run.kept()]);
+    let of_bounds = bound_rule::notices(loaded, expectations, &kept, judgements);
+    summary.add_notices([loaded.typed(notices), run.end.typed_notices(), of_bounds].concat());
     summary.withdraw_violated_guarantees();
     summary
 }

@@ -31,6 +31,8 @@ pub(crate) struct Parts {
     /// The faults that are windows. They lie within `during`.
     pub lasting_faults: Vec<String>,
     other_windows: Vec<String>,
+    /// Those among the others that the field `windows` adds.
+    pub own_windows: Vec<String>,
     pub is_disturbed: bool,
     pub has_settle: bool,
     pub has_closed_clients: bool,
@@ -71,6 +73,7 @@ impl Parts {
             named().filter(|it| lasts(it.1)).partition(|it| it.1.action.may_last());
         join(&mut self.lasting_faults, faults.into_iter().map(|(name, _)| name));
         join(&mut self.other_windows, others.into_iter().map(|(name, _)| name).chain(spec.windows.names()));
+        join(&mut self.own_windows, spec.windows.names());
         self.is_disturbed |=
             spec.chaos.is_some() || spec.failures.is_some() || spec.script.iter().any(|step| step.action.disturbs());
         let duration = spec.duration.unwrap_or_default();

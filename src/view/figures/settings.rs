@@ -250,8 +250,9 @@ impl<'a> Settings<'a> {
     /// As [`Settings::in_window`], in a figure of some settings.
     pub fn in_window_of(drawn: &[&Setting], label: &str, window: &str) -> String {
         let windows = || drawn.iter().flat_map(|setting| &setting.windows).copied();
+        let of_faults = drawn.iter().flat_map(|setting| setting.numbers.fault_windows(setting.number));
         let faults =
-            match &distinct(windows().filter(|name| !["before", "during", "after", "recovery"].contains(name)))[..] {
+            match &distinct(of_faults.filter(|name| !["before", "during", "after", "recovery"].contains(name)))[..] {
                 [only] => format!("{only:?}"),
                 _ => "faults".into(),
             };

@@ -81,12 +81,13 @@ fn longer_for_p999(run: &SummaryOfRun) -> Option<String> {
 /// Writes the table. The detailed output has a longer table, and takes only the rows of groups from this one.
 pub(super) fn phases(out: &mut String, run: &SummaryOfRun, overview: &RunOverview, verbosity: Verbosity, width: usize) {
     let mut rows = vec![Row { label: "whole run".into(), metrics: &run.metrics }];
-    let faults = if run.faults.len() == 1 && overview.moved.is_none() { &run.faults[0].step[..] } else { "" };
+    // The name of the step would be that of its own window, which lacks the operations that were under way.
+    let faults = if run.faults.len() == 1 && overview.moved.is_none() { "fault" } else { "" };
     let (mut below, mut of_groups) = (1, clients(&run.clients, &overview.regions));
     for (phase, metrics) in ["before", "during", "after"].into_iter().filter_map(|at| Some((at, run.windows.get(at)?)))
     {
         if overview.operations.iter().any(|row| row.phase == phase) {
-            rows.push(Row { label: format!("{phase} {faults:.16}").trim_end().into(), metrics });
+            rows.push(Row { label: format!("{phase} {faults}").trim_end().into(), metrics });
             let differing = if phase == "during" {
                 clients(&overview.clients_during, &overview.regions_during)
             } else {

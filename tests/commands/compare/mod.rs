@@ -222,7 +222,8 @@ fn a_drill_is_compared_by_its_fault_however_long_the_run() {
     assert_eq!(changes.statement(), "No change seen", "{changes:#?}");
     // The gets of the pause's first half time out, and the others wait for 0 to 500 ms. Both run until 3 s.
     assert_near(row(&changes, "failed operations").new, 0.25, 0.05);
-    assert_near(row(&changes, "get P50").new, 250.0, 70.0);
+    // Failures rank last, so the median is near the longest wait.
+    assert_near(row(&changes, "get P50").new, 500.0, 70.0);
     // With 240 ms each way, the gets of 0.76 s to 1.74 s fail.
     let far = drill("3s")
         .set("network.client", "240ms")

@@ -103,7 +103,8 @@ fn a_percentile_that_failures_move_is_that_of_the_tables() {
     let folder = copy_of(&["numbers"]);
     folder.ok("sweep rw.json --seeds 5 --set sweep.axes={} --set r=3 --set script=[] -o old");
     folder.ok("sweep rw.json --seeds 5 --set sweep.axes={} --set r=3 --show get.latency.p50 -o new");
-    let median = folder.json("new/summary.json")["columns"][0]["cells"][0]["value"].as_f64().unwrap();
+    let columns = folder.json("new/summary.json")["columns"].as_array().unwrap().clone();
+    let median = columns.iter().find(|one| one["asked"] == true).unwrap()["cells"][0]["value"].as_f64().unwrap();
     let changes: Json = serde_json::from_str(&wide(&folder, "compare old new --format json")).unwrap();
     let row = changes["rows"].as_array().unwrap().iter().find(|row| row["measure"] == "get P50").unwrap();
     assert!((row["new"].as_f64().unwrap() - median).abs() < 1e-3, "{row}: {median}");

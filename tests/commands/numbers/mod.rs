@@ -2,6 +2,7 @@
 
 mod bounds;
 mod cells;
+mod edges;
 mod histories;
 mod one_road;
 mod one_value;

@@ -48,7 +48,7 @@ fn a_cut_is_not_in_the_latencies_before_it_and_is_a_failed_share_from_it_on() {
 }
 
 #[test]
-fn the_phases_of_a_setting_add_up_to_its_whole_runs() {
+fn the_phases_of_a_setting_have_all_but_the_operations_between_them() {
     let place = inputs();
     place.ok(CUT);
     let summary = place.json("out/summary.json");
@@ -59,7 +59,9 @@ fn the_phases_of_a_setting_add_up_to_its_whole_runs() {
             let own = phase(&summary, whole["setting"].as_u64().unwrap(), kind)["harms"].as_array().unwrap();
             own.iter().find(|harm| harm["kind"] == whole["kind"]).unwrap()[field].as_u64().unwrap()
         };
-        assert_eq!(part("before") + part("from_fault"), whole[field], "{whole}");
+        // No success takes 0.6 s of the 12, so `before` ends less than that before the fault.
+        let (both, all) = (part("before") + part("from_fault"), whole[field].as_u64().unwrap());
+        assert!(both <= all && both as f64 >= 0.95 * all as f64, "{both}: {whole}");
     }
 }
 

@@ -1,4 +1,4 @@
-//! Small runs whose values follow from arithmetic, in `tests/data/metrics/`.
+//! Runs whose values follow from arithmetic, in `tests/data/metrics/`.
 //!
 //! A case has the arithmetic (`about`), its changes to `base.json` (`with`, where null removes a field) and its `values`:
 //! a number, `"0.5 ± 0.1"`, `"≥ 4"`, `"never"`, `"off"`, or `"none"` and `"too few"` for no value.
@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use dynamo_sim::measure::Metric;
+use dynamo_sim::measure::metrics::Unit;
 use rayon::prelude::*;
 use serde_json::{Value as Json, json};
 
@@ -50,11 +51,16 @@ fn agrees(cell: &Json, expected: &Json) -> bool {
         Some("off") => *cell == json!({ "off": true }),
         Some("too few") => *cell == json!({ "too_few": true }),
         Some("none") => *cell == json!({}) || *cell == json!({ "no_event": true }),
-        Some(text) => match text.split_once(" ± ") {
-            Some((value, by)) => is_near("value", value.parse().unwrap(), by.parse().ok()),
-            None => is_near("at_least", text.strip_prefix("≥ ").unwrap().parse().unwrap(), None),
-        },
+        Some(text) => {
+            let (key, text) = text.strip_prefix("≥ ").map_or(("value", text), |rest| ("at_least", rest));
+            is_near(key, number(text).unwrap(), text.split_once(" ± ").map(|(_, by)| by.parse().unwrap()))
+        }
     }
+}
+
+/// The number in an expected value, without its sign and its tolerance.
+fn number(text: &str) -> Option<f64> {
+    text.trim_start_matches(['"', '≥', ' ']).split([' ', '"']).next()?.parse().ok()
 }
 
 fn wrong_values(case: &Json) -> Vec<String> {
@@ -135,4 +141,27 @@ fn each_row_of_the_table_has_two_exact_values_and_each_of_its_kinds_has_one_abov
     for (_, file, test) in LINKED {
         assert!(read(root().join("tests").join(file)).contains(&format!("fn {test}(")), "{file} lacks {test}");
     }
+}
+
+/// A histogram that ends somewhere caps only the percentiles, so a distribution needs one of those.
+#[test]
+fn each_time_and_each_count_of_versions_has_a_large_case() {
+    let cases = read_json(root().join("tests/data/metrics/large.json"));
+    let is_large = |(name, value): (&String, &Json)| {
+        let metric = Metric::from_path(name).unwrap();
+        let size = match metric {
+            Metric::WithinVersions(versions) | Metric::SiblingsShare(versions) => versions.0 as f64 / 1_100.0,
+            Metric::WithinVersionsAt(_, after) => after.0.as_secs() / 7_200.0,
+            _ => number(&value.to_string())? / if metric.unit() == Unit::Ms { 7.2e6 } else { 1_100.0 },
+        };
+        let is_percentile = metric.quantile().is_some_and(|q| q < 1.0);
+        (size >= 1.0 && (is_percentile || metric.distribution().is_none())).then_some(metric)
+    };
+    let values = cases.as_array().unwrap().iter().flat_map(|case| case["values"].as_object().unwrap());
+    let large = Vec::from_iter(values.filter_map(is_large));
+    let counts_versions =
+        |row: &str| row.contains("versions") || ["siblings.<stat>", "siblings.share(K)"].contains(&row);
+    let rows = Metric::rows().into_iter().filter(|(row, unit, _)| *unit == Unit::Ms || counts_versions(row));
+    let lacking = Vec::from_iter(rows.filter(|(row, ..)| !large.iter().any(|metric| is_of_row(metric, row))));
+    assert!(lacking.is_empty(), "add cases to tests/data/metrics/large.json for {lacking:?}");
 }

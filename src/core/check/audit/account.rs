@@ -222,9 +222,8 @@ impl Account {
             if outcome == Outcome::Ok && self.windows[ledger.scope.window as usize].0.is_some() {
                 let here = Operation { windows: u64::MAX, ..operation };
                 ledger.columns_of(&here).for_each(|column| column.completed += 1);
-                let whole = Operation { is_part: false, ..here };
                 let is_stale = is_stale && operation.kind == OpKind::Get;
-                ledger.columns_of(&whole).for_each(|column| column.completed_stale += u64::from(is_stale));
+                ledger.columns_of(&here).for_each(|column| column.completed_stale += u64::from(is_stale));
             }
             for operation in [Some(operation), never_tried].iter().flatten() {
                 let mut is_counted = false;
@@ -239,9 +238,7 @@ impl Account {
                 }
                 if is_counted && outcome == Outcome::Ok && operation.kind == OpKind::Get {
                     ledger.siblings.add(finished.read.len() as u64);
-                    // A stale read spoils the update that it is a part of.
-                    let whole = Operation { is_part: false, ..*operation };
-                    ledger.columns_of(&whole).for_each(|column| column.stale += u64::from(is_stale));
+                    ledger.columns_of(operation).for_each(|column| column.stale += u64::from(is_stale));
                 }
             }
         }

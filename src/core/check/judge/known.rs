@@ -76,6 +76,8 @@ pub(super) struct Knowledge {
     slots: Vec<[u32; 2]>,
     /// By session: the index of the entry that it used last. An update asks three times.
     latest: Vec<u32>,
+    /// How many generations have been full. Each but the first has displaced one.
+    pub full_generations: u64,
 }
 
 impl Knowledge {
@@ -111,6 +113,7 @@ impl Knowledge {
     #[inline(never)]
     fn find(&mut self, of: (SessionId, KeyId)) -> usize {
         if self.entries[0].len() >= KNOWN {
+            self.full_generations += 1;
             self.forget_former();
         } else if 2 * self.entries[0].len() >= self.slots.len() {
             self.grow();

@@ -226,6 +226,8 @@ impl Judge<'_> {
         self.record_newest(key, version);
         if is_exposed && durable {
             self.settle_vulnerable(key, Gain::Version(node, version), disks);
+        } else if is_exposed && self.tombstones_go {
+            self.settle_vulnerable(key, Gain::Removal, disks);
         }
     }
 
@@ -307,7 +309,7 @@ impl Judge<'_> {
         let before = self.replicas.of(key).set(node, Siblings::from(held));
         if dead {
             before.iter().filter(|old| !held.contains(old)).for_each(|old| self.has_deleted(node, key, old));
-            self.forget_tombstones(key, Some(nodes.of(node)));
+            self.forget_tombstones(key, Some(nodes.of(node)), Disks(Some(nodes)));
         } else {
             self.leaves_another(node, key, &before);
         }

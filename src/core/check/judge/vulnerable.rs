@@ -44,6 +44,8 @@ pub(super) enum Gain<'a> {
     Version(NodeId, &'a Version),
     /// A node has written changes to its disk.
     Flush(NodeId),
+    /// A node holds less than before, as when it has discarded a tombstone.
+    Removal,
     /// The owners have changed, or a crash has decided what stays.
     Any,
 }
@@ -156,9 +158,16 @@ impl Judge<'_> {
         let is_concerned = |chain: &Chain| match gain {
             Gain::Version(node, version) => chain.waits_for == node && covers(version, &chain.first.version, scheme),
             Gain::Flush(node) => chain.waits_for == node,
+            Gain::Removal => false,
             Gain::Any => true,
         };
-        chains.retain_mut(|chain| !is_concerned(chain) || self.settle_chain(key, chain, disks));
+        chains.retain_mut(|chain| {
+            if self.tombstones_go && self.has_done_its_work(key, &chain.last().version, disks) {
+                chain.iter().for_each(|write| self.is_safe(write));
+                return false;
+            }
+            !is_concerned(chain) || self.settle_chain(key, chain, disks)
+        });
         // An empty list is freed: the next write of any key finds its memory in the caches.
         if !chains.is_empty() {
             self.replicas.of(key).exposed = chains;
@@ -193,19 +202,26 @@ impl Judge<'_> {
         })
     }
 
-    /// Tombstones that have expired everywhere will never have N copies, and can no longer be lost.
-    pub(super) fn forget_tombstones(&mut self, key: KeyId, here: Option<Inspected<'_>>) {
-        self.forget_what_is_nowhere(key, here);
-        if self.replicas.of(key).exposed.is_empty() {
-            return;
-        }
-        let anywhere: Vec<Version> = self.replicas.anywhere_now(key, here).cloned().collect();
-        let is_gone = |chain: &mut Chain| {
-            let is_there = |version: &Version| anywhere.iter().any(|held| covers(held, version, self.scheme));
-            chain.last().version.is_tombstone() && !is_there(&chain.last().version)
+    /// Whether a version is a tombstone that no owner holds any more, and no owner has on disk what it deleted. It will never
+    /// have N copies, and needs none.
+    fn has_done_its_work(&mut self, key: KeyId, version: &Version, disks: Disks<'_>) -> bool {
+        let Some(truth) = self.truth.key(key).filter(|_| version.is_tombstone()) else { return false };
+        // A value that was written after the delete may have a clock that the tombstone covers.
+        let was_deleted = |held: &Version| {
+            !held.is_tombstone()
+                && covers(version, held, self.scheme)
+                && truth.find(held).is_none_or(|write| truth.is_deleted(write.event))
         };
-        let gone: Vec<Chain> = self.replicas.of(key).exposed.extract_if(.., is_gone).collect();
-        gone.iter().flat_map(Chain::iter).for_each(|write| self.is_safe(write));
+        self.replicas.of(key).owners().all(|owner| {
+            !owner.held.iter().any(|held| covers(held, version, self.scheme))
+                && !disks.durable(owner.node, key, &owner.held).iter().any(was_deleted)
+        })
+    }
+
+    /// Forgets the tombstones of a key that have expired everywhere.
+    pub(super) fn forget_tombstones(&mut self, key: KeyId, here: Option<Inspected<'_>>, disks: Disks<'_>) {
+        self.forget_what_is_nowhere(key, here);
+        self.settle_vulnerable(key, Gain::Removal, disks);
     }
 
     /// Writes that never had N durable copies are still vulnerable.

@@ -168,7 +168,7 @@ impl Judge<'_> {
         self.count_copies_at_ack(key, version, disks);
         if version.is_tombstone() && self.tombstones_go {
             // It may have gone before its client heard of it.
-            self.forget_tombstones(key, None);
+            self.forget_tombstones(key, None, disks);
         }
     }
 }

@@ -1,7 +1,8 @@
 //! Decides which operations count in the window `before`.
 //!
-//! It holds no operation that a fault can have touched, so it ends where the first operation began that is still open at
-//! the first fault. Leaving out only the open ones would keep the fast operations of that last stretch and drop the slow.
+//! It ends where the first operation began that is still open at the first fault and may yet succeed. Leaving out only the
+//! open ones would keep the fast operations of that last stretch and drop the slow. An operation that is older than the
+//! slowest success so far was failing anyway, and stays: otherwise the window would lose all its timeouts.
 
 use super::Clients;
 use crate::cluster::config::WindowSpan;
@@ -22,29 +23,34 @@ impl Clients {
         }
         // A backlog makes the search longer, and so it is made rarer.
         self.until_report = self.open_operations().count().max(REPORT_EVERY);
-        let until = self.first_open_before(env).unwrap_or(env.now);
+        // A slower success may yet come, so no open operation is certain to stay.
+        let until = self.open_before(env).min().unwrap_or(env.now);
         env.observe(&Observation::BeforeReaches { until, is_final: false });
     }
 
-    /// The first fault has begun. The operations that are still open count in `during`.
+    /// The first fault has begun. The open operations that the window does not keep count in `during`.
     #[cold]
     pub fn end_before(&mut self, env: &mut Environment<'_>) {
         // Several faults may begin in the same instant.
         if env.before == 0 {
             return;
         }
-        let until = self.first_open_before(env).unwrap_or(SimTime::MAX);
+        let may_succeed = |due: &SimTime| self.slowest_success.is_none_or(|slowest| env.now.since(*due) <= slowest);
+        let until = self.open_before(env).filter(may_succeed).min().unwrap_or(SimTime::MAX);
         let (before, during) = (std::mem::take(&mut env.before), env.config.mask_of(WindowSpan::During));
-        let operations = self.operations.iter_mut().map(|(_, op)| &mut op.windows);
-        let multi_gets = self.multi_gets.iter_mut().map(|(_, pending)| &mut pending.intent.windows);
-        let waiting = self.groups.iter_mut().flat_map(|group| group.waiting_mut()).map(|intent| &mut intent.windows);
-        for windows in operations.chain(multi_gets).chain(waiting).filter(|windows| **windows & before != 0) {
+        let operations = self.operations.iter_mut().map(|(_, op)| (op.intended_at, &mut op.windows));
+        let multi_gets = self.multi_gets.iter_mut().map(|(_, pending)| &mut pending.intent);
+        let intents = multi_gets.chain(self.groups.iter_mut().flat_map(|group| group.waiting_mut()));
+        let open = operations.chain(intents.map(|intent| (intent.at, &mut intent.windows)));
+        for (_, windows) in open.filter(|(due, windows)| *due >= until && **windows & before != 0) {
             *windows = *windows & !before | during;
         }
         env.observe(&Observation::BeforeReaches { until, is_final: true });
     }
 
-    fn first_open_before(&self, env: &Environment<'_>) -> Option<SimTime> {
-        self.open_operations().filter(|(_, windows)| windows & env.before != 0).map(|(due, _)| due).min()
+    /// When the open operations of the window were due.
+    fn open_before(&self, env: &Environment<'_>) -> impl Iterator<Item = SimTime> {
+        let before = env.before;
+        self.open_operations().filter(move |(_, windows)| windows & before != 0).map(|(due, _)| due)
     }
 }

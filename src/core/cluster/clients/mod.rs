@@ -84,6 +84,8 @@ pub(super) struct Clients {
     stop_at: SimTime,
     /// The operations that may still become due before observers are told how far the window `before` is certain.
     until_report: usize,
+    /// The longest that a success has taken before the first fault.
+    slowest_success: Option<Span>,
 }
 
 impl Clients {
@@ -110,6 +112,7 @@ impl Clients {
             load: None,
             stop_at: SimTime::MAX,
             until_report: 0,
+            slowest_success: None,
             has_merge_hooks: !config.scripted.is_empty() || config.groups.iter().any(|group| group.merge.is_some()),
             chooses_levels: config.groups.iter().any(|group| group.levels.is_some()),
             staleness,
@@ -446,6 +449,9 @@ impl Clients {
                     op.answers_before = self.memory.answers;
                 }
             }
+        }
+        if env.before != 0 && is_ok {
+            self.slowest_success = self.slowest_success.max(Some(env.now.since(op.intended_at)));
         }
         notify_finished(env, op, &answer, verdict.as_ref());
         match op.stage {

@@ -1,0 +1,12 @@
+//! Counts that the bounded memory of the judge has cut short.
+
+use crate::cluster::notice::{Notice, NoticeKind};
+use crate::measure::Measured;
+
+/// A session that misses its own write has a stale read, so only stale reads that are old enough can go uncounted.
+pub(crate) fn sessions(measured: &Measured) -> Option<Notice> {
+    let text = "violations of session guarantees are lower bounds: reads missed writes that are older than what the judge \
+                remembers of sessions";
+    (measured.tally(0, None).stale_age.max() >= measured.judged()?.remembers_sessions_for?.0)
+        .then(|| Notice::new(NoticeKind::Other, text.into()))
+}

@@ -1,0 +1,156 @@
+//! Numbers in large runs and at the edges of windows, as the command line gives them.
+
+use serde_json::Value as Json;
+
+use super::says;
+use crate::common::{Folder, copy_of};
+
+/// The cells of the numbers that a command was asked to show, in its first setting.
+fn cells<const N: usize>(folder: &Folder, command: &str, names: [&str; N]) -> [Json; N] {
+    let shown: String = names.iter().map(|name| format!(" --show '{name}'")).collect();
+    says(folder, &format!("{command}{shown} --set expect=[] -o out --force"), 0, &[]);
+    let columns = folder.json("out/summary.json")["columns"].as_array().unwrap().clone();
+    let name = |one: &Json| format!("{} {}", one["of"].as_str().unwrap(), one["narrowed"].as_str().unwrap_or(""));
+    names.map(|wanted| columns.iter().find(|one| name(one).trim() == wanted).expect(wanted)["cells"][0].clone())
+}
+
+fn values<const N: usize>(command: &str, names: [&str; N]) -> [f64; N] {
+    cells(&copy_of(&["numbers"]), command, names).map(|cell| cell["value"].as_f64().unwrap_or_else(|| panic!("{cell}")))
+}
+
+#[test]
+fn operations_that_were_failing_anyway_stay_before_the_fault() {
+    let [before, span] = values("sweep lossy.json --seeds 20", ["ops.success in before", "ops.success in first2s"]);
+    assert!((before - span).abs() < 2e-4 && before < 0.997, "{before} {span}");
+    let [during, away] = values("run lossy.json --set r=3", ["ops.success in during", "ops.success in away"]);
+    assert!((during - away).abs() < 0.03 && away < 0.5, "{during} {away}");
+}
+
+#[test]
+fn a_bound_that_only_the_operations_under_way_violate_has_a_warning() {
+    let folder = copy_of(&["numbers"]);
+    let run = |limit: &str| {
+        let expect = format!(r#"--set 'expect=["ops.success in loss >= {limit}"]'"#);
+        says(&folder, &format!("run region-lost.json --set sweep=null {expect} --force"), 0, &[])
+    };
+    let (strict, loose) = (run("99.9%"), run("99%"));
+    assert!(strict.contains("under way") && !strict.contains("during loss"), "{strict}");
+    assert!(!loose.contains("under way"), "{loose}");
+    let sweep =
+        r#"sweep region-lost.json --set sweep.axes={} --seeds 2 --set 'expect=["ops.success in loss >= 99.9%"]'"#;
+    says(&folder, sweep, 0, &["under way"]);
+    let count = r#"run region-lost.json --set sweep=null --set 'expect=["ops.failures.timeout in loss <= 5"]' --force"#;
+    says(&folder, count, 0, &["under way"]);
+}
+
+#[test]
+fn an_age_beyond_the_memory_of_the_judge_is_a_lower_bound() {
+    let folder = copy_of(&["numbers"]);
+    folder.exits("run old-writes.json", 3, &["≥ 36", "the judge remembers"]);
+    folder.exits("sweep old-writes.json --seeds 2", 3, &["inconclusive ≥ 3"]);
+}
+
+#[test]
+fn violations_that_the_judge_may_have_forgotten_have_a_warning() {
+    let (folder, warning) = (copy_of(&["numbers"]), "session guarantees are lower bounds");
+    // 2,000 sessions and 100 keys make 200,000 pairs.
+    let run = "run old-writes.json --set expect=[] --force --details";
+    folder.exits(&format!("{run} --set clients.w.count=2000"), 0, &[warning]);
+    assert!(!folder.ok(run).contains("lower bounds"));
+}
+
+#[test]
+fn a_percentile_of_hours_is_not_the_end_of_a_histogram() {
+    // Writes come evenly over 7 h, and those of the first 4 min of the outage wait longest.
+    let [p99] = values("run long-outage.json", ["vulnerability.p99"]);
+    assert!((p99 / 1e3 - (6.0 * 3600.0 - 0.01 * 7.0 * 3600.0)).abs() < 150.0, "{p99}");
+}
+
+#[test]
+fn latencies_of_hours_are_stored_and_pooled() {
+    let folder = copy_of(&["numbers"]);
+    let slow = r#"{ "version": 2, "duration": "4h", "cluster": { "nodes": 3, "membership": { "gossip_every": "never" }, "anti_entropy": "off",
+        "storage": { "read": "3h", "workers": "unlimited" }, "coordination": { "timeout": "9h", "peer_timeout": "never" } },
+        "clients": [{ "count": 20, "operations": 20, "arrival": "closed", "timeout": "never", "mix": { "get": 1 } }] }"#;
+    folder.write("slow.json", slow);
+    for command in ["run slow.json", "sweep slow.json --seeds 2"] {
+        let [median] = cells(&folder, command, ["get.latency.p50"]);
+        assert!((median["value"].as_f64().unwrap() / 3.6e6 - 3.0).abs() < 0.003, "{median}");
+        folder.ok("replay out");
+    }
+}
+
+#[test]
+fn a_node_that_keeps_deleted_keys_has_not_recovered() {
+    let folder = copy_of(&["numbers"]);
+    for deletes in [r#""remove""#, r#"{"tombstone":{"keep":"10s"}}"#] {
+        let run = format!("run missed-deletes.json --set 'cluster.deletes={deletes}' --force");
+        says(&folder, &run, 1, &["recovery.time never"]);
+        // With hints, the node learns of the deletes.
+        says(
+            &folder,
+            &format!(r#"{run} --set 'cluster.hints={{"holder":"coordinator","scan_every":"100ms"}}' --set expect=[]"#),
+            0,
+            &[],
+        );
+        let recovery = folder.json("results/missed-deletes/run-1/summary.json")["metrics"]["recovery.time_ms"].clone();
+        assert!(recovery.as_f64().is_some_and(|ms| ms > 0.0 && ms < 3_000.0), "{deletes}: {recovery}");
+    }
+}
+
+#[test]
+fn reads_that_all_come_at_once_cannot_time_the_visibility_of_writes() {
+    let folder = copy_of(&["numbers"]);
+    folder.exits("run read-back.json", 3, &["no read came late enough"]);
+    let [pooled] = cells(&folder, "sweep read-back.json --seeds 2", ["visibility.p99"]);
+    assert_eq!(pooled["at_least"].as_f64(), Some(0.0), "{pooled}");
+}
+
+#[test]
+fn the_exact_pairs_of_one_group_do_not_hide_the_reads_of_another() {
+    let [all, app, probe] = values("run pairs.json", ["fresh_at(0s)", "fresh_at(0s) of app", "fresh_at(0s) of probe"]);
+    // They have 1,000 and 300 reads a second.
+    assert!(probe == 1.0 && (all - (app + 0.3) / 1.3).abs() < 0.02, "{all} {app}");
+    let folder = copy_of(&["numbers"]);
+    folder.run(r#"run pairs.json --set series=["fresh_at(0s)"] --set measure.bucket=1s -o out"#);
+    let first: f64 = folder.table("out/series.csv")[0]["value"].parse().unwrap();
+    assert!((first - all).abs() < 0.1, "{first}");
+}
+
+#[test]
+fn the_late_reads_of_one_group_do_not_hide_a_group_that_reads_at_once() {
+    let folder = copy_of(&["numbers"]);
+    let late = "pairs.json --set cluster.read_repair=on --set clients.probe.read_after=5ms --set clients.app.keys=new";
+    for command in [format!("run {late}"), format!("sweep {late} --seeds 2")] {
+        let [visible, fresh] = cells(&folder, &command, ["visibility.p99", "fresh_at(5ms)"]);
+        assert!(visible["at_least"] == 0.0 && fresh["value"].is_null(), "{command}: {visible} {fresh}");
+    }
+}
+
+#[test]
+fn a_failure_counts_once_for_a_fault_that_repeats() {
+    let [of_step, all] = values("run flap.json", ["faults.failures of flap", "faults.failures"]);
+    assert_eq!(of_step, all);
+}
+
+#[test]
+fn writes_of_the_warm_up_are_not_vulnerable_in_the_whole_run() {
+    assert_eq!(values("run warm-up.json", ["vulnerability.p90", "vulnerability.p90 in same"]), [0.0; 2]);
+}
+
+#[test]
+fn the_stale_get_of_an_update_is_no_operation_of_its_own() {
+    let command = "run updates.json --set cluster.coordination=null --set clients.0.retries=0";
+    let [ops, updates, gets] = values(command, ["ops.goodput", "update.goodput", "get.goodput"]);
+    assert!(ops == updates && gets < 0.8 * updates, "{ops} {updates} {gets}");
+}
+
+#[test]
+fn the_windows_of_a_file_are_no_faults() {
+    let folder = copy_of(&["numbers"]);
+    let [during] = cells(&folder, "sweep chaos-windows.json --axis r=3,1", ["get.success in during"]);
+    folder.ok("plot out --figure availability -o worst.csv");
+    let drawn = folder.table("worst.csv");
+    let is_it = |text: &String| text.parse().is_ok_and(|it: f64| (it - during["value"].as_f64().unwrap()).abs() < 1e-4);
+    assert!(drawn.iter().flat_map(|row| row.values()).any(is_it), "{during}: {drawn:?}");
+}

@@ -1,0 +1,147 @@
+//! Draws scenarios with several groups, and compares each metric in a part of the run with the same in the whole.
+
+use dynamo_sim::check::judge::{Judge, Wants};
+use dynamo_sim::cluster::config::RunConfig;
+use dynamo_sim::kernel::ids::GroupId;
+use dynamo_sim::measure::metrics::{Kind, LevelStat, MetricOp, Narrowing, Stat};
+use dynamo_sim::measure::{Measured, Metric, MetricValue, Recorder, Scope};
+use rayon::prelude::*;
+use serde_json::{Value as Json, json};
+
+use crate::common::{Dice, config};
+
+fn scenario(dice: &mut Dice) -> Json {
+    let mixes = [
+        json!({ "get": 1 }),
+        json!({ "put": 1 }),
+        json!({ "update": 1 }),
+        json!({ "write_then_read": 1 }),
+        json!({ "get": 4, "put": 2, "update": 1, "delete": 1 }),
+    ];
+    let common = dice.pick(&[None, None, Some(0), Some(1), Some(2), Some(2), Some(3), Some(3)]);
+    let mut group = |name: &str| {
+        let mix = common.map_or(dice.pick(&mixes), |at| mixes[at].clone());
+        let keys = dice.pick(&[json!(3), json!(200), if mix == mixes[3] { json!("new") } else { json!(20) }]);
+        json!({ "name": name, "count": 3, "rate": dice.pick(&["40/s", "150/s"]), "keys": keys, "mix": mix, "timeout": "600ms",
+            "key_prefix": if keys == "new" { name } else { "k" }, "r": dice.pick(&[1, 1, 2, 3]), "retries": dice.pick(&[0, 0, 1]) })
+    };
+    let clients = [group("web"), group("batch"), group("probe")];
+    let (kind, fault) = dice.pick(&[
+        ("crash", json!("n2")),
+        ("pause", json!(["n1", "n2"])),
+        ("cut", json!([["n1"], ["n2", "n3"]])),
+        ("link", json!({ "between": ["n1", "n3"], "loss": 0.5 })),
+    ]);
+    let (warmup, is_plain) = (dice.pick(&["0s", "1s"]), dice.between(0, 1) == 0);
+    let hints = if is_plain { json!("off") } else { json!({ "scan_every": "500ms", "holder": "coordinator" }) };
+    json!({
+        "version": 2, "warmup": warmup, "duration": "3s", "settle": "2s", "windows": { "same": { "from": warmup, "to": "3s" } },
+        "cluster": { "nodes": dice.between(3, 5), "replication": { "w": dice.pick(&[1, 1, 2, 3]), "quorum": "strict" }, "hints": hints,
+            "versioning": dice.pick(&["dotted", "vector_clock", "last_write_wins"]), "read_repair": if is_plain { "off" } else { "on" },
+            "anti_entropy": if is_plain { json!("off") } else { json!({ "every": "700ms" }) },
+            "storage": if is_plain { json!({}) } else { json!({ "read": "1ms", "write": { "exponential": { "mean": "2ms" } } }) } },
+        "network": { "within_region": { "exponential": { "mean": "4ms" } }, "client": "100us" },
+        "clients": clients,
+        "script": [{ "name": "fault", "at": format!("{}ms", dice.between(200, 1_500)), "for": "150ms", kind: fault,
+            "repeat": { "every": "300ms", "times": dice.between(1, 4) } }]
+    })
+}
+
+fn measure(config: &RunConfig) -> Measured {
+    let levels = Metric::all_where(Metric::has_windows_on_request);
+    let (mut recorder, mut judge) = (Recorder::new(config).with_levels(&levels), Judge::new(config, Wants::default()));
+    judge.measure_levels(&levels);
+    let end = dynamo_sim::cluster::run(config, &mut [&mut recorder, &mut judge]);
+    recorder.finish(config, &end, Some(judge.finish().1))
+}
+
+fn is_near(one: f64, other: f64) -> bool {
+    one == other || (one - other).abs() <= 1e-9 * other.abs()
+}
+
+/// Without a window these cover the whole run, as the reference says: with its warm-up, or until the end of `settle`.
+/// A suspicion counts where it ends, which may be in `settle`.
+fn outlasts_the_window_all(metric: &Metric) -> bool {
+    let is_extreme_or_last = matches!(metric.kind(), Kind::Level(LevelStat::Max | LevelStat::Min | LevelStat::End));
+    metric.has_windows_on_request()
+        && (is_extreme_or_last || matches!(metric, Metric::DetectionLatency(_) | Metric::DetectionMistake(_)))
+}
+
+/// Whether the value of all clients fits those of the groups that have one.
+fn fits_the_groups(metric: &Metric, whole: f64, parts: &[f64]) -> bool {
+    let [low, high] = [f64::min, f64::max].map(|end| parts.iter().copied().reduce(end).unwrap());
+    match metric {
+        Metric::Rate(_) => is_near(whole, parts.iter().sum()),
+        // A group is active until its own last answer.
+        Metric::Throughput(_) | Metric::Goodput(_) => (whole - parts.iter().sum::<f64>()).abs() <= 0.02 * whole,
+        _ if metric.kind() == Kind::Count => whole == parts.iter().sum::<f64>(),
+        // Each estimate takes the thousand reads that are nearest to its time, so these are not the same reads.
+        Metric::FreshAt(after) if after.0.0 > 0 => true,
+        Metric::Visibility(_) => true,
+        // Each group has a weight, so none may hide another.
+        _ if metric.kind() == Kind::Share && !is_near(low, high) => low < whole && whole < high,
+        // Percentiles have three digits.
+        _ => low * 0.998 - 1e-12 <= whole && whole <= high * 1.002 + 1e-12,
+    }
+}
+
+fn broken_relations(draw: u64) -> Vec<String> {
+    let file = scenario(&mut Dice::new(draw));
+    let config = config(&file.to_string(), &[], draw);
+    let measured = measure(&config);
+    let window = |name: &str| config.windows.iter().position(|window| window.name == name).unwrap() as u32;
+    let of = |metric: &Metric, scope: Scope| measured.value(metric, &scope);
+    let in_all = |metric: &Metric| of(metric, Scope::default());
+    let only = [MetricOp::Get, MetricOp::Put, MetricOp::Update]
+        .into_iter()
+        .find(|op| in_all(&Metric::Count(*op)) == in_all(&Metric::Count(MetricOp::Ops)))
+        // An update also counts as a get and a put.
+        .map(|op| if file["clients"][0]["mix"] == json!({ "update": 1 }) { MetricOp::Update } else { op })
+        .filter(|_| (1..3).all(|group| file["clients"][group]["mix"] == file["clients"][0]["mix"]));
+    let in_settle = Scope { window: window("settle"), ..Scope::default() };
+    let has_late_writes = of(&Metric::CopiesAtAck(Stat::Mean), in_settle).number().is_some();
+    let mut wrong = Vec::new();
+    for metric in Metric::all() {
+        let whole = in_all(&metric);
+        let mut check = |holds: bool, what: String| {
+            wrong.extend((!holds).then(|| format!("draw {draw}: {metric} is {whole:?}, and {what}")));
+        };
+        let counts_late_writes = has_late_writes && matches!(metric, Metric::CopiesAtAck(_) | Metric::Vulnerability(_));
+        if metric.has_windows() && !outlasts_the_window_all(&metric) && !counts_late_writes {
+            let same = of(&metric, Scope { window: window("same"), ..Scope::default() });
+            let are_near = whole.number().zip(same.number()).is_some_and(|(one, other)| is_near(one, other));
+            check(same == whole || are_near, format!("{same:?} in a window with the same ends"));
+        }
+        if let (true, MetricValue::Number(whole)) = (metric.has_groups(), whole) {
+            let parts = [0, 1, 2].map(|group| of(&metric, Scope { client: Some(GroupId(group)), ..Scope::default() }));
+            let numbers = Vec::from_iter(parts.iter().filter_map(|part| part.number()));
+            let are_known = !parts.iter().any(|it| matches!(it, MetricValue::TooFewSamples | MetricValue::AtLeast(_)));
+            check(!are_known || fits_the_groups(&metric, whole, &numbers), format!("{parts:?} in the groups"));
+        }
+        if let Some((op, rest)) = only.zip(metric.to_string().strip_prefix("ops.")) {
+            let own = in_all(&Metric::from_path(&format!("{}.{rest}", op.word())).unwrap());
+            check(own == whole, format!("{own:?} of its only kind, {op:?}"));
+        }
+        if metric.narrowing() == Narrowing::Step {
+            let own = of(&metric, Scope { step: Some(0), ..Scope::default() });
+            check(own.number() <= whole.number(), format!("{own:?} of its only step"));
+        }
+    }
+    wrong
+}
+
+fn assert_relations(draws: u64) {
+    let wrong: Vec<String> = (1..=draws).into_par_iter().flat_map(broken_relations).collect();
+    assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+}
+
+#[test]
+fn parts_and_wholes_agree() {
+    assert_relations(40);
+}
+
+#[test]
+#[ignore = "slow"]
+fn parts_and_wholes_agree_in_300_scenarios() {
+    assert_relations(300);
+}

@@ -179,7 +179,13 @@ pub(super) fn answer(
             count(query.metric.samples_needed())
         )
     }));
-    // The runs in which a bound had anything to measure may be fewer than the seeds.
+    answer.warnings.extend(fewest_measured_runs(&answer, trial, evidence).and_then(few_seeds));
+    answer
+}
+
+/// Among the settings that meet the bounds: the fewest runs in which a bound had anything to measure, which may be fewer
+/// than the seeds.
+fn fewest_measured_runs(answer: &Answer, trial: &Trial<'_>, evidence: &Evidence) -> Option<usize> {
     let meeting = answer.with(Fit::Meets).map(|judged| &evidence.settings[judged.setting]);
     let measured =
         |samples: &[Sample], bound: usize| samples.iter().filter(|run| run.readings[bound] != Reading::Absent).count();
@@ -189,9 +195,7 @@ pub(super) fn answer(
     };
     let run_counts =
         |samples| sampled().filter(move |bound| applies(samples, *bound)).map(move |bound| measured(samples, bound));
-    let runs = meeting.flat_map(|samples| run_counts(samples)).min();
-    answer.warnings.extend(runs.and_then(few_seeds));
-    answer
+    meeting.flat_map(|samples| run_counts(samples)).min()
 }
 
 /// Whether a setting that may meet the bounds has a rival, and too few samples to be ranked against it.

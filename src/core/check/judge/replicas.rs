@@ -78,7 +78,7 @@ fn holds(held: &[Version], version: &Version, scheme: Scheme) -> bool {
 impl Replicated {
     /// How many owners hold a write or a version that covers it.
     #[inline(always)]
-    fn copies(&self, version: &Version, scheme: Scheme) -> u64 {
+    pub(super) fn copies(&self, version: &Version, scheme: Scheme) -> u64 {
         self.owners().filter(|owner| holds(&owner.held, version, scheme)).count() as u64
     }
 
@@ -227,7 +227,7 @@ impl Judge<'_> {
         if is_exposed && durable {
             self.settle_vulnerable(key, Gain::Version(node, version), disks);
         } else if is_exposed && self.tombstones_go {
-            self.settle_vulnerable(key, Gain::Removal, disks);
+            self.settle_deletes(key, disks);
         }
     }
 

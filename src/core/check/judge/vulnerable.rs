@@ -44,8 +44,6 @@ pub(super) enum Gain<'a> {
     Version(NodeId, &'a Version),
     /// A node has written changes to its disk.
     Flush(NodeId),
-    /// A node holds less than before, as when it has discarded a tombstone.
-    Removal,
     /// The owners have changed, or a crash has decided what stays.
     Any,
 }
@@ -154,20 +152,16 @@ impl Judge<'_> {
 
     /// Writes of a key that now have N durable copies are no longer vulnerable.
     pub(super) fn settle_vulnerable(&mut self, key: KeyId, gain: Gain<'_>, disks: Disks<'_>) {
+        if self.tombstones_go {
+            self.settle_deletes(key, disks);
+        }
         let (mut chains, scheme) = (std::mem::take(&mut self.replicas.of(key).exposed), self.scheme);
         let is_concerned = |chain: &Chain| match gain {
             Gain::Version(node, version) => chain.waits_for == node && covers(version, &chain.first.version, scheme),
             Gain::Flush(node) => chain.waits_for == node,
-            Gain::Removal => false,
             Gain::Any => true,
         };
-        chains.retain_mut(|chain| {
-            if self.tombstones_go && self.has_done_its_work(key, &chain.last().version, disks) {
-                chain.iter().for_each(|write| self.is_safe(write));
-                return false;
-            }
-            !is_concerned(chain) || self.settle_chain(key, chain, disks)
-        });
+        chains.retain_mut(|chain| !is_concerned(chain) || self.settle_chain(key, chain, disks));
         // An empty list is freed: the next write of any key finds its memory in the caches.
         if !chains.is_empty() {
             self.replicas.of(key).exposed = chains;
@@ -202,26 +196,34 @@ impl Judge<'_> {
         })
     }
 
-    /// Whether a version is a tombstone that no owner holds any more, and no owner has on disk what it deleted. It will never
-    /// have N copies, and needs none.
-    fn has_done_its_work(&mut self, key: KeyId, version: &Version, disks: Disks<'_>) -> bool {
-        let Some(truth) = self.truth.key(key).filter(|_| version.is_tombstone()) else { return false };
-        // A value that was written after the delete may have a clock that the tombstone covers.
-        let was_deleted = |held: &Version| {
-            !held.is_tombstone()
-                && covers(version, held, self.scheme)
-                && truth.find(held).is_none_or(|write| truth.is_deleted(write.event))
+    /// A tombstone that no owner holds any more will never have N copies. It needs none once no owner has on disk what it
+    /// deleted.
+    #[inline(never)]
+    pub(super) fn settle_deletes(&mut self, key: KeyId, disks: Disks<'_>) {
+        let Some(truth) = self.truth.key(key).filter(|truth| !truth.deletes().is_empty()) else { return };
+        let (replicated, scheme) = (self.replicas.of(key), self.scheme);
+        let mut chains = std::mem::take(&mut replicated.exposed);
+        let is_done = |chain: &mut Chain| {
+            let last = &chain.last().version;
+            // A value that was written after the delete may have a clock that the tombstone covers.
+            let was_deleted = |held: &Version| {
+                !held.is_tombstone()
+                    && covers(last, held, scheme)
+                    && truth.find(held).is_none_or(|write| truth.is_deleted(write.event))
+            };
+            last.is_tombstone()
+                && replicated.copies(last, scheme) == 0
+                && !replicated.owners().flat_map(|owner| disks.durable(owner.node, key, &owner.held)).any(was_deleted)
         };
-        self.replicas.of(key).owners().all(|owner| {
-            !owner.held.iter().any(|held| covers(held, version, self.scheme))
-                && !disks.durable(owner.node, key, &owner.held).iter().any(was_deleted)
-        })
+        let done: Vec<Chain> = chains.extract_if(.., is_done).collect();
+        replicated.exposed = chains;
+        done.iter().flat_map(Chain::iter).for_each(|write| self.is_safe(write));
     }
 
     /// Forgets the tombstones of a key that have expired everywhere.
     pub(super) fn forget_tombstones(&mut self, key: KeyId, here: Option<Inspected<'_>>, disks: Disks<'_>) {
         self.forget_what_is_nowhere(key, here);
-        self.settle_vulnerable(key, Gain::Removal, disks);
+        self.settle_deletes(key, disks);
     }
 
     /// Writes that never had N durable copies are still vulnerable.

@@ -154,7 +154,7 @@ impl RunPart {
         });
         let mut run = RunPart {
             weight: weight_from_counts(row, query).or_else(|| row.weight(metric, narrow)),
-            absence: row.absence(query),
+            absence: row.absence(query).filter(|_| value.and_then(MetricValue::number).is_none_or(|it| it == 0.0)),
             failures,
             samples,
             ..RunPart::new(seed, value.unwrap_or(MetricValue::NothingToMeasure))

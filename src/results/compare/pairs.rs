@@ -297,9 +297,11 @@ impl<'a> Pairs<'a> {
             [false, true] => values[0],
             _ => values.into_iter().filter(|ms| ms.is_finite()).reduce(|old, new| sqrt(old * new))?,
         };
+        // Rare storms of failures scatter widely, and slower successes show them with fewer seeds.
+        let tests_successes = is_reached == [true; 2] && values[1].is_finite() && values[1] > values[0];
         let slower = |run: &StoredRun, ms: f64| {
             let own = &run.latencies.as_ref()?[op];
-            let times = Times { ok: &own.ok, failed: if counts_failures { own.failed } else { 0 } };
+            let times = Times { ok: &own.ok, failed: if counts_failures && !tests_successes { own.failed } else { 0 } };
             let count = times.count_from(((1e6 * ms).round() as u64).saturating_add(1), false);
             Some(Events { count, operations: times.operations() }).filter(|all| all.operations > 0)
         };

@@ -9,8 +9,9 @@ use crate::campaign::harms::CheckHarmKind;
 use crate::campaign::statistics::cell::Cell;
 use crate::campaign::statistics::estimate::{SEEDS_MIN, TAIL, mean_and_error};
 use crate::campaign::statistics::latencies::{Pool, Times};
+use crate::measure::metrics::Unit;
 use crate::measure::share::student;
-use crate::measure::wording::{counted, share};
+use crate::measure::wording::{counted, quantity, share};
 
 /// What a row measures.
 #[derive(Clone, Copy, PartialEq, Eq, Default)]
@@ -156,6 +157,9 @@ impl Measurement {
             let have_moved =
                 if is_reached { exceeds(after.failed, before.failed) } else { exceeds(before.failed, after.failed) };
             let words = match (have_moved && (mean > 0.0) == is_reached, is_reached) {
+                (_, true) if before.failures().is_some() && new.is_finite() && new > old => {
+                    format!("successes took {}, and now {}", quantity(old, Unit::Ms), quantity(new, Unit::Ms))
+                }
                 (true, true) => "failures reach it".into(),
                 (true, false) => "failures no longer reach it".into(),
                 (false, _) => {

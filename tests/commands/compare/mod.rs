@@ -136,12 +136,12 @@ fn the_failures_of_a_rare_storm_are_undecided_until_there_are_enough_seeds() {
     };
     compared(4, 0, &["Identical", "With other seeds the runs may differ"]);
     // The far tail shows the storms before the count of failures is sure.
-    compared(40, 1, &["Worse: get P99.9.", "undecided; seed 23: 61.9%, worst old "]);
+    compared(40, 1, &["Worse: get P99.9.", "undecided; seed 23: 61.9%, worst old ", "no change seen; at most +"]);
     let says = [
         "main → pr: 80 seeds; clients.users.retries 0 → 3",
         "6.17% in 10 runs worse; seed 61: 95.8%",
-        "at most +3.3%",
-        "no bound",
+        "6.17% fail worse; failures reach it",
+        "6.17% fail worse; successes took",
     ];
     let screen = compared(80, 1, &says);
     let replayed = reports::shell(&folder, &screen[screen.find("dynamo-sim replay pr/").unwrap()..]);

@@ -499,6 +499,6 @@ fn without_all(query: &Query) -> Query {
     query
 }
 
-fn in_window(metric: &Metric, window: &str) -> Query {
+pub(super) fn in_window(metric: &Metric, window: &str) -> Query {
     Query { metric: metric.clone(), narrow: Narrow { window: Some(window.into()), ..Narrow::default() } }
 }

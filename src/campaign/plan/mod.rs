@@ -23,7 +23,7 @@ use super::runs::notices::load::overload;
 use super::runs::result::Checks;
 use super::runs::status::Status;
 use super::runs::summaries::RunSummaries;
-use super::verdicts::{bound_rule, doubts, expect};
+use super::verdicts::{bound_rule, doubts, expect, under_way};
 use super::{advice, aggregate};
 use crate::check::expectation::Subject;
 use crate::check::{Expectation, Judgement, Property};
@@ -248,7 +248,7 @@ impl Campaign {
         notices.extend(
             advice::notices::of_settings(&self.loaded, &aggregate, &mut advice).map_err(|error| error.to_string())?,
         );
-        notices.extend(bound_rule::notices(&self.loaded, &self.expectations, &kept, &judgements));
+        notices.extend(under_way::notices(&self.loaded, &self.expectations, &kept, &judgements));
         notices.extend(unrecovered.into_iter().map(|text| Notice::new(NoticeKind::Unrecovered, text)));
         let mut results = Results {
             folded: aggregate,

@@ -8,10 +8,7 @@
 //!
 //! The metrics of a run do not tell that, so each run keeps some further [facts](crate::campaign::runs::facts).
 
-use crate::campaign::runs::notices::kind::{Notice, NoticeKind};
-use std::collections::BTreeSet;
-
-use super::{doubts, excused, untested};
+use super::{doubts, excused, under_way, untested};
 use crate::campaign::runs::facts::{Fact, Facts, JudgedRun, RunsWithFacts};
 use crate::campaign::runs::names::REGION;
 use crate::campaign::runs::result::Checks;
@@ -27,7 +24,7 @@ use crate::scenario::name_table::NameTable;
 
 /// The query of an expectation that is a plain bound on latency, success or freshness. An expectation with a range,
 /// `close_to` or `versus` is judged by the stored metric instead.
-fn bounded(expectation: &Expectation) -> Option<&Query> {
+pub(super) fn bounded(expectation: &Expectation) -> Option<&Query> {
     let Subject::Metric { query, versus: None, bounds, .. } = &expectation.subject else { return None };
     let good_side = match query.metric.is_more_better() {
         true => [BoundKind::Above, BoundKind::AtLeast],
@@ -87,45 +84,6 @@ pub(crate) fn parts(loaded: &Loaded, expectation: &Expectation) -> Vec<Part> {
     parts
 }
 
-/// For a bound in the window of the scenario's only fault: the same number in `during`.
-fn with_those_under_way(loaded: &Loaded, expectation: &Expectation) -> Option<Query> {
-    let (Subject::Metric { query, versus: None, bounds, .. }, spec) = (&expectation.subject, &loaded.base) else {
-        return None;
-    };
-    let is_upper = bounds.iter().all(|bound| [BoundKind::Below, BoundKind::AtMost].contains(&bound.kind));
-    let counts_harm = matches!(query.metric, Metric::Failures(..) | Metric::Unfinished(_) | Metric::StaleReads);
-    (bounded(expectation).is_some() || counts_harm && is_upper).then_some(())?;
-    let mut faults = spec.script.iter().filter(|step| step.action.disturbs());
-    let (fault, is_alone) =
-        (faults.next()?, faults.next().is_none() && spec.chaos.is_none() && spec.failures.is_none());
-    let is_its_window = fault.name.is_some() && fault.name.as_deref() == query.narrow.window.as_deref();
-    let narrow = Narrow { window: Some("during".into()), ..query.narrow.clone() };
-    (is_alone && is_its_window && fault.repeat.is_none()).then(|| Query { narrow, ..query.clone() })
-}
-
-/// Warns of each bound that holds for the operations that arrive in a fault, but not with those that it interrupted.
-pub(crate) fn notices(
-    loaded: &Loaded,
-    expectations: &[Expectation],
-    runs: &dyn RunsWithFacts,
-    judgements: &[Judgement],
-) -> Vec<Notice> {
-    let notice = |(expectation, number): (&Expectation, u32)| {
-        let Subject::Metric { query: whole, .. } = &expectation.subject else { return None };
-        let own = &with_those_under_way(loaded, expectation)?;
-        let held = judgements.iter().filter(|one| one.expectation == number && one.verdict == Verdict::Held);
-        let held = BTreeSet::from_iter(held.map(|one| one.setting));
-        let mut judged = Clients { runs, expectation, whole, own }.judge().into_iter();
-        judged.find(|one| one.verdict == Verdict::Broken && held.contains(&one.setting))?;
-        let (metric, fault) = (&whole.metric, whole.narrow.window.as_deref()?);
-        Some(format!(
-            "the bound on {metric} holds `in {fault}` but not `in during`, which also has the operations that were under way \
-             when the fault began"
-        ))
-    };
-    expectations.iter().zip(0..).filter_map(notice).map(|text| Notice::new(NoticeKind::Other, text)).collect()
-}
-
 /// The kind of operation whose counts make a share, or whose failures rank last in a percentile.
 pub(crate) fn counted_op(metric: &Metric) -> Option<OpClass> {
     match metric.row() {
@@ -147,7 +105,7 @@ pub(crate) fn checks(loaded: &Loaded, expectations: &[Expectation]) -> Checks {
     checks.facts.extend(expectations.iter().any(untested::names_a_property).then_some(Fact::Opportunities));
     for expectation in expectations {
         let parts = parts(loaded, expectation);
-        let during = with_those_under_way(loaded, expectation);
+        let during = under_way::with_those_under_way(loaded, expectation);
         let queries = bounded(expectation).into_iter().chain(parts.iter().map(|part| &part.query)).chain(&during);
         for Query { metric, narrow } in queries {
             let counts = counted_op(metric).into_iter().flat_map(|op| [op.count(), op.success()]);
@@ -221,16 +179,16 @@ fn is_no_better(one: &Judgement, other: &Judgement, metric: &Metric) -> bool {
 }
 
 /// A view of the runs restricted to some clients. A run without these clients gives its value for all clients.
-struct Clients<'a> {
-    runs: &'a dyn RunsWithFacts,
-    expectation: &'a Expectation,
-    whole: &'a Query,
-    own: &'a Query,
+pub(super) struct Clients<'a> {
+    pub runs: &'a dyn RunsWithFacts,
+    pub expectation: &'a Expectation,
+    pub whole: &'a Query,
+    pub own: &'a Query,
 }
 
 impl Clients<'_> {
     /// The judgements of an expectation, one for each of its settings.
-    fn judge(&self) -> Vec<Judgement> {
+    pub fn judge(&self) -> Vec<Judgement> {
         let mut judgements = check::evaluate(std::slice::from_ref(self.expectation), self);
         judgements.iter_mut().filter(|one| one.verdict == Verdict::Broken && one.broken_by.is_none()).for_each(|one| {
             // A mean or median of runs has no single run that would explain it.

@@ -6,4 +6,5 @@ pub(crate) mod excused;
 pub mod expect;
 pub(crate) mod ruling;
 pub mod sampled;
+pub(crate) mod under_way;
 pub(crate) mod untested;

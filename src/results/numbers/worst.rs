@@ -1,17 +1,13 @@
 //! The window of the fault in which the most operations fail.
 
+use crate::results::settings_table::in_window;
 use std::collections::BTreeSet;
 
 use super::{Cell, Files, Numbers};
-use crate::check::expectation::{Narrow, Query};
 use crate::measure::metrics::{Metric, OpClass};
 
 /// The names of the windows that do not belong to a single fault.
 const OTHER_WINDOWS: [&str; 6] = ["all", "before", "after", "settle", "during", "warmup"];
-
-fn in_window(metric: &Metric, window: &str) -> Query {
-    Query { metric: metric.clone(), narrow: Narrow { window: Some(window.into()), ..Narrow::default() } }
-}
 
 impl<'a> Numbers<'a> {
     /// The windows of a setting's faults and of its recovery. Random faults have none of their own, so `during` stands for them.

@@ -1,7 +1,7 @@
 //! `summary.json` of a run: its numbers, flat where it can be.
 
 use crate::campaign::runs::summaries::RunSummaries;
-use crate::campaign::verdicts::bound_rule;
+use crate::campaign::verdicts::under_way;
 use serde_json::Value as Json;
 
 use super::expectation_words::ExpectationWords;
@@ -138,7 +138,7 @@ pub(crate) fn of_campaign(
         ..of_run(&about, config, run)
     };
     let kept = RunSummaries::collect(&campaign.checks, [run.kept()]);
-    let of_bounds = bound_rule::notices(loaded, expectations, &kept, judgements);
+    let of_bounds = under_way::notices(loaded, expectations, &kept, judgements);
     summary.add_notices([loaded.typed(notices), run.end.typed_notices(), of_bounds].concat());
     summary.withdraw_violated_guarantees();
     summary

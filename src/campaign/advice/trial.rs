@@ -174,12 +174,12 @@ impl<'a> Trial<'a> {
         let Some((query, bound)) = measured else {
             return (*violated_runs > 0).then(|| format!("{}{clients}: {violated}", requirement.bound.text));
         };
-        let unit = query.metric.unit();
+        let (unit, cause) = (query.metric.unit(), query.metric.cause_of_lower_bound());
         let (shown, limit) = (|value: f64| beside(value, bound, unit), limit(bound, unit));
         if requirement.judges_each_run() {
             let worst = match if requirement.bound.is_upper { *high } else { *low } {
                 Some(worst) if worst.is_finite() => format!(", at worst {}", shown(worst)),
-                _ => ", and not over when some ended".into(),
+                _ => format!(", and {}", cause.unwrap_or("not over when some ended")),
             };
             return (*violated_runs > 0).then(|| format!("{}{clients}: {violated}{worst}", requirement.bound.text));
         }
@@ -194,7 +194,8 @@ impl<'a> Trial<'a> {
                 return Some(format!("{name}: {}", bound_rule::no_mean(*failed)));
             }
             (None, None, Some(least)) if requirement.percentile().is_none() => {
-                return Some(format!("{name} is at least {}, and not over when some runs ended", shown(*least)));
+                let why = cause.unwrap_or("not over when some runs ended");
+                return Some(format!("{name} is at least {}, and {why}", shown(*least)));
             }
             _ => {}
         }

@@ -9,6 +9,7 @@ use super::properties::{Finding, Property};
 use crate::kernel::math::sqrt;
 use crate::measure::Metric;
 use crate::measure::MetricValue;
+use crate::measure::metrics::FORGOTTEN;
 use crate::measure::metrics::Unit;
 use crate::measure::share;
 use crate::measure::wording::{count, times};
@@ -357,8 +358,6 @@ fn over_seeds(seeds: &[SeedVerdict], over: Over, must_break: bool) -> (SeedVerdi
     ((Verdict::Broken, format!("{because}{of}")), Some(by))
 }
 
-const FORGOTTEN: &str = "a read missed more writes than the judge remembers";
-
 fn known(value: MetricValue, query: &Query) -> Result<f64, String> {
     match value {
         MetricValue::Number(number) => Ok(number),
@@ -388,11 +387,7 @@ fn not_over(least: f64, query: &Query) -> String {
     if query.metric.distribution().is_some_and(|of| of.operations().is_some()) {
         return format!("depends on unfinished operations; the finished ones give {}", shown(least, Unit::Ms));
     }
-    let why = match query.metric.row() {
-        Metric::StaleAge(_) | Metric::StaleVersions(_) => FORGOTTEN,
-        Metric::Visibility(_) => "no read came late enough to show more",
-        _ => "not over when the run ended",
-    };
+    let why = query.metric.cause_of_lower_bound().unwrap_or("not over when the run ended");
     format!("≥ {}, and {why}", shown(least, query.metric.unit()))
 }
 

@@ -237,10 +237,11 @@ fn unit(metric: &Metric) -> &'static str {
 }
 
 fn size(Candidate { shift, cells, .. }: &Candidate, verdict: ChangeVerdict) -> Option<String> {
+    let open = if shift.metric.cause_of_lower_bound().is_some() { "only a lower bound" } else { "never ended" };
     match (shift.never_ended, shift.means) {
-        ([0, new @ (1..)], _) => Some(format!("never ended in {}", counted(new, "run"))),
-        ([old @ (1..), 0], _) => Some(format!("never ended in {}", counted(old, "old run"))),
-        ([old @ (1..), new], _) => Some(format!("never ended in {} and {old} old", counted(new, "new run"))),
+        ([0, new @ (1..)], _) => Some(format!("{open} in {}", counted(new, "run"))),
+        ([old @ (1..), 0], _) => Some(format!("{open} in {}", counted(old, "old run"))),
+        ([old @ (1..), new], _) => Some(format!("{open} in {} and {old} old", counted(new, "new run"))),
         _ if cells.is_some_and(|[_, new]| new.failures().is_some()) => Some("failures reach it".into()),
         _ if shift.metric.unit() == Unit::Fraction || cells.iter().flatten().any(|cell| cell.value.is_err()) => None,
         (_, [Some(old), Some(new)]) => match moved([old, new], *cells) {

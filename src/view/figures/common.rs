@@ -203,7 +203,19 @@ pub fn not_drawn_note(all: &[String], most: usize) -> Option<String> {
     (all.len() > most).then(|| format!("Not drawn: {}.", listed(&all[most..])))
 }
 
-pub const NOT_REACHED: &str = "Not reached by the end of the run";
+const NOT_REACHED: &str = "Not reached by the end of the run";
+const LOWER_BOUND: &str = "Only a lower bound";
+
+/// How a note on the values of a metric that have no end begins.
+pub fn open_ended(metric: Option<&Metric>) -> String {
+    metric
+        .and_then(Metric::cause_of_lower_bound)
+        .map_or(NOT_REACHED.into(), |why| format!("{LOWER_BOUND}, because {why}"))
+}
+
+pub fn is_open_ended(note: &str) -> bool {
+    note.starts_with(NOT_REACHED) || note.starts_with(LOWER_BOUND)
+}
 
 /// The distinct values, in the order of their first occurrence.
 pub fn distinct<'a>(values: impl IntoIterator<Item = &'a str>) -> Vec<String> {

@@ -47,7 +47,8 @@ fn a_bound_that_only_the_operations_under_way_violate_has_a_warning() {
 fn an_age_beyond_the_memory_of_the_judge_is_a_lower_bound() {
     let folder = copy_of(&["numbers"]);
     folder.exits("run old-writes.json", 3, &["≥ 36", "the judge remembers"]);
-    folder.exits("sweep old-writes.json --seeds 2", 3, &["inconclusive ≥ 3"]);
+    folder.exits("sweep old-writes.json --seeds 2 --axis w=1,2 -o out", 3, &["settings ≥ 3"]);
+    folder.exits("plot out --y stale.age.max --no-title", 0, &["Only a lower bound, because a read missed more"]);
 }
 
 #[test]
@@ -104,6 +105,8 @@ fn reads_that_all_come_at_once_cannot_time_the_visibility_of_writes() {
     folder.exits("run read-back.json", 3, &["no read came late enough"]);
     let [pooled] = cells(&folder, "sweep read-back.json --seeds 2", ["visibility.p99"]);
     assert_eq!(pooled["at_least"].as_f64(), Some(0.0), "{pooled}");
+    let chosen = folder.exits("choose read-back.json --axis r=1 --budget 5", 3, &["no read came late enough"]);
+    assert!(!chosen.contains("settle"), "{chosen}");
 }
 
 #[test]

@@ -25,7 +25,7 @@ fn a_write_that_never_gets_its_copies_gives_a_lower_bound_and_keeps_a_cdf_below_
     says(&folder, "run vulnerable.json -o out", 3, &["vulnerability.max ≥ 4,977 ms"]);
     says(&folder, "report out --text --show vulnerability.p50 --show vulnerability.max", 0, &["max ≥ 4,977 ms"]);
     says(&folder, "run vulnerable.json --set expect=[\"vulnerability.max<4s\"]", 1, &["at least 4.97"]);
-    says(&folder, "plot out --y vulnerability -o cdf.csv --no-title", 0, &["not over with the run rank last"]);
+    says(&folder, "plot out --y vulnerability -o cdf.csv --no-title", 0, &["only a lower bound rank last"]);
     // Each key is written once, so the writes without N copies at the end are those that never had them.
     let lacking = folder.json("out/summary.json")["metrics"]["copies.below_n_end"].as_f64().unwrap();
     assert_near(&[numbers(&folder, "cdf.csv", &[], "y").into_iter().fold(0.0, f64::max)], &[1.0 - lacking], 1e-3);

@@ -322,7 +322,10 @@ impl Requirement {
     fn unfinished_note(&self) -> String {
         match self.query().and_then(|query| query.metric.distribution()?.operations()) {
             Some(_) => "operations that never ended decide it".into(),
-            None => "not over when some runs ended; raise `settle`".into(),
+            None => {
+                let cause = self.query().and_then(|query| query.metric.cause_of_lower_bound());
+                cause.unwrap_or("not over when some runs ended; raise `settle`").into()
+            }
         }
     }
 }

@@ -196,6 +196,8 @@ mod table;
 
 pub use table::Metric;
 
+pub(crate) const FORGOTTEN: &str = "a read missed more writes than the judge remembers";
+
 /// A pattern with these parts in the place of each `{}`.
 fn filled(pattern: &str, parts: &[impl AsRef<str>]) -> String {
     parts.iter().fold(pattern.to_string(), |text, part| text.replacen("{}", part.as_ref(), 1))
@@ -240,6 +242,16 @@ impl Metric {
     /// Whether it covers the whole run, unless a run is asked for it in a window.
     pub fn is_of_the_whole_run(&self) -> bool {
         matches!(self.period(), Period::WholeRun | Period::WindowsOnRequest)
+    }
+
+    /// Why it may be known only as a lower bound, unless the cause is the end of the run.
+    #[doc(hidden)]
+    pub fn cause_of_lower_bound(&self) -> Option<&'static str> {
+        match self.row() {
+            Metric::StaleAge(_) | Metric::StaleVersions(_) => Some(FORGOTTEN),
+            Metric::Visibility(_) => Some("no read came late enough to show more"),
+            _ => None,
+        }
     }
 
     /// How many samples it needs: a quantile q needs ten beyond it, `fresh_at` ten reads, everything else one.

@@ -72,7 +72,7 @@ pub(super) fn content<'a>(
     let notes = [
         ("Failures are left out", &failing[0]),
         ("Failures rank last, so a line ends where they begin", &failing[1]),
-        ("Times that were not over with the run rank last, so a line ends where they begin", &failing[2]),
+        ("Values with only a lower bound rank last, so a line ends where they begin", &failing[2]),
         ("Too few samples to draw", &empty),
     ];
     let notes = notes

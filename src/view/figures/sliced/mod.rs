@@ -11,7 +11,7 @@ mod panels;
 mod values;
 mod zeros;
 
-use super::common::{NOT_REACHED, distinct, file_name, listed, lower, run_subtitle};
+use super::common::{distinct, file_name, is_open_ended, listed, lower, run_subtitle};
 use crate::check::expectation::Narrow;
 use panels::Layout;
 use values::Values;
@@ -251,7 +251,7 @@ fn of_marks(
     let about = about(numbers, settings, &content.statistic);
     let (name, title) = name_and_title(figure, content.baseline.as_ref());
     let mut warnings = std::mem::take(&mut content.warnings);
-    let unfinished = Vec::from_iter(content.notes.iter().filter(|note| note.starts_with(NOT_REACHED)).cloned());
+    let unfinished = Vec::from_iter(content.notes.iter().filter(|note| is_open_ended(note)).cloned());
     content.notes.splice(..0, warnings.clone());
     // A table of the data has no notes, and lacks these rows.
     warnings.extend(unfinished);

@@ -5,7 +5,7 @@ use crate::measure::wording::{counted, quantity};
 use crate::results::numbers::{Cell, FAILED_MIN, Gap, Statistic};
 use crate::scenario::show::custom::Plotted;
 use crate::view::cell::{seeds_apart, text};
-use crate::view::figures::common::{NOT_REACHED, distinct, listed};
+use crate::view::figures::common::{distinct, listed, open_ended};
 
 /// The notes on a number, from its value for each named mark.
 pub(in crate::view::figures) fn of_marks(number: &Plotted, marks: &[(String, Cell)]) -> Vec<String> {
@@ -27,7 +27,9 @@ pub(in crate::view::figures) fn of_marks(number: &Plotted, marks: &[(String, Cel
                 add(&format!("A run has too few samples for {name}, which `--show` would pool"), "")
             }
             Err(Gap::NoData | Gap::TooFewSamples) => add(&format!("Too little data for {name}"), ""),
-            Err(Gap::Never) => add(NOT_REACHED, &one.least.map_or(String::new(), |_| text(one, shown))),
+            Err(Gap::Never) => {
+                add(&open_ended(number.metric()), &one.least.map_or(String::new(), |_| text(one, shown)))
+            }
             Err(Gap::Failures) => add(&format!("No {name}, because failures reach it"), &fail),
             Ok(_) if one.failed < FAILED_MIN => {}
             Ok(_) if !has_failures => add("Failures are left out", &fail),
@@ -42,7 +44,11 @@ pub(in crate::view::figures) fn of_marks(number: &Plotted, marks: &[(String, Cel
             add(&format!("Some runs have no {name}"), &counted(one.runs_without, "run"));
         }
         if one.value.is_ok() && one.runs_unfinished > 0 {
-            add(&format!("Some runs ended before {name} did, and rank last"), &counted(one.runs_unfinished, "run"));
+            let note = match number.metric().and_then(|metric| metric.cause_of_lower_bound()) {
+                Some(_) => format!("Some runs have only a lower bound of {name}, and rank last"),
+                None => format!("Some runs ended before {name} did, and rank last"),
+            };
+            add(&note, &counted(one.runs_unfinished, "run"));
         }
         if one.value.is_ok() && has_pooled && one.statistic == Statistic::Median {
             add("Medians of the runs, which stored too little to pool", "");

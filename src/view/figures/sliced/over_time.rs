@@ -8,7 +8,7 @@ use crate::results::numbers::FAILED_MIN;
 use crate::results::numbers::series::{AllSeries, SeriesPoint, gaps};
 use crate::results::numbers::{Cell, FaultSpan, Files, Gap, Numbers, Statistic, Unanswered};
 use crate::scenario::show::custom::{CustomFigure, Plotted, Source};
-use crate::view::figures::common::{NOT_REACHED, axis, distinct, listed};
+use crate::view::figures::common::{axis, distinct, listed, open_ended};
 
 /// The units of the time axis with their milliseconds. The first unit that fits five times into the runs is used.
 const UNITS: [(&str, f64); 4] = [("days", 8.64e7), ("h", 3.6e6), ("min", 6e4), ("s", 1e3)];
@@ -104,7 +104,7 @@ pub(super) fn content<'a>(
     Ok(content)
 }
 
-/// Names the stretches that have no value because a time that began in them never ended.
+/// Names the stretches that have no value because only a lower bound is known, as of a time that never ended.
 fn unfinished(lines: &[Line], figure: &CustomFigure) -> Option<String> {
     let is_open = |one: &Bucket| one.cell.value == Err(Gap::Never);
     let mut stretches = Vec::new();
@@ -112,10 +112,14 @@ fn unfinished(lines: &[Line], figure: &CustomFigure) -> Option<String> {
         for own in line.buckets.chunk_by(|one, next| is_open(one) == is_open(next)).filter(|own| is_open(&own[0])) {
             let [from, to] = [own[0].at_ms, own[own.len() - 1].to_ms].map(duration);
             let name = format!("{} {}", figure.y[line.y], line.subject.label(|_| true));
-            stretches.push(format!("{} from {from} to {to}", name.trim_end()));
+            stretches.push((open_ended(figure.y[line.y].metric()), format!("{} from {from} to {to}", name.trim_end())));
         }
     }
-    (!stretches.is_empty()).then(|| format!("{NOT_REACHED}: {}.", listed(&stretches)))
+    let sentence = |note: String| {
+        let own = Vec::from_iter(stretches.iter().filter(|one| one.0 == note).map(|one| one.1.clone()));
+        format!("{note}: {}.", listed(&own))
+    };
+    distinct(stretches.iter().map(|one| one.0.as_str())).into_iter().map(sentence).reduce(|all, next| all + " " + &next)
 }
 
 fn buckets(numbers: &Numbers, series: &AllSeries, number: &Plotted, subject: &Subject, end_ms: f64) -> Vec<Bucket> {

@@ -2,15 +2,29 @@
 
 use std::path::Path;
 
-use super::{Policies, Results, Scenario};
+use super::{Nines, Policies, Results, Scenario};
 use crate::results::command::{assignments, quoted, replay};
 use crate::results::summary::Summary;
+use crate::scenario::build::NO_FAILURES_WITHOUT_DURATION;
 
 impl Results {
-    /// The last lines of the terminal output: where the results are, and which commands to try next.
-    pub(crate) fn next_step(&self, policies: &Policies) -> String {
-        let repeats = self.repeats_of_violations().into_iter().map(|command| format!("Violated: {command}\n"));
-        String::from_iter(repeats) + &self.usual_next_step(policies)
+    /// The command to go on with. The details have one for each of the first violating runs, too.
+    pub(crate) fn next_step(&self, policies: &Policies, has_details: bool) -> String {
+        let repeats = self.repeats_of_violations().into_iter().map(|command| format!("Violated: {command}"));
+        let all = repeats.chain([self.usual_next_step(policies)]);
+        Vec::from_iter(all.take(if has_details { usize::MAX } else { 1 })).join("\n")
+    }
+
+    /// The risks of a scenario that has nothing to run, because it is one for `nines`.
+    pub(crate) fn nines_in_place_of_runs(&self, policies: &Policies) -> Option<Nines> {
+        let is_for_nines = self.notices().iter().any(|notice| notice.starts_with(NO_FAILURES_WITHOUT_DURATION));
+        let has_more = match &self.summary {
+            Summary::Run(run) => !run.steps.is_empty() || !run.expect.is_empty() || !run.columns.is_empty(),
+            Summary::Sweep(sweep) => {
+                !sweep.harms.is_empty() || !sweep.expect.is_empty() || sweep.columns.iter().any(|column| column.asked)
+            }
+        };
+        (is_for_nines && !has_more).then(|| self.scenario(policies).ok()?.nines().ok())?
     }
 
     /// The commands that repeat the first violating runs of a stored sweep.
@@ -32,7 +46,7 @@ impl Results {
             Summary::Sweep(sweep)
                 if self.manifest.is_choice() || sweep.tail_latencies.is_empty() && !sweep.has_cases() =>
             {
-                format!("results in {}", self.argument())
+                format!("Report: dynamo-sim report {}", self.argument())
             }
             Summary::Sweep(_) => format!("Draw: dynamo-sim plot {}", self.argument()),
         }

@@ -72,9 +72,16 @@ pub(super) fn print_file(results: &Results, name: &str) -> Result<u8, Stop> {
     status_after_write(std::io::copy(&mut results.reader(name)?, &mut std::io::stdout().lock()).map(drop))
 }
 
-/// Prints the text of results, and where they are.
-pub(super) fn print_results(results: &Results, text: &str) -> Result<u8, Stop> {
-    print_styled(&format!("{text}{}\n", results.next_step(super::load::policies())))
+/// Prints the text of results, and the command to go on with.
+pub(super) fn print_results(results: &Results, text: &str, has_details: bool) -> Result<u8, Stop> {
+    let policies = super::load::policies();
+    match results.nines_in_place_of_runs(policies).filter(|_| !has_details) {
+        Some(nines) => print_styled(&format!(
+            "{}\nWithout `duration` nothing runs, so these are computed risks. `dynamo-sim nines` stores them.\n",
+            nines.text(terminal_width())
+        )),
+        None => print_styled(&format!("{text}{}\n", results.next_step(policies, has_details))),
+    }
 }
 
 /// Prints data unchanged, and returns the exit status of a successful command.

@@ -33,7 +33,9 @@ pub(super) fn report(arguments: &ReportArguments) -> Result<u8, Stop> {
         found.into_iter().map(|results| results.show(&arguments.show.names)).collect::<Result<_, _>>()?;
     if arguments.text {
         let screen = if arguments.details { Results::details } else { Results::text };
-        return found.iter().try_fold(HELD, |_, results| print_results(results, &screen(results, terminal_width())));
+        return found.iter().try_fold(HELD, |_, results| {
+            print_results(results, &screen(results, terminal_width()), arguments.details)
+        });
     }
     let directories: Vec<&Path> = found.iter().filter_map(Results::path).collect();
     if arguments.out.is_some() && found.len() > 1 {

@@ -24,8 +24,8 @@ pub(super) fn run(arguments: &RunArguments) -> Result<u8, Stop> {
     let run = only_run(plan, common, arguments.chaos)?;
     match common.format {
         Format::Text if common.results.quiet => Ok(HELD),
-        Format::Text if common.details => print_results(&run, &run.details(terminal_width())),
-        Format::Text => print_results(&run, &run.text(terminal_width())),
+        Format::Text if common.details => print_results(&run, &run.details(terminal_width()), true),
+        Format::Text => print_results(&run, &run.text(terminal_width()), false),
         Format::Json => print_file(&run, "summary.json"),
         Format::Csv => print_data(&run.csv()?),
         Format::Junit => print_data(run.junit().as_bytes()),

@@ -192,8 +192,8 @@ pub(super) fn cpu_clock() -> impl Fn() -> f64 {
 pub(super) fn print(sweep: &Sweep, common: &Common) -> Result<u8, Stop> {
     match common.format {
         Format::Text if common.results.quiet => Ok(HELD),
-        Format::Text if common.details => print_results(sweep, &sweep.details(terminal_width())?),
-        Format::Text => print_results(sweep, &sweep.text(terminal_width())?),
+        Format::Text if common.details => print_results(sweep, &sweep.details(terminal_width())?, true),
+        Format::Text => print_results(sweep, &sweep.text(terminal_width())?, false),
         Format::Json => print_file(sweep, "summary.json"),
         Format::Csv => print_file(sweep, "runs.csv"),
         Format::Junit => print_data(sweep.junit().as_bytes()),

@@ -4,19 +4,21 @@
 use std::collections::BTreeMap;
 use std::io;
 
+use super::summary::SettingOfSweep;
 use crate::campaign::aggregate::Aggregate;
 use crate::campaign::runs::notices::kind::Notice;
+use crate::campaign::runs::result::RunSummary;
 use crate::scenario::Loaded;
 
 /// A notice for each axis whose values all give the same runs.
 ///
 /// # Errors
 /// The numbers of the runs cannot be read.
-pub(super) fn notices(loaded: &Loaded, aggregate: &Aggregate) -> io::Result<Vec<Notice>> {
+pub(super) fn notices(loaded: &Loaded, aggregate: &Aggregate, settings: &[SettingOfSweep]) -> io::Result<Vec<Notice>> {
     let mut all = Vec::new();
     // The axes of a model of failures change its risks, which no run measures.
     for (at, axis) in loaded.base.sweep.axes.iter().enumerate().filter(|_| loaded.base.failures.is_none()) {
-        if is_idle(loaded, aggregate, at)? {
+        if is_idle(loaded, aggregate, settings, at)? {
             let why = "check that the scenario uses what it sets";
             all.push(format!("the axis {} changes no run, not even by one event: {why}", axis.name.0).into());
         }
@@ -25,7 +27,7 @@ pub(super) fn notices(loaded: &Loaded, aggregate: &Aggregate) -> io::Result<Vec<
 }
 
 /// Whether some runs differ only on this axis, and all such runs are equal.
-fn is_idle(loaded: &Loaded, aggregate: &Aggregate, axis: usize) -> io::Result<bool> {
+fn is_idle(loaded: &Loaded, aggregate: &Aggregate, settings: &[SettingOfSweep], axis: usize) -> io::Result<bool> {
     let (mut first, mut pairs) = (BTreeMap::new(), Vec::new());
     for setting in &loaded.settings {
         let others = setting.values.iter().enumerate().filter(|(at, _)| *at != axis);
@@ -38,9 +40,13 @@ fn is_idle(loaded: &Loaded, aggregate: &Aggregate, axis: usize) -> io::Result<bo
             pairs.extend((other.setting != run.setting).then_some([other, run]));
         }
     }
-    // A ring without clients has no events, and what is measured may vary too.
+    // A ring without clients has no events, and neither has a step that inspects it, or expects something else.
+    let steps = |run: &RunSummary| &settings[run.setting as usize].script;
+    let expected = |run: &RunSummary| loaded.settings[run.setting as usize].spec.script.iter().map(|step| &step.expect);
     for [one, other] in &pairs {
-        if aggregate.whole_row(one)? != aggregate.whole_row(other)? {
+        let do_steps_differ =
+            steps(one) != steps(other) || one.broken_step != other.broken_step || !expected(one).eq(expected(other));
+        if do_steps_differ || aggregate.whole_row(one)? != aggregate.whole_row(other)? {
             return Ok(false);
         }
     }

@@ -15,6 +15,8 @@ use crate::measure::wording::{count, counted, list};
 const LISTED_MAX: usize = 8;
 /// The maximum number of settings that one notice names.
 const NAMED_MAX: usize = 3;
+/// A longer notice takes more than two lines of a screen, and so names fewer settings.
+const LETTERS_MAX: usize = 180;
 
 /// The notices of all settings of a sweep, grouped by topic.
 pub(super) struct SettingNotices {
@@ -133,6 +135,7 @@ impl SettingNotices {
             NoticeKind::IneffectiveFaults if self.idle_only_in_controls && !group.is_of_chosen => {
                 NoticeKind::OfOtherSettings
             }
+            NoticeKind::IdleField if !is_common(&group) && !group.is_of_chosen => NoticeKind::OfOtherSettings,
             kind if self.chosen.is_empty() || group.is_of_chosen || kind.weight() != Weight::Weakens => kind,
             _ => NoticeKind::OfOtherSettings,
         };
@@ -154,12 +157,17 @@ impl Group {
     fn sentence(&self, names: &[String], runs: &[usize]) -> String {
         let mut named: Vec<&str> = self.settings.iter().map(|setting| names[*setting].as_str()).collect();
         named.dedup();
-        let mut parts = Vec::new();
-        parts.extend((self.settings.len() < names.len()).then(|| list(named, NAMED_MAX)));
         let of: usize = self.settings.iter().map(|setting| runs[*setting]).sum();
-        let some = self.runs.filter(|runs| *runs < of);
-        parts.extend(some.map(|runs| format!("{} of {}", count(runs as u64), counted(of, "run"))));
-        parts.extend(self.varies.then(|| "the numbers vary".to_string()));
-        if parts.is_empty() { self.notice.text.clone() } else { format!("{} ({})", self.notice.text, parts.join("; ")) }
+        let some =
+            self.runs.filter(|runs| *runs < of).map(|runs| format!("{} of {}", count(runs as u64), counted(of, "run")));
+        let naming = |most: usize| {
+            let settings = (self.settings.len() < names.len()).then(|| list(named.iter().copied(), most));
+            let parts = [settings, some.clone(), self.varies.then(|| "the numbers vary".into())];
+            match Vec::from_iter(parts.into_iter().flatten()).join("; ") {
+                parts if parts.is_empty() => self.notice.text.clone(),
+                parts => format!("{} ({parts})", self.notice.text),
+            }
+        };
+        (2..=NAMED_MAX).rev().map(naming).find(|text| text.len() <= LETTERS_MAX).unwrap_or_else(|| naming(1))
     }
 }

@@ -1,4 +1,4 @@
-//! The table that compares the settings of a sweep: which columns it has.
+//! The table of `--details` that compares the settings of a sweep: which columns it has.
 //!
 //! A column uses the same window and kind of average as the sentences around the table, so that their numbers agree.
 
@@ -6,9 +6,11 @@
 
 mod apart;
 pub(super) mod asked;
+mod mechanisms;
 mod varying;
 
 pub use apart::Place;
+pub(super) use mechanisms::mechanisms;
 
 use std::io;
 
@@ -56,7 +58,7 @@ record! {
         pub apart: Option<Place> [Sparse],
         /// Whether it is stored only for programs, because screens show another column in its place. Since format 9.
         pub is_hidden: bool [Sparse],
-        /// Whether it is a metric that the settings change. Headline and figures begin with such columns. Since format 12.
+        /// Whether it is a metric that the settings change. The details begin with such columns, and they get figures. Since format 12.
         pub leads: bool [Sparse],
         /// By setting.
         pub cells: Vec<StoredCell>,

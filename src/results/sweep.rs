@@ -7,10 +7,11 @@ use serde_json::{Map, json};
 
 use super::notices::SettingNotices;
 use super::numbers::write::{TidyTable, add_faults};
+use super::setup::Setup;
 use super::summary::expectation_words::{ExpectationWords, SeedValue};
 use super::summary::script;
 use super::{cases, settings_table};
-use super::{idle_axes, phases};
+use super::{idle_axes, outcomes, phases};
 use crate::campaign::advice::answer::Answer;
 use crate::campaign::advice::axes::{Contender, Role};
 use crate::campaign::advice::sampling::Sampling;
@@ -156,18 +157,7 @@ impl Sweep<'_> {
         let (loaded, Results { folded: aggregate, kept, judgements, frontier, advice, .. }) =
             (&self.campaign.loaded, self.results);
         let own = SettingNotices::collect(self.campaign, aggregate, advice.chosen())?;
-        let settings = loaded.settings.iter().zip(self.replication).zip(&advice.contenders);
-        let settings = settings.map(|((one, of), contender)| SettingOfSweep {
-            name: contender.name.clone(),
-            runs: kept.of_setting(one.number).len(),
-            script: script::of_setting(self.campaign, aggregate, one.number as usize),
-            ..setting(one, of)
-        });
-        let mut settings: Vec<SettingOfSweep> = settings.collect();
-        add_other_harms(&mut settings, aggregate)?;
-        if !loaded.shown.series.is_empty() {
-            add_faults(&mut settings, aggregate)?;
-        }
+        let settings = self.settings()?;
         let runs: Vec<usize> = settings.iter().map(|setting| setting.runs).collect();
         let violated = |run: &RunSummary| {
             Some(ViolatedStep { setting: run.setting, seed: run.seed, step: run.broken_step.clone()? })
@@ -187,6 +177,9 @@ impl Sweep<'_> {
             about: loaded.about.clone(),
             status: self.results.verdict(),
             level: Some(with_six_decimals(level(seeds.len()))),
+            setup: Some(Setup::new(loaded, &Vec::from_iter(loaded.settings.iter().map(|one| &one.spec)), &seeds)),
+            outcomes: outcomes::of_sweep(aggregate, &advice.pooled)?,
+            mechanisms: settings_table::mechanisms(loaded, aggregate, ranked)?,
             seeds,
             axes: loaded.base.sweep.axes.iter().map(axis).collect(),
             settings,
@@ -218,11 +211,27 @@ impl Sweep<'_> {
         };
         own.add_to(&mut summary, loaded.typed(self.notices), &short_names(&advice.contenders), &runs);
         summary.add_notices(self.results.typed_notices());
-        summary.add_notices(idle_axes::notices(loaded, aggregate)?);
+        summary.add_notices(idle_axes::notices(loaded, aggregate, &summary.settings)?);
         summary.set_frontier(frontier.clone());
         summary.withdraw_guarantees(&self.violated_properties()?);
         add_caveat(&mut summary);
         Ok(summary)
+    }
+
+    fn settings(&self) -> io::Result<Vec<SettingOfSweep>> {
+        let (loaded, Results { folded: aggregate, kept, advice, .. }) = (&self.campaign.loaded, self.results);
+        let settings = loaded.settings.iter().zip(self.replication).zip(&advice.contenders);
+        let mut settings = Vec::from_iter(settings.map(|((one, of), contender)| SettingOfSweep {
+            name: contender.name.clone(),
+            runs: kept.of_setting(one.number).len(),
+            script: script::of_setting(self.campaign, aggregate, one.number as usize),
+            ..setting(one, of)
+        }));
+        add_other_harms(&mut settings, aggregate)?;
+        if !loaded.shown.series.is_empty() {
+            add_faults(&mut settings, aggregate)?;
+        }
+        Ok(settings)
     }
 
     fn violated_properties(&self) -> io::Result<BTreeSet<(usize, Property)>> {

@@ -10,6 +10,7 @@ use std::sync::Arc;
 
 use super::journal::{self, Codec, Damage};
 use super::manifest::ManifestFile;
+use super::numbers::{Files, Numbers};
 use super::reader::{Row as Buckets, RunFiles, SweepFiles};
 use super::run_dir::StoredResults;
 use super::summary::expectation_kind::ExpectationSubject;
@@ -72,6 +73,14 @@ pub(super) fn run(run: &mut RunFiles) {
     if run.origin.format() < 7 {
         add_from_scenario(run);
     }
+    if run.origin.format() < 13 {
+        let numbers = Numbers::new(Files::Run(run));
+        let setup = with_scenario(&run.scenario, &run.origin, |_, loaded| {
+            let loaded = loaded.filter(|loaded| !numbers.has_chaos && loaded.settings.len() == 1)?;
+            Some(super::setup::Setup::new(&loaded, &[&loaded.settings[0].spec], &[run.values.seed]))
+        });
+        (run.values.outcomes, run.values.setup) = (numbers.outcomes().unwrap_or_default(), setup);
+    }
     run.values.withdraw_violated_guarantees();
 }
 
@@ -111,6 +120,16 @@ pub(super) fn sweep(sweep: &mut SweepFiles) {
     }
     if sweep.origin.format() < 11 {
         withdraw_violated_guarantees(sweep);
+    }
+    if sweep.origin.format() < 13 {
+        let setup = with_scenario(&sweep.scenario, &sweep.origin, |_, loaded| {
+            let loaded = loaded.filter(|loaded| loaded.settings.len() == sweep.values.settings.len())?;
+            let specs = Vec::from_iter(loaded.settings.iter().map(|setting| &setting.spec));
+            Some(super::setup::Setup::new(&loaded, &specs, &sweep.values.seeds))
+        });
+        // Without them a screen still has the harms of whole runs, and the stored latencies.
+        let outcomes = Numbers::new(Files::Sweep(sweep)).outcomes().unwrap_or_default();
+        (sweep.values.outcomes, sweep.values.setup) = (outcomes, setup);
     }
 }
 

@@ -15,6 +15,7 @@ use super::synonyms::nearest_by_words;
 use crate::check::Property;
 use crate::check::assumptions::Guarantee;
 use crate::check::expectation::{BoundKind, Comparison, Over, Within};
+use crate::cluster::notice::NoticeKind;
 use crate::measure::metrics::{Metric, Narrowing, Unit};
 use crate::measure::wording::counted;
 
@@ -386,7 +387,7 @@ None => "; docs/reference/properties.md lists all, such as no_lost_acknowledged_
                 let threats = setting.spec.threats();
                 let reason =
                     Vec::from_iter(property.threats().filter(|it| threats.has(*it)).map(|it| it.reason())).join("; ");
-                checker.cx.notice(format!("property {name} is asserted, but nothing guarantees it: {reason}"));
+                checker.cx.notice_of_kind(NoticeKind::Unguaranteed, &can_fail_notice(name, &reason));
             }
             Guarantee::Guaranteed => {}
         }
@@ -478,4 +479,11 @@ fn check_settings(checker: &mut Checker<'_>, expectation: &Expectation, settings
             format!("nothing to compare {} with: the other combination is skipped", describe(&named[0].values)),
         );
     }
+}
+
+pub(crate) const CAN_FAIL: &str = "can fail in this configuration";
+
+/// The notice for a property that is asserted without a guarantee.
+pub(crate) fn can_fail_notice(property: &str, reasons: &str) -> String {
+    format!("property {property} {CAN_FAIL}: {reasons}")
 }

@@ -47,6 +47,7 @@ pub(crate) mod show;
 pub mod source;
 pub mod spec;
 mod spelling;
+pub(crate) mod step_words;
 mod store_words;
 pub(crate) mod stores;
 pub(crate) mod story_file;

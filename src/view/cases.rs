@@ -3,7 +3,7 @@
 mod sentences;
 mod worst;
 
-pub(super) use worst::worst;
+pub(super) use worst::headline;
 
 use crate::measure::wording::{count, counted, significant};
 use crate::results::cases::{CaseRow, CaseTable, StaleReads};

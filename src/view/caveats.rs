@@ -1,14 +1,13 @@
 //! Groups the notices and assumptions of a run or a sweep by how much they affect its answer.
 
 use super::{ONE_WORKER, assumed_delays};
-use crate::campaign::advice::answer::Fit;
-use crate::campaign::harms::total::{Harm, few_seeds};
-use crate::campaign::harms::{CheckHarmKind, HarmKind, uncounted_losses};
+use crate::campaign::harms::total::few_seeds;
+use crate::campaign::harms::uncounted_losses;
 use crate::campaign::runs::notices::kind::{HasNotices, Notice, NoticeKind, Weight};
+use crate::campaign::runs::notices::load::{is_about_busy_disks, is_about_offered_load};
 use crate::check::Verdict;
 use crate::measure::Metric;
-use crate::measure::metrics::{Direction, Unit};
-use crate::results::summary::{SettingOfSweep, SummaryOfRun, SummaryOfSweep};
+use crate::results::summary::{SummaryOfRun, SummaryOfSweep};
 
 /// The most assumed delays that are named.
 const DELAYS_MAX: usize = 2;
@@ -17,10 +16,11 @@ const DELAYS_MAX: usize = 2;
 #[derive(Default)]
 pub(super) struct Caveats {
     pub voiding: Vec<String>,
-    /// The warnings of the answer, or else the warning that there are too few seeds.
+    /// The warnings of the answer.
     pub warnings: Vec<String>,
     /// Notices that weaken the answer. Gaps in the model come last, since they are long and common to many scenarios.
     pub weakening: Vec<String>,
+    /// What the line about what ran has in a few words.
     #[cfg_attr(not(feature = "cli"), expect(dead_code, reason = "a page names all assumed delays"))]
     pub assumed: Vec<String>,
     pub informing: Vec<Notice>,
@@ -42,25 +42,44 @@ impl Caveats {
     }
 
     pub fn of_sweep(sweep: &SummaryOfSweep) -> Caveats {
-        let of_answer = sweep.answer.iter().flat_map(|answer| answer.warnings.clone());
-        let warnings =
-            Vec::from_iter(losses_beside_a_pass(sweep).into_iter().chain(of_answer).chain(too_few_seeds(sweep)));
+        // The line about what ran has the seeds.
+        let of_seeds = Vec::from_iter(sweep.settings.iter().filter_map(|setting| few_seeds(setting.runs)));
+        let of_answer =
+            sweep.answer.iter().flat_map(|answer| answer.warnings.clone()).filter(|text| !of_seeds.contains(text));
+        let warnings = Vec::from_iter(losses_beside_a_pass(sweep).into_iter().chain(of_answer));
         let is_said = |notice: &Notice| match notice.kind {
             // Views list skipped settings from the summary's `skipped` field instead.
             NoticeKind::Skipped => true,
             // The table of cases already shows how far each case has recovered.
             NoticeKind::Unrecovered if sweep.has_cases() => true,
-            _ => warnings.contains(&notice.text),
+            _ => warnings.contains(&notice.text) || of_seeds.contains(&notice.text),
         };
-        let weighed = Caveats::from_notices(sweep.typed_notices().into_iter().filter(|notice| !is_said(notice)));
+        let (aside, others): (Vec<Notice>, Vec<Notice>) = (sweep.typed_notices().into_iter())
+            .filter(|notice| !is_said(notice))
+            .partition(|notice| is_beside_the_cases(sweep, notice));
+        let mut weighed = Caveats::from_notices(others.into_iter());
+        weighed.informing.extend(aside);
         Caveats { warnings, assumed: assumption_notices(&sweep.assumed_delays(), sweep.assumes_one_worker), ..weighed }
     }
 
     fn from_notices(notices: impl Iterator<Item = Notice>) -> Caveats {
         let (gaps, others): (Vec<Notice>, Vec<Notice>) = notices.partition(|notice| notice.kind == NoticeKind::Gap);
         let mut caveats = Caveats::default();
+        // One load explains busy disks. Of several loads, the notice about the disks is the summary.
+        let loads = others.iter().filter(|notice| is_about_offered_load(&notice.text)).count();
+        let has_summary =
+            others.iter().any(|notice| is_about_busy_disks(notice) && notice.kind == NoticeKind::Saturated);
+        let is_repeated = |notice: &Notice| match loads {
+            1 => is_about_busy_disks(notice),
+            _ => {
+                has_summary
+                    && (is_about_offered_load(&notice.text)
+                        || is_about_busy_disks(notice) && notice.kind != NoticeKind::Saturated)
+            }
+        };
         for notice in others.into_iter().chain(gaps) {
             match notice.kind.weight() {
+                _ if is_repeated(&notice) => caveats.informing.push(notice),
                 Weight::Voids => caveats.voiding.push(notice.text),
                 Weight::Informs => caveats.informing.push(notice),
                 _ => caveats.weakening.push(notice.text),
@@ -72,7 +91,7 @@ impl Caveats {
     /// All caveats that affect the answer.
     #[cfg(feature = "cli")]
     pub fn affecting_answer(&self) -> impl Iterator<Item = &String> {
-        [&self.voiding, &self.warnings, &self.weakening, &self.assumed].into_iter().flatten()
+        [&self.voiding, &self.warnings, &self.weakening].into_iter().flatten()
     }
 }
 
@@ -100,55 +119,10 @@ fn losses_beside_a_pass(sweep: &SummaryOfSweep) -> Option<String> {
     })
 }
 
-/// Warns that a harm may be absent only by chance. An answer that meets its bounds has its own warning, and the legend
-/// of a table of cases names the seeds.
-fn too_few_seeds(sweep: &SummaryOfSweep) -> Option<String> {
-    let is_met = sweep.answer.iter().any(|answer| answer.with(Fit::Meets).next().is_some());
-    // A scenario with `show` has no headline about absent harms, but a table or a grid may still show a zero.
-    let is_stated = |harm: &&Harm| {
-        !sweep.has_show
-            || sweep.columns.iter().all(|one| !one.asked)
-            || harm.kind == HarmKind::StaleReads
-                && sweep.settings.windows(2).any(|two| two[0].r != two[1].r)
-                && sweep.settings.windows(2).any(|two| two[0].w != two[1].w)
-    };
-    let unseen = sweep.harms.iter().filter(is_stated).filter(|harm| {
-        harm.total == 0 && sweep.settings.get(harm.setting).is_some_and(|one| !one.rules_out(harm.kind.in_catalogue()))
-    });
-    let passed = sweep.expect.iter().filter(|one| one.held == Verdict::Held).filter_map(|one| {
-        let (subject, setting) = (one.subject.as_ref()?, sweep.settings.get(one.setting)?);
-        let is_guaranteed = || {
-            setting.guarantees.iter().any(|own| own.guaranteed && Some(&*own.property) == subject.property.as_deref())
-        };
-        match &subject.metric {
-            Some(metric) => is_chance_zero(metric, one.value.number(), setting),
-            None => !subject.must_break && !is_guaranteed(),
-        }
-        .then_some(setting)
-    });
-    let asked = sweep.columns.iter().filter(|column| column.asked).flat_map(|column| {
-        sweep
-            .settings
-            .iter()
-            .zip(&column.cells)
-            .filter(|(setting, cell)| is_chance_zero(&column.of, cell.value, setting))
-            .map(|(setting, _)| setting)
-    });
-    let precise = sweep.settings.iter().filter(|_| sweep.precision.is_some());
-    let runs = unseen.map(|harm| harm.runs).chain(passed.chain(asked).chain(precise).map(|setting| setting.runs));
-    few_seeds(runs.min().filter(|runs| *runs > 1 && !is_met && !sweep.has_cases())?)
-}
-
-/// Whether a value says that a harm never happened although the configuration allows that harm.
-fn is_chance_zero(path: &str, value: Option<f64>, setting: &SettingOfSweep) -> bool {
-    let Some(metric) = Metric::from_path(path) else { return false };
-    let counts = |kind: &CheckHarmKind| {
-        kind.declaration().metric == metric || kind.declaration().related.as_ref() == Some(&metric)
-    };
-    let is_flawless = match (metric.direction(), metric.unit()) {
-        (Direction::HigherIsWorse, Unit::Count | Unit::Fraction) => value == Some(0.0),
-        (Direction::LowerIsWorse, Unit::Fraction) => value == Some(1.0),
-        _ => false,
-    };
-    is_flawless && !CheckHarmKind::ALL.into_iter().filter(counts).any(|kind| setting.rules_out(kind))
+/// The legend of a table of cases says that the counts of a sample are rough, and the table has no session guarantees. An
+/// expectation or a bound may be about either.
+fn is_beside_the_cases(sweep: &SummaryOfSweep, notice: &Notice) -> bool {
+    let is_only_a_table = sweep.has_cases() && sweep.expect.is_empty() && sweep.answer.is_none();
+    is_only_a_table
+        && ["sample: ", "violations of session guarantees"].iter().any(|start| notice.text.starts_with(start))
 }

@@ -10,6 +10,13 @@ pub(super) const ZERO_LABELS: [&str; 2] = ["none seen", "never"];
 pub(super) const UNSEEN: usize = 0;
 pub(super) const GUARANTEED: usize = 1;
 
+/// What a table says of its guaranteed zeros.
+#[cfg(feature = "cli")]
+pub(super) mod legend {
+    pub const GUARANTEED_CELL: &str = super::ZERO_LABELS[super::GUARANTEED];
+    pub const NEVER: &str = "never: the configuration rules it out";
+}
+
 pub(super) fn shelf(zero: Zero) -> usize {
     if zero == Zero::Guaranteed { GUARANTEED } else { UNSEEN }
 }

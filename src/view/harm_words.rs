@@ -15,12 +15,12 @@ pub(super) fn loss_causes(of: impl Fn(&Metric) -> Option<f64>) -> String {
     Vec::from_iter(causes.into_iter().map(|(_, cause)| lost_to(cause))).join(" or")
 }
 
-fn lost_to(cause: LossCause) -> &'static str {
+pub(super) fn lost_to(cause: LossCause) -> &'static str {
     match cause {
         LossCause::LastWriteWins => " under last write wins",
         LossCause::ClockCollision => " in a collision of vector clocks (`cluster.versioning=dotted` has none)",
         LossCause::Truncation => " with a truncated vector clock",
-        LossCause::StandInCrash => " with the disk of a stand-in",
+        LossCause::StandInCrash => " with the disk of the node that held the hint",
         LossCause::HintExpired => " with an expired hint",
         LossCause::DiskLoss => " with a disk",
         LossCause::Unflushed => " in a crash before the flush",

@@ -11,8 +11,8 @@ pub(crate) mod ci;
 mod compare_wording;
 pub mod figures;
 pub(crate) mod fit;
+mod form;
 mod harm_words;
-mod headline;
 mod html;
 #[cfg(feature = "cli")]
 pub(crate) mod import;

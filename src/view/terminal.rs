@@ -7,30 +7,34 @@ mod cases;
 mod changes;
 mod expectations;
 mod facts;
-pub(super) mod grid;
+mod grid;
 mod harms;
 mod headings;
 mod nines;
 mod notes;
 mod opening;
 mod operations;
-mod phases;
 mod reproduction;
 mod run;
 mod script;
 mod settings;
+mod sheet;
 mod sweep;
 
 use std::fmt::Write;
 
 use comfy_table::{CellAlignment, Table, presets};
+use unicode_width::UnicodeWidthStr;
 
 use crate::check::Verdict;
 use crate::measure::wording::counted;
+use crate::results::summary::script::ScriptLine;
 pub use changes::changes;
 pub use nines::nines;
 pub(crate) use reproduction::Reproduction;
+pub(super) use run::seen_in_run;
 pub use run::{replayed, run};
+pub(super) use sweep::seen_in_sweep;
 pub use sweep::sweep;
 
 pub(super) const BOLD: &str = "\u{1b}[1m";
@@ -40,7 +44,10 @@ const GREEN: &str = "\u{1b}[32m";
 const YELLOW: &str = "\u{1b}[33m";
 pub(super) const RESET: &str = "\u{1b}[0m";
 
-/// The remark for a scenario without expectations, which the HTML report uses too.
+/// Stands for a space at which a line is not broken.
+const NO_BREAK_SPACE: &str = "\u{1}";
+
+/// The remark for a scenario without expectations.
 const NOTHING_TESTED: &str = "the scenario has no expectations, so nothing was tested";
 
 /// How much is shown.
@@ -74,8 +81,13 @@ pub struct Title<'a> {
 /// The display width of a text, not counting ANSI styles.
 fn columns(text: &str) -> usize {
     let mut pieces = text.split('\u{1b}');
-    let first = pieces.next().map_or(0, |piece| piece.chars().count());
-    first + pieces.filter_map(|piece| piece.split_once('m')).map(|(_, rest)| rest.chars().count()).sum::<usize>()
+    let first = pieces.next().map_or(0, |piece| piece.width());
+    first + pieces.filter_map(|piece| piece.split_once('m')).map(|(_, rest)| rest.width()).sum::<usize>()
+}
+
+/// The blanks that a text lacks to be `width` columns wide. `format!` counts characters, of which some take two columns.
+fn padding(text: &str, width: usize) -> String {
+    " ".repeat(width.saturating_sub(columns(text)))
 }
 
 /// Wraps a text into lines of at most `width` columns.
@@ -147,9 +159,21 @@ pub(super) fn notices<'a>(out: &mut String, before: &str, all: impl Iterator<Ite
     }
 }
 
-/// The label of a step, such as `step p`. An unnamed step is already called `step-3`, and gets no prefix.
-fn step_label(name: &str) -> String {
-    if name.starts_with("step-") { name.to_string() } else { format!("step {name}") }
+/// What a sentence calls a step: `step p`, or for one without a name its action, or else its place in the script.
+fn step_label(name: &str, script: &[ScriptLine]) -> String {
+    let Some(number) = name.strip_prefix("step-") else { return format!("step {name}") };
+    script.iter().find(|line| line.step == name).map_or_else(|| format!("script.{number}"), |line| line.action.clone())
+}
+
+/// A screen without the blank lines that its omitted parts have left behind.
+fn without_gaps(text: &str) -> String {
+    let mut lines = Vec::from_iter(text.trim_matches('\n').lines());
+    lines.dedup_by(|next, last| next.is_empty() && last.is_empty());
+    lines.iter().map(|line| format!("{line}\n")).collect()
+}
+
+fn unstyled(text: &str) -> String {
+    [BOLD, DIM, RED, GREEN, YELLOW, RESET].iter().fold(text.into(), |text, style| text.replace(style, ""))
 }
 
 fn sign(verdict: Verdict) -> (&'static str, &'static str) {

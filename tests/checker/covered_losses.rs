@@ -20,7 +20,7 @@ fn harms_of(operations: &[&str]) -> [f64; 5] {
 
 #[test]
 fn one_tombstone_in_place_of_another_is_no_harm() {
-    run_text(&scenario_text("verdicts/only-deletes"), &[]).must_say("seed 1: No lost writes, failures or stale reads.");
+    run_text(&scenario_text("verdicts/only-deletes"), &[]).must_say("No failures, stale reads or lost writes.");
     assert_eq!(harms_of(&["delete A", "delete B", "get B", "put A", "get B"]), [0.0; 5]);
     // Only the put has no effect. The read returns what the last delete asks for.
     assert_eq!(harms_of(&["delete A", "put B", "delete B", "get B"]), [1.0, 1.0, 0.0, 0.0, 0.0]);
@@ -49,7 +49,7 @@ fn masked_writes_come_with_their_keys_and_qualify_a_bound_on_lost_writes() {
     let (folder, bound) = (copy_of(&["verdicts"]), r#"masked-history.json --set expect=["lost.writes=0"]"#);
     folder.exits("run masked-history.json -o plain", 0, &["901 masked writes of 1 key"]);
     for command in ["run", "sweep --seeds 1", "check --seeds 1"] {
-        let top = crate::common::first_lines(4, &folder.ok(&format!("{command} {bound}")));
+        let top = crate::common::one_line(&folder.ok(&format!("{command} {bound}")));
         assert!(top.contains("omits 901 lost writes") && top.contains("no_lost_acknowledged_writes"), "{top}");
     }
 }

@@ -448,12 +448,13 @@ fn expecting_an_unguaranteed_property_is_a_notice_and_an_impossible_one_an_error
         load(&Memory::new("x.json", &scenario), &set).map(|loaded| loaded.notices).map_err(|errors| errors.to_string())
     };
     let notices = read("regular", 2, "").expect("it may hold");
-    let noted = notices.iter().filter(|notice| notice.contains("nothing guarantees it: the quorum is sloppy")).count();
+    let noted =
+        notices.iter().filter(|notice| notice.contains("can fail in this configuration: the quorum is sloppy")).count();
     assert_eq!(noted, 1, "{notices:?}");
     let error = read("regular", 1, "").expect_err("R + W = N");
     assert!(error.contains("cannot hold: R + W is not greater than N"), "{error}");
     let notices = read("regular", 1, r#", "must": "break""#).expect("it may be asked to break");
-    assert!(notices.iter().all(|notice| !notice.contains("guarantees")), "{notices:?}");
+    assert!(notices.iter().all(|notice| !notice.contains("can fail")), "{notices:?}");
 }
 
 /// The files of a run: what never came about, the properties, the curve of divergence, the faults that had no effect.
@@ -494,7 +495,7 @@ fn result_files_record_properties_divergence_and_faults_without_effect() {
 
     let notices = summary["notices"].to_string();
     assert!(notices.contains("faults that had no effect: idle"), "{notices}");
-    assert!(notices.contains("property convergence is asserted, but nothing guarantees it"), "{notices}");
+    assert!(notices.contains("property convergence can fail in this configuration"), "{notices}");
     assert!(!shown.contains("✗ replicas_never_go_back"), "{shown}");
 
     // On A from 1 ms on; B loses it at 100 ms; nothing changes after that.

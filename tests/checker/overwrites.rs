@@ -90,7 +90,7 @@ fn no_lost_writes_is_guaranteed_only_without_updates_skew_ties_lamport_clocks_an
     let skew = r#"script=[{ "at": "0s", "skew": { "nodes": "n1", "by": "1s" } }]"#;
     let by_clients = "cluster.versioning.last_write_wins.clock=client";
     for set in [&[][..], &[skew, by_clients], &["network.duplicate=0.1", by_clients]] {
-        run_text(scenario, set).must_pass().must_not_say("nothing guarantees it");
+        assert!(!run_text(scenario, set).must_pass().details().contains("can fail in this configuration"));
     }
     for (set, why) in [
         ("clients.u.mix.update=1", "two updates"),
@@ -101,7 +101,8 @@ fn no_lost_writes_is_guaranteed_only_without_updates_skew_ties_lamport_clocks_an
         ("clients.u.retries=1", "a later timestamp"),
         ("network.duplicate=0.1", "a later timestamp"),
     ] {
-        run_text(scenario, &[set]).must_say("nothing guarantees it").must_say(why);
+        let details = run_text(scenario, &[set]).details();
+        assert!(details.contains("can fail in this configuration") && details.contains(why), "{details}");
     }
 }
 

@@ -132,7 +132,11 @@ fn the_table_shows_latency_in_the_window_that_is_compared() {
     assert!(sweep.settings()[1].metric("get.latency.p99").is_some_and(|whole_run| whole_run > 500.0));
     assert_eq!(frontier(&sweep).window, "before");
     assert_shows(&sweep, &["before any fault", "latency is compared before the first fault"]);
-    assert!(!screen(&sweep).contains(" 1,00"), "a timeout is in the table: {}", screen(&sweep));
+    assert!(
+        !screen(&sweep).replace("1,000 ops/s", "").contains(" 1,00"),
+        "a timeout is in the table: {}",
+        screen(&sweep)
+    );
 }
 
 #[test]
@@ -184,7 +188,7 @@ fn a_sweep_with_bounds_begins_with_the_cheapest_setting_that_meets_them() {
     assert_eq!(names(&sweep, Fit::Fails), ["N=3 R=1 W=1", "N=3 R=2 W=2"]);
     assert_eq!(sweep.status(), Status::Violated, "the status follows each run");
     assert!(screen(&sweep).starts_with(
-        "✗ slo, 3 settings, 20 seeds: 2 of 3 expectations violated in at least one setting. \
+        "✗ slo: 2 of 3 expectations violated in at least one setting \
          N=3 R=1 W=2 is the cheapest setting that meets all 3"
     ));
     assert_shows(&sweep, &["met when pooled, but violated in 3 of 20 runs", "is above 0.1%", "is above 20 ms"]);

@@ -74,7 +74,7 @@ fn the_progress_of_choose_assumes_that_one_setting_uses_the_whole_budget() {
 fn choose_tries_the_usual_quorums_and_adds_seeds_only_to_settings_that_may_still_win() {
     let place = quick();
     let says = "N=2 R=1 W=2 is the cheapest setting that meets both bounds; as cheap but not confirmed: N=2 R=2 W=1";
-    place.exits(FRESH, 0, &[says, "get.latency.p50 < 9 ms", "stale.reads = 0", "results in results/quick/choose"]);
+    place.exits(FRESH, 0, &[says, "get.latency.p50 < 9 ms", "stale.reads = 0", "report results/quick/choose"]);
     let results = opened(&place, "results/quick/choose");
     let answer = results.answer().expect("it was chosen");
     let seeds = |fit| answer.with(fit).map(|setting| setting.seeds).collect::<Vec<_>>();
@@ -100,7 +100,7 @@ fn choose_tries_the_usual_quorums_and_adds_seeds_only_to_settings_that_may_still
 #[test]
 fn the_status_of_choose_says_whether_some_setting_meets_the_bounds() {
     let place = quick();
-    place.exits("choose quick.json -o own --details", 1, &["No setting meets the bound", "5 seeds each", "get.count"]);
+    place.exits("choose quick.json -o own --details", 1, &["No setting meets the bound", "× 5 seeds", "get.count"]);
     // No 600 gets can show that under one in a thousand is slow.
     place.exits(
         "choose quick.json --require get.latency.p999<1s --budget 6 -o few",
@@ -110,7 +110,7 @@ fn the_status_of_choose_says_whether_some_setting_meets_the_bounds() {
     place.exits(
         "choose quick.json --require recovery.time<1s -o none --details",
         3,
-        &["5 seeds each", "recovery.time: no data"],
+        &["× 5 seeds", "recovery.time: no data"],
     );
     place.exits(
         "choose quick.json --require regular --budget 5 -o regular",
@@ -196,7 +196,7 @@ fn a_finished_sweep_takes_more_seeds_without_running_the_old_ones_again() {
         place.refused(&format!("{sweep} {other} -o out"), 4, "--force");
     }
     assert!(!place.exits(&format!("{sweep} --seeds 1..10 -o whole --force"), 0, &[]).contains("taken from"));
-    place.exits(&format!("{sweep} --precision 50% -o out"), 0, &["18 runs were taken", "2 settings, 40 seeds:"]);
+    place.exits(&format!("{sweep} --precision 50% -o out"), 0, &["18 runs were taken", "2 settings × 40 seeds"]);
     place.write("whole/journal.jsonl", place.read("whole/journal.jsonl").replacen("\"seed\":2", "\"seed\":3", 1));
     place.refused(&format!("{sweep} --seeds 1..11 -o whole"), 4, "--force");
 }

@@ -30,8 +30,8 @@ const DISKS: &str = r#"{ "version": 1, "about": "Slow disks make slow reads.", "
 #[test]
 fn the_screen_begins_with_the_description_and_shows_measured_and_expected_values() {
     let folder = folder(&[("a.json", DISKS)]);
-    let parts =
-        ["passed. Slow disks make slow reads.", "0 1ms 5 1 6ms 10 2 46ms 50", "disk=46ms / 1ms 10 expected 9 ± 2"];
+    let parts = ["passed Slow disks make slow reads.", "1ms 5 6ms 10 46ms 50"];
+    folder.exits("run a.json -o out --details", 0, &["disk=46ms / 1ms 10 expected 9 ± 2"]);
     let said = folder.exits("run a.json -o out", 0, &parts);
     folder.ok("plot out");
     for text in [said, folder.read("figures/scorecard.svg")] {
@@ -59,13 +59,13 @@ fn lost_writes_are_shown_with_their_cause_and_tied_settings_as_tied() {
     let folder = folder(&[]);
     let parts = [
         "in a collision of vector clocks",
-        "tied for worst, with 50% lost writes: versions=vector_clock, versions=context_plus_one",
+        "Lost writes: 1 with versions=vector_clock, 1 with versions=context_plus_one",
     ];
     folder.exits("run ce-6-same-coordinator -o out", 0, &parts);
     folder.ok("plot out --figure lost-writes");
     assert!(folder.read("figures/lost-writes.svg").contains("2 are tied"));
     assert_example("buffer-lost", &["in a crash before the flush"], &[]);
-    assert_example("trace-replay", &[], &["lost"]);
+    assert_example("trace-replay", &[], &["were lost"]);
 }
 
 #[test]
@@ -73,7 +73,7 @@ fn a_large_two_axis_sweep_is_a_grid_and_ring_metrics_ask_for_no_more_seeds() {
     assert_example(
         "figure-8 --seeds 2 --set expect=null",
         &["per_node strategy=one strategy=two strategy=three", " 1024 "],
-        &["Only 2 seeds", "more settings"],
+        &["more settings"],
     );
     assert_example("quorum-choice --seeds 1 --set expect=null", &["N=3 quorum=strict", "N=5 quorum=strict"], &[]);
 }
@@ -140,7 +140,7 @@ const HARM_WORDS: [(&str, &[&str]); 11] = [
     ("unreachable.writes", &["unreachable", "only on nodes"]),
     ("lost.items", &["lost items", "merge"]),
     ("stale.reads", &["were stale", "was stale", "stale read"]),
-    ("session.read_your_writes.violations", &["missed a write of the same client"]),
+    ("session.read_your_writes.violations", &["read-your-writes"]),
     ("resurrected.items", &["came back"]),
     ("divergent_keys.lasting", &["differed between replicas"]),
     ("ops.failures.timeout", &["operations failed", "failed operation"]),
@@ -163,7 +163,7 @@ fn every_anomaly_and_warning_is_printed_with_and_without_a_show_section() {
         folder.run("run plain.json -o one");
         let summary = folder.json("one/summary.json");
         let informs = |text| {
-            ["remark", "partial_quorum"]
+            ["remark", "partial_quorum", "assumption", "unguaranteed", "unnoticed", "few_ineffective_faults"]
                 .iter()
                 .any(|kind| summary["notice_kinds"][kind].as_array().is_some_and(|all| all.contains(text)))
         };
@@ -178,11 +178,8 @@ fn every_anomaly_and_warning_is_printed_with_and_without_a_show_section() {
             }
             for notice in summary["notices"].as_array().unwrap().iter().filter(|text| !informs(text)) {
                 let start = String::from_iter(notice.as_str().unwrap().chars().take(25));
-                assert!(
-                    said.contains(&start) || said.contains("more warnings with --details"),
-                    "{notice} in {command}: {said}"
-                );
-                warnings += usize::from(said.contains(&start));
+                assert!(said.contains(&start), "{notice} in {command}: {said}");
+                warnings += 1;
             }
         }
     }

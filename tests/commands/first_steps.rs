@@ -5,10 +5,10 @@ use crate::common::{copy_of, first_lines, folder, read, text};
 #[test]
 fn failures_from_lost_packets_name_their_cause_and_its_remedy() {
     let (folder, remedy) = (copy_of(&["first"]), r#"network.connections={"recovers_losses":true}"#);
-    folder.exits("run packet-loss.json", 0, &["operations failed", "loses messages", remedy]);
+    folder.exits("run packet-loss.json", 0, &["Failures: ", "lost messages", remedy]);
     folder.exits("sweep packet-loss.json --seeds 2", 0, &[remedy]);
     let mended = folder.exits(&format!("run packet-loss.json --set {remedy}"), 0, &[]);
-    assert!(!mended.contains("operations failed") && !mended.contains("loses messages"), "{mended}");
+    assert!(!mended.contains("Failures: ") && !mended.contains("lost messages"), "{mended}");
 }
 
 #[test]

@@ -133,7 +133,7 @@ fn run_and_sweep_print_the_number_of_keys_still_divergent_at_the_end() {
     place.exits(
         "sweep a.json --seeds 1..1",
         0,
-        &[&format!("{keys} keys differed between replicas at the end, over 1 run.")],
+        &[&format!("In 1 run, {keys} keys differed between replicas at the end.")],
     );
 }
 
@@ -198,7 +198,11 @@ fn compare_and_check_report_the_cart_items_lost_by_merging_to_the_newest_sibling
 #[ignore = "slow"]
 fn a_guarantee_of_no_stale_reads_warns_if_writes_can_still_be_lost() {
     const CAVEAT: &str = "a read that misses a lost write does not count as stale";
-    with("never-script").exits("run a.json", 1, &["1 read missed a write of the same client", CAVEAT]);
+    with("never-script").exits(
+        "run a.json",
+        1,
+        &["1 read-your-writes violation occurred", "1 acknowledged write (50%) was lost"],
+    );
     let choose = "choose a.json --set cluster.replication.n=3 --require stale.reads=0";
     with("never").exits(choose, 0, &["by a guarantee", "writes can still be lost", CAVEAT]);
     let safe = with("never").exits(&format!("{choose} --set cluster.versioning=dotted"), 0, &["by a guarantee"]);

@@ -75,7 +75,7 @@ fn the_ci_workflow_reports_a_missing_baseline_scenario_and_passes() {
 fn a_report_without_expectations_has_no_check_mark() {
     let folder = folder(&[("s.json", SCENARIO)]);
     assert!(folder.ok("run s.json --format markdown").starts_with("### ✅"));
-    assert!(folder.ok("run s.json --format markdown --set expect=null -o untested").starts_with("### s: "));
+    assert!(folder.ok("run s.json --format markdown --set expect=null -o untested").starts_with("### s\n"));
 }
 
 #[test]

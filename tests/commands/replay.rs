@@ -31,7 +31,7 @@ fn a_run_replays_to_its_digest_after_its_originals_are_deleted() {
     let set = r#"--set cluster.replication.r=3 --set cluster.replication={"w":3} --set cluster.replication.r=1"#;
     let place = published(project(), &format!("run in/study/a.jsonc --seed 7 {set}"));
     let summary = place.json("paper/summary.json");
-    place.exits("replay paper", 0, &[SAME, "a, seed 7", summary["digest"].as_str().unwrap()]);
+    place.exits("replay paper", 0, &[SAME, "a: 3 nodes", "seed 7", summary["digest"].as_str().unwrap()]);
     place.exits("replay paper --verify", 0, &["two processes"]);
     place.exits("report paper --playback", 0, &["playback.html"]);
     place.refused("replay paper --seed 1", 2, "no run with seed 1 in this setting; its seeds: 7");
@@ -184,7 +184,7 @@ fn a_run_shrinks_and_traces_after_its_originals_are_deleted() {
 fn replay_prefers_a_results_directory_to_an_example_of_the_same_name() {
     let place = folder(&[("smallest/notes.txt", "")]);
     place.ok("run smallest --set duration=100ms -o chaos");
-    place.exits("replay chaos", 0, &[SAME, "smallest, seed 1"]);
+    place.exits("replay chaos", 0, &[SAME, "smallest: 5 nodes"]);
     assert!(!place.ok("replay smallest").contains(SAME), "a directory without results hides no example");
 }
 

@@ -501,7 +501,7 @@ fn the_summary_names_the_settings_on_the_pareto_frontier() {
     assert_eq!(frontier["best"], json(b"[0, 1, 2]"), "{frontier}");
     assert!(summary["statements"][0].as_str().expect("a sentence").starts_with("On the frontier: all settings"));
     assert!(place.ok("report out --text --details").contains("On the frontier: all settings"));
-    for text in ["skipped n=1, w=2, r=1", "pooled over 12 seeds"] {
+    for text in ["skipped n=1, w=2, r=1", "12 seeds combined"] {
         assert!(printed.contains(text), "{printed}");
     }
 }

@@ -208,7 +208,7 @@ fn a_trace_shows_messages_held_by_a_pause_and_lost_in_a_crash() {
 #[test]
 fn a_run_is_replayed_and_its_digest_compared() {
     let (status, out, said) = run_in_root(&["replay", CE3]);
-    assert!(out.contains("✓") && out.contains("1 read (50%) was stale"), "{out}{said}");
+    assert!(out.contains("✓") && out.contains("in 4 ms, stale"), "{out}{said}");
     let digest = out.lines().find_map(|line| line.strip_prefix("digest ")).expect("it names the run").to_string();
     assert!(matches!(status, 0 | 3), "as a run of it: {said}");
     let (status, ..) = run_in_root(&["replay", CE3, "--expect-digest", &digest]);

@@ -20,7 +20,7 @@ fn a_property_that_the_workload_cannot_test_is_not_called_passed() {
         assert!(first.contains("not tested") && !screen.to_lowercase().contains("passed"), "{screen}");
     }
     let screen = folder.ok("run never-tested.json --set clients.writers.mix.get=1 --set cluster.replication.w=3");
-    assert!(screen.contains("1 of 1 expectation passed") && !screen.contains("not tested"), "{screen}");
+    assert!(screen.contains("was not violated in 1 run") && !screen.contains("not tested"), "{screen}");
 }
 
 #[test]

@@ -34,6 +34,11 @@ impl Invocation {
         self.summary()["metrics"][column].as_f64().unwrap_or_else(|| panic!("no {column}: {}", self.screen))
     }
 
+    /// What `--details` prints of its results.
+    pub fn details(&self) -> String {
+        one_line(&self.folder.ok("report out --text --details"))
+    }
+
     #[track_caller]
     pub fn must_say(&self, words: &str) -> &Invocation {
         assert!(self.screen.contains(words), "no {words:?} in: {}", self.screen);

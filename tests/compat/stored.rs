@@ -300,7 +300,7 @@ fn released_shards_keep_their_verdicts_whatever_line_ends_the_scenario_has() {
     let folder = Folder::of("1b82a3f/properties");
     folder.write("lf.json", folder.read("crlf.json").replace("\r\n", "\n"));
     for file in ["crlf.json", "lf.json"] {
-        let says = ["read_your_writes was violated", "do not record their data files"];
+        let says = ["read_your_writes: violated", "do not record their data files"];
         folder.exits(&format!("merge {file} shard-1-of-1 -o merged"), 1, &says);
         // That release marked only the first run of a setting that violates the property.
         let mut runs = folder.table("runs.csv");

@@ -12,16 +12,16 @@ fn concurrent_writes_become_siblings_and_version_1_names_the_remedy() {
     let run =
         r#"run minimal.json --set duration=5s --set clients.users.count=50 --set clients.users.mix={"get":1,"put":1}"#;
     folder.exits(run, 0, &["were lost", "cluster.versioning=dotted"]);
-    folder.exits(&format!("{run} --set version=2"), 0, &["No lost writes", "siblings", "per read"]);
-    folder.exits("sweep grid.json", 0, &["Lost writes in", "dotted"]);
-    folder.exits("sweep grid.json --set version=2", 0, &["No lost writes"]);
+    folder.exits(&format!("{run} --set version=2"), 0, &["or lost writes", "siblings", "per read"]);
+    folder.exits("sweep grid.json", 0, &["Writes were lost", "dotted"]);
+    folder.exits("sweep grid.json --set version=2", 0, &["or lost writes"]);
 }
 
 #[test]
 fn a_healthy_cluster_over_a_wan_has_no_stale_reads() {
     let folder = copy_of(&["first"]);
-    folder.exits("run wan.json", 0, &["(1.46%) were stale"]);
-    folder.exits("run wan.json --set version=2", 0, &["failures or stale reads", "peer_timeout is 300ms"]);
+    folder.exits("run wan.json", 0, &[" 1.46% "]);
+    folder.exits("run wan.json --set version=2", 0, &["No failures, stale reads", "peer_timeout is 300ms"]);
 }
 
 #[test]

@@ -49,7 +49,8 @@ fn a_skew_within_one_tick_changes_no_timestamp() {
     let steps = r#"{ "at": "0s", "skew": { "nodes": "A", "by": "100ms" } },
         { "at": "500ms", "client": "c", "put": { "key": "K", "value": "a", "via": "A" } },
         { "at": "950ms", "client": "c", "put": { "key": "K", "value": "b", "via": "A" } }"#;
-    run_text(&three_owners(steps), &["cluster.versioning.last_write_wins.tick=1s"]).must_say("changed 1 timestamp");
+    let details = run_text(&three_owners(steps), &["cluster.versioning.last_write_wins.tick=1s"]).details();
+    assert!(details.contains("changed 1 timestamp"), "{details}");
 }
 
 #[test]

@@ -249,6 +249,7 @@ const SPELLINGS: &[(&str, &[&str])] = &[
         &[
             "scenario/build",
             "scenario/rules/timeline.rs",
+            "scenario/step_words.rs",
             "scenario/memory_estimate/load.rs",
             "campaign/shrink",
             "campaign/fit",
@@ -333,7 +334,13 @@ const STORED: &[&str] = &[
     "results::region_timelines::",
     "results::error::",
     "results::command::replay",
+    "campaign::runs::notices::load::{is_about",
+    "check::query::REGION",
+    "scenario::expectations::{CAN_FAIL",
+    "view) ",
+    "results::outcomes::",
     "results::overview::",
+    "results::setup::Setup",
     "results::phases::",
     "results::provenance::program",
     "results::reader::",
@@ -353,10 +360,10 @@ const STORED: &[&str] = &[
 #[test]
 fn the_views_of_runs_and_sweeps_get_only_stored_results() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/view");
-    let mut files =
-        vec![root.join("terminal.rs"), root.join("cases.rs"), root.join("headline.rs"), root.join("caveats.rs")];
-    files
-        .extend(["terminal", "cases", "page", "figures"].iter().flat_map(|folder| rust_files_below(root.join(folder))));
+    let mut files = vec![root.join("terminal.rs"), root.join("cases.rs"), root.join("caveats.rs")];
+    files.extend(
+        ["terminal", "form", "cases", "page", "figures"].iter().flat_map(|folder| rust_files_below(root.join(folder))),
+    );
     // `nines` makes no runs.
     files.retain(|file| !file.to_string_lossy().contains("nines"));
     assert!(files.len() > 20, "the test reads the views: {} files found", files.len());

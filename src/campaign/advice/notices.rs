@@ -7,7 +7,7 @@ use crate::campaign::advice::answer::{Fit, SettingFit};
 use crate::campaign::advice::cases::candidates;
 use crate::campaign::aggregate::Aggregate;
 use crate::campaign::runs::notices::kind::{Notice, NoticeKind};
-use crate::campaign::runs::notices::load::{QUEUEING, RESOURCES, STRAINED, whole_percent};
+use crate::campaign::runs::notices::load::{RESOURCES, STRAINED, saturation, whole_percent};
 use crate::measure::Metric;
 use crate::scenario::sweep::describe;
 use crate::scenario::{Loaded, Setting};
@@ -30,19 +30,16 @@ pub(crate) fn of_settings(loaded: &Loaded, aggregate: &Aggregate, advice: &mut A
         let (share, worst) = strained.iter().max_by(|a, b| a.0.total_cmp(&b.0))?;
         let setting =
             if worst.values.is_empty() { String::new() } else { format!(" with {}", describe(&worst.values)) };
-        let others = match strained.len() {
-            1 => String::new(),
-            all => format!(", and at least {} in {all} settings", whole_percent(STRAINED)),
-        };
-        Some(format!(
-            "the busiest {what} was in use {} of the time{setting}{others}: {QUEUEING}",
-            whole_percent(*share)
-        ))
+        let others = if strained.len() > 1 { format!(" and {} more", strained.len() - 1) } else { String::new() };
+        let up_to = if strained.len() > 1 { "up to " } else { "" };
+        let (busy, meaning) = (whole_percent(*share), saturation(what, *share));
+        Some(format!("the busiest {what} was in use {up_to}{busy} of the time{setting}{others}: {meaning}"))
     };
     let mut notices =
         Vec::from_iter(shares.into_iter().zip(RESOURCES).filter_map(notice).map(|text| Notice::new(kind, text)));
-    // With cases, the table of cases already reports this for each case.
-    let incomplete = if loaded.base.has_cases() { None } else { incomplete_changes(aggregate)? };
+    // The table of cases reports this for each case, and so do the notices of the runs, if these are stored.
+    let incomplete =
+        if loaded.base.has_cases() || aggregate.has_notices { None } else { incomplete_changes(aggregate)? };
     notices.extend(incomplete.map(|text| Notice::new(NoticeKind::Untested, text)));
     Ok(notices)
 }

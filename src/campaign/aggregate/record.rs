@@ -1,9 +1,9 @@
 //! The record that a finished run adds to a sweep: its summary, its row of numbers and its distributions.
 
-use crate::campaign::statistics::cell::{Gap, absence};
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::campaign::harms::HarmKind;
+use crate::campaign::statistics::cell::{Gap, absence};
 use crate::campaign::statistics::estimate::Events;
 use dynamo_sim_data::packed_run::{OUTCOMES, Values, pack_samples};
 use dynamo_sim_data::run_numbers::{add_missing, number, numbers};
@@ -303,12 +303,11 @@ fn pools(
         result.facts.keys().filter_map(|fact| if let Fact::ForBound(query) = fact { Some(query) } else { None });
     let asked = result.answers.keys().chain(bounded).filter_map(Percentile::from_query).map(|one| one.population);
     let mut slices = vec![("before", None), ("during", None), ("after", None)];
-    if config.region_names.len() > 1 && (config.by_region || config.region_totals) {
-        let window = if config.by_region || config.has_faults() { "during" } else { "all" };
-        slices.extend(config.region_names.iter().map(|region| (window, Some(format!("{REGION}{region}")))));
+    let has_regions = config.region_names.len() > 1 && (config.by_region || config.region_totals);
+    let regions = config.region_names.iter().filter(|_| has_regions).map(|region| format!("{REGION}{region}"));
+    for clients in regions.chain(groups.iter().map(|group| group.name.clone())) {
+        slices.extend(["all", "before", "during", "after"].map(|window| (window, Some(clients.clone()))));
     }
-    slices.extend(groups.iter().map(|group| ("during", Some(group.name.clone()))));
-    slices.extend(groups.iter().map(|group| (group.window.as_deref().unwrap_or("all"), Some(group.name.clone()))));
     // Whoever asks for the window of the only fault gets `during`, unless that has taken operations from `before`.
     let of_steps = config.windows.iter().zip(0..).filter(|(window, _)| matches!(window.span, WindowSpan::Step(_)));
     let during = config.windows.iter().position(|window| window.span == WindowSpan::During);
@@ -324,7 +323,12 @@ fn pools(
     });
     let headline = slices.into_iter().flat_map(|(window, client)| {
         let of = |op: OpClass| Population { client: client.clone(), ..Population::for_all_clients(op, Some(window)) };
-        [MetricOp::Get.into(), MetricOp::Put.into(), MetricOp::Update.into(), OpClass::MultiGet].map(of)
+        [MetricOp::Get, MetricOp::Put, MetricOp::Update, MetricOp::Delete]
+            .map(OpClass::from)
+            .into_iter()
+            .chain([OpClass::MultiGet])
+            .map(of)
+            .collect::<Vec<_>>()
     });
     let pool = |population: Population| {
         let scope = scope(config, &population.narrow())?;

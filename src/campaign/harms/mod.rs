@@ -114,7 +114,7 @@ harms! {
         among: Among::SuccessfulReads,
         ruled_out_by: Some(Property::ReadYourWrites), risk: "clients can miss their own writes",
         is_permanent: false, needs_settle: false, is_special_case: false,
-        sentence: ("read", "missed a write of the same client"),
+        sentence: ("read-your-writes violation", "occurred"),
     }
     /// Deleted keys and removed items that have reappeared.
     ReturningDeletes {

@@ -3,9 +3,11 @@
 pub use dynamo_sim_data::narration::names::{group_names, step_name};
 
 use crate::check::expectation::Narrow;
-use crate::cluster::config::RunConfig;
+use crate::cluster::config::{Action, Fault, RunConfig, When};
 use crate::kernel::ids::{GroupId, NodeId};
 use crate::measure::Scope;
+use crate::measure::wording::instant;
+use dynamo_sim_data::narration::names::Names;
 
 pub(crate) use crate::check::query::REGION;
 
@@ -13,6 +15,36 @@ pub(crate) use crate::check::query::REGION;
 /// clients in no region.
 pub(crate) fn clients_in(config: &RunConfig, region: usize) -> GroupId {
     GroupId((config.groups.len() + config.scripted.len() + region) as u16)
+}
+
+/// Whether this is the name that results give to a step without one.
+pub(crate) fn is_unnamed(step: &str) -> bool {
+    step.strip_prefix("step-").is_some_and(|number| number.parse::<u32>().is_ok())
+}
+
+/// What a sentence calls a step: its name, or words such as `the crash of n2`.
+pub(crate) fn step_words(config: &RunConfig, number: u32) -> String {
+    let (name, names) = (step_name(config, number), Names { config });
+    let Some(step) = config.steps.get(number as usize).filter(|_| is_unnamed(&name)) else { return name };
+    let at = if let When::At(at) = step.when { format!(" at {}", instant(at)) } else { String::new() };
+    match &step.action {
+        Action::Fault(fault) if (1..=3).contains(&fault.nodes().len()) && step.turn.is_none() => {
+            format!("the {} of {}", noun(fault), names.nodes(fault.nodes()))
+        }
+        Action::Fault(fault) => format!("the {}{at}", noun(fault)),
+        _ => format!("script.{number}"),
+    }
+}
+
+fn noun(fault: &Fault) -> &'static str {
+    match fault {
+        Fault::Slow { .. } => "slowdown",
+        Fault::DiskError { .. } => "disk error",
+        Fault::Skew { .. } => "clock skew",
+        Fault::Link { .. } => "bad link",
+        Fault::Load(_) => "change of the load",
+        other => other.name(),
+    }
 }
 
 /// Whether a word after `at` stands for a node: its name, its rack, its region, or `all`.

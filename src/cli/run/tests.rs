@@ -186,6 +186,8 @@ fn the_manifest_names_every_file_by_its_hash() {
         "notice_kinds",
         "guarantees",
         "overview",
+        "setup",
+        "outcomes",
     ];
     assert_eq!(fields, documented);
 }
@@ -323,16 +325,17 @@ fn the_text_summarizes_the_run() {
 }
 
 const GOLDEN: &str = "\
-✗ pair, seed 1: 1 of 3 expectations violated.
-One write, one read.
+✗ pair: 1 of 3 expectations violated
+  One write, one read.
+  3 nodes, N=3 R=2 W=2 sloppy, seed 1
+
+     0 ms  alice: put K = v1 via A → ok {A: 1} in 4 ms
+  ✓ 20 ms  bob: get K via A → v1 {A: 1} in 4 ms
 
        count  success  p50 ms  p99 ms  p99.9 ms  max ms
   get      1     100%       –       –         –       4
   put      1     100%       –       –         –       4
   – too few samples: p50 needs 20, p99 1,000, p99.9 10,000
-
-     0 ms  alice: put K = v1 via A → ok {A: 1} in 4 ms
-  ✓ 20 ms  bob: get K via A → v1 {A: 1} in 4 ms
 
   failed       0
   lost writes  0
@@ -340,6 +343,4 @@ One write, one read.
 
   ✗ get.count    1  expected > 1
   ✓ lost.writes  0  expected 0
-
-  note disk latency is not modelled
-";
+  note disk latency is not modelled";

@@ -67,15 +67,23 @@ pub enum NoticeKind {
     Remark,
     /// It gives the value of a default that depends on other fields.
     DerivedDefault,
+    /// The scenario asserts a property that its configuration does not guarantee.
+    Unguaranteed,
+    /// It names a default of the model, which the line about what ran has in a few words.
+    Assumption,
+    /// A field has no effect. In a sweep that is no mistake if it has one in other settings.
+    IdleField,
+    /// A resource was saturated for a time, but no client noticed.
+    Unnoticed,
 }
 
 /// What a notice does to the answer, which decides where it stands.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum Weight {
-    /// It stands in the first lines.
+    /// It is the first of the warnings.
     Voids,
-    /// It stands directly below the answer.
+    /// It is a warning.
     Weakens,
     /// It stands in the details.
     Informs,
@@ -87,8 +95,9 @@ impl NoticeKind {
         use NoticeKind::*;
         match self {
             Untested | IneffectiveFaults => Weight::Voids,
-            Unrecovered | Saturated | RoughRecovery | FewIneffectiveFaults | Gap | Other => Weight::Weakens,
-            Skipped | PartialQuorum | OfOtherSettings | Remark | DerivedDefault => Weight::Informs,
+            Unrecovered | Saturated | RoughRecovery | Gap | IdleField | Other => Weight::Weakens,
+            Skipped | PartialQuorum | OfOtherSettings | Remark | DerivedDefault | FewIneffectiveFaults
+            | Unguaranteed | Assumption | Unnoticed => Weight::Informs,
         }
     }
 }

@@ -95,7 +95,8 @@ pub(crate) struct Numbers<'a> {
     /// Whether the stored scenario can be run in place: it needs no data files, and has no comments, which a `.json`
     /// file must not have.
     is_self_contained: bool,
-    has_chaos: bool,
+    /// Whether the faults and settings of a single run were drawn, so that the stored scenario lacks them.
+    pub has_chaos: bool,
     pub rule: Rule,
     /// The numbers that [`Numbers::prepare`] has reduced, by setting.
     prepared: RefCell<BTreeMap<Query, Vec<Cell>>>,

@@ -15,6 +15,7 @@ use crate::measure::metrics::{HintCount, MetricOp};
 use crate::measure::{Metric, MetricValue};
 use crate::results::error::{Cause, StoredError};
 use crate::results::journal::{FINISHED, finished};
+use crate::results::outcomes::{Outcome, Sums};
 use crate::results::reader::SweepFiles;
 use crate::results::summary::{SummaryOfRun, Value};
 
@@ -22,6 +23,13 @@ use crate::results::summary::{SummaryOfRun, Value};
 type Visitor<'a> = dyn FnMut(usize, u64, &Row, &Distributions) + 'a;
 
 impl Numbers<'_> {
+    /// What the clients saw, for results from before format 13, which do not store it.
+    pub(in crate::results) fn outcomes(&self) -> Result<Vec<Outcome>, StoredError> {
+        let mut sums = Sums::default();
+        self.each_run(&mut |setting, _, row, latencies| sums.add_row(setting, row, latencies))?;
+        Ok(sums.finish())
+    }
+
     pub(super) fn each_run(&self, visit: &mut Visitor<'_>) -> Result<(), StoredError> {
         let columns = BTreeMap::from_iter(Metric::all().into_iter().map(|metric| (metric.column(), metric)));
         let corrected = |row| if self.manifest.format() < 12 { with_unfinished_times(row) } else { row };

@@ -71,7 +71,7 @@ pub(super) fn metrics(loaded: &Loaded, aggregate: &Aggregate, takes_any: bool) -
     let words = words_of_axes(loaded);
     let find = |is_enough: &dyn Fn(&Difference, bool) -> bool| {
         let of_family = |family: &Family| {
-            let is_of_an_axis = family.fields.split_whitespace().any(|field| words.contains(&field));
+            let is_of_an_axis = family.is_named_by(&words);
             let varies =
                 |metric: &Metric| differences.iter().any(|own| own.metric == *metric && is_enough(own, is_of_an_axis));
             family.each().find(varies).map(|metric| Varying { metric, is_of_an_axis, is_equal: false })
@@ -89,6 +89,21 @@ pub(super) fn metrics(loaded: &Loaded, aggregate: &Aggregate, takes_any: bool) -
     }
     sort::by_key(&mut found, |one| !one.is_of_an_axis);
     Ok(found)
+}
+
+/// For each mechanism that an axis sets: the first of its metrics that varies, or else the first that was measured.
+///
+/// # Errors
+/// The numbers of the runs cannot be read.
+pub(super) fn of_axes(loaded: &Loaded, aggregate: &Aggregate) -> io::Result<Vec<Metric>> {
+    let (words, measured, mut varying) = (words_of_axes(loaded), aggregate.metrics(), Vec::new());
+    let families = || FAMILIES.iter().filter(|family| family.is_named_by(&words));
+    let candidates = Vec::from_iter(families().flat_map(Family::each).filter(|metric| measured.contains(metric)));
+    aggregate.of_metrics(&candidates, |metric, numbers| {
+        varying.extend(Difference::of(metric, numbers).is_telling(true).then(|| metric.clone()));
+    })?;
+    let first_of = |family: &Family, some: &[Metric]| family.each().find(|metric| some.contains(metric));
+    Ok(families().filter_map(|family| first_of(family, &varying).or_else(|| first_of(family, &candidates))).collect())
 }
 
 /// How a metric differs between the settings.
@@ -121,6 +136,10 @@ impl Difference {
 }
 
 impl Family {
+    fn is_named_by(&self, words: &[&str]) -> bool {
+        self.fields.split_whitespace().any(|field| words.contains(&field))
+    }
+
     fn each(&self) -> impl Iterator<Item = Metric> {
         self.metrics.split_whitespace().map(|path| Metric::from_path(path).expect("it is a metric"))
     }

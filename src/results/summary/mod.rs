@@ -15,9 +15,11 @@ use serde_json::{Value as Json, json};
 
 use super::cases::CaseTable;
 use super::manifest::ManifestFile;
+use super::outcomes::Outcome;
 use super::overview::RunOverview;
 use super::phases::Phase;
 use super::settings_table::Column;
+use super::setup::Setup;
 use crate::campaign::Status;
 use crate::campaign::advice::answer::Answer;
 use crate::campaign::advice::frontier::Frontier;
@@ -102,6 +104,10 @@ record! {
         pub shaded: Vec<FaultSpan> [Sparse],
         /// The steps of a script with up to 15 operations. Since format 10.
         pub(crate) script: Vec<script::ScriptLine> [Sparse],
+        /// What ran, in words. Since format 13.
+        pub(crate) setup: Option<Setup> [Sparse],
+        /// What the clients saw, by phase and by group. Since format 13.
+        pub(crate) outcomes: Vec<Outcome> [Sparse],
     }
 }
 
@@ -231,7 +237,7 @@ record! {
         pub(crate) is_answer_hidden: bool [Sparse],
         /// If a precision was asked for.
         pub precision: Option<Precision> [Sparse],
-        /// The table that compares the settings, the most important column first.
+        /// The table of `--details`, with the columns that tell the settings apart first.
         pub columns: Vec<Column> [Sparse],
         /// Of gets and of puts, the highest percentile that each setting has the samples for. Since format 8.
         pub tail_latencies: Vec<Column> [Sparse],
@@ -260,6 +266,12 @@ record! {
         pub(crate) styles: Vec<String> [Sparse],
         /// Whether the scenario says with `show` what it is about. Since format 10.
         pub(crate) has_show: bool [Sparse],
+        /// What ran, in words. Since format 13.
+        pub(crate) setup: Option<Setup> [Sparse],
+        /// What the clients saw, by setting, by phase and by group. Since format 13.
+        pub(crate) outcomes: Vec<Outcome> [Sparse],
+        /// The number that ranks the settings, and one for each mechanism that an axis or a step names. Since format 13.
+        pub(crate) mechanisms: Vec<Column> [Sparse],
     }
 }
 
@@ -520,7 +532,6 @@ impl SummaryOfSweep {
     }
 
     /// What a setting is called.
-    #[cfg(feature = "cli")]
     pub(crate) fn name_of(&self, setting: usize) -> &str {
         self.settings.get(setting).map_or("", |setting| &setting.name)
     }

@@ -2,6 +2,7 @@
 
 use crate::campaign::runs::summaries::RunSummaries;
 use crate::campaign::verdicts::under_way;
+use crate::results::setup::Setup;
 use serde_json::Value as Json;
 
 use super::expectation_words::ExpectationWords;
@@ -135,6 +136,7 @@ pub(crate) fn of_campaign(
         origins: origins(&setting.spec),
         assumed_delays: assumed_delays(&setting.spec),
         assumes_one_worker: loaded.assumes_one_worker,
+        setup: Some(Setup::new(loaded, &[&setting.spec], &[run.seed])),
         ..of_run(&about, config, run)
     };
     let kept = RunSummaries::collect(&campaign.checks, [run.kept()]);
@@ -201,6 +203,8 @@ pub(crate) fn of_run(about: &RunDescription<'_>, config: &RunConfig, run: &RunRe
         figures: Vec::new(),
         styles: Vec::new(),
         has_show: false,
+        setup: None,
+        outcomes: crate::results::outcomes::of_run(config, measured),
         script: super::script::of_run(config, &run.end),
         shaded: if config.series.is_empty() && measured.end().moves.is_empty() {
             Vec::new()

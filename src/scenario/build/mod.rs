@@ -40,6 +40,9 @@ use crate::protocol::disk::DiskFate;
 use crate::ring::{Layout, Ring};
 use crate::scenario::input_error::InputError;
 
+pub(crate) const NO_FAILURES_WITHOUT_DURATION: &str =
+    "failures: a run without `duration` has none; `dynamo-sim nines` computes their risks without one";
+
 /// One run of one setting, ready to be simulated.
 #[derive(Clone, Debug)]
 pub struct Built {
@@ -134,9 +137,7 @@ fn with_failures(spec: &Spec, seed: u64, files: &Files) -> Result<Built, Vec<Str
         step.name = Some(format!("{class}-{}", counts.entry(class).and_modify(|count| *count += 1).or_insert(1)));
     }
     if spec.duration.is_none() {
-        built.notices.push(
-            "failures: a run without `duration` has none; `dynamo-sim nines` computes their risks without one".into(),
-        );
+        built.notices.push(NO_FAILURES_WITHOUT_DURATION.into());
     }
     Ok(built)
 }

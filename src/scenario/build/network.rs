@@ -7,6 +7,7 @@ use super::cluster::throughput;
 use crate::kernel::dist::Dist;
 use crate::kernel::time::Span;
 use crate::network::{Config, Delay, EndpointSet, LONGEST, LinkRule, Place, Site, Topology};
+use crate::protocol::config::WriteCoordinator;
 use crate::scenario::files::Files;
 use crate::scenario::scalars::duration_text;
 use crate::scenario::spec::{ClientGroup, Location, Spec};
@@ -85,6 +86,8 @@ impl Builder<'_> {
     /// Adds notices for surprising delays between regions: direct links that are slower than a detour, and round trips
     /// that exceed the peer timeout.
     pub(super) fn warn_of_region_delays(&mut self, network: &Config) {
+        /// A shorter round trip, as between zones, is of the size of other delays.
+        const FAR_NS: u64 = 10_000_000;
         if network.regions < 2 {
             return;
         }
@@ -106,8 +109,16 @@ impl Builder<'_> {
         let regions: BTreeSet<u32> = network.nodes.iter().map(|place| place.region).collect();
         let pairs = regions.iter().flat_map(|&from| regions.range(from + 1..).map(move |&to| (from, to)));
         let trips = pairs.map(|(from, to)| (map.mean_ns(from, to) + map.mean_ns(to, from), from, to));
+        let longest = trips.filter(|trip| trip.0 < LONGEST).max();
+        if let Some((trip, ..)) = longest.filter(|trip| trip.0 >= FAR_NS && self.forwards_writes_needlessly()) {
+            notices.push(format!(
+                "cluster.coordination.write_coordinator: \"any_of_list\" may forward a write to another region (up to {}), \
+                 although W needs none; use \"contacted\"",
+                time(trip)
+            ));
+        }
         if let Some(patience) = self.spec.cluster.coordination.peer_timeout.0
-            && let Some((trip, from, to)) = trips.filter(|trip| trip.0 < LONGEST).max()
+            && let Some((trip, from, to)) = longest
             && patience.0 <= trip
         {
             notices.push(format!(
@@ -120,6 +131,18 @@ impl Builder<'_> {
             ));
         }
         self.notices.extend(notices);
+    }
+
+    /// Whether a node that owns no copy forwards to any owner a write that one region could acknowledge.
+    fn forwards_writes_needlessly(&self) -> bool {
+        let (cluster, regions) = (&self.spec.cluster, self.name_table.regions.len() as u32);
+        let is_forwarded = |group: &crate::scenario::spec::ClientGroup| {
+            let (n, w) = (group.n.unwrap_or(cluster.replication.n), group.w.unwrap_or(cluster.replication.w));
+            let is_balanced = matches!(group.routing, crate::scenario::spec::Routing::LoadBalancer(_));
+            group.writes() && is_balanced && w <= n / regions && self.name_table.holders() > n as usize
+        };
+        cluster.coordination.write_coordinator == WriteCoordinator::AnyOfList
+            && self.spec.clients.iter().any(is_forwarded)
     }
 
     /// The rules that override the defaults for particular links, in the order of the file.

@@ -212,8 +212,8 @@ fn hints(rules: &mut Rules<'_>) {
     if !has_stand_ins && are_given {
         rules.notice(
             "cluster.hints",
-            "no hints are stored: a strict quorum has no stand-ins (with `cluster.replication.stand_in_acks` \"ignore\" \
-             they store hints that do not count towards W)",
+            "has no effect: a strict quorum has no stand-ins, so no hints are stored; `cluster.replication.stand_in_acks` \
+             \"ignore\" stores hints that do not count towards W",
         );
     } else if has_stand_ins
         && (are_given || are_needed)
@@ -343,7 +343,7 @@ fn periods_and_limits(rules: &mut Rules<'_>) {
     let still = DistSpec::Constant(Span::ZERO);
     let happens = !rules.spec.clients.is_empty() || !rules.spec.script.is_empty();
     if cluster.storage.read == still && cluster.storage.write == still && happens {
-        rules.cx.notice_of_kind(crate::cluster::notice::NoticeKind::Remark, "disk latency is not modelled");
+        rules.cx.notice_of_kind(crate::cluster::notice::NoticeKind::Assumption, "disk latency is not modelled");
     }
 }
 

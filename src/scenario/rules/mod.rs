@@ -25,6 +25,7 @@ use super::json::{Node, Value};
 use super::name_table::{NameTable, step_numbers};
 use super::names::{Select, Selector};
 use super::spec::Spec;
+use crate::cluster::notice::NoticeKind;
 use crate::kernel::time::Span;
 use crate::measure::wording::list;
 
@@ -76,11 +77,13 @@ impl Rules<'_> {
 
     /// Records a notice about a path.
     fn notice(&mut self, path: &str, message: impl AsRef<str>) {
-        self.cx.notice(format!("{path}: {}", message.as_ref()));
+        let kind =
+            if message.as_ref().starts_with("has no effect") { NoticeKind::IdleField } else { NoticeKind::Other };
+        self.cx.notice_of_kind(kind, &format!("{path}: {}", message.as_ref()));
     }
 
     fn partial_quorum(&mut self, path: &str, message: String) {
-        self.cx.notice_of_kind(crate::cluster::notice::NoticeKind::PartialQuorum, &format!("{path}: {message}"));
+        self.cx.notice_of_kind(NoticeKind::PartialQuorum, &format!("{path}: {message}"));
     }
 
     /// Reports an error if a count is 0.

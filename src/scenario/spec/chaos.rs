@@ -2,7 +2,7 @@
 
 use super::super::containers::Mechanism;
 use super::super::decode::object;
-use super::super::json::{Node, Origin};
+use super::super::json::{Node, Origin, Value};
 use super::super::names::Selector;
 use super::super::numbers::Fraction;
 use super::distribution::DistSpec;
@@ -49,16 +49,25 @@ impl Chaos {
     pub(crate) fn unnamed_classes(tree: &Node) -> Option<String> {
         let chaos = tree.get("chaos")?;
         let is_switched_on = |class: &&str| {
-            chaos
-                .get(class)
-                .is_some_and(|node| node.as_text() == Some("on") && matches!(node.origin, Origin::File { .. }))
+            chaos.get(class).is_some_and(|node| {
+                (node.as_text() == Some("on") || matches!(node.value, Value::Map(_)))
+                    && matches!(node.origin, Origin::File { .. })
+            })
         };
         Chaos::USUAL.iter().find(|class| is_switched_on(class))?;
         let unnamed = Vec::from_iter(Chaos::USUAL.into_iter().filter(|class| chaos.get(class).is_none()));
         let named = [&Chaos::USUAL[..], &Chaos::ON_REQUEST].concat().into_iter().filter(is_switched_on);
         let named = Vec::from_iter(named.map(|class| format!("{class:?}"))).join(", ");
-        (!unnamed.is_empty())
-            .then(|| format!("also on by default: {}; \"chaos\": [{named}] draws no others", unnamed.join(", ")))
+        // Whoever gives a class its fields may take them for a model of real failures.
+        let has_fields =
+            Chaos::USUAL.iter().any(|class| chaos.get(class).is_some_and(|it| matches!(it.value, Value::Map(_))));
+        let (field, rates) = match has_fields {
+            true => ("faults", ". For real rates of failure, use `failures` and `dynamo-sim nines`"),
+            false => ("chaos", ""),
+        };
+        (!unnamed.is_empty()).then(|| {
+            format!("also on by default: {}; \"{field}\": [{named}] draws no others{rates}", unnamed.join(", "))
+        })
     }
 
     /// The classes of faults that are enabled.

@@ -82,11 +82,13 @@ pub(super) fn legend(rows: &[NamedRow<'_>], noun: &str) -> String {
     let sampled = match sampled {
         0 => String::new(),
         1 if are_last => {
-            format!(" The last {noun} simulates a sample, so it has no latencies and misses brief failures.")
+            format!(
+                " The last {noun} simulates a sample, so it has rough counts and no latencies, and misses brief failures."
+            )
         }
         _ => {
             let which = if are_last { format!("The last {sampled} {noun}s") } else { "Rows without P99".into() };
-            format!(" {which} simulate a sample, so they have no latencies and miss brief failures.")
+            format!(" {which} simulate a sample, so they have rough counts and no latencies, and miss brief failures.")
         }
     };
     format!("Each cell is the worst region {seeds}. P99 is of answered operations, in the worst phase.{sampled}")

@@ -1,18 +1,41 @@
 //! The sentences above the table of cases, which name the worst case and its harms.
 
 use super::{EVENTS_FEW, rough_percent, sentences, time, two_digits};
-use crate::measure::wording::counted;
+use crate::campaign::harms::{CheckHarmKind, HarmKind};
+use crate::measure::wording::{capitalized, counted, share};
 use crate::results::cases::{CaseRow, CaseTable, StaleReads};
 use crate::results::summary::SummaryOfSweep;
 use crate::scenario::text::printable;
+use crate::view::place::place_words;
 
 /// The drill without a fault.
 const BASELINE: &str = "none";
 /// The smallest factor by which P99 must rise to be reported. A smaller rise may be noise.
 const RISE_MIN: f64 = 1.25;
 
+/// The worst case, and any permanent damage that the table has no column for; `None` without cases.
+pub(crate) fn headline(sweep: &SummaryOfSweep) -> Option<String> {
+    let kinds = CheckHarmKind::others().filter(|kind| kind.declaration().is_permanent && sweep.has_cases());
+    let damage = kinds.filter_map(|kind| {
+        let totals = sweep.settings.iter().filter_map(|one| Some((one, *one.other_harms.get(kind.key())?)));
+        let (worst, total) = totals.max_by_key(|(_, total)| *total)?;
+        Some(format!("In {} with {}, {}.", counted(worst.runs, "run"), worst.name, kind.sentence(total)))
+    });
+    worst(sweep).into_iter().chain(worst_group(sweep)).chain(damage).reduce(|all, next| format!("{all} {next}"))
+}
+
+/// The table has regions, which would hide a group of clients for which nothing works.
+fn worst_group(sweep: &SummaryOfSweep) -> Option<String> {
+    let columns =
+        sweep.columns.iter().filter(|column| column.of == HarmKind::FailedOperations.key() && sweep.has_cases());
+    let shares =
+        columns.flat_map(|column| column.cells.iter().filter_map(|cell| cell.value.zip(column.apart.as_ref())));
+    let (most, place) = shares.max_by(|a, b| a.0.total_cmp(&b.0))?;
+    Some(format!("{}, up to {} of operations fail.", capitalized(&place_words(place, "`").join(", ")), share(most)))
+}
+
 /// Describes the worst case, ranked by lost writes, then failures, stale reads and P99.
-pub(crate) fn worst(sweep: &SummaryOfSweep) -> Option<String> {
+fn worst(sweep: &SummaryOfSweep) -> Option<String> {
     let rows = || sweep.cases.iter().flat_map(|table| table.rows.iter().map(move |row| (table, row)));
     let has_faults = rows().any(|(_, row)| row.name != BASELINE);
     // `max` returns the last of equal items, so the order is reversed to get the first.

@@ -6,10 +6,13 @@ use crate::campaign::harms::CheckHarmKind;
 use crate::measure::wording::{count, counted};
 use crate::plot::table::Table;
 use crate::results::summary::{Summary, SummaryOfRun, SummaryOfSweep};
-use crate::view::cases::{CaseSheet, Selection};
+use crate::view::cases::{self, CaseSheet, Selection};
 use crate::view::caveats::Caveats;
-use crate::view::headline;
-use crate::view::terminal::grid::Grids;
+use crate::view::form::setup;
+use crate::view::terminal::{seen_in_run, seen_in_sweep};
+
+/// The columns of the table of what the clients saw.
+const WIDTH: usize = 100;
 
 /// The data from which the CI reports of a run or a sweep are written.
 pub(crate) struct Report<'a> {
@@ -41,7 +44,8 @@ impl Report<'_> {
 
     pub fn markdown(&self) -> String {
         let cases = self.cases();
-        let heading = format!("{}: {}", self.name, self.verdict(&cases));
+        let has_verdict = !cases.is_empty();
+        let heading = if has_verdict { format!("{}: {}", self.name, self.verdict(&cases)) } else { self.name.into() };
         let mut page = if self.is_untested(&cases) {
             Markdown::without_verdict(&heading)
         } else {
@@ -53,18 +57,12 @@ impl Report<'_> {
             page.paragraph(&answer.statement);
             page.list(answer.bounds.iter().map(|bound| &bound.text));
         }
-        let finding = match self.summary {
-            Summary::Run(run) => headline::of_run(run),
-            Summary::Sweep(sweep) => headline::of_sweep(sweep),
+        sweep.filter(|_| !self.is_choice).and_then(cases::headline).iter().for_each(|worst| page.paragraph(worst));
+        let (ran, seen) = match self.summary {
+            Summary::Run(run) => (setup::of_run(run), seen_in_run(run, WIDTH)),
+            Summary::Sweep(sweep) => (setup::of_sweep(sweep), seen_in_sweep(sweep, self.is_choice, WIDTH)),
         };
-        if !self.is_choice && !finding.is_empty() {
-            page.paragraph(&finding);
-        }
-        page.list(self.caveats().affecting_answer());
-        if !self.is_choice || self.status == Status::Failed {
-            page.problems(&cases);
-            page.code(&self.repeats.join("\n"));
-        }
+        page.paragraph(&ran.join("; "));
         let selection = if self.is_choice { Selection::WorstOfTheAnswer } else { Selection::Worst };
         let notes = match sweep.and_then(|sweep| CaseSheet::from_sweep(sweep, selection, usize::MAX)) {
             Some(sheet) => {
@@ -81,21 +79,15 @@ impl Report<'_> {
                 page.table(header, sheet.rows.into_iter().map(|(_, cells)| cells));
                 sheet.losses.into_iter().chain(sheet.findings).chain([sheet.legend, sheet.assumptions]).collect()
             }
-            // With a single setting, the first paragraph already lists all harms.
-            None if !self.is_choice && sweep.is_none_or(|sweep| sweep.settings.len() == 1) => Vec::new(),
-            None => match sweep
-                .filter(|_| !self.is_choice)
-                .and_then(|sweep| Grids::from_sweep(sweep, 100))
-                .filter(Grids::are_complete)
-            {
-                Some(grids) => {
-                    page.code(&format!("{}  {}", grids.text(), grids.legend()));
-                    Vec::new()
-                }
-                None => self.harms().into_iter().map(|(_, text)| text).collect(),
-            },
+            None => Vec::new(),
         };
         page.list(notes);
+        page.code(seen.trim_end());
+        if !self.is_choice || self.status == Status::Failed {
+            page.problems(&cases);
+            page.code(&self.repeats.join("\n"));
+        }
+        page.list(self.caveats().affecting_answer().cloned().chain((!has_verdict).then(|| self.verdict(&cases))));
         if !self.is_choice && sweep.is_some_and(|sweep| sweep.settings.len() > 1 && !sweep.has_cases()) {
             (self.table)().iter().for_each(|table| page.numbers(table));
         }

@@ -157,14 +157,18 @@ fn latency_criterion(settings: &Settings, drawn: &[&Setting], op: &str, topic: T
 }
 
 /// Makes a criterion from a column of the terminal's table, if that column is about `topic` and is narrowed to the
-/// window or clients where settings differ most.
+/// window or clients where settings differ most, or to faults that raise it.
 fn stored_column_criterion(
     settings: &Settings,
     drawn: &[&Setting],
     stored: &StoredColumn,
     topic: Topic,
 ) -> Option<Criterion> {
-    let place = place_words(stored.apart.as_ref()?, "\"").join(" ");
+    let place = match &stored.apart {
+        Some(place) => place_words(place, "\"").join(" "),
+        None if stored.narrowed == "in during" && !stored.is_hidden && !stored.asked => window_words("during"),
+        None => return None,
+    };
     let (detail, unit) = match (topic, Percentile::in_table(stored)) {
         (Topic::ReadLatency, Some(one @ Percentile { op: "get", .. }))
         | (Topic::WriteLatency, Some(one @ Percentile { op: "put", .. })) => {

@@ -180,9 +180,9 @@ pub fn expectation_figures(settings: &Settings, others: &[Drawing]) -> Vec<Figur
     figures
 }
 
-/// Puts the figures of the table's leading columns first, and makes those that are missing. The curves over R and W or over
-/// the load stay in front, since they already show what their axis changes.
-pub fn lead_with_what_varies(settings: &Settings, drawings: &mut Vec<Drawing>) {
+/// Adds figures of the first metrics that the settings change. The curves over R and W or over the load need none, since they
+/// show what their axis changes.
+pub fn add_what_varies(settings: &Settings, drawings: &mut Vec<Drawing>) {
     if !super::levels::groups(settings).is_empty()
         || drawings.iter().any(|one| one.caption().name == "throughput-latency")
     {
@@ -192,9 +192,11 @@ pub fn lead_with_what_varies(settings: &Settings, drawings: &mut Vec<Drawing>) {
     let queries = leading.filter_map(|column| column.query()).filter(|query| query.narrow == Default::default());
     let longest = longest_numeric_axis(settings);
     let figures = queries.filter_map(|query| of_column(settings, &query.metric.column(), longest.as_deref()));
+    // They follow the scorecard, which has what the clients saw.
+    let first = usize::from(drawings.first().is_some_and(|first| matches!(first, Drawing::Scorecard(_))));
     for (place, figure) in figures.take(LEADING_FIGURES_MAX).enumerate() {
         drawings.retain(|other| other.caption().name != figure.name);
-        drawings.insert(place, Drawing::Chart(figure));
+        drawings.insert(first + place, Drawing::Chart(figure));
     }
 }
 

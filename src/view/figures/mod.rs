@@ -43,7 +43,6 @@ pub use metric::against;
 pub(crate) use metric::custom_figure_hint;
 pub(crate) use request::{Request, value_on};
 pub(super) use settings::in_window;
-#[cfg(feature = "cli")]
 pub(super) use settings::overlaps;
 pub(crate) use sliced::sliced;
 pub(crate) use units::unit_size_on_axis;
@@ -150,7 +149,7 @@ pub(crate) fn requested(results: &Results, request: &Request) -> Vec<Drawing> {
             let mut drawings: Vec<Drawing> = makers.iter().flat_map(|(_, make)| make(&settings)).collect();
             if !sweep.values.has_cases() {
                 drawings.extend(metric::expectation_figures(&settings, &drawings).into_iter().map(Drawing::Chart));
-                metric::lead_with_what_varies(&settings, &mut drawings);
+                metric::add_what_varies(&settings, &mut drawings);
             }
             let mixed = levels::mixed_note(&settings).filter(|_| !levels::groups(&settings).is_empty());
             drawings.iter_mut().for_each(|drawing| drawing.notes_mut().extend(mixed.clone()));

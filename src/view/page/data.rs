@@ -11,7 +11,8 @@ use crate::results::summary::SummaryOfSweep;
 use crate::scenario::sweep::written_name;
 use crate::view::cases::{CaseSheet, Selection};
 use crate::view::caveats::Caveats;
-use crate::view::{ONE_WORKER, assumed_delays, headline};
+use crate::view::form::{self, Contents, Sheet};
+use crate::view::{ONE_WORKER, assumed_delays};
 
 /// The data of a page.
 ///
@@ -31,7 +32,8 @@ fn of_run(run: &RunFiles) -> Json {
         "title": format!("run of seed {}", run.values.seed),
         "about": run.values.about,
         "notices": notices(Caveats::of_run(&run.values)),
-        "headline": headline::of_run(&run.values),
+        "ran": form::setup::of_run(&run.values),
+        "seen": sheet(form::phases::of_run(&run.values, Contents::Usual)),
         "one_worker": run.values.assumes_one_worker.then_some(ONE_WORKER),
         "assumed_delays": assumed_delays(&run.values.assumed_delays, usize::MAX),
         "has_step_expectations": run.values.steps.iter().any(|step| step.held.is_some()),
@@ -56,7 +58,9 @@ fn of_sweep(sweep: &SweepFiles) -> Result<Json, StoredError> {
         "name": sweep.values.scenario,
         "title": "sweep",
         "about": sweep.values.about,
-        "headline": shown.answer.is_none().then(|| headline::of_sweep(&sweep.values)),
+        "headline": crate::view::cases::headline(&shown).filter(|_| shown.answer.is_none()),
+        "ran": form::setup::of_sweep(&shown),
+        "seen": seen_in_sweep(&shown, sweep.origin.is_choice()).map(sheet),
         "one_worker": sweep.values.assumes_one_worker.then_some(ONE_WORKER),
         "has_step_expectations": sweep.values.has_step_expectations,
         "assumed_delays": assumed_delays(&sweep.values.assumed_delays(), usize::MAX),
@@ -70,8 +74,32 @@ fn of_sweep(sweep: &SweepFiles) -> Result<Json, StoredError> {
     });
     // These large values are assigned separately, because `json!` would copy them.
     data["summary"] = shown.encode();
+    // The page has those of them that it shows, in words.
+    data["summary"].as_object_mut().map(|summary| summary.shift_remove("outcomes"));
     data["staleness"] = rows(&sweep.path.join("staleness.csv"), &sweep.staleness)?;
     Ok(data)
+}
+
+/// Of a choice, what the clients of its first setting saw. Cases have a table of their own.
+fn seen_in_sweep(sweep: &SummaryOfSweep, is_choice: bool) -> Option<Sheet> {
+    let first = sweep.answer.iter().flat_map(|answer| &answer.settings).next().map_or(0, |one| one.setting);
+    (!sweep.has_cases()).then(|| match sweep.settings.len() {
+        1 => form::phases::of_one_setting(sweep, 0, Contents::Usual),
+        _ if is_choice => Sheet {
+            labels: vec![sweep.name_of(first).into()],
+            ..form::phases::of_one_setting(sweep, first, Contents::Usual)
+        },
+        _ => form::settings::of_sweep(sweep, Contents::Usual),
+    })
+}
+
+fn sheet(Sheet { labels, rows, columns, rarer, findings, legend }: Sheet) -> Json {
+    let columns = columns.into_iter().chain(rarer.into_iter().map(|(column, _)| column)).map(|column| {
+        let name = format!("{} {}", column.subject, column.name.join(" "));
+        json!({ "phase": column.phase, "name": name.trim(), "cells": column.cells })
+    });
+    let (rows, columns) = (Vec::from_iter(rows.into_iter().map(|row| row.labels)), Vec::from_iter(columns));
+    json!({ "labels": labels, "rows": rows, "columns": columns, "findings": findings.join(" "), "legend": legend.join("; ") })
 }
 
 fn notices(Caveats { voiding, warnings, weakening, informing, .. }: Caveats) -> Json {

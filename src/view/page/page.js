@@ -4,8 +4,6 @@ const { summary, manifest } = DATA;
 const isSweep = DATA.kind === "sweep";
 const WORDS = { held: ["✓", "passed", "all expectations passed"], broken: ["✗", "violated", "an expectation was violated"], inconclusive: ["?", "inconclusive", "an expectation was inconclusive"] };
 
-const NOTHING_TESTED = "the scenario has no expectations, so nothing was tested";
-
 function mark(held) {
   const [sign, word] = held === true ? ["✓", "passed"] : held === false ? ["✗", "violated"] : ["?", "inconclusive"];
   return el("span", { class: `mark-${word}`, role: "img", "aria-label": word, title: word }, sign);
@@ -31,7 +29,7 @@ const marked = (one) => (isNotTested(one) ? null : one.held ?? null);
 function header(sweep) {
   const isUntested = summary.status === "held" && !summary.expect.length && !DATA.has_step_expectations;
   const lacksTest = summary.status === "held" && summary.expect.some(isNotTested);
-  const [sign, word, meaning] = isUntested ? ["–", "untested", NOTHING_TESTED] : lacksTest ? ["?", "not tested", "no run could have violated a property that an expectation names"] : WORDS[summary.status] || ["?", String(summary.status), ""];
+  const [sign, word, meaning] = lacksTest ? ["?", "not tested", "no run could have violated a property that an expectation names"] : WORDS[summary.status] || ["?", String(summary.status), ""];
   const facts = [];
   const fact = (name, value) => value !== undefined && value !== null && value !== "" && facts.push(el("div", {}, el("dt", {}, name), el("dd", {}, value)));
   if (DATA.cases && sweep.axes.length === 1) {
@@ -54,18 +52,42 @@ function header(sweep) {
   // A claim is about the scenario as it was written, and a violation may have refuted it.
   const claimLeads = summary.has_show && DATA.about && summary.status === "held" && !Object.keys(manifest.set || {}).length;
   fill(document.getElementById("head"), {}, [
-    el("p", { class: "kind" }, DATA.cases && sweep.axes.some((axis) => axis.cases && axis.name === "drill") ? "Drills" : isSweep ? "Sweep" : "Run", !(DATA.cases && isUntested) && el("span", { class: `status ${word}`, title: meaning }, isUntested ? meaning : `${sign} ${word}${sweep && sweep.answer && word === "violated" && manifest.sampling?.rule !== "choice" ? " in single runs" : ""}`)),
+    el("p", { class: "kind" }, DATA.cases && sweep.axes.some((axis) => axis.cases && axis.name === "drill") ? "Drills" : isSweep ? "Sweep" : "Run", !isUntested && el("span", { class: `status ${word}`, title: meaning }, `${sign} ${word}${sweep && sweep.answer && word === "violated" && manifest.sampling?.rule !== "choice" ? " in single runs" : ""}`)),
     el("h1", {}, DATA.name),
     claimLeads && el("p", { class: "statement" }, DATA.about),
     DATA.headline && el("p", { id: claimLeads ? "also" : "headline" }, withCode(DATA.headline)),
-    DATA.notices.warnings.map((text) => el("p", { class: "warning" }, withCode(`Warning: ${text}.`))),
     !claimLeads && DATA.about && el("p", { class: "lead" }, DATA.about),
-    el("dl", { class: "facts" }, facts),
+    el("div", { id: "ran" }, DATA.ran.map((text) => el("p", {}, withCode(text)))),
+    DATA.seen && seen(DATA.seen),
+    DATA.notices.warnings.map((text) => el("p", { class: "warning" }, withCode(`Warning: ${text}.`))),
     DATA.assumed_delays && el("p", { class: "warning", id: "assumed-delays" }, `${DATA.assumed_delays}.`),
     DATA.one_worker && el("p", { class: "warning", id: "one-worker" }, DATA.one_worker),
     DATA.notices.weakening.length > 0 && el("ul", { class: "notices" }, DATA.notices.weakening.map((text) => el("li", {}, withCode(text)))),
+    el("dl", { class: "facts" }, facts),
     DATA.omissions && el("p", { class: "hint", id: "omissions" }, DATA.omissions),
   ]);
+}
+
+/** What the clients saw, as the terminal has it. With many columns each phase gets a table, so that none is out of sight. */
+function seen({ labels, rows, columns, findings, legend }) {
+  const phases = [];
+  for (const column of columns) {
+    if (phases.length && phases[phases.length - 1][0].phase === column.phase) phases[phases.length - 1].push(column);
+    else phases.push([column]);
+  }
+  const table = (some) => {
+    const own = some.flat();
+    const above = ([{ phase }], span) => el(phase ? "th" : "td", { colspan: span, scope: phase && "colgroup" }, phase);
+    const head = el("thead", {},
+      own.some(({ phase }) => phase) && el("tr", {}, labels.map(() => el("td", {})), some.map((all) => above(all, all.length))),
+      el("tr", {}, labels.map((text) => el(text ? "th" : "td", { scope: text && "col" }, text)), own.map(({ name }) => el("th", { scope: "col", class: "number" }, name))));
+    const row = (names, at) => own.some(({ cells }) => cells[at]) && el("tr", {}, names.map((text) => el("th", { scope: "row" }, text)), own.map(({ cells }) => el("td", { class: "number" }, cells[at])));
+    return scroller(`What the clients saw${some.length < phases.length ? `: ${own[0].phase || "whole runs"}` : ""}`, el("table", {}, head, el("tbody", {}, rows.map(row))));
+  };
+  return el("div", { id: "seen" },
+    columns.length > 0 && el("div", { class: "tables" }, columns.length > 12 ? phases.map((one) => table([one])) : table(phases)),
+    columns.length > 0 && legend && el("p", { class: "hint" }, legend),
+    findings && el("p", { id: "findings" }, withCode(findings)));
 }
 
 function tileOf(label, value, form, note, metric) {
@@ -169,7 +191,7 @@ function keyNumbers() {
   tile("read repairs", "read_repair.writes");
   tile("siblings per read", "siblings.mean");
   tile("recovered after", "recovered.after_ms", `nodes are trusted and have their hints${stillMissing()}`);
-  tile("all copies on disk after", "recovery.time_ms");
+  tile("replicas in sync after", "recovery.time_ms");
   const asked = DATA.asked.map((column) => el("tr", {}, el("th", { scope: "row" }, askedLabel(column)), askedCell(column, 0)));
   return (asked.length > 0 || tiles.some(Boolean)) && section("key-numbers", "Key numbers", asked.length > 0 && simpleTable("Numbers that were asked for", ["number", "value"], asked), el("dl", { class: "tiles" }, tiles), phases());
 }
@@ -197,7 +219,7 @@ function expectations(sweep) {
     return its ? sweep.name(its) : "";
   };
   const found = (one) => (isNumber(one.value) ? [one.seeds_range ? one.seeds_range.filter(({ words }, at, all) => !at || words !== all[0].words).map(({ value, words }, at) => [at ? " to " : "", el("data", { value }, words)]) : one.words?.measured ? el("data", { value: one.value }, one.words.measured) : shown(one.value, one.unit in FORMS ? one.unit : "plain"), sweep && summary.seeds.length > 1 && el("div", { class: "interval" }, whose(one))] : "");
-  const whose = (one) => (one.seeds_range ? " range of the seeds" : isNumber(one.seed) ? ` in seed ${one.seed}` : one.subject?.is_of_mean ? " mean of runs" : manifest.format === 8 ? " over the runs" : " median of runs");
+  const whose = (one) => (one.seeds_range ? " min–max of the seeds" : isNumber(one.seed) ? ` in seed ${one.seed}` : one.subject?.is_of_mean ? " mean of runs" : manifest.format === 8 ? " over the runs" : " median of runs");
   const why = (one) => [one.because && el("div", {}, one.because), one.claim && el("div", { class: "claim" }, typeof one.claim === "string" ? one.claim : JSON.stringify(one.claim))];
   const hasWhy = summary.expect.some((one) => one.because || one.claim);
   const rows = [];
@@ -233,7 +255,7 @@ function verdicts(sweep) {
     DATA.repeats?.length > 0 && [el("p", {}, "These commands repeat the first violating runs. DIR is the folder of the results."), el("pre", {}, DATA.repeats.join("\n"))],
     block("Properties", ["", "property", "violations", "asserted", "remark"], properties.map((one) =>
       el("tr", {}, el("td", {}, mark(one.violations === null ? null : one.violations === 0)), el("th", { scope: "row" }, one.name), el("td", { class: "number" }, shown(one.violations, "plain")), el("td", {}, one.asserted ? "yes" : "no"), el("td", {}, one.because || "")))),
-    block("Faults", ["step", "kind", "from", "to", "effects", "failed operations", ...(isAwaited ? ["recovered after"] : []), "all copies on disk after"], faults.map((one) =>
+    block("Faults", ["step", "kind", "from", "to", "effects", "failed operations", ...(isAwaited ? ["recovered after"] : []), "replicas in sync after"], faults.map((one) =>
       el("tr", {}, el("th", { scope: "row" }, one.step), el("td", {}, one.kind), el("td", { class: "number" }, seconds(one.from_ms)), el("td", { class: "number" }, isNumber(one.to_ms) ? seconds(one.to_ms) : "the end"),
         el("td", { class: "number" }, shown(one.hits, "plain"), one.hits === 0 ? " (no effect)" : ""), el("td", { class: "number" }, shown(one.failures, "plain")),
         isAwaited && el("td", { class: "number" }, one.recovered_ms === null ? "not yet when the run ended" : shown(one.recovered_ms, "ms")),

@@ -2,20 +2,15 @@
 
 use std::fmt::Write;
 
-use super::{BOLD, DIM, GREEN, RED, RESET, Verbosity, YELLOW, columns, paragraph};
+use super::{BOLD, DIM, GREEN, NO_BREAK_SPACE, RED, RESET, Verbosity, YELLOW, columns, padding, paragraph};
 use crate::campaign::advice::answer::{Answer, Bound, BoundFit, Fit, SettingFit};
 use crate::campaign::advice::evidence::BEFORE;
 use crate::campaign::advice::precision::{FIRST_ANALYSIS, Precision};
 use crate::campaign::harms::total::missed_problem_note;
-use crate::campaign::harms::{CheckHarmKind, HarmKind};
 use crate::measure::Metric;
 use crate::measure::metrics::Unit;
 use crate::measure::wording::{beside, counted, interval, limit, share};
 use crate::results::summary::SummaryOfSweep;
-use crate::view::harm_words::loss_causes;
-
-/// Stands for a space at which a line is not broken.
-const NO_BREAK_SPACE: &str = "\u{1}";
 
 /// The colour and the sign of a verdict.
 pub(super) fn sign(fit: Fit) -> (&'static str, &'static str) {
@@ -32,8 +27,8 @@ pub(super) fn statement(out: &mut String, answer: &Answer, is_choice: bool, widt
     paragraph(out, &begins, 2, &answer.statement, width, BOLD);
 }
 
-/// Writes the measurements of the recommended setting, then the other settings grouped by verdict.
-pub(super) fn answer(
+/// Writes the bounds, with the measurements of the recommended setting if there is one.
+pub(super) fn bounds(
     out: &mut String,
     sweep: &SummaryOfSweep,
     answer: &Answer,
@@ -45,10 +40,8 @@ pub(super) fn answer(
     {
         paragraph(out, &format!("  {GREEN}▸{RESET} "), 4, &limit.text, width, "");
     }
-    let firsts: Vec<usize> = sweep.cases.iter().filter_map(|table| Some(table.rows.first()?.setting)).collect();
-    let has_cases = sweep.cases.iter().any(|table| table.rows.len() > 1);
     match answer.choice().filter(|_| is_choice && answer.best.len() == 1) {
-        Some(choice) if !has_cases => chosen(out, sweep, answer, choice, width),
+        Some(choice) if !has_several_cases(sweep) => chosen(out, answer, choice, width),
         _ => {
             let bounds: Vec<String> =
                 answer.bounds.iter().map(|bound| bound.text.replace(' ', NO_BREAK_SPACE)).collect();
@@ -56,11 +49,29 @@ pub(super) fn answer(
         }
     }
     out.push('\n');
+}
+
+fn has_several_cases(sweep: &SummaryOfSweep) -> bool {
+    sweep.cases.iter().any(|table| table.rows.len() > 1)
+}
+
+/// Writes the settings grouped by verdict, with their reasons.
+pub(super) fn others(
+    out: &mut String,
+    sweep: &SummaryOfSweep,
+    answer: &Answer,
+    is_choice: bool,
+    verbosity: Verbosity,
+    width: usize,
+) {
+    let firsts: Vec<usize> = sweep.cases.iter().filter_map(|table| Some(table.rows.first()?.setting)).collect();
     // The table of a sweep shows the verdicts, but cannot explain why a verdict is missing.
     let has_gap =
         |one: &&SettingFit| one.bounds.iter().any(|bound| bound.fit == Fit::Undecided && !bound.note.is_empty());
     let listed: Vec<&SettingFit> = match is_choice || verbosity == Verbosity::Details {
-        _ if has_cases => answer.settings.iter().filter(|one| firsts.binary_search(&one.setting).is_ok()).collect(),
+        _ if has_several_cases(sweep) => {
+            answer.settings.iter().filter(|one| firsts.binary_search(&one.setting).is_ok()).collect()
+        }
         true => answer.settings.iter().collect(),
         false => answer.with(Fit::Undecided).find(has_gap).into_iter().collect(),
     };
@@ -83,37 +94,13 @@ pub(super) fn answer(
     out.push_str(if listed.is_empty() { "" } else { "\n" });
 }
 
-/// Writes the recommended setting's value for each bound, and its harms whether or not they have a bound.
-fn chosen(out: &mut String, sweep: &SummaryOfSweep, answer: &Answer, choice: &SettingFit, width: usize) {
+/// Writes the recommended setting's value for each bound.
+fn chosen(out: &mut String, answer: &Answer, choice: &SettingFit, width: usize) {
     let room = answer.bounds.iter().map(|bound| columns(&bound.text)).max().unwrap_or(0).min(width / 2);
     for (bound, fit) in answer.bounds.iter().zip(&choice.bounds) {
         let text =
             bound.text.replace(' ', NO_BREAK_SPACE) + &NO_BREAK_SPACE.repeat(room.saturating_sub(columns(&bound.text)));
         paragraph_keeping_units(out, "    ", 6, &format!("{text}{NO_BREAK_SPACE} {}", measured(bound, fit)), width);
-    }
-    let mut damage = sweep.settings.get(choice.setting).into_iter().flat_map(|own| own.other_damage());
-    let has_covered_loss = damage.any(|(kind, _)| CheckHarmKind::COVERED_LOSSES.contains(&kind));
-    let harms = sweep.harms.iter().filter(|harm| harm.setting == choice.setting);
-    let harms = harms.filter(|harm| !(has_covered_loss && harm.kind == HarmKind::LostWrites && harm.total == 0));
-    let harms: Vec<String> = harms
-        .map(|harm| match harm.total {
-            0 => format!("no {}", harm.kind.words()),
-            total => {
-                let cause = (harm.kind == HarmKind::LostWrites).then(|| loss_causes(|metric| sweep.total(metric)));
-                format!("{} ({}){}", harm.kind.counted(total), share(harm.fraction), cause.unwrap_or_default())
-            }
-        })
-        .chain(
-            sweep
-                .settings
-                .get(choice.setting)
-                .into_iter()
-                .flat_map(|own| own.other_damage())
-                .map(|(kind, total)| kind.sentence(total)),
-        )
-        .collect();
-    if !harms.is_empty() {
-        paragraph(out, "    ", 6, &format!("in its {}: {}", counted(choice.seeds, "run"), harms.join(", ")), width, "");
     }
 }
 
@@ -145,8 +132,12 @@ fn settings(out: &mut String, all: &[&SettingFit], verbosity: Verbosity, width: 
     for fit in Fit::ALL {
         let (color, sign) = sign(fit);
         for setting in shown(fit) {
-            let begins =
-                format!("  {color}{sign}{RESET} {DIM}{:numbers$}{RESET} {:names$}  ", number(setting), setting.name);
+            let begins = format!(
+                "  {color}{sign}{RESET} {DIM}{:numbers$}{RESET} {}{}  ",
+                number(setting),
+                setting.name,
+                padding(&setting.name, names)
+            );
             let text = match setting.first_reason.as_ref().filter(|_| verbosity == Verbosity::Answer) {
                 Some(first) => format!("{first}; …"),
                 None => setting.text.clone(),

@@ -2,7 +2,7 @@
 
 use std::fmt::Write;
 
-use super::{DIM, RED, RESET, Verbosity, columns, paragraph};
+use super::{DIM, RED, RESET, Verbosity, columns, padding, paragraph};
 use crate::measure::wording::counted;
 use crate::results::summary::SummaryOfSweep;
 use crate::view::cases::{CaseSheet, Selection};
@@ -52,7 +52,8 @@ fn lines(out: &mut String, mut rows: Vec<[String; 8]>, width: usize) {
         let mut line = String::new();
         for (at, (cell, room)) in row.iter().zip(widths).enumerate().filter(|(_, (_, room))| *room > 0) {
             line.push_str(&" ".repeat(GAPS[at]));
-            let _ = if at < 2 { write!(line, "{cell:<room$}") } else { write!(line, "{cell:>room$}") };
+            let blanks = padding(cell, room);
+            let _ = if at < 2 { write!(line, "{cell}{blanks}") } else { write!(line, "{blanks}{cell}") };
         }
         let fits = has_last && columns(&row[7]) <= room;
         below.extend((!fits && !name.is_empty() && !row[7].is_empty()).then(|| format!("{name}: {}", row[7])));

@@ -1,10 +1,10 @@
 //! The facts of one run below its table of operations, a line each.
 
-use std::collections::BTreeSet;
 use std::fmt::Write;
 
 use super::{RED, RESET, Verbosity, YELLOW, paragraph};
 use crate::campaign::harms::CheckHarmKind;
+use crate::check::expectation::Query;
 use crate::measure::Metric;
 use crate::measure::metrics::{FailureReason, LevelName, LevelSide, LossCause, MetricOp, Stat};
 use crate::measure::wording::{brief, count, counted, duration, percent};
@@ -14,15 +14,12 @@ use crate::results::summary::{FaultOutcome, SummaryOfRun, Value};
 /// Pairs of a label and a text.
 type Facts = Vec<(String, String)>;
 
-/// With more faults than this, the short output has one line for each kind of fault.
-const FAULTS_MAX: usize = 4;
-
-/// From this mean number of siblings per read on, the short output of a healthy run has it.
+/// From this mean number of siblings per read on, the short output has it.
 const MANY_SIBLINGS: f64 = 1.01;
 
-/// Writes the facts with their texts aligned.
-pub(super) fn facts(out: &mut String, run: &SummaryOfRun, verbosity: Verbosity, columns: usize) {
-    let mut facts = losses(run, verbosity);
+/// The short output has only what the clients did, and the mechanisms that the script names.
+pub(super) fn of_run(run: &SummaryOfRun, verbosity: Verbosity) -> Facts {
+    let mut facts = if verbosity == Verbosity::Details { losses(run) } else { Facts::new() };
     for (name, side) in [("read levels", LevelSide::R), ("write levels", LevelSide::W)] {
         let share = |level: &LevelName| {
             Some(format!("{} at {}", percent(run.metric(&Metric::LevelShare(side, *level))?), level.word()))
@@ -34,19 +31,34 @@ pub(super) fn facts(out: &mut String, run: &SummaryOfRun, verbosity: Verbosity, 
     if let Some(share) = run.metric(&Metric::NetworkUtilization).filter(|_| verbosity == Verbosity::Details) {
         facts.push(("busiest link".into(), format!("in use {} of the time", percent(share))));
     }
-    if run.faults.len() <= verbosity.item_limit(FAULTS_MAX) {
-        facts.extend(run.faults.iter().map(|one| (format!("fault {}", one.step), fault(run, one))));
-    } else {
-        let kinds: BTreeSet<&str> = run.faults.iter().map(|one| &one.kind[..]).collect();
-        facts.extend(kinds.into_iter().map(|kind| (format!("{kind} faults"), faults_of_kind(run, kind))));
+    match verbosity {
+        Verbosity::Details => {
+            facts.extend(run.faults.iter().map(|one| (format!("fault {}", one.step), fault(run, one))))
+        }
+        Verbosity::Answer if run.script.is_empty() => facts.extend(recovery(run).map(|text| ("recovery".into(), text))),
+        Verbosity::Answer => {}
     }
+    facts
+}
+
+/// The names of the numbers that the short output has for any run that measures them.
+pub(super) fn queries(run: &SummaryOfRun) -> impl Iterator<Item = Query> {
+    let of_recovery = run.script.is_empty().then_some(Metric::RecoveryTime);
+    of_recovery.into_iter().chain([Metric::MovementTime]).map(|metric| Query { metric, narrow: Default::default() })
+}
+
+/// Writes facts after a blank line, with their texts aligned.
+pub(super) fn write(out: &mut String, facts: &[(String, String)], columns: usize) {
     let width = facts.iter().map(|(name, _)| name.chars().count()).max().unwrap_or(0);
-    if width > 0 {
-        out.push('\n');
-    }
+    out.push('\n');
     for (name, text) in facts {
-        paragraph(out, &format!("  {name:<width$}  "), width + 4, &text, columns, "");
+        paragraph(out, &format!("  {name:<width$}  "), width + 4, text, columns, "");
     }
+}
+
+/// Whether a line of `show` has one of these metrics already.
+fn is_asked(run: &SummaryOfRun, prefix: &str) -> bool {
+    run.columns.iter().any(|column| column.of.starts_with(prefix))
 }
 
 /// Lists the counts by reason, or `0` if all counts are zero.
@@ -65,20 +77,13 @@ pub(super) fn lost_writes(of: impl Fn(Metric) -> Option<f64>) -> String {
     by_reason(LossCause::EACH.iter().map(|cause| (cause.word(), of(cause.metric()))))
 }
 
-/// Failures, lost writes and stale reads. The short output gives only their reasons, since its headline has the counts.
-fn losses(run: &SummaryOfRun, verbosity: Verbosity) -> Facts {
+/// Failures, lost writes and stale reads, with their reasons.
+fn losses(run: &SummaryOfRun) -> Facts {
     let (mut facts, of) = (Facts::new(), |metric: Metric| run.metric(&metric));
-    let has_any = |metric: Metric| of(metric) > Some(0.0);
-    let has_failures = FailureReason::ALL.iter().any(|reason| has_any(Metric::Failures(MetricOp::Ops, *reason)));
-    if has_failures || verbosity == Verbosity::Details && has_any(Metric::Count(MetricOp::Ops)) {
+    if of(Metric::Count(MetricOp::Ops)) > Some(0.0) {
         let applied = of(Metric::PhantomWrites).filter(|writes| *writes > 0.0);
         let applied = applied.map(|writes| format!("; {} took effect", counted(writes, "failed write")));
         facts.push(("failed".into(), failures(of) + &applied.unwrap_or_default()));
-    }
-    if verbosity == Verbosity::Answer {
-        let causes = LossCause::EACH.iter().filter(|cause| has_any(cause.metric())).count();
-        facts.extend((causes > 1).then(|| ("lost writes".into(), lost_writes(of))));
-        return facts;
     }
     let harm = |name: &str, number: Option<f64>, meaning: &str| {
         let number = number.filter(|number| *number > 0.0)?;
@@ -129,12 +134,14 @@ fn mechanisms(facts: &mut Facts, run: &SummaryOfRun, overview: &RunOverview, ver
             ]),
         ),
     ] {
-        add(name, (!parts.is_empty()).then(|| parts.join(", ")));
+        let is_of_clients = ["retries", "hedges"].contains(&name);
+        add(name, (!parts.is_empty() && (is_of_clients || verbosity == Verbosity::Details)).then(|| parts.join(", ")));
     }
-    add("moved", overview.moved.as_ref().and_then(|moved| movement(moved, run.metric(&Metric::MovementTime))));
+    let moved = overview.moved.as_ref().filter(|_| verbosity == Verbosity::Details || !is_asked(run, "movement."));
+    add("moved", moved.and_then(|moved| movement(moved, run.metric(&Metric::MovementTime))));
     let is_shown = |mean: f64| {
         verbosity == Verbosity::Details
-            || mean >= MANY_SIBLINGS && run.script.is_empty() && run.faults.is_empty() && !run.has_show
+            || mean >= MANY_SIBLINGS && run.script.is_empty() && !run.has_show && !is_asked(run, "siblings.")
     };
     let siblings = overview.siblings.as_ref().filter(|siblings| is_shown(siblings.mean)).map(|siblings| {
         let read = if siblings.some_not_found { "read that found its key" } else { "read" };
@@ -187,7 +194,7 @@ fn movement(moved: &MovedCopies, slowest_ms: Option<f64>) -> Option<String> {
         let _ = write!(text, " ({} while clients were measured)", count(moved.while_measured));
     }
     if moved.incomplete > 0 {
-        return Some(format!("{text}; {RED}{} not complete{RESET}, see the note", counted(moved.incomplete, "change")));
+        return Some(format!("{text}; {RED}{} not complete{RESET}", counted(moved.incomplete, "change")));
     }
     let took = duration(slowest_ms.filter(|_| moved.copies > 0)?);
     Some(match moved.changes {
@@ -196,25 +203,32 @@ fn movement(moved: &MovedCopies, slowest_ms: Option<f64>) -> Option<String> {
     })
 }
 
-/// Describes how many faults of a kind occurred, and their worst effects. Faults may overlap, so nothing is summed.
-fn faults_of_kind(run: &SummaryOfRun, kind: &str) -> String {
-    let faults = || run.faults.iter().filter(|one| one.kind == kind);
-    let mut text = count(faults().count() as u64);
-    if let idle @ 1.. = faults().filter(|one| one.hits == 0).count() {
-        let _ = write!(text, " ({} without effect)", count(idle as u64));
-    }
+/// The hints that the faults left, and how long the slowest recovery took.
+fn recovery(run: &SummaryOfRun) -> Option<String> {
     let slowest = |time: fn(&FaultOutcome) -> Option<Value>| {
-        let timed = faults().filter_map(|one| Some((time(one)?.number().unwrap_or(f64::INFINITY), one)));
+        let timed = run.faults.iter().filter_map(|one| Some((time(one)?.number().unwrap_or(f64::INFINITY), one)));
         timed.max_by(|a, b| a.0.total_cmp(&b.0).then(b.1.cut_short.cmp(&a.1.cut_short))).map(|(_, one)| one)
     };
-    let failed = faults().filter_map(|one| one.failures).max().filter(|failed| *failed > 0);
-    let worst = [
-        failed.map(|failed| format!(", {} failed", counted(failed, "operation"))),
-        slowest(|one| one.recovered_ms).map(recovered),
-        slowest(|one| one.recovery_ms.filter(|ms| ms.number() != Some(0.0))).map(restored),
-    ];
-    let worst: String = worst.into_iter().flatten().collect();
-    if worst.is_empty() { text } else { format!("{text}; at worst{worst}") }
+    let hints = run.overview.as_ref().and_then(|overview| overview.hints.as_ref());
+    let hints = hints.filter(|_| !run.faults.is_empty() && !is_asked(run, "hints.")).map(|hints| {
+        let others = counts(&[(hints.expired, "expired"), (hints.lost, "lost"), (hints.dropped, "dropped")]);
+        [vec![format!("{} stored", counted(hints.stored, "hint"))], others].concat().join(", ")
+    });
+    let in_sync = slowest(|one| one.recovery_ms.filter(|ms| ms.number() != Some(0.0)))
+        .filter(|_| !is_asked(run, "recovery.time"))
+        .map(|one| {
+            let end = match (&run.faults[..], &one.nodes[..]) {
+                ([_], [node]) if ["crash", "pause"].contains(&&one.kind[..]) => format!("{node} came back"),
+                ([_], _) => "the fault".into(),
+                _ => "a fault, at worst".into(),
+            };
+            match one.recovery_ms.and_then(Value::number) {
+                Some(ms) => format!("replicas in sync {} after {end}", duration(ms)),
+                None => restored(one).trim_start_matches(", ").into(),
+            }
+        });
+    let trusted = slowest(|one| one.recovered_ms).map(|one| recovered(one).trim_start_matches(", ").into());
+    [hints, trusted, in_sync].into_iter().flatten().reduce(|all, next| format!("{all}; {next}"))
 }
 
 /// What a fault did, to whom, and how long its effects lasted.
@@ -234,9 +248,10 @@ fn fault(run: &SummaryOfRun, fault: &FaultOutcome) -> String {
         ("disk_error", hits) => format!("caused {}", counted(hits, "disk error")),
         (_, hits) => format!("affected {}", counted(hits, "request")),
     };
-    let whom = if fault.nodes.is_empty() { String::new() } else { format!("{}, ", fault.nodes.join(" and ")) };
+    let whom = if fault.nodes.is_empty() { String::new() } else { format!("{}, ", fault.nodes.join(", ")) };
     let (from, to) = (duration(fault.from_ms), fault.to_ms.map_or("the end".into(), duration));
-    format!("{whom}{from} to {to}, {effect}{}{}{}", failed_during(fault), recovered(fault), restored(fault))
+    let when = if fault.to_ms == Some(fault.from_ms) { format!("at {from}") } else { format!("{from} to {to}") };
+    format!("{whom}{when}, {effect}{}{}{}", failed_during(fault), recovered(fault), restored(fault))
 }
 
 /// Describes the operations that failed during a fault, including those that began before it or in the warm-up.
@@ -267,7 +282,7 @@ fn restored(fault: &FaultOutcome) -> String {
     match fault.recovery_ms.map(Value::number) {
         None => String::new(),
         Some(Some(0.0)) => ", no copies missing when it ended".into(),
-        Some(Some(ms)) => format!(", all copies on disk after {}", duration(ms)),
+        Some(Some(ms)) => format!(", replicas in sync after {}", duration(ms)),
         Some(None) if fault.cut_short => {
             format!(", {YELLOW}copies still missing when the run ended{RESET} (raise `settle` to see if they return)")
         }

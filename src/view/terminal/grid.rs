@@ -1,32 +1,34 @@
-//! A sweep over R and W as grids: a harm in the cells, and the latencies of reads and writes in the margins.
+//! A sweep over R and W as grids: a harm in the cells, and the latencies of gets and puts in the margins.
 //!
-//! With a fault there is one grid before it, and one from it on.
+//! With a fault there are grids for the time before it, during it and after it.
 
 use super::harms::{caveat, is_guaranteed};
-use super::settings::{NEVER, SETTINGS_ON_A_SCREEN};
-use super::{align, answer, columns, table};
+use super::{align, columns, table};
 use crate::campaign::harms::HarmKind;
-use crate::campaign::harms::total::Harm;
+use crate::check::query::REGION;
 use crate::encoding::Named;
-use crate::measure::metrics::MetricOp;
+use crate::measure::Metric;
+use crate::measure::metrics::{MetricOp, Stat};
 use crate::measure::wording::share;
-use crate::results::numbers::Cell;
-use crate::results::phases::{self, Phase, PhaseKind};
+use crate::results::numbers::{Cell, Statistic};
+use crate::results::outcomes::{self, OperationOutcome, Outcome, PERCENTILES, PHASES, WHOLE};
 use crate::results::summary::{AxisOfSweep, SettingOfSweep, SkippedSetting, SummaryOfSweep};
 use crate::scenario::sweep::written_name;
-use crate::view::cell::{NO_DATA, text};
-use crate::view::figures::overlaps;
+use crate::view::cell::{NO_DATA, legend, text};
+use crate::view::form::settings::{SETTINGS_ON_A_SCREEN, left_out, verdict_sign};
+use crate::view::form::{
+    despite_overlap, during_note, failing_updates, is_as_before, p999_hint, window_label, windows,
+};
 use crate::view::numbers::{failed_range, range};
-use crate::view::percentile::{Percentile, WRITE_FAILS_WITH_READ, name_of, seeds_for_p999};
+use crate::view::percentile::name_of;
+
+const SIDES: [MetricOp; 2] = [MetricOp::Get, MetricOp::Put];
 
 /// The largest number of panels. With more combinations of the other axes, a table is easier to read.
 const PANELS_MAX: usize = 6;
 
-/// Fewer failures reach no percentile, so a sentence is enough for them.
-const FAILED_IN_A_GRID: f64 = 0.001;
-
 /// The grids of a sweep.
-pub(crate) struct Grids<'a> {
+pub(super) struct Grids<'a> {
     sweep: &'a SummaryOfSweep,
     r: &'a AxisOfSweep,
     w: &'a AxisOfSweep,
@@ -45,13 +47,26 @@ fn axis_of(sweep: &SummaryOfSweep, property: fn(&SettingOfSweep) -> String) -> O
 }
 
 impl<'a> Grids<'a> {
-    /// Returns `None` unless one axis varies R and another W, and the grids fit into `width` columns.
+    /// Returns `None` unless R and W each take every value from 1 to N or a table would be long, and the grids fit into
+    /// `width` columns. A grid has no room for groups of clients, deletes or multi-gets.
     pub fn from_sweep(sweep: &'a SummaryOfSweep, width: usize) -> Option<Grids<'a>> {
         let r = axis_of(sweep, |one| one.levels.as_ref().map_or(one.r.to_string(), |levels| levels.r.clone()))?;
         let w = axis_of(sweep, |one| one.levels.as_ref().map_or(one.w.to_string(), |levels| levels.w.clone()))?;
         let is_flat = r.name == w.name || r.values.len().min(w.values.len()) < 2;
         let is_long = sweep.settings.len() > SETTINGS_ON_A_SCREEN && !sweep.harms.is_empty();
-        if is_flat || sweep.has_cases() || sweep.tail_latencies.is_empty() && !is_long {
+        let is_a_side = |own: &OperationOutcome| SIDES.iter().any(|op| op.word() == own.op);
+        let needs_rows = |one: &Outcome| {
+            !one.clients.is_empty() && !one.clients.starts_with(REGION) || !one.operations.iter().all(is_a_side)
+        };
+        let needs_a_table = sweep.outcomes.iter().any(needs_rows);
+        let has_latencies =
+            sweep.outcomes.iter().flat_map(|one| &one.operations).any(|one| one.latency(Stat::P50).value.is_ok());
+        let takes_all = |side: fn(&SettingOfSweep) -> u8| {
+            let has = |n: u8, value: u8| sweep.settings.iter().any(|one| one.n == n && side(one) == value);
+            sweep.settings.iter().all(|one| (1..=one.n).all(|value| has(one.n, value)))
+        };
+        let is_square = || has_latencies && takes_all(|one| one.r) && takes_all(|one| one.w);
+        if is_flat || sweep.has_cases() || needs_a_table || sweep.outcomes.is_empty() || !is_long && !is_square() {
             return None;
         }
         let (empty, n) =
@@ -85,16 +100,10 @@ impl<'a> Grids<'a> {
         self.panels.iter().map(Vec::len).sum::<usize>() == self.sweep.settings.len()
     }
 
-    /// The harms that need no sentence, because each setting that has them has a cell of them.
-    pub fn complete_harms(&self) -> Vec<HarmKind> {
-        let is_in_cells = |kind: &HarmKind| {
-            self.panels.iter().all(|panel| {
-                let has_none =
-                    |one: &&SettingOfSweep| self.harm(one.setting, *kind, None).is_none_or(|it| it.total == 0);
-                panel.iter().all(has_none) || self.rows_of(panel).concat().iter().any(|block| block.kind == *kind)
-            })
-        };
-        HarmKind::ALL.into_iter().filter(|kind| self.are_complete() && is_in_cells(kind)).collect()
+    /// Whether an axis varies something other than N, R and W.
+    pub fn has_other_axes(&self) -> bool {
+        let n = axis_of(self.sweep, |one| one.n.to_string());
+        self.other_axes().any(|axis| n.is_none_or(|n| n.name != axis))
     }
 
     fn other_axes(&self) -> impl Iterator<Item = &str> {
@@ -116,52 +125,41 @@ impl<'a> Grids<'a> {
         beside.is_some_and(|one| count(self.r).max(count(self.w)) > Some(one.n.into()))
     }
 
-    /// The harms that have a grid: stale reads, and the others if any setting had them.
-    fn harms(&self) -> Vec<HarmKind> {
-        let has_grid = |kind: &HarmKind| {
-            let mut seen = self
-                .sweep
-                .harms
-                .iter()
-                .filter(|harm| harm.kind == *kind && (harm.total > 0 || *kind == HarmKind::StaleReads));
-            seen.any(|harm| self.panels.iter().flatten().any(|one| one.setting == harm.setting))
-        };
-        let kinds: Vec<HarmKind> = HarmKind::in_grids().into_iter().filter(has_grid).collect();
-        if kinds.is_empty() { vec![HarmKind::FailedOperations] } else { kinds }
-    }
-
     /// All grids, without styles.
     pub fn text(&self) -> String {
         Vec::from_iter(self.panels.iter().map(|panel| self.panel(panel))).join("\n")
     }
 
-    /// The legend that explains the grids.
-    pub fn legend(&self) -> String {
-        let has_phases = !self.sweep.phases.is_empty();
-        let mut harms = self.sweep.phases.iter().filter_map(|phase| phase.harm(HarmKind::FailedOperations));
-        let ranks_failures = harms.any(|harm| harm.fraction >= FAILED_IN_A_GRID);
-        let of_reads = self.margin(MetricOp::Get, None).map(|margin| margin.percentile).unwrap_or_default();
-        let seeds = self.sweep.seeds_for_p999.map(|seeds| seeds_for_p999(seeds, &of_reads));
-        let (title, despite_overlap) = (self.title(self.panels[0][0]), self.despite_overlap());
-        let is_before = !has_phases && self.sweep.tail_latencies.iter().any(|column| !column.narrowed.is_empty());
+    /// The phrases that explain the grids.
+    pub fn legend(&self) -> Vec<String> {
+        let (sweep, all) = (self.sweep, || self.sweep.outcomes.iter().filter(|one| one.clients.is_empty()));
+        let runs = sweep.settings.iter().map(|one| one.runs).min().unwrap_or(1);
+        let is_left_out = |window: &&str| self.panels.iter().any(|panel| self.repeats_before(panel, window));
+        let missing = windows(&sweep.outcomes).into_iter().filter(is_left_out);
+        let missing = Vec::from_iter(missing.map(|window| window_label(window, sweep.setup.as_ref())));
+        let mut kinds = self.panels.iter().flat_map(|panel| self.rows_of(panel).concat()).map(|block| block.kind);
         let has_never =
-            self.sweep.harms.iter().any(|harm| self.harms().contains(&harm.kind) && is_guaranteed(harm, self.sweep));
-        let caveat = caveat(self.sweep).unwrap_or_default();
+            kinds.any(|kind| sweep.harms.iter().any(|harm| harm.kind == kind && is_guaranteed(harm, sweep)));
+        let signs = if sweep.answer.is_some() {
+            "✓ within bounds, ✗ not, ? undecided"
+        } else {
+            "✓ passed, ✗ violated, ? inconclusive"
+        };
         let parts = [
-            (self.has_short_titles(), &title[..]),
-            (true, "pooled over the seeds"),
-            (!self.are_complete(), "other settings with --details"),
-            (is_before, "latencies before the first fault"),
-            (ranks_failures && of_reads != "P50", "failures count as slowest"),
-            (ranks_failures && of_reads == "P50", "failures that reach P99 replace P50"),
-            (self.sweep.phases.iter().any(Phase::fails_writes_with_reads), WRITE_FAILS_WITH_READ),
-            (seeds.is_some(), seeds.as_deref().unwrap_or_default()),
-            (has_never, NEVER),
-            (!caveat.is_empty(), &caveat),
-            (despite_overlap.is_some(), despite_overlap.as_deref().unwrap_or_default()),
-            (self.sweep.answer.is_some(), "✓ within bounds, ✗ not, ? undecided"),
+            self.has_short_titles().then(|| self.title(self.panels[0][0])),
+            (runs > 1).then(|| "all seeds combined".into()),
+            (!self.are_complete()).then(|| "other settings with --details".into()),
+            left_out(&missing, false),
+            during_note(&windows(&sweep.outcomes), sweep.setup.as_ref()),
+            all().any(|one| one.failed > 0).then(|| "failures count as slowest".into()),
+            failing_updates(all()),
+            p999_hint(&sweep.outcomes, runs, true),
+            has_never.then(|| legend::NEVER.into()),
+            caveat(sweep),
+            despite_overlap(sweep),
+            sweep.settings.iter().any(|one| verdict_sign(sweep, one.setting).is_some()).then(|| signs.into()),
         ];
-        Vec::from_iter(parts.into_iter().filter(|(applies, _)| *applies).map(|(_, text)| text)).join("; ")
+        parts.into_iter().flatten().collect()
     }
 
     /// Whether the legend names the only panel, to leave room for its cells.
@@ -169,79 +167,62 @@ impl<'a> Grids<'a> {
         self.is_narrow && self.panels.len() == 1
     }
 
-    /// Says why reads were stale where their replicas overlap with those of the writes, which nobody expects.
-    fn despite_overlap(&self) -> Option<String> {
-        let stale = self.sweep.harms.iter().filter(|harm| harm.kind == HarmKind::StaleReads && harm.total > 0);
-        let mut overlapping =
-            stale.filter_map(|harm| self.sweep.settings.get(harm.setting)).filter(|one| overlaps(one));
-        let property = HarmKind::StaleReads.in_catalogue().declaration().ruled_out_by?.name();
-        let lacking =
-            overlapping.find_map(|one| one.guarantees.iter().find(|it| it.property == property && !it.guaranteed))?;
-        // The runs do not tell which of the reasons was at work.
-        let reasons =
-            lacking.reasons.iter().map(|reason| reason.text.clone()).reduce(|all, next| format!("{all}, and {next}"));
-        Some(format!("R+W>N is no guarantee here: {}", reasons.unwrap_or_else(|| lacking.because.clone())))
+    fn outcome(&self, setting: usize, window: &str) -> Option<&'a Outcome> {
+        outcomes::find(&self.sweep.outcomes, setting, window, "")
     }
 
-    /// The harm whose grid has the margins of a phase: stale reads, unless nobody reads.
-    fn first_harm(&self) -> HarmKind {
-        let has_reads = self.sweep.harms.iter().any(|harm| harm.kind == HarmKind::StaleReads);
-        if has_reads { HarmKind::StaleReads } else { HarmKind::FailedOperations }
+    /// The windows of a panel. One without a fault has only whole runs.
+    fn windows_of(&self, panel: &[&'a SettingOfSweep]) -> Vec<&'static str> {
+        let mut own = windows(&self.sweep.outcomes);
+        own.retain(|window| panel.iter().any(|one| self.outcome(one.setting, window).is_some()));
+        if own.len() > 1 { own } else { vec![WHOLE] }
     }
 
-    /// The grids of a panel, row by row. With a fault, each phase has a row.
-    fn rows_of(&self, panel: &[&'a SettingOfSweep]) -> Vec<Vec<Block>> {
-        let phases = &self.sweep.phases;
-        let has_phase =
-            |is_from_fault| panel.iter().any(|one| phases::find(phases, one.setting, is_from_fault).is_some());
-        let whole = |kind| vec![Block { kind, phase: None }];
-        if !has_phase(true) {
-            let has_any = |kind: &HarmKind| {
-                panel.iter().any(|one| self.harm(one.setting, *kind, None).is_some_and(|it| it.total > 0))
+    /// Whether a later phase has no harm, and the latencies of the time before.
+    fn repeats_before(&self, panel: &[&'a SettingOfSweep], window: &str) -> bool {
+        let is_alike = |one: &&SettingOfSweep| {
+            let (Some(own), Some(before)) = (self.outcome(one.setting, window), self.outcome(one.setting, PHASES[0]))
+            else {
+                return false;
             };
-            let kinds = self
-                .harms()
-                .into_iter()
-                .enumerate()
-                .filter(|(at, kind)| *at == 0 || phases.is_empty() || has_any(kind));
-            return kinds.map(|(_, kind)| whole(kind)).collect();
-        }
-        // Settings without the fault show what `before` would.
-        let has_healthy = phases.iter().any(|one| one.kind == PhaseKind::Healthy);
-        let of_phase = |is_from_fault: bool| {
-            let block = |kind| Block { kind, phase: Some(is_from_fault) };
-            let failures =
-                |one: &&SettingOfSweep| self.harm(one.setting, HarmKind::FailedOperations, Some(is_from_fault));
-            let has_failures = panel.iter().filter_map(failures).any(|harm| harm.fraction >= FAILED_IN_A_GRID);
-            let first = self.first_harm();
-            let more = Some(HarmKind::FailedOperations).filter(|kind| has_failures && *kind != first);
-            Vec::from_iter([first].into_iter().chain(more).map(block))
+            let ms = |of: &Outcome, op: MetricOp, stat| of.of(op.into())?.latency(stat).value.ok();
+            let mut each =
+                SIDES.into_iter().flat_map(|op| PERCENTILES.map(|stat| (ms(own, op, stat), ms(before, op, stat))));
+            !own.is_harmed()
+                && each.all(|(own, before)| own.is_none_or(|own| before.is_some_and(|it| is_as_before(own, it))))
         };
-        let shown =
-            [false, true].into_iter().filter(|is_from_fault| *is_from_fault || !has_healthy && has_phase(false));
-        shown
-            .map(of_phase)
-            .chain(self.harms().contains(&HarmKind::LostWrites).then(|| whole(HarmKind::LostWrites)))
-            .collect()
+        PHASES[1..].contains(&window) && panel.iter().all(is_alike)
+    }
+
+    /// The grids of a panel, row by row: in each window the stale reads and any failures, and at last any lost writes.
+    fn rows_of(&self, panel: &[&'a SettingOfSweep]) -> Vec<Vec<Block>> {
+        let occurs = |block: Block| {
+            panel.iter().any(|one| self.harm(one.setting, block).is_some_and(|it| it.size() > Some(0.0)))
+        };
+        let has_reads = self.sweep.outcomes.iter().any(|one| one.reads > 0);
+        let of_window = |window| {
+            let [stale, failed] = [HarmKind::StaleReads, HarmKind::FailedOperations].map(|kind| Block { kind, window });
+            Vec::from_iter(
+                has_reads.then_some(stale).into_iter().chain((!has_reads || occurs(failed)).then_some(failed)),
+            )
+        };
+        let lost = Block { kind: HarmKind::LostWrites, window: WHOLE };
+        let shown = self.windows_of(panel).into_iter().filter(|window| !self.repeats_before(panel, window));
+        shown.map(of_window).chain(occurs(lost).then(|| vec![lost])).collect()
     }
 
     fn panel(&self, panel: &[&'a SettingOfSweep]) -> String {
-        let mut blocks = self.rows_of(panel);
-        if self.is_narrow {
-            blocks = blocks.into_iter().flatten().map(|block| vec![block]).collect();
-        }
+        let (all, mut rows) = (self.rows_of(panel), Vec::<Vec<String>>::new());
         // The verdicts are of whole runs, so they do not stand in the grid before the fault.
-        let with_verdicts = blocks.iter().position(|own| own[0].phase != Some(false));
-        let mut rows = Vec::<Vec<String>>::new();
-        for (at, beside) in blocks.iter().enumerate() {
-            let has_margins = if beside[0].phase.is_some() { beside[0].kind == self.first_harm() } else { at == 0 };
-            let mut own = self.block(panel, beside[0], has_margins, Some(at) == with_verdicts);
-            for block in &beside[1..] {
-                own.iter_mut()
-                    .zip(self.block(panel, *block, false, false))
-                    .for_each(|(row, more)| row.extend_from_slice(&more[1..]));
+        let with_verdicts = all.iter().position(|own| own[0].window != PHASES[0]).unwrap_or(0);
+        for (at, beside) in all.iter().enumerate() {
+            let mut own = self.block(panel, beside[0], beside[0].kind != HarmKind::LostWrites, at == with_verdicts);
+            for more in beside[1..].iter().map(|block| self.block(panel, *block, false, false)) {
+                match self.is_narrow {
+                    true => own.extend(more),
+                    false => own.iter_mut().zip(more).for_each(|(row, more)| row.extend_from_slice(&more[1..])),
+                }
             }
-            rows.extend((at > 0 && beside[0].phase.is_none()).then(|| vec![String::new()]));
             rows.extend(own);
         }
         let longest = rows.iter().map(Vec::len).max().unwrap_or(0);
@@ -264,30 +245,31 @@ impl<'a> Grids<'a> {
             all.filter(|(_, settings)| !settings.is_empty()).collect()
         };
         let (by_r, by_w, title) = (lines(self.r), lines(self.w), self.title(panel[0]));
-        let [reads, writes] = phases::SIDES.map(|op| self.margin(op, block.phase).filter(|_| has_margins));
-        let (separator, subject) = match block.phase {
-            None => (":", block.kind.words()),
-            Some(false) => (",", "before the fault"),
-            Some(true) => (",", "from the fault on"),
+        let [reads, writes] =
+            SIDES.map(|op| if has_margins { self.margins(panel, op, block.window) } else { Vec::new() });
+        let is_first = has_margins || block.kind == HarmKind::LostWrites || self.is_narrow;
+        let (separator, subject) = match block.window {
+            WHOLE => (":", block.kind.words()),
+            window => (",", window_label(window, self.sweep.setup.as_ref())),
         };
         let mut header =
             vec![if self.has_short_titles() { subject.into() } else { format!("{title}{separator} {subject}") }];
         header.extend(by_w.iter().map(|(w, _)| format!("W={w}")));
-        if let (Some(_), Some(adjective)) = (block.phase, block.kind.words().split(' ').next()) {
+        if let Some(adjective) = block.kind.words().split(' ').next().filter(|_| block.window != WHOLE || !is_first) {
             header[1].insert_str(0, &format!("{adjective}: "));
         }
-        header.extend(reads.as_ref().map(|margin| format!("read {}", margin.percentile)));
+        header.extend(reads.iter().map(|margin| margin.name.clone()));
         let mut rows = vec![header];
         for (r, in_row) in &by_r {
             let settings = by_w.iter().map(|(_, in_column)| in_row.iter().find(|one| in_column.contains(one)));
             let mut row = vec![format!("  R={r}")];
             row.extend(settings.map(|one| one.map_or("skipped".into(), |one| self.cell(*one, block, has_verdicts))));
-            row.extend(reads.as_ref().map(|margin| margin.text(in_row)));
+            row.extend(reads.iter().map(|margin| margin.text(in_row)));
             rows.push(row);
         }
-        if let Some(margin) = writes {
+        for margin in writes {
             let cells = by_w.iter().map(|(_, in_column)| margin.text(in_column));
-            rows.push([format!("  write {}", margin.percentile)].into_iter().chain(cells).collect());
+            rows.push([format!("  {}", margin.name)].into_iter().chain(cells).collect());
         }
         rows
     }
@@ -299,37 +281,48 @@ impl<'a> Grids<'a> {
         setting.n_label() + &values.collect::<String>()
     }
 
-    /// The latencies of reads or writes, in a phase or as the table of settings has them.
-    fn margin(&self, op: MetricOp, phase: Option<bool>) -> Option<Margin> {
-        let all = &self.sweep.phases;
-        if !all.is_empty() {
-            let stat = phases::common_percentile(all.iter(), op)?;
-            let cells = (0..self.sweep.settings.len())
-                .map(|at| Some(phases::find(all, at, phase == Some(true))?.cell(op, stat)));
-            return Some(Margin { percentile: name_of(stat), cells: cells.collect() });
-        }
-        let stored =
-            self.sweep.tail_latencies.iter().filter_map(|column| Some((Percentile::in_table(column)?, column)));
-        let stored = Vec::from_iter(stored.filter(|(percentile, _)| percentile.op == op.word()));
-        let ((_, with_failures), (percentile, shown)) = (stored.first()?, stored.last()?);
-        let cell =
-            |at: usize| Some(with_failures.cell(at)).filter(|all| all.failures().is_some()).unwrap_or(shown.cell(at));
-        let cells = (0..shown.cells.len()).map(|at| Some(cell(at)));
-        Some(Margin { percentile: percentile.label(""), cells: cells.collect() })
+    /// The latencies of gets or puts in a window: the highest percentile that all windows have the samples for, so that they can
+    /// be compared, and a higher one if this window has that.
+    fn margins(&self, panel: &[&'a SettingOfSweep], op: MetricOp, window: &str) -> Vec<Margin> {
+        let highest = |window: &str| {
+            let counts = panel.iter().filter_map(|one| self.outcome(one.setting, window)?.of(op.into()));
+            let least = counts.filter(|own| !own.latencies_ms.is_empty()).map(|own| own.count).min()?;
+            PERCENTILES.iter().rposition(|stat| Metric::Latency(op, *stat).samples_needed() <= least)
+        };
+        let common = self.windows_of(panel).into_iter().filter_map(highest).min();
+        let mut places = Vec::from_iter(highest(window).into_iter().flat_map(|own| [common.unwrap_or(own), own]));
+        places.dedup();
+        let margin = |stat: Stat| {
+            let cell = |at| Some(self.outcome(at, window)?.of(op.into())?.with_failures(op.into(), stat));
+            Margin {
+                name: format!("{} {}", op.word(), name_of(stat)),
+                cells: (0..self.sweep.settings.len()).map(cell).collect(),
+            }
+        };
+        places.into_iter().map(|at| margin(PERCENTILES[at])).collect()
     }
 
-    fn harm(&self, setting: usize, kind: HarmKind, phase: Option<bool>) -> Option<&'a Harm> {
-        match phase {
-            Some(is_from_fault) => phases::find(&self.sweep.phases, setting, is_from_fault)?.harm(kind),
-            None => self.sweep.harms.iter().find(|harm| (harm.setting, harm.kind) == (setting, kind)),
+    fn harm(&self, setting: usize, Block { kind, window }: Block) -> Option<Cell> {
+        let own = &self.sweep.settings[setting];
+        let of =
+            |part: u64, all: u64| (all > 0).then(|| Cell::new((part as f64 / all as f64, None), Statistic::Pooled));
+        match (kind, self.outcome(setting, window)) {
+            (HarmKind::LostWrites, _) => self
+                .sweep
+                .harms
+                .iter()
+                .find(|it| (it.setting, it.kind) == (setting, kind))
+                .map(|harm| own.harm_cell(harm)),
+            (HarmKind::StaleReads, seen) => Some(own.with_zero(&Metric::StaleFraction, of(seen?.stale, seen?.reads)?)),
+            (HarmKind::FailedOperations, seen) => of(seen?.failed, seen?.count),
         }
     }
 
-    fn cell(&self, setting: usize, Block { kind, phase }: Block, with_verdict: bool) -> String {
-        let cell = self.harm(setting, kind, phase).map(|harm| self.sweep.settings[setting].harm_cell(harm));
-        let text = cell.map_or(NO_DATA.into(), |cell| text(&cell, &share));
-        match self.sweep.answer.iter().flat_map(|answer| &answer.settings).find(|one| one.setting == setting) {
-            Some(verdict) if with_verdict => format!("{text} {}", answer::sign(verdict.fit).1),
+    fn cell(&self, setting: usize, block: Block, with_verdict: bool) -> String {
+        let number = |value: f64| if value == 0.0 { "0".into() } else { share(value) };
+        let text = self.harm(setting, block).map_or(NO_DATA.into(), |cell| text(&cell, &number));
+        match verdict_sign(self.sweep, setting) {
+            Some(sign) if with_verdict => format!("{text} {sign}"),
             _ => text,
         }
     }
@@ -339,13 +332,12 @@ impl<'a> Grids<'a> {
 #[derive(Clone, Copy)]
 struct Block {
     kind: HarmKind,
-    /// Whether it is of the time from the fault on, or before; `None` for whole runs.
-    phase: Option<bool>,
+    window: &'static str,
 }
 
-/// One percentile of reads or of writes.
+/// One percentile of gets or of puts.
 struct Margin {
-    percentile: String,
+    name: String,
     /// By setting.
     cells: Vec<Option<Cell>>,
 }

@@ -1,4 +1,4 @@
-//! The harms of a sweep: for each kind, the settings that had it, and an upper bound for the settings that did not.
+//! The harms of a sweep in its details: for each kind, the settings that had it, and an upper bound for the settings that did not.
 
 use super::facts::{failures, lost_writes};
 use super::{DIM, align, paragraph, table};
@@ -8,56 +8,6 @@ use crate::measure::Metric;
 use crate::measure::metrics::MetricOp;
 use crate::measure::wording::{count, counted, interval, list, share};
 use crate::results::summary::SummaryOfSweep;
-use crate::view::harm_words::{self, loss_causes};
-use crate::view::headline;
-
-/// Writes what the headline omits about the harms: the worst settings, unless a grid shows them, and the causes.
-pub(super) fn write_summary(out: &mut String, sweep: &SummaryOfSweep, in_grids: &[HarmKind], width: usize) {
-    let mut lines: Vec<String> = Vec::new();
-    for kind in HarmKind::ALL.into_iter().filter(|kind| !in_grids.contains(kind) && sweep.settings.len() > 1) {
-        let some: Vec<&Harm> = sweep.harms.iter().filter(|harm| harm.kind == kind && harm.total > 0).collect();
-        lines.extend(worst(&some, sweep));
-    }
-    // The headline normally gives the causes of losses, but an answer replaces the headline.
-    let causes_of_loss = sweep.answer.as_ref().map(|_| loss_causes(|metric| sweep.total(metric)));
-    lines.extend(causes_of_loss.filter(|causes| !causes.is_empty()).map(|causes| format!("Writes were lost{causes}.")));
-    // Counts by cause are given only for a single setting, since a sum over alternatives describes no real cluster.
-    lines.extend(causes(sweep, sweep.settings.len() == 1));
-    out.push_str(if lines.is_empty() { "" } else { "\n" });
-    lines.iter().for_each(|line| paragraph(out, "  ", 2, line, width, ""));
-}
-
-/// Writes all harms of a sweep whose output begins with the scenario's own `show`.
-pub(super) fn write_after_claim(out: &mut String, sweep: &SummaryOfSweep, width: usize) {
-    let sentence = |kind: HarmKind| {
-        let some = || sweep.harms.iter().filter(move |harm| harm.kind == kind && harm.total > 0);
-        let worst = harm_words::worst(some());
-        let what = match kind {
-            HarmKind::LostWrites => format!("writes were lost{}", loss_causes(|metric| sweep.total(metric))),
-            HarmKind::StaleReads => "reads were stale".into(),
-            HarmKind::FailedOperations => "operations failed".into(),
-        };
-        let place = match some().count() - worst.len() {
-            0 if worst.len() == sweep.settings.len() => String::new(),
-            0 => format!(" ({})", names(&worst, sweep)),
-            others => format!(" ({}; fewer in {})", names(&worst, sweep), counted(others, "other setting")),
-        };
-        Some(format!("{} of {what}{place}.", share(worst.first()?.fraction)))
-    };
-    let sentences =
-        HarmKind::ALL.into_iter().filter_map(sentence).chain(headline::outage(sweep)).chain(causes(sweep, false));
-    write_also(out, &Vec::from_iter(sentences), width);
-}
-
-pub(super) fn write_also(out: &mut String, sentences: &[String], width: usize) {
-    for (at, sentence) in sentences.iter().enumerate() {
-        paragraph(out, if at == 0 { "\n  Also: " } else { "        " }, 8, sentence, width, "");
-    }
-}
-
-fn names(harms: &[&Harm], sweep: &SummaryOfSweep) -> String {
-    list(harms.iter().map(|harm| sweep.name_of(harm.setting)), 2)
-}
 
 /// Writes a table for each kind of harm, then their causes.
 pub(super) fn write_details(out: &mut String, sweep: &SummaryOfSweep, width: usize) {
@@ -94,7 +44,7 @@ pub(super) fn write_details(out: &mut String, sweep: &SummaryOfSweep, width: usi
         lines.push(format!("{}: {}", kinds.join(", "), zero(weakest, sweep)));
     }
     lines.extend(caveat(sweep));
-    lines.extend(causes(sweep, true));
+    lines.extend(causes(sweep));
     out.push_str(if lines.is_empty() { "" } else { "\n" });
     lines.iter().for_each(|line| paragraph(out, "  ", 2, line, width, ""));
 }
@@ -107,27 +57,6 @@ pub(super) fn is_guaranteed(harm: &Harm, sweep: &SummaryOfSweep) -> bool {
 /// A note on what the guarantees behind the zeros do not cover.
 pub(super) fn caveat(sweep: &SummaryOfSweep) -> Option<String> {
     sweep.harms.iter().find_map(|harm| sweep.settings.get(harm.setting)?.caveat(harm.kind.in_catalogue()))
-}
-
-/// The settings with the greatest share of a harm.
-fn worst(harms: &[&Harm], sweep: &SummaryOfSweep) -> Option<String> {
-    let tied = harm_words::worst(harms.iter().copied());
-    let harm = tied.first()?;
-    if tied.len() > 1 {
-        let amount = format!("{} {}", share(harm.fraction), harm.kind.words());
-        return Some(if tied.len() == sweep.settings.len() {
-            format!("every setting has {amount}")
-        } else {
-            format!("tied for worst, with {amount}: {}", names(&tied, sweep))
-        });
-    }
-    let (name, total) = (sweep.name_of(harm.setting), harm.kind.counted(harm.total));
-    let runs = if harm.runs > 1 {
-        format!(" in {} of {}", count(harm.runs_with as u64), counted(harm.runs, "run"))
-    } else {
-        String::new()
-    };
-    Some(format!("worst is {name} with {total} ({}){runs}", share(harm.fraction)))
 }
 
 /// Describes the upper bound for a harm that was not seen, based on the setting with the fewest runs.
@@ -160,12 +89,12 @@ fn table_of_kind(kind: HarmKind, harms: &[&Harm], sweep: &SummaryOfSweep) -> Str
     align(&mut rows, 1)
 }
 
-/// Describes the harms that have no column. With `by_cause`, also gives the causes of the other harms.
-fn causes(sweep: &SummaryOfSweep, by_cause: bool) -> Vec<String> {
+/// Describes the rarer harms, and the causes of the others.
+fn causes(sweep: &SummaryOfSweep) -> Vec<String> {
     let runs = counted(sweep.settings.iter().map(|setting| setting.runs).sum::<usize>(), "run");
     let total = |metric: Metric| sweep.total(&metric);
     let reasons = [("failed", failures(total)), ("lost writes", lost_writes(total))].into_iter();
-    let reasons = reasons.filter(|(_, reasons)| by_cause && reasons != "0");
+    let reasons = reasons.filter(|(_, reasons)| reasons != "0");
     let unfinished = total(Metric::Unfinished(MetricOp::Ops));
     let unfinished = unfinished.map(|all| format!("{} never finished, over {runs}.", counted(all, "operation")));
     let others = CheckHarmKind::others().filter_map(|kind| {

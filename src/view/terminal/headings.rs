@@ -1,20 +1,23 @@
 //! The headings of a table of settings, and the note that says how its runs were aggregated.
 
-use super::wrapped;
+use super::{NO_BREAK_SPACE, wrapped};
 use crate::campaign::harms::HarmKind;
-use crate::measure::metrics::Unit;
+use crate::check::expectation::Query;
+use crate::measure::metrics::{Kind, Unit};
 use crate::measure::wording::counted;
 use crate::results::settings_table::{Average, Column};
 use crate::results::summary::SummaryOfSweep;
+use crate::view::form::windows;
 use crate::view::percentile::{Percentile, WITH_FAILURES};
 use crate::view::place::{narrow_words, place_words};
 
 /// A heading is wrapped at about this many columns.
-const LINE: usize = 16;
+const LINE: usize = 19;
+const POOLED: &str = "pooled";
 
 pub(super) struct Headings<'a> {
     sweep: &'a SummaryOfSweep,
-    /// The statistic of most columns, which the note names. `None` for single runs.
+    /// The statistic that the note names; a column with another says so. `None` for single runs.
     usual: Option<&'static str>,
 }
 
@@ -24,22 +27,39 @@ fn statistic(column: &Column) -> &'static str {
     };
     match column.average {
         Average::Median => "median",
-        Average::Pooled | Average::Precise => "pooled",
-        Average::Verdict if is_pooled() => "pooled",
+        Average::Pooled | Average::Precise => POOLED,
+        Average::Verdict if is_pooled() => POOLED,
         Average::Mean | Average::Verdict => "mean",
     }
 }
 
 impl<'a> Headings<'a> {
-    pub fn new(sweep: &'a SummaryOfSweep, columns: &[&Column]) -> Headings<'a> {
+    /// `has_outcomes` says that the table has further columns, which are pooled.
+    pub fn new(sweep: &'a SummaryOfSweep, columns: &[&Column], has_outcomes: bool) -> Headings<'a> {
         let count = |own: &&str| columns.iter().filter(|column| statistic(column) == *own).count();
-        let usual = columns.iter().rev().map(|column| statistic(column)).max_by_key(count);
+        let most = columns.iter().rev().map(|column| statistic(column)).max_by_key(count);
+        let usual = if has_outcomes || count(&POOLED) > 0 { Some(POOLED) } else { most };
         Headings { sweep, usual: usual.filter(|_| sweep.settings.iter().any(|setting| setting.runs > 1)) }
     }
 
     /// The lines of a heading: its label and unit, its window or clients, and its statistic unless the note names that.
-    pub fn lines(&self, column: &Column) -> Vec<String> {
+    pub fn lines(&self, column: &Column, has_unit: bool) -> Vec<String> {
         let query = column.query();
+        let mut mark = match (self.usual.filter(|usual| *usual != statistic(column)), statistic(column)) {
+            (None, _) => None,
+            // The mean of a count says that it is no total. Any other mean is as good as pooled.
+            (Some(POOLED), "mean") => {
+                query.as_ref().filter(|one| one.metric.kind() == Kind::Count).map(|_| "per run".into())
+            }
+            (Some(_), own) => Some(format!("({own})")),
+        };
+        // Beside the phases, an average over all of them would be taken for that of the fault.
+        let blends_phases = |query: &Query| {
+            query.metric.has_windows() && query.metric.kind() != Kind::Count && query.narrow.window.is_none()
+        };
+        if !column.asked && query.as_ref().is_some_and(blends_phases) && windows(&self.sweep.outcomes).len() > 1 {
+            mark.get_or_insert_with(|| "(whole run)".into());
+        }
         let mut lines = match (Percentile::in_table(column), &query) {
             (Some(one), _) => {
                 let one = Percentile {
@@ -51,7 +71,12 @@ impl<'a> Headings<'a> {
                 lines[0].insert_str(0, &format!("{} ", one.op.replace('_', "-")));
                 lines
             }
-            (None, Some(query)) => wrapped(&(query.metric.label() + unit_words(query.metric.unit())), LINE),
+            (None, Some(query)) => {
+                let unit = if has_unit { unit_words(query.metric.unit()) } else { "" };
+                let mark = mark.take_if(|_| query.narrow == Default::default()).unwrap_or_default();
+                let label = format!("{}{unit} {}", query.metric.label(), mark.replace(' ', NO_BREAK_SPACE));
+                wrapped(&label, LINE).iter().map(|line| line.replace(NO_BREAK_SPACE, " ")).collect()
+            }
             (None, None) => {
                 let kind = HarmKind::ALL.into_iter().find(|kind| kind.key() == column.of);
                 kind.map_or(&column.of[..], |kind| kind.words()).split(' ').map(String::from).collect()
@@ -61,8 +86,7 @@ impl<'a> Headings<'a> {
             (Some(place), _) => lines.extend(place_words(place, "")),
             (None, query) => lines.extend(query.iter().flat_map(|query| narrow_words(&query.narrow))),
         }
-        lines
-            .extend(self.usual.filter(|usual| *usual != statistic(column)).map(|_| format!("({})", statistic(column))));
+        lines.extend(mark);
         lines.iter().map(|line| line.replace('"', "")).collect()
     }
 
@@ -71,12 +95,11 @@ impl<'a> Headings<'a> {
         let seeds = if self.sweep.settings.iter().all(|one| one.runs == runs) {
             counted(runs, "seed")
         } else {
-            "the seeds".into()
+            "all seeds".into()
         };
-        let average = self.usual.map(|usual| {
-            let unless = if shown.iter().any(|column| statistic(column) != usual) { ", unless marked" } else { "" };
-            format!("{usual} {} {seeds}{unless}", if usual == "pooled" { "over" } else { "of" })
-        });
+        let average = self
+            .usual
+            .map(|usual| if usual == POOLED { format!("{seeds} combined") } else { format!("{usual} of {seeds}") });
         let has = |failures: bool| {
             shown.iter().filter_map(|one| Percentile::in_table(one)).any(|one| one.has_failures == failures)
         };

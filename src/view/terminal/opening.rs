@@ -1,74 +1,98 @@
-//! The first lines of the screen of a run or a sweep: the verdict, and what clients got.
+//! The first lines of the screen of a run or a sweep: the verdict, and what ran.
 
-use super::{BOLD, RESET, columns, paragraph, sign};
+use super::{BOLD, NO_BREAK_SPACE, RESET, paragraph, sign};
 use crate::campaign::Status;
 use crate::campaign::verdicts::ruling::Decision;
 use crate::check::Verdict;
 use crate::measure::wording::{count, counted};
+use crate::results::setup::Setup;
+use crate::results::summary::expectation_kind::{ExpectationKind, ExpectationSubject};
 use crate::results::summary::{SummaryOfRun, SummaryOfSweep};
-use crate::view::headline;
+use crate::view::form::setup;
+
+/// A sign, and the words that follow the name of the scenario.
+type Ruling = Option<(Verdict, String)>;
 
 pub(super) fn of_run(out: &mut String, run: &SummaryOfRun, width: usize) {
-    let values: String = run.setting.0.iter().map(|(axis, value)| format!(" {axis}={value}")).collect();
-    let subject = format!("{}{values}, seed {}", run.scenario, run.seed);
     let steps = run.steps.iter().filter_map(|step| step.held).map(of_step);
     let verdicts: Vec<Verdict> = steps.chain(run.expect.iter().map(|one| one.held)).collect();
     let untested = run.expect.iter().filter(|one| one.decision == Some(Decision::NotTested)).count();
-    match verdict(run.status, &verdicts, untested) {
-        verdict if run.has_show => claim_follows(out, &subject, verdict, width),
-        verdict => lines(out, &subject, verdict, &headline::of_run(run), width),
-    }
+    let only = only_property_of_run(run).map(|name| not_violated(name, 1));
+    let ruling = only.or_else(|| verdict(run.status, &verdicts, untested));
+    let ran = setup::of_run(run);
+    let printed = first_line(out, &run.scenario, ruling, &ran, width);
+    what_ran(out, &run.about, &ran, printed, width);
 }
 
-pub(super) fn of_sweep(out: &mut String, sweep: &SummaryOfSweep, width: usize) {
-    let runs = || sweep.settings.iter().map(|setting| setting.runs);
-    let most = runs().max().unwrap_or(0);
-    let seeds = format!("{}{}", if runs().any(|runs| runs < most) { "up to " } else { "" }, counted(most, "seed"));
-    let subject = match sweep.settings.len() {
-        2.. if !sweep.has_cases() => format!("{}, {}, {seeds}", sweep.scenario, counted(runs().len(), "setting")),
-        _ => format!("{}, {seeds}", sweep.scenario),
-    };
+/// `lead` has lines that stand right below the verdict.
+pub(super) fn of_sweep(out: &mut String, sweep: &SummaryOfSweep, lead: &str, width: usize) {
+    let runs: usize = sweep.settings.iter().map(|setting| setting.runs).sum();
     let expectations = sweep.expect.chunk_by(|a, b| a.expectation == b.expectation);
     let untested =
         expectations.clone().filter(|all| all.iter().any(|one| one.decision == Some(Decision::NotTested))).count();
     let verdicts: Vec<Verdict> = expectations.filter_map(|all| all.iter().map(|one| one.held).max()).collect();
-    let verdict = match (sweep.status, sweep.violated_steps.len()) {
-        (Status::Passed, _) if sweep.has_step_expectations && untested == 0 => {
+    let mut ruling = match (sweep.status, sweep.violated_steps.len(), only_property_of_sweep(sweep)) {
+        (_, _, Some(name)) => Some(not_violated(name, runs)),
+        (Status::Passed, ..) if sweep.has_step_expectations && untested == 0 => {
             Some((Verdict::Held, "all expectations passed".into()))
         }
-        (Status::Violated, violated @ 1..) => {
-            let (violated, all) = (count(violated as u64), counted(runs().sum::<usize>(), "run"));
+        (Status::Violated, violated @ 1.., _) => {
+            let (violated, all) = (count(violated as u64), counted(runs, "run"));
             Some((Verdict::Broken, format!("a step did not come out as expected in {violated} of {all}")))
         }
-        (status, _) => verdict(status, &verdicts, untested),
+        (status, ..) => verdict(status, &verdicts, untested),
     };
-    match (verdict, headline::of_sweep(sweep)) {
-        // The answer follows, which says what settings meet the bounds.
-        (None, _) if sweep.answer.is_some() => paragraph(out, "", 0, &format!("{subject}:"), width, ""),
-        (Some((verdict, text)), _) if sweep.answer.is_some() => {
-            let is_partial =
-                matches!(sweep.status, Status::Violated | Status::Inconclusive) && sweep.violated_steps.is_empty();
-            lines(
-                out,
-                &subject,
-                Some((verdict, text + if is_partial { " in at least one setting" } else { "" })),
-                "",
-                width,
-            );
+    // The answer says which settings meet the bounds.
+    if sweep.answer.is_some()
+        && matches!(sweep.status, Status::Violated | Status::Inconclusive)
+        && sweep.violated_steps.is_empty()
+    {
+        ruling.iter_mut().for_each(|(_, text)| *text += " in at least one setting");
+    }
+    let (about, ran) = about_and_setup(sweep);
+    let printed = first_line(out, &sweep.scenario, ruling, &ran, width);
+    out.push_str(lead);
+    what_ran(out, about, &ran, printed, width);
+}
+
+/// The `about` and the lines that say what ran. The `about` of drills is generated, and is such a line.
+pub(super) fn about_and_setup(sweep: &SummaryOfSweep) -> (&str, Vec<String>) {
+    match sweep.has_cases() && !sweep.about.is_empty() {
+        true => {
+            let store = sweep.setup.as_ref().and_then(Setup::store);
+            ("", vec![store.map_or(String::new(), |store| format!("{store}, ")) + &sweep.about])
         }
-        // The legend of the table of cases names the seeds.
-        (None, worst) if !sweep.cases.is_empty() => paragraph(out, "", 0, &worst, width, BOLD),
-        (verdict, _) if sweep.has_show && !sweep.has_cases() => claim_follows(out, &subject, verdict, width),
-        (verdict, finding) => lines(out, &subject, verdict, &finding, width),
+        false => (&sweep.about, setup::of_sweep(sweep)),
     }
 }
 
-/// Writes the opening for a scenario with `show`, whose own numbers come first and whose harms come last.
-fn claim_follows(out: &mut String, subject: &str, verdict: Option<(Verdict, String)>, width: usize) {
-    match verdict {
-        None => paragraph(out, "", 0, subject, width, BOLD),
-        verdict => lines(out, subject, verdict, "", width),
+/// The property that the first line names, because it passed and nothing else is expected.
+pub(super) fn only_property_of_run(run: &SummaryOfRun) -> Option<&str> {
+    let [only] = &run.expect[..] else { return None };
+    let is_alone = run.status == Status::Passed && run.steps.iter().all(|step| step.held.is_none());
+    property(only.subject.as_ref(), only.decision).filter(|_| is_alone)
+}
+
+pub(super) fn only_property_of_sweep(sweep: &SummaryOfSweep) -> Option<&str> {
+    let is_alone = sweep.status == Status::Passed && !sweep.has_step_expectations;
+    let first = sweep.expect.first().filter(|_| is_alone && sweep.expect.len() == sweep.settings.len())?;
+    let names = sweep
+        .expect
+        .iter()
+        .map(|one| property(one.subject.as_ref(), one.decision).filter(|_| one.expectation == first.expectation));
+    names.reduce(Option::and)?
+}
+
+fn property(subject: Option<&ExpectationSubject>, decision: Option<Decision>) -> Option<&str> {
+    match ExpectationKind::from_subject(subject) {
+        ExpectationKind::ALL_HOLD => None,
+        ExpectationKind::Holds(name) if decision != Some(Decision::NotTested) => Some(name),
+        _ => None,
     }
+}
+
+fn not_violated(property: &str, runs: usize) -> (Verdict, String) {
+    (Verdict::Held, format!("{property} was not violated in {}", counted(runs, "run")))
 }
 
 fn of_step(held: bool) -> Verdict {
@@ -76,7 +100,7 @@ fn of_step(held: bool) -> Verdict {
 }
 
 /// The exit status in words; `None` if nothing was tested.
-fn verdict(status: Status, all: &[Verdict], untested: usize) -> Option<(Verdict, String)> {
+fn verdict(status: Status, all: &[Verdict], untested: usize) -> Ruling {
     let worst = match status {
         Status::Passed if all.is_empty() => return None,
         Status::Passed if untested > 0 => {
@@ -100,24 +124,32 @@ fn verdict(status: Status, all: &[Verdict], untested: usize) -> Option<(Verdict,
     Some((worst, text))
 }
 
-fn lines(out: &mut String, subject: &str, verdict: Option<(Verdict, String)>, finding: &str, width: usize) {
-    let (begins, first) = match verdict.map(|(verdict, text)| (sign(verdict), text)) {
-        Some(((color, mark), text)) => (format!("{color}{mark}{RESET} "), format!("{subject}: {text}.")),
-        None if finding.is_empty() => (String::new(), format!("{subject}: no operations and no expectations.")),
-        None => (String::new(), format!("{subject}:")),
+/// Without a verdict, the first line of `ran` takes its place. Returns how many lines of `ran` it has printed.
+fn first_line(out: &mut String, name: &str, ruling: Ruling, ran: &[String], width: usize) -> usize {
+    let Some((verdict, text)) = ruling else {
+        ran.iter().take(1).for_each(|facts| phrases(out, "", &format!("{name}: {facts}"), width, BOLD));
+        return 1;
     };
-    let whole = format!("{first} {finding}");
-    // If verdict and finding do not fit on one line, the finding moves to the second line, provided that it fits there.
-    if columns(&begins) + columns(&whole) > width && (1..=width.saturating_sub(2)).contains(&columns(finding)) {
-        paragraph(out, &begins, 2, &first, width, BOLD);
-        paragraph(out, "  ", 2, finding, width, BOLD);
-    } else {
-        paragraph(out, &begins, 2, &whole, width, BOLD);
-    }
+    let (color, mark) = sign(verdict);
+    paragraph(out, &format!("{color}{mark}{RESET} "), 2, &format!("{name}: {text}"), width, BOLD);
+    0
 }
 
-pub(super) fn about(out: &mut String, text: &str, width: usize) {
-    if !text.is_empty() {
-        paragraph(out, "", 0, text, width, "");
+/// Writes what the scenario says of itself, and the lines that say what ran.
+/// The first line of the screen already has `printed` of them.
+pub(super) fn what_ran(out: &mut String, about: &str, ran: &[String], printed: usize, width: usize) {
+    if !about.is_empty() {
+        paragraph(out, "  ", 2, about, width, "");
     }
+    ran.iter().take(1).skip(printed).for_each(|facts| phrases(out, "  ", facts, width, ""));
+    ran.iter().skip(1).for_each(|faults| paragraph(out, "  ", 2, faults, width, ""));
+}
+
+/// Writes a paragraph whose lines end between its short phrases.
+fn phrases(out: &mut String, begins: &str, text: &str, width: usize, style: &str) {
+    let whole =
+        |phrase: &str| if phrase.len() < width / 2 { phrase.replace(' ', NO_BREAK_SPACE) } else { phrase.into() };
+    let mut lines = String::new();
+    paragraph(&mut lines, begins, 2, &Vec::from_iter(text.split(", ").map(whole)).join(", "), width, style);
+    out.push_str(&lines.replace(NO_BREAK_SPACE, " "));
 }

@@ -24,7 +24,6 @@ pub(super) fn operations(out: &mut String, run: &SummaryOfRun, overview: &RunOve
     let _ = write!(out, "\n{}", align(&mut shown, 1));
     let notes = [
         (!during.is_empty(), format!("during: {during}; operations count in the phase in which they began")),
-        (*sample > 1, sample_note(*sample)),
         (
             rows.iter().any(|row| row.op == MetricOp::Update.word()),
             "an update is a get and a put, which count in their rows too".into(),
@@ -42,10 +41,6 @@ pub(super) fn operations(out: &mut String, run: &SummaryOfRun, overview: &RunOve
     for (_, note) in notes.iter().filter(|(applies, _)| *applies) {
         paragraph(out, "  ", 2, note, width, DIM);
     }
-}
-
-pub(super) fn sample_note(sample: u64) -> String {
-    format!("1 in {} keys and operations is simulated: counts are multiplied, and latency is unknown", count(sample))
 }
 
 /// A line with the latencies of successes, and a second line that includes failures if they change any latency.

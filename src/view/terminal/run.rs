@@ -1,20 +1,18 @@
-//! The terminal output of a finished run: the verdict, its operations, its facts, then each expectation.
+//! The screen of a run: the verdict, what ran, what the clients saw, the mechanisms, the violations and the warnings.
 
 use std::fmt::Write;
 
-use super::facts::facts;
 use super::operations::operations;
-use super::phases::phases;
 use super::{
-    BOLD, DIM, GREEN, NOTHING_TESTED, RED, RESET, Verbosity, YELLOW, expectations, notes, opening, paragraph, script,
-    sign, step_label,
+    BOLD, DIM, GREEN, NOTHING_TESTED, RED, RESET, Verbosity, YELLOW, expectations, facts, notes, opening, paragraph,
+    script, settings, sheet, sign, step_label,
 };
 use crate::check::Verdict;
 use crate::measure::wording::{counted, duration, list};
 use crate::results::summary::SummaryOfRun;
 use crate::results::summary::expectation_kind::ExpectationKind;
 use crate::view::caveats::Caveats;
-use crate::view::headline;
+use crate::view::form::{self, Contents};
 
 /// The most steps of one outcome that a screen lists.
 const LISTED_MAX: usize = 10;
@@ -22,49 +20,46 @@ const LISTED_MAX: usize = 10;
 /// Renders one run `width` columns wide.
 pub fn run(run: &SummaryOfRun, verbosity: Verbosity, width: usize) -> String {
     let (mut out, is_detailed) = (String::new(), verbosity == Verbosity::Details);
-    let caveats = Caveats::of_run(run);
     opening::of_run(&mut out, run, width);
-    notes::write_voiding(&mut out, &caveats, verbosity, width);
+    if is_detailed {
+        size(&mut out, run, width);
+    }
+    out.push('\n');
     if run.overview.as_ref().is_some_and(|it| it.sessions == 0)
         && run.script.is_empty()
         && run.expect.is_empty()
         && !run.has_show
     {
-        paragraph(&mut out, "  ", 2, r#"For a load, add "clients": [ { "rate": "100/s" } ]."#, width, "");
+        let text = r#"There are no operations. For a load, add "clients": [ { "rate": "100/s" } ]."#;
+        paragraph(&mut out, "  ", 2, text, width, "");
     }
-    opening::about(&mut out, &run.about, width);
-    notes::write_weakening(&mut out, &caveats, verbosity.item_limit(notes::LINES_MAX), width);
-    if is_detailed {
-        size(&mut out, run, width);
-    }
-    super::settings::of_run(&mut out, &run.columns, width);
-    if let Some(overview) = &run.overview {
-        if is_detailed {
-            operations(&mut out, run, overview, width);
-        }
-        phases(&mut out, run, overview, verbosity, width);
-    } else {
-        paragraph(&mut out, "\n  ", 2, "Results of this format have their latencies only on the page.", width, DIM);
-    }
-    out.push_str(if run.script.is_empty() { "" } else { "\n" });
+    let seen = form::phases::of_run(run, if is_detailed { Contents::All } else { Contents::Usual });
     script::lines(&mut out, &Vec::from_iter(&run.script), width);
-    facts(&mut out, run, verbosity, width);
-    if !run.expect.is_empty() || run.steps.iter().any(|step| step.held.is_some()) {
-        out.push('\n');
-    } else if is_detailed {
-        let _ = writeln!(out, "\n  {DIM}{NOTHING_TESTED}{RESET}");
+    out.push('\n');
+    sheet::write(&mut out, &seen, width);
+    run.overview.iter().filter(|_| is_detailed).for_each(|overview| operations(&mut out, run, overview, width));
+    let mut shown = Vec::from_iter(seen.columns.into_iter().flat_map(|column| column.queries));
+    // What `--show` asks for gets its line, also if the table has it.
+    let asked = settings::lines_of_run(&run.columns, if run.has_show && !is_detailed { &shown } else { &[] });
+    facts::write(&mut out, &[asked, facts::of_run(run, verbosity)].concat(), width);
+    settings::settle_notes(&mut out, &Vec::from_iter(&run.columns), width);
+    out.push('\n');
+    if is_detailed && run.expect.is_empty() && run.steps.iter().all(|step| step.held.is_none()) {
+        let _ = writeln!(out, "  {DIM}{NOTHING_TESTED}{RESET}");
     }
     steps(&mut out, run, verbosity, width);
-    expectations::of_run(&mut out, run, width);
+    shown.extend(run.columns.iter().filter_map(|column| column.query()).chain(facts::queries(run)));
+    expectations::of_run(&mut out, run, &shown, verbosity, width);
     unasserted(&mut out, run, width);
-    out.truncate(out.trim_end_matches('\n').len() + 1);
-    if run.has_show {
-        super::harms::write_also(&mut out, &headline::harms_of_run(run).0, width);
-    }
-    notes::write_informing(&mut out, &caveats, verbosity, width);
-    let more = if is_detailed { "" } else { "  --details prints all tables, faults and notes\n" };
-    let _ = writeln!(out, "\n{DIM}{more}digest {}{RESET}", run.digest);
-    out
+    notes::write(&mut out, &Caveats::of_run(run), verbosity, width);
+    super::without_gaps(&out) + &format!("{DIM}digest {}{RESET}\n", run.digest)
+}
+
+/// What the clients of a run saw, without styles, for a report.
+pub(in crate::view) fn seen_in_run(run: &SummaryOfRun, width: usize) -> String {
+    let mut out = String::new();
+    sheet::write(&mut out, &form::phases::of_run(run, Contents::Usual), width);
+    super::unstyled(&out)
 }
 
 /// The heading of a replay whose digest is compared with a stored digest or with one that the user expects.
@@ -101,7 +96,7 @@ fn size(out: &mut String, run: &SummaryOfRun, width: usize) {
         Some(format!("{} of virtual time", duration(run.virtual_ms))),
         overview.map(|overview| counted(overview.events, "event")),
     ];
-    paragraph(out, "", 0, &about.into_iter().flatten().collect::<Vec<_>>().join(", "), width, DIM);
+    paragraph(out, "  ", 2, &about.into_iter().flatten().collect::<Vec<_>>().join(", "), width, DIM);
 }
 
 /// Writes the verdicts on steps. If the script is already displayed, only the reasons of failed steps are written.
@@ -111,12 +106,12 @@ fn steps(out: &mut String, run: &SummaryOfRun, verbosity: Verbosity, width: usiz
     };
     let most = verbosity.item_limit(LISTED_MAX);
     let passed: Vec<&str> = with(Some(true)).map(|step| step.step.as_str()).collect();
-    if !passed.is_empty() {
-        let text = if let [one] = passed[..] { step_label(one) } else { format!("steps {}", list(passed, most)) };
+    if !passed.is_empty() && verbosity == Verbosity::Details {
+        let text = if let [one] = passed[..] { step_label(one, &[]) } else { format!("steps {}", list(passed, most)) };
         paragraph(out, &format!("  {GREEN}✓{RESET} "), 4, &text, width, "");
     }
     for step in with(Some(false)).take(most) {
-        let text = format!("{}: {}", step_label(&step.step), step.broken.join("; "));
+        let text = format!("{}: {}", step_label(&step.step, &run.script), step.broken.join("; "));
         paragraph(out, &format!("  {RED}✗{RESET} "), 4, &text, width, "");
     }
     if let more @ 1.. = with(Some(false)).skip(most).count() {
@@ -124,7 +119,14 @@ fn steps(out: &mut String, run: &SummaryOfRun, verbosity: Verbosity, width: usiz
     }
     for step in with(None).filter(|step| step.inspects) {
         let found = step.values.as_ref().map_or("not found".into(), |values| values.join(", "));
-        paragraph(out, &format!("  {DIM}·{RESET} "), 4, &format!("{}: {found}", step_label(&step.step)), width, "");
+        paragraph(
+            out,
+            &format!("  {DIM}·{RESET} "),
+            4,
+            &format!("{}: {found}", step_label(&step.step, &run.script)),
+            width,
+            "",
+        );
     }
 }
 

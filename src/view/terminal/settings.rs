@@ -1,174 +1,192 @@
-//! The table of a sweep: a row for each setting.
+//! The numbers that a scenario names beside what the clients saw: those of `show`, of bounds, and of mechanisms.
 
 use super::headings::Headings;
-use super::{DIM, Verbosity, align, answer, columns, paragraph, table};
+use super::{align, columns, paragraph, sheet, table as plain_table};
 use crate::campaign::harms::HarmKind;
+use crate::check::expectation::Query;
 use crate::measure::Metric;
 use crate::measure::metrics::Unit;
-use crate::measure::wording::{beside, brief, counted, quantity, share, significant};
+use crate::measure::wording::{beside, brief, counted, duration, quantity, share, significant};
 use crate::results::numbers::{Cell, Gap, Zero};
+use crate::results::phases::{self, PhaseKind};
 use crate::results::settings_table::{Average, Column};
-use crate::results::summary::{SettingOfSweep, SummaryOfSweep};
+use crate::results::summary::SummaryOfSweep;
 use crate::scenario::sweep::written_name;
-use crate::view::cell::{NO_DATA, in_brackets, text};
-use crate::view::percentile::Percentile;
-use crate::view::place::narrow_words;
+use crate::view::cell::{NO_DATA, in_brackets, legend, text};
+use crate::view::form::settings::{SETTINGS_ON_A_SCREEN, numbered, of_sweep};
+use crate::view::form::{Contents, Sheet, SheetColumn};
+use crate::view::percentile::{Percentile, WITH_FAILURES, name_of};
 
-pub(super) const SETTINGS_ON_A_SCREEN: usize = 20;
-
-pub(super) const NEVER: &str = "never: the configuration rules it out";
-
-/// The largest number of grids in the short output for metrics that the user did not ask for.
-const GRIDS_MAX: usize = 2;
-
-/// Writes the table with the columns that were asked for, and as many others as fit.
-pub(super) fn settings(out: &mut String, sweep: &SummaryOfSweep, verbosity: Verbosity, width: usize) {
-    let (constant, wanted) = without_constant(sweep, wanted_columns(sweep, verbosity), verbosity);
-    let (headings, most) = (Headings::new(sweep, &wanted), verbosity.item_limit(SETTINGS_ON_A_SCREEN));
-    let is_long = sweep.settings.len() > most && sweep.answer.is_none();
-    let in_grids =
-        Vec::from_iter(wanted.iter().enumerate().filter(|(at, one)| one.asked || *at < GRIDS_MAX).map(|(_, one)| *one));
-    let grids =
-        is_long.then(|| in_grids.iter().map(|one| grid(sweep, one, &headings, width)).collect::<Option<Vec<_>>>());
-    let (parts, shown, left_out) = match grids.flatten() {
-        Some(grids) => (grids, in_grids, 0),
-        None => {
-            let (parts, shown) = tables(sweep, &wanted, &headings, most, width);
-            (parts, shown, sweep.settings.len().saturating_sub(most))
-        }
-    };
-    out.push_str(&parts.join("\n"));
-    let cells = shown.iter().flat_map(|column| (0..column.cells.len()).map(|setting| sweep.cell(column, setting)));
-    let mut notes = Vec::from_iter(equal_in_all(&constant));
-    notes.extend(headings.note(&[&shown[..], &constant].concat()));
-    notes.extend(legend(&Vec::from_iter(cells), sweep.is_sampled));
-    notes.extend(sweep.columns.is_empty().then(|| "summary.csv has the numbers of each setting".into()));
-    let more = [(wanted.len() - shown.len(), "more column"), (left_out, "more setting")]
-        .into_iter()
-        .filter(|(more, _)| *more > 0);
-    let more = Vec::from_iter(more.map(|(more, noun)| counted(more, noun)));
-    notes.extend(more.first().map(|_| format!("{} with --details", more.join(" and "))));
-    if !notes.is_empty() {
-        paragraph(out, "  ", 2, &notes.join("; "), width, DIM);
-    }
-    settle_notes(out, &sweep.columns, width);
+/// Whether `show` names the numbers of the table.
+pub(super) fn has_own_table(sweep: &SummaryOfSweep) -> bool {
+    sweep.has_show && sweep.columns.iter().any(|column| column.asked)
 }
 
-/// Explains the texts in these cells that do not explain themselves.
-fn legend(cells: &[Cell], is_sampled: bool) -> impl Iterator<Item = String> {
+/// The columns of `show`, of bounds and of a precision, and those of the mechanisms unless `show` replaces them.
+fn named(sweep: &SummaryOfSweep) -> Vec<&Column> {
+    // Early formats have no histograms of phases, so their own columns have the only latencies.
+    let lacks_latencies = sweep.outcomes.iter().flat_map(|one| &one.operations).all(|one| one.latencies_ms.is_empty());
+    let is_named = |column: &&Column| {
+        let is_latency = || lacks_latencies && !has_own_table(sweep) && Percentile::in_table(column).is_some();
+        !column.is_hidden
+            && (column.asked
+                || column.limit.is_some() && (sweep.answer.is_some() || !has_own_table(sweep))
+                || column.average == Average::Precise
+                || is_latency())
+    };
+    let mut all = Vec::from_iter(sweep.columns.iter().filter(is_named));
+    for column in sweep.mechanisms.iter().filter(|_| !has_own_table(sweep)) {
+        all.extend(all.iter().all(|known| known.query() != column.query()).then_some(column));
+    }
+    all
+}
+
+/// Writes the table of several settings, and returns the names of its numbers.
+pub(super) fn table(out: &mut String, sweep: &SummaryOfSweep, contents: Contents, width: usize) -> Vec<Query> {
+    // The details have a table of all columns, and a script shows all that its clients saw.
+    let own = Vec::from_iter(
+        named(sweep).into_iter().filter(|one| contents != Contents::All && (one.asked || !sweep.is_script())),
+    );
+    write(out, sweep, of_sweep(sweep, contents), &own, width)
+}
+
+/// Writes the columns that were asked for, below a grid or another table of what the clients saw.
+pub(super) fn only_asked(out: &mut String, sweep: &SummaryOfSweep, has_mechanisms: bool, width: usize) -> Vec<Query> {
+    let is_wanted = |column: &&Column| column.asked || has_mechanisms && sweep.mechanisms.contains(column);
+    let own = Vec::from_iter(named(sweep).into_iter().filter(is_wanted));
+    let Sheet { labels, mut rows, legend, .. } = of_sweep(sweep, Contents::Harms);
+    rows.retain(|row| row.setting.is_some());
+    let legend = Vec::from_iter(legend.into_iter().next_back().filter(|_| rows.len() < sweep.settings.len()));
+    if own.is_empty() {
+        Vec::new()
+    } else {
+        write(out, sweep, Sheet { labels, rows, legend, ..Sheet::default() }, &own, width)
+    }
+}
+
+/// Writes every stored column for every setting.
+pub(super) fn details(out: &mut String, sweep: &SummaryOfSweep, width: usize) {
+    let mut all = Vec::from_iter(sweep.columns.iter().filter(|column| !column.is_hidden));
+    for column in &sweep.mechanisms {
+        all.extend(all.iter().all(|known| known.query() != column.query()).then_some(column));
+    }
+    let (mut sheet, headings) = (numbered(sweep), Headings::new(sweep, &all, false));
+    sheet.columns = all
+        .iter()
+        .map(|column| sheet_column(sweep, &sheet, column, &headings))
+        .chain(from_the_fault_on(sweep))
+        .collect();
+    sheet.legend = notes(sweep, &sheet, &all, &headings);
+    sheet.legend.extend(all.is_empty().then(|| "summary.csv has the numbers of each setting".into()));
+    sheet::write(out, &sheet, width);
+    settle_notes(out, &all, width);
+}
+
+/// The numbers of the figures `fault-trade-off` and `fault-quorums`.
+fn from_the_fault_on(sweep: &SummaryOfSweep) -> Vec<SheetColumn> {
+    let column = |name: Vec<String>, cell: &dyn Fn(&phases::Phase) -> Option<String>| {
+        let cells = (0..sweep.settings.len()).map(|at| phases::find(&sweep.phases, at, true).and_then(cell));
+        let cells = cells.map(|cell| cell.unwrap_or_else(|| NO_DATA.into())).collect();
+        SheetColumn { phase: "from the fault on".into(), name, cells, ..SheetColumn::default() }
+    };
+    let kinds = [HarmKind::StaleReads, HarmKind::FailedOperations].into_iter();
+    let harms = kinds.filter(|_| sweep.phases.iter().any(|one| one.kind == PhaseKind::FromFault)).map(|kind| {
+        let cell =
+            |one: &phases::Phase| Some(text(&sweep.settings.get(one.setting)?.harm_cell(one.harm(kind)?), &share));
+        column(kind.words().split(' ').map(String::from).collect(), &cell)
+    });
+    let latencies = phases::SIDES.into_iter().filter_map(|op| {
+        let stat = phases::common_percentile(sweep.phases.iter(), op)?;
+        let name = vec![format!("{} {} ms", op.word(), name_of(stat)), WITH_FAILURES.into()];
+        Some(column(name, &|one| Some(text(&one.cell(op, stat), &brief))))
+    });
+    harms.chain(latencies).collect()
+}
+
+/// Adds columns to a sheet, in the place of any that has the same numbers, and writes it.
+fn write(out: &mut String, sweep: &SummaryOfSweep, mut sheet: Sheet, own: &[&Column], width: usize) -> Vec<Query> {
+    let queries = Vec::from_iter(own.iter().filter_map(|column| column.query()));
+    let has_groups = sheet.rows.iter().any(|row| row.setting.is_none());
+    sheet.columns.retain(|column| {
+        has_groups && column.queries.iter().any(|query| query.narrow.client.is_some())
+            || !column.queries.iter().any(|query| queries.contains(query))
+    });
+    let headings = Headings::new(sweep, own, !sheet.columns.is_empty());
+    let is_long =
+        sweep.settings.len() > sheet.rows.iter().filter(|row| row.setting.is_some()).count() && sweep.answer.is_none();
+    let grids = (is_long && !own.is_empty() && (sheet.columns.is_empty() || own.iter().any(|column| column.asked)))
+        .then(|| own.iter().map(|column| grid(sweep, column, &headings, width)).collect::<Option<Vec<_>>>())
+        .flatten();
+    let named = own.iter().filter(|_| grids.is_none()).map(|column| sheet_column(sweep, &sheet, column, &headings));
+    let (named, first) = (Vec::from_iter(named), sheet.columns.len());
+    sheet.columns.extend(named);
+    sheet.rarer.retain(|(column, _)| !column.queries.iter().any(|query| queries.contains(query)));
+    add_rarer_harms(&mut sheet, first, width);
+    if sheet.columns.is_empty() {
+        sheet.legend.clear();
+    }
+    if !sheet.columns.is_empty() || grids.is_some() {
+        let more = notes(sweep, &sheet, own, &headings);
+        sheet.legend.extend(more);
+    }
+    let tables = [sheet::table(&sheet, width)].into_iter().chain(grids.into_iter().flatten());
+    out.push_str(&Vec::from_iter(tables.filter(|table| !table.is_empty())).join("\n"));
+    sheet::notes(out, &sheet.legend, &sheet.findings, width);
+    settle_notes(out, own, width);
+    sheet.columns.into_iter().flat_map(|column| column.queries).chain(queries).collect()
+}
+
+/// Inserts the columns of the rarer harms at `place`, unless they would make the table longer than their sentences do.
+fn add_rarer_harms(sheet: &mut Sheet, mut place: usize, width: usize) {
+    let mut sentences = Vec::new();
+    for (column, sentence) in std::mem::take(&mut sheet.rarer) {
+        let lines = sheet::table(sheet, width).lines().count();
+        sheet.columns.insert(place, column);
+        if sheet::table(sheet, width).lines().count() > lines + 1 {
+            sheet.columns.remove(place);
+            sentences.push(sentence);
+        } else {
+            place += 1;
+        }
+    }
+    sheet.findings.splice(..0, sentences);
+}
+
+/// How the runs were aggregated, and the texts in the cells that do not explain themselves.
+fn notes(sweep: &SummaryOfSweep, sheet: &Sheet, own: &[&Column], headings: &Headings<'_>) -> Vec<String> {
+    let cells = own.iter().flat_map(|column| (0..column.cells.len()).map(|setting| sweep.cell(column, setting)));
+    let cells = Vec::from_iter(cells);
     let has = |gap: Gap| cells.iter().any(|cell| cell.value == Err(gap));
+    let has_never =
+        sheet.columns.iter().filter(|column| own.iter().all(|it| it.query().as_ref() != column.queries.first()));
+    let has_never = has_never.flat_map(|column| &column.cells).any(|cell| cell == legend::GUARANTEED_CELL)
+        || cells.iter().any(|cell| cell.zero() == Some(Zero::Guaranteed));
+    let has_endless = cells.iter().any(|cell| cell.value == Err(Gap::Never) && cell.least.is_none());
     let all = [
-        (has(Gap::NoData), if is_sampled { "– no data, or not measured in a sample" } else { "– no data" }),
+        (has(Gap::NoData), if sweep.is_sampled { "– no data, or not measured in a sample" } else { "– no data" }),
         (has(Gap::TooFewSamples), "too few: needs more samples"),
-        (cells.iter().any(|cell| cell.zero() == Some(Zero::Guaranteed)), NEVER),
+        (has_never && !has_endless, legend::NEVER),
+        (has_never && has_endless, "never: the configuration rules a harm out, or a time did not end"),
     ];
-    all.into_iter().filter(|(applies, _)| *applies).map(|(_, words)| words.into())
+    let words = all.into_iter().filter(|(applies, _)| *applies).map(|(_, words)| words.to_string());
+    headings.note(own).into_iter().chain(words).collect()
 }
 
-/// The columns to show. With `show`, the harms of all clients are given in sentences below the table instead.
-fn wanted_columns(sweep: &SummaryOfSweep, verbosity: Verbosity) -> Vec<&Column> {
-    let is_own_table =
-        sweep.has_show && verbosity == Verbosity::Answer && sweep.columns.iter().any(|column| column.asked);
-    let is_repeated = |column: &Column| {
-        let same = |asked: &Column| {
-            asked.asked && asked.of == Metric::StaleFraction.to_string() && asked.narrowed == column.narrowed
-        };
-        column.of == HarmKind::StaleReads.key() && sweep.columns.iter().any(same)
-    };
-    let is_needed = |column: &Column| {
-        column.asked
-            || column.average == Average::Precise
-            || sweep.answer.is_some()
-            || column.apart.as_ref().is_some_and(|place| place.clients.is_some()) && !is_repeated(column)
-    };
-    sweep.columns.iter().filter(|column| !column.is_hidden && (!is_own_table || is_needed(column))).collect()
-}
-
-/// Takes out the columns that nobody asked for and that read the same in all rows, unless no other would be left.
-fn without_constant<'a>(
-    sweep: &SummaryOfSweep,
-    all: Vec<&'a Column>,
-    verbosity: Verbosity,
-) -> (Vec<&'a Column>, Vec<&'a Column>) {
-    let is_constant = |column: &&Column| {
-        let text = |setting: usize| column.cells[setting].value.map(|_| cell(sweep, column, setting));
-        let first = column.cells.first().and_then(|_| text(0));
-        !column.asked
-            && column.apart.is_none()
-            && first.is_some()
-            && (0..column.cells.len()).all(|at| text(at) == first)
-    };
-    let is_plain = verbosity == Verbosity::Answer && sweep.answer.is_none() && sweep.precision.is_none();
-    if is_plain && !all.iter().all(is_constant) { all.into_iter().partition(is_constant) } else { (Vec::new(), all) }
-}
-
-/// A sentence such as `all have get P99 541 ms`. The harms have sentences of their own.
-fn equal_in_all(columns: &[&Column]) -> Option<String> {
-    let words = |column: &&Column| {
-        let query = column.query()?;
-        let name = Percentile::in_table(column).map(|one| format!("{} {}", one.op.replace('_', "-"), one.label("")));
-        let value = quantity(column.cells.first()?.value?, query.metric.unit());
-        Some((format!("{} {value}", name.unwrap_or_else(|| query.metric.label())), narrow_words(&query.narrow)))
-    };
-    let all = Vec::from_iter(columns.iter().filter_map(words));
-    let of_place = |own: &[(String, Vec<String>)]| {
-        let numbers = Vec::from_iter(own.iter().map(|(number, _)| number.clone())).join(", ");
-        [vec![numbers], own[0].1.clone()].concat().join(" ")
-    };
-    let parts = Vec::from_iter(all.chunk_by(|one, next| one.1 == next.1).map(of_place));
-    parts.first().map(|_| format!("all have {}", parts.join(", ")))
-}
-
-/// Renders at most `most` settings as a table, and returns the columns used. Required columns that do not fit go into
-/// further tables.
-fn tables<'a>(
-    sweep: &SummaryOfSweep,
-    wanted: &[&'a Column],
-    headings: &Headings<'_>,
-    most: usize,
-    width: usize,
-) -> (Vec<String>, Vec<&'a Column>) {
-    // If not all settings fit, the first settings of the answer are shown, or else an even selection from the sweep.
-    let setting_count = sweep.settings.len();
-    let mut order: Vec<usize> = match &sweep.answer {
-        Some(answer) => answer
-            .settings
-            .iter()
-            .map(|one| one.setting)
-            .filter(|setting| *setting < setting_count)
-            .take(most)
-            .collect(),
-        None if setting_count > most => (0..most).map(|row| row * (setting_count - 1) / (most - 1)).collect(),
-        None => (0..setting_count).collect(),
-    };
-    order.sort_unstable();
-    let labels = labels(sweep);
-    let labels =
-        Vec::from_iter([&labels[0]].into_iter().chain(order.iter().map(|setting| &labels[setting + 1])).cloned());
-    let texts = |column: &Column| {
-        let cells = order.iter().map(|setting| cell(sweep, column, *setting));
-        Vec::from_iter([headings.lines(column).join("\n")].into_iter().chain(cells))
-    };
-    // Two blanks stand before each column.
-    let wide = |cells: &[String]| cells.iter().flat_map(|cell| cell.lines()).map(columns).max().unwrap_or(0) + 2;
-    let of_labels = (0..labels[0].len()).map(|at| wide(&Vec::from_iter(labels.iter().map(|row| row[at].clone()))));
-    let room = width.saturating_sub(of_labels.sum());
-    let is_needed = |column: &Column| column.asked || most == usize::MAX;
-    let naming = labels[0].len().min(1 + sweep.axes.len());
-    let mut spare = room.saturating_sub(wanted.iter().filter(|one| is_needed(one)).map(|one| wide(&texts(one))).sum());
-    let (mut parts, mut shown, mut used) = (vec![labels.clone()], Vec::new(), 0);
-    for column in wanted {
-        let cells = texts(column);
-        let Some(left) = spare.checked_sub(if is_needed(column) { 0 } else { wide(&cells) }) else { continue };
-        if used > 0 && used + wide(&cells) > room {
-            parts.push(labels.clone());
-            used = 0;
-        }
-        (spare, used) = (left, used + wide(&cells));
-        parts.last_mut().into_iter().flatten().zip(cells).for_each(|(row, cell)| row.push(cell));
-        shown.push(*column);
+fn sheet_column(sweep: &SummaryOfSweep, sheet: &Sheet, column: &Column, headings: &Headings<'_>) -> SheetColumn {
+    let cells = sheet.rows.iter().map(|row| row.setting.map(|at| cell(sweep, column, at)).unwrap_or_default());
+    SheetColumn {
+        name: headings.lines(column, !has_units(sweep, column)),
+        cells: cells.collect(),
+        queries: column.query().into_iter().collect(),
+        ..SheetColumn::default()
     }
-    (parts.iter().map(|rows| align(table(&rows[0]).add_rows(&rows[1..]), naming)).collect(), shown)
+}
+
+/// Whether each cell has its unit, because the times of a mechanism range from milliseconds to hours.
+fn has_units(sweep: &SummaryOfSweep, column: &Column) -> bool {
+    unit(column) == Unit::Ms
+        && Percentile::in_table(column).is_none()
+        && sweep.mechanisms.iter().any(|own| std::ptr::eq(own, column))
 }
 
 /// A grid of one metric, with one axis across and the other axes in the rows; `None` if no such grid fits a screen.
@@ -193,65 +211,61 @@ fn grid(sweep: &SummaryOfSweep, column: &Column, headings: &Headings<'_>, width:
                 .filter(|_| row < SETTINGS_ON_A_SCREEN)?;
             rows[row][others.len() + at] = cell(sweep, column, setting.setting);
         }
-        let text =
-            format!("  {}\n{}", headings.lines(column).join(" "), align(table(&header).add_rows(rows), others.len()));
+        let heading = headings.lines(column, !has_units(sweep, column)).join(" ");
+        let text = format!("  {heading}\n{}", align(plain_table(&header).add_rows(rows), others.len()));
         text.lines().all(|line| columns(line) <= width).then_some(text)
     })
 }
 
-/// Writes the requested metrics of a single run, one on each line.
-pub(super) fn of_run(out: &mut String, columns: &[Column], width: usize) {
-    let name = |column: &Column| format!("{} {}", column.of, column.narrowed).trim_end().to_string();
-    let room = columns.iter().map(|column| name(column).chars().count()).max().unwrap_or(0);
-    out.push_str(if columns.is_empty() { "" } else { "\n" });
-    for column in columns {
-        let (cell, number) = (column.cell(0), &|value| quantity(value, unit(column)));
-        let value = text(&cell, number) + &in_brackets(&cell, number);
-        let value = if value == NO_DATA { "no data".into() } else { value };
-        out.push_str(&format!("  {:room$}  {value}\n", name(column)));
-    }
-    settle_notes(out, columns, width);
+/// Writes the numbers that a sweep of one setting names, one on each line, and returns their names.
+pub(super) fn lines_of_sweep(out: &mut String, sweep: &SummaryOfSweep, shown: &[Query], width: usize) -> Vec<Query> {
+    let own = Vec::from_iter(
+        named(sweep).into_iter().filter(|column| (column.asked || !sweep.is_script()) && is_new(column, shown)),
+    );
+    let line = |column: &&Column| {
+        let (runs, value) =
+            (sweep.settings[0].runs, with_unit(column, &sweep.cell(column, 0), has_units(sweep, column)));
+        let reach = column.cells.first().and_then(|cell| cell.reach);
+        let remark = match (column.average, reach) {
+            (_, Some(reach)) => format!(" ±{}%", significant(100.0 * reach, 2)),
+            (Average::Mean, _) if runs > 1 => format!(" (mean of {})", counted(runs, "seed")),
+            (Average::Median, _) if runs > 1 => format!(" (median of {})", counted(runs, "seed")),
+            _ => String::new(),
+        };
+        let label = column.query().filter(|_| sweep.mechanisms.contains(column)).map(|query| query.metric.label());
+        (label.unwrap_or_else(|| name(column)), value + &remark)
+    };
+    super::facts::write(out, &Vec::from_iter(own.iter().map(line)), width);
+    settle_notes(out, &own, width);
+    own.iter().filter_map(|column| column.query()).collect()
 }
 
-fn settle_notes(out: &mut String, columns: &[Column], width: usize) {
-    columns
-        .iter()
-        .filter_map(crate::view::place::settle_note)
-        .for_each(|note| paragraph(out, "  ", 2, &note, width, ""));
+/// The numbers that were asked of a single run, each with its name.
+pub(super) fn lines_of_run(all: &[Column], shown: &[Query]) -> Vec<(String, String)> {
+    all.iter()
+        .filter(|column| is_new(column, shown))
+        .map(|column| (name(column), with_unit(column, &column.cell(0), false)))
+        .collect()
 }
 
-/// The header and a row for each setting: its verdict, number and values, and its seeds if their number varies.
-fn labels(sweep: &SummaryOfSweep) -> Vec<Vec<String>> {
-    if sweep.axes.is_empty() && sweep.answer.is_none() {
-        return vec![Vec::new(); 1 + sweep.settings.len()];
-    }
-    let header = ["#"].into_iter().chain(sweep.axes.iter().map(|axis| written_name(&axis.name))).map(String::from);
-    let row = |setting: &SettingOfSweep| {
-        let values = sweep.axes.iter().map(|axis| setting.values.get(&axis.name).cloned().unwrap_or_default());
-        std::iter::once(setting.setting.to_string()).chain(values).collect()
-    };
-    let mut rows: Vec<Vec<String>> = std::iter::once(header.collect()).chain(sweep.settings.iter().map(row)).collect();
-    if let Some(found) = &sweep.answer {
-        rows[0][0].insert_str(0, "  ");
-        for ranked in found.settings.iter().filter(|ranked| ranked.setting < sweep.settings.len()) {
-            rows[ranked.setting + 1][0].insert_str(0, &format!("{} ", answer::sign(ranked.fit).1));
-        }
-    }
-    // Named points may stand for quorums that their names do not tell.
-    let quorums = Vec::from_iter(sweep.settings.iter().map(|one| [one.n, one.r, one.w]));
-    let varying = (0..3).filter(|at| quorums.iter().any(|own| own[*at] != quorums[0][*at])).count();
-    let is_named = |one: &SettingOfSweep| {
-        one.levels.is_none() && one.values.0.iter().all(|(_, label)| !label.contains(char::is_numeric))
-    };
-    if varying > 1 && sweep.settings.iter().all(is_named) {
-        let cells = std::iter::once("N/R/W".into()).chain(quorums.iter().map(|[n, r, w]| format!("{n}/{r}/{w}")));
-        rows.iter_mut().zip(cells).for_each(|(row, cell)| row.push(cell));
-    }
-    if sweep.settings.iter().any(|setting| setting.runs != sweep.settings[0].runs) {
-        let cells = std::iter::once("seeds".to_string()).chain(sweep.settings.iter().map(|one| one.runs.to_string()));
-        rows.iter_mut().zip(cells).for_each(|(row, cell)| row.push(cell));
-    }
-    rows
+/// Whether a number is not among those `shown`, or has an interval that they lack.
+fn is_new(column: &Column, shown: &[Query]) -> bool {
+    column.average == Average::Precise || column.query().is_none_or(|query| !shown.contains(&query))
+}
+
+fn name(column: &Column) -> String {
+    format!("{} {}", column.of, column.narrowed).trim_end().into()
+}
+
+fn with_unit(column: &Column, cell: &Cell, is_a_duration: bool) -> String {
+    let number = &|value: f64| if is_a_duration { duration(value) } else { quantity(value, unit(column)) };
+    let value = text(cell, number) + &in_brackets(cell, number);
+    if value == NO_DATA { "no data".into() } else { value }
+}
+
+pub(super) fn settle_notes(out: &mut String, all: &[&Column], width: usize) {
+    let notes = all.iter().filter_map(|column| crate::view::place::settle_note(column));
+    notes.for_each(|note| paragraph(out, "  ", 2, &note, width, super::DIM));
 }
 
 /// The unit of a column. A column that names no metric holds the share of a harm.
@@ -259,24 +273,22 @@ fn unit(column: &Column) -> Unit {
     Metric::from_path(&column.of).map_or(Unit::Fraction, |metric| metric.unit())
 }
 
-/// A number without its unit, which the heading has.
+/// A number without its unit, if the heading has that.
 fn cell(sweep: &SummaryOfSweep, column: &Column, setting: usize) -> String {
     let (cell, reach) = (sweep.cell(column, setting), column.cells.get(setting).and_then(|stored| stored.reach));
+    let number = |value: f64| match unit(column) {
+        _ if has_units(sweep, column) => duration(value),
+        Unit::Fraction => share(value),
+        _ if value.abs() < 1.0 => brief(significant(value, 3)),
+        _ => brief(value),
+    };
     let with_digits = |value: f64| match (column.limit, unit(column), reach) {
-        _ if cell.value.is_err() => number(column, value),
+        _ if cell.value.is_err() => number(value),
         (Some(limit), unit @ (Unit::Fraction | Unit::Risk), _) => beside(value, limit, unit),
         (Some(limit), ..) => beside(value, limit, Unit::Ratio),
         (_, _, Some(reach)) => format!("{} ±{}%", brief(value), significant(100.0 * reach, 2)),
         _ if column.average == Average::Precise => format!("{} ±∞", brief(value)),
-        _ => number(column, value),
+        _ => number(value),
     };
-    text(&cell, &with_digits) + &in_brackets(&cell, &|value| number(column, value))
-}
-
-fn number(column: &Column, value: f64) -> String {
-    match unit(column) {
-        Unit::Fraction => share(value),
-        _ if value.abs() < 1.0 => brief(significant(value, 3)),
-        _ => brief(value),
-    }
+    text(&cell, &with_digits) + &in_brackets(&cell, &number)
 }

@@ -1,132 +1,135 @@
-//! What a person reads on a terminal when a sweep is over: the answer, the numbers, then the verdicts.
+//! The screen of a sweep: the verdict, what ran, what the clients saw, the mechanisms, the violations and the warnings.
 
 use std::fmt::Write;
 
 use super::grid::Grids;
 use super::{
-    DIM, GREEN, NOTHING_TESTED, RED, RESET, Title, Verbosity, answer, cases, expectations, harms, head, notes, opening,
-    paragraph, script, settings, step_label,
+    BOLD, DIM, GREEN, NOTHING_TESTED, RED, RESET, Verbosity, answer, cases, expectations, harms, notes, opening,
+    paragraph, script, settings, sheet, step_label,
 };
 use crate::campaign::Status;
-
 use crate::campaign::advice::frontier::Frontier;
-
+use crate::check::expectation::Query;
 use crate::measure::wording::counted;
 use crate::results::summary::{SummaryOfSweep, ViolatedStep};
-use crate::view::caveats::Caveats;
+use crate::view::form::{self, Contents};
 
 /// Renders a sweep `width` columns wide. `is_choice` says that the sweep comes from `choose`.
 pub fn sweep(sweep: &SummaryOfSweep, is_choice: bool, verbosity: Verbosity, width: usize) -> String {
-    let sweep = &*sweep.as_shown();
-    let (mut out, has_cases) = (String::new(), sweep.has_cases());
-    let is_detailed = verbosity == Verbosity::Details;
-    let is_plain = !is_choice && !has_cases;
-    // A sweep with a precision needs the table, since grids show no intervals.
-    let grids = Grids::from_sweep(sweep, width).filter(|_| is_plain && sweep.precision.is_none());
-    let caveats = notes::of_sweep(sweep, grids.as_ref(), verbosity);
-    first_lines(&mut out, sweep, &caveats, is_choice, verbosity, width);
-    if is_choice && (is_detailed || sweep.answer.is_none()) {
-        heading_of_choice(&mut out, sweep, width);
-    }
+    let (sweep, mut out) = (&*sweep.as_shown(), String::new());
+    first_lines(&mut out, sweep, is_choice, width);
+    out.push('\n');
+    sweep.answer.iter().for_each(|found| answer::bounds(&mut out, sweep, found, is_choice, verbosity, width));
     sweep.precision.iter().for_each(|reached| answer::precision(&mut out, reached, width));
     cases::cases(&mut out, sweep, is_choice, verbosity, width);
     script::of_sweep(&mut out, sweep, width);
-    // A scripted sweep needs no table, since its script and expectations show all its numbers.
-
-    let has_table = is_detailed
-        || sweep.columns.iter().any(|column| column.asked)
-        || is_plain && !sweep.is_script() && grids.is_none() && !sweep.columns.is_empty();
-    if let Some(grids) = &grids {
-        out.push_str(&grids.text());
-        paragraph(&mut out, "  ", 2, &grids.legend(), width, DIM);
-        out.push_str(if has_table { "\n" } else { "" });
-    }
-    if has_table {
-        settings::settings(&mut out, sweep, verbosity, width);
-    }
-    if is_choice && !is_detailed {
-        out.truncate(out.trim_end_matches('\n').len() + 1);
-    }
-    if is_detailed {
+    // Grids show no intervals, which a precision asks for.
+    let grids = Grids::from_sweep(sweep, width).filter(|_| !is_choice && sweep.precision.is_none());
+    let shown = numbers(&mut out, sweep, grids.as_ref(), is_choice, verbosity, width);
+    out.push('\n');
+    sweep.answer.iter().for_each(|found| answer::others(&mut out, sweep, found, is_choice, verbosity, width));
+    if verbosity == Verbosity::Details {
         harms::write_details(&mut out, sweep, width);
-    } else if is_plain && !sweep.has_show {
-        harms::write_summary(&mut out, sweep, &grids.as_ref().map_or_else(Vec::new, Grids::complete_harms), width);
+        out.push('\n');
     }
-    violated_steps(&mut out, &sweep.violated_steps, verbosity, width);
+    violated_steps(&mut out, sweep, verbosity, width);
     // A choice has its own verdicts, and its other settings have too few seeds to be compared.
     if !is_choice {
-        let _ = match (sweep.expect.is_empty(), &sweep.answer) {
-            (true, _) if sweep.has_step_expectations || has_cases || !is_detailed => Ok(()),
-            (true, _) => writeln!(out, "\n  {DIM}{NOTHING_TESTED}{RESET}"),
-            (false, Some(_)) => writeln!(out, "\n  {DIM}The exit status goes by the values of single runs:{RESET}"),
-            (false, None) => writeln!(out),
-        };
-        expectations::of_sweep(&mut out, sweep, verbosity, width);
-        if is_plain && sweep.has_show && !is_detailed {
-            harms::write_after_claim(&mut out, sweep, width);
+        expectations::of_sweep(&mut out, sweep, &shown, verbosity, width);
+    }
+    if !is_choice && verbosity == Verbosity::Details {
+        if sweep.expect.is_empty() && !sweep.has_step_expectations && !sweep.has_cases() {
+            let _ = writeln!(out, "  {DIM}{NOTHING_TESTED}{RESET}");
         }
-        let frontier = sweep.frontier.iter().filter(|_| is_detailed);
-        frontier.for_each(|frontier| write_frontier(&mut out, frontier, width));
+        sweep.frontier.iter().for_each(|frontier| write_frontier(&mut out, frontier, width));
     }
-    // Omitted sections leave blank lines behind, which are collapsed here.
-    let mut out = format!("{}\n", out.trim_end_matches('\n')).replace("\n\n\n", "\n\n");
-    notes::write_informing(&mut out, &caveats, verbosity, width);
-    if verbosity == Verbosity::Answer
-        && (is_choice || grids.is_some() || sweep.frontier.as_ref().is_some_and(|frontier| frontier.conclusive))
-    {
-        let _ = writeln!(out, "\n  {DIM}--details prints all settings, tables and reasons{RESET}");
-    }
-    out
+    notes::write(&mut out, &notes::of_sweep(sweep, grids.as_ref(), verbosity), verbosity, width);
+    super::without_gaps(&out)
 }
 
-/// Writes the verdict, the answer, and the caveats that affect them.
-fn first_lines(
+/// What the clients of a sweep saw, without styles, for a report.
+pub(in crate::view) fn seen_in_sweep(sweep: &SummaryOfSweep, is_choice: bool, width: usize) -> String {
+    let (sweep, mut out) = (&*sweep.as_shown(), String::new());
+    let grids = Grids::from_sweep(sweep, width).filter(|grids| !is_choice && grids.are_complete());
+    numbers(&mut out, sweep, grids.as_ref(), is_choice, Verbosity::Answer, width);
+    super::without_gaps(&super::unstyled(&out))
+}
+
+/// Writes the verdict, and what ran. An answer or the worst case is the verdict, or stands below it.
+fn first_lines(out: &mut String, sweep: &SummaryOfSweep, is_choice: bool, width: usize) {
+    let worst = crate::view::cases::headline(sweep).filter(|_| sweep.answer.is_none());
+    let has_verdict = !sweep.expect.is_empty() || sweep.has_step_expectations || sweep.status != Status::Passed;
+    let mut lead = String::new();
+    sweep.answer.iter().for_each(|found| answer::statement(&mut lead, found, is_choice, width));
+    worst.iter().for_each(|text| paragraph(&mut lead, if has_verdict { "  " } else { "" }, 2, text, width, BOLD));
+    if sweep.status == Status::Failed || lead.is_empty() || has_verdict && !is_choice {
+        return opening::of_sweep(out, sweep, &lead, width);
+    }
+    let (about, mut ran) = opening::about_and_setup(sweep);
+    ran[0].insert_str(0, &format!("{}: ", sweep.scenario));
+    out.push_str(&lead);
+    opening::what_ran(out, if is_choice { "" } else { about }, &ran, 0, width);
+}
+
+/// Writes what the clients saw, and the numbers that the scenario names. Returns the names of the numbers written.
+fn numbers(
     out: &mut String,
     sweep: &SummaryOfSweep,
-    caveats: &Caveats,
+    grids: Option<&Grids<'_>>,
     is_choice: bool,
     verbosity: Verbosity,
     width: usize,
-) {
-    if !is_choice || sweep.status == Status::Failed {
-        opening::of_sweep(out, sweep, width);
+) -> Vec<Query> {
+    let contents = match verbosity {
+        Verbosity::Details => Contents::All,
+        Verbosity::Answer if settings::has_own_table(sweep) => Contents::Harms,
+        Verbosity::Answer => Contents::Usual,
+    };
+    if let Some(grids) = grids {
+        out.push_str(&grids.text());
+        sheet::notes(out, &grids.legend(), &form::findings_of_grid(sweep, grids.are_complete()), width);
+        out.push('\n');
     }
-    sweep.answer.iter().for_each(|found| answer::statement(out, found, is_choice, width));
-    notes::write_voiding(out, caveats, verbosity, width);
-    if !is_choice && (sweep.answer.is_none() || sweep.has_show) {
-        opening::about(out, &sweep.about, width);
+    let first = sweep.answer.iter().flat_map(|answer| &answer.settings).next().map_or(0, |one| one.setting);
+    let shown = match verbosity {
+        _ if sweep.has_cases() => settings::only_asked(out, sweep, false, width),
+        Verbosity::Answer if grids.is_some() => {
+            settings::only_asked(out, sweep, grids.is_some_and(|it| it.has_other_axes() && it.are_complete()), width)
+        }
+        Verbosity::Answer if is_choice => {
+            let mut own = form::phases::of_one_setting(sweep, first, Contents::Usual);
+            own.labels.iter_mut().for_each(|heading| *heading = sweep.name_of(first).into());
+            sheet::write(out, &own, width);
+            out.push('\n');
+            settings::only_asked(out, sweep, false, width)
+        }
+        _ if sweep.settings.len() == 1 => {
+            let own = form::phases::of_one_setting(sweep, 0, contents);
+            sheet::write(out, &own, width);
+            let shown = Vec::from_iter(own.columns.into_iter().flat_map(|one| one.queries));
+            // What `--show` asks for gets its line, also if the table has it.
+            [settings::lines_of_sweep(out, sweep, if sweep.has_show { &shown } else { &[] }, width), shown].concat()
+        }
+        _ => settings::table(out, sweep, contents, width),
+    };
+    if verbosity == Verbosity::Details {
+        out.push('\n');
+        settings::details(out, sweep, width);
     }
-    // A long table of cases leaves little room for notices.
-    let is_crowded = sweep.has_cases() && sweep.settings.len() > 8;
-    notes::write_weakening(out, caveats, verbosity.item_limit(if is_crowded { 2 } else { notes::LINES_MAX }), width);
-    match &sweep.answer {
-        Some(found) => answer::answer(out, sweep, found, is_choice, verbosity, width),
-        None if is_crowded => {}
-        None => out.push('\n'),
-    }
+    shown
 }
 
-fn heading_of_choice(out: &mut String, sweep: &SummaryOfSweep, width: usize) {
-    head(out, &Title { name: &sweep.scenario, about: &sweep.about, notices: &[], width });
-    let runs = || sweep.settings.iter().map(|setting| setting.runs);
-    let (seeds, all) = (runs().max().unwrap_or(0), counted(sweep.settings.len(), "setting"));
-    let up_to = if runs().any(|runs| runs < seeds) { "up to " } else { "" };
-    let about = format!("{all}, {up_to}{} each, {}", counted(seeds, "seed"), counted(runs().sum::<usize>(), "run"));
-    paragraph(out, "", 0, &about, width, DIM);
-    out.push('\n');
-}
-
-fn violated_steps(out: &mut String, steps: &[ViolatedStep], verbosity: Verbosity, width: usize) {
-    for ViolatedStep { setting, seed, step } in steps.iter().take(verbosity.item_limit(3)) {
-        let text = format!("{} of setting {setting}, seed {seed} did not come out as expected", step_label(step));
+fn violated_steps(out: &mut String, sweep: &SummaryOfSweep, verbosity: Verbosity, width: usize) {
+    let (steps, most) = (&sweep.violated_steps, verbosity.item_limit(3));
+    for ViolatedStep { setting, seed, step } in steps.iter().take(most) {
+        let script = sweep.settings.get(*setting as usize).map_or(&[][..], |one| &one.script);
+        let with =
+            if sweep.settings.len() > 1 { format!("{}, ", sweep.name_of(*setting as usize)) } else { String::new() };
+        let text = format!("{with}seed {seed}: {} did not come out as expected", step_label(step, script));
         paragraph(out, &format!("  {RED}✗{RESET} "), 4, &text, width, "");
     }
-    if steps.len() > verbosity.item_limit(3) {
-        let _ = writeln!(
-            out,
-            "  {RED}✗{RESET} and steps of {}",
-            counted(steps.len() - verbosity.item_limit(3), "more run")
-        );
+    if steps.len() > most {
+        let _ = writeln!(out, "  {RED}✗{RESET} and steps of {}", counted(steps.len() - most, "more run"));
     }
 }
 
@@ -142,4 +145,5 @@ fn write_frontier(out: &mut String, frontier: &Frontier, width: usize) {
     if !frontier.notes.is_empty() {
         paragraph(out, "    ", 4, &frontier.notes.join("; "), width, DIM);
     }
+    out.push('\n');
 }

@@ -69,7 +69,11 @@ fn other_speeds_alone_lose_a_guarantee_only_in_a_note() {
 #[test]
 fn the_notice_of_a_named_property_has_all_threats() {
     let command = format!(r#"check r4.json --as-is --seeds 5..5 --where n=4 --set expect=["{KEPT}"]"#);
-    copy_of(&["verdicts"]).exits(&command, 1, &["guarantees it: a put that is forwarded again after `peer_timeout`"]);
+    copy_of(&["verdicts"]).exits(
+        &command,
+        1,
+        &["in this configuration: a put that is forwarded again after `peer_timeout`"],
+    );
 }
 
 /// With this seeded bug, the rules overlook the wipe. Later puts replace what it destroys, so `lost.writes` is 0.

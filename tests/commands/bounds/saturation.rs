@@ -5,7 +5,6 @@
 use dynamo_sim::{Answer, Fit};
 
 use super::{bound_scenario, chosen_within, overridden, sizes};
-use crate::common::first_lines;
 
 #[track_caller]
 fn assert_undecided(answer: &Answer, name: &str, because: &str) {
@@ -74,16 +73,13 @@ fn a_step_up_in_latency_is_not_mistaken_for_a_growing_queue() {
 fn a_chosen_setting_with_busy_disks_gets_a_warning_and_is_on_the_frontier() {
     let place = sizes();
     let screen = place.ok("choose sizes.json --by nodes --require get.latency.p50<50ms --budget 5 -o out");
-    let opening = first_lines(2, &screen);
-    let (_, busy) = opening.split_once("! with nodes=2 the busiest disk is ").expect(&screen);
+    let (_, busy) = screen.split_once("! with nodes=2 the busiest disk is ").expect(&screen);
+    let busy = busy.lines().next().unwrap();
     assert!(
         (88..95).contains(&busy[..2].parse().unwrap()) && busy.ends_with("the first under 80% is nodes=4"),
         "{screen}"
     );
-    assert!(
-        screen.lines().count() <= 20 && !screen.contains("176%") && screen.matches("Only 5 seeds").count() == 1,
-        "{screen}"
-    );
+    assert!(screen.lines().count() <= 20 && !screen.contains("176%") && screen.contains("× 5 seeds"), "{screen}");
     assert!(place.ok("report out --text --details").contains("176%"));
     assert!(place.json("out/summary.json")["frontier"]["best"].as_array().unwrap().contains(&1.into()));
 }
@@ -97,6 +93,6 @@ fn a_sweep_names_the_setting_that_saturates_a_disk() {
     let folder = crate::common::folder(&[("rates.json", text)]);
     folder.ok("sweep rates.json -o out");
     let notices = folder.json("out/summary.json")["notices"].to_string();
-    assert!(notices.contains("of the time with rate=2000/s: latencies are those of its queue"), "{notices}");
+    assert!(notices.contains("of the time with rate=2000/s: the disk is saturated"), "{notices}");
     assert!(!notices.contains("400/s"), "{notices}");
 }

@@ -70,7 +70,7 @@ fn a_sweep_names_its_first_violating_seeds_with_their_commands() {
     let scenario = r#"{ "version": 2, "duration": "1s", "cluster": { "nodes": 3, "replication": { "r": 1, "w": 1 } },
       "network": { "within_region": { "exponential": { "mean": "5ms" } } }, "clients": [ { "rate": "60/s", "keys": 2 } ], "expect": [ "stale.reads = 0" ] }"#;
     let folder = folder(&[("s.json", scenario)]);
-    let screen = folder.exits("sweep s.json --seeds 20 -o out", 1, &[]);
+    let screen = folder.exits("sweep s.json --seeds 20 -o out --details", 1, &[]);
     let violating = Vec::from_iter(
         (1..=20).filter(|seed| !folder.run(&format!("run s.json --seed {seed} -o one --force")).status.success()),
     );

@@ -96,7 +96,7 @@ fn a_fit_to_one_consistency_level_gives_a_range_around_the_truth_and_asks_for_a_
 
     let paused = r#"[{"at": "100ms", "for": "5ms", "pause": {"nodes": "n1"}}]"#;
     let sweep = fit.range().set("duration", "300ms").unwrap().set("script", paused).unwrap().sweep().unwrap();
-    assert!(sweep.text(200).unwrap().contains("P99 ms"));
+    assert!(sweep.text(200).unwrap().contains("get P50"));
 
     // A fit is no choice.
     let plan = fit.range().require("get.latency.p50<3ms").unwrap().plan_choice().unwrap();

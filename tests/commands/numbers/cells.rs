@@ -115,7 +115,7 @@ fn the_time_before_a_fault_and_from_it_on_have_one_percentile() {
     let folder = copy_of(&["numbers"]);
     // Three seeds have 3 × 3 s × 100 = 900 gets before the fault, and P99 needs 1,000.
     let screen = folder.ok("sweep rw.json -o rw");
-    assert_eq!([screen.matches("read P50").count(), screen.matches("read P99").count()], [2, 0], "{screen}");
+    assert_eq!([screen.matches("get P50").count(), screen.matches("get P99").count()], [3, 1], "{screen}");
     folder.ok("plot rw --figure fault-trade-off -o figure.svg");
     assert!(folder.read("figure.svg").contains("Read latency, P50 (ms)"));
 }
@@ -150,9 +150,10 @@ fn each_kind_of_cell_has_one_text_in_all_views() {
     let folder = copy_of(&["numbers"]);
     let sweep = "sweep cells.json --axis cluster.hints=on,off --axis cluster.ring.random_tokens.per_node=8,16";
     let screen = wide(&folder, &format!("{sweep} -o new"));
-    let on_screen = Vec::from_iter(
-        screen.lines().filter(|line| line.starts_with("  0 ")).flat_map(|line| cells_of(line).split_off(3)),
-    );
+    let rows = screen.lines().filter(|line| line.split_whitespace().take(2).eq(["on", "8"]));
+    let mut on_screen = Vec::from_iter(rows.flat_map(|line| cells_of(line).split_off(2)).filter(|cell| *cell != "all"));
+    // The harms come before the numbers of `show`.
+    on_screen.drain(..on_screen.len() - folder.table("cells.csv").len());
     let report = wide(&folder, &format!("{sweep} --format markdown"));
     let in_report =
         Vec::from_iter(report.lines().find(|line| line.starts_with("| on | 8 |")).expect(&report).split(" | ").skip(2));

@@ -16,7 +16,7 @@ fn metrics_and_figures_in_the_show_section_come_first_and_hide_no_anomaly_or_res
         &shown,
         "sweep cut.json -o out",
         0,
-        &["for east", "Also: 16.7% of operations failed", "--figure outage,speed,scorecard-in-before"],
+        &["for east", "east 100%", "--figure outage,speed,scorecard-in-before"],
     );
     assert!(!screen.contains("get P") && screen.contains("failed"), "{screen}");
     assert_eq!(plain.json("out/manifest.json")["digests"], shown.json("out/manifest.json")["digests"]);

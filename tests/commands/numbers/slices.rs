@@ -6,7 +6,7 @@ use crate::common::{copy, entries, folder, root};
 #[test]
 fn run_prints_the_success_rate_of_a_partitioned_region_in_its_own_row() {
     let screen = with("geo.json").ok("run geo.json --where r=quorum --where w=quorum --seed 1");
-    let success = |region: &str| {
+    let failed = |region: &str| {
         let row = screen.lines().find(|line| line.contains(region)).unwrap_or_else(|| panic!("{screen}"));
         row.split_whitespace()
             .nth(2)
@@ -14,7 +14,7 @@ fn run_prints_the_success_rate_of_a_partitioned_region_in_its_own_row() {
             .expect("a share")
     };
     // A quorum is five of nine replicas, and `ap` has three.
-    assert!(success("region:ap") < 1.0 && success("region:us") > 99.0, "{screen}");
+    assert!(failed("region:ap") > 99.0 && failed("region:us") < 1.0, "{screen}");
 }
 
 #[test]

@@ -163,8 +163,8 @@ fn plot_names_what_to_look_at_and_examples_show_their_claim() {
         0,
         &["durable 5/3/3"],
     );
-    assert!(!says(&folder, "run tokens-and-repair", 0, &["`dynamo-sim nines` computes"]).contains("balance"));
-    assert!(folder.ok("run dropped-hints.json").starts_with("dropped-hints, seed 1\n"));
+    assert!(!says(&folder, "run tokens-and-repair", 0, &["Durability in a year"]).contains("balance"));
+    assert!(folder.ok("run dropped-hints.json").starts_with("dropped-hints: "));
 }
 
 /// A run in which nearly every metric has data.

@@ -9,13 +9,13 @@ fn the_default_mix_is_named_as_the_cause_of_lost_writes_and_its_advice_ends_them
     assert!(one_line(&place.ok(sweep)).contains("the default `mix` has updates"));
     let plain = ["0", "1"].map(|group| format!(r#"--set clients.{group}.mix={{"get":9,"put":1}}"#)).join(" ");
     let screen = one_line(&place.ok(&format!("{sweep} {plain} -o plain")));
-    assert!(screen.contains("No lost writes") && !screen.contains("default `mix`"), "{screen}");
+    assert!(screen.contains("or lost writes seen") && !screen.contains("default `mix`"), "{screen}");
 }
 
 #[test]
 fn a_rolling_restart_that_kills_is_told_to_drain_and_then_fails_nothing() {
     let killed = run_file("screens/rolling-restart", &[]);
-    killed.must_say("`step-0` kills its nodes without warning").must_say(r#""announced": true"#);
+    killed.must_say("the crash in turn kills its nodes without warning").must_say(r#""announced": true"#);
     let drained = run_file("screens/rolling-restart", &[r#"script.0.crash={"nodes":"all","announced":true}"#]);
     assert!(drained.metric("ops.success") == 1.0 && !drained.says("kills its nodes"), "{}", drained.screen);
 }
@@ -26,7 +26,7 @@ fn a_step_has_its_number_in_the_file_and_a_crash_affects_messages() {
         .must_say("step 0 had not reached all");
     let crash =
         run_file("screens/rolling-restart", &[r#"script=[{"at":"1s","for":"2s","crash":"n1"}]"#, "duration=5s"]);
-    assert!(crash.screen.split("affected ").nth(1).unwrap().split(' ').nth(1).unwrap().starts_with("messages"));
+    assert!(crash.details.split("affected ").nth(1).unwrap().split(' ').nth(1).unwrap().starts_with("messages"));
 }
 
 #[test]
@@ -34,7 +34,10 @@ fn a_strict_quorum_is_not_told_to_be_strict() {
     let place = inputs();
     let mut sweep = place.command("sweep strict-overload.json --set clients.app.rate=3200/s --seeds 1 --details");
     let screen = one_line(&printed(&sweep.args(["--where", "policy=two copies"]).output().unwrap()));
-    assert!(screen.contains("added to the load of the disks") && !screen.contains("use a strict quorum"), "{screen}");
+    assert!(
+        screen.contains("further nodes per 100 requests added to the load") && !screen.contains("stand-ins"),
+        "{screen}"
+    );
 }
 
 #[test]

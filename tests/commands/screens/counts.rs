@@ -7,7 +7,7 @@ fn a_run_counts_its_hedges_retries_and_shed_requests() {
     let place = folder(&[("shop.json", SHOP)]);
     let set = r#"--set clients.users.retries=2 --set clients.users.timeout=30ms --set clients.users.hedge=5ms
         --set cluster.storage={"read":"4ms","queue":{"limit":1}}"#;
-    let screen = one_line(&place.ok(&format!("run shop.json -o out {}", one_line(set)))).replace(',', "");
+    let screen = one_line(&place.ok(&format!("run shop.json -o out --details {}", one_line(set)))).replace(',', "");
     let metrics = &place.json("out/summary.json")["metrics"];
     let [hedges, refused] = ["hedges.sent", "queue.refused"].map(|name| metrics[name].as_u64().expect("it is counted"));
     assert!(hedges > 0 && refused > 0 && screen.contains(" retries "), "{screen}");
@@ -26,7 +26,7 @@ fn failures_of_operations_begun_before_a_fault_are_labelled() {
         &[brief, among_all, "clients.u.arrival.open.rate=10000/s", "duration=6s", "expect=null"],
     );
     assert_eq!(crashed.summary["windows"]["out"]["ops.success"], 1.0);
-    crashed.must_say("failed (begun before the fault)");
+    crashed.must_say_in_detail("failed (begun before the fault)");
 }
 
 #[test]

@@ -25,19 +25,29 @@ fn svg(place: &Folder, figure: &str) -> String {
     place.read("figure.svg")
 }
 
-/// A third of the clients is cut off for half of the time from the fault on. R=3 fails for all, R=2 for that third.
+/// A third of the clients is cut off for a time. R=3 then fails for all, and R=2 for that third.
 #[test]
 fn a_cut_is_not_in_the_latencies_before_it_and_is_a_failed_share_from_it_on() {
     let place = inputs();
     let screen = place.ok(CUT);
     let healthy = place.ok("sweep cut-region.json --where n=3 --seeds 5 --set script=[] -o healthy");
-    let [before, without] = [&screen, &healthy].map(|screen| rows(screen, "write P99").remove(0));
+    let [before, without] = [&screen, &healthy].map(|screen| rows(screen, "put P99").remove(0));
     for (before, without) in before.into_iter().zip(without).map(|(a, b)| (milliseconds(a), milliseconds(b))) {
         assert!((before / without - 1.0).abs() < 0.1, "{screen}\n{healthy}");
     }
-    let failed = |row: &str| rows(&screen, row)[1][3].split(['–', '%']).next().unwrap().parse::<f64>().unwrap();
-    assert!((failed("R=2") - 100.0 / 6.0).abs() < 3.0 && (failed("R=3") - 50.0).abs() < 3.0, "{screen}");
-    assert!(screen.lines().count() <= 22, "{screen}");
+    let failed = |row: &str| {
+        rows(&screen, row)[1]
+            .iter()
+            .find(|cell| cell.contains("fail"))
+            .unwrap()
+            .split(['–', '%'])
+            .next()
+            .unwrap()
+            .parse::<f64>()
+            .unwrap()
+    };
+    assert!((failed("R=2") - 100.0 / 3.0).abs() < 3.0 && failed("R=3") > 97.0, "{screen}");
+    assert!(screen.lines().count() <= 32, "{screen}");
 
     assert!(printed(&place.run("plot out --format svg")).contains("look first at out-fault-trade-off,"));
     let figure = svg(&place, "fault-trade-off");
@@ -69,11 +79,8 @@ fn the_phases_of_a_setting_have_all_but_the_operations_between_them() {
 fn a_fault_that_is_an_axis_gives_one_figure_with_a_row_for_each_value() {
     let place = inputs();
     let screen = place.ok("sweep cut-as-axis.json --seeds 3 -o out");
-    assert!(
-        screen.contains("fault=healthy: stale reads") && screen.contains("fault=ap cut, from the fault on"),
-        "{screen}"
-    );
-    assert!(!screen.contains("before the fault"), "{screen}");
+    assert!(screen.contains("fault=healthy: stale reads") && screen.contains("fault=ap cut, during"), "{screen}");
+    assert!(!screen.contains("healthy, before"), "{screen}");
     let figure = svg(&place, "fault-trade-off");
     assert!(figure.contains("Healthy") && figure.contains("Ap cut, from the fault on"));
     assert!(!svg(&place, "trade-off-fault-healthy").contains("cut&quot;"));
@@ -88,17 +95,16 @@ fn the_seeds_that_the_screen_asks_for_give_p999() {
     let screen = one_line(&place.ok(&format!("{sweep} --seeds 1 -o few")));
     assert!(screen.contains("needs --seeds 3"), "{screen}");
     let screen = place.ok(&format!("{sweep} --seeds 3 -o out"));
-    assert!(screen.matches("P99.9").count() == 4 && rows(&screen, "write P99.9").len() == 2, "{screen}");
+    assert!(!screen.contains("P99.9 needs") && screen.contains("P99  P99.9   put P50   P99  P99.9"), "{screen}");
     let figure = svg(&place, "fault-trade-off");
     assert!(figure.contains("Read latency, P99.9") && figure.contains("Write latency, P99.9"));
 }
 
 /// A tenth of the operations are writes: 300 before the fault, and 1,700 from it on.
 #[test]
-fn a_short_time_before_the_fault_sets_the_percentile_and_stale_reads_despite_overlap_have_a_cause() {
+fn stale_reads_despite_overlap_have_a_cause() {
     let slow = r#"--set script=[{"at":"3s","for":"5s","slow":{"nodes":"n2","network":50}}] --set duration=20s --set expect=[]"#;
     let screen = inputs().ok(&format!("sweep crash.json --axis r=1,2 --axis w=1,3 --seeds 1 {slow}"));
-    assert_eq!(["write P50", "write P99"].map(|row| rows(&screen, row).len()), [2, 0], "{screen}");
     assert!(one_line(&screen).contains("R+W>N is no guarantee here: the quorum is sloppy"), "{screen}");
 }
 
@@ -107,13 +113,13 @@ fn a_table_has_the_tail_that_a_fault_raises() {
     let slow =
         r#"--set script=[{"at":"3s","for":"3s","slow":{"nodes":"all","network":4}}] --set duration=7s --set expect=[]"#;
     let sweep = format!("sweep crash.json --set sweep.axes={{}} --axis clients.0.keys=10,20 --seeds 1 {slow}");
-    assert!(one_line(&inputs().ok(&sweep)).contains("during faults"));
+    assert!(one_line(&inputs().ok(&sweep)).contains("during ─"));
 }
 
 #[test]
 fn without_reads_the_grids_are_of_failures() {
     let writers = r#"--set clients.0={"rate":"200/s","mix":{"put":1}} --set duration=16s --set expect=[]"#;
-    let screen = inputs().ok(&format!("sweep crash.json --axis r=1,2 --axis w=1,2 --seeds 1 {writers}"));
-    assert!(screen.matches("failed: W=1").count() == 2 && !screen.contains("stale: "), "{screen}");
-    assert_eq!(rows(&screen, "write P99").len(), 2, "{screen}");
+    let screen = inputs().ok(&format!("sweep crash.json --axis r=1,2,3 --axis w=1,2,3 --seeds 1 {writers}"));
+    assert!(screen.contains("failed: W=1") && !screen.contains("stale: "), "{screen}");
+    assert!(!rows(&screen, "put P99").is_empty(), "{screen}");
 }

@@ -5,16 +5,16 @@ use std::collections::BTreeSet;
 use dynamo_sim::kernel::rng::{Purpose, Stream};
 
 use super::scorecard;
-use crate::common::{SHOP, copy_of, first_lines, folder, status, text};
+use crate::common::{SHOP, copy_of, folder, status, text};
 
 /// A read takes two messages of 1 ms at R=1, and otherwise four. At R=3 one of them always takes 80 ms more.
 #[test]
 fn the_window_in_which_settings_differ_is_shown() {
     let place = copy_of(&["headlines"]);
-    let says = ["During `grey`, the median read takes 2 to 84 ms.", "during grey", "1 2 4 84 4 2 3 84 84 4"];
+    let says = ["2 4 4 4 84", "3 4 4 84 84"];
     place.exits("sweep grey.json --seeds 1 -o out", 0, &says);
     assert!(scorecard(&place).contains(">84 ms<"));
-    assert!(!place.ok("sweep grey.json --seeds 1 --set script.grey.link.extra=1us").contains("during"));
+    assert!(!place.ok("sweep grey.json --seeds 1 --set script.grey.link.extra=1us").contains("during ─"));
 }
 
 /// The few clients in the west wait 2 · 40 ms for a second replica, which those in the east have nearby.
@@ -25,14 +25,14 @@ fn a_small_client_group_is_shown_if_settings_differ_for_it() {
         { "name": "many", "location": "region:east", "arrival": { "open": { "rate": "1000/s" } }, "mix": { "get": 1 } },
         { "name": "few", "location": "region:west", "arrival": { "open": { "rate": "5/s" } }, "mix": { "get": 1 } } ],
       "sweep": { "seeds": 1, "axes": [{ "name": "r", "path": "cluster.replication.r", "values": [1, 2] }] } }"#;
-    folder(&[("x.json", scenario)]).exits("sweep x.json", 0, &["For `few`, the median read takes 2 to 82 ms."]);
+    folder(&[("x.json", scenario)]).exits("sweep x.json", 0, &["few 2 –", "few 82 –"]);
 }
 
 /// Under a strict quorum exactly one side can serve a key, and the cut lasts half of the run.
 #[test]
 fn the_failures_of_both_sides_of_a_network_partition_are_shown() {
     let place = copy_of(&["headlines"]);
-    let says = ["for small for large", "missed a write of the same client, with quorum=sloppy."];
+    let says = ["small 61.7% 61.9%", "large 36.9% 38%", "violations"];
     place.exits("sweep a1.json --seeds 1 -o out", 0, &says);
     let summary = place.json("out/summary.json");
     let [small, large] = ["of small", "of large"].map(|side| {
@@ -45,8 +45,8 @@ fn the_failures_of_both_sides_of_a_network_partition_are_shown() {
 #[test]
 fn failures_during_the_warm_up_are_mentioned() {
     let says =
-        ["Only operations of the warm-up failed. No lost writes or stale reads.", "failed (begun before the fault)"];
-    copy_of(&["headlines"]).exits("run size.json --set sweep=null --set duration=600ms", 0, &says);
+        ["Only operations of the warm-up failed. No stale reads or lost writes.", "failed (begun before the fault)"];
+    copy_of(&["headlines"]).exits("run size.json --set sweep=null --set duration=600ms --details", 0, &says);
 }
 
 #[test]
@@ -56,23 +56,24 @@ fn a_sweep_of_sampled_runs_says_that_they_were_sampled() {
 
 /// Every write at ALL needs the node that is down, and half of the clients write so.
 #[test]
-fn the_outage_of_one_step_or_one_group_is_in_the_headline() {
+fn the_outage_of_one_step_or_one_group_is_said() {
     let scenario = r#"{ "version": 1, "duration": "10s", "cluster": { "nodes": 3, "replication": { "quorum": "strict" } }, "clients": [
         { "name": "web", "arrival": { "open": { "rate": "50/s" } }, "mix": { "put": 1 } },
         { "name": "billing", "w": "all", "arrival": { "open": { "rate": "50/s" } }, "mix": { "put": 1 } } ],
       "script": [{ "name": "blip", "at": "1s", "for": "100ms", "pause": { "nodes": "n1" } },
         { "name": "down", "at": "8s", "crash": { "nodes": "n1" } }] }"#;
     let place = folder(&[("x.json", scenario)]);
-    place.exits("sweep x.json --seeds 2 --set clients.web.w=all", 0, &["During `down`, 100% of operations fail."]);
+    place.exits("sweep x.json --seeds 2 --set clients.web.w=all", 0, &["During `down`, 100% of operations failed."]);
+    place.exits("run x.json --set clients.web.w=all", 0, &["During `down`, 100% of operations failed."]);
     place.exits("drill x.json node-down=5s", 0, &["for `billing`, up to 100% of operations fail."]);
 }
 
 #[test]
-fn a_step_that_never_began_is_named_in_the_first_lines() {
+fn a_step_that_never_began_is_named() {
     let place = copy_of(&["headlines"]);
-    for (command, lines) in [("run", 2), ("sweep --seeds 2", 2), ("run --format markdown", 3), ("run after.json", 2)] {
+    for command in ["run", "sweep --seeds 2", "run --format markdown", "run after.json"] {
         let screen = place.ok(&format!("{command} after.json --set duration=10s"));
-        assert!(first_lines(lines, &screen).contains("step read did not begin"), "{screen}");
+        assert!(screen.split("<details>").next().unwrap().contains("step read did not begin"), "{screen}");
     }
     for (option, is_shown) in [("", false), ("--details", true)] {
         assert_eq!(
@@ -137,7 +138,7 @@ fn a_sweep_explains_an_exit_status_from_single_runs_and_keeps_the_names_of_axes(
     // No run has the 1,000 gets of a P99.
     let said =
         place.exits(&format!("sweep shop.json {axis} --seeds 8 --require get.latency.p99<1s"), 3, &["meets the bound"]);
-    assert!(said.contains("The exit status goes by the values of single runs: ? get.latency.p99"), "{said}");
+    assert!(said.contains("each run: ? get.latency.p99"), "{said}");
     let by_name = format!(
         "{axis} --set sweep.axes.level.path=cluster.reads.ask --set sweep.axes.level.values=[\"all\",\"needed\"]"
     );

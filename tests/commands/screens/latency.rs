@@ -19,10 +19,11 @@ const OPEN: &str = r#"clients.u.arrival={"open": {"rate": "2000/s"}}"#;
 fn closed_loop_clients_get_a_warning_about_coordinated_omission() {
     let closed = run_file("latency/closed-pause", &[]);
     let open = run_file("latency/closed-pause", &[OPEN]);
-    closed.must_say("their p99 hides the stall").must_say("`open` arrival");
+    closed.must_say("their p99 lacks").must_say("`open` arrival");
     assert!(closed.metric("get.latency.p99_ms") < 5.0 && open.metric("get.latency.p99_ms") > 300.0);
     assert!(
-        !open.says("hides the stall") && !run_file("latency/closed-pause", &["script=null"]).says("hides the stall")
+        !open.says("coordinated omission")
+            && !run_file("latency/closed-pause", &["script=null"]).says("coordinated omission")
     );
 }
 
@@ -58,7 +59,7 @@ fn only_phases_with_operations_have_a_row() {
     let to_the_end = with(r#"[{"at": "2s", "crash": {"nodes": "n1"}}]"#);
     assert!(!phase_of_gets(&to_the_end, "during").is_empty() && phase_of_gets(&to_the_end, "after").is_empty());
     assert!(!to_the_end.says("warm-up included"), "{}", to_the_end.screen);
-    with(r#"[{"at": "0s", "for": "2s", "crash": {"nodes": "n1"}}]"#).must_say("lasts, warm-up included");
+    with(r#"[{"at": "0s", "for": "2s", "crash": {"nodes": "n1"}}]"#).must_say("includes the warm-up");
     for one_phase in ["null", r#"[{"at": "0s", "crash": {"nodes": "n1"}}]"#] {
         assert!(!with(one_phase).says("during"), "{one_phase}");
     }
@@ -108,5 +109,5 @@ fn no_failure_comes_before_its_fault_and_a_recovery_waits_for_a_flush() {
     };
     assert!(success(",before,") == 1.0 && success(",during,") < 0.9);
     let flushed = r#"run shop.json --set cluster.storage.flush=10s --set settle=1min"#;
-    place.exits(flushed, 0, &["all copies on disk after"]);
+    place.exits(flushed, 0, &["replicas in sync"]);
 }

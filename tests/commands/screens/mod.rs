@@ -2,10 +2,13 @@
 
 mod causes;
 mod counts;
+mod drawn;
 mod faults;
+mod form;
 mod headlines;
 mod latency;
 mod recovery;
+mod table;
 mod varying;
 
 use crate::common::{Folder, copy, folder, one_line, root};
@@ -16,11 +19,11 @@ fn inputs() -> Folder {
     place
 }
 
-/// The screen of a command, which has the answer in its first two lines, and so many lines at most.
+/// The screen of a command, which says `answer` and has so many lines at most.
 #[track_caller]
 fn screen(place: &Folder, command: &str, answer: &str, lines: usize) -> String {
     let screen = place.ok(command);
-    assert!(one_line(&Vec::from_iter(screen.lines().take(2)).join(" ")).contains(answer), "{screen}");
+    assert!(one_line(&screen).contains(answer), "{screen}");
     assert!(screen.lines().count() <= lines && screen.lines().all(|line| line.chars().count() <= 100), "{screen}");
     screen
 }
@@ -39,7 +42,7 @@ fn scorecard(place: &Folder) -> String {
 #[test]
 fn a_sweep_over_n_r_and_w_has_a_grid_for_each_n() {
     let (place, sweep) = (folder(&[]), "sweep curves --seeds 1 --set duration=200ms");
-    let screen = screen(&place, sweep, "Stale reads in", 30);
+    let screen = screen(&place, sweep, "N=3: stale reads", 30);
     for r in 1..=5 {
         let rows = rows(&screen, &format!("R={r}"));
         assert_eq!(rows.len(), if r <= 3 { 2 } else { 1 }, "{screen}");
@@ -59,25 +62,21 @@ fn a_sweep_over_n_r_and_w_has_a_grid_for_each_n() {
 #[ignore = "slow"]
 fn the_margins_of_a_grid_have_the_highest_percentile_of_all_runs_together() {
     let sweep = r#"sweep rw.json --seeds 2 --set cluster.storage=null --set cluster.nodes=3 --set duration=15s
-        --set network={"client":"1ms","within_region":"1ms"} --set sweep.axes.r.values=[1,2] --set sweep.axes.w.values=[1,2]"#;
+        --set network={"client":"1ms","within_region":"1ms"} --set sweep.axes.r.values=[1,2,3] --set sweep.axes.w.values=[1,2,3]"#;
     let screen = inputs().ok(sweep);
-    assert!(screen.contains("read P99.9"), "{screen}");
-    assert_eq!([rows(&screen, "R=1")[0][2], rows(&screen, "R=2")[0][2]], ["2 ms", "4 ms"]);
-    assert_eq!(rows(&screen, "write P99"), [["2 ms", "4 ms"]]);
+    assert!(screen.contains("get P99.9"), "{screen}");
+    assert_eq!([rows(&screen, "R=1")[0][3], rows(&screen, "R=2")[0][3]], ["2 ms", "4 ms"]);
+    assert_eq!(rows(&screen, "put P99"), [["2 ms", "4 ms", "4 ms"]]);
 }
 
 #[test]
 fn the_default_of_one_storage_worker_is_mentioned_where_it_matters() {
-    const SAID: &str = "one storage worker";
+    const SAID: &str = "1 storage worker (default)";
     let (place, sweep) = (inputs(), "sweep rw.json --seeds 1 --set duration=200ms");
-    assert!(screen(&place, &format!("{sweep} -o out"), "rw, 9 settings", 20).contains(SAID));
+    assert!(screen(&place, &format!("{sweep} -o out"), "9 settings", 20).contains(SAID));
     place.ok("plot out --figure quorums --format svg --text -o .");
-    assert!(place.read("quorums.svg").contains(SAID));
-    place.exits(
-        &format!("{sweep} --format markdown"),
-        0,
-        &["- Assumed: one storage worker", "```text N=3: stale reads"],
-    );
+    assert!(place.read("quorums.svg").contains("one storage worker"));
+    place.exits(&format!("{sweep} --format markdown"), 0, &[SAID, "```text N=3: stale reads"]);
     let run = "run rw.json --set sweep=null --set duration=200ms";
     place.exits(run, 0, &[SAID]);
     let axis = r#"sweep.axes=[{"name":"k","path":"cluster.storage.workers","values":[1,2]}]"#;
@@ -88,22 +87,19 @@ fn the_default_of_one_storage_worker_is_mentioned_where_it_matters() {
 
 /// Of the ten sets of three owners, three have a majority on the side of two nodes, and seven on the other.
 #[test]
-fn client_groups_get_their_own_rows_only_if_their_results_differ() {
+fn each_group_of_clients_has_a_row_in_each_phase() {
     let place = inputs();
-    let split = screen(&place, "run split.json", "operations failed. No lost writes or stale reads.", 20);
-    for (group, expected) in [("minority", 30.0), ("majority", 70.0)] {
-        let success: f64 = rows(&split, group)[0][1].trim_end_matches('%').parse().unwrap();
-        assert!((success - expected).abs() < 5.0, "{split}");
+    let split = screen(&place, "run split.json", "No stale reads or lost writes.", 24);
+    for (group, expected) in [("minority", 70.0), ("majority", 30.0)] {
+        let failed: f64 = rows(&split, group)[1][1].trim_end_matches('%').parse().unwrap();
+        assert!((failed - expected).abs() < 5.0, "{split}");
     }
-    let alike =
-        r#"run split.json --set duration=4s --set script=[{"at":"1s","for":"2s","crash":{"nodes":["n1","n2"]}}]"#;
-    assert!(!screen(&place, alike, "operations failed", 20).contains("minority"));
 }
 
 #[test]
 fn a_run_with_other_options_gets_a_new_folder_and_preserves_earlier_results() {
     let place = inputs();
-    screen(&place, "run repair.json", "were stale", 20);
+    screen(&place, "run repair.json", "stale reads", 20);
     let first = place.files("results/repair/run-1");
     for (duration, name) in [("6s", "run-1-2"), ("7s", "run-1-3"), ("6s", "run-1-2")] {
         let screen = place.ok(&format!("run repair.json --set duration={duration}"));
@@ -120,9 +116,9 @@ fn a_run_with_other_options_gets_a_new_folder_and_preserves_earlier_results() {
 fn many_faults_are_summarized_and_the_details_have_each() {
     let place = inputs();
     let run = r#"run repair.json --set script=null --set failures.machine={"mtbf":"300ms","back_after":"50ms"} -o out"#;
-    let screen = one_line(&screen(&place, run, "repair, seed 1", 24));
+    let screen = one_line(&screen(&place, run, "repair: ", 24));
     let faults = place.json("out/summary.json")["faults"].as_array().unwrap().len();
-    assert!(faults > 50 && screen.contains(&format!("crash faults {faults}")), "{screen}");
+    assert!(faults > 50 && screen.contains(&format!("random faults: {faults} machine failures")), "{screen}");
     assert_eq!(place.ok("report out --text --details").matches("\n  fault ").count(), faults);
 }
 
@@ -132,8 +128,8 @@ fn a_sweep_with_only_expectations_of_steps_gives_their_verdict() {
         { "name": "w", "at": "0s", "client": "a", "put": { "key": "K", "value": "v1" } },
         { "name": "r", "at": "1s", "client": "a", "get": { "key": "K" }, "expect": { "values": ["v1"] } } ] }"#;
     let place = folder(&[("s.json", scenario)]);
-    assert!(!screen(&place, "sweep s.json --seeds 3", "✓ s, 3 seeds: all expectations passed", 10).contains('#'));
-    let says = "✗ s, 3 seeds: a step did not come out as expected in 3 of 3 runs";
+    assert!(!screen(&place, "sweep s.json --seeds 3", "✓ s: all expectations passed", 10).contains('#'));
+    let says = "✗ s: a step did not come out as expected in 3 of 3 runs";
     place.exits("sweep s.json --seeds 3 --set script.w.put.value=v2", 1, &[says]);
 }
 

@@ -39,6 +39,6 @@ fn a_run_that_is_only_too_short_is_not_said_to_never_recover() {
         0,
         &["copies still missing when the run ended (raise `settle`"],
     );
-    place.exits(&format!("{run} --set settle=5min {repair}"), 0, &["all copies on disk after"]);
+    place.exits(&format!("{run} --set settle=5min {repair}"), 0, &["replicas in sync"]);
     place.exits(&format!("{run} --set settle=5min --set cluster.anti_entropy=off"), 0, &["some copies stay missing"]);
 }

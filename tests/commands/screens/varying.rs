@@ -1,10 +1,12 @@
-//! Without `show`, the columns, the headline and the first figures are those that the sweep changes.
+//! Without `show`, a sweep has a column for each mechanism that an axis sets.
 
 use rayon::prelude::*;
 use serde_json::json;
 
-use super::{inputs, rows};
+use super::inputs;
+use super::table::entries;
 use crate::common::{folder, one_line, printed};
+use dynamo_sim::measure::Metric;
 
 /// A field of each mechanism, with two values, a further override, and the metric that it changes.
 const FIELDS: [(&str, &str, &str, &str); 15] = [
@@ -41,43 +43,51 @@ fn each_field_of_a_mechanism_gets_a_column_for_the_metric_that_it_changes() {
         let place = folder(&[("s.json", &file.to_string())]);
         let set = if set.is_empty() { String::new() } else { format!("--set {set}") };
         let screen = printed(&place.run(&format!("sweep s.json --seeds 2 --axis {field}={values} {set} -o out")));
-        let columns =
-            place.join("out/summary.json").exists().then(|| place.json("out/summary.json")["columns"].clone());
-        let shown = columns.iter().flat_map(|all| all.as_array().unwrap()).filter(|one| one["is_hidden"] != true);
-        // Columns are cut from the end, so the first ones that differ are on the screen.
-        let on_screen = rows(&screen, "0").first().map_or(0, |row| row.len() - 1);
-        let differs = |one: &&serde_json::Value| one["cells"][0] != one["cells"][1];
-        (!shown.filter(differs).take(on_screen).any(|one| one["of"] == metric)).then(|| format!("{field}:\n{screen}"))
+        let heading =
+            [("stale_reads", "stale reads"), ("put.latency_ok.p50", "put P50"), ("failed_operations", "failed puts")];
+        let is_shown = match heading.iter().find(|(own, _)| *own == metric) {
+            Some((_, heading)) => {
+                let cells = Vec::from_iter(entries(&screen).into_iter().filter(|one| one.heading == *heading));
+                cells.chunks(2).any(|two| two[0].text != two[1].text)
+            }
+            None => {
+                let (summary, label) = (place.json("out/summary.json"), Metric::from_path(metric).unwrap().label());
+                let mut columns = summary["mechanisms"].as_array().into_iter().flatten();
+                columns.any(|one| one["of"] == metric && one["cells"][0] != one["cells"][1])
+                    && label.split(' ').all(|word| screen.contains(word))
+            }
+        };
+        (!is_shown).then(|| format!("{field}:\n{screen}"))
     });
     assert_eq!(missing.collect::<Vec<_>>().join("\n"), "");
 }
 
 #[test]
-fn a_sweep_of_the_detector_leads_with_the_time_to_detect() {
+fn a_sweep_of_the_detector_has_the_time_to_detect() {
     let place = inputs();
     let screen = place.ok("sweep detector.json --seeds 2 -o out");
-    let line = one_line(&screen);
-    assert!(line.contains("Mean time to detect a crash: ") && line.contains("all have get P99 "), "{screen}");
-    assert!(!screen.contains("get P99 ms") && !screen.contains("more column"), "{screen}");
-    assert!(printed(&place.run("plot out --format svg")).contains("look first at detection-latency-mean-ms"));
+    assert!(screen.contains("mean time to detect") && screen.contains("suspicions that are"), "{screen}");
+    assert!(
+        printed(&place.run("plot out --format svg")).contains("look first at scorecard, detection-latency-mean-ms")
+    );
 }
 
 #[test]
 fn sweeps_of_repair_tokens_and_load_show_their_answers() {
     let place = inputs();
     let screen = printed(&place.run("sweep anti-entropy.json -o repair"));
-    assert!(screen.contains("copies are on") && rows(&screen, "0")[0].contains(&"never"), "{screen}");
+    assert!(screen.contains("are in sync") && screen.contains(" never "), "{screen}");
     let screen = one_line(&place.ok("sweep tokens.json --seeds 2 -o tokens"));
-    assert!(screen.contains("seeds: Request imbalance"), "{screen}");
+    assert!(screen.contains("request imbalance"), "{screen}");
     let screen = place.ok("sweep rates.json --set duration=2s -o rates");
     assert!(screen.contains("throughput"), "{screen}");
 }
 
 /// Of about 4,000 acknowledged writes, 28 are lost and 765 more are shadowed.
 #[test]
-fn shadowed_writes_count_in_the_share_that_leads() {
+fn shadowed_writes_have_a_column_beside_the_lost_ones() {
     let screen = one_line(&inputs().ok("sweep skew.json"));
-    assert!(screen.contains("2 seeds: Up to 19.8% of acknowledged writes had no effect."), "{screen}");
+    assert!(screen.contains("0.698% 19.8%"), "{screen}");
 }
 
 #[test]

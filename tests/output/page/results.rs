@@ -83,7 +83,9 @@ fn the_page_of_a_sweep_embeds_its_result_files_exactly() {
     let of = folder.path().join("results/choice/sweep");
     let json = |name: &str| read_json(of.join(name));
     assert_eq!((&data["kind"], &data["name"], &data["about"]), (&json!("sweep"), &json!("choice"), &json!(EVIL)));
-    assert_eq!(data["summary"], json("summary.json"));
+    let mut summary = json("summary.json");
+    summary.as_object_mut().unwrap().shift_remove("outcomes").expect("the page has them in words");
+    assert_eq!(data["summary"], summary);
     assert_eq!(data["manifest"], json("manifest.json"));
     assert_eq!(data["scenario"], read(folder.path().join("choice.json")));
     let mut reader = csv::Reader::from_path(of.join("staleness.csv")).expect("it is there");

@@ -46,14 +46,13 @@ fn outlook(set: &[&str]) -> Invocation {
 /// A get takes 2 × 0.3 ms and a put 0.1 ms at each node that runs: 0.51 ms of 12 disks' time, or 0.48 ms of 8.
 #[test]
 fn the_overload_notice_uses_the_busiest_phase_of_the_run() {
-    outlook(&[])
-        .must_say("while n2 is down, clients offer 20000 operations a second, 120% of what the disks can do (16667)");
+    outlook(&[]).must_say("while n2 is down, the load alone takes 120% of the disks (20000 of 16667 ops/s)");
     outlook(&["script.down.at=50ms", "script.down.for=20ms"])
         .must_say("from 50ms, while n2 is down, ")
         .must_say("120% of");
-    outlook(&["script.down.at=50ms", "script.down.for=1ms"]).must_say("85% of").must_not_say("is down,");
+    outlook(&["script.down.at=50ms", "script.down.for=1ms"]).must_say("85% of").must_not_say("while n2 is down");
     let burst = r#"clients.app.arrival.open.phases=[{ "from": "50ms", "for": "50ms", "factor": 2 }]"#;
-    outlook(&["script=[]", burst]).must_say("from 50ms, clients offer 40000 operations a second, 170% of");
+    outlook(&["script=[]", burst]).must_say("from 50ms, the load alone takes 170% of the disks (40000 of");
     let leave = r#"script=[{ "at": "50ms", "leave": { "node": "n4" } }]"#;
     outlook(&["cluster.nodes=4", leave]).must_say("85% of");
 }
@@ -79,7 +78,7 @@ fn a_disk_that_is_saturated_only_during_a_fault_is_named() {
 #[test]
 fn a_collapse_below_capacity_is_attributed_to_the_peer_timeout() {
     let collapsed = run_file("load/collapse-below-capacity", &["duration=30s", "measure.judge=false"]);
-    collapsed.must_say("replicas missed `cluster.coordination.peer_timeout` 100ms");
+    collapsed.must_say("added to the load: raise `cluster.coordination.peer_timeout`");
     let cured = run_file(
         "load/collapse-below-capacity",
         &["duration=30s", "measure.judge=false", "cluster.replication.quorum=strict"],

@@ -54,8 +54,8 @@ fn utilization_is_that_of_the_busier_stage() {
 fn the_overload_notice_names_the_saturated_pool_of_workers() {
     let scenario = one_node(json!({ "write": "30ms", "workers": 10, "write_workers": 2 }));
     let notices = super::passes(&scenario)["notices"].to_string();
-    assert!(notices.contains("150% of what the workers for writes can do"), "{notices}");
-    assert!(notices.contains("`cluster.storage.write_workers` 2"), "{notices}");
+    assert!(notices.contains("150% of the workers for writes"), "{notices}");
+    assert!(notices.contains("`cluster.storage.write_workers` (now 2)"), "{notices}");
 }
 
 #[test]

@@ -89,7 +89,7 @@ fn a_long_network_partition_loses_updates_unless_siblings_are_kept() {
 fn a_short_network_partition_fails_no_operation() {
     let run = fixture("short-cut").run().unwrap();
     assert_eq!(run.metric("ops.success"), Some(1.0));
-    assert!(run.text(120).contains("delayed or dropped"));
+    assert!(run.details(120).contains("delayed or dropped"));
 }
 
 #[test]

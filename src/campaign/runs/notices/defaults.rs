@@ -1,6 +1,5 @@
 //! Notices about defaults that cause a harm which the author of a scenario is unlikely to have meant.
 
-use crate::campaign::runs::names::step_name;
 use crate::cluster::config::{Action, Fault, RunConfig};
 use crate::measure::metrics::{LossCause, MetricOp};
 use crate::measure::{Measured, Metric, Scope};
@@ -18,8 +17,8 @@ fn unrecovered_losses(config: &RunConfig, measured: &Measured) -> Option<String>
     let has_failures =
         || measured.value(&Metric::Success(MetricOp::Ops), &Scope::default()).number().is_some_and(|share| share < 1.0);
     (is_lossy && !network.recovers_losses() && has_failures()).then(|| {
-        "the network loses messages and nothing sends them again, which makes operations time out; \
-         --set 'network.connections={\"recovers_losses\":true}' retransmits them, as TCP does"
+        "nothing resends lost messages, so operations time out; \
+         --set 'network.connections={\"recovers_losses\":true}' does, like TCP"
             .into()
     })
 }
@@ -42,8 +41,9 @@ fn killed_in_turn(config: &RunConfig, measured: &Measured) -> Option<String> {
         let is_kill = matches!(step.action, Action::Fault(Fault::Crash { announced: false, silent: false, .. }));
         is_kill && step.turn.is_some() && measured.failures_during(fault) > 0
     })?;
+    let name =
+        config.steps[kills.step as usize].name.as_ref().map_or("the crash in turn".into(), |name| format!("`{name}`"));
     Some(format!(
-        r#"`{}` kills its nodes without warning, so operations fail; "crash": {{"nodes": …, "announced": true}} drains them first"#,
-        step_name(config, kills.step)
+        r#"{name} kills its nodes without warning, so operations fail; "crash": {{"nodes": …, "announced": true}} drains them first"#
     ))
 }

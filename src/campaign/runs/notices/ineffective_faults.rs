@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 use std::mem::discriminant;
 
 use super::kind::NoticeKind;
-use crate::campaign::runs::names::step_name;
-use crate::cluster::config::RunConfig;
+use crate::campaign::runs::names::{step_name, step_words};
+use crate::cluster::config::{RunConfig, WindowSpan};
 use crate::cluster::notice::Notice;
 use crate::cluster::outcome::RunEnd;
 use crate::measure::wording::list;
@@ -22,10 +22,15 @@ pub(crate) fn names(config: &RunConfig, end: &RunEnd) -> Vec<String> {
 
 pub(crate) fn notice(config: &RunConfig, end: &RunEnd) -> Option<Notice> {
     let idle = || end.faults.iter().filter(|fault| fault.hits == 0);
-    let are_few =
-        2 * idle().count() < end.faults.len() && idle().all(|fault| config.steps[fault.step as usize].name.is_none());
+    // A drawn fault has a name too, but no window.
+    let is_named = |step: u32| {
+        config.steps[step as usize].name.is_some()
+            && config.windows.iter().any(|window| window.span == WindowSpan::Step(step))
+    };
+    let are_few = 2 * idle().count() < end.faults.len() && !idle().any(|fault| is_named(fault.step));
     let kind = if are_few { NoticeKind::FewIneffectiveFaults } else { NoticeKind::IneffectiveFaults };
-    let names = names(config, end);
+    let mut names = Vec::from_iter(idle().map(|fault| step_words(config, fault.step)));
+    names.dedup();
     (!names.is_empty()).then(|| {
         Notice::new(kind, format!("faults that had no effect: {}", list(names.iter().map(String::as_str), NAMED_MAX)))
     })

@@ -7,11 +7,11 @@ use crate::encoding::{Encoded, Json, Mismatch, Named};
 pub(crate) fn topic(notice: &Notice) -> String {
     match notice.kind {
         NoticeKind::IneffectiveFaults | NoticeKind::FewIneffectiveFaults => String::new(),
-        _ => notice.text.replace(|c: char| c.is_ascii_digit() || c == ',' || c == '.', ""),
+        _ => notice.text.replace("nearly ", "").replace(|c: char| c.is_ascii_digit() || c == ',' || c == '.', ""),
     }
 }
 
-const KEYS: [(NoticeKind, &str); 12] = [
+const KEYS: [(NoticeKind, &str); 16] = [
     (NoticeKind::Unrecovered, "unrecovered"),
     (NoticeKind::Saturated, "saturated"),
     (NoticeKind::IneffectiveFaults, "ineffective_faults"),
@@ -24,6 +24,10 @@ const KEYS: [(NoticeKind, &str); 12] = [
     (NoticeKind::OfOtherSettings, "of_other_settings"),
     (NoticeKind::Remark, "remark"),
     (NoticeKind::DerivedDefault, "derived_default"),
+    (NoticeKind::Unguaranteed, "unguaranteed"),
+    (NoticeKind::Assumption, "assumption"),
+    (NoticeKind::IdleField, "idle_field"),
+    (NoticeKind::Unnoticed, "unnoticed"),
 ];
 
 /// The notices of each kind. A kind that only a later version knows is read as [`NoticeKind::Other`].

@@ -1,5 +1,6 @@
 //! Notices about overload, predicted before a run or measured after it, and about what the measurements hide.
 
+use crate::campaign::runs::names::is_unnamed;
 use dynamo_sim_data::files::trace::count_within;
 
 use super::kind::{Notice, NoticeKind};
@@ -7,7 +8,7 @@ use super::phases::{Phase, phases};
 use crate::cluster::config::{RunConfig, WindowSpan};
 use crate::kernel::ids::{GroupId, NodeId};
 use crate::kernel::time::{SimTime, Span};
-use crate::measure::metrics::MetricOp;
+use crate::measure::metrics::{MetricOp, Stat};
 use crate::measure::wording::{count, counted};
 use crate::measure::{Measured, Metric, Scope};
 use crate::protocol::config::{Fanout, Quorum, Storage};
@@ -25,7 +26,27 @@ pub(crate) const RESOURCES: [(Metric, &str); 4] = [
     (Metric::AdmissionUtilization, "coordinator"),
 ];
 
-pub(crate) const QUEUEING: &str = "latencies are those of its queue";
+/// How the notice about the offered load begins, after the words that say when.
+const OFFERED_LOAD: &str = "the load alone takes";
+
+/// What a utilization of at least [`STRAINED`] means for a resource of [`RESOURCES`], and what helps.
+pub(crate) fn saturation(resource: &str, share: f64) -> String {
+    let remedy = match resource {
+        "disk" => "add storage workers",
+        "coordinator" => "raise `cluster.coordination.admission.limit`",
+        "link" => "add bandwidth",
+        _ => "add nodes",
+    };
+    format!("the {resource} is {}saturated; {remedy} or lower the load", if share < 0.95 { "nearly " } else { "" })
+}
+
+pub(crate) fn is_about_offered_load(notice: &str) -> bool {
+    notice.contains(OFFERED_LOAD)
+}
+
+pub(crate) fn is_about_busy_disks(notice: &Notice) -> bool {
+    [STRAINED, 1.0].iter().any(|share| notice.text.contains(&saturation("disk", *share)))
+}
 
 /// An overload shorter than this is absorbed by queues.
 const BRIEF: Span = Span::from_secs(1);
@@ -35,15 +56,15 @@ const STALL_CYCLES: f64 = 10.0;
 
 /// The notices after a run: overloaded resources, stalls that closed-loop clients hide, and idle client groups.
 pub(crate) fn after(config: &RunConfig, measured: &Measured) -> Vec<Notice> {
-    let disk = strained(config, measured, |scope| {
+    let disk = strained(config, measured, "disk", |scope| {
         let (node, share) = measured.busiest_storage(scope)?;
         Some((format!("the disk of {}", config.node_names[node.index()]), share))
     });
-    let cpu = strained(config, measured, |scope| {
+    let cpu = strained(config, measured, "CPU", |scope| {
         let (node, share) = measured.busiest_cpu(scope)?;
         Some((format!("the CPU of {}", config.node_names[node.index()]), share))
     });
-    let link = strained(config, measured, |scope| {
+    let link = strained(config, measured, "link", |scope| {
         Some(("the busiest link".into(), measured.value(&Metric::NetworkUtilization, scope).number()?))
     });
     let stalls = config.groups.iter().zip(0..).filter_map(|(group, id)| hidden_stall(group, GroupId(id), measured));
@@ -66,17 +87,37 @@ pub(crate) fn after(config: &RunConfig, measured: &Measured) -> Vec<Notice> {
 fn strained(
     config: &RunConfig,
     measured: &Measured,
+    resource: &str,
     busiest: impl Fn(&Scope) -> Option<(String, f64)>,
 ) -> Option<Notice> {
     let of = |window| busiest(&Scope { window, ..Scope::default() }).filter(|(_, share)| *share >= STRAINED);
-    let ((what, share), in_window) = of(0).map(|found| (found, String::new())).or_else(|| {
+    let (window, (what, share)) = of(0).map(|found| (0, found)).or_else(|| {
         let windows = config.windows.iter().zip(0..).filter(|(window, _)| window.span != WindowSpan::Settle);
         let lasting = windows.filter(|(_, number)| measured.length_of(*number) >= BRIEF);
-        let found = lasting.filter_map(|(window, number)| Some((of(number)?, format!(" in window {}", window.name))));
-        found.max_by(|one, other| one.0.1.total_cmp(&other.0.1))
+        lasting.filter_map(|(_, number)| Some((number, of(number)?))).max_by(|one, other| one.1.1.total_cmp(&other.1.1))
     })?;
-    let kind = if in_window.is_empty() { NoticeKind::Saturated } else { NoticeKind::Other };
-    Some(Notice::new(kind, format!("{what} was in use {} of the time{in_window}: {QUEUEING}", whole_percent(share))))
+    let name = &config.windows[window as usize].name;
+    let when = match window {
+        0 => String::new(),
+        _ if is_unnamed(name) => " during a fault".into(),
+        _ => format!(" in window {name}"),
+    };
+    let (kind, meaning) = match window {
+        0 => (NoticeKind::Saturated, saturation(resource, share)),
+        _ if is_unnoticed(config, measured, window) => (NoticeKind::Unnoticed, "clients were not slower then".into()),
+        _ => (NoticeKind::Other, saturation(resource, share)),
+    };
+    Some(Notice::new(kind, format!("{what} was in use {} of the time{when}: {meaning}", whole_percent(share))))
+}
+
+/// Whether the clients of a window fared as before the faults, as when only a transfer waits for a disk.
+fn is_unnoticed(config: &RunConfig, measured: &Measured, window: u32) -> bool {
+    const SLOWER: f64 = 1.5;
+    let of = |metric: Metric, window: u32| measured.value(&metric, &Scope { window, ..Scope::default() }).number();
+    let mean = |window| of(Metric::Latency(MetricOp::Ops, Stat::Mean), window);
+    let before = config.windows.iter().position(|one| one.span == WindowSpan::Before).filter(|at| *at as u32 != window);
+    let means = mean(window).zip(before.and_then(|at| mean(at as u32)));
+    of(Metric::Success(MetricOp::Ops), window) == Some(1.0) && means.is_some_and(|(own, before)| own < SLOWER * before)
 }
 
 /// A notice if requests hit their coordinator's admission limit, or would hit it at the full load that a sample stands
@@ -84,7 +125,7 @@ fn strained(
 fn full_coordinators(config: &RunConfig, measured: &Measured) -> Option<String> {
     let limit = config.node.coordination.admission.limit?;
     let cause =
-        format!("a coordinator takes {} at a time (`cluster.coordination.admission.limit`)", count(limit.into()));
+        format!("a coordinator takes {} at a time; raise `cluster.coordination.admission.limit`", count(limit.into()));
     if !measured.has_full_load() {
         let windows = (0..).take(config.windows.len()).filter(|window| measured.length_of(*window) >= BRIEF);
         let mut shares =
@@ -126,12 +167,11 @@ fn stand_in_load(config: &RunConfig, measured: &Measured) -> Option<String> {
     let stats = measured.stats(&all);
     let share = stats.asked_after_timeout as f64 / (stats.gets_coordinated + stats.puts_coordinated) as f64;
     let is_strained = measured.busiest_storage(&all).is_some_and(|(_, busy)| busy >= STRAINED);
-    let timeout = config.node.coordination.peer_timeout.filter(|_| is_strained && share >= 0.01)?;
+    config.node.coordination.peer_timeout.filter(|_| is_strained && share >= 0.01)?;
     let is_sloppy = config.node.profiles.iter().any(|profile| profile.quorum == Quorum::Sloppy);
-    let (asked, or_strict) = if is_sloppy { ("stand-ins", ", or use a strict quorum") } else { ("further nodes", "") };
+    let asked = if is_sloppy { "stand-ins" } else { "further nodes" };
     Some(format!(
-        "replicas missed `cluster.coordination.peer_timeout` {timeout}, so {:.0} {asked} per 100 requests added to the load \
-         of the disks, which can keep a cluster overloaded below its capacity: raise it{or_strict}",
+        "busy replicas were late, so {:.0} {asked} per 100 requests added to the load: raise `cluster.coordination.peer_timeout`",
         100.0 * share
     ))
 }
@@ -149,8 +189,8 @@ fn hidden_stall(group: &GroupConfig, id: GroupId, measured: &Measured) -> Option
     let hides = |(q, _): &(f64, &str)| share >= 2.0 * (1.0 - q) && latency.quantile(*q) <= stall;
     let (_, percentile) = [(0.99, "p99"), (0.999, "p99.9")].into_iter().find(hides)?;
     Some(format!(
-        "closed clients {} sent nothing while they waited, for up to {:.0} ms, and left out about {omitted:.0} slow operations: \
-         their {percentile} hides the stall (coordinated omission), which an `open` arrival would show",
+        "closed clients {} sent nothing while they waited up to {:.0} ms, so their {percentile} lacks about {omitted:.0} slow \
+         operations (coordinated omission): use an `open` arrival",
         group.name,
         latency.max() as f64 / 1e6
     ))
@@ -167,8 +207,8 @@ fn waiting_rows(group: &GroupConfig, id: GroupId, measured: &Measured) -> Option
     let share = waiting as f64 / trace.rows.len() as f64;
     (!group.trace_overlaps && waiting >= ROWS_MIN && share >= SHARE_MIN).then(|| {
         format!(
-            "rows of clients {} wait for their session, which counts as latency: {} follow the previous row of their client \
-             within the median latency. If a client of the trace is a whole service, set `\"trace_overlaps\": true`",
+            "rows of clients {} wait for their session, which counts as latency ({} of the rows); if a client of the trace is \
+             a whole service, set `\"trace_overlaps\": true`",
             group.name,
             whole_percent(share)
         )
@@ -208,7 +248,7 @@ impl Pool {
     fn field(&self, storage: &Storage) -> String {
         let field = if self.serves[0] || storage.workers == Some(self.workers) { "workers" } else { "write_workers" };
         let lanes = if storage.workers_per_partition { " in all their partitions" } else { "" };
-        format!("`cluster.storage.{field}` {}{lanes}", self.workers)
+        format!("`cluster.storage.{field}` (now {}{lanes})", self.workers)
     }
 }
 
@@ -235,22 +275,17 @@ pub(crate) fn overload(config: &RunConfig) -> Option<String> {
     let strained = shares.filter(|(share, ..)| *share >= STRAINED && share.is_finite());
     let (share, phase, pool) = strained.reduce(|worst, next| if next.0 > worst.0 { next } else { worst })?;
     let offered: f64 = phase.rates.iter().sum();
-    let each = Span::from_us((needed(phase, pool) / offered * 1e6).round() as u64);
     let calls_stand_ins = config.node.coordination.peer_timeout.is_some()
         && config.node.profiles.iter().any(|profile| profile.quorum == Quorum::Sloppy)
         && phase.up.len() > usize::from(config.node.n);
-    let (subject, workers) = (pool.name(), pool.field(storage));
-    // The mean over all operations says little of a stage that serves only some.
-    let each = if pool.serves == [true; 2] { format!("each takes {each} of disk time, and ") } else { String::new() };
-    let more = "; stand-ins for replicas that miss `cluster.coordination.peer_timeout` come on top";
     Some(format!(
-        "{}clients offer {offered:.0} operations a second, {} of what {subject} can do ({:.0}): {each}there \
-         are {} nodes with {workers}{}",
+        "{}{OFFERED_LOAD} {} of {} ({offered:.0} of {:.0} ops/s){}: lower it, add nodes or raise {}",
         when(config, phase),
         whole_percent(share),
+        pool.name(),
         offered / share,
-        nodes(phase),
-        if calls_stand_ins { more } else { "" }
+        if calls_stand_ins { ", and hinted writes add to it" } else { "" },
+        pool.field(storage),
     ))
 }
 
@@ -316,8 +351,7 @@ mod tests {
         // Three replicas take 1 or 2 ms each: 4.5 ms of 6 s a second.
         assert_eq!(overload(&config(1_000)), None, "75%");
         let said = overload(&config(2_000)).expect("150%");
-        assert!(said.contains("offer 2000 operations a second, 150% of"), "{said}");
-        assert!(said.contains("(1333): each takes 4.5ms"), "{said}");
+        assert!(said.contains("150% of the disks (2000 of 1333 ops/s)"), "{said}");
     }
 
     #[test]

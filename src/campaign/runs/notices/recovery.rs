@@ -1,6 +1,6 @@
 //! Whether a run was long enough for the cluster to recover from its faults.
 
-use crate::campaign::runs::names::step_name;
+use crate::campaign::runs::names::{is_unnamed, step_name};
 use crate::cluster::config::RunConfig;
 use crate::cluster::outcome::FaultResult;
 use crate::kernel::time::SimTime;
@@ -40,10 +40,8 @@ pub(crate) fn fault_outlasting_load(config: &RunConfig, measured: &Measured) -> 
 
 /// The notice for a fault that outlasted the load.
 pub(crate) fn notice(fault: &str) -> String {
-    format!(
-        "the load ends before the cluster has recovered from `{fault}`, so what follows is not measured, such as the stale \
-         reads of a node that returns: raise `duration`"
-    )
+    let fault = if is_unnamed(fault) { "a fault".into() } else { format!("`{fault}`") };
+    format!("the load ends before the cluster has recovered from {fault}; raise `duration` to see the rest")
 }
 
 /// Whether the run ended with copies still missing after a fault, while a mechanism that may restore them was still

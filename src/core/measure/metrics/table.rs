@@ -110,7 +110,7 @@ metrics! {
     ClockTruncated = "clock.truncated" as "truncated clock entries",
         Count, Count, Windows, Node, Descriptive, Sampled, Always, Recorder;
     /// End of a fault until each write acknowledged before then has N durable copies.
-    RecoveryTime = "recovery.time" as "time until all copies are on disk",
+    RecoveryTime = "recovery.time" as "time until replicas are in sync",
         PerRun, Ms, WholeRun, Step, HigherIsWorse, Same, Always, Judge, moved by VoidFault | LateFault;
     /// Last end of a fault with an effect, acknowledged write or change of a view until all live replicas are equal.
     ConvergenceTime = "convergence.time" as "time until all replicas agree",

@@ -1,15 +1,22 @@
 //! The expectations of a run or a sweep on its screen, with values and targets in columns.
 
+mod passed;
 mod rows;
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
 
+use super::opening::{only_property_of_run, only_property_of_sweep};
 use super::{DIM, RESET, Verbosity, columns, paragraph, sign};
 use crate::campaign::advice::answer::{Answer, Fit};
+use crate::campaign::runs::notices::kind::HasNotices;
+use crate::campaign::verdicts::ruling::Decision;
 use crate::check::Verdict;
+use crate::check::expectation::Query;
 use crate::measure::wording::counted;
-use crate::results::summary::{ExpectationOfSweep, SummaryOfRun, SummaryOfSweep};
+use crate::results::summary::expectation_kind::{ExpectationKind, ExpectationSubject};
+use crate::results::summary::{ExpectationOfRun, ExpectationOfSweep, SummaryOfRun, SummaryOfSweep, Value};
+use passed::{Shown, can_fail};
 use rows::ExpectationRow;
 
 /// If an expectation has more rows than this, the short output shows only the first and the last.
@@ -17,45 +24,112 @@ const ROWS_MAX: usize = 4;
 /// The largest number of settings whose reasons the short output gives.
 const REASONS_MAX: usize = 3;
 
-pub(super) fn of_run(out: &mut String, run: &SummaryOfRun, width: usize) {
-    let mut entries = Vec::new();
+/// `queries` name the numbers that the screen has already.
+pub(super) fn of_run(out: &mut String, run: &SummaryOfRun, queries: &[Query], verbosity: Verbosity, width: usize) {
+    let (shown, notices) =
+        (Shown { queries, is_declared: run.has_show && !run.columns.is_empty() }, run.typed_notices());
+    let (mut entries, mut unguaranteed) = (Vec::new(), Vec::new());
     for expectation in &run.expect {
-        let ((row, because), mut below) = (rows::of_run(expectation, &run.properties), String::new());
+        let ExpectationOfRun { subject, words, value, .. } = expectation;
+        let can_fail =
+            asserted(subject.as_ref()).and_then(|name| Some((name, can_fail(name, &run.guarantees, &notices)?)));
+        let has_passed = expectation.held == Verdict::Held && expectation.decision != Some(Decision::NotTested);
+        if has_passed
+            && verbosity == Verbosity::Answer
+            && shown.covers(subject.as_ref(), words.as_ref(), value.and_then(Value::number))
+        {
+            unguaranteed.extend(can_fail.map(|(name, _)| (name, 1)));
+            continue;
+        }
+        let ((row, because), mut below) = (rows::of_run(expectation, run), String::new());
         if !because.is_empty() {
             paragraph(&mut below, &" ".repeat(6), 6, &because, width, "");
+        }
+        if let Some((_, why)) = can_fail.filter(|_| expectation.held == Verdict::Broken) {
+            paragraph(&mut below, &" ".repeat(6), 6, &why, width, DIM);
         }
         // An expectation that is given twice is shown once.
         let entry = (row, below);
         entries.extend((!entries.contains(&entry)).then_some(entry));
     }
+    entries.sort_by_key(|(row, _)| std::cmp::Reverse(row.verdict));
+    entries.extend(not_violated(&unguaranteed).filter(|_| only_property_of_run(run).is_none()));
     write(out, &entries, width);
 }
 
-pub(super) fn of_sweep(out: &mut String, sweep: &SummaryOfSweep, verbosity: Verbosity, width: usize) {
-    let (mut all, mut left_out) = (Vec::new(), 0);
+/// The property that an expectation says must hold.
+fn asserted(subject: Option<&ExpectationSubject>) -> Option<&str> {
+    if let ExpectationKind::Holds(name) = ExpectationKind::from_subject(subject) { Some(name) } else { None }
+}
+
+/// The row for properties that passed without a guarantee, each with the number of its runs.
+fn not_violated(all: &[(&str, usize)]) -> Option<(ExpectationRow, String)> {
+    let (names, runs) = (Vec::from_iter(all.iter().map(|(name, _)| *name)), all.iter().map(|(_, runs)| *runs).min()?);
+    let subject = format!("{}: not violated in {}", names.join(", "), counted(runs, "run"));
+    Some((
+        ExpectationRow { verdict: Verdict::Held, subject, measured: String::new(), target: String::new() },
+        String::new(),
+    ))
+}
+
+/// `queries` name the numbers that the screen has already.
+pub(super) fn of_sweep(
+    out: &mut String,
+    sweep: &SummaryOfSweep,
+    queries: &[Query],
+    verbosity: Verbosity,
+    width: usize,
+) {
+    let (shown, notices) =
+        (Shown { queries, is_declared: super::settings::has_own_table(sweep) }, sweep.typed_notices());
+    let (mut all, mut left_out, mut listed, mut unguaranteed) = (Vec::new(), 0, Vec::new(), Vec::new());
     for verdicts in sweep.expect.chunk_by(|a, b| a.expectation == b.expectation) {
+        let violated =
+            verdicts.iter().find(|one| one.held == Verdict::Broken).and_then(|one| sweep.settings.get(one.setting));
+        let guarantees = violated.map_or(&[][..], |setting| &setting.guarantees);
+        let can_fail =
+            asserted(verdicts[0].subject.as_ref()).and_then(|name| Some((name, can_fail(name, guarantees, &notices)?)));
+        let is_covered = |one: &ExpectationOfSweep| {
+            one.held == Verdict::Held
+                && one.decision != Some(Decision::NotTested)
+                && shown.covers(one.subject.as_ref(), one.words.as_ref(), one.value.number())
+        };
+        if verbosity == Verbosity::Answer && verdicts.iter().all(is_covered) {
+            let runs = verdicts.iter().filter_map(|one| sweep.settings.get(one.setting)).map(|one| one.runs).sum();
+            unguaranteed.extend(can_fail.map(|(name, _)| (name, runs)));
+            continue;
+        }
+        listed.extend(verdicts);
         let mut rows = rows::of_sweep(verdicts, sweep);
         rows.sort_by_key(|row| std::cmp::Reverse(row.verdict));
         if rows.len() > verbosity.item_limit(ROWS_MAX) {
             left_out += rows.drain(1..rows.len() - 1).count();
         }
         all.extend(rows.into_iter().map(|row| (row, String::new())));
-        all.last_mut().into_iter().for_each(|(_, below)| reasons(below, verdicts, sweep, verbosity, width));
+        if let Some((_, below)) = all.last_mut() {
+            reasons(below, verdicts, sweep, verbosity, width);
+            violated.and(can_fail).iter().for_each(|(_, why)| paragraph(below, &" ".repeat(6), 6, why, width, DIM));
+        }
     }
+    if sweep.answer.is_some() && !all.is_empty() {
+        let _ = writeln!(out, "  {DIM}each run:{RESET}");
+    }
+    all.extend(not_violated(&unguaranteed).filter(|_| only_property_of_sweep(sweep).is_none()));
     write(out, &all, width);
+    legend(out, &listed, sweep.seeds.len(), left_out, width);
+}
+
+/// Writes what the values of these expectations are.
+fn legend(out: &mut String, listed: &[&ExpectationOfSweep], seeds: usize, left_out: usize, width: usize) {
     let is_median = |one: &ExpectationOfSweep| {
         one.held == Verdict::Held
             && one.seeds_range.is_empty()
             && one.value.number().is_some_and(|value| value != 0.0)
             && one.subject.as_ref().is_some_and(|subject| !subject.is_of_mean)
     };
-    let has_ranges = sweep.expect.iter().any(|one| one.seeds_range.first() != one.seeds_range.last());
-    let is_marked = |one: &ExpectationOfSweep| {
-        one.subject.as_ref().is_some_and(|subject| subject.is_of_mean) || has_ranges && is_median(one)
-    };
-    let unless = if sweep.expect.iter().any(is_marked) { ", unless marked" } else { "" };
-    let statistic = (has_ranges || sweep.seeds.len() > 1 && sweep.expect.iter().any(is_median))
-        .then(|| format!("{} of the seeds{unless}", if has_ranges { "range" } else { "median" }));
+    let has_ranges = listed.iter().any(|one| one.seeds_range.first() != one.seeds_range.last());
+    let statistic = (has_ranges || seeds > 1 && listed.iter().any(|one| is_median(one)))
+        .then(|| format!("{} of the seeds", if has_ranges { "min–max" } else { "median" }));
     let notes = Vec::from_iter(
         statistic
             .into_iter()
@@ -93,11 +167,16 @@ fn write(out: &mut String, all: &[(ExpectationRow, String)], width: usize) {
 /// Writes why settings did not pass an expectation, and where the answer's verdict differs.
 fn reasons(out: &mut String, all: &[ExpectationOfSweep], sweep: &SummaryOfSweep, verbosity: Verbosity, width: usize) {
     // The reason of a property tells of one run.
-    let because =
-        |one: &ExpectationOfSweep| match one.seed.filter(|_| sweep.seeds.len() > 1 && one.value.number().is_none()) {
-            Some(seed) => format!("seed {seed}: {}", one.because),
-            None => one.because.clone(),
-        };
+    let because = |one: &ExpectationOfSweep| {
+        // The line above has the name of the property.
+        let text =
+            asserted(one.subject.as_ref()).and_then(|name| one.because.strip_prefix(name)?.strip_prefix(" was "));
+        let text = text.unwrap_or(&one.because);
+        match one.seed.filter(|_| sweep.seeds.len() > 1 && one.value.number().is_none()) {
+            Some(seed) => format!("seed {seed}: {text}"),
+            None => text.into(),
+        }
+    };
     // A reason that all settings share is printed once.
     if all.iter().all(|one| one.held != Verdict::Held && one.because == all[0].because) {
         if !rows::only_repeats_the_value(all[0].held, &all[0].because) {
@@ -118,7 +197,7 @@ fn reasons(out: &mut String, all: &[ExpectationOfSweep], sweep: &SummaryOfSweep,
     let reasons = Vec::from_iter(all.iter().filter_map(|one| Some((one, reason(one)?))));
     for (one, reason) in reasons.iter().take(verbosity.item_limit(REASONS_MAX)) {
         let (color, mark) = sign(one.held);
-        let text = format!("#{} {}: {reason}", one.setting, sweep.name_of(one.setting));
+        let text = format!("{}: {reason}", sweep.name_of(one.setting));
         paragraph(out, &format!("      {color}{mark}{RESET} "), 8, &text, width, "");
     }
     if let more @ 1.. = reasons.len().saturating_sub(verbosity.item_limit(REASONS_MAX)) {

@@ -1,12 +1,15 @@
 //! Expectations as rows: what was measured and where, the value, and the target.
 
+use crate::campaign::harms::CheckHarmKind;
 use crate::campaign::verdicts::ruling::Decision;
 use crate::check::Verdict;
 use crate::measure::metrics::Unit;
-use crate::measure::wording::{counted, quantity};
+use crate::measure::wording::{counted, quantity, times};
 use crate::results::summary::expectation_kind::ExpectationKind;
 use crate::results::summary::expectation_words::ExpectationWords;
-use crate::results::summary::{ExpectationOfRun, ExpectationOfSweep, PropertyOutcome, SummaryOfSweep, Value};
+use crate::results::summary::{
+    ExpectationOfRun, ExpectationOfSweep, PropertyOutcome, SummaryOfRun, SummaryOfSweep, Value,
+};
 use crate::scenario::sweep::written_name;
 
 /// The most values of an axis that a row names.
@@ -39,7 +42,8 @@ fn expected(target: &str) -> String {
 }
 
 /// The row of a run's expectation, and the reason to print below that row.
-pub(super) fn of_run(one: &ExpectationOfRun, properties: &[PropertyOutcome]) -> (ExpectationRow, String) {
+pub(super) fn of_run(one: &ExpectationOfRun, run: &SummaryOfRun) -> (ExpectationRow, String) {
+    let properties = &run.properties;
     let verdict = if one.decision == Some(Decision::NotTested) { Verdict::NotJudged } else { one.held };
     let row = |subject: String| ExpectationRow { verdict, subject, measured: String::new(), target: String::new() };
     let because =
@@ -55,10 +59,14 @@ pub(super) fn of_run(one: &ExpectationOfRun, properties: &[PropertyOutcome]) -> 
         (Verdict::NotJudged, _) => one.text.clone(),
         (Verdict::Broken, ExpectationKind::Holds(name)) => match properties.iter().find(|one| one.name == name) {
             Some(PropertyOutcome { asserted: true, violations: Some(violations), because: Some(example), .. }) => {
-                return (
-                    row(format!("{name}: violated {}", crate::measure::wording::times(*violations))),
-                    example.clone(),
-                );
+                // The findings above have the count of a harm.
+                let mut kinds = CheckHarmKind::ALL
+                    .into_iter()
+                    .filter(|kind| kind.declaration().ruled_out_by.is_some_and(|it| it.name() == name));
+                let is_said =
+                    kinds.any(|kind| kind != CheckHarmKind::StaleReads && run.harm(kind) == Some(*violations));
+                let times = if is_said { String::new() } else { format!(" {}", times(*violations)) };
+                return (row(format!("{name}: violated{times}")), example.clone());
             }
             _ => format!("{name}: violated"),
         },

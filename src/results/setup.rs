@@ -1,0 +1,222 @@
+//! What ran, in words: the cluster, its load and its faults. Of a sweep it has only what all settings share.
+
+use std::collections::BTreeMap;
+
+use crate::campaign::ClientLevels;
+use crate::cluster::config::{Action as Built, Step};
+use crate::encoding::record;
+use crate::measure::wording::{brief, count, counted, length};
+use crate::protocol::admin::Admin;
+use crate::protocol::config::Quorum;
+use crate::scenario::build::run_config;
+use crate::scenario::files::Files;
+use crate::scenario::name_table::NameTable;
+use crate::scenario::spec::{Arrival, DistSpec, Spec};
+use crate::scenario::{Loaded, step_words};
+
+/// Random faults are counted in at most this many seeds, since each count configures a run.
+const COUNTED_SEEDS_MAX: usize = 100;
+
+/// The nouns of random faults: the classes of `chaos`, and the causes in `failures`.
+const NOUNS: [(&str, &str, &str); 14] = [
+    ("crash", "crash", "crashes"),
+    ("pause", "pause", "pauses"),
+    ("slow", "slowdown", "slowdowns"),
+    ("cut", "partition", "partitions"),
+    ("link", "bad link", "bad links"),
+    ("skew", "clock skew", "clock skews"),
+    ("wipe", "wipe", "wipes"),
+    ("join", "join", "joins"),
+    ("leave", "leave", "leaves"),
+    ("disk", "disk failure", "disk failures"),
+    ("machine", "machine failure", "machine failures"),
+    ("rack", "node down with its rack", "nodes down with their rack"),
+    ("region", "node down with its region", "nodes down with their region"),
+    ("burst", "node down in a burst", "nodes down in bursts"),
+];
+
+record! {
+    /// What ran, as phrases for people. Programs find the same facts in the scenario.
+    #[derive(Clone, PartialEq, Eq, Debug, Default)]
+    pub(crate) struct Setup {
+        /// The store, the nodes, N, R and W, and the load.
+        pub facts: Vec<String>,
+        /// A sentence for each fault and command of the script.
+        pub steps: Vec<String> [Sparse],
+        /// How many random faults of each kind were drawn.
+        pub drawn: String [Sparse],
+        /// A name for the window `during`, such as `n2 down`, if it is that of a single fault.
+        pub during: String [Sparse],
+        /// Whether `during` has several faults, and so the time between them too.
+        pub has_several_faults: bool [Sparse],
+    }
+}
+
+impl Setup {
+    /// `specs` are those of the settings that ran.
+    pub(in crate::results) fn new(loaded: &Loaded, specs: &[&Spec], seeds: &[u64]) -> Setup {
+        let (mut all, Some(first)) = (specs.iter().map(|spec| phrases(spec)), specs.first()) else {
+            return Setup::default();
+        };
+        let mut shared = all.next().unwrap_or_default();
+        for other in all {
+            shared.iter_mut().zip(other).filter(|(own, other)| **own != *other).for_each(|(own, _)| own.clear());
+        }
+        let [store, nodes, n, r, w, quorum, delays, load, duration] = shared;
+        let worker = if loaded.assumes_one_worker { "1 storage worker (default)" } else { "" };
+        let duration = if load.is_empty() { duration.replace("for ", "") } else { duration };
+        let facts = [store, nodes, joined([n, r, w, quorum]), delays, worker.into(), joined([load, duration])];
+        let mut steps = sentences(first);
+        let others =
+            Vec::from_iter(specs.iter().filter(|spec| spec.script != first.script).map(|spec| sentences(spec)));
+        steps.retain(|sentence| others.iter().all(|other| other.contains(sentence)));
+        let has_several_faults = specs.iter().any(|spec| has_several_faults(spec));
+        let names = specs.iter().flat_map(|spec| &spec.script).filter(|step| step.action.disturbs());
+        let names = Vec::from_iter(names.map(step_words::phase_name));
+        let during = names.first().filter(|first| !has_several_faults && names.iter().all(|name| name == *first));
+        Setup {
+            facts: facts.into_iter().filter(|fact| !fact.is_empty()).collect(),
+            steps,
+            drawn: drawn(specs, seeds, &loaded.files).unwrap_or_default(),
+            during: during.cloned().flatten().unwrap_or_default(),
+            has_several_faults,
+        }
+    }
+
+    /// The only fact that can precede the nodes.
+    #[cfg(feature = "cli")]
+    pub fn store(&self) -> Option<&String> {
+        self.facts.get(1).filter(|fact| fact.contains(" node")).and(self.facts.first())
+    }
+}
+
+fn joined<const N: usize>(parts: [String; N]) -> String {
+    Vec::from_iter(parts.into_iter().filter(|part| !part.is_empty())).join(" ")
+}
+
+fn sentences(spec: &Spec) -> Vec<String> {
+    spec.script.iter().filter_map(|step| step_words::sentence(step, spec)).collect()
+}
+
+fn has_several_faults(spec: &Spec) -> bool {
+    let faults = || spec.script.iter().filter(|step| step.action.disturbs());
+    is_random(spec) || faults().count() > 1 || faults().any(|step| step.repeat.is_some() || step.in_turn.is_some())
+}
+
+fn is_random(spec: &Spec) -> bool {
+    spec.duration.is_some() && (spec.chaos.is_some() || spec.failures.is_some())
+}
+
+/// The phrases of one setting; those that do not apply are empty.
+fn phrases(spec: &Spec) -> [String; 9] {
+    let (names, levels) = (NameTable::of(spec), ClientLevels::from_spec(spec));
+    let members = names.nodes.iter().filter(|node| node.member).count();
+    let regions = if names.regions.len() > 1 { format!(" in {} regions", names.regions.len()) } else { String::new() };
+    let [n, r, w] = levels.labels();
+    let quorum = match (spec.expanded_store, levels.replication(members).quorum) {
+        (Some(_), _) => "",
+        (None, Quorum::Strict) => "strict",
+        (None, Quorum::Sloppy) => "sloppy",
+    };
+    let duration = spec.duration.filter(|_| !spec.clients.is_empty() && spec.after_recovery.is_none());
+    [
+        spec.expanded_store.map(|store| store.name()).unwrap_or_default(),
+        counted(members, "node") + &regions,
+        format!("N={n}"),
+        format!("R={r}"),
+        format!("W={w}"),
+        quorum.into(),
+        if spec.clients.is_empty() { "" } else { delays(spec) }.into(),
+        load(spec),
+        duration.map_or(String::new(), |duration| format!("for {}", length(duration))),
+    ]
+}
+
+/// What the latencies rest on that the scenario does not say.
+fn delays(spec: &Spec) -> &'static str {
+    let (assumed, storage) = (spec.assumed_delays(), &spec.cluster.storage);
+    let has = |prefix: &str| assumed.iter().any(|path| path.starts_with(prefix));
+    let is_instant =
+        [&storage.read, &storage.write].iter().all(|time| **time == DistSpec::Constant(Default::default()));
+    match (has("cluster.storage"), has("network")) {
+        (true, true) => "assumed disk and network delays",
+        (true, false) => "assumed disk latency",
+        (false, true) => "assumed network delays",
+        (false, false) if !assumed.is_empty() => "assumed delays",
+        (false, false) if is_instant => "no disk latency",
+        (false, false) => "",
+    }
+}
+
+fn load(spec: &Spec) -> String {
+    let (mut rate, mut varies, mut closed, mut has_trace) = (0.0, false, 0, false);
+    for group in &spec.clients {
+        match &group.arrival {
+            Arrival::Open(open) => {
+                rate += open.rate.per_second();
+                varies |= !open.phases.is_empty() || group.start > spec.warmup || group.stop.is_some();
+            }
+            Arrival::Closed(_) => closed += u64::from(group.count),
+            Arrival::Trace(_) => has_trace = true,
+        }
+    }
+    let parts = [
+        (rate > 0.0).then(|| if varies { "a varying load".into() } else { format!("{} ops/s", brief(rate)) }),
+        (closed > 0).then(|| counted(closed, "closed-loop client")),
+        has_trace.then(|| "a trace".into()),
+    ];
+    Vec::from_iter(parts.into_iter().flatten()).join(" and ")
+}
+
+/// The kind of a step that was drawn, as [`NOUNS`] has it. `failures` names its steps by their cause.
+fn kind(step: &Step, is_of_chaos: bool) -> Option<&str> {
+    match &step.action {
+        Built::Fault(fault) if is_of_chaos => Some(fault.name()),
+        Built::Fault(_) => Some(step.name.as_ref().filter(|_| step.turn.is_none())?.rsplit_once('-')?.0),
+        Built::Admin { command: Admin::Join(_), .. } if is_of_chaos => Some("join"),
+        Built::Admin { command: Admin::Leave(_), .. } if is_of_chaos => Some("leave"),
+        _ => None,
+    }
+}
+
+/// `random faults per run: 0–2 crashes (none in 2 of 3 seeds), …`. A class that is on is named even if it drew nothing.
+fn drawn(specs: &[&Spec], seeds: &[u64], files: &Files) -> Option<String> {
+    let (spec, counted_seeds) =
+        (*specs.iter().find(|spec| is_random(spec))?, &seeds[..seeds.len().min(COUNTED_SEEDS_MAX)]);
+    let none = || vec![0u64; counted_seeds.len()];
+    let classes = spec.chaos.iter().flat_map(|chaos| chaos.classes());
+    let mut counts = BTreeMap::from_iter(classes.map(|(class, ..)| (class.to_string(), none())));
+    for (at, seed) in counted_seeds.iter().enumerate() {
+        let built = run_config(spec, *seed, files).ok()?;
+        for (number, step) in built.config.steps.iter().enumerate().skip(spec.script.len()) {
+            if let Some(kind) = kind(step, number >= built.script_steps as usize) {
+                counts.entry(kind.into()).or_insert_with(none)[at] += 1;
+            }
+        }
+    }
+    let words = |(key, one, several): (&str, &str, &str)| {
+        let all = counts.get(key)?;
+        let (least, most, with) = (*all.iter().min()?, *all.iter().max()?, all.iter().filter(|it| **it > 0).count());
+        Some(match least {
+            _ if most == 0 => format!("no {several}"),
+            _ if least == most => format!("{} {}", count(most), if most == 1 { one } else { several }),
+            0 => format!("0–{} {several} (in {with} of {} seeds)", count(most), all.len()),
+            _ => format!("{}–{} {several}", count(least), count(most)),
+        })
+    };
+    let draws_alike = |other: &&Spec| {
+        (&other.chaos, &other.failures, other.duration, &other.cluster.nodes)
+            == (&spec.chaos, &spec.failures, spec.duration, &spec.cluster.nodes)
+    };
+    let whose = [
+        if seeds.len() > 1 { " per run" } else { "" }.into(),
+        if counted_seeds.len() < seeds.len() {
+            format!(" in the first {COUNTED_SEEDS_MAX} seeds")
+        } else {
+            String::new()
+        },
+        if specs.iter().all(draws_alike) { "" } else { ", of the first setting that has any" }.into(),
+    ];
+    let all = Vec::from_iter(NOUNS.into_iter().filter_map(words)).join(", ");
+    Some(format!("random faults{}: {}", whose.concat(), if all.is_empty() { "none" } else { &all }))
+}

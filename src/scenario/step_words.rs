@@ -1,0 +1,180 @@
+//! The faults and commands of a script as sentences. They name nodes as the file does, so that they hold for every seed.
+
+use super::spec::{Action, Crash, LinkFault, Select, Selector, Slow, Spec, Step, TurnBy, Wipe};
+use crate::kernel::time::{SimTime, Span};
+use crate::measure::wording::{brief, counted, instant, length, list, share};
+use crate::protocol::disk::{DiskFate, FailingAccess};
+
+/// The most parts of a selector that a sentence names.
+const NAMED_MAX: usize = 6;
+
+/// A sentence such as `n2 is down from 10 s to 70 s`; `None` for a step that leaves the cluster as it is.
+pub(crate) fn sentence(step: &Step, spec: &Spec) -> Option<String> {
+    let has_restarts = spec.script.iter().any(|step| matches!(step.action, Action::Restart(_)));
+    let (what, ending) = match &step.action {
+        Action::Crash(crash) => crash_words(crash, step.for_.is_none() && has_restarts),
+        Action::Wipe(wipe) => (wipe_words(wipe), " (the nodes stay up)".into()),
+        Action::Cut(cut)
+            if !spec.clients.is_empty() && cut.between.as_ref().is_some_and(|sides| are_only_nodes(sides)) =>
+        {
+            (action_words(&step.action)?, " (clients reach every side)".into())
+        }
+        other => (action_words(other)?, String::new()),
+    };
+    let lasts = step.action.may_last() && !(has_restarts && matches!(step.action, Action::Crash(_)));
+    let name = step.name.as_ref().map_or(String::new(), |name| format!("`{name}`: "));
+    Some(format!("{name}{what} {}{ending}", time_words(step, lasts)))
+}
+
+/// What a table calls the time of this step, such as `n2 down`, if a few letters say it.
+pub(crate) fn phase_name(step: &Step) -> Option<String> {
+    let (nodes, state) = match &step.action {
+        Action::Crash(crash) => (&crash.nodes, "down"),
+        Action::Pause(pause) => (&pause.nodes, "paused"),
+        _ => return None,
+    };
+    let [Select::Node(name) | Select::Rack(name) | Select::Region(name)] = &nodes.0[..] else { return None };
+    (name.len() <= 8).then(|| format!("{name} {state}"))
+}
+
+/// A rack or a region includes the clients in it.
+fn are_only_nodes(sides: &[Selector]) -> bool {
+    let mut parts = sides.iter().flat_map(|side| &side.0);
+    parts.all(|part| matches!(part, Select::Node(_) | Select::All | Select::Replicas(_) | Select::Some(..)))
+}
+
+fn who(selector: &Selector) -> String {
+    fn one(part: &Select) -> String {
+        match part {
+            Select::Node(name) => name.to_string(),
+            Select::All => "all nodes".into(),
+            Select::Rack(name) => format!("rack {name}"),
+            Select::Region(name) => format!("region {name}"),
+            Select::Replicas(key) => format!("the replicas of {}", super::text::printable(key)),
+            Select::Client(name) => format!("client {name}"),
+            Select::Clients => "all clients".into(),
+            Select::Some(count, of) if **of == Select::All => counted(count, "random node"),
+            Select::Some(count, of) => format!("{} of {}", counted(count, "node"), one(of)),
+        }
+    }
+    list(Vec::from_iter(selector.0.iter().map(one)).iter().map(String::as_str), NAMED_MAX)
+}
+
+/// The subject with the singular or the plural of its verb.
+fn doing(selector: &Selector, [one, several]: [&str; 2]) -> String {
+    let is_one = matches!(
+        selector.0[..],
+        [Select::Node(_) | Select::Rack(_) | Select::Region(_) | Select::Client(_) | Select::Some(1, _)]
+    );
+    format!("{} {}", who(selector), if is_one { one } else { several })
+}
+
+fn crash_words(crash: &Crash, is_an_event: bool) -> (String, String) {
+    let how = [
+        crash.announced.then_some("clean shutdown"),
+        crash.silent.then_some("power failure"),
+        (crash.disk == DiskFate::TailLost).then_some("unflushed writes lost"),
+        (crash.disk == DiskFate::Lost).then_some("disk lost"),
+    ];
+    let how = Vec::from_iter(how.into_iter().flatten()).join(", ");
+    let verb = if is_an_event { ["crashes", "crash"] } else { ["is down", "are down"] };
+    (doing(&crash.nodes, verb), if how.is_empty() { how } else { format!(" ({how})") })
+}
+
+fn wipe_words(wipe: &Wipe) -> String {
+    let what = match (&wipe.keys, wipe.fraction) {
+        (Some(keys), _) => counted(keys.len(), "key"),
+        (None, Some(fraction)) => format!("{} of the keys", share(fraction.0)),
+        (None, None) => "all data".into(),
+    };
+    format!("{} {what}", doing(&wipe.nodes, ["loses", "lose"]))
+}
+
+fn slow_words(slow: &Slow) -> String {
+    let parts = [("disks", slow.storage), ("links", slow.network)].into_iter().filter(|(_, times)| *times != 1.0);
+    let parts = Vec::from_iter(parts.map(|(what, times)| format!("{} times slower {what}", brief(times))));
+    let how = match &parts[..] {
+        [] => "the usual speed".into(),
+        [disks, _] if slow.storage == slow.network => format!("{disks} and links"),
+        _ => parts.join(" and "),
+    };
+    format!("{} {how}", doing(&slow.nodes, ["has", "have"]))
+}
+
+fn ends(between: Option<&Vec<Selector>>, from: Option<&Selector>, to: Option<&Selector>) -> String {
+    match between {
+        Some(sides) => format!("between {}", Vec::from_iter(sides.iter().map(who)).join(" | ")),
+        None => format!("from {} to {}", from.map_or("all".into(), who), to.map_or("all".into(), who)),
+    }
+}
+
+fn link_words(link: &LinkFault) -> String {
+    let how = [
+        link.loss.map(|loss| format!("lose {} of messages", share(loss.0))),
+        link.duplicate.map(|part| format!("duplicate {} of messages", share(part.0))),
+        link.slower.map(|times| format!("are {} times slower", brief(times))),
+        link.extra.as_ref().map(|_| "have an extra delay".into()),
+    ];
+    let how = Vec::from_iter(how.into_iter().flatten()).join(" and ");
+    format!("links {} {how}", ends(link.between.as_ref(), link.from.as_ref(), link.to.as_ref()))
+}
+
+fn action_words(action: &Action) -> Option<String> {
+    Some(match action {
+        Action::Restart(step) => doing(&step.nodes, ["restarts", "restart"]),
+        Action::Pause(step) => doing(&step.nodes, ["is paused", "are paused"]),
+        Action::Slow(slow) => slow_words(slow),
+        Action::DiskError(error) => {
+            let on = match error.on {
+                FailingAccess::Read => "reads",
+                FailingAccess::Write => "writes",
+                FailingAccess::Both => "reads and writes",
+            };
+            format!("{} of disk {on} fail on {}", share(error.chance.0), who(&error.nodes))
+        }
+        Action::Skew(skew) => {
+            let (by, side) = (length(Span(skew.by.0.unsigned_abs())), if skew.by.0 < 0 { "behind" } else { "ahead" });
+            format!("{} {by} {side}", doing(&skew.nodes, ["has a clock", "have clocks"]))
+        }
+        Action::Cut(cut) => {
+            format!("the network is cut {}", ends(cut.between.as_ref(), cut.from.as_ref(), cut.to.as_ref()))
+        }
+        Action::Link(link) => link_words(link),
+        Action::Join(step) => format!("{} joins", step.node),
+        Action::Leave(step) => format!("{} leaves", step.node),
+        Action::Replace(step) => format!("{} replaces {}", step.with, step.node),
+        Action::Cleanup(step) => doing(&step.nodes, ["is cleaned up", "are cleaned up"]),
+        Action::Repair(step) => doing(&step.nodes, ["is repaired", "are repaired"]),
+        Action::Replicate(_) => "N changes".into(),
+        Action::Load(load) if load.hot.0 == 0.0 => format!("the load is {} times as high", brief(load.factor)),
+        Action::Load(load) if load.factor == 1.0 => format!("one key gets {} of the load", share(load.hot.0)),
+        Action::Load(load) => format!("one key gets {} of {} times the load", share(load.hot.0), brief(load.factor)),
+        _ => return None,
+    })
+}
+
+/// `lasts` says that a step without `for` goes on to the end.
+fn time_words(step: &Step, lasts: bool) -> String {
+    let at = |time: Span| if time == Span::ZERO { "0 s".into() } else { instant(SimTime(time.0)) };
+    let start = match (step.at, &step.after) {
+        (Some(from), _) => format!("from {}", at(from)),
+        (None, Some(other)) if step.awaits_recovery => format!("after the recovery from `{other}`"),
+        (None, other) => format!("after `{}`", other.as_deref().unwrap_or_default()),
+    };
+    let each = step.for_.map_or(String::new(), |span| format!("for {} ", length(span)));
+    match (&step.in_turn, &step.repeat, step.at, step.for_) {
+        (Some(turns), ..) => {
+            format!("{each}one {} at a time, {start}", if turns.by == TurnBy::Rack { "rack" } else { "node" })
+        }
+        (_, Some(repeat), ..) => {
+            format!("{each}every {}, {}, {start}", length(repeat.every), counted(repeat.times, "time"))
+        }
+        (_, _, Some(from), Some(span)) => match at(Span(from.0.saturating_add(span.0))) {
+            end if end == at(from) => format!("{each}at {end}"),
+            end => format!("{start} to {end}"),
+        },
+        (_, _, Some(_), None) if lasts => format!("{start} on"),
+        (_, _, Some(from), None) => format!("at {}", at(from)),
+        (_, _, None, _) => format!("{each}{start}"),
+    }
+}

@@ -1,0 +1,54 @@
+//! Which passed expectations the count in the first line stands for, and what is said of properties without a guarantee.
+
+use crate::campaign::harms::CheckHarmKind;
+use crate::campaign::harms::guarantees::PropertyGuarantee;
+use crate::campaign::runs::notices::kind::{Notice, NoticeKind};
+use crate::check::expectation::Query;
+use crate::measure::Metric;
+use crate::results::summary::expectation_kind::{ExpectationKind, ExpectationSubject};
+use crate::results::summary::expectation_words::ExpectationWords;
+use crate::scenario::expectations::{CAN_FAIL, can_fail_notice};
+
+/// The numbers on a screen.
+pub(super) struct Shown<'a> {
+    pub queries: &'a [Query],
+    /// Whether the scenario has said with `show` which numbers it is about.
+    pub is_declared: bool,
+}
+
+impl Shown<'_> {
+    /// Whether a passed expectation needs no line, because its number is on the screen or it has none.
+    pub fn covers(
+        &self,
+        subject: Option<&ExpectationSubject>,
+        words: Option<&ExpectationWords>,
+        value: Option<f64>,
+    ) -> bool {
+        match ExpectationKind::from_subject(subject) {
+            ExpectationKind::ALL_HOLD | ExpectationKind::Breaks(_) => return false,
+            ExpectationKind::Holds(_) => return true,
+            ExpectationKind::Metric => {}
+        }
+        let query = words.and_then(|words| Query::as_written(words.measure.split(", ").next()?).ok()?.checked().ok());
+        // The screen has each harm that occurred.
+        let is_said = |query: &Query| match query.metric {
+            Metric::Success(_) => value == Some(1.0),
+            Metric::StaleFraction => value == Some(0.0),
+            ref metric => {
+                let is_harm = matches!(metric, Metric::Lost(_)) || CheckHarmKind::of_metric(metric).is_some();
+                is_harm && (value == Some(0.0) || query.narrow == Default::default())
+            }
+        };
+        self.is_declared || query.is_some_and(|query| self.queries.contains(&query) || is_said(&query))
+    }
+}
+
+/// `can fail in this configuration: …`, if the scenario asserts a property that it does not guarantee. `guarantees` are those
+/// of the setting in question.
+pub(super) fn can_fail(property: &str, guarantees: &[PropertyGuarantee], notices: &[Notice]) -> Option<String> {
+    let mut said = notices.iter().filter(|notice| notice.kind == NoticeKind::Unguaranteed);
+    let of_any_setting = said.find_map(|notice| notice.text.strip_prefix(&can_fail_notice(property, "")))?;
+    let own = guarantees.iter().find(|one| one.property == property && !one.reasons.is_empty());
+    let reasons = own.map(|own| Vec::from_iter(own.reasons.iter().map(|reason| &reason.text[..])).join("; "));
+    Some(format!("{CAN_FAIL}: {}", reasons.as_deref().unwrap_or(of_any_setting)))
+}

@@ -1,0 +1,148 @@
+//! Lays a sheet out in the columns of a terminal. What does not fit goes into a further block, and nothing is cut.
+
+use std::fmt::Write;
+
+use super::{DIM, RESET, columns, padding, paragraph};
+use crate::view::form::{Sheet, SheetColumn};
+
+/// The blanks before a column, and before the first of a new subject or phase.
+const GAPS: [usize; 2] = [2, 3];
+/// A longer name of a setting gets a line of its own if the table needs the room.
+const LABEL_MAX: usize = 24;
+
+/// Writes the table, and below it the legend and the findings.
+pub(super) fn write(out: &mut String, sheet: &Sheet, width: usize) {
+    out.push_str(&table(sheet, width));
+    notes(out, &sheet.legend, &sheet.findings, width);
+}
+
+/// Writes a legend, and findings. They share a line if they fit.
+pub(super) fn notes(out: &mut String, legend: &[String], findings: &[String], width: usize) {
+    let (legend, findings) = (legend.join("; "), findings.join(" "));
+    if !legend.is_empty() && !findings.is_empty() && columns(&legend) + columns(&findings) + 4 <= width {
+        let _ = writeln!(out, "  {DIM}{legend}.{RESET} {findings}");
+        return;
+    }
+    for (text, style) in [(legend, DIM), (findings, "")].iter().filter(|(text, _)| !text.is_empty()) {
+        paragraph(out, "  ", 2, text, width, style);
+    }
+}
+
+/// The table without styles; empty if it has no columns.
+pub(in crate::view) fn table(sheet: &Sheet, width: usize) -> String {
+    let mut labels = vec![sheet.labels.clone()];
+    labels.extend(sheet.rows.iter().map(|row| row.labels.clone()));
+    let (mut out, mut all) = (String::new(), blocks(&sheet.columns, width.saturating_sub(margin(&labels))));
+    if all.len() > 1 {
+        number_long_labels(&mut out, &mut labels, width);
+        all = blocks(&sheet.columns, width.saturating_sub(margin(&labels)));
+    }
+    out + &Vec::from_iter(all.into_iter().map(|block| lines(&labels, block))).join("\n")
+}
+
+fn label_widths(labels: &[Vec<String>]) -> Vec<usize> {
+    (0..labels[0].len()).map(|at| labels.iter().map(|row| columns(&row[at])).max().unwrap_or(0)).collect()
+}
+
+fn margin(labels: &[Vec<String>]) -> usize {
+    label_widths(labels).iter().map(|width| width + GAPS[0]).sum()
+}
+
+/// Replaces long labels by numbers, and writes what these stand for.
+fn number_long_labels(out: &mut String, labels: &mut [Vec<String>], width: usize) {
+    let mut known: Vec<String> = Vec::new();
+    for label in labels[1..].iter_mut().flatten().filter(|label| columns(label) > LABEL_MAX.max(width / 3)) {
+        let name = label.split_off(label.len() - label.trim_start().len());
+        let number = known.iter().position(|other| *other == name).unwrap_or(known.len());
+        if number == known.len() {
+            paragraph(out, &format!("  ({}) ", number + 1), 6, &name, width, "");
+            known.push(name);
+        }
+        let _ = write!(label, "({})", number + 1);
+    }
+}
+
+/// Splits the columns into blocks that fit: between phases if it can, or else between subjects.
+fn blocks(all: &[SheetColumn], room: usize) -> Vec<&[SheetColumn]> {
+    let fits =
+        |some: &[SheetColumn]| laid_out(some).iter().map(|column| column.gap + column.width).sum::<usize>() <= room;
+    let (mut blocks, mut rest) = (Vec::new(), all);
+    while !rest.is_empty() {
+        let most = (1..=rest.len()).take_while(|count| fits(&rest[..*count])).last().unwrap_or(1);
+        let ends = |is_end: fn(&SheetColumn, &SheetColumn) -> bool| {
+            (1..=most).rev().find(|at| rest.get(*at).is_none_or(|next| is_end(&rest[at - 1], next)))
+        };
+        let end = ends(|last, next| last.phase != next.phase || last.phase.is_empty() && !continues(last, next));
+        let (block, others) = rest.split_at(end.or_else(|| ends(|last, next| !continues(last, next))).unwrap_or(most));
+        blocks.push(block);
+        rest = others;
+    }
+    blocks
+}
+
+/// Whether a column has the subject of its neighbour, and so need not repeat it.
+fn continues(last: &SheetColumn, next: &SheetColumn) -> bool {
+    !next.subject.is_empty() && (&last.phase, &last.subject) == (&next.phase, &next.subject)
+}
+
+struct Placed {
+    gap: usize,
+    width: usize,
+    heading: Vec<String>,
+}
+
+fn laid_out(all: &[SheetColumn]) -> Vec<Placed> {
+    let mut placed: Vec<Placed> = Vec::new();
+    for phase in all.chunk_by(|a, b| a.phase == b.phase) {
+        let first = placed.len();
+        for (at, column) in phase.iter().enumerate() {
+            let (is_further, mut heading) = (at > 0 && continues(&phase[at - 1], column), column.name.clone());
+            if !is_further && !column.subject.is_empty() {
+                heading[0].insert_str(0, &format!("{} ", column.subject));
+            }
+            let width = heading.iter().chain(&column.cells).map(|text| columns(text)).max().unwrap_or(0);
+            placed.push(Placed { gap: GAPS[usize::from(!is_further)], width, heading });
+        }
+        let taken = placed[first..].iter().map(|column| column.gap + column.width).sum::<usize>() - GAPS[1];
+        placed[first].width += columns(&phase[0].phase).saturating_sub(taken);
+    }
+    placed
+}
+
+/// One block: the headings, which end on one line, with the name of each phase above its columns, and then the rows.
+fn lines(labels: &[Vec<String>], all: &[SheetColumn]) -> String {
+    let (placed, widths) = (laid_out(all), label_widths(labels));
+    let height = placed.iter().zip(all).map(|(own, column)| own.heading.len() + usize::from(!column.phase.is_empty()));
+    let (height, mut out) = (height.max().unwrap_or(1), String::new());
+    let mut write = |labels: Option<&Vec<String>>, cells: String| {
+        let label = |(at, width): (usize, &usize)| {
+            let text = labels.map_or("", |row| &row[at]);
+            format!("  {text}{}", padding(text, *width))
+        };
+        let _ = writeln!(out, "{}", (widths.iter().enumerate().map(label).collect::<String>() + &cells).trim_end());
+    };
+    let cell = |own: &Placed, text: &str| padding(text, own.gap + own.width) + text;
+    for from_below in (0..height).rev() {
+        let (mut line, mut rest) = (String::new(), &placed[..]);
+        for phase in all.chunk_by(|a, b| a.phase == b.phase) {
+            let (own, name) = (&rest[..phase.len()], &phase[0].phase);
+            rest = &rest[phase.len()..];
+            if !name.is_empty() && own.iter().map(|one| one.heading.len()).max() == Some(from_below) {
+                let room = own.iter().map(|one| one.gap + one.width).sum::<usize>() - GAPS[1];
+                let name = if columns(name) + 1 < room { format!("{name} ") } else { format!("{name:>room$}") };
+                let _ = write!(line, "{}{name:─<room$}", " ".repeat(GAPS[1]));
+                continue;
+            }
+            line.extend(
+                own.iter().map(|one| cell(one, one.heading.iter().rev().nth(from_below).map_or("", String::as_str))),
+            );
+        }
+        write((from_below == 0).then(|| &labels[0]), line);
+    }
+    for (at, row) in labels[1..].iter().enumerate() {
+        if all.iter().any(|column| !column.cells[at].is_empty()) {
+            write(Some(row), placed.iter().zip(all).map(|(own, column)| cell(own, &column.cells[at])).collect());
+        }
+    }
+    out
+}

@@ -1,0 +1,79 @@
+//! Reads the tables of a screen as a person would: a cell belongs to the heading that ends where it ends.
+
+/// A cell with what stands to its left and above it.
+#[derive(Debug)]
+pub struct Entry {
+    /// The label of its row, and that of the nearest row above which is not one of a group.
+    pub row: [String; 2],
+    pub phase: String,
+    /// With the subject of its neighbour, if it has none: `get P99`.
+    pub heading: String,
+    pub text: String,
+}
+
+impl Entry {
+    /// A percentage as a share.
+    pub fn number(&self) -> Option<f64> {
+        let text = self.text.split(' ').next()?.replace(',', "");
+        text.strip_suffix('%').map_or(text.parse().ok(), |percent| Some(percent.parse::<f64>().ok()? / 100.0))
+    }
+}
+
+/// The texts of a line between runs of blanks, each with the columns at which it begins and ends.
+fn pieces(line: &str) -> Vec<(usize, usize, String)> {
+    let (mut all, mut at) = (Vec::new(), 0);
+    for piece in line.split("  ") {
+        let (blanks, text) = (piece.len() - piece.trim_start().len(), piece.trim());
+        all.extend((!text.is_empty()).then(|| (at + blanks, at + blanks + text.chars().count(), text.to_string())));
+        at += piece.chars().count() + 2;
+    }
+    all
+}
+
+fn is_heading(text: &str) -> bool {
+    ["ops", "stale reads"].contains(&text) || ["failed ", "get P", "put P"].iter().any(|start| text.starts_with(start))
+}
+
+pub fn entries(screen: &str) -> Vec<Entry> {
+    let mut all = Vec::new();
+    for block in screen.split("\n\n") {
+        let lines = Vec::from_iter(block.lines().map(pieces));
+        let Some(header) = lines.iter().position(|line| line.iter().any(|(.., text)| is_heading(text))) else {
+            continue;
+        };
+        let (mut headings, mut subject) = (Vec::new(), "");
+        for (_, end, text) in lines[header].iter().skip_while(|(.., text)| !is_heading(text)) {
+            let is_short = text.starts_with('P') || ["puts", "deletes"].contains(&&text[..]);
+            subject = if is_short { subject } else { text.split(' ').next().unwrap() };
+            headings.push((*end, if is_short { format!("{subject} {text}") } else { text.clone() }));
+        }
+        let mut parent = String::new();
+        for line in &lines[header + 1..] {
+            let labels = Vec::from_iter(line.iter().take_while(|(_, end, _)| *end < headings[0].0));
+            let label = labels.last().map_or("", |(.., text)| text);
+            if labels.first().is_some_and(|(start, ..)| *start == 2) {
+                parent = Vec::from_iter(labels.iter().map(|(.., text)| &text[..]).filter(|it| *it != "all")).join(" ");
+            }
+            for (_, end, text) in &line[labels.len()..] {
+                let Some((_, heading)) = headings.iter().find(|(own, _)| own == end) else { continue };
+                let above =
+                    header.checked_sub(1).and_then(|at| lines[at].iter().find(|it| (it.0..=it.1).contains(end)));
+                let phase = above.map_or("", |(.., text)| text.trim_end_matches(['─', ' '])).into();
+                all.push(Entry {
+                    row: [label.into(), parent.clone()],
+                    phase,
+                    heading: heading.clone(),
+                    text: text.clone(),
+                });
+            }
+        }
+    }
+    all
+}
+
+/// The cell of all clients in a row, a phase and a column.
+#[track_caller]
+pub fn cell(screen: &str, row: &str, phase: &str, heading: &str) -> Entry {
+    let is_it = |one: &Entry| one.row[1] == row && one.phase == phase && one.heading == heading;
+    entries(screen).into_iter().find(is_it).unwrap_or_else(|| panic!("no {heading} of {row} {phase}:\n{screen}"))
+}

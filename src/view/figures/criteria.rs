@@ -98,7 +98,24 @@ pub fn all(settings: &Settings, drawn: &[&Setting]) -> Vec<Criterion> {
     };
     // Extra columns are added only without bounds, since bounds say which metrics matter to the user.
     let columns = || settings.files.values.columns.iter().filter(|_| bounds.is_empty());
-    let place = |topic: Topic| columns().find_map(|column| stored_column_criterion(settings, drawn, column, topic));
+    let apart = |topic: Topic| {
+        columns().find_map(|column| {
+            stored_column_criterion(
+                settings,
+                drawn,
+                column,
+                topic,
+                &place_words(column.apart.as_ref()?, "\"").join(" "),
+            )
+        })
+    };
+    // If the settings differ nowhere in particular, there is room for the reads that faults have slowed down.
+    let slowed = |topic: Topic| {
+        (matches!(topic, Topic::ReadLatency) && TOPICS.into_iter().all(|other| apart(other).is_none())).then_some(())?;
+        let mut during = columns().filter(|one| one.narrowed == "in during" && !one.is_hidden && !one.asked);
+        during.find_map(|column| stored_column_criterion(settings, drawn, column, topic, &window_words("during")))
+    };
+    let place = |topic: Topic| apart(topic).or_else(|| slowed(topic));
     // A narrow figure has no room for two extra columns, so each then replaces the default column of its topic.
     let is_crowded = TOPICS.into_iter().filter_map(place).count() > 1;
     let mut criteria = Vec::new();
@@ -156,25 +173,20 @@ fn latency_criterion(settings: &Settings, drawn: &[&Setting], op: &str, topic: T
     Some(Criterion { column, cells, source, is_latency: true, complaint: String::new() })
 }
 
-/// Makes a criterion from a column of the terminal's table, if that column is about `topic` and is narrowed to the
-/// window or clients where settings differ most, or to faults that raise it.
+/// Makes a criterion from a column of the terminal's table, if that column is about `topic`. `place` names its window or clients.
 fn stored_column_criterion(
     settings: &Settings,
     drawn: &[&Setting],
     stored: &StoredColumn,
     topic: Topic,
+    place: &str,
 ) -> Option<Criterion> {
-    let place = match &stored.apart {
-        Some(place) => place_words(place, "\"").join(" "),
-        None if stored.narrowed == "in during" && !stored.is_hidden && !stored.asked => window_words("during"),
-        None => return None,
-    };
     let (detail, unit) = match (topic, Percentile::in_table(stored)) {
         (Topic::ReadLatency, Some(one @ Percentile { op: "get", .. }))
         | (Topic::WriteLatency, Some(one @ Percentile { op: "put", .. })) => {
             (format!("{} {place}", one.label("")), Unit::Ms)
         }
-        (Topic::Harm(kind), _) if kind.key() == stored.of => (place, Unit::Fraction),
+        (Topic::Harm(kind), _) if kind.key() == stored.of => (place.into(), Unit::Fraction),
         _ => return None,
     };
     let number = |value: f64| if unit == Unit::Fraction { share_text(value) } else { quantity(value, unit) };

@@ -82,12 +82,6 @@ impl Setup {
             has_several_faults,
         }
     }
-
-    /// The only fact that can precede the nodes.
-    #[cfg(feature = "cli")]
-    pub fn store(&self) -> Option<&String> {
-        self.facts.get(1).filter(|fact| fact.contains(" node")).and(self.facts.first())
-    }
 }
 
 fn joined<const N: usize>(parts: [String; N]) -> String {

@@ -143,7 +143,7 @@ const HARM_WORDS: [(&str, &[&str]); 11] = [
     ("session.read_your_writes.violations", &["read-your-writes"]),
     ("resurrected.items", &["came back"]),
     ("divergent_keys.lasting", &["differed between replicas"]),
-    ("ops.failures.timeout", &["operations failed", "failed operation"]),
+    ("ops.failures.timeout", &[" timeout", "failed gets", "failed operation"]),
 ];
 
 #[test]

@@ -75,6 +75,7 @@ fn remote_writes(rows: &[NamedRow<'_>]) -> Option<String> {
 
 /// `noun` is what a row is, such as `drill`.
 pub(super) fn legend(rows: &[NamedRow<'_>], noun: &str) -> String {
+    const OF_A_SAMPLE: &str = "counts are rough, latencies unknown and brief failures missed";
     let seeds = rows.iter().map(|one| one.row.seeds).max().unwrap_or(0);
     let seeds = if seeds > 1 { format!("and the worst of {seeds} seeds") } else { "in one run".into() };
     let sampled = rows.iter().filter(|one| one.row.sample > 1).count();
@@ -82,13 +83,11 @@ pub(super) fn legend(rows: &[NamedRow<'_>], noun: &str) -> String {
     let sampled = match sampled {
         0 => String::new(),
         1 if are_last => {
-            format!(
-                " The last {noun} simulates a sample, so it has rough counts and no latencies, and misses brief failures."
-            )
+            format!(" The last {noun} simulates a sample: {OF_A_SAMPLE}.")
         }
         _ => {
             let which = if are_last { format!("The last {sampled} {noun}s") } else { "Rows without P99".into() };
-            format!(" {which} simulate a sample, so they have rough counts and no latencies, and miss brief failures.")
+            format!(" {which} simulate a sample: {OF_A_SAMPLE}.")
         }
     };
     format!("Each cell is the worst region {seeds}. P99 is of answered operations, in the worst phase.{sampled}")

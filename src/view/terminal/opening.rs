@@ -5,7 +5,6 @@ use crate::campaign::Status;
 use crate::campaign::verdicts::ruling::Decision;
 use crate::check::Verdict;
 use crate::measure::wording::{count, counted};
-use crate::results::setup::Setup;
 use crate::results::summary::expectation_kind::{ExpectationKind, ExpectationSubject};
 use crate::results::summary::{SummaryOfRun, SummaryOfSweep};
 use crate::view::form::setup;
@@ -49,21 +48,16 @@ pub(super) fn of_sweep(out: &mut String, sweep: &SummaryOfSweep, lead: &str, wid
     {
         ruling.iter_mut().for_each(|(_, text)| *text += " in at least one setting");
     }
-    let (about, ran) = about_and_setup(sweep);
+    let ran = setup::of_sweep(sweep);
     let printed = first_line(out, &sweep.scenario, ruling, &ran, width);
     out.push_str(lead);
-    what_ran(out, about, &ran, printed, width);
+    what_ran(out, about(sweep), &ran, printed, width);
 }
 
-/// The `about` and the lines that say what ran. The `about` of drills is generated, and is such a line.
-pub(super) fn about_and_setup(sweep: &SummaryOfSweep) -> (&str, Vec<String>) {
-    match sweep.has_cases() && !sweep.about.is_empty() {
-        true => {
-            let store = sweep.setup.as_ref().and_then(Setup::store);
-            ("", vec![store.map_or(String::new(), |store| format!("{store}, ")) + &sweep.about])
-        }
-        false => (&sweep.about, setup::of_sweep(sweep)),
-    }
+/// The `about` of drills is generated, and its first sentence has the facts of the line that says what ran.
+pub(super) fn about(sweep: &SummaryOfSweep) -> &str {
+    let rest = sweep.about.split_once(" operations a second.").filter(|_| sweep.has_cases());
+    rest.map_or(&sweep.about, |(_, rest)| rest.trim_start())
 }
 
 /// The property that the first line names, because it passed and nothing else is expected.

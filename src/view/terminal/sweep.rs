@@ -65,10 +65,10 @@ fn first_lines(out: &mut String, sweep: &SummaryOfSweep, is_choice: bool, width:
     if sweep.status == Status::Failed || lead.is_empty() || has_verdict && !is_choice {
         return opening::of_sweep(out, sweep, &lead, width);
     }
-    let (about, mut ran) = opening::about_and_setup(sweep);
+    let mut ran = form::setup::of_sweep(sweep);
     ran[0].insert_str(0, &format!("{}: ", sweep.scenario));
     out.push_str(&lead);
-    opening::what_ran(out, if is_choice { "" } else { about }, &ran, 0, width);
+    opening::what_ran(out, if is_choice { "" } else { opening::about(sweep) }, &ran, 0, width);
 }
 
 /// Writes what the clients saw, and the numbers that the scenario names. Returns the names of the numbers written.

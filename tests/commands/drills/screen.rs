@@ -10,7 +10,7 @@ fn drill_prints_the_greatest_outage_and_the_consistency_levels_of_the_clients() 
         first_lines(2, &screen).contains("Greatest outage: region-down. Up to 100% of operations fail for 60 s"),
         "{screen}"
     );
-    place.exits("drill worst.json none=1s --set clients.app.r=quorum", 0, &["R=quorum, W=1"]);
+    place.exits("drill worst.json none=1s --set clients.app.r=quorum", 0, &["R=quorum W=1"]);
 }
 
 #[test]

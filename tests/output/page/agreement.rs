@@ -70,23 +70,27 @@ fn the_key_numbers_of_a_page_are_those_of_the_screen() {
     let script = "const all = (selector) => [...document.querySelectorAll(selector)];
         return { tiles: Object.fromEntries(all('.tile').map((one) => [one.dataset.metric, (one.querySelector('data') ?? one.lastChild).textContent])),
           rows: all('#summary .cases tbody tr').map((row) => [...row.children].map((cell) => cell.textContent)),
-          headline: document.getElementById('headline')?.textContent,
+          headline: document.querySelector('#headline, #findings')?.textContent,
           sections: all('main h2').map((one) => one.textContent), figures: all('#summary figure').length,
           text: all('header, main').map((one) => one.textContent).join(' ') };";
     let pages = all_seen(&COMMANDS.map(|(name, _)| folder.read(&format!("{name}.html"))), script);
-    let [run, sweep, choice, _] = screens.each_ref().map(|screen| one_line(screen));
-    let details = one_line(&folder.ok("report run --text --details"));
+    let run = one_line(&screens[0]);
+    let [details, sweep, choice] =
+        [0, 1, 2].map(|at| one_line(&folder.ok(&format!("report {} --text --details", COMMANDS[at].0))));
     for (page, screen) in [(0, run), (3, one_line(&screens[3]))] {
-        assert!(screen.contains(pages[page]["headline"].as_str().expect("the page begins with it")), "{screen}");
+        assert!(
+            screen.replace('`', "").contains(pages[page]["headline"].as_str().expect("the page begins with it")),
+            "{screen}"
+        );
     }
     let tile = |page: usize, metric: &str| pages[page]["tiles"][metric].as_str().expect("there is a tile").to_string();
     for (screen, says) in [
         (&details, format!("stale reads {} (", tile(0, "stale.reads"))),
         (&details, format!("lost writes {} ", tile(0, "lost.writes"))),
         (&details, format!("read repairs {} ", tile(0, "read_repair.writes"))),
-        (&sweep, format!("with {} stale read", tile(1, "stale.reads"))),
-        (&sweep, format!("with {} failed operation", tile(1, "failed"))),
-        (&choice, format!(" {} stale read", tile(2, "stale.reads"))),
+        (&sweep, format!("W=1 {} 2 of 2 ", tile(1, "stale.reads"))),
+        (&sweep, format!("W=3 {} 2 of 2 ", tile(1, "failed"))),
+        (&choice, format!("stale reads total in runs share 95 % interval #0 N=3 R=1 W=1 {} ", tile(2, "stale.reads"))),
     ] {
         assert!(screen.contains(&says), "{says} in {screen}");
     }

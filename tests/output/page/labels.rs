@@ -51,22 +51,32 @@ fn numbers(text: &str) -> Vec<(String, String)> {
     let mut found = Vec::new();
     for table in text.split("\n\n") {
         let mut headings: BTreeMap<usize, String> = BTreeMap::new();
-        let (mut op, mut row) = ("", "");
+        let (mut op, mut row, mut phases, mut is_numbered) = ("", "", Vec::new(), false);
         for line in table.lines() {
-            let cells = Vec::from_iter(line.split("  ").map(str::trim).filter(|cell| !cell.is_empty()));
+            let cells =
+                Vec::from_iter(line.split("  ").map(str::trim).filter(|cell| !["", "✓", "✗", "?"].contains(cell)));
             let end = |cell: &str| line[..cell.as_ptr() as usize - line.as_ptr() as usize + cell.len()].chars().count();
             let is_heading = row.is_empty() && !cells.iter().any(|cell| cell.parse::<f64>().is_ok());
             if !is_heading && cells.len() > 1 && cells[0] != "with failures" {
                 row = cells[0];
             }
+            is_numbered |= is_heading && cells.first() == Some(&"#");
             for cell in &cells {
+                if is_heading && cell.contains('─') {
+                    phases.push((end(cell) - cell.chars().count()..=end(cell), *cell));
+                    continue;
+                }
                 op = ["get", "put"].into_iter().find(|op| cell.starts_with(op)).unwrap_or(op);
                 let heading = headings.entry(end(cell)).or_default();
                 if is_heading {
                     *heading += &format!(" {op} {cell}");
                 } else {
-                    let setting = row.rsplit(' ').next().unwrap_or_default();
-                    found.push((format!("{heading} {op} #{setting} {row} {}", cells[0]), cell.replace(',', "")));
+                    // Only the details number the settings. Elsewhere they go by their R.
+                    let by_r = ["1", "3"].iter().position(|r| *r == row).map_or(String::new(), |at| at.to_string());
+                    let setting = if is_numbered { row } else { &by_r };
+                    let phase = phases.iter().find(|(span, _)| span.contains(&end(cell))).map_or("", |(_, name)| name);
+                    let words = format!("{phase} {heading} {op} #{setting} {row} {}", cells[0]);
+                    found.push((words.replace("n2 down", "during"), cell.replace(',', "")));
                 }
             }
         }
@@ -78,7 +88,7 @@ fn numbers(text: &str) -> Vec<(String, String)> {
 fn label(words: &str) -> Option<String> {
     let words = words.to_lowercase().replace(',', "");
     let any = |wanted: &[&str]| words.split(' ').find(|word| wanted.contains(word));
-    let rest = [any(&["#0", "#1"]), any(&["before", "during", "after"]), any(&["failures"]), any(&["median"])];
+    let rest = [any(&["#0", "#1"]), any(&["before", "during", "after", "from"]), any(&["failures"]), any(&["median"])];
     let rest = rest.map(Option::unwrap_or_default).join(" ");
     Some(one_line(&format!("{} {} {rest}", any(&["get", "put"])?, any(&["p50", "p99", "p99.9"])?)))
 }

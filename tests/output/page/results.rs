@@ -396,9 +396,8 @@ fn a_run_without_expectations_has_not_passed_and_shows_its_phases() {
   "script": [ { "at": "1s", "for": "1s", "crash": { "nodes": "n2" } } ] }"#,
     );
     let script = r#"return [".status", '.tile[data-metric="get.latency_ok.p99_ms"] dt', '#key-numbers thead']
-      .map((place) => document.querySelector(place).textContent);"#;
-    let says = ["the scenario has no expectations, so nothing was tested", "get P99", "faultsbeforeduringafter"];
-    assert_eq!(seen(&page(folder.path()).1, script, &[]), json!(says));
+      .map((place) => document.querySelector(place)?.textContent ?? null);"#;
+    assert_eq!(seen(&page(folder.path()).1, script, &[]), json!([null, "get P99", "faultsbeforeduringafter"]));
 }
 
 /// The sentences of a page that speak of settings, the badge, and the table that they must agree with.
@@ -475,7 +474,7 @@ fn a_click_on_a_cell_of_the_grid_chooses_its_setting_in_the_curves() {
     assert!(seen[3].as_str().is_some_and(|tip| tip.starts_with("W=1 R=1\nStale reads, whole run")), "{seen}");
 }
 
-/// Where the first figure is, and the cells of the expectations under their headings.
+/// The first figure, where the table of what the clients saw is, and the cells of the expectations under their headings.
 const LAYOUT: &str = r##"
   const figure = document.querySelector("figure");
   for (const toggle of document.querySelectorAll('#verdicts [aria-expanded="false"]')) toggle.click();
@@ -487,14 +486,14 @@ const LAYOUT: &str = r##"
   const row = document.querySelector(".scorecard .row[data-setting]");
   if (row) row.dispatchEvent(new MouseEvent("click", { bubbles: true }));
   return {
-    figure: figure.dataset.figure, top: figure.getBoundingClientRect().top + scrollY, chosen: row && document.getElementById("chosen").value,
+    figure: figure.dataset.figure, top: document.getElementById("seen").getBoundingClientRect().top + scrollY, chosen: row && document.getElementById("chosen").value,
     values: headings((cell) => cell.querySelector("data")), settings: headings((cell) => /^N=\d/.test(cell.textContent)),
   };
 "##;
 
 #[test]
 #[ignore = "needs Chromium"]
-fn a_page_opens_on_its_main_figure_and_cells_stand_under_their_headings() {
+fn a_page_opens_on_what_the_clients_saw_and_cells_stand_under_their_headings() {
     let of_sweep = seen(&page(sweep().path()).1, LAYOUT, &[]);
     assert_eq!((&of_sweep["figure"], &of_sweep["chosen"]), (&json!("scorecard"), &json!("0")));
     assert_eq!((&of_sweep["values"], &of_sweep["settings"]), (&json!(["value"]), &json!(["setting"])));

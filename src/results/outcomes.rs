@@ -149,11 +149,15 @@ pub(super) fn of_run(config: &RunConfig, measured: &Measured) -> Vec<Outcome> {
 /// # Errors
 /// The numbers of the runs cannot be read.
 pub(super) fn of_sweep(aggregate: &Aggregate, pooled: &[Vec<Latency>]) -> io::Result<Vec<Outcome>> {
-    let mut sums = Sums::default();
-    for run in aggregate.summaries() {
-        sums.add_row(run.setting as usize, &*aggregate.whole_row(run)?, &*aggregate.latencies(run)?);
-    }
-    let mut all = sums.finish();
+    let mut all = if has_only_whole_runs(aggregate)? {
+        of_whole_runs(aggregate)?
+    } else {
+        let mut sums = Sums::default();
+        for run in aggregate.summaries() {
+            sums.add_row(run.setting as usize, &*aggregate.whole_row(run)?, &*aggregate.latencies(run)?);
+        }
+        sums.finish()
+    };
     for outcome in all.iter_mut().filter(|one| one.clients.is_empty()) {
         let (narrow, pooled) =
             (narrow(&outcome.window, ""), pooled.get(outcome.setting).map_or(&[][..], Vec::as_slice));
@@ -173,6 +177,38 @@ pub(super) fn of_sweep(aggregate: &Aggregate, pooled: &[Vec<Latency>]) -> io::Re
         }
     }
     Ok(all)
+}
+
+/// Whether there are several seeds, and neither phases nor groups.
+fn has_only_whole_runs(aggregate: &Aggregate) -> io::Result<bool> {
+    let firsts = aggregate
+        .summaries()
+        .scan(None, |last, run| Some((last.replace(run.setting) != Some(run.setting)).then_some(run)));
+    for run in firsts.flatten() {
+        if !aggregate.whole_row(run)?.parts.is_empty() {
+            return Ok(false);
+        }
+    }
+    Ok(aggregate.window_metrics().is_empty() && aggregate.seeds().len() > 1)
+}
+
+/// Takes what the aggregate has at hand. To read each run again would cost a tenth of a sweep of short runs.
+fn of_whole_runs(aggregate: &Aggregate) -> io::Result<Vec<Outcome>> {
+    let classes = [MetricOp::Ops.into(), MetricOp::Update.into()].into_iter().chain(CLASSES);
+    let wanted = classes.flat_map(|class: OpClass| [class.count(), class.success()]).chain([Metric::StaleFraction]);
+    let (mut columns, none, everybody) = (Vec::new(), Distributions::default(), Narrow::default());
+    aggregate.of_metrics(&Vec::from_iter(wanted), |metric, numbers| columns.push((metric.clone(), numbers)))?;
+    let outcome = |(setting, seeds): (usize, &Vec<Option<f64>>)| {
+        let mut whole = PartSum { window: WHOLE, ..PartSum::default() };
+        for seed in 0..seeds.len() {
+            whole.add(&everybody, &none, &|metric, _| columns.iter().find(|(own, _)| own == metric)?.1[setting][seed]);
+        }
+        for (class, sum) in CLASSES.into_iter().zip(&mut whole.classes) {
+            sum.add_times(class, &everybody, aggregate.distributions(setting as u32).unwrap_or(&none), sum.runs);
+        }
+        (whole.all.operations > 0).then(|| whole.outcome(setting))
+    };
+    Ok(columns.iter().take(1).flat_map(|(_, numbers)| numbers.iter().enumerate()).filter_map(outcome).collect())
 }
 
 fn narrow(window: &str, clients: &str) -> Narrow {
@@ -284,11 +320,7 @@ impl PartSum {
             if sum.runs == 1 && (class.single().is_some() || success == 1.0) {
                 sum.first = PERCENTILES.map(|stat| of(of_successes(class, stat)));
             }
-            let all = Percentile::from_query(&Query { metric: class.latency(Stat::P50), narrow: narrow.clone() });
-            if let Some(times) = all.and_then(|all| latencies.times(&all)).filter(|_| !latencies.latency.is_empty()) {
-                sum.pool.ok.add(times.ok);
-                (sum.pool.failed, sum.pooled_runs) = (sum.pool.failed + times.failed, sum.pooled_runs + 1);
-            }
+            sum.add_times(class, narrow, latencies, 1);
         }
     }
 
@@ -309,6 +341,14 @@ impl PartSum {
 }
 
 impl ClassSum {
+    fn add_times(&mut self, class: OpClass, narrow: &Narrow, latencies: &Distributions, runs: usize) {
+        let all = Percentile::from_query(&Query { metric: class.latency(Stat::P50), narrow: narrow.clone() });
+        if let Some(times) = all.and_then(|all| latencies.times(&all)).filter(|_| !latencies.latency.is_empty()) {
+            self.pool.ok.add(times.ok);
+            (self.pool.failed, self.pooled_runs) = (self.pool.failed + times.failed, self.pooled_runs + runs);
+        }
+    }
+
     fn outcome(&self, class: OpClass) -> OperationOutcome {
         let values = |all: [Option<f64>; PERCENTILES.len()]| all.map(as_stored).to_vec();
         let pooled = |failed: u64| {

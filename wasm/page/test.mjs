@@ -65,7 +65,7 @@ const tests = {
     await page.click("#many");
     await state(/^violated · seeds 1 to 20 /);
     await downloaded(page, "#download");
-    const seeds = [...program("run", "scenario.json", "-o", "many").stdout.matchAll(/--seed (\d+)/g)].map(([, seed]) => `seed ${seed}`);
+    const seeds = [...program("run", "scenario.json", "-o", "many", "--details").stdout.matchAll(/--seed (\d+)/g)].map(([, seed]) => `seed ${seed}`);
     assert.deepEqual((await page.locator("#failing button").allTextContents()).slice(0, 3), seeds);
     await page.click("#to-playback");
     await page.frameLocator("#playback iframe").locator("header", { hasText: "seed 3 " }).waitFor();

@@ -1,5 +1,7 @@
 //! Generates a scenario of drills: standard outages and maintenance operations for a cluster.
 
+use crate::campaign::verdicts::asked::{Excuse, Omission};
+use crate::campaign::verdicts::expect::expectations;
 use std::path::Path;
 use std::sync::Arc;
 
@@ -56,7 +58,9 @@ impl Scenario {
         let subject = Subject::new(&loaded.base, &fault_free.loaded.files, &config, own.rates(&fault_free, &config)?);
         let keeps: Vec<bool> = loaded.base.expect.iter().map(is_bound).filter(|_| required.is_empty()).collect();
         let written = drills::write(&subject, file, &keeps, &named).map_err(|error| self.error(error.to_string()))?;
+        let left_out = if required.is_empty() { left_out(&loaded).map_err(|why| self.error(why))? } else { Vec::new() };
         let scenario = self.with_text(format!("{}-drills.json", loaded.name), written.text).overrides(required);
+        let scenario = Scenario { left_out, ..scenario };
         Ok(Drills { scenario, operations: written.operations, rate: written.rate })
     }
 
@@ -119,6 +123,14 @@ impl Scenario {
     }
 }
 
+/// The expectations and the steps of a scenario that its drills do not have.
+fn left_out(loaded: &Loaded) -> Result<Vec<Omission>, String> {
+    const BECAUSE: &str = "drills replace the script and the axes, and keep only limits on harm and cost";
+    let all = loaded.base.expect.iter().zip(expectations(loaded)?).filter(|(written, _)| !is_bound(written));
+    let omitted = all.map(|(_, one)| Omission::new(&one.text(0), BECAUSE, Excuse::Design));
+    Ok(omitted.chain(Omission::of_steps(&loaded.base, BECAUSE)).collect())
+}
+
 /// Whether an expectation is a requirement that applies under any script. Other expectations describe the effects of
 /// the file's own script.
 fn is_bound(expectation: &Expectation) -> bool {
@@ -154,6 +166,12 @@ impl Drills {
     /// The drills as a scenario, which can be used like any other.
     pub fn scenario(&self) -> &Scenario {
         &self.scenario
+    }
+
+    /// A sentence for the expectations that the drills lack, if there are any.
+    #[cfg(feature = "cli")]
+    pub(crate) fn omissions(&self) -> Vec<String> {
+        crate::view::omissions::sentences(&self.scenario.left_out)
     }
 
     /// The drills as the text of a scenario file. If the file will be saved in another directory, `files_in` names the

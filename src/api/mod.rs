@@ -39,6 +39,8 @@ mod references;
 mod replay;
 #[cfg(feature = "cli")]
 mod reproduction;
+#[cfg(feature = "cli")]
+mod result_set;
 mod results;
 mod run;
 mod scenario;
@@ -128,6 +130,8 @@ pub use program::{
 #[cfg(debug_assertions)]
 pub use program::{SeededBug, plant_bug, seeded_bugs};
 pub use replay::Replay;
+#[cfg(feature = "cli")]
+pub(crate) use result_set::ResultSet;
 pub use results::{Expectation, Results};
 pub use run::Run;
 pub use scenario::Scenario;

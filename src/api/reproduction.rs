@@ -11,7 +11,10 @@ use crate::view::terminal::Reproduction;
 impl Results {
     /// `scenario` is that of [`Results::scenario`].
     pub(crate) fn reproduce(&self, scenario: Scenario) -> Result<Reproduction, Error> {
-        let caveats = scenario.stored.as_ref().map_or(Vec::new(), |stored| stored.caveats.clone());
+        let mut caveats = scenario.stored.as_ref().map_or(Vec::new(), |stored| stored.caveats.clone());
+        let partial = self.manifest.partial.iter();
+        caveats
+            .extend(partial.map(|it| format!("The results are partial: {} of the sweep's {} runs.", it.runs, it.of)));
         let (stored_digests, again) = (self.digests_by_run()?, self.simulated_again(self.with_options(scenario)?)?);
         let digests = again.digests_by_run()?;
         let other_runs = stored_digests.iter().filter(|(run, digest)| digests.get(run) != Some(digest));
@@ -36,6 +39,7 @@ impl Results {
             return Ok(self.with_options_of_the_summary(scenario));
         }
         let request = self.manifest.request.clone().unwrap_or_default();
+        let scenario = Scenario { left_out: request.left_out, ..scenario };
         let scenario = request.show.iter().try_fold(scenario, |scenario, name| scenario.show(name))?;
         request.by.iter().try_fold(scenario, |scenario, by| scenario.rank_by(by))
     }

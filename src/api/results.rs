@@ -104,6 +104,12 @@ impl Results {
         files::Results::all_in(path.as_ref())?.into_iter().map(Results::of_tables).collect()
     }
 
+    /// Sentences about what was asked and has no verdict.
+    #[cfg(feature = "cli")]
+    pub(crate) fn omissions(&self) -> Vec<String> {
+        crate::view::omissions::sentences(&self.summary.omissions())
+    }
+
     /// Whether a directory, or one in it, has a manifest.
     #[cfg(feature = "cli")]
     pub(crate) fn are_in(path: &Path) -> bool {

@@ -1,5 +1,6 @@
 //! A scenario with its overrides, seeds and limits. Each action, such as `run` or `sweep`, is in a file of its own.
 
+use crate::campaign::verdicts::asked::Omission;
 use std::fmt::{self, Display};
 use std::ops::{Range, RangeInclusive};
 use std::path::Path;
@@ -41,6 +42,8 @@ pub struct Scenario {
     /// Further columns of the table of settings.
     pub(super) shown: Vec<Query>,
     pub(super) max_memory: u64,
+    /// What drills have taken out of the user's scenario.
+    pub(super) left_out: Vec<Omission>,
     pub(super) host: Arc<dyn Host>,
     /// The stored runs, if the scenario was restored from results.
     pub(super) stored: Option<Arc<StoredRuns>>,
@@ -94,6 +97,7 @@ impl Scenario {
             points: Vec::new(),
             goal: Goal::default(),
             shown: Vec::new(),
+            left_out: Vec::new(),
             max_memory: memory_estimate::ALLOWED,
             host: Arc::new(Threads::default()),
             stored: None,
@@ -305,6 +309,7 @@ impl Scenario {
         let (loaded, seeds) = self.loaded()?;
         let mut campaign = Campaign::from_scenario(loaded, seeds).map_err(|reason| self.error(reason))?;
         campaign.options.show = self.shown.iter().map(Query::to_string).collect();
+        campaign.options.left_out.clone_from(&self.left_out);
         Ok(campaign)
     }
 

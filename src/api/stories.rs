@@ -67,6 +67,8 @@ impl Scenario {
             let searched = self.search_stories(&stage, limits, place)?;
             report.add(setting, &stage, searched).map_err(|why| self.error(why.into()))?;
         }
+        let own = campaign.expectations.len() - usize::from(swarm.has_added_properties());
+        report.finish(&campaign.loaded, &campaign.expectations[..own]);
         Ok(ExhaustiveCheck { scenario: self.clone(), report })
     }
 

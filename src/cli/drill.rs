@@ -44,6 +44,7 @@ pub(super) fn drill(arguments: &DrillArguments) -> Result<u8, Stop> {
         }
         let folder = |path: &Path| Some(std::path::absolute(path).ok()?.parent()?.to_path_buf());
         let files_in = folder(Path::new(file)).filter(|from| Some(from) != folder(path).as_ref());
+        drills.omissions().iter().filter(|_| !common.results.quiet).for_each(|text| say(&format!("note: {text}")));
         return write_and_print_path(path, drills.json(files_in.as_deref())?);
     }
     if !common.results.quiet && !resume && !dry_run {

@@ -158,3 +158,8 @@ pub(super) fn terminal_width() -> usize {
 pub(super) fn is_stderr_a_terminal() -> bool {
     std::io::stderr().is_terminal()
 }
+
+/// Names what has no verdict, for a format that has no place for it.
+pub(super) fn say_omissions(results: &Results) {
+    results.omissions().iter().for_each(|sentence| say(&format!("note: {sentence}")));
+}

@@ -8,7 +8,7 @@ use super::out::{Stop, print_styled, say, terminal_width};
 use super::trace::RunSelector;
 use super::verify::{self, Twin};
 use super::{BROKEN, HELD, load};
-use crate::Results;
+use crate::{ResultSet, Results};
 
 /// Arguments of `replay`.
 #[derive(Debug, clap::Args)]
@@ -45,11 +45,13 @@ fn digest(text: &str) -> Result<u128, ValueError> {
 pub(super) fn replay(arguments: &ReplayArguments) -> Result<u8, Stop> {
     let ReplayArguments { which, expect_digest, .. } = arguments;
     let is_of_one_run = arguments.verify || arguments.stream || expect_digest.is_some() || which.names_a_run();
+    let mut omissions = String::new();
     if !is_of_one_run && load::is_of_results(&which.file) {
-        let all = Results::open_all(Path::new(&which.file))?;
-        if all.len() > 1 || all.iter().any(Results::is_sweep) {
-            return replay_all(&all, arguments);
+        let set = ResultSet::open(Path::new(&which.file), None)?;
+        if set.finished.len() > 1 || set.unfinished().next().is_some() || set.finished.iter().any(Results::is_sweep) {
+            return replay_all(&set, arguments);
         }
+        omissions = set.warnings(terminal_width());
     }
     let scenario = which.scenario()?;
     if arguments.stream {
@@ -65,7 +67,7 @@ pub(super) fn replay(arguments: &ReplayArguments) -> Result<u8, Stop> {
         }));
     }
     let replay = scenario.replay()?;
-    print_styled(&replay.screen(arguments.details, *expect_digest, terminal_width()))?;
+    print_styled(&(replay.screen(arguments.details, *expect_digest, terminal_width()) + &omissions))?;
     let status = match replay.stored_digest().or(*expect_digest) {
         Some(expected) if expected == replay.digest() => HELD,
         Some(_) => BROKEN,
@@ -75,16 +77,18 @@ pub(super) fn replay(arguments: &ReplayArguments) -> Result<u8, Stop> {
 }
 
 /// Repeats every run of a sweep or a suite.
-fn replay_all(all: &[Results], arguments: &ReplayArguments) -> Result<u8, Stop> {
-    let scenarios = all.iter().map(load::scenario_of).collect::<Result<Vec<_>, _>>()?;
-    let mut status = HELD;
-    for (results, scenario) in all.iter().zip(scenarios) {
-        let found = Terminal::new(arguments.jobs, Display::Progress).with(scenario, |it| results.reproduce(it))?;
-        let name = results.path().filter(|_| all.len() > 1).map(|path| path.display().to_string());
-        print_styled(&found.screen(name.as_deref(), arguments.details, terminal_width()))?;
-        status = if found.is_confirmed() { status } else { BROKEN };
+fn replay_all(set: &ResultSet, arguments: &ReplayArguments) -> Result<u8, Stop> {
+    let scenarios = set.finished.iter().map(load::scenario_of).collect::<Result<Vec<_>, _>>()?;
+    let (mut replays, mut ended) = (set.replays(), Ok(()));
+    for (results, scenario) in set.finished.iter().zip(scenarios) {
+        let terminal = Terminal::new(arguments.jobs, Display::Progress);
+        ended = terminal.with(scenario, |it| results.reproduce(it)).map(|found| replays.add(found));
+        if ended.is_err() {
+            break;
+        }
     }
-    Ok(status)
+    print_styled(&replays.screen(arguments.details, terminal_width()))?;
+    ended.map(|()| replays.status().exit_code())
 }
 
 /// The exit status for a digest that differs from the expected one; `None` otherwise.

@@ -4,6 +4,7 @@
 mod tests;
 
 use super::host::{Display, Terminal};
+use super::out::say_omissions;
 use super::out::{Stop, print_data, print_file, print_results, refuse, terminal_width};
 use super::suite::{Part, Suite};
 use super::sweep::{self, SweepOptions};
@@ -27,7 +28,7 @@ pub(super) fn run(arguments: &RunArguments) -> Result<u8, Stop> {
         Format::Text if common.details => print_results(&run, &run.details(terminal_width()), true),
         Format::Text => print_results(&run, &run.text(terminal_width()), false),
         Format::Json => print_file(&run, "summary.json"),
-        Format::Csv => print_data(&run.csv()?),
+        Format::Csv => print_data(&run.csv()?).inspect(|_| say_omissions(&run)),
         Format::Junit => print_data(run.junit().as_bytes()),
         Format::Markdown => print_data(run.markdown().as_bytes()),
     }?;

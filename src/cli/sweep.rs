@@ -1,5 +1,6 @@
 //! `sweep`: all settings of a scenario with all seeds, at once, with interruptions, or in shards.
 
+use super::out::say_omissions;
 use std::sync::Arc;
 
 use super::host::{Display, Terminal};
@@ -195,7 +196,7 @@ pub(super) fn print(sweep: &Sweep, common: &Common) -> Result<u8, Stop> {
         Format::Text if common.details => print_results(sweep, &sweep.details(terminal_width())?, true),
         Format::Text => print_results(sweep, &sweep.text(terminal_width())?, false),
         Format::Json => print_file(sweep, "summary.json"),
-        Format::Csv => print_file(sweep, "runs.csv"),
+        Format::Csv => print_file(sweep, "runs.csv").inspect(|_| say_omissions(sweep)),
         Format::Junit => print_data(sweep.junit().as_bytes()),
         Format::Markdown => print_data(sweep.markdown().as_bytes()),
     }?;

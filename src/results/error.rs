@@ -43,6 +43,9 @@ pub(crate) enum Cause {
     Unfinished,
     UnfinishedSweep,
     IsShard,
+    NoManifest,
+    Unreadable(std::io::Error),
+    TooManyDirectories(usize),
     NoJournal,
     LaterJournal {
         program: String,
@@ -163,6 +166,9 @@ impl fmt::Display for Cause {
                  results",
             ),
             Cause::IsShard => f.write_str("is a shard of a sweep; `merge` joins it with the others"),
+            Cause::NoManifest => write!(f, "has results without their {MANIFEST}; {AGAIN}"),
+            Cause::Unreadable(error) => write!(f, "cannot be read: {error}"),
+            Cause::TooManyDirectories(most) => write!(f, "has more than {most} directories; name that of the results"),
             Cause::NoJournal => f.write_str("is not the journal of a sweep"),
             Cause::LaterJournal { program, format } => {
                 write!(f, "is a journal of format {format}, which this program cannot read; use {program} or later")

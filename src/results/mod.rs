@@ -9,6 +9,7 @@ mod earlier_builds;
 pub(crate) mod error;
 pub(crate) mod file_store;
 pub(crate) mod files;
+pub(crate) mod finder;
 mod histograms;
 mod idle_axes;
 pub mod journal;

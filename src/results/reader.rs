@@ -8,16 +8,14 @@ use std::path::{Path, PathBuf};
 use csv::{Position, StringRecord};
 use serde_json::Value as Json;
 
-use super::error::{Cause, StoredError, system};
+use super::error::{Cause, StoredError};
 use super::file_store::Store;
-use super::files::sorted_entries;
+use super::finder::Found;
 use super::histograms;
-use super::journal::COMPLETE;
 use super::manifest::ManifestFile;
 use super::provenance::Build;
 use super::run_dir::{MANIFEST, Manifest, StoredResults};
 use super::summary::{SUMMARY, Summary, SummaryOfRun, SummaryOfSweep};
-use super::unfinished::stopped_in;
 use super::upgrade;
 use crate::encoding::Encoded;
 use crate::scenario::files::cells::unguarded;
@@ -320,7 +318,7 @@ impl Results {
         Ok(Results::Sweep(Box::new(sweep)))
     }
 
-    /// Reads the results in `path` if it holds a run or a sweep, or else those in its subdirectories, sorted by name.
+    /// Reads the results in `path` if it holds a run or a sweep, or else those at any depth below it, sorted by name.
     /// Shards are skipped.
     ///
     /// # Errors
@@ -333,21 +331,11 @@ impl Results {
         if path.join(MANIFEST).is_file() {
             return Ok(vec![Results::of_directory(path)?]);
         }
-        let names = sorted_entries(path).map_err(system(path))?;
-        let mut dirs = Vec::from_iter(names.iter().map(|name| path.join(name)));
-        // A suite without an output directory has the results of each scenario one level further down.
-        if !dirs.iter().any(|dir| dir.join(MANIFEST).is_file()) {
-            let below = |dir: PathBuf| sorted_entries(&dir).into_iter().flatten().map(move |name| dir.join(name));
-            dirs = dirs.into_iter().flat_map(below).collect();
+        let Found { finished, unfinished, .. } = Found::below(path)?;
+        if finished.is_empty() {
+            let stopped = unfinished.into_iter().find(|(_, cause)| !matches!(cause, Cause::IsShard));
+            return Err(stopped.map_or_else(|| Cause::NoResults.at(path), |(directory, cause)| cause.at(&directory)));
         }
-        let dirs = dirs.into_iter().filter(|dir| dir.join(MANIFEST).is_file());
-        // Skip shards, which lie next to the results that they were merged into.
-        let dirs = dirs.filter(|dir| !dir.join(COMPLETE).is_file());
-        let found: Vec<Results> = dirs.map(|dir| Results::of_directory(&dir)).collect::<Result<_, _>>()?;
-        if found.is_empty() {
-            let stopped = stopped_in(path).or_else(|| names.iter().find_map(|name| stopped_in(&path.join(name))));
-            return Err(stopped.unwrap_or_else(|| Cause::NoResults.at(path)));
-        }
-        Ok(found)
+        finished.iter().map(|directory| Results::of_directory(directory)).collect()
     }
 }

@@ -277,8 +277,9 @@ impl StoredResults {
 
     pub(crate) fn read(path: &Path) -> Result<StoredResults, StoredError> {
         let file = path.join(MANIFEST);
-        let bytes = read_description(&file)
-            .map_err(|error| unfinished::stopped_in(path).unwrap_or_else(|| system(&file)(error)))?;
+        let bytes = read_description(&file).map_err(|error| {
+            unfinished::stopped_in(path).map_or_else(|| system(&file)(error), |cause| cause.at(path))
+        })?;
         let text = String::from_utf8(bytes).map_err(|_| Cause::Unsealed.at(&file))?.replace("\r\n", "\n");
         if file.is_symlink() && !is_sealed(&text) {
             return Err(Cause::Unsealed.at(file));

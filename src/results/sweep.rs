@@ -1,5 +1,6 @@
 //! The files of a sweep, all made from what was aggregated.
 
+use crate::campaign::verdicts::asked::Excuse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write};
 
@@ -185,6 +186,14 @@ impl Sweep<'_> {
             settings,
             skipped: skipped.collect(),
             expect: judgements.iter().map(|one| expectation(one, self.campaign, kept)).collect(),
+            left_out: self
+                .results
+                .asked
+                .omissions
+                .iter()
+                .filter(|one| one.excuse != Excuse::Invalid)
+                .cloned()
+                .collect(),
             frontier: None,
             statements: Vec::new(),
             failed: self.failed.iter().cloned().map(failed).collect(),

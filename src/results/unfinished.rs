@@ -7,7 +7,7 @@ use std::path::Path;
 
 use xxhash_rust::xxh3::xxh3_128;
 
-use super::error::{Cause, StoredError};
+use super::error::Cause;
 use super::files::{self, OutputError, failed};
 use super::journal;
 use super::provenance::Provenance;
@@ -38,9 +38,9 @@ pub(super) fn leftovers(directory: &Path, runs: &Provenance) -> Leftovers {
 }
 
 /// Why a directory has no manifest, if a command has not finished there.
-pub(super) fn stopped_in(directory: &Path) -> Option<StoredError> {
+pub(super) fn stopped_in(directory: &Path) -> Option<Cause> {
     let signs = [(journal::NAME, Cause::UnfinishedSweep), (NAME, Cause::Unfinished)];
-    signs.into_iter().find(|(name, _)| directory.join(name).exists()).map(|(_, cause)| cause.at(directory))
+    signs.into_iter().find(|(name, _)| directory.join(name).exists()).map(|(_, cause)| cause)
 }
 
 /// The open list of unfinished files.

@@ -396,11 +396,10 @@ None => "; docs/reference/properties.md lists all, such as no_lost_acknowledged_
     if let Some(reason) = reasons.first().filter(|_| reasons.len() == named.len()) {
         checker.fail("property", format!("`{name}` cannot hold: {reason} – remove it, or set `must` to \"break\""));
     } else if let Some(reason) = reasons.first() {
-        checker.cx.notice(format!(
-            "property {name} is not asserted in {} of {} settings: {reason}",
-            reasons.len(),
-            named.len()
-        ));
+        let text =
+            format!("property {name} is not asserted in {} of {} settings: {reason}", reasons.len(), named.len());
+        // Reports name the settings.
+        checker.cx.notice_of_kind(NoticeKind::OfOtherSettings, &text);
     }
 }
 

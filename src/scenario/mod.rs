@@ -17,6 +17,7 @@ pub mod errors;
 pub mod examples;
 pub mod expectations;
 pub(crate) mod extends;
+mod file_axes;
 pub mod files;
 mod healthy;
 pub(crate) mod identity;
@@ -58,6 +59,7 @@ mod version;
 pub mod visit;
 mod write_coordinator;
 
+use file_axes::FileAxes;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -101,6 +103,8 @@ pub struct Loaded {
     pub notices: Vec<String>,
     /// Combinations that break a rule.
     pub skipped: Vec<Skipped>,
+    /// The points of the file's axes that overrides have taken away, as in `r=1`.
+    pub(crate) dropped_points: Vec<String>,
     /// The text as it was given.
     pub text: String,
     /// Whether requests queue for a single storage worker only because that is the default.
@@ -173,6 +177,7 @@ pub struct Draft<'a> {
     overrides: Overrides,
     /// The path and the value of each override that has a comma.
     with_commas: Vec<(String, String)>,
+    file_axes: FileAxes,
 }
 
 impl<'a> Draft<'a> {
@@ -185,10 +190,12 @@ impl<'a> Draft<'a> {
         if !cx.is_empty() {
             return Err(cx);
         }
-        let Some(tree) = json::parse(source.text(), source.comments(), &mut cx) else { return Err(cx) };
+        let Some(mut tree) = json::parse(source.text(), source.comments(), &mut cx) else { return Err(cx) };
+        let schema = shared_schema();
+        spelling::respell(&mut tree, &schema);
+        let file_axes = FileAxes::new(&tree, overrides, &schema);
         let mut draft =
-            Draft { source, tree, schema: shared_schema(), overrides: Overrides::default(), with_commas: Vec::new() };
-        spelling::respell(&mut draft.tree, &draft.schema);
+            Draft { source, tree, schema, overrides: Overrides::default(), with_commas: Vec::new(), file_axes };
         for (path, value) in overrides {
             let origin = Origin::Command(format!("{path}={value}").into());
             let node = command_value(value, &origin);
@@ -307,7 +314,7 @@ impl<'a> Draft<'a> {
     }
 
     fn understand_into(&self, cx: &mut Errors) -> Option<Loaded> {
-        let Draft { source, tree, schema, overrides, with_commas } = self;
+        let Draft { source, tree, schema, overrides, with_commas, file_axes } = self;
         let Some((mut base, with_defaults)) = decode_with_defaults(tree, *source) else {
             // The rules between fields are checked in the same round, if it is clear what the file means.
             let mut mended = Draft { tree: mistakes::explain(tree, schema, cx)?, ..self.clone() };
@@ -341,6 +348,7 @@ impl<'a> Draft<'a> {
             _ => base.check_and_derive_peer_timeout(&with_defaults, *source),
         }
         peer_timeout::add_notice(&settings, cx);
+        let dropped_points = file_axes.dropped_points(&base.sweep.axes);
         sweep::rename_clashing_axes(&mut base, &mut settings, &mut skipped, cx);
         let shown = self.shown(&base, &settings, cx);
         let name = base.name.as_ref().map_or_else(|| source.stem().to_string(), |name| name.to_string());
@@ -357,6 +365,7 @@ impl<'a> Draft<'a> {
             files,
             notices: Vec::new(),
             skipped,
+            dropped_points,
             text,
             assumes_one_worker,
             shown,

@@ -1,5 +1,6 @@
 //! Groups the notices and assumptions of a run or a sweep by how much they affect its answer.
 
+use super::omissions::sentences;
 use super::{ONE_WORKER, assumed_delays};
 use crate::campaign::harms::total::few_seeds;
 use crate::campaign::harms::uncounted_losses;
@@ -15,6 +16,8 @@ const DELAYS_MAX: usize = 2;
 /// The notices of results, grouped by severity. The fields are in the order in which they are displayed.
 #[derive(Default)]
 pub(super) struct Caveats {
+    /// What was asked and has no verdict.
+    pub left_out: Vec<String>,
     pub voiding: Vec<String>,
     /// The warnings of the answer.
     pub warnings: Vec<String>,
@@ -38,7 +41,9 @@ impl Caveats {
             .filter(|one| one.held == Verdict::Held && one.value.and_then(|it| it.number()) == Some(0.0));
         let losses = passed
             .find_map(|one| uncounted_losses(&Metric::from_path(one.subject.as_ref()?.metric.as_ref()?)?, &total));
-        Caveats { assumed, warnings: Vec::from_iter(losses), ..Caveats::from_notices(run.typed_notices().into_iter()) }
+        let is_left_out = |notice: &Notice| notice.kind == NoticeKind::Skipped && !run.left_out.is_empty();
+        let weighed = Caveats::from_notices(run.typed_notices().into_iter().filter(|notice| !is_left_out(notice)));
+        Caveats { left_out: sentences(&run.left_out), assumed, warnings: Vec::from_iter(losses), ..weighed }
     }
 
     pub fn of_sweep(sweep: &SummaryOfSweep) -> Caveats {
@@ -59,7 +64,8 @@ impl Caveats {
             .partition(|notice| is_beside_the_cases(sweep, notice));
         let mut weighed = Caveats::from_notices(others.into_iter());
         weighed.informing.extend(aside);
-        Caveats { warnings, assumed: assumption_notices(&sweep.assumed_delays(), sweep.assumes_one_worker), ..weighed }
+        let assumed = assumption_notices(&sweep.assumed_delays(), sweep.assumes_one_worker);
+        Caveats { left_out: sentences(&sweep.left_out), warnings, assumed, ..weighed }
     }
 
     fn from_notices(notices: impl Iterator<Item = Notice>) -> Caveats {
@@ -91,7 +97,7 @@ impl Caveats {
     /// All caveats that affect the answer.
     #[cfg(feature = "cli")]
     pub fn affecting_answer(&self) -> impl Iterator<Item = &String> {
-        [&self.voiding, &self.warnings, &self.weakening].into_iter().flatten()
+        [&self.left_out, &self.voiding, &self.warnings, &self.weakening].into_iter().flatten()
     }
 }
 

@@ -2,6 +2,7 @@
 
 mod screen;
 
+use crate::campaign::nines::is_about_nines;
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value as Json, json};
@@ -122,7 +123,7 @@ impl Report<'_> {
 
     fn headline(&self) -> Vec<String> {
         let mut lines = vec![self.signed_answer()];
-        lines.extend(self.caveat_of_losses());
+        lines.extend(self.caveats());
         let faulty = self.seeds.survey.as_ref().and_then(|survey| survey.faults.faulty_share());
         let faulty = faulty.map(|faulty| format!("Faults lasted for {} of the time.", share(faulty)));
         let all_had_no_effect = self.seeds.survey.as_ref().is_some_and(|survey| survey.faults.all_had_no_effect());
@@ -222,7 +223,9 @@ impl Report<'_> {
         let properties = self.named_properties().into_iter().filter(is_asserted).map(|property| property.name().into());
         let of_metrics =
             self.expectations.iter().filter(|one| !is_over_seeds(one) && matches!(one.subject, Subject::Metric { .. }));
-        let of_metrics = of_metrics.flat_map(|one| (0..one.settings.len()).map(|place| one.text(place)));
+        let of_metrics = of_metrics
+            .filter(|one| !is_about_nines(one))
+            .flat_map(|one| (0..one.settings.len()).map(|place| one.text(place)));
         let rulings = &self.outcome.rulings;
         let mut passed: BTreeSet<String> = properties.chain(of_metrics).filter(|what| !is_open(what)).collect();
         passed.extend(rulings.iter().map(|ruling| ruling.text.clone()));

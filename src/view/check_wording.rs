@@ -1,5 +1,6 @@
 //! The results of `check`, in words and as JSON.
 
+use crate::encoding::Encoded;
 use std::fmt::Write;
 
 use serde_json::{Value as Json, json};
@@ -161,6 +162,7 @@ pub fn json(
         "properties": properties.collect::<Vec<_>>(),
         "expect": expect.collect::<Vec<_>>(),
         "not_judged": unjudged.collect::<Vec<_>>(),
+        "left_out": outcome.omissions().to_vec().encode(),
         "marks": marks.collect::<Json>(),
         "marks_missing": outcome.missing.iter().map(|mark| mark.name()).collect::<Vec<_>>(),
         "notices": notices,

@@ -27,6 +27,7 @@ pub(super) fn answer(changes: &Changes) -> String {
     match changes.rows.iter().map(|row| row.verdict).min() {
         Some(verdict @ ChangeVerdict::Worse) => format!("Worse: {}.", lost.unwrap_or_else(|| names(verdict))),
         Some(verdict @ ChangeVerdict::Undecided) => format!("Undecided: {}.", names(verdict)),
+        _ if changes.unfinished().is_some() => format!("{}.", changes.statement()),
         Some(verdict @ ChangeVerdict::Better) => format!("Better: {}. Nothing was seen to be worse.", names(verdict)),
         _ if changes.also_changed.is_empty() => format!("{}.", changes.statement()),
         _ => {

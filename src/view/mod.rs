@@ -18,6 +18,7 @@ mod html;
 pub(crate) mod import;
 pub(crate) mod nines;
 mod numbers;
+pub(crate) mod omissions;
 pub mod page;
 mod percentile;
 mod place;

@@ -3,12 +3,15 @@
 mod screen;
 mod telling;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value as Json, json};
 
 use crate::campaign::Status;
 use crate::campaign::stories::{Answer, Goal, Limits, Searched, Stage};
+use crate::campaign::verdicts::asked::{Asked, Command, Excuse, Handling, Omission};
+use crate::check::Expectation;
+use crate::encoding::Encoded;
 use crate::measure::wording::counted;
 use crate::scenario::combinations::labels;
 use crate::scenario::input_error::InputError;
@@ -63,6 +66,11 @@ pub(crate) struct Report {
     /// The owners of the key, if there is only one setting.
     owners: Option<Vec<String>>,
     has_one_setting: bool,
+    /// By the number of a setting: what becomes of each expectation.
+    handlings: BTreeMap<u32, Vec<Handling>>,
+    /// The classes of faults of a setting that has no other kind.
+    untried_classes: BTreeSet<&'static str>,
+    asked: Asked,
 }
 
 impl Report {
@@ -78,6 +86,9 @@ impl Report {
             beyond: BTreeSet::new(),
             owners: None,
             has_one_setting: loaded.settings.len() == 1,
+            handlings: BTreeMap::new(),
+            untried_classes: BTreeSet::new(),
+            asked: Asked::default(),
         }
     }
 
@@ -87,9 +98,10 @@ impl Report {
         self.tried.retain(|kind| stage.has(*kind));
         self.beyond.extend(stage.beyond());
         self.owners = self.has_one_setting.then(|| stage.owners().map(|node| stage.name(node).into()).collect());
-        let left_out =
-            stage.left_out.iter().map(|text| format!("stories do not judge `{text}`; `check` without the option does"));
-        for notice in left_out.chain(notices(&setting.spec)) {
+        self.handlings.insert(setting.number, stage.handlings.clone());
+        self.untried_classes
+            .extend(stage.untried_classes(setting.spec.chaos.as_ref()).into_iter().filter(|_| self.limits.faults > 0));
+        for notice in notices(&setting.spec) {
             self.notices.extend((!self.notices.contains(&notice)).then_some(notice));
         }
         for (goal, answer) in stage.goals.iter().zip(searched.answers) {
@@ -141,8 +153,24 @@ impl Report {
         }
     }
 
+    /// Makes the list of what was asked, once all settings were added. `expectations` are the user's own.
+    pub fn finish(&mut self, loaded: &Loaded, expectations: &[Expectation]) {
+        let (because, classes) =
+            ("stories have no such fault, and `chaos` has no other; `check` tries it", &self.untried_classes);
+        let removed =
+            Vec::from_iter(classes.iter().map(|it| Omission::new(&format!("chaos.{it}"), because, Excuse::None)));
+        let handling = |number: usize, setting: u32| self.handlings[&setting][number];
+        let without_steps = Some("stories take the place of the script; `run` judges it");
+        self.asked =
+            Asked::new(loaded, expectations, &Command { handling: &handling, without_steps, removed: &removed });
+    }
+
+    pub fn omissions(&self) -> &[Omission] {
+        &self.asked.omissions
+    }
+
     pub fn status(&self) -> Status {
-        self.findings.iter().map(|finding| finding.status).max().unwrap_or(Status::Inconclusive)
+        self.asked.status(self.findings.iter().map(|finding| finding.status).max().unwrap_or(Status::Inconclusive))
     }
 
     fn digest(&self) -> String {
@@ -177,6 +205,7 @@ impl Report {
             "digest": self.digest(),
             "findings": findings.collect::<Json>(),
             "faults": { "tried": self.tried.iter().map(|kind| kind.key()).collect::<Json>(), "not_tried": self.untried() },
+            "left_out": self.asked.omissions.encode(),
             "notices": self.notices,
         })
     }

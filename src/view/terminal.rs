@@ -21,6 +21,8 @@ mod settings;
 mod sheet;
 mod sweep;
 
+use crate::campaign::verdicts::asked::Omission;
+use crate::scenario::text::printable;
 use std::fmt::Write;
 
 use comfy_table::{CellAlignment, Table, presets};
@@ -31,7 +33,7 @@ use crate::measure::wording::counted;
 use crate::results::summary::script::ScriptLine;
 pub use changes::changes;
 pub use nines::nines;
-pub(crate) use reproduction::Reproduction;
+pub(crate) use reproduction::{Replays, Reproduction};
 pub(super) use run::seen_in_run;
 pub use run::{replayed, run};
 pub(super) use sweep::seen_in_sweep;
@@ -184,6 +186,13 @@ fn sign(verdict: Verdict) -> (&'static str, &'static str) {
     }
 }
 
+/// Writes a warning for what has no verdict.
+pub(crate) fn omissions(out: &mut String, omissions: &[Omission], width: usize) {
+    let mark = format!("  {YELLOW}!{RESET} ");
+    super::omissions::sentences(omissions)
+        .iter()
+        .for_each(|text| paragraph(out, &mark, 4, &printable(text), width, ""));
+}
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -17,6 +17,7 @@ mod survey;
 mod totals;
 pub(crate) mod wire;
 
+use crate::cluster::notice::{HasNotices, Notice, NoticeKind};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering};
 
@@ -105,7 +106,10 @@ impl<'a> Check<'a> {
     pub(crate) fn from_swarm(swarm: Swarm<'a>, loaded: Loaded, seeds: (u64, u64)) -> Result<Check<'a>, String> {
         let campaign = Campaign::without_nines(loaded, Some(seeds))?;
         // The notices of the built-in profile are about the random setting of the first seed.
-        let mut notices = if swarm.is_built_in() { Vec::new() } else { campaign.loaded.notices.clone() };
+        let of_scenario = campaign.loaded.typed_notices().into_iter().filter(|_| !swarm.is_built_in());
+        // The report has these among what was not judged.
+        let is_left_out = |notice: &Notice| matches!(notice.kind, NoticeKind::Skipped | NoticeKind::OfOtherSettings);
+        let mut notices = Vec::from_iter(of_scenario.filter(|it| !is_left_out(it)).map(|notice| notice.text));
         notices.extend(swarm.unnamed_classes());
         if swarm.has_added_chaos() {
             notices.push("the scenario has no faults, so random ones are added; --as-is runs it unchanged".into());
@@ -115,10 +119,6 @@ impl<'a> Check<'a> {
             notices.push(format!(
                 "`settle` is 0s, but the cluster needs time to recover from the added faults, so it is set to {settle}"
             ));
-        }
-        if campaign.expectations.iter().any(super::nines::is_about_nines) {
-            notices
-                .push("expectations about nines are left out, since no seed decides them; `sweep` judges them".into());
         }
         Ok(Check { swarm, questions: Questions::of(&campaign), campaign, notices, lead_of_failures: AtomicI64::new(0) })
     }
@@ -228,7 +228,10 @@ impl<'a> Check<'a> {
     /// Judges the expectations over all seeds. Every coverage point must have been reached if the whole built-in
     /// profile ran with enough seeds.
     pub fn finish(&self, seeds: &Seeds) -> Outcome {
-        seeds.finish(&self.campaign, self.swarm.is_whole_profile() && seeds.seeds >= SEEDS_FOR_COVERAGE)
+        let own = self.campaign.expectations.len() - usize::from(self.swarm.has_added_properties());
+        // The built-in profile draws another scenario for each seed.
+        let own = if self.swarm.is_built_in() { 0 } else { own };
+        seeds.finish(&self.campaign, own, self.swarm.is_whole_profile() && seeds.seeds >= SEEDS_FOR_COVERAGE)
     }
 }
 

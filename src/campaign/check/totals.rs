@@ -1,5 +1,8 @@
 //! The totals of the seeds of a check, and the verdict on all of them.
 
+use crate::campaign::nines::is_about_nines;
+use crate::campaign::plan::Campaign;
+use crate::campaign::verdicts::asked::{Asked, Command, Handling, Omission, handling_of};
 use std::collections::BTreeMap;
 
 use super::result::{SeedResult, Violation, is_over_seeds};
@@ -84,6 +87,7 @@ pub struct Outcome {
     pub(crate) missing: Vec<CoveragePoint>,
     /// Whether each coverage point has to be reached.
     coverage_needed: bool,
+    asked: Asked,
 }
 
 impl Seeds {
@@ -178,7 +182,7 @@ impl Seeds {
     }
 
     /// Judges the expectations over several seeds. With `coverage_needed`, an unreached coverage point fails the check.
-    pub(super) fn finish(&self, campaign: &crate::campaign::plan::Campaign, coverage_needed: bool) -> Outcome {
+    pub(super) fn finish(&self, campaign: &Campaign, own_expectations: usize, coverage_needed: bool) -> Outcome {
         let expectations = &campaign.expectations;
         let over_seeds: Vec<Expectation> = expectations.iter().filter(|item| is_over_seeds(item)).cloned().collect();
         let mut judgements = evaluate(&over_seeds, self);
@@ -219,11 +223,27 @@ impl Seeds {
         } else {
             Status::Passed
         };
-        Outcome { status: status.exit_code(), verdict: status, rulings, missing, coverage_needed }
+        let asked = self.asked(campaign, &expectations[..own_expectations]);
+        let status = asked.status(status);
+        Outcome { status: status.exit_code(), verdict: status, rulings, missing, coverage_needed, asked }
+    }
+
+    fn asked(&self, campaign: &Campaign, expectations: &[Expectation]) -> Asked {
+        // Which entries get a verdict does not depend on the runs.
+        let of_runs = handling_of(&evaluate(expectations, &Unviolated(self)));
+        let handling = |number: usize, setting| match is_about_nines(&expectations[number]) {
+            true => Handling::Beyond("no seed decides nines; `sweep` judges it"),
+            false => of_runs(number, setting),
+        };
+        Asked::new(&campaign.loaded, expectations, &Command { handling: &handling, without_steps: None, removed: &[] })
     }
 }
 
 impl Outcome {
+    pub(crate) fn omissions(&self) -> &[Omission] {
+        &self.asked.omissions
+    }
+
     /// Coverage points that had to be reached and were not.
     pub fn coverage_broken(&self) -> &[CoveragePoint] {
         if self.coverage_needed { &self.missing } else { &[] }

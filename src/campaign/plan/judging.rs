@@ -2,6 +2,9 @@
 //!
 //! If a shrunk scenario no longer fails, the verdict warns that the cause may be other random draws rather than a fix.
 
+use crate::campaign::advice::sampling::Sampling;
+use crate::campaign::verdicts::asked::{Asked, Command, Handling, handling_of};
+use crate::check::expectation::Subject;
 use std::collections::BTreeSet;
 
 use super::Campaign;
@@ -30,6 +33,28 @@ impl Campaign {
             }
         }
         judgements
+    }
+
+    /// The list of what was asked of the runs that have these judgements.
+    pub(crate) fn asked(&self, judgements: &[Judgement]) -> Asked {
+        const NO_BOUND: &str =
+            "a choice takes only limits and properties that are for every setting and seed; `sweep` judges it";
+        let (is_choice, of_sweep) = (self.sampling == Sampling::Choice, handling_of(judgements));
+        let is_bound = |number: usize| {
+            let taken = self.requirements.iter().filter(|one| one.bound.expectation == number).count();
+            match &self.expectations[number].subject {
+                Subject::Metric { bounds, .. } => taken == bounds.len(),
+                Subject::Property { .. } => taken > 0,
+            }
+        };
+        let handling = |number: usize, setting: u32| match &self.expectations[number].subject {
+            _ if is_choice && !is_bound(number) => Handling::Beyond(NO_BOUND),
+            // A setting in which a property cannot hold is never chosen.
+            Subject::Property { .. } if is_choice => Handling::Judged,
+            _ => of_sweep(number, setting),
+        };
+        let (without_steps, removed) = (is_choice.then_some(NO_BOUND), &self.options.left_out[..]);
+        Asked::new(&self.loaded, &self.expectations, &Command { handling: &handling, without_steps, removed })
     }
 
     /// The decision on one of the judgements of these runs.

@@ -3,6 +3,7 @@
 mod judging;
 pub(crate) mod rounds;
 
+use super::verdicts::asked::{Asked, Omission};
 use crate::encoding::record;
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -46,6 +47,8 @@ record! {
         pub by: Option<String> [Sparse],
         /// The numbers of `--show`.
         pub show: Vec<String> [Sparse],
+        /// What drills have taken out of the user's scenario.
+        pub(crate) left_out: Vec<Omission> [Sparse],
     }
 }
 
@@ -93,6 +96,7 @@ pub struct Results {
     pub notices: Vec<String>,
     /// The kinds of `notices`.
     pub notice_kinds: NoticeKinds,
+    pub(crate) asked: Asked,
 }
 
 impl Campaign {
@@ -251,6 +255,7 @@ impl Campaign {
         notices.extend(under_way::notices(&self.loaded, &self.expectations, &kept, &judgements));
         notices.extend(unrecovered.into_iter().map(|text| Notice::new(NoticeKind::Unrecovered, text)));
         let mut results = Results {
+            asked: self.asked(&judgements),
             folded: aggregate,
             kept,
             judgements,
@@ -287,11 +292,11 @@ impl Campaign {
 impl Results {
     /// The overall verdict. A choice has passed if some setting meets its bounds, and is violated if all fail.
     pub(crate) fn verdict(&self) -> Status {
-        match self.advice.answer.as_ref().filter(|_| self.advice.sampling == Sampling::Choice) {
+        self.asked.status(match self.advice.answer.as_ref().filter(|_| self.advice.sampling == Sampling::Choice) {
             _ if self.kept.failures().next().is_some() => Status::Failed,
             Some(answer) => answer.status(),
             None => Status::of(&self.judgements, self.kept.all().iter().any(|run| run.broken_step.is_some())),
-        }
+        })
     }
 
     /// The overall verdict, as result files spell it.

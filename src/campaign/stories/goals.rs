@@ -4,7 +4,8 @@ use crate::campaign::harms::ruled_out_by;
 use crate::campaign::plan::Campaign;
 use crate::campaign::runs::facts::Facts;
 use crate::campaign::runs::result::RunResult;
-use crate::check::expectation::{BoundKind, Expectation, Narrow, Query, Subject};
+use crate::campaign::verdicts::asked::Handling;
+use crate::check::expectation::{Bound, BoundKind, Expectation, Narrow, Over, Query, Subject};
 use crate::check::{Finding, Property};
 use crate::scenario::spec::Spec;
 
@@ -23,6 +24,8 @@ const OF_CLIENTS: [Property; 12] = [
     Property::RecreatedKeysSurvive,
     Property::Convergence,
 ];
+
+const NO_HARM: &str = "stories judge only properties, and bounds of 0 on the harms that these cover; `check` judges it";
 
 /// What a violation means for the verdict.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -45,29 +48,33 @@ pub(crate) struct Goal {
 }
 
 impl Goal {
-    /// The goals of a setting, and the expectations that no story can judge. `spec` has the faults of the stories.
+    /// The goals of a setting, and what becomes of each expectation. `spec` has the faults of the stories.
     pub(super) fn all_of(
         campaign: &Campaign,
         setting: u32,
         spec: &Spec,
         is_all_added: bool,
-    ) -> (Vec<Goal>, Vec<String>) {
-        let (mut goals, mut left_out, mut expects_all) = (Vec::new(), Vec::new(), false);
-        for (expectation, written) in campaign.expectations.iter().zip(&campaign.loaded.base.expect) {
+    ) -> (Vec<Goal>, Vec<Handling>) {
+        let (mut goals, mut expects_all) = (Vec::new(), false);
+        let mut handlings = vec![Handling::Missing; campaign.expectations.len()];
+        let all = campaign.expectations.iter().zip(&campaign.loaded.base.expect);
+        for ((expectation, written), handling) in all.zip(&mut handlings) {
             let Some(at) = expectation.settings.iter().position(|own| *own == setting) else { continue };
             match &expectation.subject {
-                Subject::Property { is_all: true, .. } => expects_all = true,
+                Subject::Property { is_all: true, .. } => (expects_all, *handling) = (true, Handling::Judged),
                 Subject::Property { properties, must_break, .. } => {
                     // A sweep does not assert a property in the settings where it cannot hold.
                     let stake = if properties[at].is_empty() { Stake::None } else { Stake::Named };
                     let stake = if *must_break { Stake::MustBreak } else { stake };
                     let property = written.property.as_deref().and_then(Property::from_name);
                     goals.extend(property.map(|property| Goal { property, metric: None, stake }));
+                    *handling = if stake == Stake::None { Handling::Missing } else { Handling::Judged };
                 }
-                Subject::Metric { .. } => match Goal::of_metric(expectation) {
-                    Some(goal) => goals.push(goal),
-                    None => left_out.push(expectation.text(at)),
-                },
+                Subject::Metric { .. } => {
+                    let goal = Goal::of_metric(expectation, at);
+                    *handling = if goal.is_some() { Handling::Judged } else { Handling::Beyond(NO_HARM) };
+                    goals.extend(goal.filter(|goal| !goals.contains(goal)));
+                }
             }
         }
         // The `all` that `check` adds would make the search for one harm many times as long.
@@ -78,14 +85,25 @@ impl Goal {
             let is_sought = is_new && (stake == Stake::Guaranteed || OF_CLIENTS.contains(&property));
             goals.extend(is_sought.then_some(Goal { property, metric: None, stake }));
         }
-        (goals, left_out)
+        (goals, handlings)
     }
 
-    fn of_metric(expectation: &Expectation) -> Option<Goal> {
+    fn of_metric(expectation: &Expectation, place: usize) -> Option<Goal> {
         let Subject::Metric { query, versus: None, bounds, .. } = &expectation.subject else { return None };
-        let forbids = bounds
-            .iter()
-            .any(|it| matches!(it.kind, BoundKind::Equals | BoundKind::AtMost) && it.values == [Some(0.0)]);
+        // A mean below 1 allows some runs a harm.
+        let is_whole = query.metric.is_whole() && matches!(expectation.over, None | Some(Over::Each));
+        let means_zero = |bound: &Bound| match (bound.kind, expectation.bound_at(bound, place)) {
+            (BoundKind::Equals | BoundKind::AtMost, Some(0.0)) => true,
+            (BoundKind::AtMost, Some(limit)) => is_whole && (0.0..1.0).contains(&limit),
+            (BoundKind::Below, Some(limit)) => is_whole && limit > 0.0 && limit <= 1.0,
+            _ => false,
+        };
+        let allows_zero = |bound: &Bound| match (bound.kind, expectation.bound_at(bound, place)) {
+            (BoundKind::AtLeast, Some(limit)) => limit <= 0.0,
+            (BoundKind::AtMost | BoundKind::Below, Some(limit)) => limit > 0.0,
+            (_, limit) => limit.is_none(),
+        };
+        let forbids = bounds.iter().any(means_zero) && bounds.iter().all(|it| means_zero(it) || allows_zero(it));
         let property = ruled_out_by(&query.metric).filter(|_| forbids && query.narrow == Narrow::default())?;
         Some(Goal { property, metric: Some(query.clone()), stake: Stake::Named })
     }

@@ -3,6 +3,8 @@
 //! Any message may be late, so the user's delays decide nothing. With constant ones, a late message is sure to be
 //! overtaken by the following operations, and sure to arrive before any timeout.
 
+use crate::campaign::verdicts::asked::Handling;
+use serde_json::Value as Json;
 use std::sync::Arc;
 
 use super::cast::Cast;
@@ -18,7 +20,7 @@ use crate::kernel::time::Span;
 use crate::measure::judged::SETTLE_FOR_REPAIRS;
 use crate::protocol::config::{Deletes, Fanout, Quorum, WriteCoordinator};
 use crate::scenario::build::config_or_error;
-use crate::scenario::decode::defaults;
+use crate::scenario::decode::{Decode, defaults};
 use crate::scenario::files::Files;
 use crate::scenario::input_error::InputError;
 use crate::scenario::name_table::NameTable;
@@ -114,8 +116,8 @@ pub(crate) struct Stage {
     pub(crate) goals: Vec<Goal>,
     /// The goals that a longer `settle` than that of stories would guarantee.
     pub(super) unsettled: Vec<Property>,
-    /// The expectations that no story can judge.
-    pub(crate) left_out: Vec<String>,
+    /// What becomes of each expectation.
+    pub(crate) handlings: Vec<Handling>,
 }
 
 impl Stage {
@@ -138,7 +140,7 @@ impl Stage {
         let mut spares = (0..names.nodes.len() as u32).map(NodeId).filter(|node| !names.nodes[node.index()].member);
         let joiner = spares.find(|node| faults.may_hit(FaultKind::MembershipChange, *node));
         let (position, owners, others) = weakest_key(&config, joiner)?;
-        let (goals, left_out) = Goal::all_of(campaign, setting.number, &user, swarm.has_added_properties());
+        let (goals, handlings) = Goal::all_of(campaign, setting.number, &user, swarm.has_added_properties());
         let threats = user.threats();
         let unsettled = goals.iter().map(|goal| goal.property).filter(|it| threats.lacks_only_time(*it)).collect();
         let hides_writes = match &user.cluster.versioning {
@@ -150,7 +152,7 @@ impl Stage {
         let (files, settle, parts) = (loaded.files, user.settle, Vec::new());
         #[rustfmt::skip]
         let mut stage = Stage {
-            file, spec, files, precomputed, names, pace, settle, position, parts, joiner, casts, faults, goals, unsettled, left_out,
+            file, spec, files, precomputed, names, pace, settle, position, parts, joiner, casts, faults, goals, unsettled, handlings,
             hides_writes,
         };
         stage.parts = stage.parts_of(&owners, &others);
@@ -203,6 +205,21 @@ impl Stage {
     /// Whether stories may have this kind of fault.
     pub(crate) fn has(&self, kind: FaultKind) -> bool {
         self.faults.has(kind) && (kind != FaultKind::MembershipChange || self.joiner.is_some())
+    }
+
+    /// The classes of `chaos` that are on, if stories have nothing of any of them. A slow node and a bad link are tried as
+    /// far as late messages go.
+    pub(crate) fn untried_classes(&self, chaos: Option<&Chaos>) -> Vec<&'static str> {
+        let Some(chaos) = chaos.filter(|chaos| chaos.present.0 > 0.0) else { return Vec::new() };
+        let is_tried = FaultKind::ALL.into_iter().any(|kind| self.has(kind))
+            || chaos.slow.as_on().is_some()
+            || chaos.link.as_on().is_some();
+        let classes = chaos.encode();
+        let is_on = |name: &&str| match &classes[*name] {
+            Json::Null => Chaos::USUAL.contains(name),
+            class => class != "off",
+        };
+        Chaos::USUAL.into_iter().chain(Chaos::ON_REQUEST).filter(|_| !is_tried).filter(is_on).collect()
     }
 
     /// What else this cluster and its clients can do, and no story does.

@@ -71,34 +71,34 @@ pub(crate) fn skip_sampled_cases(loaded: &Loaded, expectations: &[Expectation], 
     }
 }
 
-/// For each expectation, names the sampled cases that were left out of its verdict, or passed in spite of a doubt.
+/// The reason why [`skip_sampled_cases`] has left a setting out, if it may have.
+pub(super) fn lacks_full_load(loaded: &Loaded, expectation: &Expectation, setting: u32) -> Option<String> {
+    sampled(loaded, setting).filter(|_| needs_full_load(expectation)).map(|_| Doubt::NoQueues.words().into())
+}
+
+/// For each expectation, names the sampled cases that passed in spite of a doubt.
 pub(crate) fn notices(loaded: &Loaded, expectations: &[Expectation], judgements: &[Judgement]) -> Vec<String> {
-    let notice = |(expectation, number): (&Expectation, u32)| {
+    let notice = |number: u32| {
         let own: Vec<&Judgement> = judgements.iter().filter(|one| one.expectation == number).collect();
-        let is_in_doubt = |setting: &u32| match own.iter().find(|one| one.setting == *setting) {
-            Some(one) => one.verdict == Verdict::Held && !one.because.is_empty(),
-            None => needs_full_load(expectation),
-        };
-        let samples = expectation.settings.iter().copied().filter(|setting| sampled(loaded, *setting).is_some());
-        let mut names: Vec<String> = samples.filter(is_in_doubt).map(|setting| case_name(loaded, setting)).collect();
+        let in_doubt = own.iter().filter(|one| one.verdict == Verdict::Held && !one.because.is_empty());
+        let samples = in_doubt.map(|one| one.setting).filter(|setting| sampled(loaded, *setting).is_some());
+        let mut names: Vec<String> = samples.map(|setting| case_name(loaded, setting)).collect();
         names.sort_unstable();
         names.dedup();
         let (text, cases) = (&own.first()?.text, list(names.iter().map(String::as_str), NAMED_MAX));
-        let is_rough = own.iter().any(|one| one.because == Doubt::Rough.words());
-        (!names.is_empty()).then(|| match needs_full_load(expectation) {
-            true => format!("{text}: not judged in {cases}, since {}", Doubt::NoQueues.words()),
-            false if is_rough => format!("{text}: {} ({cases})", Doubt::Rough.words()),
+        (!names.is_empty()).then(|| match own.iter().any(|one| one.because == Doubt::Rough.words()) {
+            true => format!("{text}: {} ({cases})", Doubt::Rough.words()),
             false => format!("{text}: {}, which can miss rare events ({cases})", Doubt::NoneSeen.words()),
         })
     };
-    expectations.iter().zip(0..).filter(|_| loaded.base.has_cases()).filter_map(notice).collect()
+    (0..expectations.len() as u32).filter(|_| loaded.base.has_cases()).filter_map(notice).collect()
 }
 
 fn sampled(loaded: &Loaded, number: u32) -> Option<&Setting> {
     loaded.settings.get(number as usize).filter(|setting| is_sample(&setting.spec))
 }
 
-fn case_name(loaded: &Loaded, setting: u32) -> String {
+pub(super) fn case_name(loaded: &Loaded, setting: u32) -> String {
     let mut values = loaded.base.sweep.axes.iter().zip(&loaded.settings[setting as usize].values);
     values.find(|(axis, _)| axis.cases).map_or_else(String::new, |(_, point)| point.value.label())
 }

@@ -20,6 +20,7 @@ mod side;
 #[cfg(test)]
 mod tests;
 
+use crate::campaign::verdicts::asked::{Excuse, Omission};
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::error::{Cause, StoredError};
@@ -161,6 +162,8 @@ record! {
         pub also_changed: Vec<Change>,
         /// What was not compared, and why.
         pub notes: Vec<String>,
+        /// The settings and directories that have no verdict.
+        pub(crate) left_out: Vec<Omission> [Sparse],
     }
     and {
         status: Status,
@@ -174,7 +177,13 @@ type Notes = BTreeMap<String, (usize, BTreeSet<String>)>;
 impl Changes {
     /// Violated if any row is worse, and otherwise inconclusive if any is undecided.
     pub fn status(&self) -> Status {
-        self.rows.iter().map(|row| row.verdict.status()).max().unwrap_or(Status::Inconclusive)
+        let of_rows = self.rows.iter().map(|row| row.verdict.status()).max().unwrap_or(Status::Inconclusive);
+        of_rows.max(if self.unfinished().is_some() { Status::Inconclusive } else { Status::Passed })
+    }
+
+    /// A directory whose results a later sweep was about to replace.
+    pub(crate) fn unfinished(&self) -> Option<&Omission> {
+        self.left_out.iter().find(|one| one.excuse == Excuse::None)
     }
 
     /// The verdict in words, such as `1 worse, 2 better`.
@@ -184,6 +193,9 @@ impl Changes {
         let found = Vec::from_iter(found.map(|verdict| format!("{} {}", count(*verdict), verdict.words()))).join(", ");
         match self.rows.iter().map(|row| row.verdict).min() {
             None => "Nothing to compare: the runs have no operations".into(),
+            Some(verdict) if verdict > ChangeVerdict::Undecided && self.unfinished().is_some() => {
+                "Undecided: a sweep has not finished".into()
+            }
             _ if self.are_identical() && self.notes.iter().any(|note| note.contains(setting::RECOUNTED)) => {
                 "The same events, which the two builds count differently".into()
             }
@@ -287,13 +299,12 @@ impl Changes {
         let mut notes = Vec::from_iter(notes);
         crate::kernel::sort::by_key(&mut notes, |(_, (position, _))| *position);
         let mut notes: Vec<String> = notes.into_iter().map(note).collect();
-        if !only_new.is_empty() {
-            notes.insert(0, format!("only in new, and not compared: {}", list(only_new, 12)));
-        }
+        let left_out =
+            only_new.into_iter().map(|name| Omission::new(name, "it is only in new", Excuse::User)).collect();
         let drills = "harms count from the fault on, for as long as both drills ran; latencies are of the fault unless they name a window";
         notes.extend(sides[1].has_cases().then(|| drills.into()));
         let [old, new] = names;
-        Ok(Changes { old, new, edits: edits::edits(sides), seeds, tolerance, rows, also_changed, notes })
+        Ok(Changes { old, new, edits: edits::edits(sides), seeds, tolerance, rows, also_changed, notes, left_out })
     }
 }
 

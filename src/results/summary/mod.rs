@@ -8,6 +8,7 @@ pub(crate) mod expectation_words;
 pub(crate) mod of_run;
 pub(crate) mod script;
 
+use crate::campaign::verdicts::asked::{Excuse, Omission};
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -75,6 +76,8 @@ record! {
         pub faults: Vec<FaultOutcome>,
         pub steps: Vec<StepOutcome>,
         pub expect: Vec<ExpectationOfRun>,
+        /// What was asked and has no verdict. Since format 13.
+        pub(crate) left_out: Vec<Omission> [Sparse],
         /// Those that the run was checked for.
         pub properties: Vec<PropertyOutcome>,
         pub notices: Vec<String>,
@@ -219,6 +222,8 @@ record! {
         /// Combinations of values that make no valid scenario.
         pub skipped: Vec<SkippedSetting>,
         pub expect: Vec<ExpectationOfSweep>,
+        /// What was asked and has no verdict, besides `skipped`. Since format 13.
+        pub(crate) left_out: Vec<Omission> [Sparse],
         /// If any settings compete.
         pub frontier: Option<Frontier> [Sparse],
         /// The sentences of the frontier.
@@ -475,6 +480,27 @@ impl SettingOfSweep {
     pub(crate) fn caveat(&self, kind: CheckHarmKind) -> Option<String> {
         (kind == CheckHarmKind::StaleReads && self.rules_out(kind) && !self.rules_out(CheckHarmKind::LostWrites))
             .then(|| format!("writes can still be lost, and {LOST_IS_NOT_STALE}"))
+    }
+}
+
+#[cfg(feature = "cli")]
+impl Summary {
+    /// What was asked and has no verdict.
+    pub(crate) fn omissions(&self) -> Vec<Omission> {
+        match self {
+            Summary::Run(run) => run.left_out.clone(),
+            Summary::Sweep(sweep) => {
+                sweep.left_out.iter().cloned().chain(sweep.skipped.iter().map(SkippedSetting::omission)).collect()
+            }
+        }
+    }
+}
+
+#[cfg(feature = "cli")]
+impl SkippedSetting {
+    pub(crate) fn omission(&self) -> Omission {
+        let values = Vec::from_iter(self.values.0.iter().map(|(axis, value)| format!("{axis}={value}")));
+        Omission::new(&values.join(", "), &self.because, Excuse::Invalid)
     }
 }
 

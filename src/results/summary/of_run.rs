@@ -139,6 +139,11 @@ pub(crate) fn of_campaign(
         setup: Some(Setup::new(loaded, &[&setting.spec], &[run.seed])),
         ..of_run(&about, config, run)
     };
+    // One run of a sweep answers only a part of what the sweep was asked.
+    if let [_] = loaded.settings[..] {
+        let asked = campaign.asked(judgements);
+        (summary.status, summary.left_out) = (asked.status(summary.status), asked.omissions);
+    }
     let kept = RunSummaries::collect(&campaign.checks, [run.kept()]);
     let of_bounds = under_way::notices(loaded, expectations, &kept, judgements);
     summary.add_notices([loaded.typed(notices), run.end.typed_notices(), of_bounds].concat());
@@ -190,6 +195,7 @@ pub(crate) fn of_run(about: &RunDescription<'_>, config: &RunConfig, run: &RunRe
         faults: run.end.faults.iter().map(|one| fault(config, one, measured, recoveries)).collect(),
         steps: run.end.steps.iter().map(|one| step(config, one)).collect(),
         expect: own().map(expectation).collect(),
+        left_out: Vec::new(),
         properties: about.properties.iter().map(property).collect(),
         notices: [about.notices, &run.end.notices].concat(),
         notice_kinds: run.end.notice_kinds.clone(),

@@ -15,7 +15,7 @@ use super::errors::suggestion;
 use super::input_error::InputError;
 use super::scalars::{duration_text, parse_duration};
 use crate::kernel::time::Span;
-use crate::measure::wording::{counted, list};
+use crate::measure::wording::list;
 
 /// The name of the axis.
 const AXIS: &str = "drill";
@@ -174,11 +174,8 @@ pub(crate) fn write(
         }
     }
     let not_run = not_run.iter().map(|(why, names)| format!("{} ({why})", names.join(", ")));
-    let left_out = keeps.iter().filter(|keeps| !**keeps).count();
-    let not_run: Vec<String> = not_run
-        .chain((left_out > 0).then(|| format!("{} about the file's own script", counted(left_out, "expectation"))))
-        .chain((!subject.spec.sweep.axes.is_empty()).then(|| "the axes of the file".into()))
-        .collect();
+    let not_run: Vec<String> =
+        not_run.chain((!subject.spec.sweep.axes.is_empty()).then(|| "the axes of the file".into())).collect();
     let not_run = if not_run.is_empty() { String::new() } else { format!(" Not run: {}.", not_run.join("; ")) };
     remove_faults(&mut file, keeps);
     file["about"] = json!(format!("{}.{not_run}", subject.about()));

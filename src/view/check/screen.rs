@@ -1,5 +1,7 @@
 //! The short screen of a check: the verdict, then what went wrong for clients, then what was not tried.
 
+use crate::campaign::verdicts::ruling::{Decision, Ruling};
+use crate::view::omissions;
 use std::collections::BTreeSet;
 
 use super::{Report, fix_line, has_passed, is_subsumed_by, paragraphs, wrapped, wrapped_list};
@@ -52,6 +54,17 @@ impl Report<'_> {
 
     /// The verdict in one sentence.
     pub(in crate::view) fn answer(&self) -> String {
+        let (left_out, answer) = (self.outcome.omissions(), self.answer_of_the_runs());
+        let is_judged = |one: &Ruling| one.decision != Decision::Inconclusive;
+        let are_judged = self.seeds.unjudged.is_empty() && self.outcome.rulings.iter().all(is_judged);
+        match (self.outcome.verdict, omissions::inconclusive(left_out)) {
+            (Status::Inconclusive, Some(why)) if are_judged => format!("Inconclusive: {why}."),
+            (Status::Passed, _) => format!("{}{}.", answer.trim_end_matches('.'), omissions::reservation(left_out)),
+            _ => answer,
+        }
+    }
+
+    fn answer_of_the_runs(&self) -> String {
         let runs = counted(self.seeds.runs, "run");
         let untested = self.outcome.rulings.iter().filter(|one| !has_passed(one)).map(|one| one.text.as_str());
         let untested = BTreeSet::from_iter(untested);
@@ -98,8 +111,13 @@ impl Report<'_> {
         )
     }
 
+    /// What the verdict does not cover.
+    pub(in crate::view) fn caveats(&self) -> Vec<String> {
+        omissions::sentences(self.outcome.omissions()).into_iter().chain(self.caveat_of_losses()).collect()
+    }
+
     /// Qualifies a pass about lost writes.
-    pub(in crate::view) fn caveat_of_losses(&self) -> Option<String> {
+    fn caveat_of_losses(&self) -> Option<String> {
         let total =
             |kind: CheckHarmKind| self.harms.iter().filter(|harm| harm.kind == kind).map(|harm| harm.total).sum();
         let uncounted = self.expectations.iter().find_map(|one| match &one.subject {
@@ -144,7 +162,7 @@ impl Report<'_> {
 
     fn short_verdicts(&self) -> Vec<String> {
         let (mut lines, violations) = (wrapped("", &self.signed_answer()), self.seeds.violations());
-        lines.extend(self.caveat_of_losses().iter().flat_map(|text| wrapped("  ! ", text)));
+        lines.extend(self.caveats().iter().flat_map(|text| wrapped("  ! ", text)));
         for (number, (what, runs)) in violations.iter().take(VIOLATIONS_SHOWN).enumerate() {
             let (failure, harm) = (runs[0].0, self.harm_of_violation(what));
             if number > 0 {

@@ -5,6 +5,7 @@ use super::{Case, Markdown, Suite};
 use crate::measure::wording::counted;
 use crate::results::compare::{Change, ChangeVerdict, Changes};
 use crate::view::compare_wording::{answer, cells, changed_and_unchanged_rows, heading, in_setting, replays};
+use crate::view::omissions::sentences;
 
 const HEADER: [&str; 4] = ["measure", "old", "new", "verdict"];
 
@@ -21,7 +22,7 @@ pub(crate) fn markdown(changes: &Changes) -> String {
     page.table(HEADER, notable.iter().map(signed));
     page.code(&Vec::from_iter(replays(&notable).take(3)).join("\n"));
     changes.caveat().inspect(|text| page.paragraph(text));
-    page.list(&changes.notes);
+    page.list(sentences(&changes.left_out).iter().chain(&changes.notes));
     if !quiet.is_empty() {
         let summary = format!("{} with no change seen", counted(quiet.len(), "row"));
         page.collapsible(&summary, |page| page.table(HEADER, quiet.into_iter().map(cells)));
@@ -44,5 +45,7 @@ pub(crate) fn suite(changes: &Changes) -> Suite {
         changes.also_changed.iter().map(cells).map(|[name, old, new, _]| format!("also changed: {name} {old} → {new}"));
     let lines =
         [heading(changes, usize::MAX)].into_iter().chain(others).chain(changes.caveat()).chain(changes.notes.clone());
-    Suite { output: Vec::from_iter(lines).join("\n"), ..Suite::new(&format!("compare {}", changes.new), cases) }
+    let suite =
+        Suite::new(&format!("compare {}", changes.new), cases).with_omissions(&changes.left_out, changes.status());
+    Suite { output: Vec::from_iter(lines).join("\n"), ..suite }
 }

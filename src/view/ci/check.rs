@@ -1,6 +1,7 @@
 //! The reports of a check. A test case is a property, an expectation or a step, and the text of its failure has the seeds
 //! that violated it, each with its command.
 
+use crate::campaign::nines::is_about_nines;
 use std::collections::BTreeMap;
 
 use super::{Case, Markdown, Suite};
@@ -50,7 +51,8 @@ pub(crate) fn suite(report: &Report<'_>) -> Suite {
         (format!("{}{setting}", kind.key()), format!("in {runs_with} of {}", counted(*runs, "run")))
     };
     let properties = report.harms.iter().map(property).collect();
-    Suite { properties, output: report.survey_text(), ..Suite::new(report.name, cases) }
+    let suite = Suite { properties, output: report.survey_text(), ..Suite::new(report.name, cases) };
+    suite.with_omissions(report.outcome.omissions(), report.outcome.verdict)
 }
 
 pub(crate) fn markdown(report: &Report<'_>) -> String {
@@ -60,7 +62,7 @@ pub(crate) fn markdown(report: &Report<'_>) -> String {
     } else {
         Markdown::new(report.outcome.verdict, &heading)
     };
-    report.caveat_of_losses().inspect(|text| page.paragraph(text));
+    report.caveats().iter().for_each(|text| page.paragraph(text));
     page.problems(&cases(report.seeds, report.expectations, report.outcome, report.replay));
     page.code(&report.explanation_lines().join("\n"));
     report.seeds.failures.first().inspect(|failure| page.code(&(report.replay)(failure.seed)));
@@ -93,7 +95,7 @@ fn cases(seeds: &Seeds, expectations: &[Expectation], outcome: &Outcome, replay:
         cases.entry(property.name().into()).or_default();
     }
     let of_metrics = expectations.iter().filter(|one| matches!(one.subject, Subject::Metric { .. }));
-    for expectation in of_metrics.filter(|one| !is_over_seeds(one)) {
+    for expectation in of_metrics.filter(|one| !is_over_seeds(one) && !is_about_nines(one)) {
         (0..expectation.settings.len()).for_each(|place| _ = cases.entry(expectation.text(place)).or_default());
     }
     for (what, (runs, because)) in &seeds.unjudged {

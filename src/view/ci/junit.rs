@@ -3,6 +3,7 @@
 //! A report has a failure or an error exactly if the exit status is not 0. An inconclusive case is therefore an error: CI
 //! systems show a skipped one as green. Reporters need `time`, which is 0 so that equal runs give equal reports.
 
+use crate::campaign::verdicts::asked::{Excuse, Omission};
 use std::fmt::Write;
 
 use crate::campaign::Status;
@@ -48,6 +49,12 @@ impl Case {
         Case { name: format!("harm: {name}"), status: None, text: text.into() }
     }
 
+    /// What has no verdict is a skipped case, or an error if it makes the result inconclusive.
+    pub fn omitted(omission: &Omission) -> Case {
+        let status = (omission.excuse == Excuse::None).then_some(Status::Inconclusive);
+        Case { name: format!("not judged: {}", omission.what), status, text: omission.predicate() }
+    }
+
     fn element(&self) -> Option<&'static str> {
         match self.status {
             None => Some("skipped"),
@@ -61,6 +68,16 @@ impl Case {
 impl Suite {
     pub(super) fn new(name: &str, cases: Vec<Case>) -> Suite {
         Suite { name: name.into(), cases, properties: Vec::new(), output: String::new() }
+    }
+
+    /// Adds what has no verdict. If that alone makes the `status` inconclusive, it is an error.
+    pub(super) fn with_omissions(mut self, omissions: &[Omission], status: Status) -> Suite {
+        let is_the_cause = status == Status::Inconclusive && self.count("error") == 0;
+        self.cases.extend(omissions.iter().map(|one| match one.excuse {
+            Excuse::Design if is_the_cause => Case { status: Some(status), ..Case::omitted(one) },
+            _ => Case::omitted(one),
+        }));
+        self
     }
 
     pub fn xml(&self) -> String {

@@ -9,6 +9,7 @@ use crate::results::summary::{Summary, SummaryOfRun, SummaryOfSweep};
 use crate::view::cases::{self, CaseSheet, Selection};
 use crate::view::caveats::Caveats;
 use crate::view::form::setup;
+use crate::view::omissions;
 use crate::view::terminal::{seen_in_run, seen_in_sweep};
 
 /// The columns of the table of what the clients saw.
@@ -35,16 +36,17 @@ pub(crate) struct Report<'a> {
 impl Report<'_> {
     pub fn suite(&self) -> Suite {
         let mut cases = self.cases();
-        if cases.is_empty() {
+        if cases.is_empty() && self.open_omissions().is_none() {
             cases.push(Case::new("runs", self.status, &self.verdict(&[])));
         }
         cases.extend(self.harms().iter().map(|(name, text)| Case::harm(name, text)));
         Suite { output: self.screen.clone(), ..Suite::new(self.name, cases) }
+            .with_omissions(&self.summary.omissions(), self.status)
     }
 
     pub fn markdown(&self) -> String {
         let cases = self.cases();
-        let has_verdict = !cases.is_empty();
+        let has_verdict = !cases.is_empty() || self.status != Status::Passed;
         let heading = if has_verdict { format!("{}: {}", self.name, self.verdict(&cases)) } else { self.name.into() };
         let mut page = if self.is_untested(&cases) {
             Markdown::without_verdict(&heading)
@@ -87,7 +89,8 @@ impl Report<'_> {
             page.problems(&cases);
             page.code(&self.repeats.join("\n"));
         }
-        page.list(self.caveats().affecting_answer().cloned().chain((!has_verdict).then(|| self.verdict(&cases))));
+        let caveats = Caveats { left_out: omissions::sentences(&self.summary.omissions()), ..self.caveats() };
+        page.list(caveats.affecting_answer().cloned().chain((!has_verdict).then(|| self.verdict(&cases))));
         if !self.is_choice && sweep.is_some_and(|sweep| sweep.settings.len() > 1 && !sweep.has_cases()) {
             (self.table)().iter().for_each(|table| page.numbers(table));
         }
@@ -107,7 +110,22 @@ impl Report<'_> {
         }
     }
 
+    /// Why what has no verdict may have made the result inconclusive.
+    fn open_omissions(&self) -> Option<&'static str> {
+        omissions::inconclusive(&self.summary.omissions()).filter(|_| self.status == Status::Inconclusive)
+    }
+
     pub(super) fn verdict(&self, cases: &[Case]) -> String {
+        match self.open_omissions().filter(|_| cases.iter().all(|case| case.status != Some(self.status))) {
+            Some(why) => why.into(),
+            None if self.status == Status::Passed => {
+                self.of_cases(cases) + &omissions::reservation(&self.summary.omissions())
+            }
+            None => self.of_cases(cases),
+        }
+    }
+
+    fn of_cases(&self, cases: &[Case]) -> String {
         let with_status = cases.iter().filter(|case| case.status == Some(self.status)).count();
         match self.status {
             Status::Failed => "the program or a policy failed in a run".into(),
@@ -139,7 +157,8 @@ impl Report<'_> {
             Summary::Sweep(sweep) => of_sweep(sweep, self.is_choice, &self.replay),
         };
         // Earlier result formats do not name the violated steps of a sweep, so a generic case carries the status.
-        if self.status != Status::Passed && cases.iter().all(|case| case.status != Some(self.status)) {
+        let is_explained = self.status == Status::Passed || self.open_omissions().is_some();
+        if !is_explained && cases.iter().all(|case| case.status != Some(self.status)) {
             cases.push(Case::new("runs", self.status, &self.status.to_string()));
         }
         cases

@@ -1,5 +1,7 @@
 //! The combined report of a command that was given several scenarios.
 
+use crate::campaign::verdicts::asked::{Excuse, Omission};
+use crate::view::omissions::sentences;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -21,6 +23,7 @@ use crate::view::compare_wording::answer;
 const MARKDOWN_MAX: usize = 60_000;
 
 const WITHOUT_EXPECTATIONS: &str = "without expectations";
+const PASSED_IN_PART: &str = "passed as far as judged";
 const NOT_TESTED: &str = "with a property that was not tested";
 
 record! {
@@ -38,6 +41,8 @@ record! {
         junit: Suite,
         markdown: String,
         directory: Option<String>,
+        /// Sentences about what has no verdict.
+        left_out: Vec<String>,
         /// What the scenario alone would print as JSON, and with `--details`.
         pub json: String,
         pub details: String,
@@ -75,6 +80,7 @@ impl ScenarioReport {
         let untested =
             report.is_untested(&cases).then_some(if cases.is_empty() { WITHOUT_EXPECTATIONS } else { NOT_TESTED });
         ScenarioReport { directory, ..Self::new(file, report.status, &verdict, report.suite(), report.markdown()) }
+            .with_omissions(&report.summary.omissions())
             .untested(untested)
     }
 
@@ -82,7 +88,7 @@ impl ScenarioReport {
         let seed = report.seeds.failures.first().map_or(String::new(), |one| format!("; see seed {}", one.seed));
         let verdict = format!("{}{seed}", report.answer().trim_end_matches('.'));
         let whole = Self::new(file, report.outcome.verdict, &verdict, check::suite(report), check::markdown(report));
-        whole.untested(report.is_untested().then_some(NOT_TESTED))
+        whole.with_omissions(report.outcome.omissions()).untested(report.is_untested().then_some(NOT_TESTED))
     }
 
     pub fn of_stories(file: &str, report: &crate::view::stories::Report) -> ScenarioReport {
@@ -94,6 +100,7 @@ impl ScenarioReport {
             stories::suite(report),
             stories::markdown(report),
         )
+        .with_omissions(report.omissions())
     }
 
     pub fn of_changes(name: &str, found: &Changes) -> ScenarioReport {
@@ -105,7 +112,17 @@ impl ScenarioReport {
         };
         let report =
             Self::new(name, status, answer.trim_end_matches('.'), changes::suite(found), changes::markdown(found));
-        ScenarioReport { counted_as: counted_as.into(), ..report }
+        ScenarioReport { counted_as: counted_as.into(), ..report }.with_omissions(&found.left_out)
+    }
+
+    /// A directory of results that has no verdict.
+    pub fn of_omission(omission: &Omission) -> ScenarioReport {
+        let (case, is_open) = (Case::omitted(omission), omission.excuse == Excuse::None);
+        let (status, verdict) = (case.status.unwrap_or(Status::Passed), case.text.clone());
+        let report = Self::new(&omission.what, status, &verdict, Suite::new("", vec![case]), String::new());
+        let counted_as = if is_open { "unfinished" } else { "not judged" }.into();
+        let json = json!({ "left_out": [omission.encode()] }).to_string();
+        ScenarioReport { counted_as, is_untested: !is_open, json, ..report }
     }
 
     /// A scenario that only one of two suites has. One that went missing may hide a regression.
@@ -121,6 +138,12 @@ impl ScenarioReport {
         let case = Case { status: is_missing.then_some(status), ..Case::new("compare", status, verdict) };
         let report = Self::new(name, status, verdict, Suite::new(name, vec![case]), String::new());
         ScenarioReport { counted_as: counted_as.into(), is_untested: !is_missing, ..report }
+    }
+
+    fn with_omissions(self, omissions: &[Omission]) -> ScenarioReport {
+        let is_partly = self.status == Status::Passed && omissions.iter().any(|one| one.excuse == Excuse::Design);
+        let counted_as = if is_partly { PASSED_IN_PART.into() } else { self.counted_as };
+        ScenarioReport { left_out: sentences(omissions), counted_as, ..self }
     }
 
     fn untested(self, why: Option<&str>) -> ScenarioReport {
@@ -147,7 +170,7 @@ impl ScenarioReport {
             _ => verdict.into(),
         };
         let (junit, exit_status) = (Suite { name: file.into(), ..suite }, status.exit_code());
-        let (directory, json, details) = Default::default();
+        let (directory, left_out, json, details) = Default::default();
         let counted_as = if status == Status::Failed { "ended with an error".into() } else { status.to_string() };
         ScenarioReport {
             status,
@@ -158,6 +181,7 @@ impl ScenarioReport {
             junit,
             markdown,
             directory,
+            left_out,
             json,
             details,
         }
@@ -199,6 +223,7 @@ impl SuiteReport {
                 report.verdict
             ));
             text.push('\n');
+            text.extend(report.left_out.iter().map(|sentence| format!("      ! {}\n", printable(sentence))));
         }
         for report in self.0.iter().filter(|report| has_details && !report.details.is_empty()) {
             text += &format!("\n{}:\n{}", printable(&report.junit.name), report.details);
@@ -228,6 +253,8 @@ impl SuiteReport {
         let mut page = Markdown::new(self.status(), &self.verdict());
         let rows = reports.iter().map(|one| [format!("{} {}", one.marked(sign), one.junit.name), one.verdict.clone()]);
         page.table(["scenario", "verdict"], rows);
+        let passed = reports.iter().filter(|one| one.status == Status::Passed);
+        page.list(passed.flat_map(|one| one.left_out.iter().map(|sentence| format!("{}: {sentence}", one.junit.name))));
         let mut text = page.finish();
         for report in reports.iter().filter(|report| report.status != Status::Passed) {
             if text.len() + report.markdown.len() > MARKDOWN_MAX {

@@ -21,10 +21,12 @@ fn cases(report: &Report) -> Vec<Case> {
 
 pub(crate) fn suite(report: &Report) -> Suite {
     Suite { output: report.scope().join("\n"), ..Suite::new(&report.name, cases(report)) }
+        .with_omissions(report.omissions(), report.status())
 }
 
 pub(crate) fn markdown(report: &Report) -> String {
     let mut page = Markdown::new(report.status(), &format!("{}: {}", report.name, report.answer()));
+    page.list(crate::view::omissions::sentences(report.omissions()));
     let first = report.violations().into_iter().find(|finding| finding.status == Status::Violated);
     first.inspect(|finding| page.code(&finding.story_lines().join("\n")));
     let shown = report.findings.iter().filter(|finding| finding.is_of_interest);

@@ -102,8 +102,8 @@ fn sheet(Sheet { labels, rows, columns, rarer, findings, legend }: Sheet) -> Jso
     json!({ "labels": labels, "rows": rows, "columns": columns, "findings": findings.join(" "), "legend": legend.join("; ") })
 }
 
-fn notices(Caveats { voiding, warnings, weakening, informing, .. }: Caveats) -> Json {
-    let warnings = [voiding, warnings].concat();
+fn notices(Caveats { left_out, voiding, warnings, weakening, informing, .. }: Caveats) -> Json {
+    let warnings = [left_out, voiding, warnings].concat();
     let informing = Vec::from_iter(informing.into_iter().map(|notice| notice.text));
     json!({ "warnings": warnings, "weakening": weakening, "informing": informing })
 }

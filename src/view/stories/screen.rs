@@ -6,6 +6,7 @@ use crate::measure::wording::{count, counted};
 use crate::scenario::text::printable;
 use crate::trace::explain::with_and;
 use crate::view::check::{WIDTH, mark, numbered, paragraphs, wrapped, wrapped_list};
+use crate::view::omissions;
 
 /// The most stories that are told without `--details`.
 const TOLD: usize = 2;
@@ -54,6 +55,19 @@ impl StoryFinding {
 impl Report {
     /// The verdict in one sentence.
     pub(in crate::view) fn answer(&self) -> String {
+        let (status, left_out) = (self.status(), self.omissions());
+        match omissions::inconclusive(left_out) {
+            Some(why) if status == Status::Inconclusive && self.findings.iter().all(|it| it.status != status) => {
+                format!("Inconclusive: {why}.")
+            }
+            _ if status == Status::Passed => {
+                format!("{}{}.", self.answer_of_the_stories().trim_end_matches('.'), omissions::reservation(left_out))
+            }
+            _ => self.answer_of_the_stories(),
+        }
+    }
+
+    fn answer_of_the_stories(&self) -> String {
         let status = self.status();
         let worst =
             self.findings.iter().filter(|it| it.status == status).min_by_key(|it| it.faults.unwrap_or(u32::MAX));
@@ -66,7 +80,10 @@ impl Report {
             (_, None, _) => "Inconclusive: the scenario expects nothing that a story could violate.".into(),
             (Status::Passed, _, [only]) => format!("Passed: {}.", only.sentence()),
             (Status::Passed, _, []) => format!("Passed: no story {up_to} violates a guarantee of this configuration."),
-            (Status::Passed, ..) => format!("Passed: the stories {up_to} meet all expectations."),
+            (Status::Passed, ..) if omissions::reservation(self.omissions()).is_empty() => {
+                format!("Passed: the stories {up_to} meet all expectations.")
+            }
+            (Status::Passed, ..) => format!("Passed: the stories {up_to} meet the expectations that they can judge."),
             (Status::Inconclusive, Some(first), _) if first.not_tested.is_some() => {
                 format!("Inconclusive: {}.", first.sentence())
             }
@@ -95,6 +112,7 @@ impl Report {
     pub fn text(&self, has_details: bool) -> String {
         let (answer, all) = (self.answer(), self.violations());
         let mut lines = wrapped("", &format!("{} {answer}", mark(self.status())));
+        lines.extend(omissions::sentences(self.omissions()).iter().flat_map(|text| wrapped("  ! ", text)));
         let is_due =
             |it: &&&StoryFinding| has_details || it.status == Status::Violated || it.is_named && all.len() == 1;
         let told = Vec::from_iter(all.iter().take_while(is_due).take(if has_details { usize::MAX } else { TOLD }));

@@ -21,10 +21,11 @@ pub(super) fn sign(fit: Fit) -> (&'static str, &'static str) {
     }
 }
 
-pub(super) fn statement(out: &mut String, answer: &Answer, is_choice: bool, width: usize) {
+/// `reservation` follows the answer of a choice.
+pub(super) fn statement(out: &mut String, answer: &Answer, reservation: Option<&str>, width: usize) {
     let (color, mark) = sign(answer.settings.first().map_or(Fit::Undecided, |first| first.fit));
-    let begins = if is_choice { format!("{color}{mark}{RESET} ") } else { "  ".into() };
-    paragraph(out, &begins, 2, &answer.statement, width, BOLD);
+    let begins = if reservation.is_some() { format!("{color}{mark}{RESET} ") } else { "  ".into() };
+    paragraph(out, &begins, 2, &format!("{}{}", answer.statement, reservation.unwrap_or("")), width, BOLD);
 }
 
 /// Writes the bounds, with the measurements of the recommended setting if there is one.

@@ -17,10 +17,10 @@ const VERDICT_MIN: usize = 20;
 /// Renders a comparison `width` columns wide.
 pub fn changes(changes: &Changes, verbosity: Verbosity, width: usize) -> String {
     let mut out = String::new();
-    let (color, sign) = match changes.rows.iter().map(|row| row.verdict).min().unwrap_or_default() {
-        ChangeVerdict::Worse => (RED, "✗"),
-        ChangeVerdict::Undecided => (YELLOW, "?"),
-        _ => (GREEN, "✓"),
+    let (color, sign) = match changes.status() {
+        Status::Violated | Status::Failed => (RED, "✗"),
+        Status::Inconclusive => (YELLOW, "?"),
+        Status::Passed => (GREEN, "✓"),
     };
     paragraph(&mut out, &format!("{color}{sign}{RESET} "), 2, &printable(&answer(changes)), width, BOLD);
     paragraph(&mut out, "  ", 2, &heading(changes, verbosity.item_limit(3)), width, "");
@@ -51,6 +51,7 @@ pub fn changes(changes: &Changes, verbosity: Verbosity, width: usize) -> String 
     if changes.status() != Status::Violated || verbosity == Verbosity::Details {
         changes.caveat().inspect(|text| paragraph(&mut out, "  ", 2, text, width, ""));
     }
+    super::omissions(&mut out, &changes.left_out, width);
     notices(&mut out, "", changes.notes.iter().take(verbosity.item_limit(NOTES_ON_A_SCREEN)), width);
     if let more @ 1.. = changes.notes.len().saturating_sub(verbosity.item_limit(NOTES_ON_A_SCREEN)) {
         let _ = writeln!(out, "  {DIM}--details prints {}{RESET}", counted(more, "more note"));

@@ -3,9 +3,9 @@
 use super::grid::Grids;
 use super::{RESET, Verbosity, YELLOW, notices, paragraph};
 use crate::campaign::runs::notices::kind::{HasNotices, NoticeKind};
-use crate::measure::wording::counted;
 use crate::results::summary::SummaryOfSweep;
 use crate::view::caveats::Caveats;
+use crate::view::omissions::sentences;
 
 /// Writes every warning, the weightiest first, and then the notes. Without the details, these are only the ones that say how
 /// the scenario was understood.
@@ -31,12 +31,7 @@ pub(super) fn of_sweep(sweep: &SummaryOfSweep, grids: Option<&Grids<'_>>, verbos
 }
 
 /// A notice about skipped combinations. Those with R or W above N are omitted if a grid makes that obvious.
-fn skipped(sweep: &SummaryOfSweep, grids: Option<&Grids<'_>>) -> Option<String> {
-    let mut unexpected = sweep.skipped.iter().filter(|one| grids.is_none_or(|grids| !grids.exceeds_n(one)));
-    let first = unexpected.next()?;
-    let values = Vec::from_iter(first.values.0.iter().map(|(axis, value)| format!("{axis}={value}"))).join(", ");
-    Some(match unexpected.count() {
-        0 => format!("skipped {values}: {}", first.because),
-        more => format!("skipped {values}: {}; and {}", first.because, counted(more, "more combination")),
-    })
+fn skipped(sweep: &SummaryOfSweep, grids: Option<&Grids<'_>>) -> Vec<String> {
+    let unexpected = sweep.skipped.iter().filter(|one| grids.is_none_or(|grids| !grids.exceeds_n(one)));
+    sentences(&Vec::from_iter(unexpected.map(|one| one.omission())))
 }

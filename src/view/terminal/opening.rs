@@ -2,12 +2,14 @@
 
 use super::{BOLD, NO_BREAK_SPACE, RESET, paragraph, sign};
 use crate::campaign::Status;
+use crate::campaign::verdicts::asked::Omission;
 use crate::campaign::verdicts::ruling::Decision;
 use crate::check::Verdict;
 use crate::measure::wording::{count, counted};
 use crate::results::summary::expectation_kind::{ExpectationKind, ExpectationSubject};
 use crate::results::summary::{SummaryOfRun, SummaryOfSweep};
 use crate::view::form::setup;
+use crate::view::omissions;
 
 /// A sign, and the words that follow the name of the scenario.
 type Ruling = Option<(Verdict, String)>;
@@ -17,7 +19,8 @@ pub(super) fn of_run(out: &mut String, run: &SummaryOfRun, width: usize) {
     let verdicts: Vec<Verdict> = steps.chain(run.expect.iter().map(|one| one.held)).collect();
     let untested = run.expect.iter().filter(|one| one.decision == Some(Decision::NotTested)).count();
     let only = only_property_of_run(run).map(|name| not_violated(name, 1));
-    let ruling = only.or_else(|| verdict(run.status, &verdicts, untested));
+    let ruling =
+        with_omissions(only.or_else(|| verdict(run.status, &verdicts, untested)), run.status, &verdicts, &run.left_out);
     let ran = setup::of_run(run);
     let printed = first_line(out, &run.scenario, ruling, &ran, width);
     what_ran(out, &run.about, &ran, printed, width);
@@ -48,10 +51,21 @@ pub(super) fn of_sweep(out: &mut String, sweep: &SummaryOfSweep, lead: &str, wid
     {
         ruling.iter_mut().for_each(|(_, text)| *text += " in at least one setting");
     }
-    let ran = setup::of_sweep(sweep);
+    let (ruling, ran) = (with_omissions(ruling, sweep.status, &verdicts, &sweep.left_out), setup::of_sweep(sweep));
     let printed = first_line(out, &sweep.scenario, ruling, &ran, width);
     out.push_str(lead);
     what_ran(out, about(sweep), &ran, printed, width);
+}
+
+/// A pass says what it does not cover, and so does a verdict that is inconclusive for no other reason.
+fn with_omissions(ruling: Ruling, status: Status, verdicts: &[Verdict], left_out: &[Omission]) -> Ruling {
+    let (sign, text) = ruling?;
+    let is_open = status == Status::Inconclusive && !verdicts.contains(&Verdict::NotJudged);
+    Some(match omissions::inconclusive(left_out).filter(|_| is_open) {
+        Some(why) => (sign, why.into()),
+        None if status == Status::Passed => (sign, text + &omissions::reservation(left_out)),
+        None => (sign, text),
+    })
 }
 
 /// The `about` of drills is generated, and its first sentence has the facts of the line that says what ran.

@@ -1,5 +1,7 @@
 //! The verdict of a replay of all runs of stored results.
 
+use crate::campaign::Status;
+use crate::campaign::verdicts::asked::{Excuse, Omission};
 use std::fmt::Write;
 
 use super::{BOLD, RESET, YELLOW, paragraph, sign};
@@ -24,8 +26,64 @@ pub(crate) struct Reproduction {
     pub caveats: Vec<String>,
 }
 
+/// The replays of all results of a directory.
+pub(crate) struct Replays {
+    /// The directories of the finished results.
+    names: Vec<String>,
+    /// In their order. A replay that was stopped has fewer.
+    found: Vec<Reproduction>,
+    omissions: Vec<Omission>,
+}
+
+impl Replays {
+    pub fn new(names: Vec<String>, omissions: Vec<Omission>) -> Replays {
+        Replays { names, found: Vec::new(), omissions }
+    }
+
+    pub fn add(&mut self, found: Reproduction) {
+        self.found.push(found);
+    }
+
+    /// How many results were not reproduced, have not finished, were not replayed, and were reproduced.
+    fn counts(&self) -> [usize; 4] {
+        let confirmed = self.found.iter().filter(|one| one.is_confirmed()).count();
+        let unfinished = self.omissions.iter().filter(|one| one.excuse == Excuse::None).count();
+        [self.found.len() - confirmed, unfinished, self.names.len() - self.found.len(), confirmed]
+    }
+
+    pub fn status(&self) -> Status {
+        match self.counts() {
+            [0, 0, 0, _] => Status::Passed,
+            [0, ..] => Status::Inconclusive,
+            _ => Status::Violated,
+        }
+    }
+
+    pub fn screen(&self, has_details: bool, width: usize) -> String {
+        let (mut out, counts) = (String::new(), self.counts());
+        let is_suite = counts.iter().sum::<usize>() > 1;
+        if is_suite {
+            let (color, mark) = sign(match self.status() {
+                Status::Passed => Verdict::Held,
+                Status::Inconclusive => Verdict::NotJudged,
+                Status::Violated | Status::Failed => Verdict::Broken,
+            });
+            let parts = counts.into_iter().zip(["not reproduced", "unfinished", "not replayed", "reproduced"]);
+            let parts = parts.filter(|(number, _)| *number > 0).map(|(number, words)| format!("{number} {words}"));
+            let text =
+                format!("{}: {}.", counted(counts.iter().sum::<usize>(), "result"), Vec::from_iter(parts).join(", "));
+            paragraph(&mut out, &format!("{color}{mark}{RESET} "), 2, &text, width, BOLD);
+        }
+        for (name, found) in self.names.iter().zip(&self.found) {
+            out += &found.screen(is_suite.then_some(name), has_details, width);
+        }
+        super::omissions(&mut out, &self.omissions, width);
+        out
+    }
+}
+
 impl Reproduction {
-    pub fn is_confirmed(&self) -> bool {
+    fn is_confirmed(&self) -> bool {
         self.other_runs.is_empty() && (self.differences.list.is_empty() || !self.is_same_build)
     }
 
@@ -44,7 +102,7 @@ impl Reproduction {
     }
 
     /// `name` stands before the verdict if several results are replayed.
-    pub fn screen(&self, name: Option<&str>, has_details: bool, width: usize) -> String {
+    fn screen(&self, name: Option<&str>, has_details: bool, width: usize) -> String {
         let (color, mark) = sign(if self.is_confirmed() { Verdict::Held } else { Verdict::Broken });
         let (mut out, name) = (String::new(), name.map_or(String::new(), |name| format!("{}: ", printable(name))));
         paragraph(&mut out, &format!("{color}{mark}{RESET} "), 2, &(name + &self.verdict()), width, BOLD);

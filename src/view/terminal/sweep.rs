@@ -60,7 +60,8 @@ fn first_lines(out: &mut String, sweep: &SummaryOfSweep, is_choice: bool, width:
     let worst = crate::view::cases::headline(sweep).filter(|_| sweep.answer.is_none());
     let has_verdict = !sweep.expect.is_empty() || sweep.has_step_expectations || sweep.status != Status::Passed;
     let mut lead = String::new();
-    sweep.answer.iter().for_each(|found| answer::statement(&mut lead, found, is_choice, width));
+    let reservation = is_choice.then(|| crate::view::omissions::reservation(&sweep.left_out));
+    sweep.answer.iter().for_each(|found| answer::statement(&mut lead, found, reservation.as_deref(), width));
     worst.iter().for_each(|text| paragraph(&mut lead, if has_verdict { "  " } else { "" }, 2, text, width, BOLD));
     if sweep.status == Status::Failed || lead.is_empty() || has_verdict && !is_choice {
         return opening::of_sweep(out, sweep, &lead, width);

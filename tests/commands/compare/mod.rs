@@ -167,7 +167,7 @@ fn settings_are_matched_by_their_values() {
         let axes = format!(r#"sweep.axes=[{{"name":"k","path":"clients.users.count","values":[{values}]}}]"#);
         folder.ok(&format!("sweep s.json --seeds 2 -o all/{out} --set {axes}"));
     }
-    folder.exits("compare all/a all/b", 0, &["Identical", "only in new, and not compared: k=4"]);
+    folder.exits("compare all/a all/b", 0, &["Identical", "k=4: not judged, since it is only in new"]);
     folder.exits("compare all/b all/a", 3, &["k=4: runs – – undecided; missing in new"]);
     folder.refused("compare all/a all/c", 2, "no setting in common: all/a has k=2, k=3; all/c has k=5, k=6");
     folder.refused("compare all all/c", 2, "no scenario is on both sides");

@@ -1,0 +1,62 @@
+//! The words for what was asked and has no verdict, which all reports share.
+
+use crate::campaign::verdicts::asked::{Excuse, Omission};
+use crate::measure::wording::{count, counted, list};
+
+/// The most settings that a sentence names.
+const SETTINGS_MAX: usize = 6;
+
+impl Omission {
+    /// What follows its name.
+    pub(in crate::view) fn predicate(&self) -> String {
+        match (self.excuse, &self.settings[..]) {
+            (Excuse::Invalid, _) => format!("skipped: {}", self.because),
+            (_, []) => format!("not judged, since {}", self.because),
+            (_, settings) => {
+                let separator = if settings.iter().any(|one| one.contains(',')) { "; " } else { ", " };
+                let named = settings[..settings.len().min(SETTINGS_MAX)].join(separator);
+                let more = settings.len().saturating_sub(SETTINGS_MAX);
+                let more = if more > 0 { format!(" and {} more", count(more as u64)) } else { String::new() };
+                format!("not judged in {named}{more}, since {}", self.because)
+            }
+        }
+    }
+}
+
+/// A sentence for each reason. It names all that has this reason, except that one stands for the invalid combinations.
+pub(crate) fn sentences<'a>(omissions: impl IntoIterator<Item = &'a Omission>) -> Vec<String> {
+    let (invalid, others): (Vec<_>, Vec<_>) = omissions.into_iter().partition(|one| one.excuse == Excuse::Invalid);
+    let mut by_predicate: Vec<(String, Vec<&str>)> = Vec::new();
+    for omission in others {
+        let predicate = omission.predicate();
+        match by_predicate.iter_mut().find(|(known, _)| *known == predicate) {
+            Some((_, all)) => all.extend((!all.contains(&&*omission.what)).then_some(&*omission.what)),
+            None => by_predicate.push((predicate, vec![&omission.what])),
+        }
+    }
+    let skipped = invalid.split_first().map(|(Omission { what, because, .. }, more)| match more.len() {
+        0 => format!("skipped {what}: {because}"),
+        more => format!("skipped {what}: {because}; and {}", counted(more, "more combination")),
+    });
+    let all = by_predicate.into_iter().map(|(predicate, names)| format!("{}: {predicate}", list(names, usize::MAX)));
+    all.chain(skipped).collect()
+}
+
+/// What a first line adds to a pass, as in `; 2 not judged`.
+pub(in crate::view) fn reservation(omissions: &[Omission]) -> String {
+    let unexcused = omissions.iter().filter(|one| one.excuse <= Excuse::Design);
+    let (whole, partly): (Vec<_>, Vec<_>) = unexcused.partition(|one| one.settings.is_empty());
+    let partly = std::collections::BTreeSet::from_iter(partly.iter().map(|one| &one.what));
+    let parts = [(whole.len(), "not judged"), (partly.len(), "not judged in some settings")];
+    let parts = parts.into_iter().filter(|(number, _)| *number > 0);
+    parts.map(|(number, words)| format!("; {} {words}", counted(number, "expectation"))).collect()
+}
+
+/// The verdict of a command that is inconclusive only for what it has left out.
+pub(in crate::view) fn inconclusive(omissions: &[Omission]) -> Option<&'static str> {
+    match omissions.iter().map(|one| one.excuse).min()? {
+        Excuse::None => Some("something that was asked was not judged"),
+        Excuse::Design => Some("nothing that the scenario expects was judged"),
+        Excuse::User | Excuse::Invalid => None,
+    }
+}

@@ -1,0 +1,89 @@
+//! Expectations that a command does not judge.
+
+use serde_json::{Value as Json, json};
+
+use super::{exits, run};
+use crate::common::{Folder, copy_of};
+
+fn verdicts() -> Folder {
+    copy_of(&["verdicts"])
+}
+
+const STORIES: &str = "check two.json --exhaustive --faults";
+
+#[test]
+fn stories_judge_every_bound_that_means_zero() {
+    let folder = verdicts();
+    // R + W ≤ N, so a read can miss a write without any fault.
+    exits(&folder, &format!("{STORIES} 0"), 1, &["stale.reads is violated without any fault"]);
+    let stale = |bound: &str| format!(r#"{STORIES} 0 --set expect=[{{"metric":"stale.reads",{bound}}}]"#);
+    for bound in [r#""at_most":0.5"#, r#""below":0.1"#, r#""equals":0"#, r#""at_least":0,"below":1"#] {
+        exits(&folder, &stale(bound), 1, &[]);
+    }
+    for bound in [r#""below":2"#, r#""at_most":1"#, r#""below":1,"over":"mean""#, r#""above":0,"below":1"#] {
+        exits(&folder, &stale(bound), 3, &["Inconclusive: nothing that the scenario expects was judged"]);
+    }
+}
+
+#[test]
+fn stories_pass_beside_a_latency_and_name_it_in_each_format() {
+    let (folder, command) = (verdicts(), format!("{STORIES} 0 --set expect.2=get.latency.p99<5ms"));
+    let sentence = "get.latency.p99 below 5ms: not judged, since stories judge only properties";
+    exits(&folder, &command, 0, &["that they can judge; 1 expectation not judged.", sentence]);
+    exits(&folder, &format!("{command} --format markdown"), 0, &["1 expectation not judged", sentence]);
+    let case = r#"name="not judged: get.latency.p99 below 5ms" time="0"> <skipped"#;
+    exits(&folder, &format!("{command} --format junit"), 0, &[case, r#"errors="0""#]);
+    let json: Json = serde_json::from_slice(&run(&folder, &format!("{command} --format json")).stdout).unwrap();
+    let omission = &json["left_out"][0];
+    assert_eq!(json!([omission["what"], omission["excuse"]]), json!(["get.latency.p99 below 5ms", "design"]));
+}
+
+#[test]
+fn stories_do_not_pass_without_the_only_expectation_or_the_only_fault() {
+    let folder = verdicts();
+    let command = "check union.json --exhaustive --faults 0";
+    exits(&folder, command, 3, &["? Inconclusive: nothing", "resurrected.items equals 0: not judged"]);
+    exits(&folder, &format!("{command} --format junit"), 3, &[r#"errors="1""#]);
+    let only =
+        |faults: u8, class: &str| format!(r#"{STORIES} {faults} --set expect=["convergence"] --set chaos=["{class}"]"#);
+    exits(&folder, &only(1, "leave"), 3, &["chaos.leave: not judged"]);
+    // The cluster has no spare node that could join.
+    exits(&folder, &only(1, "join"), 3, &["chaos.join: not judged"]);
+    exits(&folder, &only(0, "leave"), 0, &[]);
+}
+
+#[test]
+fn drills_and_choices_name_what_they_drop_and_replay_with_it() {
+    let folder = verdicts();
+    let demonstration = r#"{"metric":"get.count","above":9,"over":"some"}"#;
+    let drill = |expect: &str| {
+        let file = folder.read("lww.json").replace(r#""lost.writes = 0""#, expect);
+        folder.write("own.json", file);
+        "drill own.json node-down=1s -o drills --force"
+    };
+    exits(&folder, drill(demonstration), 3, &["? own-drills: nothing that the scenario expects was judged"]);
+    let both = format!(r#"{demonstration}, "ops.success > 1%""#);
+    exits(&folder, drill(&both), 0, &["1 of 1 expectation passed; 1 expectation not judged", "get.count above 9"]);
+    exits(&folder, "replay drills", 0, &["Reproduced: the digests of 2 runs and all"]);
+    exits(&folder, "drill own.json node-down=1s --write written.json", 0, &["note: get.count above 9"]);
+    exits(
+        &folder,
+        "choose own.json --budget 5 --set duration=1s",
+        0,
+        &["1 expectation not judged", "get.count above 9"],
+    );
+}
+
+#[test]
+fn what_the_user_leaves_out_is_named_and_passes() {
+    let folder = verdicts();
+    let command = "run linearizable.json --set duration=100ms --where read_repair=off";
+    let said = exits(&folder, command, 0, &["read_repair=mode blocking: not judged, since the command leaves it out"]);
+    assert!(!said.contains("expectation not judged"), "{said}");
+}
+
+#[test]
+fn a_property_without_a_guarantee_is_only_not_violated() {
+    let said = exits(&verdicts(), "sweep linearizable.json --set duration=1s --where read_repair=off", 0, &[]);
+    assert!(said.contains("linearizable, monotonic_reads: not violated in 3 runs"), "{said}");
+}

@@ -1,0 +1,27 @@
+//! A green result has judged all that was asked, or names what it has not. `DYNAMO_SIM` names another program to test.
+
+mod left_out;
+mod sabotage;
+mod stored;
+
+use std::process::{Command, Output};
+
+use crate::common::{Folder, PROGRAM, one_line, other_build, printed, status};
+
+fn run(folder: &Folder, arguments: &str) -> Output {
+    let mut program = Command::new(other_build().unwrap_or(PROGRAM.into()));
+    program.args(arguments.split_whitespace()).current_dir(folder.path()).output().expect("the program starts")
+}
+
+/// Asserts the exit status, and that all of `says` is printed. Returns what was printed, in one line.
+#[track_caller]
+fn exits(folder: &Folder, arguments: &str, code: i32, says: &[&str]) -> String {
+    let output = run(folder, arguments);
+    let said = one_line(&printed(&output));
+    assert!(
+        status(&output) == code && says.iter().all(|it| said.contains(it)),
+        "{arguments}: {}: {said}",
+        status(&output)
+    );
+    said
+}

@@ -59,7 +59,7 @@ def predict(
     what: What, model: tuple[int, int, bool], after: list[str], simulate: str, jobs: int, stop: Stop
 ) -> tuple[str, bytes, str] | None: ...
 def shrink(
-    what: What, which: Which, property: str | None, budget: int, jobs: int, stop: Stop
+    what: What, which: Which, search: tuple[str | None, int], test_in: str | None, jobs: int, stop: Stop
 ) -> tuple[str, str, str, tuple[Sizes, Sizes], int, bool] | None: ...
 def trace(
     what: What,

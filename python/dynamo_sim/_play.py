@@ -359,6 +359,7 @@ def shrink(
     chaos: bool = False,
     property: str | None = None,
     budget: int = 3_000,
+    test: bool | str | os.PathLike[str] = False,
     overrides: Mapping[str, Any] | None = None,
     policies: Policies = None,
     jobs: int | None = None,
@@ -368,12 +369,20 @@ def shrink(
     `chaos` adds the faults that `check` draws for the seed; without a scenario it is the built-in profile of
     `check`, which always has them. `property` is the one to keep, by default the first violated expectation. Raises
     `ScenarioError`, also if nothing is violated.
+
+    `test` makes it a regression test, which extends the scenario if that is a file. `True` gives one for the current
+    directory, and a path writes it to that new file.
     """
     what = _what(scenario, overrides, _of(seed), policies=policies)
     which = (chaos or scenario is None, setting)
-    search = (what, which, property, budget, _threads(jobs, policies))
+    path = None if isinstance(test, bool) else os.fspath(test)
+    test_in = None if test is False else os.path.dirname(path or "")
+    search = (what, which, (property, budget), test_in, _threads(jobs, policies))
     found = _stoppable(lambda stop: reproducible(_classes(what), lambda: _native.shrink(*search, stop)))
     text, broken, example, (before, after), runs, is_smallest = found
+    if path is not None:
+        with open(path, "x", encoding="utf-8") as file:
+            file.write(text)
     return Shrunk(json.loads(text), broken, example, Size(*before), Size(*after), runs, is_smallest)
 
 

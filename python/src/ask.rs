@@ -1,6 +1,7 @@
 //! `drill`, `predict`, `shrink` and `trace`: what the command line prints as JSON, or `None` after a stop.
 
 use std::ops::ControlFlow;
+use std::path::PathBuf;
 
 use pyo3::prelude::*;
 
@@ -53,25 +54,27 @@ type Sizes = (usize, usize, usize, f64);
 /// smaller was left to try.
 type Shrunk = (String, String, String, (Sizes, Sizes), u64, bool);
 
-/// Does what `dynamo-sim shrink` does.
+/// Does what `dynamo-sim shrink` does. `test_in` asks for a regression test, and is the directory of its file.
 #[pyfunction(name = "shrink")]
 pub fn shrunk(
     py: Python<'_>,
     what: What,
     which: Which,
-    property: Option<&str>,
-    budget: u64,
+    search: (Option<String>, u64),
+    test_in: Option<PathBuf>,
     jobs: usize,
     stop: &Stop,
 ) -> PyResult<Option<Shrunk>> {
     stop.work(py, jobs, |host| {
         let mut options = ShrinkOptions::default();
-        (options.property, options.budget) = (property.map(parse::property).transpose()?, budget);
+        (options.property, options.budget) = (search.0.as_deref().map(parse::property).transpose()?, search.1);
+        options.as_test = test_in.is_some();
         let found = caught("while shrinking", || what.one(which)?.host(host).shrink_with(&options))?;
         let size =
             |size: ScenarioSize| (size.nodes, size.operations, size.faults, size.duration.as_nanos() as f64 / 1e6);
-        let (text, sizes) =
-            (found.json_with_files_in(what.directory()), (size(found.size_before()), size(found.size())));
+        let test = test_in.as_deref().and_then(|directory| found.test_in(directory));
+        let text = test.unwrap_or_else(|| found.json_with_files_in(what.directory()));
+        let sizes = (size(found.size_before()), size(found.size()));
         Ok((text, found.violated().into(), found.example().into(), sizes, found.run_count(), found.is_smallest()))
     })
 }

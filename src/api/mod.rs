@@ -36,6 +36,7 @@ mod plot;
 mod predict;
 mod program;
 mod references;
+mod regression_tests;
 mod replay;
 #[cfg(feature = "cli")]
 mod reproduction;

@@ -40,7 +40,8 @@ impl Scenario {
             if !points.kept.is_empty() {
                 settings.retain(|setting| is_chosen(&setting.values[number].value));
                 let field = if axis.values.is_some() { "values" } else { "points" };
-                let kept = points.kept_of(&file["sweep"]["axes"][number][field]);
+                let listed = file["sweep"]["axes"][number][field].as_array().into_iter().flatten();
+                let kept = points.kept_of(&listed.filter(|point| !point.is_null()).cloned().collect());
                 self.set.push((format!("sweep.axes.{name}.{field}"), kept.to_string()));
                 expectations.iter_mut().for_each(|one| *one = points.narrow(one.take()).unwrap_or_default());
             }

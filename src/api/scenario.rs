@@ -3,7 +3,7 @@
 use crate::campaign::verdicts::asked::Omission;
 use std::fmt::{self, Display};
 use std::ops::{Range, RangeInclusive};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use serde_json::{Value as Json, json};
@@ -42,6 +42,8 @@ pub struct Scenario {
     /// Further columns of the table of settings.
     pub(super) shown: Vec<Query>,
     pub(super) max_memory: u64,
+    /// Where its file would be, if it was read from one.
+    pub(super) file: Option<PathBuf>,
     /// What drills have taken out of the user's scenario.
     pub(super) left_out: Vec<Omission>,
     pub(super) host: Arc<dyn Host>,
@@ -58,7 +60,8 @@ impl Scenario {
 
     /// Reads a scenario file. Paths of data files are relative to the scenario file.
     pub fn load(path: impl AsRef<Path>) -> Result<Scenario, Error> {
-        Disk::open(&path.as_ref().to_string_lossy()).map(Scenario::from_source).map_err(Error::input)
+        let source = Disk::open(&path.as_ref().to_string_lossy()).map_err(Error::input)?;
+        Ok(Scenario { file: Some(path.as_ref().into()), ..Scenario::from_source(source) })
     }
 
     /// A scenario from its JSON, in which comments are allowed. Data files are relative to the working directory.
@@ -69,7 +72,8 @@ impl Scenario {
     /// Reads a scenario from bytes. Error messages call the scenario `name`, and data files are relative to
     /// `directory`. Comments are allowed only if `name` ends in `.jsonc`.
     pub fn from_bytes(name: &str, bytes: Vec<u8>, directory: &Path) -> Result<Scenario, Error> {
-        Disk::of(name, bytes, directory).map(Scenario::from_source).map_err(Error::input)
+        let (source, file) = (Disk::of(name, bytes, directory).map_err(Error::input)?, Path::new(name).file_name());
+        Ok(Scenario { file: file.map(|name| directory.join(name)), ..Scenario::from_source(source) })
     }
 
     /// Reads a scenario from a stream, which messages call `<stdin>` and commands `-`.
@@ -98,6 +102,7 @@ impl Scenario {
             goal: Goal::default(),
             shown: Vec::new(),
             left_out: Vec::new(),
+            file: None,
             max_memory: memory_estimate::ALLOWED,
             host: Arc::new(Threads::default()),
             stored: None,

@@ -1,5 +1,6 @@
 //! Reduces a failing run to the smallest scenario with the same failure.
 
+use super::regression_tests::{RegressionTest, limits};
 use core::time::Duration;
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
@@ -23,7 +24,8 @@ pub struct ShrinkOptions {
     pub property: Option<Property>,
     /// The largest number of runs that the search may simulate; by default 3 000.
     pub budget: u64,
-    /// Makes the result a regression test: it keeps the cluster, and expects the property instead of its violation.
+    /// Makes the result a regression test: it keeps the cluster, and expects the property instead of its violation. If the
+    /// scenario is a file, the test that is written extends it.
     pub as_test: bool,
 }
 
@@ -41,6 +43,10 @@ pub struct Counterexample {
     found: ShrinkResult,
     is_test: bool,
     is_interrupted: bool,
+    /// The test as changes to the user's file.
+    extension: Option<RegressionTest>,
+    /// Whether there is such a file.
+    has_base: bool,
 }
 
 /// How large a scenario is.
@@ -94,6 +100,7 @@ impl Scenario {
         let (found, (path, picture)) = self.search(options, |name| {
             let path = path.map_or(name.into(), Path::to_path_buf);
             may_write(&path, overwrite)?;
+            self.refuse_to_replace_a_base(&path, options.as_test)?;
             let picture = path.with_extension("svg");
             if picture == path {
                 let why = "the scenario needs another file name; this one is used for its diagram";
@@ -102,7 +109,10 @@ impl Scenario {
             may_write(&picture, overwrite)?;
             Ok((path, picture))
         })?;
-        let mut files = self.derived_files(&path, &found.json());
+        let mut files = match found.test_in(path.parent().unwrap_or(Path::new(""))) {
+            Some(text) => vec![NewFile { path: path.clone(), bytes: text.into() }],
+            None => self.derived_files(&path, &found.json()),
+        };
         if found.is_interrupted {
             write_together(&files).and_then(|()| mark_provisional(&files[0]))?;
             self.host.say(&format!("{}; written to {}", found.text(), path.display()));
@@ -132,7 +142,12 @@ impl Scenario {
         let seed = selection.seed;
         let of_seed = |reason: String| self.error(format!("seed {seed}: {reason}"));
         let start = selection.setting().spec.single(seed);
-        let (target, start) = shrink::find(self.sharing_source(), &start, options.property).map_err(of_seed)?;
+        let is_plain = !self.chaos && self.stored.is_none() && self.seeds.is_some();
+        let with_hint = |why: String| match is_plain && why.ends_with("violated in this run") {
+            true => of_seed(format!("{why}; for a seed that `check` has reported, add --chaos")),
+            false => of_seed(why),
+        };
+        let (target, start) = shrink::find(self.sharing_source(), &start, options.property).map_err(with_hint)?;
         let is_stopped = || host.is_stopped();
         let case = Case::new(self.sharing_source(), target, &start).expect("it was found broken");
         let mut case = case.stopping_when(&is_stopped);
@@ -150,7 +165,9 @@ impl Scenario {
         let found = shrink::shrink(&case, &start, options.budget, &mut judge, &mut progress);
         let (mut found, is_interrupted) = (found.map_err(of_seed)?, host.is_stopped());
         found.is_smallest &= !is_interrupted;
-        Ok((Counterexample { found, is_test: options.as_test, is_interrupted }, prepared))
+        let has_base = options.as_test && !is_interrupted && self.own_file().is_some();
+        let extension = has_base.then(|| self.test_of_shrunk(selection.setting(), &found.spec)).flatten();
+        Ok((Counterexample { found, is_test: options.as_test, is_interrupted, extension, has_base }, prepared))
     }
 }
 
@@ -165,7 +182,13 @@ impl Counterexample {
         self.text_of(&self.found.spec.with_files_in(directory))
     }
 
-    /// A test also has the defaults that most often cause its failure, so that its reader sees what to change.
+    /// The regression test as the text of a file in `directory`, which extends the user's file. `None` if it is no test, or has
+    /// to stand alone as [`json`](Counterexample::json) does.
+    pub fn test_in(&self, directory: &Path) -> Option<String> {
+        Some(self.extension.as_ref()?.text_in(directory))
+    }
+
+    /// A test that stands alone also has the defaults that most often cause its failure, so that its reader sees what to change.
     fn text_of(&self, spec: &Spec) -> String {
         let mut file = spec.encode();
         if self.is_test {
@@ -229,6 +252,7 @@ impl Counterexample {
         if spec.digest.is_some() && !self.is_interrupted {
             text += "the failure depends on random draws, which another build may not repeat; the file records its digest\n";
         }
+        text.extend(limits(self.extension.as_ref()).filter(|_| self.has_base).map(|limit| limit + "\n"));
         let end = match () {
             () if self.is_interrupted => "the smallest so far",
             () if *is_smallest => "nothing more could be removed",

@@ -105,6 +105,9 @@ impl Source for StoredSource {
     fn is_before_0_11(&self) -> bool {
         self.version[..] < [0, 11][..]
     }
+    fn is_of_0_11(&self) -> bool {
+        self.version == [0, 11]
+    }
     fn file(&self, name: &str) -> Result<Vec<u8>, String> {
         let copy = self.path_of_copy(name);
         let as_written =

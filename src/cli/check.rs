@@ -24,6 +24,9 @@ pub(super) struct StoryArguments {
     /// The directory for violating stories, instead of results/stories
     #[arg(short, long, value_name = "DIR", requires = "exhaustive")]
     out: Option<PathBuf>,
+    /// Write the stories that fail the check as regression tests, which extend the scenario
+    #[arg(long, requires = "exhaustive")]
+    test: bool,
 }
 
 /// Checks scenarios, or the built-in profile.
@@ -112,14 +115,14 @@ fn checked_exhaustively(
     file: &str,
     folder: Option<String>,
 ) -> Result<ExhaustiveCheck, Stop> {
-    let (StoryArguments { faults, budget, out, .. }, usual) = (&arguments.stories, ExhaustiveOptions::default());
+    let (StoryArguments { faults, budget, out, test, .. }, usual) = (&arguments.stories, ExhaustiveOptions::default());
     let options =
         ExhaustiveOptions { faults: faults.unwrap_or(usual.faults), budget: budget.map_or(usual.budget, u64::from) };
     let terminal = Terminal::new(arguments.jobs.count, Display::Progress);
     let mut check = terminal.with(opened(arguments, file)?, |scenario| scenario.check_exhaustively_with(&options))?;
     let mut directory = out.clone().unwrap_or_else(|| "results/stories".into());
     directory.extend(folder);
-    check.write_stories(directory)?;
+    if *test { check.write_tests(directory) } else { check.write_stories(directory) }?;
     Ok(check)
 }
 

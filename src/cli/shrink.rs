@@ -16,7 +16,7 @@ pub(super) struct ShrinkArguments {
     /// The violated property, instead of the first broken expectation
     #[arg(long, value_name = "NAME", value_parser = parse::property)]
     property: Option<Property>,
-    /// Write a regression test: it keeps the cluster, fails now, and passes once the cluster is mended
+    /// Write a regression test: it extends the scenario, fails now, and passes once its cluster is mended
     #[arg(long)]
     test: bool,
     /// Maximum number of runs

@@ -1,8 +1,8 @@
 //! The settings of a sweep as scenarios of their own.
 
 use super::errors::Errors;
-use super::spec::Spec;
-use super::sweep::{self, AxisValue};
+use super::spec::{Spec, Sweep};
+use super::sweep::{self, AxisValue, Combination};
 use super::{Draft, command_value, decode_with_defaults, json};
 
 /// The label of a setting on each axis. Unlike the setting's number, it does not depend on which others are valid.
@@ -11,13 +11,15 @@ pub(crate) fn labels(values: &[AxisValue]) -> Vec<String> {
 }
 
 impl<'a> Draft<'a> {
+    pub(super) fn combination(&self, number: u64, axes: &Sweep, cx: &mut Errors) -> Option<Combination> {
+        sweep::combination_of(number, axes, (&self.tree, &|axis| self.replaces_objects(axis)), &self.schema, cx)
+    }
+
     /// Each combination of the axes with its [`labels`], as a scenario without axes and expectations.
     pub(crate) fn combinations(&self) -> impl Iterator<Item = (Vec<String>, Draft<'a>)> {
         let base = self.base();
         (0..base.as_ref().map_or(0, |base| sweep::size(&base.sweep))).filter_map(move |number| {
-            let axes = &base.as_ref()?.sweep;
-            let tree = (&self.tree, self.source.is_before_0_11());
-            let mut combination = sweep::combination_of(number, axes, tree, &self.schema, &mut Errors::default())?;
+            let mut combination = self.combination(number, &base.as_ref()?.sweep, &mut Errors::default())?;
             if let json::Value::Map(entries) = &mut combination.tree.value {
                 entries.retain(|entry| !["sweep", "expect"].contains(&entry.name.as_str()));
             }

@@ -72,9 +72,22 @@ pub struct Bases {
     pub(super) files: Vec<(String, String)>,
     /// By the first byte of a value or a field's name in the merged text: its file, and its place there.
     pub(super) places: BTreeMap<u32, (usize, Origin)>,
+    /// The `clients` and the `chaos` of the nearest base that has clients, as overrides.
+    pub(crate) workload: Vec<(String, String)>,
 }
 
 impl Bases {
+    /// The names of the scenario's file and of its bases.
+    pub(crate) fn names(&self) -> impl Iterator<Item = &str> {
+        self.files.iter().map(|(name, _)| name.as_str())
+    }
+
+    /// The number of the file that a place of the merged text comes from.
+    pub(super) fn file_of(&self, origin: &Origin) -> Option<usize> {
+        let Origin::File { start, .. } = origin else { return None };
+        Some(self.places.get(start)?.0)
+    }
+
     /// The name and the text of the file that a place of the merged text comes from, and the place there.
     fn of(&self, origin: &Origin) -> Option<(&str, &str, &Origin)> {
         let Origin::File { start, .. } = origin else { return None };
@@ -211,10 +224,10 @@ impl Errors {
         self.error_at(path.to_string(), origin, message);
     }
 
-    /// Replaces each message for which `better` returns a new one.
-    pub(super) fn reword(&mut self, better: impl Fn(&str) -> Option<String>) {
+    /// Replaces the message of each problem for which `better` returns a new one.
+    pub(super) fn reword(&mut self, better: impl Fn(&Problem) -> Option<String>) {
         for problem in &mut self.problems {
-            problem.message = better(&problem.message).unwrap_or(std::mem::take(&mut problem.message));
+            problem.message = better(problem).unwrap_or(std::mem::take(&mut problem.message));
         }
     }
 

@@ -7,19 +7,19 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::Arc;
 
-use super::errors::{Bases, Errors};
+use super::errors::{Bases, Errors, Problem};
 use super::json::{self, Entry, MAX_BYTES, Node, Origin, Value};
 use super::policies::Policies;
 use super::shapes::Shapes;
 use super::source::{ParsedFiles, Source};
 use super::spec::forget_origins;
-use super::{layout, shared_schema, short_forms, text};
+use super::{layout, paths, shared_schema, short_forms, text};
 
 const FIELD: &str = "extends";
 /// The most bases below a scenario.
 const BASES_MAX: usize = 8;
 /// The fields that speak of one file. With the name of its base, each scenario of a folder would write to one directory.
-const NOT_INHERITED: [&str; 5] = ["$schema", "name", "about", "claims", "digest"];
+pub(super) const NOT_INHERITED: [&str; 5] = ["$schema", "name", "about", "claims", "digest"];
 
 impl Bases {
     /// Records the places of a tree that was parsed from the merged text.
@@ -79,6 +79,20 @@ pub(crate) fn resolved(own: Arc<dyn Source + Send>) -> Arc<dyn Source + Send> {
         Err(errors) => (own.text().into(), Err(errors)),
     };
     Arc::new(Merged { own, text, bases })
+}
+
+/// Adds to each error about a conflict with an inherited field where that comes from, since the user does not see it.
+pub(super) fn name_bases(tree: &Node, source: &dyn Source, errors: &mut Errors) {
+    let Some(Ok(bases)) = source.bases() else { return };
+    errors.reword(|Problem { origin, path, message }| {
+        let objects = [Some(&path[..]), path.rsplit_once('.').map(|(above, _)| above)];
+        let inherited = |name: &'_ str| {
+            let node = objects.into_iter().find_map(|object| paths::get(tree, object?)?.given(name))?;
+            let file = bases.file_of(&node.origin).filter(|file| Some(*file) > bases.file_of(origin).or(Some(0)))?;
+            Some(format!("{message}; `{name}` comes from {}, and `\"{name}\": null` removes it", bases.files[file].0))
+        };
+        message.split('`').skip(1).step_by(2).find_map(inherited)
+    });
 }
 
 fn field<'a>(tree: &'a Node, name: &str) -> Option<&'a Node> {
@@ -190,6 +204,10 @@ fn merge_all(own: &dyn Source, tree: Node) -> Result<(String, Bases), Errors> {
         (Written::new(&tree, &tree.origin, file), tree)
     });
     let merged = layers.reduce(|(mut written, mut base), (own_written, own)| {
+        if field(&base, "clients").is_some() {
+            let written = |name: &str| Some((name.into(), field(&base, name)?.to_json().to_string()));
+            bases.workload = ["clients", "chaos"].into_iter().filter_map(written).collect();
+        }
         forget_replaced_origins(&mut base, &mut written, &own);
         merge((&mut base, &mut written), (own, own_written), &Shapes::new(&schema, [&*schema]));
         (written, base)

@@ -26,6 +26,11 @@ impl FileAxes {
         }))
     }
 
+    /// Whether the file has this axis, perhaps with other values.
+    pub fn has(&self, axis: &Axis) -> bool {
+        self.0.as_ref().is_none_or(|all| all.iter().any(|own| own.name == axis.name && own.path == axis.path))
+    }
+
     /// The points that these axes lack although the file's axes of their names have them, as in `r=1`.
     pub fn dropped_points(&self, axes: &[Axis]) -> Vec<String> {
         let dropped = |written: &Axis| {

@@ -3,6 +3,7 @@
 //! Text becomes a tree with source locations (`json`), the tree becomes typed values (`decode`, `spec`), and rules
 //! between fields are checked (`rules`), all before the first event. This layer does not know how a run works.
 
+mod axis_notices;
 pub mod build;
 pub(crate) mod cases;
 pub(crate) mod combinations;
@@ -17,6 +18,7 @@ pub mod errors;
 pub mod examples;
 pub mod expectations;
 pub(crate) mod extends;
+pub(crate) mod extension;
 mod file_axes;
 pub mod files;
 mod healthy;
@@ -238,6 +240,12 @@ impl<'a> Draft<'a> {
         path_lookup::canonical(&self.tree, &one) == path_lookup::canonical(&self.tree, &other)
     }
 
+    /// Whether a short form in an axis replaces a whole object, and not only the field that it stands for.
+    fn replaces_objects(&self, axis: &spec::Axis) -> bool {
+        let is_of_version_1 = !version::is_second(&self.tree) && self.file_axes.has(axis);
+        self.source.is_before_0_11() || is_of_version_1 && !self.source.is_of_0_11()
+    }
+
     /// The store that the scenario names.
     pub(crate) fn store(&self) -> Option<stores::Store> {
         stores::Store::from_tree(&self.tree)
@@ -307,7 +315,8 @@ impl<'a> Draft<'a> {
             Some(loaded) if cx.is_empty() => Ok(loaded),
             _ => {
                 let policies = self.source.policies();
-                cx.reword(|message| policies.with_hint(message));
+                cx.reword(|problem| policies.with_hint(&problem.message));
+                extends::name_bases(&self.tree, self.source, &mut cx);
                 Err(cx)
             }
         }
@@ -333,6 +342,7 @@ impl<'a> Draft<'a> {
             );
         }
         sweep::check_axes(&base, tree, cx);
+        axis_notices::of_null_values(tree, cx);
         if !cx.is_empty() {
             return None;
         }
@@ -448,7 +458,7 @@ struct Expanded {
 fn expand(
     base: &Spec,
     mut only_setting: Option<(Spec, Node)>,
-    &Draft { source, ref tree, ref schema, .. }: &Draft<'_>,
+    draft @ &Draft { source, ref tree, ref schema, .. }: &Draft<'_>,
     files: &mut Files,
     cx: &mut Errors,
 ) -> Option<Expanded> {
@@ -457,9 +467,10 @@ fn expand(
     let mut broken = errors_of(source);
     let mut common: Option<Vec<Problem>> = None;
     let mut undecodable = mistakes::Combinations::default();
+    let mut replaced = source.bases().and_then(|bases| axis_notices::Replaced::new(tree, bases.as_ref().ok()?));
     for number in 0..sweep::size(&base.sweep) {
-        let of = (tree, source.is_before_0_11());
-        let Some(mut combination) = sweep::combination_of(number, &base.sweep, of, schema, cx) else { continue };
+        let Some(mut combination) = draft.combination(number, &base.sweep, cx) else { continue };
+        replaced.iter_mut().for_each(|replaced| replaced.see(&combination.tree));
         let store = stores::Store::from_tree(&combination.tree);
         let Some((mut spec, with_defaults)) =
             only_setting.take().or_else(|| decode_with_defaults(&combination.tree, source))
@@ -514,6 +525,7 @@ fn expand(
     if undecodable.has_any() {
         return None;
     }
+    replaced.into_iter().for_each(|replaced| replaced.add_notices(cx));
     expectations::check(base, tree, &settings, &skipped, cx);
     cases::check(base, tree, &settings, &skipped, cx);
     lift_common_notices(&mut notices, cx);

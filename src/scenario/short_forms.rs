@@ -58,6 +58,14 @@ pub(super) fn path_for(value: &Node, path: &str, tree: &Node, schema: &Json) -> 
     paths::get(tree, &respelled).and_then(field).map_or_else(|| path.into(), |field| format!("{respelled}.{field}"))
 }
 
+/// Whether the object of a field that [`path_for`] has found says more than its short form can.
+pub(super) fn has_other_fields(tree: &Node, field: &str) -> bool {
+    let Some((above, name)) = field.rsplit_once('.') else { return false };
+    let Some(Node { value: Value::Map(entries), .. }) = paths::get(tree, above) else { return false };
+    name == "count" && !above.ends_with(".uniform")
+        || entries.iter().any(|entry| entry.name != name && entry.node.value != Value::Null)
+}
+
 fn is_count_of_keys(shapes: &Shapes<'_>, node: &Node) -> bool {
     let is_typed = |text: &str| node.origin.is_typed() && text.starts_with(|c: char| c.is_ascii_digit());
     (matches!(node.value, Value::Number(_)) || node.as_text().is_some_and(is_typed)) && shapes.is("KeyChoice")
@@ -203,7 +211,10 @@ fn expand_objects(axis: &mut Node) {
     if axis.given("points").is_some() || !values.iter().any(|one| matches!(one.value, Value::Map(_) | Value::List(_))) {
         return;
     }
-    let points = values.iter().filter(|value| value.value != Value::Null).map(|value| {
+    let points = values.iter().map(|value| {
+        if value.value == Value::Null {
+            return value.clone();
+        }
         let mut point = Node::from_json(&json!({ "label": label(value) }), &value.origin);
         point.set_if_absent("set", value.clone().under(path));
         point

@@ -51,6 +51,11 @@ pub trait Source: Sync {
     fn is_before_0_11(&self) -> bool {
         false
     }
+    /// Whether it is of results of version 0.11, where the axes of any file took short forms as those of version 2 do.
+    #[doc(hidden)]
+    fn is_of_0_11(&self) -> bool {
+        false
+    }
     /// The content of a data file. `name` is relative to the scenario.
     ///
     /// # Errors
@@ -136,6 +141,9 @@ impl Source for Edited<'_> {
     fn is_before_0_11(&self) -> bool {
         self.of.is_before_0_11()
     }
+    fn is_of_0_11(&self) -> bool {
+        self.of.is_of_0_11()
+    }
 }
 
 /// A source as the public API holds it: with its policies, and a cache of its parsed data files.
@@ -180,6 +188,9 @@ impl Source for CachingSource {
     }
     fn is_before_0_11(&self) -> bool {
         self.0.is_before_0_11()
+    }
+    fn is_of_0_11(&self) -> bool {
+        self.0.is_of_0_11()
     }
     fn file(&self, name: &str) -> Result<Vec<u8>, String> {
         self.0.file(name)

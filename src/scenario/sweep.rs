@@ -7,7 +7,7 @@ use serde_json::Value as Json;
 use super::errors::Errors;
 use super::json::{Node, Origin, Value};
 use super::paths;
-use super::short_forms::{long_path, path_for};
+use super::short_forms::{has_other_fields, long_path, path_for};
 use super::spec::{Axis, Expectation, Scalar, Spec, Sweep};
 use super::text::printable;
 use super::{Setting, Skipped};
@@ -194,14 +194,14 @@ pub fn check_axes(spec: &Spec, tree: &Node, cx: &mut Errors) {
 
 /// The combination with this index. Returns `None`, with an error in `cx`, if an axis has an invalid path.
 pub fn combination(number: u64, sweep: &Sweep, tree: &Node, schema: &Json, cx: &mut Errors) -> Option<Combination> {
-    combination_of(number, sweep, (tree, false), schema, cx)
+    combination_of(number, sweep, (tree, &|_| !super::version::is_second(tree)), schema, cx)
 }
 
-/// As [`combination`], for a tree with the [`is_before_0_11`](super::source::Source::short_forms_replace) of its source.
+/// As [`combination`]. `replaces` tells of an axis whether its short forms replace whole objects.
 pub(super) fn combination_of(
     number: u64,
     sweep: &Sweep,
-    (tree, is_before_0_11): (&Node, bool),
+    (tree, replaces): (&Node, &dyn Fn(&Axis) -> bool),
     schema: &Json,
     cx: &mut Errors,
 ) -> Option<Combination> {
@@ -224,7 +224,17 @@ pub(super) fn combination_of(
         let set =
             if axis.cases || axis.name.0 == "fit" && axis.points.is_some() { paths::vary } else { paths::set_as_given };
         for (path, node) in settings_of(axis, at, &value, &origin) {
-            let field = if is_before_0_11 { path.into() } else { path_for(&node, path, &tree, schema) };
+            let mut field = path_for(&node, path, &tree, schema);
+            if field != path && replaces(axis) {
+                if has_other_fields(&tree, &field) {
+                    cx.notice(format!(
+                        "sweep.axes.{}: in version 1, a short form replaces all of {path}, whose other fields then have \
+                         their defaults; the path {field} keeps them, and so does version 2",
+                        axis.name
+                    ));
+                }
+                field = path.into();
+            }
             if let Some(given) = paths::get(&tree, &field).and_then(|own| overridden_by_axis(axis, path, own)) {
                 let reason =
                     format!("the axis {:?} of the sweep sets this field, so --set would have no effect", axis.name.0);

@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::{Value as Json, json};
 
 use crate::campaign::Status;
+use crate::campaign::shrink::regression::with_control;
 use crate::campaign::stories::{Answer, Goal, Limits, Searched, Stage};
 use crate::campaign::verdicts::asked::{Asked, Command, Excuse, Handling, Omission};
 use crate::check::Expectation;
@@ -45,6 +46,8 @@ pub struct StoryFinding {
     /// The shell command that repeats the story, once it has been written.
     pub command: Option<String>,
     pub(crate) file_name: String,
+    /// `story` with control steps, if it fails the check.
+    pub(crate) with_control: Option<String>,
     /// Whether it gets a line also if nothing is wrong.
     pub(crate) is_of_interest: bool,
     pub(crate) is_named: bool,
@@ -101,7 +104,7 @@ impl Report {
         self.handlings.insert(setting.number, stage.handlings.clone());
         self.untried_classes
             .extend(stage.untried_classes(setting.spec.chaos.as_ref()).into_iter().filter(|_| self.limits.faults > 0));
-        for notice in notices(&setting.spec) {
+        for notice in notices(&setting.spec, stage.inherits_clients) {
             self.notices.extend((!self.notices.contains(&notice)).then_some(notice));
         }
         for (goal, answer) in stage.goals.iter().zip(searched.answers) {
@@ -113,6 +116,8 @@ impl Report {
                 let about =
                     format!("A test of {}: a story with {}.", finding.property, counted(story.faults(), "fault"));
                 finding.story = Some(stage.file_of(&spec, goal, &about));
+                let controlled = goal.is_asserted().then(|| with_control(&spec)).flatten();
+                finding.with_control = controlled.map(|spec| stage.file_of(&spec, goal, &about));
                 (finding.steps, finding.cause) = (steps, Some(cause.unwrap_or(example)));
             }
             self.findings.push(finding);
@@ -145,6 +150,7 @@ impl Report {
             steps: Vec::new(),
             cause: None,
             story: None,
+            with_control: None,
             command: None,
             file_name: format!("{}{number}-{}.json", self.name, String::from_iter(goal.name().chars().map(plain))),
             is_of_interest: goal.is_of_interest() || faults.is_some(),
@@ -212,11 +218,12 @@ impl Report {
 }
 
 /// The parts of a scenario that stories treat differently.
-fn notices(spec: &Spec) -> impl Iterator<Item = String> {
+fn notices(spec: &Spec, inherits_clients: bool) -> impl Iterator<Item = String> {
     let is_ordered = spec.network.fifo || spec.network.links.iter().any(|link| link.fifo == Some(true));
     let coordinates = spec.clients.iter().any(|group| matches!(group.routing, Routing::ClientDriven(_)));
     let all = [
-        (spec.clients.is_empty(), "the scenario has no `clients`, so the stories get, put, update and delete"),
+        (spec.clients.is_empty() && inherits_clients, "the scenario has no `clients`, so the stories have those of its base, and its faults"),
+        (spec.clients.is_empty() && !inherits_clients, "the scenario has no `clients`, so the stories get, put, update and delete"),
         (!spec.script.is_empty(), "stories take the place of the scenario's `script`"),
         (is_ordered, "in stories, a late message is overtaken also on a link with `fifo`"),
         (coordinates, "in stories, a node coordinates for the clients that would do so themselves"),

@@ -1,9 +1,10 @@
 //! The recipes in `examples/`, with mocks in place of Slurm and Kubernetes, and what else people meet in CI.
 
+use std::fs::remove_file;
 use std::path::Path;
 use std::process::Command;
 
-use crate::common::{Folder, PROGRAM, assert_same_files, folder, printed, read, root, status};
+use crate::common::{Folder, PROGRAM, assert_same_files, copy_of, folder, printed, read, root, status};
 
 const SCENARIO: &str = r#"{ "version": 1, "duration": "2s",
   "cluster": { "nodes": 3, "versioning": "dotted", "replication": { "r": 2, "w": 2, "quorum": "strict" } },
@@ -33,11 +34,40 @@ fn pull_request(base: Option<&str>, new: &str) -> (Vec<i32>, String) {
     assert_eq!(shell(&folder, "", commit).0, 0);
     folder.write("cluster.json", new);
     assert_eq!(shell(&folder, "", commit).0, 0);
-    let env = "BASE=cluster.json SCENARIOS=scenarios SEEDS=5 FAULTS=0 DRILLS=node-down=2s DRILL_SEEDS=5 RUNNER_TEMP=tmp GITHUB_STEP_SUMMARY=summary.md";
+    (steps_of_the_workflow(&folder, "SEEDS=5 FAULTS=0", |step| !step.contains("cargo")), folder.read("summary.md"))
+}
+
+/// Runs some steps of the workflow, and returns their statuses.
+fn steps_of_the_workflow(folder: &Folder, own_env: &str, is_wanted: fn(&&str) -> bool) -> Vec<i32> {
+    let env = "BASE=cluster.json SCENARIOS=scenarios DRILLS=node-down=2s DRILL_SEEDS=5 RUNNER_TEMP=tmp GITHUB_STEP_SUMMARY=summary.md";
     let workflow = read("examples/github/cluster.yml");
     let steps = workflow.split("run: |\n").skip(1).map(|rest| rest.split("\n      - ").next().unwrap());
-    let ended = steps.filter(|step| !step.contains("cargo")).map(|step| shell(&folder, "", &format!("{env}\n{step}")));
-    (ended.map(|(status, _)| status).collect(), folder.read("summary.md"))
+    steps.filter(is_wanted).map(|step| shell(folder, "", &format!("{env} {own_env}\n{step}")).0).collect()
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_bug_of_the_base_becomes_a_test_that_the_workflow_follows() {
+    let folder = copy_of(&["verdicts/ci"]);
+    ["crash", "partition", "rolling", "steady"]
+        .iter()
+        .for_each(|name| remove_file(folder.join(&format!("scenarios/{name}.json"))).unwrap());
+    let [good, buggy] = ["cluster.json", "cluster-buggy.json"].map(|name| folder.read(name));
+    let checks = |base: &str, env: &str| {
+        folder.write("cluster.json", base);
+        steps_of_the_workflow(&folder, env, |step| step.contains("dynamo-sim check"))
+    };
+    // Neither one seed nor a story without a fault shows the bug.
+    let quick = "SEEDS=1 FAULTS=0";
+    assert_eq!(checks(&buggy, quick), [0, 0]);
+    assert_eq!(checks(&buggy, "SEEDS=10..10 FAULTS=0"), [1, 0]);
+    folder.ok("shrink scenarios/chaos.json --chaos --seed 10 --test -o scenarios/lost.json");
+    assert_eq!(
+        [&buggy, &good, &buggy].map(|base| checks(base, quick)),
+        [[1, 0], [0, 0], [1, 0]],
+        "{}",
+        folder.read("summary.md")
+    );
 }
 
 #[test]

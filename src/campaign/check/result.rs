@@ -1,5 +1,6 @@
 //! The verdict on one run of a check, and the summary that is kept of the run.
 
+use crate::check::assumptions::Guarantee;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -90,6 +91,7 @@ pub(super) fn judge_seed(
     checks: &Arc<Checks>,
     seed: u64,
     runs: Vec<(RunConfig, Result<RunResult, String>)>,
+    surveys: &[Option<Survey>],
 ) -> Vec<SeedResult> {
     let Campaign { loaded, expectations, .. } = campaign;
     let kept = |((_, run), setting): (&(RunConfig, Result<RunResult, String>), &Setting)| match run {
@@ -106,8 +108,8 @@ pub(super) fn judge_seed(
         .collect();
     let mut judgements = evaluate(&of_metrics, &kept);
     crate::campaign::verdicts::bound_rule::apply(loaded, &of_metrics, &kept, &mut judgements);
-    let all = runs.iter().zip(&loaded.settings);
-    all.map(|((config, run), setting)| {
+    let all = runs.iter().zip(&loaded.settings).zip(surveys);
+    all.map(|(((config, run), setting), survey)| {
         let run = match run {
             Ok(run) => run,
             Err(why) => return SeedResult::failed(seed, setting.number, describe(&setting.values), why.clone()),
@@ -131,7 +133,8 @@ pub(super) fn judge_seed(
             opportunities: run.opportunities(),
             survey: None,
         };
-        seen.judge_properties(&setting.spec, config, run, expectations);
+        let is_unsettled = survey.as_ref().is_some_and(|survey| survey.unsettled_runs() > 0);
+        seen.judge_properties(&setting.spec, config, (run, is_unsettled), expectations);
         seen.unjudged.extend(unconfirmed_properties(loaded, expectations.iter().filter(is_per_run), run));
         for judgement in judgements.iter().filter(|judgement| judgement.setting == run.setting) {
             match judgement.verdict {
@@ -185,7 +188,19 @@ impl SeedResult {
         }
     }
 
-    fn judge_properties(&mut self, spec: &Spec, config: &RunConfig, run: &RunResult, expectations: &[Expectation]) {
+    /// With the run comes whether it ended with replicas that differ, and may still be repaired.
+    fn judge_properties(
+        &mut self,
+        spec: &Spec,
+        config: &RunConfig,
+        (run, is_unsettled): (&RunResult, bool),
+        expectations: &[Expectation],
+    ) {
+        let lacks_time = |property: Property| {
+            let is_of_replicas = matches!(property, Property::Convergence | Property::NewestWriteWins);
+            spec.threats().lacks_only_time(property)
+                || is_of_replicas && is_unsettled && spec.guarantee(property) != Guarantee::Guaranteed
+        };
         let asserted = asserted_in(run, expectations.iter().filter(|expectation| !is_over_seeds(expectation)));
         let has_core = has_quorum_at_end(config, &run.end);
         if !has_core {
@@ -195,9 +210,7 @@ impl SeedResult {
             let is_asserted = asserted.contains(&property) && applies_to_run(property, config);
             let finding = match finding {
                 _ if !has_core && is_liveness(property) => Finding::NotJudged(NO_CORE),
-                Finding::Violated { .. } if is_asserted && spec.threats().lacks_only_time(property) => {
-                    Finding::NotJudged(UNSETTLED)
-                }
+                Finding::Violated { .. } if is_asserted && lacks_time(property) => Finding::NotJudged(UNSETTLED),
                 other => other.clone(),
             };
             match &finding {

@@ -66,6 +66,7 @@ pub(crate) fn simulate_while(
     // At this point, all notices are about steps that did not have their intended effect.
     let of_steps = end.notices.drain(..).map(|text| Notice::new(NoticeKind::Untested, text));
     let mut notices = Vec::from_iter(of_steps);
+    notices.extend(super::notices::ineffective_faults::notice_of_late_ones(config, &end));
     notices.extend(super::notices::ineffective_faults::notice(config, &end));
     end.add_notices(notices);
     let (mut violations, judged) = judge.map(Judge::finish).unzip();

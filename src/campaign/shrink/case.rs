@@ -130,6 +130,8 @@ pub struct Case<'a> {
     waits: bool,
     /// The cluster of the original scenario.
     cluster: Cluster,
+    /// Its network, whose connections a store decides.
+    network: spec::Network,
     /// Whether the result is a regression test, whose cluster must stay the user's.
     pub(crate) is_test: bool,
     is_stopped: &'a IsStopped<'a>,
@@ -149,6 +151,7 @@ impl<'a> Case<'a> {
             heals: heals(spec),
             waits,
             cluster,
+            network: spec.network.clone(),
             is_test: false,
             is_stopped: &|| false,
         };
@@ -198,7 +201,10 @@ impl<'a> Case<'a> {
     /// Whether a candidate, given as text, fails in the same way as the original scenario.
     pub fn verdict(&self, text: &str) -> Verdict {
         let Some(ready) = read(self.files, text) else { return Verdict::NoScenario };
-        let has_changed = self.is_test && ready.loaded.base.cluster != self.cluster;
+        let (cluster, network) = (&ready.loaded.base.cluster, &ready.loaded.base.network);
+        let connects_alike =
+            network.connections == self.network.connections && network.reconnect_every == self.network.reconnect_every;
+        let has_changed = self.is_test && (*cluster != self.cluster || !connects_alike);
         if has_changed || (self.heals && !heals(&ready.loaded.base)) || !self.keeps_guarantee(&ready) {
             return Verdict::NoScenario;
         }

@@ -10,7 +10,7 @@ pub mod faults;
 mod nodes;
 mod passes;
 pub mod record;
-mod regression;
+pub(crate) mod regression;
 pub mod requests;
 pub mod script;
 pub mod search;

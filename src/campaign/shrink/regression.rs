@@ -2,7 +2,9 @@
 
 use super::case::{Case, Target};
 use super::search::Verdict;
+use crate::campaign::harms::ruled_out_by;
 use crate::kernel::time::Span;
+use crate::measure::Metric;
 use crate::scenario::spec::*;
 use crate::workload::config::ContextRule;
 
@@ -11,17 +13,20 @@ const CONTROL: Span = Span::from_secs(1);
 
 /// `smallest` has the user's own expectation, and `described` has the description of its violation.
 pub(super) fn test(case: &Case<'_>, smallest: &Spec, described: &Spec) -> Spec {
-    let Target::Property(property) = case.target else {
-        return Spec { about: described.about.clone(), ..smallest.clone() };
+    let metric = smallest.expect.first().and_then(|one| Metric::from_path(one.metric.as_deref()?));
+    let expect = match case.target {
+        Target::Property(property) => vec![Expectation::of_property(property.name(), None)],
+        Target::Metric if metric.is_some_and(|metric| ruled_out_by(&metric).is_some()) => smallest.expect.clone(),
+        // More operations would change any other number.
+        Target::Metric | Target::Step(_) => return Spec { about: described.about.clone(), ..smallest.clone() },
     };
     let with_control = with_control(smallest).filter(|spec| case.verdict(&spec.to_string()) == Verdict::Fails);
-    let expect = vec![Expectation::of_property(property.name(), None)];
     Spec { about: described.about.clone(), expect, ..with_control.unwrap_or_else(|| smallest.clone()) }
 }
 
 /// A fix may make the operations of the counterexample fail, and then nothing would test the property. So the script
 /// begins with each kind of them on another key, before any fault.
-fn with_control(spec: &Spec) -> Option<Spec> {
+pub(crate) fn with_control(spec: &Spec) -> Option<Spec> {
     let has = |kind: &str| spec.script.iter().any(|step| step.action.name() == kind);
     let name = |number: usize| Name(format!("control-{number}"));
     let (key, set) = (|| "control".to_string(), "control-set".to_string());

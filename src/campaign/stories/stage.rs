@@ -116,6 +116,8 @@ pub(crate) struct Stage {
     pub(crate) goals: Vec<Goal>,
     /// The goals that a longer `settle` than that of stories would guarantee.
     pub(super) unsettled: Vec<Property>,
+    /// Whether a base has clients for a scenario without any.
+    pub(crate) inherits_clients: bool,
     /// What becomes of each expectation.
     pub(crate) handlings: Vec<Handling>,
 }
@@ -128,7 +130,7 @@ impl Stage {
         (setting, draft): (&Setting, Draft<'_>),
         source: &dyn Source,
     ) -> Result<Stage, InputError> {
-        let user = under_random_faults(&setting.spec, &draft)?;
+        let user = under_random_faults(&setting.spec, &draft, workload_of_a_base(source))?;
         let (names, pace) = (NameTable::of(&user), Pace::of(&user));
         let file = StoryFile::new(&draft, &user, pace.hop, pace.slow * 4);
         let text = file.without_script();
@@ -153,7 +155,7 @@ impl Stage {
         #[rustfmt::skip]
         let mut stage = Stage {
             file, spec, files, precomputed, names, pace, settle, position, parts, joiner, casts, faults, goals, unsettled, handlings,
-            hides_writes,
+            hides_writes, inherits_clients: !workload_of_a_base(source).is_empty(),
         };
         stage.parts = stage.parts_of(&owners, &others);
         Ok(stage)
@@ -255,15 +257,22 @@ impl Stage {
     }
 }
 
+/// A regression test has a script in place of the clients and faults of its base. Stories replace that script, so they take these.
+fn workload_of_a_base(source: &dyn Source) -> &[(String, String)] {
+    source.bases().into_iter().flatten().next().map_or(&[], |bases| &bases.workload)
+}
+
 /// The user's setting with clients, with random faults as its only ones, and with time to settle. Its guarantees are
 /// those that the stories must keep.
-fn under_random_faults(spec: &Spec, draft: &Draft<'_>) -> Result<Spec, InputError> {
+fn under_random_faults(spec: &Spec, draft: &Draft<'_>, of_a_base: &[(String, String)]) -> Result<Spec, InputError> {
     let mut spec = Spec { script: Vec::new(), failures: None, sample: None, ..spec.clone() };
     spec.duration.get_or_insert(spec.warmup + Span::from_secs(10));
     if spec.clients.is_empty() {
-        let with_clients = draft.clone().with_overrides(&[("clients".into(), CLIENTS.into())]).ok();
-        let with_clients = with_clients.and_then(|draft| draft.with_defaults());
-        spec.clients = with_clients.ok_or_else(|| InputError::new("the stories need `clients`"))?.clients;
+        let usual = [("clients".into(), CLIENTS.into())];
+        let loaded = draft.clone().with_overrides(if of_a_base.is_empty() { &usual } else { of_a_base }).ok();
+        let loaded = loaded.and_then(|draft| draft.with_defaults());
+        let Spec { clients, chaos, .. } = loaded.ok_or_else(|| InputError::new("the stories need `clients`"))?;
+        (spec.clients, spec.chaos) = (clients, spec.chaos.or(chaos));
     }
     spec.chaos.get_or_insert_with(|| {
         let mut chaos: Chaos = defaults();

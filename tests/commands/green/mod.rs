@@ -1,8 +1,10 @@
 //! A green result has judged all that was asked, or names what it has not. `DYNAMO_SIM` names another program to test.
 
 mod left_out;
+mod regression;
 mod sabotage;
 mod stored;
+mod written;
 
 use std::process::{Command, Output};
 

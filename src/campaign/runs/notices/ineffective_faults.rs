@@ -5,10 +5,10 @@ use std::mem::discriminant;
 
 use super::kind::NoticeKind;
 use crate::campaign::runs::names::{step_name, step_words};
-use crate::cluster::config::{RunConfig, WindowSpan};
+use crate::cluster::config::{RunConfig, When, WindowSpan};
 use crate::cluster::notice::Notice;
-use crate::cluster::outcome::RunEnd;
-use crate::measure::wording::list;
+use crate::cluster::outcome::{FaultResult, RunEnd};
+use crate::measure::wording::{count, counted, list};
 use crate::scenario::Setting;
 
 const NAMED_MAX: usize = 5;
@@ -20,8 +20,28 @@ pub(crate) fn names(config: &RunConfig, end: &RunEnd) -> Vec<String> {
     names
 }
 
+/// Whether a fault has waited for an earlier step until no client was left to notice it.
+fn is_after_the_load(config: &RunConfig, end: &RunEnd, fault: &FaultResult) -> bool {
+    let has_waited = !matches!(config.steps[fault.step as usize].when, When::At(_));
+    has_waited && !config.groups.is_empty() && end.load_ended_at.is_some_and(|ended| fault.from >= ended)
+}
+
+pub(crate) fn notice_of_late_ones(config: &RunConfig, end: &RunEnd) -> Option<Notice> {
+    let late = Vec::from_iter(end.faults.iter().filter(|fault| is_after_the_load(config, end, fault)));
+    let (first, all) = (step_words(config, late.first()?.step), counted(end.faults.len(), "fault"));
+    let remedy = match config.after_recovery {
+        Some(_) => "raise `duration.at_most`",
+        None => r#""duration": { "after_recovery": "1s", "at_most": "1h" } keeps the load going"#,
+    };
+    let text = format!(
+        "{} of {all} began after the load had ended, first of `{first}`, which waits for an earlier step; {remedy}",
+        count(late.len() as u64)
+    );
+    Some(Notice::new(NoticeKind::Untested, text))
+}
+
 pub(crate) fn notice(config: &RunConfig, end: &RunEnd) -> Option<Notice> {
-    let idle = || end.faults.iter().filter(|fault| fault.hits == 0);
+    let idle = || end.faults.iter().filter(|fault| fault.hits == 0 && !is_after_the_load(config, end, fault));
     // A drawn fault has a name too, but no window.
     let is_named = |step: u32| {
         config.steps[step as usize].name.is_some()

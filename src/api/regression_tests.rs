@@ -1,0 +1,155 @@
+//! Regression tests that extend the user's file. They set only what their story needs, so they follow that file's cluster.
+
+use std::path::{Component, Path, PathBuf};
+
+use serde_json::{Value as Json, json};
+
+use super::drills::Derived;
+use super::plan::is_same_path;
+use super::{Error, Scenario, Status};
+use crate::measure::wording::list;
+use crate::scenario::combinations::labels;
+use crate::scenario::decode::Decode;
+use crate::scenario::rewrite::with_files_renamed;
+use crate::scenario::spec::Spec;
+use crate::scenario::{Draft, Setting, extension, layout};
+
+/// The fields of the user's file that describe its cluster and no experiment.
+const OF_THE_CLUSTER: [&str; 6] = ["version", "store", "cluster", "addresses", "origins", "untested"];
+
+/// A test whose paths begin at the folder of its base.
+pub(super) struct RegressionTest {
+    base: PathBuf,
+    file: Json,
+}
+
+impl Scenario {
+    /// The file that the user has written this scenario in, if it is still there.
+    pub(super) fn own_file(&self) -> Option<&Path> {
+        let is_it = |path: &&Path| Scenario::load(path).is_ok_and(|it| it.source.text() == self.source.text());
+        self.file.as_deref().filter(|path| path.is_file()).filter(is_it)
+    }
+
+    /// A test cannot take the place of a file that it extends.
+    pub(super) fn refuse_to_replace_a_base(&self, path: &Path, is_test: bool) -> Result<(), Error> {
+        let bases = self.source.bases().into_iter().flatten().flat_map(|bases| bases.names()).map(Path::new);
+        match self.file.as_deref().into_iter().chain(bases).any(|base| is_test && is_same_path(base, path)) {
+            true => Err(Error::about(&path.to_string_lossy())("the test extends this file, so it needs another name")),
+            false => Ok(()),
+        }
+    }
+
+    /// The test with the story of `shrunk`, which is a regression test for `setting` that stands alone.
+    pub(super) fn test_of_shrunk(&self, setting: &Setting, shrunk: &Spec) -> Option<RegressionTest> {
+        let all = Draft::read(self.sharing_source(), &self.set).ok()?;
+        let (_, draft) = all.combinations().find(|(own, _)| *own == labels(&setting.values))?;
+        let (mut wanted, before, after) = (draft.to_json(), draft.with_defaults()?.encode(), shrunk.encode());
+        take_changes(&mut wanted, [&before, &after], &OF_THE_CLUSTER);
+        (wanted["about"], wanted["expect"]) = (after["about"].clone(), after["expect"].clone());
+        self.test_with(&wanted).or_else(|| {
+            // In version 2 this timeout follows the delays, which the story has replaced.
+            let timeout = shrunk.cluster.coordination.peer_timeout.encode();
+            wanted["cluster"]["coordination"]["peer_timeout"] = timeout;
+            self.test_with(&wanted)
+        })
+    }
+
+    /// The test with a story of the exhaustive search, which is given as a file that stands alone.
+    pub(super) fn test_of_story(&self, story: &str) -> Option<RegressionTest> {
+        let (mut wanted, own): (Json, _) =
+            (serde_json::from_str(story).ok()?, Draft::read(self.sharing_source(), &self.set).ok()?.to_json());
+        for field in OF_THE_CLUSTER.into_iter().filter(|field| own.get(field).is_some()) {
+            wanted.as_object_mut()?.entry(field).or_insert_with(|| own[field].clone());
+        }
+        self.test_with(&wanted)
+    }
+
+    /// The changes to the user's file that make it `wanted`; `None` if there is no such file, or the result does not fail.
+    fn test_with(&self, wanted: &Json) -> Option<RegressionTest> {
+        let (base, written) = (self.own_file()?, Draft::read(self.sharing_source(), &[]).ok()?.to_json());
+        let mut file = json!({ "version": written["version"], "extends": base.file_name()?.to_str()? });
+        file["about"] = wanted["about"].clone();
+        file.as_object_mut()?.extend(extension::changes(&written, wanted));
+        // The test keeps its own expectation, whatever becomes of that of its base.
+        file.as_object_mut()?.shift_remove("expect");
+        file["expect"] = wanted["expect"].clone();
+        self.is_violated(&file.to_string()).then(|| RegressionTest { base: base.into(), file })
+    }
+
+    /// Whether a scenario beside this one violates an expectation.
+    pub(super) fn is_violated(&self, text: &str) -> bool {
+        let source = Derived { name: "test.json".into(), text: text.into(), of: self.source.clone() };
+        Scenario::from_source(source)
+            .max_memory(self.max_memory)
+            .run()
+            .is_ok_and(|run| run.status() == Status::Violated)
+    }
+}
+
+/// Gives `written` the fields that differ between two encoded scenarios, except those that are `kept`.
+fn take_changes(written: &mut Json, [before, after]: [&Json; 2], kept: &[&str]) {
+    let names =
+        [&*written, before, after].map(|json| json.as_object().into_iter().flatten().map(|(name, _)| name.clone()));
+    for name in Vec::from_iter(names.into_iter().flatten()) {
+        match name.as_str() {
+            name if kept.contains(&name) || before[name] == after[name] => {}
+            // A store has defaults for some of these fields.
+            "network" => take_changes(&mut written["network"], [&before["network"], &after["network"]], &[]),
+            name => written[name] = after[name].clone(),
+        }
+    }
+}
+
+impl RegressionTest {
+    /// The text of a file in this directory.
+    pub fn text_in(&self, directory: &Path) -> String {
+        let folder = relative(directory, self.base.parent().unwrap_or(Path::new("")));
+        let from_there = |name: &str| if Path::new(name).has_root() { name.into() } else { format!("{folder}{name}") };
+        let mut file = self.file.clone();
+        file["extends"] = from_there(file["extends"].as_str().unwrap_or_default()).into();
+        with_files_renamed(&layout::text(&file), from_there)
+    }
+
+    /// What the test sets of the cluster, so that it does not follow its base there.
+    fn own_settings(&self) -> Vec<String> {
+        let mut paths = Vec::new();
+        push_paths(&self.file["cluster"], "cluster", &mut paths);
+        let steps = self.file["script"].as_array().into_iter().flatten().filter_map(Json::as_object).flatten();
+        let has_own = |(_, action): (_, &Json)| ["n", "r", "w", "quorum"].iter().any(|it| action.get(it).is_some());
+        paths.extend(steps.into_iter().any(has_own).then(|| "the clients' own quorums".into()));
+        paths
+    }
+}
+
+/// Where a test of a user's file does not follow that file, if anywhere. Without an extension, it has to stand alone.
+pub(super) fn limits(extension: Option<&RegressionTest>) -> Option<String> {
+    let Some(own) = extension.map(RegressionTest::own_settings) else {
+        return Some("the test has a copy of the cluster, since it does not fail as an extension of your file".into());
+    };
+    (!own.is_empty())
+        .then(|| format!("the test sets {} itself, whatever its base has", list(own.iter().map(String::as_str), 4)))
+}
+
+fn push_paths(value: &Json, path: &str, paths: &mut Vec<String>) {
+    match value {
+        Json::Object(fields) => fields.iter().for_each(|(name, it)| push_paths(it, &format!("{path}.{name}"), paths)),
+        Json::Null => {}
+        _ => paths.push(path.into()),
+    }
+}
+
+/// The way from one directory to another, with a slash after each step on any system. The first need not exist yet.
+fn relative(from: &Path, to: &Path) -> String {
+    let [from, to] = [from, to].map(real_path);
+    let shared = from.components().zip(to.components()).take_while(|(one, other)| one == other).count();
+    let up = if shared == 0 { 0 } else { from.components().count() - shared };
+    let down = to.components().skip(shared).filter(|step| *step != Component::RootDir);
+    "../".repeat(up) + &String::from_iter(down.map(|step| format!("{}/", step.as_os_str().to_string_lossy())))
+}
+
+/// The absolute path without links, since `..` leaves the directory that a link leads to.
+fn real_path(path: &Path) -> PathBuf {
+    let path = std::path::absolute(Path::new(".").join(path)).unwrap_or_else(|_| path.into());
+    let real = |known: &Path| Some(known.canonicalize().ok()?.join(path.strip_prefix(known).ok()?));
+    path.ancestors().find_map(real).unwrap_or_else(|| path.clone())
+}

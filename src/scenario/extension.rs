@@ -1,0 +1,44 @@
+//! Writes a scenario as the changes to a base, which `extends` merges into that scenario again.
+
+use serde_json::{Map, Value as Json};
+
+use super::extends::NOT_INHERITED;
+
+/// The fields that a file needs to turn `base` into `wanted`. Both are in the spelling of the schema.
+pub(crate) fn changes(base: &Json, wanted: &Json) -> Map<String, Json> {
+    let mut base = base.as_object().cloned().unwrap_or_default();
+    base.retain(|name, _| !NOT_INHERITED.contains(&name.as_str()));
+    of_fields(&base, wanted.as_object().unwrap_or(&Map::new()))
+}
+
+fn of_fields(base: &Map<String, Json>, wanted: &Map<String, Json>) -> Map<String, Json> {
+    let is_removed = |(name, value): &(&String, &Json)| !value.is_null() && wanted.get(*name).is_none_or(Json::is_null);
+    let removed = base.iter().filter(is_removed).map(|(name, _)| (name.clone(), Json::Null));
+    let changed = wanted.iter().filter(|(_, value)| !value.is_null()).filter_map(|(name, value)| {
+        let change = match (base.get(name), value) {
+            (Some(old), _) if old == value => return None,
+            (Some(Json::Object(old)), Json::Object(new)) => {
+                Some(of_fields(old, new)).filter(|it| !it.is_empty())?.into()
+            }
+            _ => value.clone(),
+        };
+        Some((name.clone(), change))
+    });
+    removed.chain(changed).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn only_what_differs_is_written() {
+        let base =
+            json!({ "name": "a", "chaos": {}, "cluster": { "nodes": 3, "cpu": "1ms" }, "script": [1, 2], "seed": 1 });
+        let wanted = json!({ "cluster": { "nodes": 3, "racks": 3 }, "script": [1], "seed": 1 });
+        let expected = json!({ "chaos": null, "cluster": { "cpu": null, "racks": 3 }, "script": [1] });
+        assert_eq!(Json::from(changes(&base, &wanted)), expected);
+    }
+}

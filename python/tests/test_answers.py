@@ -74,6 +74,21 @@ def test_shrink_and_trace(cart, printed_by, tmp_path):
     assert events == [json.loads(line) for line in lines] and events
 
 
+def test_a_regression_test_extends_its_file(printed_by, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    base = {"version": 2, "duration": "1s", "clients": [{"rate": "200/s", "keys": 1}], "expect": ["lost.writes = 0"]}
+    (tmp_path / "base.json").write_text(json.dumps({**base, "cluster": {"nodes": 3, "versioning": "last_write_wins"}}))
+    (tmp_path / "tests").mkdir()
+    ds.shrink("base.json", test="tests/lost.json")
+    printed_by("shrink", tmp_path / "base.json", "--test", "--out", tmp_path / "tests/same.json")
+    assert (tmp_path / "tests/lost.json").read_text() == (tmp_path / "tests/same.json").read_text()
+    here = ds.shrink("base.json", test=True).scenario
+    assert here["extends"] == "base.json" and "cluster" not in here
+    assert not ds.run("tests/lost.json").ok and not ds.run(here).ok
+    (tmp_path / "base.json").write_text(json.dumps({**base, "cluster": {"nodes": 3}}))
+    assert ds.run("tests/lost.json").ok and ds.run(here).ok
+
+
 def test_what_is_wrong_is_told(shop):
     with pytest.raises(ds.ScenarioError, match="2 settings"):
         ds.trace(shop)

@@ -1,6 +1,6 @@
 //! Generates a scenario of drills: standard outages and maintenance operations for a cluster.
 
-use crate::campaign::verdicts::asked::{Excuse, Omission};
+use crate::campaign::verdicts::checklist::{Excuse, Omission};
 use crate::campaign::verdicts::expect::expectations;
 use std::path::Path;
 use std::sync::Arc;

@@ -4,7 +4,7 @@ use crate::view::terminal::{self, Replays};
 use std::path::{Path, PathBuf};
 
 use super::{Error, Results};
-use crate::campaign::verdicts::asked::{Excuse, Omission};
+use crate::campaign::verdicts::checklist::{Excuse, Omission};
 use crate::results::finder::Found;
 
 pub(crate) struct ResultSet {

@@ -1,6 +1,6 @@
 //! A scenario with its overrides, seeds and limits. Each action, such as `run` or `sweep`, is in a file of its own.
 
-use crate::campaign::verdicts::asked::Omission;
+use crate::campaign::verdicts::checklist::Omission;
 use std::fmt::{self, Display};
 use std::ops::{Range, RangeInclusive};
 use std::path::{Path, PathBuf};

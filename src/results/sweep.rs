@@ -1,6 +1,6 @@
 //! The files of a sweep, all made from what was aggregated.
 
-use crate::campaign::verdicts::asked::Excuse;
+use crate::campaign::verdicts::checklist::Excuse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write};
 
@@ -188,7 +188,7 @@ impl Sweep<'_> {
             expect: judgements.iter().map(|one| expectation(one, self.campaign, kept)).collect(),
             left_out: self
                 .results
-                .asked
+                .checklist
                 .omissions
                 .iter()
                 .filter(|one| one.excuse != Excuse::Invalid)

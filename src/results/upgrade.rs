@@ -73,7 +73,7 @@ pub(super) fn run(run: &mut RunFiles) {
     if run.origin.format() < 7 {
         add_from_scenario(run);
     }
-    if run.origin.format() < 13 {
+    if run.values.setup.is_none() {
         let numbers = Numbers::new(Files::Run(run));
         let setup = with_scenario(&run.scenario, &run.origin, |_, loaded| {
             let loaded = loaded.filter(|loaded| !numbers.has_chaos && loaded.settings.len() == 1)?;
@@ -121,7 +121,7 @@ pub(super) fn sweep(sweep: &mut SweepFiles) {
     if sweep.origin.format() < 11 {
         withdraw_violated_guarantees(sweep);
     }
-    if sweep.origin.format() < 13 {
+    if sweep.values.setup.is_none() {
         let setup = with_scenario(&sweep.scenario, &sweep.origin, |_, loaded| {
             let loaded = loaded.filter(|loaded| loaded.settings.len() == sweep.values.settings.len())?;
             let specs = Vec::from_iter(loaded.settings.iter().map(|setting| &setting.spec));

@@ -1,6 +1,6 @@
 //! The words for what was asked and has no verdict, which all reports share.
 
-use crate::campaign::verdicts::asked::{Excuse, Omission};
+use crate::campaign::verdicts::checklist::{Excuse, Omission};
 use crate::measure::wording::{count, counted, list};
 
 /// The most settings that a sentence names.

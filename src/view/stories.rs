@@ -10,7 +10,7 @@ use serde_json::{Value as Json, json};
 use crate::campaign::Status;
 use crate::campaign::shrink::regression::with_control;
 use crate::campaign::stories::{Answer, Goal, Limits, Searched, Stage};
-use crate::campaign::verdicts::asked::{Asked, Command, Excuse, Handling, Omission};
+use crate::campaign::verdicts::checklist::{Checklist, Command, Excuse, Handling, Omission};
 use crate::check::Expectation;
 use crate::encoding::Encoded;
 use crate::measure::wording::counted;
@@ -73,7 +73,7 @@ pub(crate) struct Report {
     handlings: BTreeMap<u32, Vec<Handling>>,
     /// The classes of faults of a setting that has no other kind.
     untried_classes: BTreeSet<&'static str>,
-    asked: Asked,
+    checklist: Checklist,
 }
 
 impl Report {
@@ -91,7 +91,7 @@ impl Report {
             has_one_setting: loaded.settings.len() == 1,
             handlings: BTreeMap::new(),
             untried_classes: BTreeSet::new(),
-            asked: Asked::default(),
+            checklist: Checklist::default(),
         }
     }
 
@@ -167,16 +167,16 @@ impl Report {
             Vec::from_iter(classes.iter().map(|it| Omission::new(&format!("chaos.{it}"), because, Excuse::None)));
         let handling = |number: usize, setting: u32| self.handlings[&setting][number];
         let without_steps = Some("stories take the place of the script; `run` judges it");
-        self.asked =
-            Asked::new(loaded, expectations, &Command { handling: &handling, without_steps, removed: &removed });
+        self.checklist =
+            Checklist::new(loaded, expectations, &Command { handling: &handling, without_steps, removed: &removed });
     }
 
     pub fn omissions(&self) -> &[Omission] {
-        &self.asked.omissions
+        &self.checklist.omissions
     }
 
     pub fn status(&self) -> Status {
-        self.asked.status(self.findings.iter().map(|finding| finding.status).max().unwrap_or(Status::Inconclusive))
+        self.checklist.status(self.findings.iter().map(|finding| finding.status).max().unwrap_or(Status::Inconclusive))
     }
 
     fn digest(&self) -> String {
@@ -211,7 +211,7 @@ impl Report {
             "digest": self.digest(),
             "findings": findings.collect::<Json>(),
             "faults": { "tried": self.tried.iter().map(|kind| kind.key()).collect::<Json>(), "not_tried": self.untried() },
-            "left_out": self.asked.omissions.encode(),
+            "left_out": self.checklist.omissions.encode(),
             "notices": self.notices,
         })
     }
@@ -222,8 +222,14 @@ fn notices(spec: &Spec, inherits_clients: bool) -> impl Iterator<Item = String> 
     let is_ordered = spec.network.fifo || spec.network.links.iter().any(|link| link.fifo == Some(true));
     let coordinates = spec.clients.iter().any(|group| matches!(group.routing, Routing::ClientDriven(_)));
     let all = [
-        (spec.clients.is_empty() && inherits_clients, "the scenario has no `clients`, so the stories have those of its base, and its faults"),
-        (spec.clients.is_empty() && !inherits_clients, "the scenario has no `clients`, so the stories get, put, update and delete"),
+        (
+            spec.clients.is_empty() && inherits_clients,
+            "the scenario has no `clients`, so the stories have those of its base, and its faults",
+        ),
+        (
+            spec.clients.is_empty() && !inherits_clients,
+            "the scenario has no `clients`, so the stories get, put, update and delete",
+        ),
         (!spec.script.is_empty(), "stories take the place of the scenario's `script`"),
         (is_ordered, "in stories, a late message is overtaken also on a link with `fifo`"),
         (coordinates, "in stories, a node coordinates for the clients that would do so themselves"),

@@ -21,7 +21,7 @@ mod settings;
 mod sheet;
 mod sweep;
 
-use crate::campaign::verdicts::asked::Omission;
+use crate::campaign::verdicts::checklist::Omission;
 use crate::scenario::text::printable;
 use std::fmt::Write;
 

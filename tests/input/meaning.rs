@@ -313,7 +313,7 @@ fn stale_reads_in_one_setting_do_not_pass_in_silence() {
     let folder = folder(&[("a.json", TWO_REGIONS)]);
     let sweep = "sweep a.json --force --axis r=1,6 --set w=1 --set clients.0.keys=1 --set clients.0.count=2 --set clients.0.rate=200/s --set cluster.replication.quorum=strict";
     folder.exits(&format!(r#"{sweep} --set expect=["no_stale_reads"]"#), 1, &[]);
-    folder.exits(&format!(r#"{sweep} --set expect=["regular"]"#), 0, &["not asserted in 1 of 2 settings"]);
+    folder.exits(&format!(r#"{sweep} --set expect=["regular"]"#), 0, &["regular: not judged in r=1"]);
 }
 
 #[test]

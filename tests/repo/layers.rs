@@ -310,6 +310,8 @@ const STORED: &[&str] = &[
     "campaign::harms::",
     "campaign::runs::notices::kind::",
     "campaign::statistics::level",
+    "campaign::verdicts::checklist::Omission",
+    "campaign::verdicts::checklist::{Excuse, Omission}",
     "campaign::verdicts::ruling::Decision",
     "check::expectation::Narrow",
     "check::expectation::Query",

@@ -2,7 +2,7 @@
 
 use crate::campaign::nines::is_about_nines;
 use crate::campaign::plan::Campaign;
-use crate::campaign::verdicts::asked::{Asked, Command, Handling, Omission, handling_of};
+use crate::campaign::verdicts::checklist::{Checklist, Command, Handling, Omission, handling_of};
 use std::collections::BTreeMap;
 
 use super::result::{SeedResult, Violation, is_over_seeds};
@@ -87,7 +87,7 @@ pub struct Outcome {
     pub(crate) missing: Vec<CoveragePoint>,
     /// Whether each coverage point has to be reached.
     coverage_needed: bool,
-    asked: Asked,
+    checklist: Checklist,
 }
 
 impl Seeds {
@@ -223,25 +223,29 @@ impl Seeds {
         } else {
             Status::Passed
         };
-        let asked = self.asked(campaign, &expectations[..own_expectations]);
-        let status = asked.status(status);
-        Outcome { status: status.exit_code(), verdict: status, rulings, missing, coverage_needed, asked }
+        let checklist = self.checklist(campaign, &expectations[..own_expectations]);
+        let status = checklist.status(status);
+        Outcome { status: status.exit_code(), verdict: status, rulings, missing, coverage_needed, checklist }
     }
 
-    fn asked(&self, campaign: &Campaign, expectations: &[Expectation]) -> Asked {
+    fn checklist(&self, campaign: &Campaign, expectations: &[Expectation]) -> Checklist {
         // Which entries get a verdict does not depend on the runs.
         let of_runs = handling_of(&evaluate(expectations, &Unviolated(self)));
         let handling = |number: usize, setting| match is_about_nines(&expectations[number]) {
             true => Handling::Beyond("no seed decides nines; `sweep` judges it"),
             false => of_runs(number, setting),
         };
-        Asked::new(&campaign.loaded, expectations, &Command { handling: &handling, without_steps: None, removed: &[] })
+        Checklist::new(
+            &campaign.loaded,
+            expectations,
+            &Command { handling: &handling, without_steps: None, removed: &[] },
+        )
     }
 }
 
 impl Outcome {
     pub(crate) fn omissions(&self) -> &[Omission] {
-        &self.asked.omissions
+        &self.checklist.omissions
     }
 
     /// Coverage points that had to be reached and were not.

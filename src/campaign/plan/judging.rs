@@ -3,7 +3,7 @@
 //! If a shrunk scenario no longer fails, the verdict warns that the cause may be other random draws rather than a fix.
 
 use crate::campaign::advice::sampling::Sampling;
-use crate::campaign::verdicts::asked::{Asked, Command, Handling, handling_of};
+use crate::campaign::verdicts::checklist::{Checklist, Command, Handling, handling_of};
 use crate::check::expectation::Subject;
 use std::collections::BTreeSet;
 
@@ -36,7 +36,7 @@ impl Campaign {
     }
 
     /// The list of what was asked of the runs that have these judgements.
-    pub(crate) fn asked(&self, judgements: &[Judgement]) -> Asked {
+    pub(crate) fn checklist(&self, judgements: &[Judgement]) -> Checklist {
         const NO_BOUND: &str =
             "a choice takes only limits and properties that are for every setting and seed; `sweep` judges it";
         let (is_choice, of_sweep) = (self.sampling == Sampling::Choice, handling_of(judgements));
@@ -54,7 +54,7 @@ impl Campaign {
             _ => of_sweep(number, setting),
         };
         let (without_steps, removed) = (is_choice.then_some(NO_BOUND), &self.options.left_out[..]);
-        Asked::new(&self.loaded, &self.expectations, &Command { handling: &handling, without_steps, removed })
+        Checklist::new(&self.loaded, &self.expectations, &Command { handling: &handling, without_steps, removed })
     }
 
     /// The decision on one of the judgements of these runs.

@@ -3,7 +3,7 @@
 mod judging;
 pub(crate) mod rounds;
 
-use super::verdicts::asked::{Asked, Omission};
+use super::verdicts::checklist::{Checklist, Omission};
 use crate::encoding::record;
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -96,7 +96,7 @@ pub struct Results {
     pub notices: Vec<String>,
     /// The kinds of `notices`.
     pub notice_kinds: NoticeKinds,
-    pub(crate) asked: Asked,
+    pub(crate) checklist: Checklist,
 }
 
 impl Campaign {
@@ -255,7 +255,7 @@ impl Campaign {
         notices.extend(under_way::notices(&self.loaded, &self.expectations, &kept, &judgements));
         notices.extend(unrecovered.into_iter().map(|text| Notice::new(NoticeKind::Unrecovered, text)));
         let mut results = Results {
-            asked: self.asked(&judgements),
+            checklist: self.checklist(&judgements),
             folded: aggregate,
             kept,
             judgements,
@@ -292,7 +292,7 @@ impl Campaign {
 impl Results {
     /// The overall verdict. A choice has passed if some setting meets its bounds, and is violated if all fail.
     pub(crate) fn verdict(&self) -> Status {
-        self.asked.status(match self.advice.answer.as_ref().filter(|_| self.advice.sampling == Sampling::Choice) {
+        self.checklist.status(match self.advice.answer.as_ref().filter(|_| self.advice.sampling == Sampling::Choice) {
             _ if self.kept.failures().next().is_some() => Status::Failed,
             Some(answer) => answer.status(),
             None => Status::of(&self.judgements, self.kept.all().iter().any(|run| run.broken_step.is_some())),

@@ -4,7 +4,7 @@ use crate::campaign::harms::ruled_out_by;
 use crate::campaign::plan::Campaign;
 use crate::campaign::runs::facts::Facts;
 use crate::campaign::runs::result::RunResult;
-use crate::campaign::verdicts::asked::Handling;
+use crate::campaign::verdicts::checklist::Handling;
 use crate::check::expectation::{Bound, BoundKind, Expectation, Narrow, Over, Query, Subject};
 use crate::check::{Finding, Property};
 use crate::scenario::spec::Spec;

@@ -3,8 +3,7 @@
 //! Any message may be late, so the user's delays decide nothing. With constant ones, a late message is sure to be
 //! overtaken by the following operations, and sure to arrive before any timeout.
 
-use crate::campaign::verdicts::asked::Handling;
-use serde_json::Value as Json;
+use crate::campaign::verdicts::checklist::Handling;
 use std::sync::Arc;
 
 use super::cast::Cast;
@@ -20,7 +19,7 @@ use crate::kernel::time::Span;
 use crate::measure::judged::SETTLE_FOR_REPAIRS;
 use crate::protocol::config::{Deletes, Fanout, Quorum, WriteCoordinator};
 use crate::scenario::build::config_or_error;
-use crate::scenario::decode::{Decode, defaults};
+use crate::scenario::decode::defaults;
 use crate::scenario::files::Files;
 use crate::scenario::input_error::InputError;
 use crate::scenario::name_table::NameTable;
@@ -216,12 +215,7 @@ impl Stage {
         let is_tried = FaultKind::ALL.into_iter().any(|kind| self.has(kind))
             || chaos.slow.as_on().is_some()
             || chaos.link.as_on().is_some();
-        let classes = chaos.encode();
-        let is_on = |name: &&str| match &classes[*name] {
-            Json::Null => Chaos::USUAL.contains(name),
-            class => class != "off",
-        };
-        Chaos::USUAL.into_iter().chain(Chaos::ON_REQUEST).filter(|_| !is_tried).filter(is_on).collect()
+        if is_tried { Vec::new() } else { chaos.classes_on() }
     }
 
     /// What else this cluster and its clients can do, and no story does.

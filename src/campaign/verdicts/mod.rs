@@ -1,7 +1,7 @@
 //! The verdicts on a scenario's expectations, with the rules that `check::evaluate` cannot apply from metrics alone.
 
-pub(crate) mod asked;
 pub(crate) mod bound_rule;
+pub(crate) mod checklist;
 pub(crate) mod doubts;
 pub(crate) mod excused;
 pub mod expect;

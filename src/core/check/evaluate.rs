@@ -353,6 +353,7 @@ fn over_seeds(seeds: &[SeedVerdict], over: Over, must_break: bool) -> (SeedVerdi
     let of = match (count(Verdict::Broken), seeds.len()) {
         (_, 1) => String::new(),
         (broken, all) if must_break => format!(" in {broken} of {all} runs"),
+        (broken, all) if unknown > 0 => format!(" (violated in {broken} of {all} runs, inconclusive in {unknown})"),
         (broken, all) => format!(" (violated in {broken} of {all} runs)"),
     };
     ((Verdict::Broken, format!("{because}{of}")), Some(by))
@@ -512,7 +513,9 @@ mod tests {
         }
         // A seed that breaks it breaks it, whatever is unknown of others.
         let expectation = expect("lost.writes", BoundKind::AtLeast, vec![Some(1.0)], 1);
-        assert_eq!(judge(expectation, row(MetricValue::NotJudged))[0].0, Verdict::Broken);
+        let judged = evaluate(&[expectation], &Table(row(MetricValue::NotJudged), Finding::Held));
+        assert_eq!(judged[0].verdict, Verdict::Broken);
+        assert_eq!(judged[0].because, "measured 0 (violated in 1 of 2 runs, inconclusive in 1)");
     }
 
     #[test]

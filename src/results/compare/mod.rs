@@ -20,7 +20,7 @@ mod side;
 #[cfg(test)]
 mod tests;
 
-use crate::campaign::verdicts::asked::{Excuse, Omission};
+use crate::campaign::verdicts::checklist::{Excuse, Omission};
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::error::{Cause, StoredError};

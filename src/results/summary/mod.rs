@@ -8,7 +8,7 @@ pub(crate) mod expectation_words;
 pub(crate) mod of_run;
 pub(crate) mod script;
 
-use crate::campaign::verdicts::asked::{Excuse, Omission};
+use crate::campaign::verdicts::checklist::{Excuse, Omission};
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -141,8 +141,8 @@ pub(crate) fn of_campaign(
     };
     // One run of a sweep answers only a part of what the sweep was asked.
     if let [_] = loaded.settings[..] {
-        let asked = campaign.asked(judgements);
-        (summary.status, summary.left_out) = (asked.status(summary.status), asked.omissions);
+        let checklist = campaign.checklist(judgements);
+        (summary.status, summary.left_out) = (checklist.status(summary.status), checklist.omissions);
     }
     let kept = RunSummaries::collect(&campaign.checks, [run.kept()]);
     let of_bounds = under_way::notices(loaded, expectations, &kept, judgements);

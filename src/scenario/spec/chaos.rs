@@ -45,6 +45,14 @@ impl Chaos {
     pub(crate) const USUAL: [&str; 5] = ["crash", "pause", "slow", "cut", "link"];
     pub(crate) const ON_REQUEST: [&str; 4] = ["skew", "wipe", "join", "leave"];
 
+    /// The names of the classes that are on.
+    pub(crate) fn classes_on(&self) -> Vec<&'static str> {
+        let written = crate::scenario::decode::Decode::encode(self);
+        let is_on =
+            |name: &&str| if written[*name].is_null() { Chaos::USUAL.contains(name) } else { written[*name] != "off" };
+        Chaos::USUAL.into_iter().chain(Chaos::ON_REQUEST).filter(is_on).collect()
+    }
+
     /// A notice for a file that switches classes on which are on anyway: its author expects the others to be off.
     pub(crate) fn unnamed_classes(tree: &Node) -> Option<String> {
         let chaos = tree.get("chaos")?;

@@ -3,7 +3,7 @@
 //! A report has a failure or an error exactly if the exit status is not 0. An inconclusive case is therefore an error: CI
 //! systems show a skipped one as green. Reporters need `time`, which is 0 so that equal runs give equal reports.
 
-use crate::campaign::verdicts::asked::{Excuse, Omission};
+use crate::campaign::verdicts::checklist::{Excuse, Omission};
 use std::fmt::Write;
 
 use crate::campaign::Status;

@@ -1,6 +1,6 @@
 //! The combined report of a command that was given several scenarios.
 
-use crate::campaign::verdicts::asked::{Excuse, Omission};
+use crate::campaign::verdicts::checklist::{Excuse, Omission};
 use crate::view::omissions::sentences;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;

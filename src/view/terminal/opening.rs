@@ -2,7 +2,7 @@
 
 use super::{BOLD, NO_BREAK_SPACE, RESET, paragraph, sign};
 use crate::campaign::Status;
-use crate::campaign::verdicts::asked::Omission;
+use crate::campaign::verdicts::checklist::Omission;
 use crate::campaign::verdicts::ruling::Decision;
 use crate::check::Verdict;
 use crate::measure::wording::{count, counted};

@@ -1,7 +1,7 @@
 //! The verdict of a replay of all runs of stored results.
 
 use crate::campaign::Status;
-use crate::campaign::verdicts::asked::{Excuse, Omission};
+use crate::campaign::verdicts::checklist::{Excuse, Omission};
 use std::fmt::Write;
 
 use super::{BOLD, RESET, YELLOW, paragraph, sign};

@@ -54,7 +54,12 @@ fn the_stories_of_a_test_have_the_clients_and_faults_of_its_base() {
     folder.write("base.json", base);
     folder.write("test.json", r#"{ "extends": "base.json", "clients": null, "chaos": null, "duration": null }"#);
     // The usual clients have updates, of which last write wins loses one.
-    exits(&folder, "check test.json --exhaustive --faults 1", 0, &["late messages, pauses Not tried", "those of its base"]);
+    exits(
+        &folder,
+        "check test.json --exhaustive --faults 1",
+        0,
+        &["late messages, pauses Not tried", "those of its base"],
+    );
 }
 
 #[test]

@@ -54,5 +54,9 @@ fn a_bound_on_data_loss_needs_disk_failures_and_is_skipped_by_check() {
         place.refused(&format!("choose copies.json --set {set} --require loss.chance<1e-6"), 2, "destroy disks");
     }
     let expect = r#"expect=[{"metric":"loss.chance","below":1e-6}]"#;
-    place.exits(&format!("check copies.json --seeds 2 --set {expect}"), 0, &["about nines are left out"]);
+    place.exits(
+        &format!("check copies.json --seeds 2 --set {expect}"),
+        3,
+        &["not judged, since no seed decides nines"],
+    );
 }

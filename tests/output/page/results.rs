@@ -165,7 +165,8 @@ fn an_io_error_is_reported_and_leaves_no_partial_file() {
         assert!(report.stdout.is_empty());
         assert!(!folder.path().join("results/choice/report.html").exists());
     };
-    refused(2, "holds no results", &["."]);
+    folder.write("empty/notes.txt", "");
+    refused(2, "holds no results", &["empty"]);
     refused(2, "nowhere", &["nowhere"]);
     refused(2, "--playback needs the results of a single run", &["results/choice", "--playback"]);
     refused(4, "no/such/page.html", &["results/choice", "-o", "no/such/page.html"]);

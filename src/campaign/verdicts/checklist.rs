@@ -92,35 +92,37 @@ pub(crate) struct Command<'a> {
 
 /// The entries of the list that have no verdict.
 #[derive(Clone, PartialEq, Debug, Default)]
-pub(crate) struct Asked {
+pub(crate) struct Checklist {
     pub omissions: Vec<Omission>,
     is_any_judged: bool,
 }
 
-impl Asked {
+impl Checklist {
     /// `expectations` are those of the user's file, with `"all"` only if the user has written it.
-    pub fn new(loaded: &Loaded, expectations: &[Expectation], command: &Command<'_>) -> Asked {
-        let mut asked = Asked { omissions: command.removed.to_vec(), is_any_judged: false };
+    pub fn new(loaded: &Loaded, expectations: &[Expectation], command: &Command<'_>) -> Checklist {
+        let mut checklist = Checklist { omissions: command.removed.to_vec(), is_any_judged: false };
         for (number, (expectation, written)) in expectations.iter().zip(&loaded.base.expect).enumerate() {
-            asked.add(&Entries { loaded, expectation, written }, &|setting| (command.handling)(number, setting));
+            checklist.add(&Entries { loaded, expectation, written }, &|setting| (command.handling)(number, setting));
         }
         let mut steps = loaded.settings.iter().map(|setting| &setting.spec);
         match command.without_steps {
             Some(because) => {
                 let all = steps.flat_map(|spec| Omission::of_steps(spec, because));
-                asked.omissions.extend(BTreeMap::from_iter(all.map(|one| (one.what.clone(), one))).into_values());
+                checklist.omissions.extend(BTreeMap::from_iter(all.map(|one| (one.what.clone(), one))).into_values());
             }
-            None => asked.is_any_judged |= steps.any(|spec| spec.script.iter().any(|step| step.expect.is_some())),
+            None => checklist.is_any_judged |= steps.any(|spec| spec.script.iter().any(|step| step.expect.is_some())),
         }
-        if asked.is_any_judged || !asked.omissions.is_empty() {
+        if checklist.is_any_judged || !checklist.omissions.is_empty() {
             let because = "the command leaves it out";
-            asked
+            checklist
                 .omissions
                 .extend(loaded.dropped_points.iter().map(|point| Omission::new(point, because, Excuse::User)));
         }
         let skipped = loaded.skipped.iter();
-        asked.omissions.extend(skipped.map(|one| Omission::new(&describe(&one.values), &one.because, Excuse::Invalid)));
-        asked
+        checklist
+            .omissions
+            .extend(skipped.map(|one| Omission::new(&describe(&one.values), &one.because, Excuse::Invalid)));
+        checklist
     }
 
     fn add(&mut self, entries: &Entries<'_>, handling: &dyn Fn(u32) -> Handling) {
@@ -255,8 +257,11 @@ mod tests {
         let status = |second: Handling| {
             let handling = |_, setting| if setting == 1 { second } else { Handling::Judged };
             let command = Command { handling: &handling, without_steps: None, removed: &[] };
-            let asked = Asked::new(&loaded, &expectations(&loaded).unwrap(), &command);
-            (asked.status(Status::Passed), Vec::from_iter(asked.omissions.into_iter().flat_map(|one| one.settings)))
+            let checklist = Checklist::new(&loaded, &expectations(&loaded).unwrap(), &command);
+            (
+                checklist.status(Status::Passed),
+                Vec::from_iter(checklist.omissions.into_iter().flat_map(|one| one.settings)),
+            )
         };
         assert_eq!(status(Handling::Judged), (Status::Passed, vec![]));
         assert_eq!(status(Handling::Beyond("it is so")), (Status::Passed, vec!["r=2".to_string()]));

@@ -1,5 +1,7 @@
 //! Bounds on metrics, and sweeps that add seeds until they can choose a setting or reach a precision.
 
+use crate::campaign::verdicts::checklist::{Excuse, Omission};
+use crate::campaign::verdicts::expect::expectations;
 use std::collections::BTreeMap;
 
 use serde_json::{Value as Json, json};
@@ -20,7 +22,7 @@ use crate::scenario::levels::written;
 use crate::scenario::show::parts::PHASES;
 use crate::scenario::spec::Axis;
 use crate::scenario::sweep::{axis_at, axis_called, axis_paths, written_name};
-use crate::scenario::{Loaded, requirement};
+use crate::scenario::{Draft, Loaded, load, requirement};
 
 /// The default budgets, in seeds for each setting.
 const CHOICE_BUDGET: u64 = 80;
@@ -44,9 +46,20 @@ impl Scenario {
         let expectation =
             requirement::parse(bound).map_err(|reason| Error::input(format!("bound {bound:?}: {reason}")))?;
         let earlier = self.set.iter().rposition(|(path, _)| path == EXPECT).map(|at| self.set.remove(at).1);
+        if earlier.is_none() {
+            self.left_out.extend(self.replaced_expectations());
+        }
         let mut all: Vec<Json> = earlier.and_then(|all| serde_json::from_str(&all).ok()).unwrap_or_default();
         all.push(expectation);
         Ok(self.overrides([(EXPECT.into(), Json::Array(all).to_string())]))
+    }
+
+    /// The scenario's own expectations. One that is invalid with them has none to name.
+    fn replaced_expectations(&self) -> Vec<Omission> {
+        let has_any = Draft::read(self.sharing_source(), &self.set).is_ok_and(|draft| draft.says("expect"));
+        let loaded = has_any.then(|| load(self.sharing_source(), &self.set).ok()).flatten();
+        let all = loaded.and_then(|loaded| expectations(&loaded).ok()).unwrap_or_default();
+        all.iter().map(|one| Omission::new(&one.text(0), "--require replaces the expectations", Excuse::User)).collect()
     }
 
     /// Ranks the settings of the [`Answer`](crate::Answer) by a metric, such as `put.latency.p99` or

@@ -2,6 +2,7 @@
 
 use super::stored_source::StoredSource;
 use super::{Changes, Error, Results};
+use crate::campaign::verdicts::checklist::{Excuse, Omission};
 use crate::encoding::Encoded;
 use crate::results::compare::Side;
 use crate::results::files::pretty;
@@ -40,9 +41,17 @@ impl Results {
             |of: &Results| of.file_names().find(|name| *name == FINISHED).map(|name| of.file(name)).transpose();
         let journals = [journal(self)?, journal(new)?];
         let sources = [StoredSource::from_results(self)?, StoredSource::from_results(new)?];
+        let missing = [(self, "old"), (new, "new")].into_iter().filter_map(|(results, side)| {
+            let partial = results.manifest.partial.as_ref()?;
+            let what = format!("{} of the {} runs of {side}", partial.of.saturating_sub(partial.runs), partial.of);
+            Some(Omission::new(&what, "the results are partial", Excuse::User))
+        });
+        let missing = Vec::from_iter(missing);
         let old = Side::new(self.tables()?, journals[0].as_deref(), &sources[0])?;
         let new = Side::new(new.tables()?, journals[1].as_deref(), &sources[1])?;
-        Changes::of([&old, &new], options.tolerance).map_err(Error::input)
+        let mut changes = Changes::of([&old, &new], options.tolerance).map_err(Error::input)?;
+        changes.left_out.extend(missing);
+        Ok(changes)
     }
 }
 

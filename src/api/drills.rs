@@ -58,7 +58,8 @@ impl Scenario {
         let subject = Subject::new(&loaded.base, &fault_free.loaded.files, &config, own.rates(&fault_free, &config)?);
         let keeps: Vec<bool> = loaded.base.expect.iter().map(is_bound).filter(|_| required.is_empty()).collect();
         let written = drills::write(&subject, file, &keeps, &named).map_err(|error| self.error(error.to_string()))?;
-        let left_out = if required.is_empty() { left_out(&loaded).map_err(|why| self.error(why))? } else { Vec::new() };
+        let left_out =
+            if required.is_empty() { left_out(&loaded).map_err(|why| self.error(why))? } else { self.left_out.clone() };
         let scenario = self.with_text(format!("{}-drills.json", loaded.name), written.text).overrides(required);
         let scenario = Scenario { left_out, ..scenario };
         Ok(Drills { scenario, operations: written.operations, rate: written.rate })

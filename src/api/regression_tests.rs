@@ -124,7 +124,10 @@ impl RegressionTest {
 /// Where a test of a user's file does not follow that file, if anywhere. Without an extension, it has to stand alone.
 pub(super) fn limits(extension: Option<&RegressionTest>) -> Option<String> {
     let Some(own) = extension.map(RegressionTest::own_settings) else {
-        return Some("the test has a copy of the cluster, since it does not fail as an extension of your file".into());
+        return Some(
+            "the test has a copy of the cluster, since its story does not fail on top of your file; mend that copy too"
+                .into(),
+        );
     };
     (!own.is_empty())
         .then(|| format!("the test sets {} itself, whatever its base has", list(own.iter().map(String::as_str), 4)))

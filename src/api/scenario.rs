@@ -44,7 +44,7 @@ pub struct Scenario {
     pub(super) max_memory: u64,
     /// Where its file would be, if it was read from one.
     pub(super) file: Option<PathBuf>,
-    /// What drills have taken out of the user's scenario.
+    /// What drills or `--require` have taken out of the user's scenario.
     pub(super) left_out: Vec<Omission>,
     pub(super) host: Arc<dyn Host>,
     /// The stored runs, if the scenario was restored from results.

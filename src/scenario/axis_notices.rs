@@ -1,5 +1,6 @@
 //! Warns of values in a user's files that the axes keep from every run.
 
+use super::spec::{Seeds, Sweep};
 use std::collections::BTreeMap;
 
 use super::errors::{Bases, Errors};
@@ -32,6 +33,16 @@ pub(super) fn of_null_values(tree: &Node, cx: &mut Errors) {
                 r#"sweep.axes.{name}: `null` is no value, so it has no setting; for one without the field, give the axis `points`, with {{ "label": "without", "set": {{ PATH: null }} }}"#
             ));
         }
+    }
+}
+
+/// A range of seeds in a base leaves no room for the `seed` of a file that extends it.
+pub(super) fn of_an_unused_seed(tree: &Node, sweep: &Sweep, bases: &Bases, cx: &mut Errors) {
+    let file = |path: &str| bases.file_of(&paths::get(tree, path).filter(|node| node.value != Value::Null)?.origin);
+    if let (Seeds::Range(..), Some(own), Some(base)) = (sweep.seeds, file("seed"), file("sweep.seeds"))
+        && own < base
+    {
+        cx.notice(r#"seed has no effect: a base has a range of `sweep.seeds`; "sweep": { "seeds": 1 } runs this seed"#);
     }
 }
 

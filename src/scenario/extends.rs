@@ -255,21 +255,23 @@ fn forget_replaced_origins(base: &mut Node, written: &mut Written, own: &Node) {
     }
 }
 
+/// Fields are of different forms if no kind of object that may stand here has both.
+pub(super) fn are_forms(shapes: &Shapes, one: &str, other: &str) -> bool {
+    let [Some(one), Some(other)] = [one, other].map(|name| shapes.field_name(name)) else {
+        return one != other && shapes.with("maxProperties").any(|most| most == 1);
+    };
+    shapes.with("properties").all(|fields| fields.get(one).is_none() || fields.get(other).is_none())
+}
+
 /// Objects merge field by field, unless they are different forms of a choice. Anything else replaces what the base has.
 fn merge((base, written): (&mut Node, &mut Written), (mut own, mut own_written): (Node, Written), shapes: &Shapes) {
     let is = |entry: &Entry, other: &Entry| {
         entry.name == other.name
             || shapes.field_name(&entry.name).is_some_and(|name| name.eq_ignore_ascii_case(&other.name))
     };
-    // Fields are of different forms if no kind of object that may stand here has both.
-    let are_forms = |one: &Entry, other: &Entry| {
-        let [Some(one), Some(other)] = [one, other].map(|entry| shapes.field_name(&entry.name)) else {
-            return one.name != other.name && shapes.with("maxProperties").any(|most| most == 1);
-        };
-        shapes.with("properties").all(|fields| fields.get(one).is_none() || fields.get(other).is_none())
+    let has_form = |known: &[Entry], own: &[Entry]| {
+        !own.iter().any(|one| known.iter().any(|other| are_forms(shapes, &one.name, &other.name)))
     };
-    let has_form =
-        |known: &[Entry], own: &[Entry]| !own.iter().any(|one| known.iter().any(|other| are_forms(one, other)));
     // A short form, such as a list of faults, stands for an object.
     let has_regions =
         shapes.is("RegionalCopies") && base.get("per_region").is_some() != own.get("per_region").is_some();

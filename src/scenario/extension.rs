@@ -2,23 +2,30 @@
 
 use serde_json::{Map, Value as Json};
 
-use super::extends::NOT_INHERITED;
+use super::extends::{NOT_INHERITED, are_forms};
+use super::shapes::Shapes;
+use super::shared_schema;
 
 /// The fields that a file needs to turn `base` into `wanted`. Both are in the spelling of the schema.
 pub(crate) fn changes(base: &Json, wanted: &Json) -> Map<String, Json> {
     let mut base = base.as_object().cloned().unwrap_or_default();
     base.retain(|name, _| !NOT_INHERITED.contains(&name.as_str()));
-    of_fields(&base, wanted.as_object().unwrap_or(&Map::new()))
+    let schema = shared_schema();
+    of_fields(&base, wanted.as_object().unwrap_or(&Map::new()), &Shapes::new(&schema, [&*schema]))
 }
 
-fn of_fields(base: &Map<String, Json>, wanted: &Map<String, Json>) -> Map<String, Json> {
+fn of_fields(base: &Map<String, Json>, wanted: &Map<String, Json>, shapes: &Shapes) -> Map<String, Json> {
+    // Another form of a choice replaces that of the base.
+    if wanted.keys().any(|one| base.keys().any(|other| are_forms(shapes, one, other))) {
+        return wanted.clone();
+    }
     let is_removed = |(name, value): &(&String, &Json)| !value.is_null() && wanted.get(*name).is_none_or(Json::is_null);
     let removed = base.iter().filter(is_removed).map(|(name, _)| (name.clone(), Json::Null));
     let changed = wanted.iter().filter(|(_, value)| !value.is_null()).filter_map(|(name, value)| {
         let change = match (base.get(name), value) {
             (Some(old), _) if old == value => return None,
             (Some(Json::Object(old)), Json::Object(new)) => {
-                Some(of_fields(old, new)).filter(|it| !it.is_empty())?.into()
+                Some(of_fields(old, new, &shapes.field(name))).filter(|it| !it.is_empty())?.into()
             }
             _ => value.clone(),
         };
@@ -40,5 +47,13 @@ mod tests {
         let wanted = json!({ "cluster": { "nodes": 3, "racks": 3 }, "script": [1], "seed": 1 });
         let expected = json!({ "chaos": null, "cluster": { "cpu": null, "racks": 3 }, "script": [1] });
         assert_eq!(Json::from(changes(&base, &wanted)), expected);
+    }
+
+    #[test]
+    fn another_form_needs_no_null() {
+        let delay = |form: Json| json!({ "network": { "within_region": form } });
+        let (base, wanted) =
+            (delay(json!({ "exponential": { "mean": "1ms" } })), delay(json!({ "by_leg": { "other": "1ms" } })));
+        assert_eq!(Json::from(changes(&base, &wanted)), wanted);
     }
 }

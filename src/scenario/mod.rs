@@ -343,6 +343,11 @@ impl<'a> Draft<'a> {
         }
         sweep::check_axes(&base, tree, cx);
         axis_notices::of_null_values(tree, cx);
+        source
+            .bases()
+            .into_iter()
+            .flatten()
+            .for_each(|bases| axis_notices::of_an_unused_seed(tree, &base.sweep, bases, cx));
         if !cx.is_empty() {
             return None;
         }

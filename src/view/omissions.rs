@@ -5,6 +5,8 @@ use crate::measure::wording::{count, counted, list};
 
 /// The most settings that a sentence names.
 const SETTINGS_MAX: usize = 6;
+/// The most that a sentence names of what the user has left out.
+const OWN_CHOICES_MAX: usize = 3;
 
 impl Omission {
     /// What follows its name.
@@ -23,12 +25,12 @@ impl Omission {
     }
 }
 
-/// A sentence for each reason. It names all that has this reason, except that one stands for the invalid combinations.
+/// A sentence for each reason. One sentence stands for all invalid combinations.
 pub(crate) fn sentences<'a>(omissions: impl IntoIterator<Item = &'a Omission>) -> Vec<String> {
     let (invalid, others): (Vec<_>, Vec<_>) = omissions.into_iter().partition(|one| one.excuse == Excuse::Invalid);
-    let mut by_predicate: Vec<(String, Vec<&str>)> = Vec::new();
+    let mut by_predicate: Vec<((String, Excuse), Vec<&str>)> = Vec::new();
     for omission in others {
-        let predicate = omission.predicate();
+        let predicate = (omission.predicate(), omission.excuse);
         match by_predicate.iter_mut().find(|(known, _)| *known == predicate) {
             Some((_, all)) => all.extend((!all.contains(&&*omission.what)).then_some(&*omission.what)),
             None => by_predicate.push((predicate, vec![&omission.what])),
@@ -38,7 +40,9 @@ pub(crate) fn sentences<'a>(omissions: impl IntoIterator<Item = &'a Omission>) -
         0 => format!("skipped {what}: {because}"),
         more => format!("skipped {what}: {because}; and {}", counted(more, "more combination")),
     });
-    let all = by_predicate.into_iter().map(|(predicate, names)| format!("{}: {predicate}", list(names, usize::MAX)));
+    let all = by_predicate.into_iter().map(|((predicate, excuse), names)| {
+        format!("{}: {predicate}", list(names, if excuse == Excuse::User { OWN_CHOICES_MAX } else { usize::MAX }))
+    });
     all.chain(skipped).collect()
 }
 

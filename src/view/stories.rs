@@ -224,7 +224,7 @@ fn notices(spec: &Spec, inherits_clients: bool) -> impl Iterator<Item = String> 
     let all = [
         (
             spec.clients.is_empty() && inherits_clients,
-            "the scenario has no `clients`, so the stories have those of its base, and its faults",
+            "the scenario has no `clients`, so the stories have the clients and the `chaos` of its base",
         ),
         (
             spec.clients.is_empty() && !inherits_clients,

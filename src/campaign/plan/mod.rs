@@ -47,7 +47,7 @@ record! {
         pub by: Option<String> [Sparse],
         /// The numbers of `--show`.
         pub show: Vec<String> [Sparse],
-        /// What drills have taken out of the user's scenario.
+        /// What drills or `--require` have taken out of the user's scenario.
         pub(crate) left_out: Vec<Omission> [Sparse],
     }
 }

@@ -13,15 +13,17 @@ const CONTROL: Span = Span::from_secs(1);
 
 /// `smallest` has the user's own expectation, and `described` has the description of its violation.
 pub(super) fn test(case: &Case<'_>, smallest: &Spec, described: &Spec) -> Spec {
+    let about =
+        described.about.replacen("Violates", "A regression test for", 1).replacen(": ", ", which had failed with: ", 1);
     let metric = smallest.expect.first().and_then(|one| Metric::from_path(one.metric.as_deref()?));
     let expect = match case.target {
         Target::Property(property) => vec![Expectation::of_property(property.name(), None)],
         Target::Metric if metric.is_some_and(|metric| ruled_out_by(&metric).is_some()) => smallest.expect.clone(),
         // More operations would change any other number.
-        Target::Metric | Target::Step(_) => return Spec { about: described.about.clone(), ..smallest.clone() },
+        Target::Metric | Target::Step(_) => return Spec { about, ..smallest.clone() },
     };
     let with_control = with_control(smallest).filter(|spec| case.verdict(&spec.to_string()) == Verdict::Fails);
-    Spec { about: described.about.clone(), expect, ..with_control.unwrap_or_else(|| smallest.clone()) }
+    Spec { about, expect, ..with_control.unwrap_or_else(|| smallest.clone()) }
 }
 
 /// A fix may make the operations of the counterexample fail, and then nothing would test the property. So the script

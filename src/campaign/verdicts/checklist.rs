@@ -208,7 +208,7 @@ impl Entries<'_> {
         let Subject::Metric { query, versus, bounds, .. } = &self.expectation.subject else { return None };
         match versus {
             _ if bounds.iter().all(|bound| self.expectation.bound_at(bound, place).is_none()) => {
-                Some("it has no bound for these settings")
+                Some("it has no bound for any setting that runs")
             }
             Some(versus) if versus.settings[place] == Some(setting.number) && versus.query == *query => {
                 Some("it would compare a setting with itself")

@@ -83,6 +83,15 @@ fn what_the_user_leaves_out_is_named_and_passes() {
 }
 
 #[test]
+fn the_expectations_that_a_required_bound_replaces_are_named() {
+    let (folder, named) = (verdicts(), "lost.writes equals 0: not judged, since --require replaces the expectations");
+    for command in ["sweep lww.json", "drill lww.json node-down=1s"] {
+        exits(&folder, &format!("{command} --require ops.success>1% -o out --force"), 0, &[named]);
+        exits(&folder, "replay out", 0, &["Reproduced"]);
+    }
+}
+
+#[test]
 fn a_property_without_a_guarantee_is_only_not_violated() {
     let said = exits(&verdicts(), "sweep linearizable.json --set duration=1s --where read_repair=off", 0, &[]);
     assert!(said.contains("linearizable, monotonic_reads: not violated in 3 runs"), "{said}");

@@ -49,8 +49,8 @@ fn a_test_of_a_store_follows_the_base_of_its_base() {
 #[test]
 fn the_stories_of_a_test_have_the_clients_and_faults_of_its_base() {
     let folder = copy_of(&["verdicts"]);
-    let base = r#"{ "version": 2, "duration": "1s", "cluster": { "nodes": 3, "versioning": "last_write_wins" },
-      "clients": [ { "rate": "9/s", "mix": { "put": 1 } } ], "chaos": ["pause"], "expect": ["lost.writes = 0"] }"#;
+    let base = r#"{ "version": 2, "duration": "1s", "cluster": { "nodes": 3, "versioning": "last_write_wins",
+      "storage": { "flush": "10s" } }, "clients": [ { "rate": "9/s", "mix": { "put": 1 } } ], "chaos": ["crash"], "expect": ["lost.writes = 0"] }"#;
     folder.write("base.json", base);
     folder.write("test.json", r#"{ "extends": "base.json", "clients": null, "chaos": null, "duration": null }"#);
     // The usual clients have updates, of which last write wins loses one.
@@ -58,7 +58,7 @@ fn the_stories_of_a_test_have_the_clients_and_faults_of_its_base() {
         &folder,
         "check test.json --exhaustive --faults 1",
         0,
-        &["late messages, pauses Not tried", "those of its base"],
+        &["late messages, crashes, power failures Not tried", "`chaos` of its base"],
     );
 }
 
@@ -99,6 +99,8 @@ fn a_test_never_replaces_its_base() {
 #[test]
 fn a_story_becomes_a_test_that_follows_its_base() {
     let folder = copy_of(&["verdicts"]);
+    let delays = r#""network": { "within_region": { "exponential": { "mean": "2ms" } } }, "chaos""#;
+    folder.write("two.json", folder.read("two.json").replace(r#""chaos""#, delays));
     exits(&folder, "check two.json --exhaustive --faults 0 --test -o tests", 1, &["run tests/two-stale-reads.json"]);
     let test = folder.json("tests/two-stale-reads.json");
     assert_eq!(json!([test["version"], test["extends"], test["cluster"]]), json!([2, "../two.json", null]));

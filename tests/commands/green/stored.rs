@@ -55,6 +55,16 @@ fn shards_count_until_they_are_merged() {
 }
 
 #[test]
+fn the_runs_that_partial_results_lack_are_named() {
+    let folder = suites();
+    exits(&folder, "sweep b.json --seeds 10 --shard 1/2 -o shard", 0, &[]);
+    exits(&folder, "merge b.json shard --partial -o new/b/sweep --force", 0, &[]);
+    for format in ["text", "markdown"] {
+        exits(&folder, &format!("compare old new --format {format}"), 0, &["5 of the 10 runs of new: not judged"]);
+    }
+}
+
+#[test]
 fn one_side_may_lie_in_the_other() {
     let folder = suites();
     copy(&folder.join("new"), &folder.join("old/later"));

@@ -35,6 +35,14 @@ fn an_axis_of_the_base_that_replaces_a_value_is_named() {
 }
 
 #[test]
+fn a_range_of_seeds_in_the_base_that_replaces_a_seed_is_named() {
+    let folder = with_base(r#""seed": 50"#);
+    assert!(!exits(&folder, "validate x.json", 0, &[]).contains("has no effect"));
+    folder.write("base.json", BASE.replace(r#""axes""#, r#""seeds": "1..2", "axes""#));
+    exits(&folder, "validate x.json", 0, &["seed has no effect"]);
+}
+
+#[test]
 fn a_null_among_the_values_of_an_axis_is_named() {
     for (axis, label) in [(r#""chaos": [null, ["crash"]]"#, "chaos"), (r#""w": [1, null, 2]"#, "w")] {
         let folder = with_base(&format!(r#""sweep": {{ "axes": {{ {axis} }} }}"#));

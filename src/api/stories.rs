@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use super::host::Abort;
 use super::{Error, Progress, Scenario, Status};
 use crate::campaign::Campaign;
-use crate::campaign::stories::{Limits, Search, Searched, Stage};
+use crate::campaign::stories::{Limits, Scope, Search, Searched};
 use crate::results::command::quoted;
 use crate::results::files::{NewFile, failed, pretty, write_together};
 use crate::scenario::combinations::labels;
@@ -62,11 +62,11 @@ impl Scenario {
         for setting in &campaign.loaded.settings {
             let (_, draft) =
                 drafts.find(|(own, _)| *own == labels(&setting.values)).expect("settings keep their order");
-            let stage = Stage::new(&campaign, &swarm, (setting, draft), self.sharing_source())
+            let scope = Scope::new(&campaign, &swarm, (setting, draft), self.sharing_source())
                 .map_err(|why| self.error(why.into()))?;
             let place = (setting.number as usize, campaign.loaded.settings.len());
-            let searched = self.search_stories(&stage, limits, place)?;
-            report.add(setting, &stage, searched).map_err(|why| self.error(why.into()))?;
+            let searched = self.search_stories(&scope, limits, place)?;
+            report.add(setting, &scope, searched).map_err(|why| self.error(why.into()))?;
         }
         let own = campaign.expectations.len() - usize::from(swarm.has_added_properties());
         report.finish(&campaign.loaded, &campaign.expectations[..own]);
@@ -75,13 +75,13 @@ impl Scenario {
 
     fn search_stories(
         &self,
-        stage: &Stage,
+        scope: &Scope,
         limits: Limits,
         (setting, settings): (usize, usize),
     ) -> Result<Searched, Error> {
         let host = &*self.host;
         let panic = std::cell::Cell::new(None);
-        let searched = Search::new(stage, limits).run(&|jobs, play, (done, faults)| {
+        let searched = Search::new(scope, limits).run(&|jobs, play, (done, faults)| {
             host.progress(Progress::Stories { setting, settings, faults, done, budget: limits.stories });
             let played: Result<Vec<Result<_, InputError>>, Abort> =
                 host.map(jobs, |job| host.guarded(|| play(job))).into_iter().collect();

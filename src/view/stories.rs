@@ -9,7 +9,7 @@ use serde_json::{Value as Json, json};
 
 use crate::campaign::Status;
 use crate::campaign::shrink::regression::with_control;
-use crate::campaign::stories::{Answer, Goal, Limits, Searched, Stage};
+use crate::campaign::stories::{Answer, Goal, Limits, Scope, Searched};
 use crate::campaign::verdicts::checklist::{Checklist, Command, Excuse, Handling, Omission};
 use crate::check::Expectation;
 use crate::encoding::Encoded;
@@ -95,29 +95,29 @@ impl Report {
         }
     }
 
-    pub fn add(&mut self, setting: &Setting, stage: &Stage, searched: Searched) -> Result<(), InputError> {
+    pub fn add(&mut self, setting: &Setting, scope: &Scope, searched: Searched) -> Result<(), InputError> {
         self.stories += searched.stories;
         self.digest.update(&searched.digest.to_le_bytes());
-        self.tried.retain(|kind| stage.has(*kind));
-        self.beyond.extend(stage.beyond());
-        self.owners = self.has_one_setting.then(|| stage.owners().map(|node| stage.name(node).into()).collect());
-        self.handlings.insert(setting.number, stage.handlings.clone());
+        self.tried.retain(|kind| scope.has(*kind));
+        self.beyond.extend(scope.beyond());
+        self.owners = self.has_one_setting.then(|| scope.owners().map(|node| scope.name(node).into()).collect());
+        self.handlings.insert(setting.number, scope.handlings.clone());
         self.untried_classes
-            .extend(stage.untried_classes(setting.spec.chaos.as_ref()).into_iter().filter(|_| self.limits.faults > 0));
-        for notice in notices(&setting.spec, stage.inherits_clients) {
+            .extend(scope.untried_classes(setting.spec.chaos.as_ref()).into_iter().filter(|_| self.limits.faults > 0));
+        for notice in notices(&setting.spec, scope.inherits_clients) {
             self.notices.extend((!self.notices.contains(&notice)).then_some(notice));
         }
-        for (goal, answer) in stage.goals.iter().zip(searched.answers) {
+        for (goal, answer) in scope.goals.iter().zip(searched.answers) {
             let mut finding = self.finding(setting, goal, &answer);
             // A scenario that writes nothing has not passed, although it names no property.
             finding.status = if searched.stories == 0 { Status::Inconclusive } else { finding.status };
             if let Answer::Violated { story, spec, example } = answer {
-                let (steps, cause) = telling::told(stage, &story, &spec, goal.property)?;
+                let (steps, cause) = telling::told(scope, &story, &spec, goal.property)?;
                 let about =
                     format!("A test of {}: a story with {}.", finding.property, counted(story.faults(), "fault"));
-                finding.story = Some(stage.file_of(&spec, goal, &about));
+                finding.story = Some(scope.file_of(&spec, goal, &about));
                 let controlled = goal.is_asserted().then(|| with_control(&spec)).flatten();
-                finding.with_control = controlled.map(|spec| stage.file_of(&spec, goal, &about));
+                finding.with_control = controlled.map(|spec| scope.file_of(&spec, goal, &about));
                 (finding.steps, finding.cause) = (steps, Some(cause.unwrap_or(example)));
             }
             self.findings.push(finding);

@@ -29,7 +29,7 @@ const NO_HARM: &str = "stories judge only properties, and bounds of 0 on the har
 
 /// What a violation means for the verdict.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Stake {
+pub(crate) enum Assertion {
     /// It is only reported.
     None,
     /// The configuration guarantees the property, and the scenario expects `all`.
@@ -44,7 +44,7 @@ pub(crate) struct Goal {
     pub property: Property,
     /// The count of a harm that must be zero, if the scenario names that instead of the property.
     pub metric: Option<Query>,
-    pub(super) stake: Stake,
+    pub(super) assertion: Assertion,
 }
 
 impl Goal {
@@ -64,11 +64,11 @@ impl Goal {
                 Subject::Property { is_all: true, .. } => (expects_all, *handling) = (true, Handling::Judged),
                 Subject::Property { properties, must_break, .. } => {
                     // A sweep does not assert a property in the settings where it cannot hold.
-                    let stake = if properties[at].is_empty() { Stake::None } else { Stake::Named };
-                    let stake = if *must_break { Stake::MustBreak } else { stake };
+                    let assertion = if properties[at].is_empty() { Assertion::None } else { Assertion::Named };
+                    let assertion = if *must_break { Assertion::MustBreak } else { assertion };
                     let property = written.property.as_deref().and_then(Property::from_name);
-                    goals.extend(property.map(|property| Goal { property, metric: None, stake }));
-                    *handling = if stake == Stake::None { Handling::Missing } else { Handling::Judged };
+                    goals.extend(property.map(|property| Goal { property, metric: None, assertion }));
+                    *handling = if assertion == Assertion::None { Handling::Missing } else { Handling::Judged };
                 }
                 Subject::Metric { .. } => {
                     let goal = Goal::of_metric(expectation, at);
@@ -80,10 +80,10 @@ impl Goal {
         // The `all` that `check` adds would make the search for one harm many times as long.
         let (threats, expects_all) = (spec.threats(), expects_all && (!is_all_added || goals.is_empty()));
         for property in Property::ALL.iter().copied().filter(|_| expects_all) {
-            let stake = if threats.is_asserted(property) { Stake::Guaranteed } else { Stake::None };
+            let assertion = if threats.is_asserted(property) { Assertion::Guaranteed } else { Assertion::None };
             let is_new = goals.iter().all(|goal| goal.property != property || goal.metric.is_some());
-            let is_sought = is_new && (stake == Stake::Guaranteed || OF_CLIENTS.contains(&property));
-            goals.extend(is_sought.then_some(Goal { property, metric: None, stake }));
+            let is_sought = is_new && (assertion == Assertion::Guaranteed || OF_CLIENTS.contains(&property));
+            goals.extend(is_sought.then_some(Goal { property, metric: None, assertion }));
         }
         (goals, handlings)
     }
@@ -105,7 +105,7 @@ impl Goal {
         };
         let forbids = bounds.iter().any(means_zero) && bounds.iter().all(|it| means_zero(it) || allows_zero(it));
         let property = ruled_out_by(&query.metric).filter(|_| forbids && query.narrow == Narrow::default())?;
-        Some(Goal { property, metric: Some(query.clone()), stake: Stake::Named })
+        Some(Goal { property, metric: Some(query.clone()), assertion: Assertion::Named })
     }
 
     /// The name of the property or of the metric.
@@ -115,21 +115,21 @@ impl Goal {
 
     /// Whether a violation fails the check.
     pub const fn is_asserted(&self) -> bool {
-        matches!(self.stake, Stake::Guaranteed | Stake::Named)
+        matches!(self.assertion, Assertion::Guaranteed | Assertion::Named)
     }
 
     pub const fn must_break(&self) -> bool {
-        matches!(self.stake, Stake::MustBreak)
+        matches!(self.assertion, Assertion::MustBreak)
     }
 
     /// Whether the scenario has an expectation of its own about it.
     pub const fn is_named(&self) -> bool {
-        matches!(self.stake, Stake::Named | Stake::MustBreak)
+        matches!(self.assertion, Assertion::Named | Assertion::MustBreak)
     }
 
     /// Whether it is worth a line also if no story violates it.
     pub fn is_of_interest(&self) -> bool {
-        self.stake != Stake::Guaranteed || OF_CLIENTS.contains(&self.property)
+        self.assertion != Assertion::Guaranteed || OF_CLIENTS.contains(&self.property)
     }
 
     /// Whether only a read can violate it.
@@ -157,7 +157,8 @@ impl Goal {
             _ => None,
         };
         let Some(query) = &self.metric else {
-            return example.filter(|_| self.stake != Stake::Guaranteed || !run.late_write().excuses(self.property));
+            return example
+                .filter(|_| self.assertion != Assertion::Guaranteed || !run.late_write().excuses(self.property));
         };
         let count = run.value(query)?.number().filter(|count| *count > 0.0)?;
         Some(example.unwrap_or_else(|| format!("{query} is {count}")))

@@ -4,23 +4,23 @@
 //! A story is a script of a few operations on one key. It is an ordinary scenario, with the protocol and the judge of
 //! any run.
 
-mod cast;
+mod clients;
 mod faults;
 mod goals;
-mod moves;
-mod plots;
 mod probe;
+mod schedules;
+mod scope;
 mod script;
 mod search;
-mod stage;
 mod state;
 mod story;
+mod successors;
 #[cfg(test)]
 mod tests;
 
 pub(crate) use goals::Goal;
-pub(crate) use plots::Next;
+pub(crate) use schedules::Next;
+pub(crate) use scope::Scope;
 pub(crate) use script::KEY;
 pub(crate) use search::{Answer, Limits, Search, Searched};
-pub(crate) use stage::Stage;
-pub(crate) use story::{Act, Outage, Story, Twist};
+pub(crate) use story::{Choice, Outage, Phase, Story};

@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::stage::Part;
-use super::story::Twist;
+use super::scope::Part;
+use super::story::Choice;
 use crate::cluster::inspector::Inspector;
 use crate::cluster::observation::{Header, Interest, Observation, Observer};
 use crate::kernel::ids::{KeyId, NodeId, OpId};
@@ -34,7 +34,7 @@ pub(super) struct NodeState {
 
 #[derive(Clone, Default, Debug)]
 pub(super) struct Observed {
-    /// When the last act was over; `None` if that never was.
+    /// When the last phase was over; `None` if that never was.
     pub at: Option<Span>,
     /// In the order of the parts.
     pub nodes: Vec<NodeState>,
@@ -55,12 +55,12 @@ pub(super) struct Observed {
 
 impl Observed {
     /// Whether the last operation has waited for one of its late messages, whose lateness has then changed nothing.
-    pub fn has_waited_for(&self, twists: &[Twist]) -> bool {
-        twists.iter().any(|twist| match *twist {
-            Twist::Late(Leg::WriteRequest, node) => {
+    pub fn has_waited_for(&self, choices: &[Choice]) -> bool {
+        choices.iter().any(|choice| match *choice {
+            Choice::Late(Leg::WriteRequest, node) => {
                 self.counted.contains(&(Leg::WriteAck, node)) && !self.was_under_way
             }
-            Twist::Late(Leg::ReadResponse, node) => self.counted.contains(&(Leg::ReadResponse, node)),
+            Choice::Late(Leg::ReadResponse, node) => self.counted.contains(&(Leg::ReadResponse, node)),
             _ => false,
         })
     }

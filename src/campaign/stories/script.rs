@@ -2,11 +2,11 @@
 
 use std::sync::Arc;
 
-use super::cast::{Cast, Role};
+use super::clients::{Clients, Role};
 use super::goals::Goal;
-use super::plots::{Client, Cue, Next};
-use super::stage::Stage;
-use super::story::{Act, Outage, Story, Twist};
+use super::schedules::{Next, Operation, Session};
+use super::scope::Scope;
+use super::story::{Choice, Outage, Phase, Story};
 use crate::check::assumptions::Guarantee;
 use crate::cluster::config::{LegFate, RunConfig};
 use crate::kernel::ids::NodeId;
@@ -24,7 +24,7 @@ use crate::workload::OpKind;
 
 pub(crate) const KEY: &str = "K";
 
-/// A key with the same owners, for the operations that are no part of the plot.
+/// A key with the same owners, for the operations that are no part of the schedule.
 const OTHER_KEY: &str = "other";
 
 /// A join is complete this long after its data may move.
@@ -36,7 +36,7 @@ const UNKNOWN_TIME: Span = Span::from_secs(120);
 /// How a story ends.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Ending {
-    /// It is inspected after its last act, and ends soon.
+    /// It is inspected after its last phase, and ends soon.
     Open,
     /// All faults have healed by this time, and the cluster comes to rest.
     Settled(Span),
@@ -46,26 +46,26 @@ pub(super) enum Ending {
 }
 
 struct Writer<'a> {
-    stage: &'a Stage,
+    scope: &'a Scope,
     story: &'a Story,
-    cast: &'a Cast,
+    cast: &'a Clients,
     steps: Vec<Step>,
 }
 
-impl Stage {
-    /// The time of the first act.
+impl Scope {
+    /// The time of the first phase.
     pub(super) fn start(&self) -> Span {
         self.pace.pause * 10
     }
 
     pub(super) fn spec_of(&self, story: &Story, ending: Ending) -> Spec {
-        let mut writer = Writer { stage: self, story, cast: &self.casts[story.cast], steps: Vec::new() };
+        let mut writer = Writer { scope: self, story, cast: &self.casts[story.cast], steps: Vec::new() };
         if let Ending::WithControl(_) = ending {
             writer.control();
         }
         let mut last = None;
-        for (number, act) in story.acts.iter().enumerate() {
-            last = Some(match act.operation {
+        for (number, phase) in story.phases.iter().enumerate() {
+            last = Some(match phase.operation {
                 Some(operation) => writer.operation(number, operation),
                 None => (writer.gap(number), None),
             });
@@ -89,10 +89,11 @@ impl Stage {
     /// read overlap it, and the story would pass whether or not the cluster is mended.
     pub(super) fn in_sequence(&self, story: &Story, spec: &Spec) -> Spec {
         let (mut spec, mut operations) = (spec.clone(), Vec::new());
-        let pairs = story.acts.windows(2).filter_map(|pair| Some((pair[0].operation?.0, &pair[0].twists, pair[1].at)));
-        for (number, (cue, twists, gap_at)) in pairs.enumerate() {
+        let pairs =
+            story.phases.windows(2).filter_map(|pair| Some((pair[0].operation?.0, &pair[0].choices, pair[1].at)));
+        for (number, (cue, choices, gap_at)) in pairs.enumerate() {
             let name = Name(format!("op-{}", number + 1));
-            operations.extend((cue.next == Next::AfterIt).then(|| (name, gap_at, self.rest_after(twists))));
+            operations.extend((cue.next == Next::AfterIt).then(|| (name, gap_at, self.rest_after(choices))));
         }
         for step in &mut spec.script {
             let Some((name, gap_at, rest)) = operations.iter().rfind(|(_, gap_at, _)| step.at >= Some(*gap_at)) else {
@@ -104,9 +105,9 @@ impl Stage {
         spec
     }
 
-    /// How long after its end an operation with these twists has no more answers under way.
-    fn rest_after(&self, twists: &[Twist]) -> Span {
-        let has_slow_answer = twists.iter().any(|twist| matches!(twist, Twist::Late(Leg::ReadResponse, _)));
+    /// How long after its end an operation with these choices has no more answers under way.
+    fn rest_after(&self, choices: &[Choice]) -> Span {
+        let has_slow_answer = choices.iter().any(|choice| matches!(choice, Choice::Late(Leg::ReadResponse, _)));
         self.pace.pause + if has_slow_answer { self.pace.slow } else { Span::ZERO }
     }
 
@@ -130,17 +131,17 @@ impl Stage {
 
     /// How much time passes in a gap, if it has a wait.
     pub(crate) fn wait_in(&self, story: &Story, gap: usize) -> Option<Span> {
-        let twists = &story.acts[gap].twists;
-        let given = twists.iter().find_map(|it| if let Twist::Wait(time) = it { Some(*time) } else { None })?;
+        let choices = &story.phases[gap].choices;
+        let given = choices.iter().find_map(|it| if let Choice::Wait(time) = it { Some(*time) } else { None })?;
         if given.is_some() {
             return given;
         }
-        let so_far = || story.acts[..=gap].iter();
-        let has_join = so_far().flat_map(|act| &act.twists).any(|twist| matches!(twist, Twist::Join(_)));
-        let has_delete = so_far().any(|act| act.operation.is_some_and(|(cue, _)| cue.kind == OpKind::Delete));
+        let so_far = || story.phases[..=gap].iter();
+        let has_join = so_far().flat_map(|phase| &phase.choices).any(|choice| matches!(choice, Choice::Join(_)));
+        let has_delete = so_far().any(|phase| phase.operation.is_some_and(|(cue, _)| cue.kind == OpKind::Delete));
         let of_join = has_join.then(|| self.spec.cluster.transfer.wait + JOIN_TIME);
         let of_tombstones = self.tombstone_life().filter(|_| has_delete).map(|life| life * 2 + self.pace.patience());
-        let of_hints = self.hint_life().filter(|_| twists.iter().any(|twist| matches!(twist, Twist::StaysOut(_))));
+        let of_hints = self.hint_life().filter(|_| choices.iter().any(|choice| matches!(choice, Choice::StaysOut(_))));
         Some([of_join, of_tombstones, of_hints].into_iter().flatten().fold(self.pace.patience(), Span::max))
     }
 
@@ -169,7 +170,7 @@ fn inspection(time: Span, after: Option<Name>) -> Step {
 
 impl Writer<'_> {
     fn name(&self, node: NodeId) -> Name {
-        Name(self.stage.name(node).into())
+        Name(self.scope.name(node).into())
     }
 
     fn selector(&self, nodes: impl IntoIterator<Item = NodeId>) -> Selector {
@@ -183,20 +184,26 @@ impl Writer<'_> {
     }
 
     fn control(&mut self) {
-        let operations = self.story.acts.iter().filter_map(|act| act.operation);
+        let operations = self.story.phases.iter().filter_map(|phase| phase.operation);
         for (number, (cue, via)) in operations.enumerate() {
             let step =
-                self.request(self.stage.pace.pause * (3 * number as u64), (cue, via), (OTHER_KEY, number + 1), &[]);
+                self.request(self.scope.pace.pause * (3 * number as u64), (cue, via), (OTHER_KEY, number + 1), &[]);
             self.steps.push(Step { name: Some(Name(format!("control-{}", number + 1))), ..step });
         }
     }
 
-    fn request(&self, at: Span, (cue, via): (Cue, NodeId), (key, number): (&str, usize), twists: &[Twist]) -> Step {
-        let Role { group, .. } = if cue.client == Client::Cleo { self.cast.reader() } else { &self.cast.writer };
+    fn request(
+        &self,
+        at: Span,
+        (cue, via): (Operation, NodeId),
+        (key, number): (&str, usize),
+        choices: &[Choice],
+    ) -> Step {
+        let Role { group, .. } = if cue.client == Session::Cleo { self.cast.reader() } else { &self.cast.writer };
         let &ClientGroup { n, r, w, read_level, write_level, quorum, .. } = group;
         let timeout =
             Some(group.timeout.0.unwrap_or(UNKNOWN_TIME)).filter(|it| *it != TIMEOUT).map(|it| OrNever(Some(it)));
-        let (key, via, legs, reaches) = (key.to_string(), Some(self.name(via)), self.legs(twists), None);
+        let (key, via, legs, reaches) = (key.to_string(), Some(self.name(via)), self.legs(choices), None);
         let (context, value) =
             (PutContext::Rule(group.context_of_writes().unwrap_or(group.context)), self.value(number));
         let merge = match group.data {
@@ -217,14 +224,14 @@ impl Writer<'_> {
         Step { client: Some(Name(cue.client.name().into())), ..Step::at(at, action) }
     }
 
-    fn legs(&self, twists: &[Twist]) -> Option<Legs> {
-        let pace = self.stage.pace;
+    fn legs(&self, choices: &[Choice]) -> Option<Legs> {
+        let pace = self.scope.pace;
         let mut legs: Vec<(String, LegFates)> = Vec::new();
-        for twist in twists {
-            let (leg, node, fate) = match *twist {
-                Twist::Late(leg @ Leg::ReadResponse, node) => (leg, node, LegFate::Takes(pace.slow)),
-                Twist::Late(leg, node) => (leg, node, LegFate::Takes(pace.late)),
-                Twist::Lost(leg, node) => (leg, node, LegFate::Lost),
+        for choice in choices {
+            let (leg, node, fate) = match *choice {
+                Choice::Late(leg @ Leg::ReadResponse, node) => (leg, node, LegFate::Takes(pace.slow)),
+                Choice::Late(leg, node) => (leg, node, LegFate::Takes(pace.late)),
+                Choice::Lost(leg, node) => (leg, node, LegFate::Lost),
                 _ => continue,
             };
             match legs.iter_mut().find(|(name, _)| name == leg.name()) {
@@ -236,18 +243,18 @@ impl Writer<'_> {
     }
 
     /// Writes an operation with its faults. Returns when it is inspected: at a time, or that long after a step.
-    fn operation(&mut self, number: usize, (cue, via): (Cue, NodeId)) -> (Span, Option<Name>) {
-        let (Act { at, twists, .. }, pace) = (&self.story.acts[number], self.stage.pace);
-        let is_noticed = |twist: &&Twist| matches!(twist, Twist::Out { is_noticed: true, .. });
-        let wait = twists.iter().find(is_noticed).and_then(|_| self.stage.time_to_notice());
-        twists.iter().filter(is_noticed).for_each(|twist| self.fault(*at, number, *twist));
+    fn operation(&mut self, number: usize, (cue, via): (Operation, NodeId)) -> (Span, Option<Name>) {
+        let (Phase { at, choices, .. }, pace) = (&self.story.phases[number], self.scope.pace);
+        let is_noticed = |choice: &&Choice| matches!(choice, Choice::Out { is_noticed: true, .. });
+        let wait = choices.iter().find(is_noticed).and_then(|_| self.scope.time_to_notice());
+        choices.iter().filter(is_noticed).for_each(|choice| self.fault(*at, number, *choice));
         wait.into_iter().for_each(|_| self.unanswered_requests(*at, via));
         let at = *at + wait.unwrap_or_default();
-        twists.iter().filter(|twist| !is_noticed(twist)).for_each(|twist| self.fault(at, number, *twist));
-        let count = self.story.acts[..=number].iter().filter(|act| act.operation.is_some()).count();
+        choices.iter().filter(|choice| !is_noticed(choice)).for_each(|choice| self.fault(at, number, *choice));
+        let count = self.story.phases[..=number].iter().filter(|phase| phase.operation.is_some()).count();
         let name = Name(format!("op-{count}"));
-        self.steps.push(Step { name: Some(name.clone()), ..self.request(at, (cue, via), (KEY, count), twists) });
-        let rest = self.stage.rest_after(twists);
+        self.steps.push(Step { name: Some(name.clone()), ..self.request(at, (cue, via), (KEY, count), choices) });
+        let rest = self.scope.rest_after(choices);
         match cue.next {
             Next::AfterIt => (rest, Some(name)),
             Next::WhileUnderWay => (at + rest + pace.pause, None),
@@ -257,11 +264,11 @@ impl Writer<'_> {
 
     /// A detector without heartbeats notices an outage only by requests that get no answer.
     fn unanswered_requests(&mut self, at: Span, via: NodeId) {
-        let (Detector::Local { failures, .. } | Detector::Gossiped { failures, .. }) = self.stage.spec.cluster.detector
+        let (Detector::Local { failures, .. } | Detector::Gossiped { failures, .. }) = self.scope.spec.cluster.detector
         else {
             return;
         };
-        let (key, via, r) = (OTHER_KEY.into(), Some(self.name(via)), Some(self.stage.owners().count() as u32));
+        let (key, via, r) = (OTHER_KEY.into(), Some(self.name(via)), Some(self.scope.owners().count() as u32));
         let get =
             Get { key, via, r, read_level: None, n: None, quorum: None, timeout: None, reaches: None, legs: None };
         let step = Step { client: Some(Name("eve".into())), ..Step::at(at, Action::Get(get)) };
@@ -270,42 +277,42 @@ impl Writer<'_> {
 
     /// Writes a gap: a join, then the wait, then the other faults. Returns its end.
     fn gap(&mut self, number: usize) -> Span {
-        let (Act { at, twists, .. }, stage) = (&self.story.acts[number], self.stage);
-        let is_join = |twist: &&Twist| matches!(twist, Twist::Join(_));
-        twists.iter().filter(is_join).for_each(|twist| self.fault(*at, number, *twist));
-        let wait = stage.wait_in(self.story, number);
+        let (Phase { at, choices, .. }, scope) = (&self.story.phases[number], self.scope);
+        let is_join = |choice: &&Choice| matches!(choice, Choice::Join(_));
+        choices.iter().filter(is_join).for_each(|choice| self.fault(*at, number, *choice));
+        let wait = scope.wait_in(self.story, number);
         // An outage ends as the gap begins, and its node may crash again.
-        let at = *at + wait.unwrap_or_default() + stage.pace.pause;
-        twists.iter().filter(|twist| !is_join(twist)).for_each(|twist| self.fault(at, number, *twist));
-        at + stage.pace.pause * if twists.iter().any(|twist| twist.is_fault()) { 2 } else { 0 }
+        let at = *at + wait.unwrap_or_default() + scope.pace.pause;
+        choices.iter().filter(|choice| !is_join(choice)).for_each(|choice| self.fault(at, number, *choice));
+        at + scope.pace.pause * if choices.iter().any(|choice| choice.is_fault()) { 2 } else { 0 }
     }
 
-    fn fault(&mut self, at: Span, act: usize, twist: Twist) {
-        let (stage, nodes) = (self.stage, self.selector(twist.node()));
+    fn fault(&mut self, at: Span, phase: usize, choice: Choice) {
+        let (scope, nodes) = (self.scope, self.selector(choice.node()));
         let crash = |nodes, disk| Action::Crash(Crash { nodes, disk, announced: false, silent: false });
-        let (action, lasts) = match twist {
-            Twist::Out { node, how, .. } => {
-                let others = (0..stage.names.nodes.len() as u32).map(NodeId).filter(|other| *other != node);
+        let (action, lasts) = match choice {
+            Choice::Out { node, how, .. } => {
+                let others = (0..scope.names.nodes.len() as u32).map(NodeId).filter(|other| *other != node);
                 let action = match how {
-                    Outage::Down if stage.faults.may_hit(FaultKind::Crash, node) => crash(nodes, DiskFate::Kept),
+                    Outage::Down if scope.faults.may_hit(FaultKind::Crash, node) => crash(nodes, DiskFate::Kept),
                     Outage::Down => crash(nodes, DiskFate::TailLost),
                     Outage::CutOff => {
                         Action::Cut(Cut { between: Some(vec![nodes, self.selector(others)]), from: None, to: None })
                     }
                     Outage::Paused => Action::Pause(NodesOnly { nodes }),
                 };
-                (action, self.story.end_of_outage(act, node).map(|gap| Span(gap.at.0 - at.0)))
+                (action, self.story.end_of_outage(phase, node).map(|gap| Span(gap.at.0 - at.0)))
             }
-            Twist::Skew(node) => {
+            Choice::Skew(node) => {
                 let client =
-                    self.story.acts[act].operation.map(|(cue, _)| Select::Client(Name(cue.client.name().into())));
+                    self.story.phases[phase].operation.map(|(cue, _)| Select::Client(Name(cue.client.name().into())));
                 let nodes = if node.is_some() { nodes } else { Selector(Vec::from_iter(client)) };
-                (Action::Skew(Skew { nodes, by: SignedSpan(stage.pace.skew().0 as i64) }), None)
+                (Action::Skew(Skew { nodes, by: SignedSpan(scope.pace.skew().0 as i64) }), None)
             }
-            Twist::Crash(_, disk) => (crash(nodes, disk), Some(stage.pace.pause)),
-            Twist::Wipe(_) => (Action::Wipe(Wipe { nodes, keys: None, fraction: None }), None),
-            Twist::Join(node) => (Action::Join(Admin { node: self.name(node), via: None }), None),
-            Twist::Late(..) | Twist::Lost(..) | Twist::StaysOut(_) | Twist::Wait(_) => return,
+            Choice::Crash(_, disk) => (crash(nodes, disk), Some(scope.pace.pause)),
+            Choice::Wipe(_) => (Action::Wipe(Wipe { nodes, keys: None, fraction: None }), None),
+            Choice::Join(node) => (Action::Join(Admin { node: self.name(node), via: None }), None),
+            Choice::Late(..) | Choice::Lost(..) | Choice::StaysOut(_) | Choice::Wait(_) => return,
         };
         self.steps.push(Step { for_: lasts, ..Step::at(at, action) });
     }

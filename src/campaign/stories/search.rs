@@ -1,4 +1,4 @@
-//! Runs the stories of a stage in the order of their number of faults, until each goal is violated or all are tried.
+//! Runs the stories of a scope in the order of their number of faults, until each goal is violated or all are tried.
 //!
 //! Stories run in batches of a fixed size and are taken up in order, so the result does not depend on the threads.
 
@@ -6,13 +6,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::goals::Goal;
-use super::moves::Moves;
-use super::plots::{Cue, Next, Plot, plots};
 use super::probe::{Observed, Probe};
+use super::schedules::{Next, Operation, Schedule, schedules};
+use super::scope::Scope;
 use super::script::{Ending, KEY};
-use super::stage::Stage;
 use super::state::Row;
-use super::story::{Act, Story, Twist};
+use super::story::{Choice, Phase, Story};
+use super::successors::Successors;
 use crate::campaign::runs::facts::{Fact, Facts};
 use crate::campaign::runs::result::{Checks, RunResult};
 use crate::campaign::runs::simulate::simulate_observed;
@@ -48,7 +48,7 @@ pub(crate) enum Answer {
 
 /// The result of a search.
 pub(crate) struct Searched {
-    /// In the order of the stage's goals.
+    /// In the order of the scope's goals.
     pub answers: Vec<Answer>,
     pub stories: u64,
     pub digest: u128,
@@ -57,7 +57,7 @@ pub(crate) struct Searched {
 /// A story that waits for its run.
 pub(crate) struct Job {
     story: Story,
-    /// The state of the nodes before its last act.
+    /// The state of the nodes before its last phase.
     before: Arc<Vec<Row>>,
     /// When it was over, if it has run before and now runs until the cluster has come to rest.
     ended_at: Option<Span>,
@@ -79,36 +79,38 @@ pub(crate) type Runner<'a> = dyn Fn(
     + 'a;
 
 pub(crate) struct Search<'a> {
-    stage: &'a Stage,
+    scope: &'a Scope,
     limits: Limits,
     pub(super) prunes: bool,
     /// By goal and by cast.
-    plots: Vec<Vec<Vec<Plot>>>,
+    schedules: Vec<Vec<Vec<Schedule>>>,
     /// What a short run is asked, and one that comes to rest.
     checks: [Arc<Checks>; 2],
     answers: Vec<Option<Answer>>,
-    /// By faults, acts and twists, so that the simplest story is found first.
+    /// By faults, phases and choices, so that the simplest story is found first.
     queue: BTreeMap<(u32, usize, usize, u64), Job>,
     queued: u64,
-    /// The states from which further twists were tried, and those from which the next act was.
+    /// The states from which further choices were tried, and those from which the next phase was.
     known: [BTreeSet<u128>; 2],
     opportunities: Opportunities,
 }
 
 impl<'a> Search<'a> {
-    pub fn new(stage: &'a Stage, limits: Limits) -> Search<'a> {
+    pub fn new(scope: &'a Scope, limits: Limits) -> Search<'a> {
         let of_goal =
-            |goal: &Goal| stage.casts.iter().map(|cast| plots(goal.property, cast, stage.hides_writes)).collect();
-        let plots: Vec<Vec<Vec<Plot>>> = stage.goals.iter().map(of_goal).collect();
-        let answers = stage.goals.iter().zip(&plots).map(|(goal, plots)| match () {
-            () if plots.iter().all(Vec::is_empty) => Some(Answer::NotTested("the clients have no operations for it")),
-            () if stage.unsettled.contains(&goal.property) => {
+            |goal: &Goal| scope.casts.iter().map(|cast| schedules(goal.property, cast, scope.hides_writes)).collect();
+        let schedules: Vec<Vec<Vec<Schedule>>> = scope.goals.iter().map(of_goal).collect();
+        let answers = scope.goals.iter().zip(&schedules).map(|(goal, schedules)| match () {
+            () if schedules.iter().all(Vec::is_empty) => {
+                Some(Answer::NotTested("the clients have no operations for it"))
+            }
+            () if scope.unsettled.contains(&goal.property) => {
                 Some(Answer::NotTested("repairs take too long; raise `settle`"))
             }
             () => None,
         });
         let checks = [false, true].map(|rests| {
-            let goals = || stage.goals.iter().filter(|goal| rests || !goal.needs_rest());
+            let goals = || scope.goals.iter().filter(|goal| rests || !goal.needs_rest());
             Arc::new(Checks {
                 properties: goals().map(|goal| goal.property).collect(),
                 queries: goals().filter_map(|goal| goal.metric.clone()).collect(),
@@ -119,14 +121,14 @@ impl<'a> Search<'a> {
         });
         let (answers, queue, known, opportunities) =
             (answers.collect(), BTreeMap::new(), Default::default(), Default::default());
-        Search { stage, limits, prunes: true, plots, checks, answers, queue, queued: 0, known, opportunities }
+        Search { scope, limits, prunes: true, schedules, checks, answers, queue, queued: 0, known, opportunities }
     }
 
     /// Returns `None` if the runner has ended the search.
     pub fn run(mut self, runner: &Runner<'_>) -> Option<Result<Searched, InputError>> {
-        for cast in 0..self.stage.casts.len() {
-            let acts = vec![Act { at: self.stage.start(), operation: None, twists: Vec::new() }];
-            self.push(Story { cast, acts }, &Arc::new(vec![Row::new(); self.stage.parts.len()]), None);
+        for cast in 0..self.scope.casts.len() {
+            let phases = vec![Phase { at: self.scope.start(), operation: None, choices: Vec::new() }];
+            self.push(Story { cast, phases }, &Arc::new(vec![Row::new(); self.scope.parts.len()]), None);
         }
         let (mut stories, mut hasher) = (0, xxhash_rust::xxh3::Xxh3Default::new());
         let mut tried = Some(self.limits.faults);
@@ -146,7 +148,7 @@ impl<'a> Search<'a> {
                 self.take_up(job, played);
             }
         }
-        let answers = self.answers.into_iter().zip(&self.stage.goals).map(|(answer, goal)| {
+        let answers = self.answers.into_iter().zip(&self.scope.goals).map(|(answer, goal)| {
             let untested = self.opportunities.untested(goal.property).filter(|_| tried.is_some());
             answer.unwrap_or(untested.map_or(Answer::Survived(tried), |untested| Answer::NotTested(untested.because)))
         });
@@ -163,7 +165,7 @@ impl<'a> Search<'a> {
             }
             let job = entry.remove();
             let (is_gap, is_second_run) = (job.story.last().operation.is_none(), job.ended_at.is_some());
-            let is_wanted = |(goal, next): (&Goal, Option<Cue>)| match is_second_run {
+            let is_wanted = |(goal, next): (&Goal, Option<Operation>)| match is_second_run {
                 true => goal.needs_rest(),
                 false => !is_gap || next.is_some() || !goal.is_of_reads(),
             };
@@ -174,35 +176,38 @@ impl<'a> Search<'a> {
         batch
     }
 
-    /// Each plot that begins with a story's operations, as its open goal and its next operation.
-    fn sequels(&self, story: &Story) -> impl Iterator<Item = (&Goal, Option<Cue>)> {
-        let (cues, cast) = (story.cues(), story.cast);
-        let open = self.stage.goals.iter().zip(&self.plots).zip(&self.answers).filter(|(_, answer)| answer.is_none());
-        let plots = open.flat_map(move |((goal, plots), _)| plots[cast].iter().map(move |plot| (goal, plot)));
-        plots.filter_map(move |(goal, plot)| Some((goal, plot.strip_prefix(&cues[..])?.first().copied())))
+    /// Each schedule that begins with a story's operations, as its open goal and its next operation.
+    fn sequels(&self, story: &Story) -> impl Iterator<Item = (&Goal, Option<Operation>)> {
+        let (operations, cast) = (story.operations(), story.cast);
+        let open =
+            self.scope.goals.iter().zip(&self.schedules).zip(&self.answers).filter(|(_, answer)| answer.is_none());
+        let schedules =
+            open.flat_map(move |((goal, schedules), _)| schedules[cast].iter().map(move |schedule| (goal, schedule)));
+        schedules
+            .filter_map(move |(goal, schedule)| Some((goal, schedule.strip_prefix(&operations[..])?.first().copied())))
     }
 
     fn push(&mut self, story: Story, before: &Arc<Vec<Row>>, ended_at: Option<Span>) {
         self.queued += 1;
         if story.faults() <= self.limits.faults {
-            let place = (story.faults(), story.acts.len(), story.twists().count(), self.queued);
+            let place = (story.faults(), story.phases.len(), story.choices().count(), self.queued);
             self.queue.insert(place, Job { story, before: Arc::clone(before), ended_at });
         }
     }
 
     fn play(&self, job: &Job) -> Result<StoryRun, InputError> {
-        let stage = self.stage;
+        let scope = self.scope;
         let mut played = StoryRun {
             seen: Observed::default(),
             digest: 0,
             opportunities: Opportunities::default(),
             violations: Vec::new(),
         };
-        let open = || stage.goals.iter().enumerate().filter(|(at, _)| self.answers[*at].is_none());
+        let open = || scope.goals.iter().enumerate().filter(|(at, _)| self.answers[*at].is_none());
         let mut ended_at = job.ended_at;
         if ended_at.is_none() {
-            let config = stage.config_of(&stage.spec_of(&job.story, Ending::Open))?;
-            let mut probe = Probe::new(config.keys.id(KEY).expect("a story has its key"), &stage.parts);
+            let config = scope.config_of(&scope.spec_of(&job.story, Ending::Open))?;
+            let mut probe = Probe::new(config.keys.id(KEY).expect("a story has its key"), &scope.parts);
             let run = simulate_observed(&config, 0, &self.checks[0], false, vec![&mut probe]);
             // A short run may end while a coordinator still has a copy that it will turn into a hint.
             let is_suspect = open().any(|(_, goal)| goal.violation_in(&run).is_some());
@@ -210,21 +215,21 @@ impl<'a> Search<'a> {
             (ended_at, played.seen) = (probe.seen.at.filter(|_| is_suspect), probe.seen);
         }
         let Some(at) = ended_at.map(|at| self.rounded(at)) else { return Ok(played) };
-        let story = job.story.followed_by(Act { at, operation: None, twists: Vec::new() });
+        let story = job.story.followed_by(Phase { at, operation: None, choices: Vec::new() });
         let settled = |spec: Spec| -> Result<(Spec, RunResult), InputError> {
-            let run = simulate_observed(&stage.config_of(&spec)?, 0, &self.checks[1], false, Vec::new());
+            let run = simulate_observed(&scope.config_of(&spec)?, 0, &self.checks[1], false, Vec::new());
             Ok((spec, run))
         };
-        let plain = settled(stage.spec_of(&story, Ending::Settled(at)))?;
+        let plain = settled(scope.spec_of(&story, Ending::Settled(at)))?;
         played.digest ^= plain.1.end.digest;
         for (number, goal) in open().filter(|(_, goal)| goal.violation_in(&plain.1).is_some()) {
             let key_in = |run: &RunResult| run.end.violations.get(goal.property.name()).map(|site| site.keys.clone());
             let is_alike =
                 |(_, run): &(Spec, RunResult)| goal.violation_in(run).is_some() && key_in(run) == key_in(&plain.1);
-            let with_control = (story.faults() > 0).then(|| stage.spec_of(&story, Ending::WithControl(at)));
+            let with_control = (story.faults() > 0).then(|| scope.spec_of(&story, Ending::WithControl(at)));
             let with_control = with_control.and_then(|spec| settled(spec).ok()).filter(is_alike);
             let at_fixed_times = with_control.as_ref().unwrap_or(&plain);
-            let in_sequence = settled(stage.in_sequence(&story, &at_fixed_times.0)).ok().filter(is_alike);
+            let in_sequence = settled(scope.in_sequence(&story, &at_fixed_times.0)).ok().filter(is_alike);
             let (spec, run) = in_sequence.as_ref().unwrap_or(at_fixed_times);
             let (story, example) = (story.clone(), goal.violation_in(run).unwrap_or_default());
             played.violations.push((number, Answer::Violated { story, spec: Box::new(spec.clone()), example }));
@@ -233,7 +238,7 @@ impl<'a> Search<'a> {
     }
 
     fn rounded(&self, time: Span) -> Span {
-        let pause = self.stage.pace.pause;
+        let pause = self.scope.pace.pause;
         pause * time.0.div_ceil(pause.0)
     }
 
@@ -243,59 +248,59 @@ impl<'a> Search<'a> {
         self.opportunities = self.opportunities.union(opportunities);
         violations.into_iter().for_each(|(goal, answer)| _ = self.answers[goal].get_or_insert(answer));
         let Some(ended_at) = seen.at else { return };
-        let (stage, operation) = (self.stage, story.last().operation);
-        let mut next: Vec<Cue> = Vec::new();
+        let (scope, operation) = (self.scope, story.last().operation);
+        let mut next: Vec<Operation> = Vec::new();
         self.sequels(story)
             .filter_map(|(_, cue)| cue)
             .for_each(|cue| next.extend((!next.contains(&cue)).then_some(cue)));
         let is_last = next.is_empty() && self.sequels(story).all(|(goal, _)| goal.is_of_reads());
         // Further faults do not make a failed write succeed.
-        let is_in_vain = |(goal, next): (&Goal, Option<Cue>)| {
+        let is_in_vain = |(goal, next): (&Goal, Option<Operation>)| {
             goal.is_of_acknowledged_writes() && next.is_none_or(|it| it.kind == OpKind::Get)
         };
         let has_failed = operation.is_some_and(|(cue, _)| cue.next == Next::AfterIt) && seen.latest_write.is_none();
         let needs_acknowledgement = self.prunes && self.sequels(story).all(is_in_vain);
-        if needs_acknowledgement && has_failed || self.prunes && seen.has_waited_for(&story.last().twists) {
+        if needs_acknowledgement && has_failed || self.prunes && seen.has_waited_for(&story.last().choices) {
             return;
         }
         let is_last_read = is_last && operation.is_some_and(|(cue, _)| cue.kind == OpKind::Get);
-        let moves = Moves { stage, story, seen: &seen, prunes: self.prunes };
+        let moves = Successors { scope, story, seen: &seen, prunes: self.prunes };
         let (rows, mut within) =
-            (stage.rows(story, &seen), stage.rows_within(story, &seen, before, is_last_read && self.prunes));
+            (scope.rows(story, &seen), scope.rows_within(story, &seen, before, is_last_read && self.prunes));
         within.iter_mut().zip(&rows).filter(|_| !is_last_read).for_each(|(row, after)| row.extend(after));
         moves.shorter_waits().into_iter().for_each(|shorter| self.push(shorter, before, None));
-        if self.is_new(0, stage.key(story, &seen, &within, !is_last_read), story) {
+        if self.is_new(0, scope.key(story, &seen, &within, !is_last_read), story) {
             let has_later_write = next.iter().any(|cue| cue.kind != OpKind::Get);
-            let is_idle = |twist: &Twist| needs_acknowledgement && matches!(twist, Twist::Lost(Leg::WriteAck, _));
-            for twist in moves.twists(&within, is_last_read, has_later_write).into_iter().filter(|it| !is_idle(it)) {
-                self.push(story.with(twist), before, None);
+            let is_idle = |choice: &Choice| needs_acknowledgement && matches!(choice, Choice::Lost(Leg::WriteAck, _));
+            for choice in moves.choices(&within, is_last_read, has_later_write).into_iter().filter(|it| !is_idle(it)) {
+                self.push(story.with(choice), before, None);
             }
         }
-        if is_last || !self.is_new(1, stage.key(story, &seen, &rows, true), story) {
+        if is_last || !self.is_new(1, scope.key(story, &seen, &rows, true), story) {
             return;
         }
         let is_with_next = operation.is_some_and(|(cue, _)| cue.next == Next::WithIt);
         let (at, rows) = (if is_with_next { ended_at } else { self.rounded(ended_at) }, Arc::new(rows));
         if operation.is_some() && !is_with_next {
-            return self.push(story.followed_by(Act { at, operation: None, twists: Vec::new() }), &rows, None);
+            return self.push(story.followed_by(Phase { at, operation: None, choices: Vec::new() }), &rows, None);
         }
         next.retain(|cue| cue.kind == OpKind::Get || !seen.has_write_only_in_flight());
-        for act in next.into_iter().flat_map(|cue| moves.operations(at, cue, &rows)) {
-            self.push(story.followed_by(act), &rows, None);
+        for phase in next.into_iter().flat_map(|cue| moves.operations(at, cue, &rows)) {
+            self.push(story.followed_by(phase), &rows, None);
         }
         if !is_with_next && self.sequels(story).any(|(goal, _)| goal.needs_rest()) {
             self.push(story.clone(), before, Some(ended_at));
         }
     }
 
-    /// Whether no story has had this state before. Without pruning, only the order of twists makes no difference.
+    /// Whether no story has had this state before. Without pruning, only the order of choices makes no difference.
     fn is_new(&mut self, kind: usize, mut key: u128, story: &Story) -> bool {
         if !self.prunes {
-            let mut acts = story.acts.clone();
-            for act in &mut acts {
-                crate::kernel::sort::by_key(&mut act.twists, |twist| (twist.node(), twist.code()));
+            let mut phases = story.phases.clone();
+            for phase in &mut phases {
+                crate::kernel::sort::by_key(&mut phase.choices, |choice| (choice.node(), choice.code()));
             }
-            key = xxhash_rust::xxh3::xxh3_128(format!("{} {acts:?}", story.cast).as_bytes());
+            key = xxhash_rust::xxh3::xxh3_128(format!("{} {phases:?}", story.cast).as_bytes());
         }
         self.known[kind].insert(key)
     }

@@ -6,8 +6,8 @@
 use xxhash_rust::xxh3::xxh3_128;
 
 use super::probe::Observed;
-use super::stage::Stage;
-use super::story::{Story, Twist};
+use super::scope::Scope;
+use super::story::{Choice, Story};
 use crate::kernel::ids::NodeId;
 use crate::kernel::sort;
 use crate::network::Leg;
@@ -21,14 +21,14 @@ fn push_list(row: &mut Row, items: impl IntoIterator<Item = u64>) {
     row.push(u64::MAX);
 }
 
-impl Stage {
+impl Scope {
     /// The rows of the nodes after a story.
     pub(super) fn rows(&self, story: &Story, seen: &Observed) -> Vec<Row> {
         let outages = story.outages();
         // Who has coordinated a write, and who has lost data since, shows in clocks that are not exact.
         let minds_the_past = match &self.spec.cluster.versioning {
             Versioning::Dotted(dotted) => !dotted.new_id_after_wipe,
-            Versioning::LastWriteWins(_) => story.twists().any(|twist| matches!(twist, Twist::Skew(_))),
+            Versioning::LastWriteWins(_) => story.choices().any(|choice| matches!(choice, Choice::Skew(_))),
             Versioning::VectorClock(_) | Versioning::NewestSibling => true,
         };
         let cast = &self.casts[story.cast];
@@ -44,10 +44,11 @@ impl Stage {
             push_list(&mut row, state.hints.iter().map(|(_, write)| *write));
             let hints = seen.nodes.iter().flat_map(|other| &other.hints);
             push_list(&mut row, hints.filter(|(owner, _)| *owner == part.node).map(|(_, write)| *write));
-            for act in story.acts.iter().filter(|_| minds_the_past) {
+            for phase in story.phases.iter().filter(|_| minds_the_past) {
                 let loses_data =
-                    |it: &Twist| matches!(it, Twist::Crash(node, _) | Twist::Wipe(node) if *node == part.node);
-                let has_part = act.operation.map_or(act.twists.iter().any(loses_data), |(_, via)| via == part.node);
+                    |it: &Choice| matches!(it, Choice::Crash(node, _) | Choice::Wipe(node) if *node == part.node);
+                let has_part =
+                    phase.operation.map_or(phase.choices.iter().any(loses_data), |(_, via)| via == part.node);
                 row.push(u64::from(has_part));
             }
             row
@@ -55,17 +56,17 @@ impl Stage {
         rows.collect()
     }
 
-    /// The rows of the nodes within the last act: their state before it, their twists, and their part in its operation.
+    /// The rows of the nodes within the last phase: their state before it, their choices, and their part in its operation.
     /// With `is_rough`, all faults are alike, and only what they change counts.
     pub(super) fn rows_within(&self, story: &Story, seen: &Observed, before: &[Row], is_rough: bool) -> Vec<Row> {
-        let act = story.last();
+        let phase = story.last();
         let rows = self.parts.iter().zip(before).map(|(part, before)| {
-            let own = act.twists.iter().filter(|twist| twist.node() == Some(part.node));
+            let own = phase.choices.iter().filter(|choice| choice.node() == Some(part.node));
             let mut codes = Vec::from_iter(own.map(|it| if is_rough { u64::from(it.is_fault()) } else { it.code() }));
             sort::ascending(&mut codes);
             let mut row = before.clone();
             push_list(&mut row, codes);
-            if let Some((_, via)) = act.operation {
+            if let Some((_, via)) = phase.operation {
                 row.extend([via == part.node, seen.coordinator == Some(part.node)].map(u64::from));
                 row.extend(
                     [Leg::ReadRequest, Leg::WriteRequest]
@@ -80,14 +81,14 @@ impl Stage {
         rows.collect()
     }
 
-    /// A hash of the rows, of the operations so far, and of the twists that hit no single node.
+    /// A hash of the rows, of the operations so far, and of the choices that hit no single node.
     pub(super) fn key(&self, story: &Story, seen: &Observed, rows: &[Row], relations: bool) -> u128 {
-        let mut all = vec![story.cast as u64, story.acts.len() as u64];
-        for act in &story.acts {
-            let lasts = |twist: &&Twist| matches!(twist, Twist::Skew(_) | Twist::Join(_));
+        let mut all = vec![story.cast as u64, story.phases.len() as u64];
+        for phase in &story.phases {
+            let lasts = |choice: &&Choice| matches!(choice, Choice::Skew(_) | Choice::Join(_));
             push_list(
                 &mut all,
-                act.twists.iter().filter(lasts).map(|it| it.code()).chain(act.operation.map(|it| it.0.code())),
+                phase.choices.iter().filter(lasts).map(|it| it.code()).chain(phase.operation.map(|it| it.0.code())),
             );
         }
         push_list(&mut all, seen.history.iter().copied());

@@ -1,6 +1,6 @@
 //! A story as plain data: operations, the gaps between them, and what goes wrong in each.
 
-use super::plots::Cue;
+use super::schedules::Operation;
 use crate::kernel::ids::NodeId;
 use crate::kernel::time::Span;
 use crate::network::Leg;
@@ -16,7 +16,7 @@ pub(crate) enum Outage {
 
 /// A deviation from a smooth run. The node of a message is the replica's end.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Twist {
+pub(crate) enum Choice {
     Late(Leg, NodeId),
     Lost(Leg, NodeId),
     /// The node is out of reach during an operation, which may wait until the failure detector has noticed.
@@ -38,13 +38,13 @@ pub(crate) enum Twist {
     Wait(Option<Span>),
 }
 
-impl Twist {
+impl Choice {
     pub const fn is_fault(self) -> bool {
-        !matches!(self, Twist::Late(..) | Twist::StaysOut(_) | Twist::Wait(_))
+        !matches!(self, Choice::Late(..) | Choice::StaysOut(_) | Choice::Wait(_))
     }
 
     pub const fn node(self) -> Option<NodeId> {
-        use Twist::*;
+        use Choice::*;
         match self {
             Late(_, node) | Lost(_, node) | Out { node, .. } | StaysOut(node) => Some(node),
             Crash(node, _) | Wipe(node) | Join(node) => Some(node),
@@ -56,16 +56,16 @@ impl Twist {
     /// A number for what it does, whichever node it hits.
     pub(super) const fn code(self) -> u64 {
         let (kind, detail) = match self {
-            Twist::Late(leg, _) => (1, leg as u64),
-            Twist::Lost(leg, _) => (2, leg as u64),
-            Twist::Out { how, is_noticed, .. } => (3, 2 * how as u64 + is_noticed as u64),
-            Twist::Skew(_) => (4, 0),
-            Twist::StaysOut(_) => (5, 0),
-            Twist::Crash(_, disk) => (6, disk as u64),
-            Twist::Wipe(_) => (7, 0),
-            Twist::Join(_) => (8, 0),
-            Twist::Wait(None) => (9, 0),
-            Twist::Wait(Some(time)) => (9, time.0),
+            Choice::Late(leg, _) => (1, leg as u64),
+            Choice::Lost(leg, _) => (2, leg as u64),
+            Choice::Out { how, is_noticed, .. } => (3, 2 * how as u64 + is_noticed as u64),
+            Choice::Skew(_) => (4, 0),
+            Choice::StaysOut(_) => (5, 0),
+            Choice::Crash(_, disk) => (6, disk as u64),
+            Choice::Wipe(_) => (7, 0),
+            Choice::Join(_) => (8, 0),
+            Choice::Wait(None) => (9, 0),
+            Choice::Wait(Some(time)) => (9, time.0),
         };
         detail << 8 | kind
     }
@@ -73,64 +73,69 @@ impl Twist {
 
 /// An operation, or the gap before or after one.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct Act {
+pub(crate) struct Phase {
     pub at: Span,
     /// The operation and the node that its client contacts; `None` for a gap.
-    pub operation: Option<(Cue, NodeId)>,
-    pub twists: Vec<Twist>,
+    pub operation: Option<(Operation, NodeId)>,
+    pub choices: Vec<Choice>,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Story {
-    /// The index of its clients among the casts of the stage.
+    /// The index of its clients among the casts of the scope.
     pub cast: usize,
     /// At least one.
-    pub acts: Vec<Act>,
+    pub phases: Vec<Phase>,
 }
 
 impl Story {
-    pub fn last(&self) -> &Act {
-        self.acts.last().expect("a story begins with a gap")
+    pub fn last(&self) -> &Phase {
+        self.phases.last().expect("a story begins with a gap")
     }
 
-    pub fn twists(&self) -> impl Iterator<Item = Twist> {
-        self.acts.iter().flat_map(|act| act.twists.iter().copied())
+    pub fn choices(&self) -> impl Iterator<Item = Choice> {
+        self.phases.iter().flat_map(|phase| phase.choices.iter().copied())
     }
 
     pub fn faults(&self) -> u32 {
-        self.twists().filter(|twist| twist.is_fault()).count() as u32
+        self.choices().filter(|choice| choice.is_fault()).count() as u32
     }
 
     pub(super) fn has_join(&self) -> bool {
-        self.twists().any(|twist| matches!(twist, Twist::Join(_)))
+        self.choices().any(|choice| matches!(choice, Choice::Join(_)))
     }
 
-    pub fn cues(&self) -> Vec<Cue> {
-        self.acts.iter().filter_map(|act| Some(act.operation?.0)).collect()
+    pub fn operations(&self) -> Vec<Operation> {
+        self.phases.iter().filter_map(|phase| Some(phase.operation?.0)).collect()
     }
 
-    /// The story with one more twist in its last act.
-    pub(super) fn with(&self, twist: Twist) -> Story {
+    /// The story with one more choice in its last phase.
+    pub(super) fn with(&self, choice: Choice) -> Story {
         let mut story = self.clone();
-        story.acts.last_mut().into_iter().for_each(|act| act.twists.push(twist));
+        story.phases.last_mut().into_iter().for_each(|phase| phase.choices.push(choice));
         story
     }
 
-    pub(super) fn followed_by(&self, act: Act) -> Story {
-        Story { cast: self.cast, acts: [&self.acts[..], &[act]].concat() }
+    pub(super) fn followed_by(&self, phase: Phase) -> Story {
+        Story { cast: self.cast, phases: [&self.phases[..], &[phase]].concat() }
     }
 
-    /// The gap at whose start an outage ends that has begun in an act; `None` if it lasts to the end of the story.
-    pub fn end_of_outage(&self, act: usize, node: NodeId) -> Option<&Act> {
-        self.acts[act..].iter().find(|act| act.operation.is_none() && !act.twists.contains(&Twist::StaysOut(node)))
+    /// The gap at whose start an outage ends that has begun in an phase; `None` if it lasts to the end of the story.
+    pub fn end_of_outage(&self, phase: usize, node: NodeId) -> Option<&Phase> {
+        self.phases[phase..]
+            .iter()
+            .find(|phase| phase.operation.is_none() && !phase.choices.contains(&Choice::StaysOut(node)))
     }
 
     /// The outages that last to the end of the story.
     pub(super) fn outages(&self) -> Vec<(NodeId, Outage)> {
-        let of_acts =
-            self.acts.iter().enumerate().flat_map(|(at, act)| act.twists.iter().map(move |twist| (at, *twist)));
-        let open = of_acts.filter_map(|(at, twist)| match twist {
-            Twist::Out { node, how, .. } if self.end_of_outage(at, node).is_none() => Some((node, how)),
+        let of_acts = self
+            .phases
+            .iter()
+            .enumerate()
+            .flat_map(|(at, phase)| phase.choices.iter().map(move |choice| (at, *choice)));
+        let open = of_acts.filter_map(|(at, choice)| match choice {
+            Choice::Out { node, how, .. } if self.end_of_outage(at, node).is_none() => Some((node, how)),
             _ => None,
         });
         open.collect()

@@ -1,6 +1,6 @@
 //! Pruning must not change the fewest faults that violate a property.
 
-use super::{Answer, Limits, Search, Stage};
+use super::{Answer, Limits, Scope, Search};
 use crate::campaign::plan::Campaign;
 use crate::scenario::source::Memory;
 use crate::scenario::swarm::{Additions, Swarm};
@@ -11,8 +11,8 @@ fn fewest(file: &str, faults: u32, prunes: bool) -> (Vec<Option<u32>>, u64) {
     let swarm = Swarm::read(&source, &[], Additions::Chaos).unwrap();
     let campaign = Campaign::without_nines(swarm.loaded(1).unwrap(), None).unwrap();
     let (_, draft) = swarm.draft(1).unwrap().combinations().next().unwrap();
-    let stage = Stage::new(&campaign, &swarm, (&campaign.loaded.settings[0], draft), &source).unwrap();
-    let mut search = Search::new(&stage, Limits { faults, stories: u64::MAX });
+    let scope = Scope::new(&campaign, &swarm, (&campaign.loaded.settings[0], draft), &source).unwrap();
+    let mut search = Search::new(&scope, Limits { faults, stories: u64::MAX });
     search.prunes = prunes;
     let searched = search.run(&|jobs, play, _| Some(jobs.iter().map(play).collect())).unwrap().unwrap();
     let faults = searched.answers.iter().map(|answer| match answer {

@@ -100,9 +100,9 @@ impl WriteTracker<'_> {
             let before = write.fates[..at].iter().rfind(|(_, own, fate)| own == node && !fate.is_of_a_message());
             Some((self.operation(*by)?, matches!(before, Some((.., Fate::Stored | Fate::Hinted(_))))))
         });
-        let is_heir = |rival: &Operation| rival.began > write.began && self.replaces(rival, write);
-        let heir = rivals.clone().find(|(rival, was_held)| *was_held && is_heir(rival));
-        heir.or(rivals.clone().find(|(rival, _)| !is_heir(rival))).map(|(rival, _)| rival)
+        let is_successor = |rival: &Operation| rival.began > write.began && self.replaces(rival, write);
+        let successor = rivals.clone().find(|(rival, was_held)| *was_held && is_successor(rival));
+        successor.or(rivals.clone().find(|(rival, _)| !is_successor(rival))).map(|(rival, _)| rival)
     }
 
     /// The write that a read returns in the place of one that a replica has given it, or would have.

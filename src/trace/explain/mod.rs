@@ -106,14 +106,21 @@ impl WriteTracker<'_> {
     /// A read returns a write that another had replaced, since a second version was made of it.
     fn explain_return(&self, read: &Operation) -> Option<Explanation> {
         let mut repeated = self.writes().filter(|write| write.made.len() > 1 && read.returns(write));
-        let (write, heir) = repeated.find_map(|write| {
-            let is_heir = |heir: &&Operation| heir.began > write.began && self.replaces(heir, write);
-            let mut heirs = self.writes().filter(is_heir);
-            Some((write, heirs.find(|heir| heir.is_acknowledged_by(read.began) || read.returns(heir))?))
+        let (write, successor) = repeated.find_map(|write| {
+            let is_successor =
+                |successor: &&Operation| successor.began > write.began && self.replaces(successor, write);
+            let mut successors = self.writes().filter(is_successor);
+            Some((
+                write,
+                successors.find(|successor| successor.is_acknowledged_by(read.began) || read.returns(successor))?,
+            ))
         })?;
         let again = |(at, node): &(SimTime, NodeId)| (*at, format!("{} coordinates the write again", self.name(*node)));
         let mut events = Vec::from_iter([self.write_event(write)].into_iter().chain(write.made[1..].iter().map(again)));
-        events.push((heir.began, format!("{}; it replaces the first version of the write", self.write_event(heir).1)));
+        events.push((
+            successor.began,
+            format!("{}; it replaces the first version of the write", self.write_event(successor).1),
+        ));
         events.push((read.ended_at(), format!("{}, and returns the write again", self.clause(read))));
         let cause = "one write was coordinated twice after a timeout, and its second version brings the value back";
         Some(Explanation::new(events, cause.into()))

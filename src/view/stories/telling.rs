@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use crate::campaign::runs::result::Checks;
 use crate::campaign::runs::simulate::simulate_observed;
-use crate::campaign::stories::{Act, KEY, Next, Outage, Stage, Story, Twist};
+use crate::campaign::stories::{Choice, KEY, Next, Outage, Phase, Scope, Story};
 use crate::check::Property;
 use crate::measure::wording::{capitalized, length};
 use crate::network::Leg;
@@ -16,25 +16,27 @@ use crate::trace::verb;
 
 /// Runs a violating story once more. Returns what happens in it, and the cause of the violation if that is known.
 pub(super) fn told(
-    stage: &Stage,
+    scope: &Scope,
     story: &Story,
     spec: &Spec,
     property: Property,
 ) -> Result<(Vec<String>, Option<String>), InputError> {
-    let config = stage.config_of(spec)?;
+    let config = scope.config_of(spec)?;
     let mut tracker = WriteTracker::new(&config, config.keys.id(KEY));
     let checks = Arc::new(Checks { properties: [property].into(), omits_notices: true, ..Checks::default() });
     let run = simulate_observed(&config, 0, &checks, false, vec![&mut tracker]);
     let cause = run.end.violations.get(property.name()).and_then(|site| tracker.explain(property, site));
     let (mut operations, mut steps, mut meanwhile) = (tracker.told().into_iter(), Vec::new(), "");
-    for (number, act) in story.acts.iter().enumerate() {
-        let mut twists = act.twists.clone();
+    for (number, phase) in story.phases.iter().enumerate() {
+        let mut choices = phase.choices.clone();
         // As in the script, a join comes before the wait, and the wait before the other faults.
-        crate::kernel::sort::by_key(&mut twists, |it| (!matches!(it, Twist::Join(_)), !matches!(it, Twist::Wait(_))));
-        steps.extend(twists.iter().filter_map(|twist| sentence(stage, story, number, *twist)));
-        let Some((cue, _)) = act.operation else { continue };
+        crate::kernel::sort::by_key(&mut choices, |it| {
+            (!matches!(it, Choice::Join(_)), !matches!(it, Choice::Wait(_)))
+        });
+        steps.extend(choices.iter().filter_map(|choice| sentence(scope, story, number, *choice)));
+        let Some((cue, _)) = phase.operation else { continue };
         let after = if cue.next == Next::WhileUnderWay { ", but only after the following reads" } else { "" };
-        steps.push(format!("{meanwhile}{}{after}{}.", operations.next().unwrap_or_default(), late(stage, &twists)));
+        steps.push(format!("{meanwhile}{}{after}{}.", operations.next().unwrap_or_default(), late(scope, &choices)));
         meanwhile = if cue.next == Next::WithIt { "Meanwhile " } else { "" };
     }
     Ok((steps, cause.map(|explanation| explanation.cause)))
@@ -51,29 +53,29 @@ fn message(leg: Leg) -> &'static str {
     }
 }
 
-fn late(stage: &Stage, twists: &[Twist]) -> String {
+fn late(scope: &Scope, choices: &[Choice]) -> String {
     let of_leg = |leg: Leg| {
-        let late = twists.iter().filter(|twist| matches!(twist, Twist::Late(own, _) if *own == leg));
-        let nodes = Vec::from_iter(late.filter_map(|twist| Some(stage.name(twist.node()?).to_string())));
+        let late = choices.iter().filter(|choice| matches!(choice, Choice::Late(own, _) if *own == leg));
+        let nodes = Vec::from_iter(late.filter_map(|choice| Some(scope.name(choice.node()?).to_string())));
         (!nodes.is_empty()).then(|| format!("; the {} {} is late", message(leg), with_and(nodes)))
     };
     Leg::ALL.into_iter().filter_map(of_leg).collect()
 }
 
-fn sentence(stage: &Stage, story: &Story, act: usize, twist: Twist) -> Option<String> {
-    let name = twist.node().map_or("", |node| stage.name(node));
-    let cue = story.acts[act].operation.map(|(cue, _)| cue);
+fn sentence(scope: &Scope, story: &Story, phase: usize, choice: Choice) -> Option<String> {
+    let name = choice.node().map_or("", |node| scope.name(node));
+    let cue = story.phases[phase].operation.map(|(cue, _)| cue);
     let operation = cue.map_or("", |cue| verb(cue.kind));
-    Some(match twist {
-        Twist::Late(..) | Twist::StaysOut(_) => return None,
-        Twist::Lost(leg, _) => format!("During the following {operation}, the {} {name} is lost.", message(leg)),
-        Twist::Out { node, how, is_noticed } => {
-            let end = story.end_of_outage(act, node).map(|gap| gap.at);
-            let word = |it: &Act| match it.operation {
+    Some(match choice {
+        Choice::Late(..) | Choice::StaysOut(_) => return None,
+        Choice::Lost(leg, _) => format!("During the following {operation}, the {} {name} is lost.", message(leg)),
+        Choice::Out { node, how, is_noticed } => {
+            let end = story.end_of_outage(phase, node).map(|gap| gap.at);
+            let word = |it: &Phase| match it.operation {
                 Some((cue, _)) => Some(verb(cue.kind).to_string()),
-                None => it.twists.iter().any(|twist| matches!(twist, Twist::Wait(_))).then(|| "wait".into()),
+                None => it.choices.iter().any(|choice| matches!(choice, Choice::Wait(_))).then(|| "wait".into()),
             };
-            let during = story.acts[act..].iter().filter(|it| end.is_none_or(|end| it.at < end));
+            let during = story.phases[phase..].iter().filter(|it| end.is_none_or(|end| it.at < end));
             let during = with_and(during.filter_map(word).collect());
             let state = match how {
                 Outage::Down => "down",
@@ -83,17 +85,17 @@ fn sentence(stage: &Stage, story: &Story, act: usize, twist: Twist) -> Option<St
             let noticed = if is_noticed { ", which the failure detector has noticed" } else { "" };
             format!("{name} is {state} during the following {during}{noticed}.")
         }
-        Twist::Skew(node) => {
+        Choice::Skew(node) => {
             let whose = node.map_or(cue?.client.name(), |_| name);
-            format!("The clock of {whose} is {} ahead.", length(stage.pace.skew()))
+            format!("The clock of {whose} is {} ahead.", length(scope.pace.skew()))
         }
-        Twist::Crash(_, DiskFate::Kept) => format!("{name} crashes, and restarts with its disk."),
-        Twist::Crash(_, DiskFate::TailLost) => {
+        Choice::Crash(_, DiskFate::Kept) => format!("{name} crashes, and restarts with its disk."),
+        Choice::Crash(_, DiskFate::TailLost) => {
             format!("{name} loses power, and restarts without what it had not flushed.")
         }
-        Twist::Crash(_, DiskFate::Lost) => format!("{name} crashes, and restarts with an empty disk."),
-        Twist::Wipe(_) => format!("{name} loses its disk."),
-        Twist::Join(_) => format!("{name} begins to join the ring, in which it will own the key."),
-        Twist::Wait(_) => format!("{} pass.", capitalized(&length(stage.wait_in(story, act).unwrap_or_default()))),
+        Choice::Crash(_, DiskFate::Lost) => format!("{name} crashes, and restarts with an empty disk."),
+        Choice::Wipe(_) => format!("{name} loses its disk."),
+        Choice::Join(_) => format!("{name} begins to join the ring, in which it will own the key."),
+        Choice::Wait(_) => format!("{} pass.", capitalized(&length(scope.wait_in(story, phase).unwrap_or_default()))),
     })
 }

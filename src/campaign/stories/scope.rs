@@ -6,7 +6,7 @@
 use crate::campaign::verdicts::checklist::Handling;
 use std::sync::Arc;
 
-use super::cast::Cast;
+use super::clients::Clients;
 use super::faults::Faults;
 use super::goals::Goal;
 use crate::campaign::plan::Campaign;
@@ -94,7 +94,7 @@ pub(super) struct Part {
     pub class: u64,
 }
 
-pub(crate) struct Stage {
+pub(crate) struct Scope {
     /// The scenario without a script, as a file.
     pub(super) file: StoryFile,
     pub(crate) spec: Spec,
@@ -108,7 +108,7 @@ pub(crate) struct Stage {
     /// The owners of the key in the order of its preference list, then other nodes.
     pub(super) parts: Vec<Part>,
     pub(super) joiner: Option<NodeId>,
-    pub(super) casts: Vec<Cast>,
+    pub(super) casts: Vec<Clients>,
     pub(super) faults: Faults,
     /// Whether the clock or the timestamp of a write can make it replace one that it should not.
     pub(super) hides_writes: bool,
@@ -121,14 +121,14 @@ pub(crate) struct Stage {
     pub(crate) handlings: Vec<Handling>,
 }
 
-impl Stage {
+impl Scope {
     /// `draft` is the setting as a scenario of its own.
     pub fn new(
         campaign: &Campaign,
         swarm: &Swarm<'_>,
         (setting, draft): (&Setting, Draft<'_>),
         source: &dyn Source,
-    ) -> Result<Stage, InputError> {
+    ) -> Result<Scope, InputError> {
         let user = under_random_faults(&setting.spec, &draft, workload_of_a_base(source))?;
         let (names, pace) = (NameTable::of(&user), Pace::of(&user));
         let file = StoryFile::new(&draft, &user, pace.hop, pace.slow * 4);
@@ -149,15 +149,15 @@ impl Stage {
             Versioning::LastWriteWins(_) => MISORDERED.iter().any(|threat| threats.has(*threat)),
             Versioning::VectorClock(_) | Versioning::NewestSibling => true,
         };
-        let (casts, precomputed) = (Cast::all_of(&user, &names), Arc::new(Precomputed::of(&config)));
+        let (casts, precomputed) = (Clients::all_of(&user, &names), Arc::new(Precomputed::of(&config)));
         let (files, settle, parts) = (loaded.files, user.settle, Vec::new());
         #[rustfmt::skip]
-        let mut stage = Stage {
+        let mut scope = Scope {
             file, spec, files, precomputed, names, pace, settle, position, parts, joiner, casts, faults, goals, unsettled, handlings,
             hides_writes, inherits_clients: !workload_of_a_base(source).is_empty(),
         };
-        stage.parts = stage.parts_of(&owners, &others);
-        Ok(stage)
+        scope.parts = scope.parts_of(&owners, &others);
+        Ok(scope)
     }
 
     fn parts_of(&self, owners: &[NodeId], others: &[NodeId]) -> Vec<Part> {

@@ -14,7 +14,7 @@ pub(super) struct Role {
 
 /// Who writes the key of a story, and who reads it.
 #[derive(Clone, PartialEq, Debug)]
-pub(super) struct Cast {
+pub(super) struct Clients {
     pub writer: Role,
     /// `None` if the writers are the readers, so that a session can read its own writes.
     pub other_reader: Option<Role>,
@@ -83,9 +83,9 @@ fn contacts(group: &ClientGroup, region: Option<&String>, names: &NameTable) -> 
     if near.is_empty() { (0..names.nodes.len()).collect() } else { near }
 }
 
-impl Cast {
+impl Clients {
     /// Each role that writes, alone and with each other role that reads its keys.
-    pub fn all_of(spec: &Spec, names: &NameTable) -> Vec<Cast> {
+    pub fn all_of(spec: &Spec, names: &NameTable) -> Vec<Clients> {
         let first_session = |group: &ClientGroup| {
             spec.clients.iter().take_while(|other| other.name != group.name).map(|other| other.count).sum()
         };
@@ -96,7 +96,7 @@ impl Cast {
             for writer in roles.iter().filter(|role| role.group.writes()) {
                 let others = roles.iter().filter(|role| *role != writer && role.group.reads()).cloned().map(Some);
                 let readers = [None].into_iter().chain(others);
-                casts.extend(readers.map(|other_reader| Cast { writer: writer.clone(), other_reader, has_peers }));
+                casts.extend(readers.map(|other_reader| Clients { writer: writer.clone(), other_reader, has_peers }));
             }
         }
         casts

@@ -46,6 +46,19 @@ impl Scenario {
 
     /// Tries every small story, like [`check_exhaustively`](Scenario::check_exhaustively), with options.
     pub fn check_exhaustively_with(&self, options: &ExhaustiveOptions) -> Result<ExhaustiveCheck, Error> {
+        let check = self.check_exhaustively_until_stopped(options)?;
+        if check.report.is_interrupted {
+            self.host.say(check.text().trim_end());
+            return Err(Error::interrupted());
+        }
+        Ok(check)
+    }
+
+    /// If the host stops it, the result has the numbers of faults and the settings that were finished.
+    pub(crate) fn check_exhaustively_until_stopped(
+        &self,
+        options: &ExhaustiveOptions,
+    ) -> Result<ExhaustiveCheck, Error> {
         self.refuse_a_choice()?;
         let swarm = Swarm::read(self.sharing_source(), &self.set, Additions::Chaos)?;
         if swarm.is_built_in() {
@@ -54,10 +67,10 @@ impl Scenario {
             return Err(self.error("stories draw nothing, so they take no seeds".into()));
         }
         let (seed, limits) = (swarm.own_seed(), Limits { faults: options.faults, stories: options.budget });
+        let draft = swarm.undrawn()?;
         let campaign =
-            Campaign::without_nines(swarm.loaded(seed)?, Some((seed, seed))).map_err(|why| self.error(why))?;
+            Campaign::without_nines(draft.understand()?, Some((seed, seed))).map_err(|why| self.error(why))?;
         let mut report = Report::new(&campaign.loaded, limits);
-        let draft = swarm.draft(seed)?;
         let mut drafts = draft.combinations();
         for setting in &campaign.loaded.settings {
             let (_, draft) =
@@ -87,10 +100,9 @@ impl Scenario {
                 host.map(jobs, |job| host.guarded(|| play(job))).into_iter().collect();
             played.map_err(|abort| panic.set(if let Abort::Panic(why) = abort { Some(why) } else { None })).ok()
         });
-        match (searched, panic.take()) {
-            (Some(searched), _) => searched.map_err(|why| self.error(why.into())),
-            (None, Some(why)) => Err(Error::from_panic(&why)),
-            (None, None) => Err(Error::interrupted()),
+        match panic.take() {
+            Some(why) => Err(Error::from_panic(&why)),
+            None => searched.map_err(|why| self.error(why.into())),
         }
     }
 }

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use super::host::{Display, Terminal};
 use super::out::{Stop, print_data, say};
 use super::suite::Suite;
-use super::{CheckArguments, VerdictFormat, load};
+use super::{CheckArguments, INTERRUPTED, VerdictFormat, load};
 use crate::{Check, CheckOptions, ExhaustiveCheck, ExhaustiveOptions, Listing, Scenario, ScenarioReport};
 use crate::{counted, duration};
 
@@ -84,7 +84,11 @@ fn stories(arguments: &CheckArguments, file: &str) -> Result<u8, Stop> {
     };
     let status = print_data(text.as_bytes()).map_or_else(Stop::say, |_| check.status().exit_code());
     check.notices().iter().filter(|_| !arguments.quiet).for_each(|notice| say(&format!("note: {notice}")));
-    Ok(status)
+    if check.report.is_interrupted {
+        Err(Stop { status: INTERRUPTED as u8, why: "interrupted".into() })
+    } else {
+        Ok(status)
+    }
 }
 
 fn suite(arguments: &CheckArguments) -> Result<u8, Stop> {
@@ -93,6 +97,9 @@ fn suite(arguments: &CheckArguments) -> Result<u8, Stop> {
         if arguments.stories.exhaustive {
             let check = checked_exhaustively(arguments, file, Some(part.take_folder(&Scenario::default_name(file))))?;
             let mut report = ScenarioReport::of_stories(file, &check.report);
+            if check.report.is_interrupted {
+                report.exit_status = INTERRUPTED as u8;
+            }
             (report.json, report.details) = (check.json(), check.details());
             report.details.extend(check.notices().iter().map(|notice| format!("note: {notice}\n")));
             return Ok(report);
@@ -119,7 +126,8 @@ fn checked_exhaustively(
     let options =
         ExhaustiveOptions { faults: faults.unwrap_or(usual.faults), budget: budget.map_or(usual.budget, u64::from) };
     let terminal = Terminal::new(arguments.jobs.count, Display::Progress);
-    let mut check = terminal.with(opened(arguments, file)?, |scenario| scenario.check_exhaustively_with(&options))?;
+    let mut check =
+        terminal.with(opened(arguments, file)?, |scenario| scenario.check_exhaustively_until_stopped(&options))?;
     let mut directory = out.clone().unwrap_or_else(|| "results/stories".into());
     directory.extend(folder);
     if *test { check.write_tests(directory) } else { check.write_stories(directory) }?;

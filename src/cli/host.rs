@@ -159,9 +159,10 @@ impl Host for Terminal {
         match progress {
             Progress::Message(line) => say(line),
             Progress::Runs { done, total, .. } => stop::listen(done < total),
-            Progress::Fitting { .. } | Progress::Shrinking { .. } | Progress::Seeds { done: 0, .. } => {
-                stop::listen(true)
-            }
+            Progress::Fitting { .. }
+            | Progress::Shrinking { .. }
+            | Progress::Seeds { done: 0, .. }
+            | Progress::Stories { done: 0, .. } => stop::listen(true),
             Progress::Seeds { lines: Some(lines), .. } if self.display == Display::FailingSeeds => {
                 if let Err(stop) = print_data(lines.as_bytes()) {
                     self.output_error.get_or_init(|| stop);

@@ -1,5 +1,6 @@
 //! What the stories of an exhaustive check have shown, as plain data and as JSON.
 
+mod background;
 mod screen;
 mod telling;
 
@@ -9,7 +10,7 @@ use serde_json::{Value as Json, json};
 
 use crate::campaign::Status;
 use crate::campaign::shrink::regression::with_control;
-use crate::campaign::stories::{Answer, Goal, Limits, Scope, Searched};
+use crate::campaign::stories::{Answer, Goal, Kinds, Limits, Scope, Searched};
 use crate::campaign::verdicts::checklist::{Checklist, Command, Excuse, Handling, Omission};
 use crate::check::Expectation;
 use crate::encoding::Encoded;
@@ -62,12 +63,15 @@ pub(crate) struct Report {
     pub notices: Vec<String>,
     pub stories: u64,
     digest: xxhash_rust::xxh3::Xxh3Default,
-    /// The kinds of fault that the stories of all settings could have.
-    tried: Vec<FaultKind>,
+    /// The kinds of fault that some story has had, with [`FaultKind::Slow`] for late messages.
+    had: Kinds,
+    /// Those that the stories of all settings could have.
+    allowed: Vec<FaultKind>,
+    pub is_interrupted: bool,
     /// What else the clusters can suffer, and no story has.
     beyond: BTreeSet<&'static str>,
-    /// The owners of the key, if there is only one setting.
-    owners: Option<Vec<String>>,
+    /// The owners of each key, if there is only one setting.
+    keys: BTreeSet<Vec<String>>,
     has_one_setting: bool,
     /// By the number of a setting: what becomes of each expectation.
     handlings: BTreeMap<u32, Vec<Handling>>,
@@ -85,9 +89,11 @@ impl Report {
             notices: Vec::new(),
             stories: 0,
             digest: Default::default(),
-            tried: FaultKind::ALL.into(),
+            had: Kinds::default(),
+            allowed: FaultKind::ALL.into(),
+            is_interrupted: false,
             beyond: BTreeSet::new(),
-            owners: None,
+            keys: BTreeSet::new(),
             has_one_setting: loaded.settings.len() == 1,
             handlings: BTreeMap::new(),
             untried_classes: BTreeSet::new(),
@@ -98,9 +104,12 @@ impl Report {
     pub fn add(&mut self, setting: &Setting, scope: &Scope, searched: Searched) -> Result<(), InputError> {
         self.stories += searched.stories;
         self.digest.update(&searched.digest.to_le_bytes());
-        self.tried.retain(|kind| scope.has(*kind));
-        self.beyond.extend(scope.beyond());
-        self.owners = self.has_one_setting.then(|| scope.owners().map(|node| scope.name(node).into()).collect());
+        self.allowed.retain(|kind| scope.kinds().has(*kind));
+        (self.had, self.is_interrupted) = (self.had.with(searched.tried), self.is_interrupted || searched.is_stopped);
+        self.beyond.extend(&scope.beyond);
+        for (number, case) in scope.cases.iter().enumerate().filter(|_| self.has_one_setting) {
+            self.keys.insert(case.owners().map(|place| scope.name(number, place).into()).collect());
+        }
         self.handlings.insert(setting.number, scope.handlings.clone());
         self.untried_classes
             .extend(scope.untried_classes(setting.spec.chaos.as_ref()).into_iter().filter(|_| self.limits.faults > 0));
@@ -113,8 +122,7 @@ impl Report {
             finding.status = if searched.stories == 0 { Status::Inconclusive } else { finding.status };
             if let Answer::Violated { story, spec, example } = answer {
                 let (steps, cause) = telling::told(scope, &story, &spec, goal.property)?;
-                let about =
-                    format!("A test of {}: a story with {}.", finding.property, counted(story.faults(), "fault"));
+                let about = format!("A test of {}: a story with {}.", finding.property, counted(story.faults, "fault"));
                 finding.story = Some(scope.file_of(&spec, goal, &about));
                 let controlled = goal.is_asserted().then(|| with_control(&spec)).flatten();
                 finding.with_control = controlled.map(|spec| scope.file_of(&spec, goal, &about));
@@ -127,7 +135,7 @@ impl Report {
 
     fn finding(&self, setting: &Setting, goal: &Goal, answer: &Answer) -> StoryFinding {
         let (faults, survives, not_tested) = match answer {
-            Answer::Violated { story, .. } => (Some(story.faults()), story.faults().checked_sub(1), None),
+            Answer::Violated { story, .. } => (Some(story.faults), story.faults.checked_sub(1), None),
             Answer::Survived(faults) => (None, *faults, None),
             Answer::NotTested(why) => (None, None, Some(why.to_string())),
         };
@@ -183,10 +191,15 @@ impl Report {
         format!("{:032x}", self.digest.digest128())
     }
 
+    fn tried(&self) -> impl Iterator<Item = FaultKind> {
+        self.allowed.iter().copied().filter(|kind| self.had.has(*kind))
+    }
+
     /// What no story has had. A slow node is tried as far as late messages go.
     fn untried(&self) -> Vec<&'static str> {
-        let kinds = FaultKind::ALL.into_iter().filter(|kind| !self.tried.contains(kind));
+        let kinds = FaultKind::ALL.into_iter().filter(|kind| self.tried().all(|own| own != *kind));
         let words = kinds.map(|kind| match kind {
+            FaultKind::Slow if !self.had.has(kind) => "late messages",
             FaultKind::Slow => "delays beyond a timeout",
             FaultKind::Link => "lost messages",
             other => other.words(),
@@ -208,9 +221,10 @@ impl Report {
             "scenario": self.name,
             "status": self.status().key(),
             "stories": { "count": self.stories, "faults": self.limits.faults, "budget": self.limits.stories },
+            "interrupted": self.is_interrupted,
             "digest": self.digest(),
             "findings": findings.collect::<Json>(),
-            "faults": { "tried": self.tried.iter().map(|kind| kind.key()).collect::<Json>(), "not_tried": self.untried() },
+            "faults": { "tried": self.tried().map(|kind| kind.key()).collect::<Json>(), "not_tried": self.untried() },
             "left_out": self.checklist.omissions.encode(),
             "notices": self.notices,
         })

@@ -8,8 +8,8 @@ use crate::cluster::known_keys::Place;
 use crate::kernel::ids::NodeId;
 use crate::scenario::decode::defaults;
 use crate::scenario::spec::{
-    Action, Admin, Among, Delete, Get, Inspect, KeySpec, LegFates, Map, Name, NodeEntry, Nodes, Put, Replace, Ring,
-    Routing, RunTask, Select, Spec, Update,
+    Action, Admin, Among, Delete, Get, Inspect, KeySpec, LegFates, Map, Name, NodeEntry, Nodes, Picks, Put, Replace,
+    Ring, Routing, RunTask, Select, Spec, Update,
 };
 
 /// Names of the listed nodes; none if they are only counted.
@@ -101,6 +101,9 @@ pub(super) fn without(spec: &Spec, gone: &BTreeSet<Name>, orphans: Orphans) -> S
     }
     let mut dropped = BTreeSet::new();
     for (number, step) in spec.script.iter_mut().enumerate() {
+        if let Some(Picks { asks, forwards_to, .. }) = &mut step.picks {
+            [asks, forwards_to].into_iter().for_each(|nodes| nodes.retain(|node| !gone.contains(node)));
+        }
         if !without_in_action(&mut step.action, gone, &left, orphans) {
             dropped.insert(number);
         }

@@ -276,7 +276,7 @@ pub(super) fn without_draws(mut spec: Spec) -> Spec {
 /// Removes as many optional fields from the steps as possible.
 pub(super) fn plainer_steps(search: &mut Search<'_>, case: &Case<'_>) {
     leave_out_some(search, |path| match path.split('/').collect::<Vec<_>>()[..] {
-        ["", "script", _, name] => ["draws", "repeat", "plus", "expect"].contains(&name),
+        ["", "script", _, name] => ["draws", "picks", "repeat", "plus", "expect"].contains(&name),
         ["", "script", _, "expect", _] => false,
         ["", "script", _, _, name] => {
             let needed = ["key", "value", "via", "node", "nodes", "between", "from", "to", "by", "with", "task"];

@@ -1,7 +1,8 @@
 //! The clients of a story, which behave as those of the scenario's groups do.
 
+use super::schedules::Session;
 use crate::scenario::name_table::NameTable;
-use crate::scenario::spec::{Among, ClientGroup, ListedLevel, Location, Reach, Routing, Spec};
+use crate::scenario::spec::{Among, ClientGroup, Data, ListedLevel, Location, Reach, Routing, Spec};
 use crate::workload::config::{Pick, ReplicaOrder};
 
 /// The sessions of a group that are in one region and use one pair of levels.
@@ -16,10 +17,16 @@ pub(super) struct Role {
 #[derive(Clone, PartialEq, Debug)]
 pub(super) struct Clients {
     pub writer: Role,
+    /// `None` if a second session that writes is like the first.
+    pub other_writer: Option<Role>,
     /// `None` if the writers are the readers, so that a session can read its own writes.
     pub other_reader: Option<Role>,
     /// Whether there is a second session that writes.
     pub has_peers: bool,
+    /// Whether any session keeps its node.
+    pub keep_their_nodes: bool,
+    /// Whether their values are sets, to which updates add.
+    pub have_sets: bool,
 }
 
 impl Role {
@@ -84,25 +91,55 @@ fn contacts(group: &ClientGroup, region: Option<&String>, names: &NameTable) -> 
 }
 
 impl Clients {
-    /// Each role that writes, alone and with each other role that reads its keys.
+    /// Each role that writes, alone and with each other role that writes its keys, and each of these alone and with each
+    /// other role that reads them.
     pub fn all_of(spec: &Spec, names: &NameTable) -> Vec<Clients> {
         let first_session = |group: &ClientGroup| {
             spec.clients.iter().take_while(|other| other.name != group.name).map(|other| other.count).sum()
         };
-        let mut casts = Vec::new();
+        let mut all = Vec::new();
         for groups in spec.groups_by_shared_keys() {
             let roles = Vec::from_iter(groups.iter().flat_map(|it| Role::all_of(it, first_session(it), names)));
-            let has_peers = groups.iter().filter(|it| it.writes()).map(|it| u64::from(it.count)).sum::<u64>() > 1;
+            let none_or = |test: &dyn Fn(&Role) -> bool| {
+                Vec::from_iter([None].into_iter().chain(roles.iter().filter(|role| test(role)).map(Some)))
+            };
             for writer in roles.iter().filter(|role| role.group.writes()) {
-                let others = roles.iter().filter(|role| *role != writer && role.group.reads()).cloned().map(Some);
-                let readers = [None].into_iter().chain(others);
-                casts.extend(readers.map(|other_reader| Clients { writer: writer.clone(), other_reader, has_peers }));
+                let is_a_peer = |role: &Role| role.group.name != writer.group.name || writer.group.count > 1;
+                for other_writer in none_or(&|role| role != writer && role.group.writes() && is_a_peer(role)) {
+                    for other_reader in none_or(&|role| role != writer && role.group.reads()) {
+                        let any = |test: fn(&Role) -> bool| {
+                            [Some(writer), other_writer, other_reader].into_iter().flatten().any(test)
+                        };
+                        all.push(Clients {
+                            writer: writer.clone(),
+                            other_writer: other_writer.cloned(),
+                            other_reader: other_reader.cloned(),
+                            has_peers: other_writer.is_some() || writer.group.count > 1,
+                            keep_their_nodes: any(Role::keeps_its_node),
+                            have_sets: any(|role| role.group.updates() || !matches!(role.group.data, Data::Blob(_))),
+                        });
+                    }
+                }
             }
         }
-        casts
+        all
     }
 
-    pub fn reader(&self) -> &Role {
-        self.other_reader.as_ref().unwrap_or(&self.writer)
+    pub fn role(&self, session: Session) -> &Role {
+        match (session, &self.other_writer, &self.other_reader) {
+            (Session::Ben, Some(role), _) | (Session::Cleo, _, Some(role)) => role,
+            _ => &self.writer,
+        }
+    }
+
+    pub fn roles(&self) -> [&Role; 3] {
+        Session::ALL.map(|session| self.role(session))
+    }
+
+    /// Whether an operation of this session may begin while one of the first writer is under way. The lock of a group keeps
+    /// only its own sessions apart.
+    pub fn may_overlap(&self, session: Session) -> bool {
+        let (first, own) = (&self.writer.group, &self.role(session).group);
+        own.name != first.name || !first.one_at_a_time && (first.count > 1 || first.may_overlap())
     }
 }

@@ -1,58 +1,95 @@
 //! The faults that stories may have: those kinds that `chaos` has on, at the nodes that it names.
 
-use std::collections::BTreeSet;
-
 use crate::kernel::ids::NodeId;
+use crate::protocol::disk::DiskFate;
 use crate::scenario::name_table::NameTable;
 use crate::scenario::spec::{Chaos, Selector, Spec};
 use crate::scenario::swarm::FaultKind;
 
-/// The kinds of fault, each with the nodes that it may hit.
-#[derive(Clone, Debug, Default)]
+/// A set of kinds of fault.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
+pub(crate) struct Kinds(u32);
+
+impl Kinds {
+    /// A running node loses its disk. In the faults of a node, [`FaultKind::LostDisk`] is a crash that does.
+    const WIPE: Kinds = Kinds(1 << FaultKind::ALL.len());
+
+    pub const fn of(kind: FaultKind) -> Kinds {
+        Kinds(1 << kind as u32)
+    }
+
+    pub const fn has(self, kind: FaultKind) -> bool {
+        self.0 >> kind as u32 & 1 == 1
+    }
+
+    pub const fn with(self, other: Kinds) -> Kinds {
+        Kinds(self.0 | other.0)
+    }
+
+    pub(super) const fn has_wipe(self) -> bool {
+        self.0 & Kinds::WIPE.0 != 0
+    }
+
+    pub(super) const fn has_crash(self, disk: DiskFate) -> bool {
+        self.has(match disk {
+            DiskFate::Kept => FaultKind::Crash,
+            DiskFate::TailLost => FaultKind::PowerFailure,
+            DiskFate::Lost => FaultKind::LostDisk,
+        })
+    }
+}
+
+#[derive(Clone, Debug)]
 pub(super) struct Faults {
-    kinds: Vec<(FaultKind, BTreeSet<usize>)>,
-    /// Whether a disk is lost by a running node, and not in a crash.
-    pub wipes: bool,
+    by_node: Vec<Kinds>,
+    /// Also those that hit only clients.
+    pub anywhere: Kinds,
 }
 
 impl Faults {
     pub fn of(spec: &Spec, chaos: &Chaos, names: &NameTable) -> Faults {
         use FaultKind::*;
-        let mut kinds = Vec::new();
-        let mut add = |kind, among: &Selector| {
-            let is_ruled_out = chaos.down_at_once == 0 && matches!(kind, Crash | PowerFailure | Pause | LostDisk);
-            let nodes = names.nodes_of(among).unwrap_or_else(|| (0..names.nodes.len()).collect());
-            kinds.extend((chaos.present.0 > 0.0 && !is_ruled_out).then_some((kind, nodes)));
+        let mut faults = Faults { by_node: vec![Kinds::default(); names.nodes.len()], anywhere: Kinds::default() };
+        let mut add = |kind: Kinds, among: &Selector| {
+            let takes_down = kind.has_wipe() || [Crash, PowerFailure, Pause, LostDisk].iter().any(|it| kind.has(*it));
+            if chaos.present.0 > 0.0 && !(takes_down && chaos.down_at_once == 0) {
+                faults.anywhere = faults.anywhere.with(kind);
+                let nodes = names.nodes_of(among).unwrap_or_else(|| (0..names.nodes.len()).collect());
+                nodes.into_iter().for_each(|node| faults.by_node[node] = faults.by_node[node].with(kind));
+            }
         };
         if let Some(crash) = chaos.crash.as_on() {
             let weights = [(Crash, crash.disk.kept), (PowerFailure, crash.disk.tail_lost), (LostDisk, crash.disk.lost)];
-            weights.into_iter().filter(|(_, weight)| *weight > 0.0).for_each(|(kind, _)| add(kind, &crash.among));
+            weights.into_iter().filter(|(_, it)| *it > 0.0).for_each(|(kind, _)| add(Kinds::of(kind), &crash.among));
         }
         // A connection that retransmits turns a lost message into a late one.
         let loses = spec.network.connections.as_on().is_none_or(|rules| !rules.recovers_losses);
-        let has_spares = names.nodes.iter().any(|node| !node.member);
         let others = [
-            (Pause, chaos.pause.as_on().map(|class| &class.among)),
-            (Cut, chaos.cut.as_on().map(|class| &class.among)),
-            (Link, chaos.link.as_on().filter(|link| loses && link.loss.0 > 0.0).map(|class| &class.among)),
-            (LostDisk, chaos.wipe.as_on().map(|class| &class.among)),
-            (Skew, chaos.skew.as_on().map(|class| &class.among)),
-            (MembershipChange, chaos.join.as_on().filter(|_| has_spares).map(|class| &class.among)),
+            (Kinds::of(Pause), chaos.pause.as_on().map(|class| &class.among)),
+            (Kinds::of(Cut), chaos.cut.as_on().map(|class| &class.among)),
+            (Kinds::of(Link), chaos.link.as_on().filter(|link| loses && link.loss.0 > 0.0).map(|class| &class.among)),
+            (Kinds::WIPE, chaos.wipe.as_on().map(|class| &class.among)),
+            (Kinds::of(Skew), chaos.skew.as_on().map(|class| &class.among)),
         ];
         others.into_iter().for_each(|(kind, among)| among.into_iter().for_each(|among| add(kind, among)));
-        Faults { kinds, wipes: chaos.wipe.as_on().is_some() }
+        faults
     }
 
-    pub fn has(&self, kind: FaultKind) -> bool {
-        self.kinds.iter().any(|(own, _)| *own == kind)
+    /// The kinds as a report names them.
+    pub fn kinds(&self) -> Kinds {
+        let wipe = if self.anywhere.has_wipe() { Kinds::of(FaultKind::LostDisk) } else { Kinds::default() };
+        Kinds(self.anywhere.0 & !Kinds::WIPE.0).with(wipe)
     }
 
-    pub fn may_hit(&self, kind: FaultKind, node: NodeId) -> bool {
-        self.kinds.iter().any(|(own, nodes)| *own == kind && nodes.contains(&node.index()))
+    pub fn at(&self, node: NodeId) -> Kinds {
+        self.by_node[node.index()]
     }
 
-    /// A bit for each kind that may hit a node.
-    pub fn mask(&self, node: NodeId) -> u64 {
-        FaultKind::ALL.into_iter().map(|kind| u64::from(self.may_hit(kind, node)) << kind as u64).sum()
+    /// The spares that may join.
+    pub fn joiners(chaos: &Chaos, names: &NameTable) -> Vec<NodeId> {
+        let Some(join) = chaos.join.as_on().filter(|_| chaos.present.0 > 0.0) else { return Vec::new() };
+        let named = names.nodes_of(&join.among);
+        let may_join = |node: &usize| !names.nodes[*node].member && named.as_ref().is_none_or(|it| it.contains(node));
+        (0..names.nodes.len()).filter(may_join).map(|node| NodeId(node as u32)).collect()
     }
 }

@@ -143,6 +143,12 @@ impl Goal {
         matches!(self.property, Property::Regular | Property::ReadYourWrites | Property::NoLostAcknowledgedWrites)
     }
 
+    /// Whether it is about the rings of a run, whatever its clients do.
+    pub(super) const fn is_of_rings(&self) -> bool {
+        use Property::*;
+        matches!(self.property, ListsAreDistinct | RangesCoverRing | MinimalMovement | PlacementIsFair)
+    }
+
     /// Whether it can be judged only after the cluster has come to rest.
     pub(super) const fn needs_rest(&self) -> bool {
         use Property::*;

@@ -4,10 +4,15 @@
 //! A story is a script of a few operations on one key. It is an ordinary scenario, with the protocol and the judge of
 //! any run.
 
+mod cases;
 mod clients;
 mod faults;
 mod goals;
-mod probe;
+mod lateness;
+mod outlook;
+mod pace;
+mod play;
+mod quorums;
 mod schedules;
 mod scope;
 mod script;
@@ -18,9 +23,11 @@ mod successors;
 #[cfg(test)]
 mod tests;
 
+pub(crate) use faults::Kinds;
 pub(crate) use goals::Goal;
+pub(crate) use play::Answer;
 pub(crate) use schedules::Next;
 pub(crate) use scope::Scope;
 pub(crate) use script::KEY;
-pub(crate) use search::{Answer, Limits, Search, Searched};
+pub(crate) use search::{Limits, Search, Searched};
 pub(crate) use story::{Choice, Outage, Phase, Story};

@@ -14,6 +14,8 @@ pub(crate) enum Session {
 }
 
 impl Session {
+    pub(super) const ALL: [Session; 3] = [Session::Ann, Session::Ben, Session::Cleo];
+
     pub const fn name(self) -> &'static str {
         match self {
             Session::Ann => "ann",
@@ -29,7 +31,7 @@ pub(crate) enum Next {
     AfterIt,
     /// Once its messages have arrived, apart from late ones.
     WhileUnderWay,
-    /// So soon that both updates read the same version.
+    /// So soon that it comes between the read and the write of this update.
     WithIt,
 }
 
@@ -42,49 +44,63 @@ pub(crate) struct Operation {
 }
 
 impl Operation {
+    /// A number of 24 bits that is not zero.
     pub(super) const fn code(self) -> u64 {
-        (self.client as u64) << 16 | (self.kind as u64) << 8 | self.next as u64
+        (self.client as u64 + 1) << 16 | (self.kind as u64) << 8 | self.next as u64
     }
 }
 
 pub(super) type Schedule = Vec<Operation>;
 
-const fn cue(client: Session, kind: OpKind) -> Operation {
+const fn by(client: Session, kind: OpKind) -> Operation {
     Operation { client, kind, next: Next::AfterIt }
 }
 
-/// The schedules that a cast can play, by what they have in common.
-struct Repertoire {
+/// The writes of a value that a session does.
+fn writes_of(clients: &Clients, session: Session) -> Vec<Operation> {
+    let group = &clients.role(session).group;
+    let puts = group.shares().put + group.shares().write_then_read > 0.0;
+    let kinds = [(puts, OpKind::Put), (group.updates(), OpKind::Update)];
+    kinds.into_iter().filter_map(|(has, kind)| has.then_some(by(session, kind))).collect()
+}
+
+/// The writes with which the schedules of some clients begin, by what they have in common.
+struct Beginnings {
     one_write: Vec<Schedule>,
     /// By one session or by two.
     two_writes: Vec<Schedule>,
+    /// A write between the read and the write of an update.
     concurrent_updates: Vec<Schedule>,
     deletes: Vec<Schedule>,
     /// A write that is under way while it is read.
     overlapping: Vec<Schedule>,
 }
 
-impl Repertoire {
-    fn of(cast: &Clients) -> Repertoire {
-        let group = &cast.writer.group;
-        let puts = group.shares().put + group.shares().write_then_read > 0.0;
-        let kinds = [(puts, OpKind::Put), (group.updates(), OpKind::Update)];
-        let kinds = Vec::from_iter(kinds.into_iter().filter_map(|(has, kind)| has.then_some(kind)));
-        let first = cue(Session::Ann, kinds.first().copied().unwrap_or(OpKind::Delete));
-        let writers = if cast.has_peers { &[Session::Ann, Session::Ben][..] } else { &[Session::Ann] };
-        let seconds = |kinds: &[OpKind]| {
-            let operations = writers.iter().flat_map(|client| kinds.iter().map(|kind| cue(*client, *kind)));
-            Vec::from_iter(operations.map(|second| vec![first, second]))
-        };
-        let may_overlap = !group.one_at_a_time && (cast.has_peers || group.may_overlap());
-        let update = |client, next| Operation { client, kind: OpKind::Update, next };
-        let pair = vec![update(Session::Ann, Next::WithIt), update(writers[writers.len() - 1], Next::AfterIt)];
-        let is_read_meanwhile = may_overlap || cast.other_reader.is_some();
-        Repertoire {
+impl Beginnings {
+    fn of(clients: &Clients, hides_writes: bool) -> Beginnings {
+        let first = writes_of(clients, Session::Ann).first().copied().unwrap_or(by(Session::Ann, OpKind::Delete));
+        let second = if clients.has_peers { Session::Ben } else { Session::Ann };
+        let writers = &[Session::Ann, Session::Ben][..=usize::from(clients.has_peers)];
+        let after =
+            |first: Operation, seconds: Vec<Operation>| Vec::from_iter(seconds.into_iter().map(|it| vec![first, it]));
+        let mut seconds = Vec::from_iter(writers.iter().flat_map(|client| writes_of(clients, *client)));
+        // With exact clocks, an update depends only on what it reads, and not on its session.
+        if !hides_writes && !clients.keep_their_nodes && clients.other_writer.is_none() {
+            seconds.retain(|second| *second != by(Session::Ben, OpKind::Update));
+        }
+        let mut rivals = writes_of(clients, second);
+        // An update is the strongest rival of another.
+        rivals.drain(..rivals.len().saturating_sub(1));
+        rivals.retain(|_| clients.writer.group.updates() && clients.may_overlap(second));
+        let deleter = if clients.other_writer.is_some() { Session::Ben } else { Session::Ann };
+        let is_read_meanwhile = clients.may_overlap(Session::Cleo);
+        Beginnings {
             one_write: vec![vec![first]],
-            two_writes: seconds(&kinds),
-            concurrent_updates: Vec::from_iter((may_overlap && group.updates()).then_some(pair)),
-            deletes: Vec::from_iter(group.deletes().then(|| vec![first, cue(Session::Ann, OpKind::Delete)])),
+            two_writes: after(first, seconds),
+            concurrent_updates: after(Operation { next: Next::WithIt, ..by(Session::Ann, OpKind::Update) }, rivals),
+            deletes: Vec::from_iter(
+                clients.role(deleter).group.deletes().then(|| vec![first, by(deleter, OpKind::Delete)]),
+            ),
             overlapping: Vec::from_iter(
                 is_read_meanwhile.then(|| vec![Operation { next: Next::WhileUnderWay, ..first }]),
             ),
@@ -96,39 +112,52 @@ fn followed_by(schedules: &[Schedule], next: impl Fn(Operation) -> Option<Operat
     schedules.iter().filter_map(|schedule| Some([&schedule[..], &[next(*schedule.last()?)?]].concat())).collect()
 }
 
-/// The schedules in which a cast could violate a property; none if it lacks the operations for that.
-pub(super) fn schedules(property: Property, cast: &Clients, hides_writes: bool) -> Vec<Schedule> {
+/// The schedules in which some clients could violate a property; none if they lack the operations for that.
+pub(super) fn schedules(property: Property, clients: &Clients, hides_writes: bool) -> Vec<Schedule> {
+    let mut all = with_any_sessions(property, clients, hides_writes);
+    // The clients without a role have the schedules in which it does nothing.
+    for (role, session) in [(&clients.other_writer, Session::Ben), (&clients.other_reader, Session::Cleo)] {
+        all.retain(|schedule| role.is_none() || schedule.iter().any(|operation| operation.client == session));
+    }
+    all
+}
+
+fn with_any_sessions(property: Property, clients: &Clients, hides_writes: bool) -> Vec<Schedule> {
     use Property::*;
-    let Repertoire { one_write, two_writes, concurrent_updates, deletes, overlapping } = Repertoire::of(cast);
-    let (group, is_alone) = (&cast.writer.group, cast.other_reader.is_none());
+    let Beginnings { one_write, two_writes, concurrent_updates, deletes, overlapping } =
+        Beginnings::of(clients, hides_writes);
+    let (group, is_alone) = (&clients.writer.group, clients.other_reader.is_none());
+    let get = |session: Session| clients.role(session).group.reads().then_some(by(session, OpKind::Get));
     let read = |schedules: &[Schedule]| {
-        let is_by_the_writer = |last: Operation| is_alone && (last.next == Next::AfterIt || !cast.has_peers);
-        let reader = |last: Operation| if is_by_the_writer(last) { last.client } else { Session::Cleo };
-        followed_by(schedules, |last| cast.reader().group.reads().then(|| cue(reader(last), OpKind::Get)))
+        let is_by_the_writer = |last: Operation| is_alone && (last.next == Next::AfterIt || group.count == 1);
+        followed_by(schedules, |last| get(last.client).filter(|_| is_by_the_writer(last)).or(get(Session::Cleo)))
     };
+    let write_of = |session: Session| writes_of(clients, session).first().copied();
     let write =
-        |schedules: &[Schedule]| followed_by(schedules, |last| Some(cue(last.client, two_writes.first()?[0].kind)));
+        |schedules: &[Schedule]| followed_by(schedules, |last| write_of(last.client).or(write_of(Session::Ann)));
     // If no write can hide another, a second one adds nothing, as long as the key has an older value to read.
     let rivals =
         if !hides_writes && group.preload { Vec::new() } else { [&two_writes[..], &concurrent_updates].concat() };
     let writes = [&one_write[..], &rivals, &deletes].concat();
     let two_reads = read(&read(&[&one_write[..], &overlapping].concat()));
-    let second_reader = if cast.has_peers { Session::Ben } else { Session::Ann };
-    let after_a_read = write(&followed_by(&one_write, |_| group.reads().then_some(cue(second_reader, OpKind::Get))));
+    let second = if clients.has_peers { Session::Ben } else { Session::Ann };
     match property {
         Regular => read(&writes),
         MonotonicReads => two_reads,
         Linearizable => [read(&writes), two_reads, read(&concurrent_updates)].concat(),
         NoResurrectedDeletes | TombstonesWin => read(&deletes),
-        // Only reads involve a second group.
-        _ if !is_alone => Vec::new(),
-        ReadYourWrites => read(&writes),
+        // The write of another session may hide that of the first.
+        ReadYourWrites => [
+            followed_by(&writes, |last| get(last.client)),
+            followed_by(&rivals, |last| get(Session::Ann).filter(|_| last.client != Session::Ann)),
+        ]
+        .concat(),
         NoLostAcknowledgedWrites => [writes, write(&deletes)].concat(),
         MonotonicWrites => two_writes.iter().filter(|schedule| schedule[1].client == Session::Ann).cloned().collect(),
-        WritesFollowReads => after_a_read,
+        WritesFollowReads => followed_by(&followed_by(&one_write, |_| get(second)), |_| write_of(second)),
         RecreatedKeysSurvive => write(&deletes),
         MergesKeepItems if matches!(group.data, Data::Blob(_)) => Vec::new(),
-        MergesKeepItems => followed_by(&concurrent_updates, |last| Some(cue(last.client, OpKind::Update))),
+        MergesKeepItems => followed_by(&concurrent_updates, |_| Some(by(Session::Ann, OpKind::Update))),
         _ => [one_write, two_writes, concurrent_updates, deletes].concat(),
     }
 }

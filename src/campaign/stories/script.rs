@@ -1,24 +1,21 @@
 //! Writes a story as a scenario.
 
-use std::sync::Arc;
-
-use super::clients::{Clients, Role};
+use super::cases::Case;
 use super::goals::Goal;
-use super::schedules::{Next, Operation, Session};
+use super::pace::UNKNOWN_TIME;
+use super::quorums::members;
+use super::schedules::{Next, Operation};
 use super::scope::Scope;
 use super::story::{Choice, Outage, Phase, Story};
 use crate::check::assumptions::Guarantee;
-use crate::cluster::config::{LegFate, RunConfig};
-use crate::kernel::ids::NodeId;
+use crate::check::probe::Places;
+use crate::cluster::config::LegFate;
 use crate::kernel::time::Span;
 use crate::network::Leg;
 use crate::protocol::config::Detector;
-use crate::protocol::disk::DiskFate;
-use crate::scenario::build::{TIMEOUT, config_or_error};
-use crate::scenario::input_error::InputError;
+use crate::scenario::build::TIMEOUT;
 use crate::scenario::spec::*;
 use crate::scenario::story_file::Expected;
-use crate::scenario::swarm::FaultKind;
 use crate::version::MergeRule;
 use crate::workload::OpKind;
 
@@ -29,9 +26,6 @@ const OTHER_KEY: &str = "other";
 
 /// A join is complete this long after its data may move.
 const JOIN_TIME: Span = Span::from_secs(60);
-
-/// How long a story waits for a policy to suspect a node, and for an operation that has no timeout.
-const UNKNOWN_TIME: Span = Span::from_secs(120);
 
 /// How a story ends.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -48,18 +42,13 @@ pub(super) enum Ending {
 struct Writer<'a> {
     scope: &'a Scope,
     story: &'a Story,
-    cast: &'a Clients,
+    case: &'a Case,
     steps: Vec<Step>,
 }
 
 impl Scope {
-    /// The time of the first phase.
-    pub(super) fn start(&self) -> Span {
-        self.pace.pause * 10
-    }
-
     pub(super) fn spec_of(&self, story: &Story, ending: Ending) -> Spec {
-        let mut writer = Writer { scope: self, story, cast: &self.casts[story.cast], steps: Vec::new() };
+        let mut writer = Writer { scope: self, story, case: &self.cases[story.case], steps: Vec::new() };
         if let Ending::WithControl(_) = ending {
             writer.control();
         }
@@ -70,7 +59,7 @@ impl Scope {
                 None => (writer.gap(number), None),
             });
         }
-        let mut spec = Spec { settle: self.pace.patience(), ..self.spec.clone() };
+        let mut spec = Spec { settle: self.pace.patience, ..self.spec.clone() };
         match ending {
             Ending::Open => writer.steps.extend(last.map(|(time, after)| inspection(time, after))),
             Ending::Settled(at) | Ending::WithControl(at) => {
@@ -78,8 +67,8 @@ impl Scope {
                 spec.measure.until_settled = true;
             }
         }
-        let key = |value| KeySpec { first: None, at: Some(self.position), value };
-        let mut keys = vec![(KEY.into(), key(writer.cast.writer.group.preload.then(|| writer.value(0))))];
+        let key = |value| KeySpec { first: None, at: Some(writer.case.position), value };
+        let mut keys = vec![(KEY.into(), key(writer.case.clients.writer.group.preload.then(|| writer.value(0))))];
         let has_other = writer.steps.iter().any(|step| step.action.keys() == [OTHER_KEY]);
         keys.extend(has_other.then(|| (OTHER_KEY.into(), key(None))));
         Spec { keys: Map(keys), script: writer.steps, ..spec }
@@ -91,9 +80,9 @@ impl Scope {
         let (mut spec, mut operations) = (spec.clone(), Vec::new());
         let pairs =
             story.phases.windows(2).filter_map(|pair| Some((pair[0].operation?.0, &pair[0].choices, pair[1].at)));
-        for (number, (cue, choices, gap_at)) in pairs.enumerate() {
+        for (number, (operation, choices, gap_at)) in pairs.enumerate() {
             let name = Name(format!("op-{}", number + 1));
-            operations.extend((cue.next == Next::AfterIt).then(|| (name, gap_at, self.rest_after(choices))));
+            operations.extend((operation.next == Next::AfterIt).then(|| (name, gap_at, self.rest_after(choices))));
         }
         for step in &mut spec.script {
             let Some((name, gap_at, rest)) = operations.iter().rfind(|(_, gap_at, _)| step.at >= Some(*gap_at)) else {
@@ -111,11 +100,6 @@ impl Scope {
         self.pace.pause + if has_slow_answer { self.pace.slow } else { Span::ZERO }
     }
 
-    pub(crate) fn config_of(&self, spec: &Spec) -> Result<RunConfig, InputError> {
-        let config = config_or_error(spec, spec.seed.0, &self.files)?;
-        Ok(RunConfig { precomputed: Arc::clone(&self.precomputed), ..config })
-    }
-
     /// The text of a file that fails while a story violates a goal, and passes once the cluster is mended.
     pub(crate) fn file_of(&self, spec: &Spec, goal: &Goal, about: &str) -> String {
         let name = goal.name();
@@ -129,6 +113,23 @@ impl Scope {
         self.file.with_script(spec, expectation, about)
     }
 
+    /// The far and the near side of the partition that begins in a phase. Nodes that take no part stand in for owners, so
+    /// they are with the stand-ins that are cut off, if any is.
+    pub(crate) fn sides(&self, story: &Story, phase: usize) -> [Vec<String>; 2] {
+        let case = &self.cases[story.case];
+        let cut_off =
+            Vec::from_iter(story.phases[phase].choices.iter().filter(|it| it.is_cut()).filter_map(|it| it.node()));
+        let are_others_far = cut_off.iter().any(|it| *it >= case.owners().end && Some(*it) != case.joiner)
+            || cut_off.len() + 1 == case.nodes.len();
+        let mut sides = [Vec::new(), Vec::new()];
+        for (number, node) in self.names.nodes.iter().enumerate() {
+            let place = case.nodes.iter().position(|own| own.index() == number);
+            let is_far = place.map_or(are_others_far, |place| cut_off.contains(&place));
+            sides[usize::from(!is_far)].push(node.name.clone());
+        }
+        sides
+    }
+
     /// How much time passes in a gap, if it has a wait.
     pub(crate) fn wait_in(&self, story: &Story, gap: usize) -> Option<Span> {
         let choices = &story.phases[gap].choices;
@@ -138,28 +139,13 @@ impl Scope {
         }
         let so_far = || story.phases[..=gap].iter();
         let has_join = so_far().flat_map(|phase| &phase.choices).any(|choice| matches!(choice, Choice::Join(_)));
-        let has_delete = so_far().any(|phase| phase.operation.is_some_and(|(cue, _)| cue.kind == OpKind::Delete));
+        let has_delete =
+            so_far().any(|phase| phase.operation.is_some_and(|(operation, _)| operation.kind == OpKind::Delete));
         let of_join = has_join.then(|| self.spec.cluster.transfer.wait + JOIN_TIME);
-        let of_tombstones = self.tombstone_life().filter(|_| has_delete).map(|life| life * 2 + self.pace.patience());
-        let of_hints = self.hint_life().filter(|_| choices.iter().any(|choice| matches!(choice, Choice::StaysOut(_))));
-        Some([of_join, of_tombstones, of_hints].into_iter().flatten().fold(self.pace.patience(), Span::max))
-    }
-
-    /// How long a story waits until an outage is noticed; `None` if no time is needed.
-    pub(super) fn time_to_notice(&self) -> Option<Span> {
-        let (cluster, coordination) = (&self.spec.cluster, &self.spec.cluster.coordination);
-        let time = match cluster.detector {
-            Detector::Perfect => return None,
-            Detector::Local { .. } | Detector::Gossiped { .. } => {
-                coordination.peer_timeout.0.or(coordination.timeout.0)?
-            }
-            Detector::Policy { .. } => UNKNOWN_TIME,
-            // Heartbeats that travel by gossip come at uneven intervals, which makes the detector more patient.
-            Detector::Phi { .. } | Detector::Ping { .. } => {
-                Span::from_secs((1.5 * crate::scenario::effects::detection_time(cluster.detector).as_secs()) as u64 + 1)
-            }
-        };
-        Some(time + self.pace.pause)
+        let of_tombstones = self.pace.tombstone_life.filter(|_| has_delete).map(|life| life * 2 + self.pace.patience);
+        let of_hints =
+            self.pace.hint_life.filter(|_| choices.iter().any(|choice| matches!(choice, Choice::StaysOut(_))));
+        Some([of_join, of_tombstones, of_hints].into_iter().flatten().fold(self.pace.patience, Span::max))
     }
 }
 
@@ -169,25 +155,31 @@ fn inspection(time: Span, after: Option<Name>) -> Step {
 }
 
 impl Writer<'_> {
-    fn name(&self, node: NodeId) -> Name {
-        Name(self.scope.name(node).into())
+    fn name(&self, node: usize) -> Name {
+        Name(self.scope.name(self.story.case, node).into())
     }
 
-    fn selector(&self, nodes: impl IntoIterator<Item = NodeId>) -> Selector {
+    fn selector(&self, nodes: impl IntoIterator<Item = usize>) -> Selector {
         Selector(nodes.into_iter().map(|node| Select::Node(self.name(node))).collect())
     }
 
     fn value(&self, number: usize) -> ItemValue {
-        let group = &self.cast.writer.group;
-        let is_set = group.updates() || !matches!(group.data, Data::Blob(_));
-        if is_set { OneOrMany::Many(vec![format!("v{number}")]) } else { OneOrMany::One(format!("v{number}")) }
+        if self.case.clients.have_sets {
+            OneOrMany::Many(vec![format!("v{number}")])
+        } else {
+            OneOrMany::One(format!("v{number}"))
+        }
     }
 
     fn control(&mut self) {
         let operations = self.story.phases.iter().filter_map(|phase| phase.operation);
-        for (number, (cue, via)) in operations.enumerate() {
-            let step =
-                self.request(self.scope.pace.pause * (3 * number as u64), (cue, via), (OTHER_KEY, number + 1), &[]);
+        for (number, (operation, via)) in operations.enumerate() {
+            let step = self.request(
+                self.scope.pace.pause * (3 * number as u64),
+                (operation, via),
+                (OTHER_KEY, number + 1),
+                &[],
+            );
             self.steps.push(Step { name: Some(Name(format!("control-{}", number + 1))), ..step });
         }
     }
@@ -195,11 +187,11 @@ impl Writer<'_> {
     fn request(
         &self,
         at: Span,
-        (cue, via): (Operation, NodeId),
+        (operation, via): (Operation, usize),
         (key, number): (&str, usize),
         choices: &[Choice],
     ) -> Step {
-        let Role { group, .. } = if cue.client == Session::Cleo { self.cast.reader() } else { &self.cast.writer };
+        let (group, picks) = (&self.case.clients.role(operation.client).group, self.picks((operation, via), choices));
         let &ClientGroup { n, r, w, read_level, write_level, quorum, .. } = group;
         let timeout =
             Some(group.timeout.0.unwrap_or(UNKNOWN_TIME)).filter(|it| *it != TIMEOUT).map(|it| OrNever(Some(it)));
@@ -212,7 +204,7 @@ impl Writer<'_> {
             _ => None,
         };
         #[rustfmt::skip]
-        let action = match cue.kind {
+        let action = match operation.kind {
             OpKind::Get => Action::Get(Get { key, via, r, read_level, n, quorum, timeout, reaches, legs }),
             OpKind::Put => Action::Put(Put { key, value, via, w, write_level, n, quorum, timeout, reaches, legs, context }),
             OpKind::Delete => Action::Delete(Delete { key, via, w, write_level, n, quorum, timeout, reaches, legs, context }),
@@ -221,7 +213,44 @@ impl Writer<'_> {
                 via, r, read_level, w, write_level, timeout, n, quorum, legs,
             }),
         };
-        Step { client: Some(Name(cue.client.name().into())), ..Step::at(at, action) }
+        Step { client: Some(Name(operation.client.name().into())), picks, ..Step::at(at, action) }
+    }
+
+    /// Leaves nothing to the seed. Without a choice, a read asks the first owners and repairs them, and a write is passed on to
+    /// a node that no other choice hits.
+    fn picks(&self, (operation, via): (Operation, usize), choices: &[Choice]) -> Option<Picks> {
+        let (traits, case) = (self.scope.traits, self.case);
+        let reads = matches!(operation.kind, OpKind::Get | OpKind::Update);
+        let is_forwarded = traits.forwards_by_chance && (case.participants[via].copies == 0 || case.joiner.is_some());
+        let (mut asked, mut preferred, mut hit): (Places, Places, Places) = (0, 0, 0);
+        for choice in choices {
+            match *choice {
+                Choice::Asks(node) => asked |= 1 << node,
+                Choice::ForwardsTo(node) => preferred |= 1 << node,
+                other => hit |= other.node().map_or(0, |node| 1 << node),
+            }
+        }
+        let owners =
+            Places::MAX >> (Places::BITS as usize - case.owners().end) | case.joiner.map_or(0, |node| 1 << node);
+        let names = |sets: &[Places]| {
+            let mut names = Vec::new();
+            for set in sets {
+                for node in members(set & owners) {
+                    names.push(self.name(node));
+                }
+            }
+            names
+        };
+        let asks = if reads && traits.order_is_a_choice { names(&[asked, !asked]) } else { Vec::new() };
+        let is_passed_on = operation.kind != OpKind::Get && (is_forwarded || traits.relays);
+        let forwards_to =
+            if is_passed_on { names(&[preferred, !preferred & !hit, !preferred & hit]) } else { Vec::new() };
+        let read_repair = (reads && traits.repair_is_a_choice).then(|| !choices.contains(&Choice::NoRepair));
+        (!asks.is_empty() || !forwards_to.is_empty() || read_repair.is_some()).then_some(Picks {
+            asks,
+            forwards_to,
+            read_repair,
+        })
     }
 
     fn legs(&self, choices: &[Choice]) -> Option<Legs> {
@@ -243,19 +272,22 @@ impl Writer<'_> {
     }
 
     /// Writes an operation with its faults. Returns when it is inspected: at a time, or that long after a step.
-    fn operation(&mut self, number: usize, (cue, via): (Operation, NodeId)) -> (Span, Option<Name>) {
-        let (Phase { at, choices, .. }, pace) = (&self.story.phases[number], self.scope.pace);
-        let is_noticed = |choice: &&Choice| matches!(choice, Choice::Out { is_noticed: true, .. });
-        let wait = choices.iter().find(is_noticed).and_then(|_| self.scope.time_to_notice());
-        choices.iter().filter(is_noticed).for_each(|choice| self.fault(*at, number, *choice));
-        wait.into_iter().for_each(|_| self.unanswered_requests(*at, via));
-        let at = *at + wait.unwrap_or_default();
-        choices.iter().filter(|choice| !is_noticed(choice)).for_each(|choice| self.fault(at, number, *choice));
+    fn operation(&mut self, number: usize, (operation, via): (Operation, usize)) -> (Span, Option<Name>) {
+        let (Phase { at, choices, .. }, pace) = (&*self.story.phases[number], self.scope.pace);
+        let is_noticed = |choice: &Choice| matches!(choice, Choice::Out { is_noticed: true, .. });
+        let (began, wait) = (*at, pace.time_to_notice.filter(|_| choices.iter().any(is_noticed)));
+        let at = began + wait.unwrap_or_default();
+        for choice in self.story.phases[number].in_order() {
+            self.fault(if is_noticed(&choice) { began } else { at }, number, choice);
+        }
+        if wait.is_some() {
+            self.unanswered_requests(began, via);
+        }
         let count = self.story.phases[..=number].iter().filter(|phase| phase.operation.is_some()).count();
         let name = Name(format!("op-{count}"));
-        self.steps.push(Step { name: Some(name.clone()), ..self.request(at, (cue, via), (KEY, count), choices) });
+        self.steps.push(Step { name: Some(name.clone()), ..self.request(at, (operation, via), (KEY, count), choices) });
         let rest = self.scope.rest_after(choices);
-        match cue.next {
+        match operation.next {
             Next::AfterIt => (rest, Some(name)),
             Next::WhileUnderWay => (at + rest + pace.pause, None),
             Next::WithIt => (at + pace.hop, None),
@@ -263,55 +295,68 @@ impl Writer<'_> {
     }
 
     /// A detector without heartbeats notices an outage only by requests that get no answer.
-    fn unanswered_requests(&mut self, at: Span, via: NodeId) {
+    fn unanswered_requests(&mut self, at: Span, via: usize) {
         let (Detector::Local { failures, .. } | Detector::Gossiped { failures, .. }) = self.scope.spec.cluster.detector
         else {
             return;
         };
-        let (key, via, r) = (OTHER_KEY.into(), Some(self.name(via)), Some(self.scope.owners().count() as u32));
+        let (key, via, r) = (OTHER_KEY.into(), Some(self.name(via)), Some(self.case.owners().len() as u32));
         let get =
             Get { key, via, r, read_level: None, n: None, quorum: None, timeout: None, reaches: None, legs: None };
         let step = Step { client: Some(Name("eve".into())), ..Step::at(at, Action::Get(get)) };
         self.steps.extend(std::iter::repeat_n(step, failures as usize));
     }
 
-    /// Writes a gap: a join, then the wait, then the other faults. Returns its end.
+    /// Writes a gap. Returns its end.
     fn gap(&mut self, number: usize) -> Span {
-        let (Phase { at, choices, .. }, scope) = (&self.story.phases[number], self.scope);
-        let is_join = |choice: &&Choice| matches!(choice, Choice::Join(_));
-        choices.iter().filter(is_join).for_each(|choice| self.fault(*at, number, *choice));
-        let wait = scope.wait_in(self.story, number);
+        let (Phase { at, choices, .. }, scope) = (&*self.story.phases[number], self.scope);
         // An outage ends as the gap begins, and its node may crash again.
-        let at = *at + wait.unwrap_or_default() + scope.pace.pause;
-        choices.iter().filter(|choice| !is_join(choice)).for_each(|choice| self.fault(at, number, *choice));
-        at + scope.pace.pause * if choices.iter().any(|choice| choice.is_fault()) { 2 } else { 0 }
+        let (began, at) = (*at, *at + scope.wait_in(self.story, number).unwrap_or_default() + scope.pace.pause);
+        for choice in self.story.phases[number].in_order() {
+            self.fault(if matches!(choice, Choice::Join(_)) { began } else { at }, number, choice);
+        }
+        at + scope.pace.pause * if choices.iter().any(|choice| choice.fault().is_some()) { 2 } else { 0 }
     }
 
-    fn fault(&mut self, at: Span, phase: usize, choice: Choice) {
-        let (scope, nodes) = (self.scope, self.selector(choice.node()));
+    fn fault(&mut self, mut at: Span, number: usize, choice: Choice) {
+        let (scope, phase, nodes) = (self.scope, &self.story.phases[number], self.selector(choice.node()));
         let crash = |nodes, disk| Action::Crash(Crash { nodes, disk, announced: false, silent: false });
+        let until = move |gap: Option<&Phase>| gap.map(|gap| Span(gap.at.0 - at.0));
         let (action, lasts) = match choice {
             Choice::Out { node, how, .. } => {
-                let others = (0..scope.names.nodes.len() as u32).map(NodeId).filter(|other| *other != node);
                 let action = match how {
-                    Outage::Down if scope.faults.may_hit(FaultKind::Crash, node) => crash(nodes, DiskFate::Kept),
-                    Outage::Down => crash(nodes, DiskFate::TailLost),
+                    Outage::Down(disk) => crash(nodes, disk),
                     Outage::CutOff => {
-                        Action::Cut(Cut { between: Some(vec![nodes, self.selector(others)]), from: None, to: None })
+                        let side =
+                            |names: Vec<String>| Selector(names.into_iter().map(|it| Select::Node(Name(it))).collect());
+                        Action::Cut(Cut {
+                            between: Some(scope.sides(self.story, number).map(side).into()),
+                            from: None,
+                            to: None,
+                        })
                     }
                     Outage::Paused => Action::Pause(NodesOnly { nodes }),
                 };
-                (action, self.story.end_of_outage(phase, node).map(|gap| Span(gap.at.0 - at.0)))
+                (action, until(self.story.end_of_outage(number, node)))
             }
             Choice::Skew(node) => {
-                let client =
-                    self.story.phases[phase].operation.map(|(cue, _)| Select::Client(Name(cue.client.name().into())));
+                let client = phase.operation.map(|(operation, _)| Select::Client(Name(operation.client.name().into())));
                 let nodes = if node.is_some() { nodes } else { Selector(Vec::from_iter(client)) };
-                (Action::Skew(Skew { nodes, by: SignedSpan(scope.pace.skew().0 as i64) }), None)
+                let gap = self.story.phases[number..].iter().find(|it| it.operation.is_none());
+                (Action::Skew(Skew { nodes, by: SignedSpan(scope.pace.skew.0 as i64) }), until(gap.map(|it| &**it)))
+            }
+            Choice::Unconfirmed(_) => {
+                let (operation, via) = phase.operation.expect("only a write is forwarded");
+                // `legs` would lose the confirmations of all coordinators. An update's read is over before this begins.
+                at = at + scope.pace.hop * if operation.kind == OpKind::Update { 4 } else { 0 };
+                let (from, to, loss) = (Some(nodes), Some(self.selector([via])), Some(Fraction(1.0)));
+                let link = LinkFault { between: None, from, to, loss, duplicate: None, slower: None, extra: None };
+                (Action::Link(link), Some(scope.pace.pause))
             }
             Choice::Crash(_, disk) => (crash(nodes, disk), Some(scope.pace.pause)),
             Choice::Wipe(_) => (Action::Wipe(Wipe { nodes, keys: None, fraction: None }), None),
             Choice::Join(node) => (Action::Join(Admin { node: self.name(node), via: None }), None),
+            Choice::Asks(_) | Choice::ForwardsTo(_) | Choice::NoRepair => return,
             Choice::Late(..) | Choice::Lost(..) | Choice::StaysOut(_) | Choice::Wait(_) => return,
         };
         self.steps.push(Step { for_: lasts, ..Step::at(at, action) });

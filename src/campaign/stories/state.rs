@@ -1,111 +1,106 @@
-//! Tells which stories are alike, so that only the first of them needs to go on.
+//! Tells which stories are alike, so that only the first of them needs to run or to go on.
 //!
-//! A state has a row of numbers for each node. Rows are sorted, so that states are equal which only swap nodes of one
+//! A state has a row for each node, which is a hash. Rows count in any order, so states are equal that only swap nodes of one
 //! class.
 
-use xxhash_rust::xxh3::xxh3_128;
-
-use super::probe::Observed;
+use super::cases::Case;
 use super::scope::Scope;
-use super::story::{Choice, Story};
-use crate::kernel::ids::NodeId;
-use crate::kernel::sort;
-use crate::network::Leg;
-use crate::scenario::spec::Versioning;
+use super::story::{Choice, OpenOutage, Phase, Story};
+use crate::check::probe::{NodeState, Observed, hash, hash_of_bag};
 
-/// What tells a node from the others of its class.
-pub(super) type Row = Vec<u64>;
-
-fn push_list(row: &mut Row, items: impl IntoIterator<Item = u64>) {
-    row.extend(items);
-    row.push(u64::MAX);
+/// The state in which a phase begins.
+pub(super) struct State {
+    /// A hash of all of it, with the operations so far.
+    pub key: u64,
+    pub rows: Vec<u64>,
+    pub nodes: Vec<NodeState>,
 }
 
-impl Scope {
-    /// The rows of the nodes after a story.
-    pub(super) fn rows(&self, story: &Story, seen: &Observed) -> Vec<Row> {
-        let outages = story.outages();
-        // Who has coordinated a write, and who has lost data since, shows in clocks that are not exact.
-        let minds_the_past = match &self.spec.cluster.versioning {
-            Versioning::Dotted(dotted) => !dotted.new_id_after_wipe,
-            Versioning::LastWriteWins(_) => story.choices().any(|choice| matches!(choice, Choice::Skew(_))),
-            Versioning::VectorClock(_) | Versioning::NewestSibling => true,
-        };
-        let cast = &self.casts[story.cast];
-        let minds_the_past = minds_the_past || cast.writer.keeps_its_node() || cast.reader().keeps_its_node();
-        let rows = self.parts.iter().zip(&seen.nodes).map(|(part, state)| {
-            let outage = outages.iter().find(|(node, _)| *node == part.node).map_or(0, |(_, how)| 1 + *how as u64);
-            let is_suspected = seen.nodes.iter().any(|other| other.suspects.contains(&part.node));
-            let mut row = vec![part.class, outage, state.suspects.len() as u64];
-            row.extend([is_suspected, state.is_unflushed, state.is_coordinating].map(u64::from));
-            row.extend(story.has_join().then_some(state.view));
-            push_list(&mut row, state.versions.iter().copied());
-            push_list(&mut row, state.awaited.iter().copied());
-            push_list(&mut row, state.hints.iter().map(|(_, write)| *write));
-            let hints = seen.nodes.iter().flat_map(|other| &other.hints);
-            push_list(&mut row, hints.filter(|(owner, _)| *owner == part.node).map(|(_, write)| *write));
-            for phase in story.phases.iter().filter(|_| minds_the_past) {
-                let loses_data =
-                    |it: &Choice| matches!(it, Choice::Crash(node, _) | Choice::Wipe(node) if *node == part.node);
-                let has_part =
-                    phase.operation.map_or(phase.choices.iter().any(loses_data), |(_, via)| via == part.node);
-                row.push(u64::from(has_part));
-            }
-            row
-        });
-        rows.collect()
+/// How much of a node's state tells two stories apart.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Detail {
+    All,
+    /// What decides the result of a read, if nothing follows that.
+    Visible,
+}
+
+impl State {
+    pub fn initial(number: usize, case: &Case) -> State {
+        let rows = case.participants.iter().map(|it| it.class).collect();
+        State { key: number as u64, rows, nodes: vec![NodeState::default(); case.nodes.len()] }
     }
 
-    /// The rows of the nodes within the last phase: their state before it, their choices, and their part in its operation.
-    /// With `is_rough`, all faults are alike, and only what they change counts.
-    pub(super) fn rows_within(&self, story: &Story, seen: &Observed, before: &[Row], is_rough: bool) -> Vec<Row> {
-        let phase = story.last();
-        let rows = self.parts.iter().zip(before).map(|(part, before)| {
-            let own = phase.choices.iter().filter(|choice| choice.node() == Some(part.node));
-            let mut codes = Vec::from_iter(own.map(|it| if is_rough { u64::from(it.is_fault()) } else { it.code() }));
-            sort::ascending(&mut codes);
-            let mut row = before.clone();
-            push_list(&mut row, codes);
-            if let Some((_, via)) = phase.operation {
-                row.extend([via == part.node, seen.coordinator == Some(part.node)].map(u64::from));
-                row.extend(
-                    [Leg::ReadRequest, Leg::WriteRequest]
-                        .map(|leg| u64::from(seen.messages.contains(&(leg, part.node)))),
-                );
-                row.extend(
-                    [Leg::ReadResponse, Leg::WriteAck].map(|leg| u64::from(seen.counted.contains(&(leg, part.node)))),
-                );
-            }
-            row
-        });
-        rows.collect()
-    }
-
-    /// A hash of the rows, of the operations so far, and of the choices that hit no single node.
-    pub(super) fn key(&self, story: &Story, seen: &Observed, rows: &[Row], relations: bool) -> u128 {
-        let mut all = vec![story.cast as u64, story.phases.len() as u64];
+    /// The state after a story.
+    pub fn after(scope: &Scope, story: &Story, (seen, outages): (&Observed, &[OpenOutage]), detail: Detail) -> State {
+        let (case, mut lasting) = (&scope.cases[story.case], vec![story.case as u64, detail as u64]);
+        let (mut has_join, mut has_skew) = (false, false);
         for phase in &story.phases {
-            let lasts = |choice: &&Choice| matches!(choice, Choice::Skew(_) | Choice::Join(_));
-            push_list(
-                &mut all,
-                phase.choices.iter().filter(lasts).map(|it| it.code()).chain(phase.operation.map(|it| it.0.code())),
-            );
-        }
-        push_list(&mut all, seen.history.iter().copied());
-        let mut order = Vec::from_iter(0..rows.len());
-        sort::by(&mut order, |one, other| rows[*one].cmp(&rows[*other]));
-        for at in &order {
-            push_list(&mut all, rows[*at].iter().copied());
-            let state = &seen.nodes[*at];
-            if relations && !(state.suspects.is_empty() && state.hints.is_empty()) {
-                let nodes = || order.iter().map(|at| self.parts[*at].node);
-                let has_hint = |node: NodeId| state.hints.iter().any(|(owner, _)| *owner == node);
-                push_list(
-                    &mut all,
-                    nodes().map(|node| 2 * u64::from(state.suspects.contains(&node)) + u64::from(has_hint(node))),
-                );
+            lasting.push(if let Some((operation, _)) = phase.operation { operation.code() } else { u64::MAX });
+            for choice in &phase.choices {
+                match choice {
+                    Choice::Join(_) => has_join = true,
+                    Choice::Skew(_) => has_skew = true,
+                    _ => continue,
+                }
+                lasting.push(choice.code());
             }
         }
-        xxh3_128(&Vec::from_iter(all.into_iter().flat_map(u64::to_le_bytes)))
+        // Who has coordinated a write, and who has lost data since, shows in clocks that are not exact.
+        let minds_the_past =
+            case.clients.keep_their_nodes || detail == Detail::All && (scope.traits.has_rough_clocks || has_skew);
+        let mut rows = Vec::with_capacity(seen.nodes.len());
+        for place in 0..seen.nodes.len() {
+            let node = &seen.nodes[place];
+            let own = if detail == Detail::All { node.whole } else { node.visible };
+            let (view, past) =
+                (if has_join { node.view } else { 0 }, if minds_the_past { past(story, place) } else { 0 });
+            rows.push(hash(&[case.participants[place].class, own, view, past]));
+        }
+        outages.iter().for_each(|it| rows[it.node] = hash(&[rows[it.node], it.how.code(), it.phase as u64]));
+        lasting.push(seen.hash_of_state(&rows));
+        State { key: hash(&lasting), rows, nodes: seen.nodes.clone() }
     }
+
+    /// The rows of the nodes within a phase that begins in this state: with their choices, and whether the client contacts them.
+    pub fn rows_within(&self, phase: &Phase) -> Vec<u64> {
+        let mut rows = self.rows.clone();
+        if let Some((_, via)) = phase.operation {
+            rows[via] = hash(&[rows[via]]);
+        }
+        add_choices(&mut rows, &phase.choices);
+        rows
+    }
+
+    /// A hash of a phase that begins in this state and has these rows, with more choices.
+    pub fn key_within(&self, phase: &Phase, rows: &[u64], more: &[Choice]) -> u64 {
+        let mut rows = rows.to_vec();
+        add_choices(&mut rows, more);
+        let mut of_no_node = if let Some((operation, _)) = phase.operation { operation.code() } else { u64::MAX };
+        for choice in [&phase.choices[..], more].concat() {
+            if choice.node().is_none() {
+                of_no_node = of_no_node.wrapping_add(hash(&[choice.code()]));
+            }
+        }
+        hash(&[self.key, of_no_node, hash_of_bag(&rows)])
+    }
+}
+
+/// A sum does not depend on the order of the choices.
+fn add_choices(rows: &mut [u64], choices: &[Choice]) {
+    for choice in choices {
+        if let Some(node) = choice.node() {
+            rows[node] = rows[node].wrapping_add(hash(&[choice.code()]));
+        }
+    }
+}
+
+/// A bit for each phase in which a node has coordinated, and one for each in which it has lost data.
+fn past(story: &Story, place: usize) -> u64 {
+    story.phases.iter().fold(0, |bits, phase| {
+        let loses_data = |it: &Choice| it.node() == Some(place) && it.fault().is_some_and(|kind| kind.loses_data());
+        let forwarded =
+            phase.choices.iter().find_map(|it| if let Choice::ForwardsTo(to) = it { Some(*to) } else { None });
+        let coordinates = phase.operation.is_some_and(|(_, via)| via == place) || forwarded == Some(place);
+        bits << 2 | u64::from(coordinates) << 1 | u64::from(phase.choices.iter().any(loses_data))
+    })
 }

@@ -1,224 +1,308 @@
-//! The ways in which a story can go on: with one more choice in its last phase, or with a next operation.
+//! The ways in which a story can go on: with more choices in its last phase, or with a next operation.
 //!
-//! A fault that cannot touch the outcome needs no story. So a choice hits only a message that the run has sent, or a node
-//! that holds something of the key (Alvaro et al., "Lineage-driven Fault Injection", 2015).
+//! A fault that cannot touch the outcome needs no story. So one hits only a message that the run has sent, or a node that
+//! holds something of the key (Alvaro et al., "Lineage-driven Fault Injection", 2015). No kind of fault stands for another.
 
-use super::probe::{NodeState, Observed};
-use super::schedules::{Next, Operation, Session};
-use super::scope::{Part, Scope};
-use super::state::Row;
-use super::story::{Choice, Outage, Phase, Story};
-use crate::kernel::ids::NodeId;
+use super::cases::Case;
+use super::faults::Kinds;
+use super::quorums::{has, members, set_of};
+use super::schedules::Operation;
+use super::scope::Scope;
+use super::state::State;
+use super::story::{Choice, OpenOutage, Outage, Phase, Story};
+use crate::check::probe::{NodeState, Observed, Places};
 use crate::kernel::time::Span;
 use crate::network::Leg;
-use crate::protocol::config::{CrashedPeers, Fanout, NotFound, Quorum, StampClock};
+use crate::protocol::config::StampClock;
 use crate::protocol::disk::DiskFate;
 use crate::scenario::spec::Versioning;
 use crate::scenario::swarm::FaultKind;
 use crate::workload::OpKind;
 
-const MAY_BE_LATE: [Leg; 3] = [Leg::WriteRequest, Leg::ReadResponse, Leg::ReadRepair];
 const MAY_BE_LOST: [Leg; 5] = [Leg::WriteRequest, Leg::WriteAck, Leg::ReadRequest, Leg::ReadRepair, Leg::Forward];
+
+/// Choices that are made together.
+pub(super) type Choices = Vec<Choice>;
 
 /// A story that has run.
 pub(super) struct Successors<'a> {
     pub scope: &'a Scope,
+    pub case: &'a Case,
     pub story: &'a Story,
     pub seen: &'a Observed,
+    pub outages: &'a [OpenOutage],
     /// Whether stories are left out that cannot differ from others. Only tests do without.
     pub prunes: bool,
+    /// Whether its last phase is a read, of which only the result matters.
+    pub is_last_read: bool,
+    /// Whether no operation follows its last one.
+    pub is_last: bool,
 }
 
 impl Successors<'_> {
-    /// The nodes that can play a part, without those whose row equals that of an earlier one.
-    fn distinct(&self, rows: &[Row]) -> Vec<(usize, NodeId)> {
-        let parts = self.scope.parts.iter().map(|part| part.node).enumerate();
-        parts.filter(|(at, _)| !self.prunes || !rows[..*at].contains(&rows[*at])).collect()
-    }
-
-    /// The choices that may be added to the last phase. With `is_last_read`, only the result of its operation matters.
-    pub fn choices(&self, rows: &[Row], is_last_read: bool, has_later_write: bool) -> Vec<Choice> {
-        let (phase, mut choices) = (self.story.last(), Vec::new());
-        match phase.operation {
-            Some((Operation { next: Next::WithIt, .. }, _)) => {}
-            Some((cue, via)) => {
-                let is_out = |node| self.story.outages().iter().any(|(own, _)| *own == node);
-                // A read misses more only if a replica fails to answer that has something to miss.
-                let matters = |at: usize| !self.prunes || !is_last_read || self.seen.nodes[at].has_write;
-                for (_, node) in self.distinct(rows).into_iter().filter(|(at, node)| !is_out(*node) && matters(*at)) {
-                    choices.extend(self.in_operation((cue, via), node, is_last_read));
-                }
-                choices
-                    .retain(|choice| !(self.prunes && is_last_read && choice.is_fault() && self.lateness_suffices()));
-                choices.extend(self.skew(via).filter(|_| has_later_write && cue.kind != OpKind::Get));
-            }
-            None => {
-                let is_spared = |node| phase.choices.iter().all(|choice| choice.node() != Some(node));
-                let spared = self.distinct(rows).into_iter().filter(|(_, node)| is_spared(*node));
-                choices.extend(spared.flat_map(|(at, node)| self.in_gap(at, node)));
-                let has_join = self.story.has_join();
-                choices.extend(self.scope.joiner.filter(|_| !has_join).map(Choice::Join));
-                let (tombstones, hints) = (self.scope.tombstone_life().is_some(), self.scope.hint_life().is_some());
-                let may_expire = |it: &NodeState| it.has_tombstone && tombstones || !it.hints.is_empty() && hints;
-                let mut nodes = self.seen.nodes.iter();
-                let is_pending =
-                    has_join || nodes.any(|it| !it.awaited.is_empty() || it.is_coordinating || may_expire(it));
-                let has_wait = phase.choices.iter().any(|choice| matches!(choice, Choice::Wait(_)));
-                choices.extend((is_pending && !has_wait).then_some(Choice::Wait(None)));
+    /// Those of some nodes whose row differs from that of each earlier one.
+    pub fn distinct(&self, among: Places, rows: &[u64]) -> Vec<usize> {
+        let mut places: Vec<usize> = Vec::new();
+        for place in members(among) {
+            if !self.prunes || !places.iter().any(|earlier| rows[*earlier] == rows[place]) {
+                places.push(place);
             }
         }
-        choices.retain(|choice| !phase.choices.contains(choice));
-        choices
+        places
+    }
+
+    fn all(&self) -> Places {
+        Places::MAX >> (Places::BITS as usize - self.case.nodes.len())
+    }
+
+    /// The nodes that are out of reach.
+    pub fn out(&self) -> Places {
+        self.outages.iter().fold(0, |all, outage| all | 1 << outage.node)
+    }
+
+    /// The nodes of those choices of the last phase that pass a test.
+    pub fn chosen(&self, test: impl Fn(Choice) -> bool) -> Places {
+        let mut places = 0;
+        for choice in &self.story.last().choices {
+            places |= choice.node().filter(|_| test(*choice)).map_or(0, |node| 1 << node);
+        }
+        places
+    }
+
+    /// The faults that may be added to the last operation. Without `may_add`, only those that widen its partition.
+    pub fn faults_of_operation(&self, before: &State, rows: &[u64], may_add: bool) -> Vec<Choices> {
+        let Some((operation, via)) = self.story.last().operation else { return Vec::new() };
+        if self.prunes && self.is_last_read && self.scope.any_quorum_may_answer(self.case, operation) {
+            return Vec::new();
+        }
+        let partition = self.story.last().choices.iter().find(|choice| choice.is_cut());
+        // Faults come before late messages, except that these decide which replicas are repaired.
+        let has_late = self.prunes && self.chosen(|choice| matches!(choice, Choice::Late(..))) != 0;
+        let (hit, mut all) = (self.chosen(|choice| choice.fault().is_some()), Vec::new());
+        let among = if self.prunes { self.seen.contacted() | 1 << via } else { self.all() };
+        for node in self.distinct(if may_add || partition.is_some() { among & !self.out() } else { 0 }, rows) {
+            // A read misses more only if a replica fails to answer that has something to miss.
+            if self.prunes && self.is_last_read && !before.nodes[node].has_write {
+                continue;
+            }
+            let is_spared = !self.prunes || !has(hit, node) && !has_late;
+            let mut own = if may_add { self.losses((operation, via), node, is_spared, has_late) } else { Vec::new() };
+            match (is_spared, partition) {
+                (true, Some(&Choice::Out { how, is_noticed, .. })) if self.may_cut(node, via) => {
+                    own.push(Choice::Out { node, how, is_noticed });
+                    own.extend(self.outages_of(node, via, &before.nodes[node]).filter(|it| may_add && !it.is_cut()));
+                }
+                (true, _) if may_add => own.extend(self.outages_of(node, via, &before.nodes[node])),
+                _ => {}
+            }
+            let may_relay = self.may_relay(operation, node);
+            for choice in own {
+                all.push(vec![choice]);
+                all.extend(
+                    (may_relay && !matches!(choice, Choice::Lost(Leg::WriteAck, _)))
+                        .then(|| vec![choice, Choice::ForwardsTo(node)]),
+                );
+            }
+        }
+        if may_add && !has_late && partition.is_none() {
+            all.extend(self.isolations(via));
+        }
+        all
+    }
+
+    /// Whether a write may be relayed through a node, whose fault then keeps it from the node's region.
+    fn may_relay(&self, operation: Operation, node: usize) -> bool {
+        let region = |place: usize| self.case.participants[place].region;
+        let relays = || members(self.chosen(|choice| matches!(choice, Choice::ForwardsTo(_))));
+        self.scope.traits.relays
+            && operation.kind != OpKind::Get
+            && self.story.last().operation.is_some_and(|(_, via)| region(via) != region(node))
+            && relays().into_iter().all(|relay| region(relay) != region(node))
+    }
+
+    fn losses(&self, (operation, via): (Operation, usize), node: usize, is_spared: bool, has_late: bool) -> Choices {
+        let may_lose = |place: usize| self.case.participants[place].faults.has(FaultKind::Link);
+        let matters = |leg: &Leg| match leg {
+            _ if !has(self.seen.messages(*leg), node) => false,
+            _ if self.story.last().choices.contains(&Choice::Lost(*leg, node)) => false,
+            _ if !self.prunes => !self.story.last().choices.contains(&Choice::Late(*leg, node)),
+            Leg::ReadRepair => {
+                let is_late = self.story.last().choices.contains(&Choice::Late(*leg, node));
+                !self.is_last_read && !is_late && Some(node) != self.seen.coordinator
+            }
+            // One fault of a node is as good as two, unless they hit the two requests of an update.
+            _ => is_spared || operation.kind == OpKind::Update && !has_late,
+        };
+        let lost = MAY_BE_LOST.iter().filter(|leg| (may_lose(node) || may_lose(via)) && matters(leg));
+        let may_confirm = self.seen.coordinator == Some(node) && node != via && operation.kind != OpKind::Get;
+        let is_open = may_confirm && is_spared && !self.story.last().choices.contains(&Choice::Unconfirmed(node));
+        let confirmation = (is_open && (may_lose(node) || may_lose(via))).then_some(Choice::Unconfirmed(node));
+        lost.map(|leg| Choice::Lost(*leg, node)).chain(confirmation).collect()
+    }
+
+    fn may_cut(&self, node: usize, via: usize) -> bool {
+        node != via && self.case.participants[node].faults.has(FaultKind::Cut)
+    }
+
+    fn timings(&self) -> &'static [bool] {
+        if self.scope.pace.time_to_notice.is_some() { &[false, true] } else { &[false] }
+    }
+
+    /// A client contacts no node that is down, and the near side of a partition is that of the node it contacts.
+    fn outages_of(&self, node: usize, via: usize, state: &NodeState) -> impl Iterator<Item = Choice> {
+        let faults = self.case.participants[node].faults;
+        let mut kinds =
+            Vec::from_iter(self.crashes(faults, state).into_iter().filter(|_| node != via).map(Outage::Down));
+        kinds.extend(self.may_cut(node, via).then_some(Outage::CutOff));
+        kinds.extend(faults.has(FaultKind::Pause).then_some(Outage::Paused));
+        let timings = if node == via { &[false] } else { self.timings() };
+        kinds
+            .into_iter()
+            .flat_map(move |how| timings.iter().map(move |&is_noticed| Choice::Out { node, how, is_noticed }))
+    }
+
+    /// The crashes that differ in what they take from a node.
+    fn crashes(&self, faults: Kinds, state: &NodeState) -> Vec<DiskFate> {
+        let mut all = Vec::new();
+        for (disk, loses_more) in
+            [(DiskFate::Kept, true), (DiskFate::TailLost, state.is_unflushed), (DiskFate::Lost, state.has_write)]
+        {
+            if faults.has_crash(disk) && (all.is_empty() || loses_more || !self.prunes) {
+                all.push(disk);
+            }
+        }
+        all
+    }
+
+    /// The partitions that leave the contacted node alone.
+    fn isolations(&self, via: usize) -> Vec<Choices> {
+        let far = members(self.all() & !self.out() & !(1 << via));
+        let is_possible = self.case.participants[via].faults.has(FaultKind::Cut) && !far.is_empty();
+        let cut = |&is_noticed: &bool| {
+            Vec::from_iter(far.iter().map(|&node| Choice::Out { node, how: Outage::CutOff, is_noticed }))
+        };
+        self.timings().iter().filter(|_| is_possible).map(cut).collect()
+    }
+
+    /// The skew of the clock that stamps the last write.
+    pub fn skew(&self) -> Option<Choice> {
+        let (_, via) = self.story.last().operation.filter(|(operation, _)| operation.kind != OpKind::Get)?;
+        let coordinator = self.seen.coordinator.unwrap_or(via);
+        let skew = match &self.scope.spec.cluster.versioning {
+            Versioning::LastWriteWins(it) if it.clock == StampClock::Client => {
+                self.scope.faults.anywhere.has(FaultKind::Skew).then_some(Choice::Skew(None))
+            }
+            scheme => (scheme.keeps_one_version() && self.case.participants[coordinator].faults.has(FaultKind::Skew))
+                .then_some(Choice::Skew(Some(coordinator))),
+        };
+        skew.filter(|skew| !self.story.last().choices.contains(skew))
+    }
+
+    /// The faults that may be added to the last gap.
+    pub fn faults_of_gap(&self, rows: &[u64]) -> Choices {
+        let (mut all, untouched) = (Vec::new(), self.all() & !self.chosen(|_| true));
+        for node in self.distinct(if self.story.phases.len() > 1 { untouched } else { 0 }, rows) {
+            let (state, faults) = (&self.seen.nodes[node], self.case.participants[node].faults);
+            let is_volatile = !self.prunes || state.is_unflushed || state.is_coordinating || state.has_hints;
+            let matters = |disk: &DiskFate| is_volatile || state.has_write && *disk == DiskFate::Lost;
+            all.extend(self.crashes(faults, state).into_iter().filter(matters).map(|disk| Choice::Crash(node, disk)));
+            all.extend((faults.has_wipe() && (state.has_write || !self.prunes)).then_some(Choice::Wipe(node)));
+        }
+        all.extend(self.case.joiner.filter(|_| !self.has_join()).map(Choice::Join));
+        all
+    }
+
+    fn has_join(&self) -> bool {
+        self.case.joiner.is_some_and(|node| self.story.choices().any(|choice| choice == Choice::Join(node)))
+    }
+
+    /// Whether hints or tombstones may expire, or a join may go on.
+    pub fn may_time_matter(&self) -> bool {
+        let (pace, mut operations) = (&self.scope.pace, self.story.phases.iter().filter_map(|phase| phase.operation));
+        let has_tombstones = pace.tombstone_life.is_some() && operations.any(|(it, _)| it.kind == OpKind::Delete);
+        pace.hint_life.is_some() || has_tombstones || self.has_join()
+    }
+
+    /// What else may happen in the last gap: time passes, and an outage that was on in `before` goes on.
+    pub fn other_choices_of_gap(&self, before: &[OpenOutage]) -> Vec<Choices> {
+        let (touched, mut all) = (self.chosen(|_| true), Vec::new());
+        for outage in before.iter().filter(|outage| !has(touched, outage.node)) {
+            let is_cut = |other: &OpenOutage| other.how == Outage::CutOff && other.phase == outage.phase;
+            let together = before.iter().filter(|it| it.node == outage.node || is_cut(outage) && is_cut(it));
+            all.push(together.map(|it| Choice::StaysOut(it.node)).collect());
+        }
+        let (tombstones, hints) = (self.scope.pace.tombstone_life.is_some(), self.scope.pace.hint_life.is_some());
+        let is_pending = |it: &NodeState| {
+            it.awaits_write || it.is_coordinating || it.has_tombstone && tombstones || it.has_hints && hints
+        };
+        let has_wait = self.story.last().choices.iter().any(|choice| matches!(choice, Choice::Wait(_)));
+        if !has_wait && (self.seen.nodes.iter().any(is_pending) || self.has_join()) {
+            all.push(vec![Choice::Wait(None)]);
+        }
+        all
     }
 
     /// If the story has just waited for a join, those that wait only until a node has learnt of one of its steps.
     pub fn shorter_waits(&self) -> Vec<Story> {
         let (phase, pause) = (self.story.last(), self.scope.pace.pause);
+        let Some((Choice::Wait(None), others)) = phase.choices.split_last() else { return Vec::new() };
         let changes = self.seen.view_changes.iter().filter(|at| **at > phase.at + pause);
         let mut waits = Vec::from_iter(changes.map(|at| pause * (at.0 - phase.at.0).div_ceil(pause.0)));
         waits.dedup();
         let shortened = |wait| {
-            let mut story = self.story.clone();
-            let last = story.phases.last_mut()?.choices.last_mut().filter(|choice| **choice == Choice::Wait(None))?;
-            *last = Choice::Wait(Some(wait));
-            Some(story)
+            let (mut story, choices) = (self.story.clone(), [others, &[Choice::Wait(Some(wait))]].concat());
+            story.phases[self.story.phases.len() - 1] = Phase { choices, ..*phase }.into();
+            story
         };
-        waits.into_iter().filter_map(shortened).collect()
+        waits.into_iter().map(shortened).collect()
     }
 
-    /// Whether late answers alone let any R replicas answer a read, so that no fault adds anything.
-    fn lateness_suffices(&self) -> bool {
-        let (cluster, reader) = (&self.scope.spec.cluster, &self.scope.casts[self.story.cast].reader().group);
-        let is_strict = reader.quorum.unwrap_or(cluster.replication.quorum) == Quorum::Strict;
-        is_strict
-            && cluster.reads.ask == Fanout::All
-            && cluster.reads.not_found == NotFound::Counts
-            && !cluster.reads.digests
-    }
-
-    fn in_operation(&self, (cue, via): (Operation, NodeId), node: NodeId, is_last_read: bool) -> Vec<Choice> {
-        let (seen, faults, own) = (self.seen, &self.scope.faults, &self.story.last().choices);
-        let has_counted = |leg| !self.prunes || seen.counted.contains(&(leg, node));
-        let is_twisted = |leg| own.contains(&Choice::Late(leg, node)) || own.contains(&Choice::Lost(leg, node));
-        let matters = |leg: &Leg| {
-            let is_relevant = match leg {
-                // All replicas give the first operation the same answer.
-                Leg::ReadRequest | Leg::ReadResponse if self.prunes && self.story.phases.len() == 2 => false,
-                Leg::ReadRequest if is_last_read => has_counted(Leg::ReadResponse),
-                Leg::ReadResponse | Leg::WriteAck => has_counted(*leg),
-                Leg::ReadRepair => !is_last_read || !self.prunes,
-                _ => true,
+    /// The phases of a next operation, one for each node that its client may contact.
+    pub fn operations(&self, at: Span, operation: Operation, rows: &[u64], is_last_read: bool) -> Vec<Phase> {
+        let (case, role) = (self.case, self.case.clients.role(operation.client));
+        let stopped = self.outages.iter().filter(|it| it.how != Outage::CutOff).fold(0, |all, it| all | 1 << it.node);
+        let outsider = case.joiner.filter(|_| !self.has_join()).map_or(0, |node| 1 << node);
+        let reachable = case.contacts[operation.client as usize] & !stopped & !outsider;
+        let (mut contacts, others): (Vec<usize>, Vec<usize>) = members(reachable)
+            .into_iter()
+            .partition(|it| case.participants[*it].copies > 0 || Some(*it) == case.joiner);
+        if !role.knows_the_ring() || contacts.is_empty() {
+            let nature = |place: usize| {
+                (case.participants[place].faults, case.participants[place].region, has(self.out(), place))
             };
-            seen.messages.contains(&(*leg, node)) && is_relevant && !is_twisted(*leg)
-        };
-        let mut choices = Vec::from_iter(MAY_BE_LATE.into_iter().filter(matters).map(|leg| Choice::Late(leg, node)));
-        // One choice of a node is as good as two, unless they hit the two requests of an update, or a read and its repair.
-        let is_spared = !self.prunes || own.iter().all(|choice| choice.node() != Some(node));
-        let may_lose = faults.may_hit(FaultKind::Link, node) || faults.may_hit(FaultKind::Link, via);
-        let lost = MAY_BE_LOST.into_iter().filter(|leg| may_lose && matters(leg));
-        let lost = lost.filter(|leg| is_spared || cue.kind == OpKind::Update || *leg == Leg::ReadRepair);
-        choices.extend(lost.map(|leg| Choice::Lost(leg, node)));
-        let is_asked =
-            seen.messages.iter().any(|(_, own)| *own == node) && (!is_last_read || has_counted(Leg::ReadResponse));
-        if is_spared && (is_asked || node == via || !self.prunes) {
-            let timings = if self.scope.time_to_notice().is_some() { &[false, true][..] } else { &[false] };
-            for how in self.outages(node, via, may_lose) {
-                choices.extend(timings.iter().map(|&is_noticed| Choice::Out { node, how, is_noticed }));
-            }
+            let is_first =
+                |(at, place): &(usize, &usize)| others[..*at].iter().all(|it| nature(*it) != nature(**place));
+            contacts.extend(others.iter().enumerate().filter(is_first).map(|(_, place)| *place));
         }
-        choices
-    }
-
-    /// To the others, a node that is down is like one that is cut off or paused, unless they can tell a crash. A
-    /// coordinator that is down coordinates nothing, but one that is cut off does.
-    fn outages(&self, node: NodeId, via: NodeId, may_lose: bool) -> Vec<Outage> {
-        let may_hit = |kind| self.scope.faults.may_hit(kind, node);
-        let is_coordinator = node == via || Some(node) == self.seen.coordinator;
-        let may_crash = node != via && (may_hit(FaultKind::Crash) || may_hit(FaultKind::PowerFailure));
-        let is_crash_known = self.scope.spec.cluster.coordination.crashed_peers != CrashedPeers::Silent;
-        let needs_cut = !may_crash || is_coordinator || is_crash_known && !may_lose;
-        let kinds = [
-            (Outage::Down, may_crash),
-            (Outage::CutOff, may_hit(FaultKind::Cut) && (needs_cut || !self.prunes)),
-            (
-                Outage::Paused,
-                node != via && may_hit(FaultKind::Pause) && (needs_cut && !may_hit(FaultKind::Cut) || !self.prunes),
-            ),
-        ];
-        kinds.into_iter().filter_map(|(how, is_tried)| is_tried.then_some(how)).collect()
-    }
-
-    fn skew(&self, via: NodeId) -> Option<Choice> {
-        let (faults, coordinator) = (&self.scope.faults, self.seen.coordinator.unwrap_or(via));
-        match &self.scope.spec.cluster.versioning {
-            Versioning::LastWriteWins(it) if it.clock == StampClock::Client => {
-                faults.has(FaultKind::Skew).then_some(Choice::Skew(None))
-            }
-            scheme => (scheme.keeps_one_version() && faults.may_hit(FaultKind::Skew, coordinator))
-                .then_some(Choice::Skew(Some(coordinator))),
-        }
-    }
-
-    fn in_gap(&self, part: usize, node: NodeId) -> Vec<Choice> {
-        let (phases, state, faults) = (&self.story.phases, &self.seen.nodes[part], &self.scope.faults);
-        if phases.len() == 1 {
-            return Vec::new();
-        }
-        let before = Story { cast: self.story.cast, phases: phases[..phases.len() - 1].to_vec() };
-        let was_out = before.outages().iter().any(|(own, _)| *own == node);
-        let is_volatile = !self.prunes || state.is_unflushed || state.is_coordinating || !state.hints.is_empty();
-        let may_hit = |kind| faults.may_hit(kind, node);
-        let loses_disk = may_hit(FaultKind::LostDisk) && (state.has_write || !self.prunes);
-        // A power failure loses all that a crash of the process does.
-        let only_crashes = may_hit(FaultKind::Crash) && (!may_hit(FaultKind::PowerFailure) || !self.prunes);
-        let choices = [
-            (was_out, Choice::StaysOut(node)),
-            (is_volatile && only_crashes, Choice::Crash(node, DiskFate::Kept)),
-            (is_volatile && may_hit(FaultKind::PowerFailure), Choice::Crash(node, DiskFate::TailLost)),
-            (loses_disk, if faults.wipes { Choice::Wipe(node) } else { Choice::Crash(node, DiskFate::Lost) }),
-        ];
-        choices.into_iter().filter_map(|(is_tried, choice)| is_tried.then_some(choice)).collect()
-    }
-
-    /// The phases that play an operation, one for each node that its client may contact.
-    pub fn operations(&self, at: Span, cue: Operation, rows: &[Row]) -> Vec<Phase> {
-        let (scope, outages) = (self.scope, self.story.outages());
-        let cast = &scope.casts[self.story.cast];
-        let role = if cue.client == Session::Cleo { cast.reader() } else { &cast.writer };
-        let is_running = |node: &NodeId| outages.iter().all(|(own, how)| own != node || *how == Outage::CutOff);
-        let reachable =
-            scope.parts.iter().filter(|it| role.contacts.contains(&it.node.index()) && Some(it.node) != scope.joiner);
-        let (owners, others): (Vec<&Part>, Vec<&Part>) =
-            reachable.filter(|part| is_running(&part.node)).partition(|part| part.is_owner);
-        let other = others.first().filter(|_| !role.knows_the_ring() || owners.is_empty()).copied();
-        let mut contacts = Vec::from_iter(owners.into_iter().chain(other).map(|part| part.node));
-        let earlier = self
-            .story
-            .phases
-            .iter()
-            .rev()
-            .filter_map(|phase| phase.operation)
-            .find(|(own, _)| own.client == cue.client);
+        let earlier =
+            || self.story.phases.iter().rev().filter_map(|it| it.operation).find(|it| it.0.client == operation.client);
         let usual = match role.keeps_its_node() {
             true if role.knows_the_ring() => contacts.first().copied(),
-            true => earlier.map(|(_, via)| via).filter(is_running),
+            true => earlier().map(|(_, via)| via).filter(|via| !has(stopped, *via)),
             false => None,
         };
-        let has_joined = self.story.has_join();
-        contacts.extend(
-            scope.joiner.filter(|node| has_joined && is_running(node) && role.contacts.contains(&node.index())),
-        );
-        let distinct = self.distinct(rows);
-        contacts.retain(|node| distinct.iter().any(|(_, own)| own == node));
-        let phase = |via: NodeId| {
+        let is_calm =
+            || self.outages.is_empty() && case.joiner.is_none() && self.seen.nodes.iter().all(|it| !it.suspects);
+        let regions = Vec::from_iter(case.participants.iter().map(|it| u64::from(it.region)));
+        // Then the coordinator need not be among those that answer, and only its region matters.
+        let is_any_good = is_last_read && usual.is_none() && self.scope.traits.order_is_a_choice && is_calm();
+        let is_any_good = is_any_good && self.scope.any_quorum_may_answer(case, operation);
+        let phase = |via: usize| {
             // A client leaves its usual node only if that is down.
-            let left = usual.filter(|usual| *usual != via);
-            let may_crash =
-                |node| [FaultKind::Crash, FaultKind::PowerFailure].into_iter().any(|it| scope.faults.may_hit(it, node));
-            let is_possible = left.is_none_or(|node| may_crash(node) && outages.iter().all(|(own, _)| *own != node));
-            let choices = Vec::from_iter(left.map(|node| Choice::Out { node, how: Outage::Down, is_noticed: false }));
-            is_possible.then_some(Phase { at, operation: Some((cue, via)), choices })
+            let Some(node) = usual.filter(|usual| *usual != via) else {
+                return vec![Phase { at, operation: Some((operation, via)), choices: Vec::new() }];
+            };
+            let crashes = self.crashes(case.participants[node].faults, &self.seen.nodes[node]).into_iter();
+            let down = crashes.filter(|_| !has(self.out(), node)).map(|disk| Choice::Out {
+                node,
+                how: Outage::Down(disk),
+                is_noticed: false,
+            });
+            down.map(|down| Phase { at, operation: Some((operation, via)), choices: vec![down] }).collect()
         };
-        contacts.into_iter().filter_map(phase).collect()
+        self.distinct(set_of(&contacts), if is_any_good { &regions } else { rows })
+            .into_iter()
+            .flat_map(phase)
+            .collect()
     }
 }

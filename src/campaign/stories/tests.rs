@@ -1,26 +1,38 @@
 //! Pruning must not change the fewest faults that violate a property.
 
+#[path = "../../../tests/common/dice.rs"]
+mod dice;
+#[path = "../../../tests/checker/stories/drawn.rs"]
+mod drawn;
+
+use dice::Dice;
+
 use super::{Answer, Limits, Scope, Search};
 use crate::campaign::plan::Campaign;
 use crate::scenario::source::Memory;
 use crate::scenario::swarm::{Additions, Swarm};
 
-/// The fewest faults for each goal, and the number of stories.
-fn fewest(file: &str, faults: u32, prunes: bool) -> (Vec<Option<u32>>, u64) {
+/// What the stories say about the first goal, and their number; `None` if the file is invalid.
+fn searched(file: &str, limits: Limits, prunes: bool) -> Option<(Answer, u64)> {
     let source = Memory::new("a.json", file);
-    let swarm = Swarm::read(&source, &[], Additions::Chaos).unwrap();
-    let campaign = Campaign::without_nines(swarm.loaded(1).unwrap(), None).unwrap();
-    let (_, draft) = swarm.draft(1).unwrap().combinations().next().unwrap();
+    let swarm = Swarm::read(&source, &[], Additions::Chaos).ok()?;
+    let draft = swarm.undrawn().unwrap();
+    let campaign = Campaign::without_nines(draft.understand().ok()?, None).ok()?;
+    let (_, draft) = draft.combinations().next().unwrap();
     let scope = Scope::new(&campaign, &swarm, (&campaign.loaded.settings[0], draft), &source).unwrap();
-    let mut search = Search::new(&scope, Limits { faults, stories: u64::MAX });
+    let mut search = Search::new(&scope, limits);
     search.prunes = prunes;
-    let searched = search.run(&|jobs, play, _| Some(jobs.iter().map(play).collect())).unwrap().unwrap();
-    let faults = searched.answers.iter().map(|answer| match answer {
-        Answer::Violated { story, .. } => Some(story.faults()),
-        Answer::Survived(_) => None,
-        Answer::NotTested(why) => panic!("{why}"),
-    });
-    (faults.collect(), searched.stories)
+    let mut searched = search.run(&|jobs, play, _| Some(jobs.iter().map(play).collect())).unwrap();
+    Some((searched.answers.remove(0), searched.stories))
+}
+
+/// The fewest faults, or one more than the limit; `None` if the search has not ended.
+fn fewest(answer: &Answer, limit: u32) -> Option<u32> {
+    match answer {
+        Answer::Violated { story, .. } => Some(story.faults),
+        Answer::Survived(faults) if *faults != Some(limit) => None,
+        _ => Some(limit + 1),
+    }
 }
 
 #[test]
@@ -44,11 +56,37 @@ fn pruned_stories_find_the_same_fewest_faults_as_all_stories() {
               "storage": {{ "flush": "{flush}" }}, "read_repair": "off" }},
             "clients": [{{ "arrival": "closed", "mix": {{ "get": 1, "put": 1 }} }}] }}"#
         );
-        let [pruned, all] = [true, false].map(|prunes| fewest(&file, *faults, prunes));
-        assert_eq!(pruned.0, all.0, "{file}");
-        violated += usize::from(all.0[0].is_some());
+        let limits = Limits { faults: *faults, stories: u64::MAX };
+        let [pruned, all] = [true, false].map(|prunes| searched(&file, limits, prunes).unwrap());
+        assert_eq!(fewest(&pruned.0, *faults), fewest(&all.0, *faults), "{file}");
+        violated += usize::from(matches!(all.0, Answer::Violated { .. }));
         stories = [stories[0] + pruned.1, stories[1] + all.1];
     }
     assert!((1..cases.len()).contains(&violated), "some cases must fail, and some must not: {violated}");
     assert!(2 * stories[0] < stories[1], "{stories:?}");
+}
+
+#[test]
+#[ignore = "slow"]
+#[expect(clippy::disallowed_macros, reason = "with --nocapture it shows how much was compared")]
+fn pruning_keeps_the_fewest_faults_of_drawn_scenarios() {
+    let (limits, mut compared, mut too_large, mut breaches) =
+        (Limits { faults: 1, stories: 6_000 }, [0; 3], 0, Vec::new());
+    for number in drawn::numbers(20) {
+        let file = drawn::scenario(number, true).to_string();
+        let Some((pruned, _)) = searched(&file, limits, true) else { continue };
+        let (all, _) = searched(&file, limits, false).unwrap();
+        let Some((least, expected)) = fewest(&pruned, 1).zip(fewest(&all, 1)) else {
+            too_large += 1;
+            continue;
+        };
+        compared[expected as usize] += 1;
+        if least != expected {
+            let story =
+                [&all, &pruned].map(|it| if let Answer::Violated { story, .. } = it { Some(story) } else { None });
+            breaches.push(format!("{number}: {least} faults, and {expected} without pruning\n{file}\n{story:?}"));
+        }
+    }
+    println!("compared, by the fewest faults: {compared:?}; too large: {too_large}");
+    assert!(breaches.is_empty() && compared.iter().all(|count| *count > 0), "{}", breaches.join("\n\n"));
 }

@@ -10,6 +10,7 @@ pub mod expectation;
 pub mod judge;
 pub mod linear;
 pub mod opportunities;
+pub mod probe;
 pub mod properties;
 pub mod query;
 

@@ -2,6 +2,7 @@
 
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
+use crate::protocol::picks::Picks;
 use std::sync::Arc;
 
 use crate::cluster::precomputed::Precomputed;
@@ -319,6 +320,8 @@ pub struct Step {
     pub turn: Option<Turn>,
     pub action: Action,
     pub expect: Option<StepExpect>,
+    /// For an operation: the outcomes of its coordinator's random choices.
+    pub picks: Option<Box<Picks>>,
 }
 
 /// The position of a step within a rolling fault, which affects its nodes one after another.

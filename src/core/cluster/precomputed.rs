@@ -5,7 +5,7 @@
 
 use crate::kernel::ids::KeyId;
 use crate::kernel::sampler::Samplers;
-use crate::ring::HashKind;
+use crate::ring::{HashKind, Layout, Ring};
 
 use super::config::RunConfig;
 use super::known_keys::KnownKeys;
@@ -19,6 +19,7 @@ const KEYS_MAX: u32 = 1 << 17;
 pub struct Precomputed {
     hashes: Option<(HashKind, KnownKeys, Vec<u128>)>,
     pub(super) delays: Samplers,
+    ring: Option<(Layout, Ring)>,
 }
 
 impl Precomputed {
@@ -30,7 +31,20 @@ impl Precomputed {
             hashes: (config.keys.count() <= KEYS_MAX)
                 .then(|| (config.ring.hash, config.keys.clone(), config.precomputed.hashes(config))),
             delays: Samplers::of(general.chain([&network.within_region]).flat_map(|delay| delay.legs.iter())),
+            ring: None,
         }
+    }
+
+    /// Adds the initial ring, for runs that also have the seed of `config`.
+    pub fn with_ring(self, config: &RunConfig) -> Precomputed {
+        let layout = config.layout();
+        let ring = layout.initial_ring(&config.ring.initial_members);
+        Precomputed { ring: Some((layout, ring)), ..self }
+    }
+
+    /// The layout of `config` and its initial ring, if the cache has them.
+    pub(super) fn ring(&self, config: &RunConfig) -> Option<&(Layout, Ring)> {
+        self.ring.as_ref().filter(|(layout, _)| layout.is_of(&config.ring, &config.node.per_region))
     }
 
     /// Returns the hash of each key's name, from the cache if it matches `config`.

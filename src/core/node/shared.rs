@@ -3,6 +3,7 @@
 //!
 //! Each real node would hold or compute its own copy. The copies would be equal, so the simulator keeps only one.
 
+use crate::protocol::picks::Picks;
 use std::rc::Rc;
 
 use crate::kernel::dist::Dist;
@@ -39,6 +40,8 @@ pub struct Shared {
     pub draws: Keyed,
     /// Maps a scripted operation to another operation whose random draws it reuses.
     pub borrowed_luck: Map<OpId, OpId>,
+    /// What the script prescribes for its operations in the place of chance.
+    pub(crate) picks: Map<OpId, Picks>,
     /// Service time of a read.
     pub read_time: Sampler,
     /// Service time of a write.
@@ -105,6 +108,7 @@ impl Shared {
             geography: Geography::of(&layout.config().nodes),
             draws: Keyed::new(config.seed),
             borrowed_luck: Map::default(),
+            picks: Map::default(),
             stamps_decide: config.versioning.scheme == Scheme::LastWriteWins,
             certain: config.detector == Detector::Perfect,
             changes: ChangeLog::new(members),
@@ -128,6 +132,12 @@ impl Shared {
     #[inline]
     pub fn draw_key(&self, op: OpId) -> u64 {
         self.borrowed_luck.get(&op).map_or(op.0, |other| other.0)
+    }
+
+    /// What the script prescribes for an operation in the place of chance.
+    #[inline(always)]
+    pub(crate) fn picks_of(&self, op: OpId) -> Option<&Picks> {
+        if op.is_scripted() { self.picks.get(&op) } else { None }
     }
 
     /// Whether some node may be banned: the configuration bans replaced nodes, and a replacement has been announced.

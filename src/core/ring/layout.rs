@@ -175,6 +175,11 @@ pub struct Layout {
 }
 
 impl Layout {
+    /// Whether it was made from this configuration, with these copies in each region.
+    pub(crate) fn is_of(&self, config: &Config, per_region: &[u32]) -> bool {
+        self.config == *config && self.per_region == per_region
+    }
+
     /// Draws the tokens of all nodes, and divides the circle into segments.
     ///
     /// # Panics

@@ -134,6 +134,8 @@ pub struct Rings {
     placements: VecDeque<(u128, Rc<Placement>)>,
     /// The size of each membership change, by its number. It is kept for measurement only.
     by_change: Map<u32, StepSize>,
+    /// The ring of the initial members, if it is known beforehand.
+    pub(crate) initial: Option<Rc<Ring>>,
 }
 
 /// How much data a membership change moves, and between which nodes.
@@ -383,7 +385,10 @@ impl Rings {
                 break ring.clone();
             }
             if from == 0 {
-                let ring = (!in_force.initial.is_empty()).then(|| Rc::new(layout.initial_ring(&in_force.initial)));
+                let known = self.initial.clone().filter(|ring| ring.members() == &in_force.initial[..]);
+                let ring = known.or_else(|| {
+                    (!in_force.initial.is_empty()).then(|| Rc::new(layout.initial_ring(&in_force.initial)))
+                });
                 self.cache_ring(name, &ring);
                 break ring;
             }

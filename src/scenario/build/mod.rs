@@ -70,14 +70,26 @@ pub fn run_config(spec: &Spec, seed: u64, files: &Files) -> Result<Built, Vec<St
 
 /// Builds the run of a setting to which no further sampling applies, with or without a section `failures`.
 fn build_as_given(spec: &Spec, seed: u64, files: &Files) -> Result<Built, Vec<String>> {
-    if spec.failures.is_some() {
-        return with_failures(spec, seed, files);
-    }
+    if spec.failures.is_some() { with_failures(spec, seed, files) } else { build(spec, seed, files, None) }
+}
+
+/// The run of a scenario that differs from that of `like` only in its script, keys and times, so that it has the same ring
+/// and network.
+pub(crate) fn config_like(like: &RunConfig, spec: &Spec, files: &Files) -> Result<RunConfig, InputError> {
+    build(spec, like.seed, files, Some(like))
+        .map(|built| built.config)
+        .map_err(|wrong| InputError::new(wrong.join("\n")))
+}
+
+fn build(spec: &Spec, seed: u64, files: &Files, like: Option<&RunConfig>) -> Result<Built, Vec<String>> {
     let mut builder = Builder::new(spec, seed, files);
     builder.place_keys();
     builder.set_cluster_profile();
-    let mut network = builder.network();
-    network.links.extend(builder.links());
+    let mut network = match like {
+        Some(like) => crate::network::Config { groups: builder.sites(), ..like.network.clone() },
+        None => builder.network(),
+    };
+    network.links.extend(if like.is_none() { builder.links() } else { Vec::new() });
     let groups = builder.groups();
     let mut steps = builder.script();
     builder.expand_turns(&mut steps);
@@ -86,11 +98,13 @@ fn build_as_given(spec: &Spec, seed: u64, files: &Files) -> Result<Built, Vec<St
     builder.incarnations(&steps, script_steps as usize);
     let windows = builder.windows(&steps, script_steps as usize);
     let node = builder.node();
-    builder.wrong.extend(crate::network::check(&network));
+    builder.wrong.extend(if like.is_none() { crate::network::check(&network) } else { Vec::new() });
     if !builder.wrong.is_empty() {
         return Err(builder.wrong);
     }
-    builder.warn_of_region_delays(&network);
+    if like.is_none() {
+        builder.warn_of_region_delays(&network);
+    }
     let config = RunConfig {
         store: spec.expanded_store.map(|store| store.name()),
         seed,
@@ -105,7 +119,7 @@ fn build_as_given(spec: &Spec, seed: u64, files: &Files) -> Result<Built, Vec<St
         bulk: None,
         settle: spec.settle,
         node,
-        ring: builder.ring(),
+        ring: like.map_or_else(|| builder.ring(), |like| like.ring.clone()),
         network,
         node_names: builder.name_table.nodes.iter().map(|node| node.name.clone()).collect(),
         region_names: builder.name_table.regions.clone(),
@@ -117,7 +131,7 @@ fn build_as_given(spec: &Spec, seed: u64, files: &Files) -> Result<Built, Vec<St
         steps,
         windows,
         measure: spec.measure.clone(),
-        precomputed: Default::default(),
+        precomputed: like.map_or_else(Default::default, |like| like.precomputed.clone()),
         shared_samples: files.shared_samples(),
     };
     Ok(Built { config, world: builder.name_table, script_steps, notices: builder.notices })

@@ -23,14 +23,12 @@ pub(in crate::scenario) fn slowest_delay(spec: &Spec, files: &Files, quantile: f
 }
 
 impl Builder<'_> {
-    /// The locations and delays; [`Builder::links`] adds the links of the file.
-    pub(super) fn network(&mut self) -> Config {
-        let network = &self.spec.network;
-        let place = |builder: &Self, region: &str, rack: &str| Place {
-            region: builder.region(region).unwrap_or(0),
-            rack: builder.rack(region, rack).unwrap_or(0),
-        };
-        let nodes = self.name_table.nodes.iter().map(|node| place(self, &node.region, &node.rack)).collect();
+    fn place(&self, region: &str, rack: &str) -> Place {
+        Place { region: self.region(region).unwrap_or(0), rack: self.rack(region, rack).unwrap_or(0) }
+    }
+
+    /// Where each group and each scripted client is.
+    pub(super) fn sites(&mut self) -> Vec<Site> {
         let site = |group: &ClientGroup| match &group.location {
             Location::Spread => Site::Spread,
             Location::Nowhere => Site::Nowhere,
@@ -38,7 +36,7 @@ impl Builder<'_> {
             Location::Rack(name) => {
                 let (rack, region) =
                     self.name_table.racks.iter().find(|(rack, _)| *rack == name.0).expect("the rack is known");
-                Site::Rack(place(self, region, rack))
+                Site::Rack(self.place(region, rack))
             }
         };
         let mut groups: Vec<Site> = self.spec.clients.iter().map(site).collect();
@@ -46,6 +44,14 @@ impl Builder<'_> {
         if groups.len() > usize::from(u16::MAX) {
             self.fail("clients", format!("{} groups and scripted clients (allowed at most 65 535)", groups.len()));
         }
+        groups
+    }
+
+    /// The locations and delays; [`Builder::links`] adds the links of the file.
+    pub(super) fn network(&mut self) -> Config {
+        let network = &self.spec.network;
+        let nodes = self.name_table.nodes.iter().map(|node| self.place(&node.region, &node.rack)).collect();
+        let groups = self.sites();
         let mut optional =
             |name: &str, delay: &Option<_>| delay.as_ref().map(|delay| self.delay(&format!("network.{name}"), delay));
         let within_rack = optional("within_rack", &network.within_rack);

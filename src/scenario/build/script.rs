@@ -8,6 +8,7 @@ use crate::kernel::time::SimTime;
 use crate::network::Degrade;
 use crate::protocol::admin::{Admin, Task};
 use crate::protocol::config::{AntiEntropy, Pairs};
+use crate::protocol::picks::Picks;
 use crate::scenario::decode::defaults;
 use crate::scenario::names::Name;
 use crate::scenario::spec as from;
@@ -42,9 +43,17 @@ impl Builder<'_> {
             lasts: step.for_.map(|lasts| Dist::Constant(lasts.0)),
             repeat: step.repeat.as_ref().map(|repeat| (repeat.every, repeat.times)),
             turn: None,
+            picks: step.picks.as_ref().map(|picks| Box::new(self.picks(picks))),
             action,
             expect,
         }
+    }
+
+    fn picks(&self, written: &from::Picks) -> Picks {
+        let mut picks = Picks::default();
+        (picks.asks, picks.forwards_to) = (self.node_ids(&written.asks), self.node_ids(&written.forwards_to));
+        picks.read_repair = written.read_repair;
+        picks
     }
 
     /// `"off"` means no rounds. A step still runs an exchange, as an operator runs a repair.

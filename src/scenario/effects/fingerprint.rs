@@ -101,8 +101,15 @@ impl<'a> Events<'a> {
         let step = &self.timeline.spec.script[at];
         let repeat = step.repeat.clone().filter(|repeat| repeat.times > REPETITIONS_MAX);
         let (for_, in_turn, draws) = (step.for_, step.in_turn.clone(), step.draws.clone());
-        let mut fields =
-            Step { for_, in_turn, draws, repeat, ..Step::at(Default::default(), step.action.clone()) }.encode();
+        let mut fields = Step {
+            for_,
+            in_turn,
+            draws,
+            repeat,
+            picks: step.picks.clone(),
+            ..Step::at(Default::default(), step.action.clone())
+        }
+        .encode();
         fields["client"] = step.client.as_deref().and_then(|name| self.clients.get(name)).cloned().into();
         let action = &mut fields[step.action.name()];
         if let Some(context) = action.get_mut("context") {

@@ -128,6 +128,13 @@ fn operation(rules: &mut Rules<'_>, here: &str, number: usize) {
     for (number, node) in reaches.iter().flatten().enumerate() {
         rules.node(&format!("{here}.reaches.{number}"), node);
     }
+    let picks = rules.spec.script[number].picks.iter();
+    for (field, nodes) in picks.flat_map(|picks| [("asks", &picks.asks), ("forwards_to", &picks.forwards_to)]) {
+        let step = here.rsplit_once('.').map_or(here, |(step, _)| step);
+        for (at, node) in nodes.iter().enumerate() {
+            rules.node(&format!("{step}.picks.{field}.{at}"), node);
+        }
+    }
     for (leg, fate) in legs.iter().flat_map(Map::iter) {
         if let LegFates::ByNode(nodes) = fate {
             nodes.names().for_each(|node| rules.known(&format!("{here}.legs.{leg}.{node}"), node));

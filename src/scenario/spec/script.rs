@@ -41,6 +41,8 @@ object! {
         client: Option<Name>,
         /// Reuses the random delays of another operation, such as `users/2#17`.
         draws: Option<String>,
+        /// The outcomes of the coordinator's random choices.
+        picks: Option<Picks>,
         /// The expected result of an operation or an `inspect`.
         expect: Option<StepExpect>,
     }
@@ -48,6 +50,18 @@ object! {
     at_most_one ["repeat", "in_turn"];
     one_form action: Action;
     check check_step;
+}
+
+object! {
+    /// What a coordinator chooses where its configuration leaves that to chance.
+    pub struct Picks {
+        /// The replicas that a read prefers, in order, if `reads.order` is random or follows their speed.
+        asks: Vec<Name> = [],
+        /// The nodes that a write is forwarded or relayed to, in order of preference.
+        forwards_to: Vec<Name> = [],
+        /// Whether a read repairs, if `read_repair.chance` is between 0 and 1. Default: drawn.
+        read_repair: Option<bool>,
+    }
 }
 
 /// The category of an action.
@@ -161,6 +175,7 @@ impl Step {
             repeat: None,
             client: None,
             draws: None,
+            picks: None,
             expect: None,
             action,
         }
@@ -265,6 +280,7 @@ fn check_step(step: &Step, node: &Node, cx: &mut Errors) {
     misplaced("in_turn", takes_turns && is_of_nodes && step.for_.is_none(), "requires `for`, the length of a turn");
     misplaced("client", step.client.is_some() && !action.is_operation(), "only an operation has a client");
     misplaced("draws", step.draws.is_some() && !action.is_operation(), "only an operation has draws");
+    misplaced("picks", step.picks.is_some() && !action.is_operation(), "only an operation has a coordinator");
     let may_expect = action.is_operation() || matches!(action, Action::Inspect(_));
     misplaced("expect", step.expect.is_some() && !may_expect, "only an operation or an inspect has a result to expect");
     if step.plus.is_some() && step.after.is_none() {

@@ -84,7 +84,7 @@ impl FaultKind {
     /// What stories try of it.
     pub const fn in_stories(self) -> &'static str {
         match self {
-            Cut => "nodes that are cut off",
+            Cut => "partitions",
             Link => "lost messages",
             MembershipChange => "a join",
             other => other.words(),

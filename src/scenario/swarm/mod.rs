@@ -264,6 +264,15 @@ impl<'a> Swarm<'a> {
         spec
     }
 
+    /// The scenario with the crashes of every seed, and nothing that depends on one.
+    pub(crate) fn undrawn(&self) -> Result<Draft<'a>, Errors> {
+        let mut draft = self.draft.clone();
+        if self.draws_disks() && self.chaos.as_ref().is_some_and(|chaos| chaos.crash.as_on().is_some()) {
+            draft.set_encoded(&chaos::Drawn::Disks.path(), &CRASHES.encode_node(), "added")?;
+        }
+        Ok(draft)
+    }
+
     /// The scenario with the faults and settings that `seed` draws, before decoding and validation.
     ///
     /// # Errors

@@ -142,6 +142,10 @@ impl WriteTracker<'_> {
         match self.hider(read, write) {
             Some(rival) => self.why_hidden(write, rival),
             None if cause == Cause::NoOverlap && r + w <= n => format!("{} (R = {r}, W = {w}, N = {n})", cause.words()),
+            None if cause == Cause::NoOverlap && read.counted.iter().all(|node| !write.counted.contains(node)) => {
+                "the read and the write were answered by different replicas".into()
+            }
+            None if cause == Cause::NoOverlap => "no replica that answered had the write at that moment".into(),
             None => cause.words().into(),
         }
     }
@@ -183,7 +187,7 @@ impl WriteTracker<'_> {
             Fate::Destroyed(DiskFate::Lost) => Some("lost with a disk"),
             Fate::Destroyed(_) => Some("acknowledged but not yet flushed when its node went down"),
             Fate::Discarded | Fate::CleanedUp => Some("discarded"),
-            Fate::HintDropped => Some("a hint that expired before its owner was back"),
+            Fate::HintDropped => Some("a hint that expired before it was delivered"),
             _ => None,
         });
         match Vec::from_iter(std::collections::BTreeSet::from_iter(ends)) {

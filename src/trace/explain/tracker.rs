@@ -73,6 +73,8 @@ pub(super) struct Operation {
     pub suspected: Vec<NodeId>,
     /// The replicas whose answers counted towards R or W.
     pub counted: Vec<NodeId>,
+    /// The owners among them for which a fallback vnode on the same node has answered a read.
+    pub fallbacks: Vec<NodeId>,
     pub read: Vec<Version>,
     pub version: Option<Version>,
     /// The writes in its context.
@@ -169,10 +171,11 @@ impl<'a> WriteTracker<'a> {
             return;
         }
         let (owners, former_owners, suspected, counted, read, parents, fates) = Default::default();
-        let (ended, coordinator, version, skew, made) = Default::default();
+        let (ended, coordinator, version, skew, made, fallbacks) = Default::default();
         #[rustfmt::skip]
         let operation = Operation {
             id, kind, key, is_part, began, ended, coordinator, owners, former_owners, suspected, counted, read, version, parents, skew, made, fates,
+            fallbacks,
         };
         self.operations.insert(id, operation);
         if kind != OpKind::Get || self.only.is_some() {
@@ -189,7 +192,11 @@ impl<'a> WriteTracker<'a> {
             return;
         };
         (operation.ended, operation.read) = (Some((now, finished.outcome)), finished.read.to_vec());
-        if finished.kind != OpKind::Get || self.only.is_some() {
+        if finished.kind != OpKind::Get {
+            return;
+        }
+        self.find_fallbacks(finished.op);
+        if self.only.is_some() {
             return;
         }
         self.last_read.replace(finished.op).map(|last| self.operations.remove(&last));
@@ -200,6 +207,26 @@ impl<'a> WriteTracker<'a> {
             *self.stale_reads.entry(of_any).or_default() += 1;
             *self.own_writes_missed.entry(of_own).or_default() += u64::from(of_own.is_some());
         }
+    }
+
+    /// An answer does not say which vnode of a node has given it. It was a fallback if the owner has a write of which the
+    /// read has learnt nothing.
+    fn find_fallbacks(&mut self, id: OpId) {
+        let has_vnodes = self.names.config.ring.has_vnodes();
+        let Some(read) = self.operation(id).filter(|_| has_vnodes) else { return };
+        let is_unknown = |write: &&Operation| {
+            let is_as_new = |version: &Version| {
+                self.operation(operation_of(version.write())).is_some_and(|own| own.ended_at() > write.began)
+                    || self.has_timestamps() && write.version.as_ref().is_some_and(|own| version.rank() >= own.rank())
+            };
+            write.version.is_some() && !write.is_delete() && !read.read.iter().any(is_as_new)
+        };
+        let has_one = |node: &NodeId| {
+            self.of_key(Some(read.key)).filter(is_unknown).any(|it| it.is_on(*node, read.answered_at(*node)))
+        };
+        let stood_in = |node: &NodeId| !read.suspected.is_empty() && read.owners.contains(node) && has_one(node);
+        let fallbacks = read.counted.iter().copied().filter(stood_in).collect();
+        self.operations.get_mut(&id).expect("it was found").fallbacks = fallbacks;
     }
 
     fn note(&mut self, op: OpId, event: (SimTime, NodeId, Fate)) {
@@ -364,6 +391,7 @@ impl Operation {
     pub fn is_stand_in(&self, place: usize) -> bool {
         let times = |nodes: &[NodeId]| nodes.iter().filter(|node| **node == self.counted[place]).count();
         times(&self.counted[..=place]) > times(&self.owners) + times(&self.former_owners)
+            || self.fallbacks.contains(&self.counted[place])
     }
 
     pub fn is_delete(&self) -> bool {

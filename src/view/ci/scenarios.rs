@@ -31,7 +31,7 @@ record! {
     pub(crate) struct ScenarioReport {
         /// `Failed` for any error.
         status: Status,
-        exit_status: u8,
+        pub exit_status: u8,
         /// What the verdict of the suite counts it as, such as `violated`.
         counted_as: String,
         /// Whether it does not count as passed although its exit status is 0.

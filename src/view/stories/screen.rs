@@ -3,6 +3,7 @@
 use super::{Report, StoryFinding};
 use crate::campaign::Status;
 use crate::measure::wording::{count, counted};
+use crate::scenario::swarm::FaultKind;
 use crate::scenario::text::printable;
 use crate::trace::explain::with_and;
 use crate::view::check::{WIDTH, mark, numbered, paragraphs, wrapped, wrapped_list};
@@ -87,6 +88,9 @@ impl Report {
             (Status::Inconclusive, Some(first), _) if first.not_tested.is_some() => {
                 format!("Inconclusive: {}.", first.sentence())
             }
+            (Status::Inconclusive, Some(first), _) if self.is_interrupted => {
+                format!("Inconclusive: {}, but the search was interrupted.", first.sentence())
+            }
             (Status::Inconclusive, Some(first), _) => {
                 let budget = stories(self.limits.stories);
                 let fewer = first.survives.map_or(String::new(), |faults| format!(", or take --faults {faults}"));
@@ -97,6 +101,9 @@ impl Report {
             }
             (_, Some(first), _) if first.faults.is_none() => {
                 format!("Failed: {}, though one was expected to.", first.sentence())
+            }
+            (_, Some(first), _) if self.is_interrupted => {
+                format!("Failed: {}; the search was interrupted.", first.sentence())
             }
             (_, Some(first), _) => format!("Failed: {}.", first.sentence()),
         }
@@ -156,10 +163,16 @@ impl Report {
 
     /// What was tried, and what was not.
     pub(in crate::view) fn scope(&self) -> Vec<String> {
-        let owners = self.owners.clone().map_or(String::new(), |owners| format!(" (owned by {})", with_and(owners)));
-        let kinds = self.tried.iter().map(|kind| kind.in_stories()).filter(|_| self.limits.faults > 0);
-        let tried = ["late messages"].into_iter().chain(kinds).map(String::from);
-        let mut lines = wrapped_list(&format!("Tried on one key{owners}:"), tried.collect());
+        let keys = match self.keys.first() {
+            Some(owners) if self.keys.len() == 1 => format!("one key (owned by {})", with_and(owners.clone())),
+            Some(_) => format!("{} keys with different owners, one at a time", self.keys.len()),
+            None => "one key at a time".into(),
+        };
+        let late = self.had.has(FaultKind::Slow).then_some("late messages");
+        let mut tried =
+            Vec::from_iter(late.into_iter().chain(self.tried().map(FaultKind::in_stories)).map(String::from));
+        tried.extend(tried.is_empty().then(|| "no fault".into()));
+        let mut lines = wrapped_list(&format!("Tried on {keys}:"), tried);
         lines.extend(wrapped_list("Not tried:", self.untried().into_iter().map(String::from).collect()));
         lines.push(format!("{}; digest {}", stories(self.stories), self.digest()));
         lines

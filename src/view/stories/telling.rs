@@ -1,5 +1,8 @@
 //! Tells a story in sentences.
 
+use super::background::Background;
+use crate::kernel::sort;
+use crate::kernel::time::SimTime;
 use std::sync::Arc;
 
 use crate::campaign::runs::result::Checks;
@@ -22,72 +25,110 @@ pub(super) fn told(
     property: Property,
 ) -> Result<(Vec<String>, Option<String>), InputError> {
     let config = scope.config_of(spec)?;
-    let mut tracker = WriteTracker::new(&config, config.keys.id(KEY));
+    let key = config.keys.id(KEY);
+    let (mut tracker, mut background) = (WriteTracker::new(&config, key), Background::new(&config, key));
     let checks = Arc::new(Checks { properties: [property].into(), omits_notices: true, ..Checks::default() });
-    let run = simulate_observed(&config, 0, &checks, false, vec![&mut tracker]);
-    let cause = run.end.violations.get(property.name()).and_then(|site| tracker.explain(property, site));
-    let (mut operations, mut steps, mut meanwhile) = (tracker.told().into_iter(), Vec::new(), "");
+    let run = simulate_observed(&config, 0, &checks, false, vec![&mut tracker, &mut background]);
+    let site = run.end.violations.get(property.name());
+    let cause = site.and_then(|site| tracker.explain(property, site));
+    let mut steps = own_steps(scope, story, spec, &background, tracker.told());
+    // What follows a stale read does not explain it.
+    let until = site.and_then(|site| site.at).unwrap_or(SimTime::MAX);
+    steps.extend(background.happenings.iter().filter(|it| it.at <= until).map(|it| (it.at, it.sentence())));
+    sort::by_key(&mut steps, |(at, _)| *at);
+    Ok((steps.into_iter().map(|(_, step)| step).collect(), cause.map(|explanation| explanation.cause)))
+}
+
+/// The choices and the operations of a story, with their times. `operations` says what each of them has done.
+fn own_steps(
+    scope: &Scope,
+    story: &Story,
+    spec: &Spec,
+    seen: &Background<'_>,
+    operations: Vec<String>,
+) -> Vec<(SimTime, String)> {
+    let mut faults =
+        spec.script.iter().zip(&seen.steps).filter(|(step, _)| !step.action.is_operation()).map(|(_, at)| *at);
+    let mut operations = operations.into_iter().zip(&seen.operations);
+    let (mut steps, mut now, mut meanwhile) = (Vec::new(), SimTime::ZERO, "");
     for (number, phase) in story.phases.iter().enumerate() {
-        let mut choices = phase.choices.clone();
-        // As in the script, a join comes before the wait, and the wait before the other faults.
-        crate::kernel::sort::by_key(&mut choices, |it| {
-            (!matches!(it, Choice::Join(_)), !matches!(it, Choice::Wait(_)))
-        });
-        steps.extend(choices.iter().filter_map(|choice| sentence(scope, story, number, *choice)));
-        let Some((cue, _)) = phase.operation else { continue };
-        let after = if cue.next == Next::WhileUnderWay { ", but only after the following reads" } else { "" };
-        steps.push(format!("{meanwhile}{}{after}{}.", operations.next().unwrap_or_default(), late(scope, &choices)));
-        meanwhile = if cue.next == Next::WithIt { "Meanwhile " } else { "" };
+        for choice in phase.in_order() {
+            let began = faults.by_ref().take(usize::from(choice.is_a_step())).fold(now, SimTime::max);
+            let Some(sentence) = sentence(scope, story, number, choice) else { continue };
+            now = began;
+            steps.push((now, sentence));
+        }
+        let Some((operation, _)) = phase.operation else { continue };
+        let Some((told, &(op, began))) = operations.next() else { break };
+        now = now.max(began);
+        let lost = Vec::from_iter(seen.losses.iter().filter(|(own, _)| *own == op).map(|(_, words)| words.clone()));
+        steps.extend(
+            (!lost.is_empty())
+                .then(|| (now, format!("During the following {}, {}.", verb(operation.kind), with_and(lost)))),
+        );
+        let after = if operation.next == Next::WhileUnderWay { ", but only after the following reads" } else { "" };
+        steps.push((now, format!("{meanwhile}{told}{after}{}.", remarks(scope, story, phase))));
+        meanwhile = if operation.next == Next::WithIt { "Meanwhile " } else { "" };
     }
-    Ok((steps, cause.map(|explanation| explanation.cause)))
+    steps
 }
 
-fn message(leg: Leg) -> &'static str {
-    match leg {
-        Leg::WriteRequest => "write to",
-        Leg::WriteAck => "acknowledgement from",
-        Leg::ReadRequest => "read request to",
-        Leg::ReadResponse => "answer from",
-        Leg::ReadRepair => "read repair of",
-        _ => "forwarded request to",
-    }
+fn names(scope: &Scope, story: &Story, phase: &Phase, test: impl Fn(Choice) -> bool) -> Vec<String> {
+    let mut nodes = Vec::from_iter(phase.choices.iter().filter(|it| test(**it)).filter_map(|it| it.node()));
+    sort::ascending(&mut nodes);
+    nodes.into_iter().map(|node| scope.name(story.case, node).into()).collect()
 }
 
-fn late(scope: &Scope, choices: &[Choice]) -> String {
-    let of_leg = |leg: Leg| {
-        let late = choices.iter().filter(|choice| matches!(choice, Choice::Late(own, _) if *own == leg));
-        let nodes = Vec::from_iter(late.filter_map(|choice| Some(scope.name(choice.node()?).to_string())));
-        (!nodes.is_empty()).then(|| format!("; the {} {} is late", message(leg), with_and(nodes)))
+/// The choices of an operation that are no faults, as further clauses.
+fn remarks(scope: &Scope, story: &Story, phase: &Phase) -> String {
+    let of_leg = |(leg, words): (Leg, &str)| {
+        let nodes = names(scope, story, phase, |choice| matches!(choice, Choice::Late(own, _) if own == leg));
+        (!nodes.is_empty()).then(|| format!("; the {words} {} is late", with_and(nodes)))
     };
-    Leg::ALL.into_iter().filter_map(of_leg).collect()
+    let legs =
+        [(Leg::WriteRequest, "write to"), (Leg::ReadResponse, "answer from"), (Leg::ReadRepair, "read repair of")];
+    let no_repair = phase.choices.contains(&Choice::NoRepair).then(|| "; by chance, it repairs no replica".into());
+    legs.into_iter().filter_map(of_leg).chain(no_repair).collect()
 }
 
 fn sentence(scope: &Scope, story: &Story, phase: usize, choice: Choice) -> Option<String> {
-    let name = choice.node().map_or("", |node| scope.name(node));
-    let cue = story.phases[phase].operation.map(|(cue, _)| cue);
-    let operation = cue.map_or("", |cue| verb(cue.kind));
+    let name = choice.node().map_or("", |node| scope.name(story.case, node));
+    let own = story.phases[phase].operation.map(|(own, _)| own);
+    let operation = own.map_or("", |own| verb(own.kind));
     Some(match choice {
-        Choice::Late(..) | Choice::StaysOut(_) => return None,
-        Choice::Lost(leg, _) => format!("During the following {operation}, the {} {name} is lost.", message(leg)),
+        Choice::Asks(_) | Choice::ForwardsTo(_) | Choice::NoRepair => return None,
+        Choice::Late(..) | Choice::Lost(..) | Choice::Unconfirmed(_) | Choice::StaysOut(_) => return None,
         Choice::Out { node, how, is_noticed } => {
             let end = story.end_of_outage(phase, node).map(|gap| gap.at);
-            let word = |it: &Phase| match it.operation {
-                Some((cue, _)) => Some(verb(cue.kind).to_string()),
+            let word = |it: &Arc<Phase>| match it.operation {
+                Some((own, _)) => Some(verb(own.kind).to_string()),
                 None => it.choices.iter().any(|choice| matches!(choice, Choice::Wait(_))).then(|| "wait".into()),
             };
             let during = story.phases[phase..].iter().filter(|it| end.is_none_or(|end| it.at < end));
             let during = with_and(during.filter_map(word).collect());
-            let state = match how {
-                Outage::Down => "down",
-                Outage::CutOff => "cut off from the other nodes",
-                Outage::Paused => "paused",
+            let (state, after) = match how {
+                Outage::Down(DiskFate::Kept) => (format!("{name} is down"), ""),
+                Outage::Down(DiskFate::TailLost) => {
+                    (format!("{name} loses power and what it had not flushed, and is down"), "")
+                }
+                Outage::Down(DiskFate::Lost) => (format!("{name} crashes, loses its disk, and is down"), ""),
+                Outage::Paused => (format!("{name} is paused"), ", and then handles what it was sent"),
+                Outage::CutOff => {
+                    let [far, near] = scope.sides(story, phase);
+                    let (few, many) = if near.len() < far.len() { (near, far) } else { (far, near) };
+                    let rest = if few.len() == 1 || many.len() > 4 { "the other nodes".into() } else { with_and(many) };
+                    (format!("A partition cuts {} off from {rest}", with_and(few)), "")
+                }
             };
             let noticed = if is_noticed { ", which the failure detector has noticed" } else { "" };
-            format!("{name} is {state} during the following {during}{noticed}.")
+            format!("{state} during the following {during}{noticed}{after}.")
         }
         Choice::Skew(node) => {
-            let whose = node.map_or(cue?.client.name(), |_| name);
-            format!("The clock of {whose} is {} ahead.", length(scope.pace.skew()))
+            let whose = node.map_or(own?.client.name(), |_| name);
+            format!(
+                "The clock of {whose} is {} ahead during the following {operation}, and is then set right.",
+                length(scope.pace.skew)
+            )
         }
         Choice::Crash(_, DiskFate::Kept) => format!("{name} crashes, and restarts with its disk."),
         Choice::Crash(_, DiskFate::TailLost) => {
@@ -95,7 +136,7 @@ fn sentence(scope: &Scope, story: &Story, phase: usize, choice: Choice) -> Optio
         }
         Choice::Crash(_, DiskFate::Lost) => format!("{name} crashes, and restarts with an empty disk."),
         Choice::Wipe(_) => format!("{name} loses its disk."),
-        Choice::Join(_) => format!("{name} begins to join the ring, in which it will own the key."),
+        Choice::Join(_) => format!("{name} begins to join the ring."),
         Choice::Wait(_) => format!("{} pass.", capitalized(&length(scope.wait_in(story, phase).unwrap_or_default()))),
     })
 }

@@ -386,6 +386,7 @@ mod tests {
         let cut = CutSpec::OneWay { from: EndpointSet::of_nodes([0]), to: EndpointSet::of_nodes([1]) };
         config.steps.push(Step {
             turn: None,
+            picks: None,
             name: None,
             when: When::At(SimTime(1)),
             lasts: None,

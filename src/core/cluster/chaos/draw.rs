@@ -242,7 +242,10 @@ impl Plan<'_> {
                 count += 1;
                 let name = Some(format!("{name}-{count}"));
                 let when = When::At(at);
-                self.steps.push((at, Step { name, when, lasts, repeat: None, turn: None, action, expect: None }));
+                self.steps.push((
+                    at,
+                    Step { name, when, lasts, repeat: None, turn: None, picks: None, action, expect: None },
+                ));
             }
         }
     }

@@ -251,6 +251,9 @@ impl Clients {
             if let Some(other) = draws {
                 env.shared.borrowed_luck.insert(part, other);
             }
+            if let Some(picks) = &env.config.steps[step as usize].picks {
+                env.shared.picks.insert(part, (**picks).clone());
+            }
             env.transport.script(part, step, scripted.fates.clone());
         }
         let kind = match scripted.kind {

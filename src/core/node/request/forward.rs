@@ -141,6 +141,9 @@ fn choose_coordinator(cx: &Context, placement: &Placement, arrival: &Arrival, tr
         | WriteCoordinator::FastestReader
         | WriteCoordinator::Polled
         | WriteCoordinator::Contacted => {
+            if let Some(picked) = cx.shared.picks_of(op).and_then(|picks| picks.forward(able)) {
+                return Some(picked);
+            }
             let bits = cx.shared.draws.bits(Purpose::Coordinator, cx.shared.draw_key(op), tag(0, 0, attempt));
             Some(able[((u128::from(bits) * able.len() as u128) >> 64) as usize])
         }

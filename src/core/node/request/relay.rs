@@ -51,7 +51,8 @@ impl Requests {
             }
             let bits =
                 cx.shared.draws.bits(Purpose::Relay, cx.shared.draw_key(op), tag(0, region_at(places[0]), attempt));
-            let to = able[((u128::from(bits) * able.len() as u128) >> 64) as usize];
+            let picked = cx.shared.picks_of(op).and_then(|picks| picks.forward(&able));
+            let to = picked.unwrap_or(able[((u128::from(bits) * able.len() as u128) >> 64) as usize]);
             let deadline = request.propagated_deadline;
             let relay =
                 RelayedWrite { coordinator: cx.id, request: id, key, version: version.clone(), copies, deadline };

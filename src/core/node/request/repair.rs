@@ -30,7 +30,8 @@ struct Repair {
 pub(super) fn draws_repair(cx: &Context, RequestHeader { op, attempt, .. }: RequestHeader) -> bool {
     cx.shared.config.read_repair.is_some_and(|repair| {
         let bits = || cx.shared.draws.bits(Purpose::ReadRepair, cx.shared.draw_key(op), tag(0, 0, attempt));
-        repair.chance >= 1.0 || unit(bits()) < repair.chance
+        let picked = || cx.shared.picks_of(op)?.read_repair.filter(|_| repair.chance > 0.0);
+        repair.chance >= 1.0 || picked().unwrap_or_else(|| unit(bits()) < repair.chance)
     })
 }
 

@@ -149,6 +149,13 @@ pub enum ReadOrder {
     Policy,
 }
 
+impl ReadOrder {
+    /// Whether any order of the replicas can occur, by chance or by how fast they have been.
+    pub const fn is_left_to_chance(self) -> bool {
+        !matches!(self, ReadOrder::List | ReadOrder::Nearest | ReadOrder::Policy)
+    }
+}
+
 /// Which latencies are sampled to compute the percentile after which a read is hedged.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum HedgeSamples {

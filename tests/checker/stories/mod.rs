@@ -1,5 +1,9 @@
 //! `check --exhaustive` finds the fewest faults that violate a property.
 
+mod drawn;
+mod hard_cases;
+mod relations;
+
 use std::process::Command;
 
 use dynamo_sim::scenario::swarm;
@@ -7,7 +11,7 @@ use dynamo_sim::{ExhaustiveCheck, ExhaustiveOptions, Scenario, Status};
 use serde_json::{Value as Json, json};
 
 use super::statuses::{said, with};
-use crate::common::{PROGRAM, first_lines, folder, other_build, printed, read, read_json, status};
+use crate::common::{Dice, PROGRAM, first_lines, folder, other_build, printed, read, read_json, status};
 
 fn stories(file: &Json, faults: u32) -> ExhaustiveCheck {
     let mut options = ExhaustiveOptions::default();

@@ -1,0 +1,147 @@
+//! The choices of an operation that are no faults: the outcomes of chances, and late messages.
+//!
+//! What matters is which set of replicas has a write when the next operation begins, and which set answers a read. A write
+//! that more replicas have is missed by fewer reads, so it reaches either all in time, or no more than its level needs.
+
+use super::quorums::{Quorums, has, members, set_of};
+use super::schedules::{Next, Operation};
+use super::story::Choice;
+use super::successors::{Choices, Successors};
+use crate::check::probe::Places;
+use crate::network::Leg;
+use crate::protocol::config::{Fanout, NotFound};
+use crate::workload::OpKind;
+
+const fn reads(operation: Operation) -> bool {
+    matches!(operation.kind, OpKind::Get | OpKind::Update)
+}
+
+fn late(leg: Leg, nodes: Places) -> Choices {
+    members(nodes).into_iter().map(|node| Choice::Late(leg, node)).collect()
+}
+
+impl Successors<'_> {
+    /// The sets among `candidates` that can take the place of `like` in a read or a write.
+    fn quorums(
+        &self,
+        operation: Operation,
+        of_read: bool,
+        like: &[usize],
+        candidates: Places,
+        rows: &[u64],
+    ) -> Vec<Places> {
+        let (all_differ, is_regional) =
+            (Vec::from_iter(0..rows.len() as u64), self.scope.is_regional(self.case, operation, of_read));
+        let rows = if self.prunes { rows } else { &all_differ };
+        Quorums { participants: &self.case.participants, rows, is_regional }.like(like, candidates)
+    }
+
+    /// All replicas give the first operation the same answer.
+    fn may_answers_differ(&self, operation: Operation) -> bool {
+        reads(operation) && (self.story.phases.len() > 2 || !self.prunes)
+    }
+
+    /// If chance has decided whom the last operation asks or forwards to: what it has decided, and all that it could have.
+    pub fn chance(&self, rows: &[u64]) -> Option<(Choices, Vec<Choices>)> {
+        let (operation, via) = self.story.last().operation.filter(|(operation, _)| operation.next != Next::WithIt)?;
+        let owners = set_of(&Vec::from_iter(self.case.owners()));
+        let is_open = |test: fn(Choice) -> bool| self.chosen(test) == 0;
+        if self.scope.traits.order_is_a_choice
+            && self.may_answers_differ(operation)
+            && is_open(|it| matches!(it, Choice::Asks(_)))
+        {
+            let asked = (self.seen.messages(Leg::ReadRequest) | set_of(&self.seen.answered)) & owners;
+            let asks = |nodes: Places| Vec::from_iter(members(nodes).into_iter().map(Choice::Asks));
+            if asked != 0 {
+                return Some((
+                    asks(asked),
+                    self.quorums(operation, true, &members(asked), owners, rows).into_iter().map(asks).collect(),
+                ));
+            }
+        }
+        let is_forwarded = operation.kind != OpKind::Get && self.scope.traits.forwards_by_chance;
+        let coordinator = self.seen.coordinator.filter(|it| is_forwarded && *it != via && has(owners, *it))?;
+        let others = self.distinct(owners & !(1 << via), rows).into_iter().map(|node| vec![Choice::ForwardsTo(node)]);
+        is_open(|it| matches!(it, Choice::ForwardsTo(_)))
+            .then(|| (vec![Choice::ForwardsTo(coordinator)], others.collect()))
+    }
+
+    /// The late messages that may be added to the last operation, and a read repair that does not happen.
+    pub fn lateness(&self, rows: &[u64]) -> Vec<Choices> {
+        let Some((operation, _)) = self.story.last().operation else { return Vec::new() };
+        let is_late = |leg: Leg| self.chosen(|choice| matches!(choice, Choice::Late(own, _) if own == leg));
+        let is_lost = |leg: Leg| self.chosen(|choice| matches!(choice, Choice::Lost(own, _) if own == leg));
+        let prompt = |leg: Leg| self.seen.messages(leg) & !self.out() & !is_late(leg) & !is_lost(leg);
+        let (mut all, repairs) = (Vec::new(), prompt(Leg::ReadRepair) & !self.seen.coordinator.map_or(0, |it| 1 << it));
+        let may_skip_repair =
+            self.scope.traits.repair_is_a_choice && reads(operation) && !(self.prunes && self.is_last_read);
+        if may_skip_repair && !self.story.last().choices.contains(&Choice::NoRepair) {
+            all.push(vec![Choice::NoRepair]);
+        }
+        if !self.prunes {
+            for leg in [Leg::WriteRequest, Leg::ReadResponse, Leg::ReadRepair] {
+                all.extend(members(prompt(leg)).into_iter().map(|node| late(leg, 1 << node)));
+            }
+            return all;
+        }
+        // If nothing overtakes a write or a repair, it may as well arrive in time.
+        let may_be_overtaken = !self.is_last_read && (!self.is_last || self.case.joiner.is_some());
+        // Each set of late messages is reached in one order: answers, then repairs, then writes.
+        if is_late(Leg::WriteRequest) == 0 {
+            if is_late(Leg::ReadRepair) == 0 {
+                let answers = self.late_answers(operation, prompt(Leg::ReadResponse), is_late(Leg::ReadResponse), rows);
+                all.extend(answers.into_iter().map(|nodes| late(Leg::ReadResponse, nodes)));
+                all.push(late(Leg::ReadRepair, if may_be_overtaken { repairs } else { 0 }));
+            }
+            if may_be_overtaken {
+                let writes = self.late_writes(operation, prompt(Leg::WriteRequest), prompt(Leg::WriteAck), rows);
+                all.extend(writes.into_iter().map(|nodes| late(Leg::WriteRequest, nodes)));
+            }
+        }
+        all.retain(|choices| !choices.is_empty());
+        all
+    }
+
+    fn late_answers(&self, operation: Operation, prompt: Places, late: Places, rows: &[u64]) -> Vec<Places> {
+        let (reads, answered) = (&self.scope.spec.cluster.reads, set_of(&self.seen.answered));
+        let is_chosen = self.scope.traits.order_is_a_choice && self.scope.any_quorum_may_answer(self.case, operation);
+        match () {
+            () if !self.may_answers_differ(operation)
+                || is_chosen && (self.is_last_read || prompt & !answered == 0) =>
+            {
+                Vec::new()
+            }
+            // A late answer may make the read ask another replica, or wait for more.
+            () if reads.not_found != NotFound::Counts || reads.ask != Fanout::All => {
+                members(prompt & answered).into_iter().map(|node| 1 << node).collect()
+            }
+            () if late != 0 => Vec::new(),
+            () => self
+                .quorums(operation, true, &self.seen.answered, prompt, rows)
+                .into_iter()
+                .map(|it| prompt & !it)
+                .collect(),
+        }
+    }
+
+    fn late_writes(&self, operation: Operation, receivers: Places, acknowledging: Places, rows: &[u64]) -> Vec<Places> {
+        let holders = match operation.next {
+            _ if operation.kind == OpKind::Get => Vec::new(),
+            // The coordinator's own copy needs no message.
+            Next::WhileUnderWay => {
+                [0].into_iter().chain(self.distinct(receivers, rows).into_iter().map(|it| 1 << it)).collect()
+            }
+            _ => self.quorums(operation, false, &self.seen.acknowledged, receivers & acknowledging, rows),
+        };
+        holders.into_iter().map(|holders: Places| receivers & !holders).collect()
+    }
+
+    /// Whether the last operation has waited for one of its late messages, whose lateness has then changed nothing.
+    pub fn has_waited(&self) -> bool {
+        self.story.last().choices.iter().any(|choice| match choice {
+            Choice::Late(Leg::WriteRequest, node) => self.seen.acknowledged.contains(node) && !self.seen.was_under_way,
+            Choice::Late(Leg::ReadResponse, node) => self.seen.answered.contains(node),
+            _ => false,
+        })
+    }
+}

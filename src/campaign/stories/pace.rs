@@ -1,0 +1,89 @@
+//! The times of stories.
+//!
+//! Any message may be late, so the user's delays decide nothing. With constant ones, a late message is sure to be
+//! overtaken by the following operations, and sure to arrive before any timeout.
+
+use crate::check::assumptions::Threat;
+use crate::kernel::time::Span;
+use crate::protocol::config::{Deletes, Detector};
+use crate::scenario::spec::{Spec, Versioning};
+
+/// Stories wait for tombstones and hints to expire only if they do so within this time.
+pub(super) const LONGEST_WAIT: Span = Span::from_secs(300);
+
+/// How long a story waits for a policy to suspect a node, and for an operation that has no timeout.
+pub(super) const UNKNOWN_TIME: Span = Span::from_secs(120);
+
+/// The times of a story, which follow from the shortest timeout of the cluster.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Pace {
+    /// The delay of a message within a region.
+    pub hop: Span,
+    /// Long enough for all messages that an operation leaves behind.
+    pub pause: Span,
+    /// The delay of an answer that others overtake.
+    pub slow: Span,
+    /// The delay of a write that the following operations overtake.
+    pub late: Span,
+    /// Long enough for late messages, and for coordinators to turn to other nodes.
+    pub patience: Span,
+    /// How far a skewed clock is ahead. Any skew does harm that exceeds the time between two writes.
+    pub skew: Span,
+    /// How long a story waits until an outage is noticed; `None` if no time is needed.
+    pub time_to_notice: Option<Span>,
+    /// How long it takes until a scan has dropped an undelivered hint, if a story can wait for that.
+    pub hint_life: Option<Span>,
+    /// How long tombstones are kept, if a story can wait until they have expired.
+    pub tombstone_life: Option<Span>,
+}
+
+impl Pace {
+    pub(super) fn of(spec: &Spec) -> Pace {
+        let (cluster, of_clients) = (&spec.cluster, spec.clients.iter().map(|group| group.timeout.0));
+        let coordination = &cluster.coordination;
+        let timeouts = [coordination.peer_timeout.0, coordination.timeout.0, coordination.timeout_of_puts()];
+        let shortest = timeouts.into_iter().chain(of_clients).flatten().fold(Span::from_ms(100), Span::min);
+        let hop = Span((shortest.0 / 1_000).max(2));
+        // Where the scenario's delays keep two writes from sharing a timestamp, the pauses do.
+        let tick = match &cluster.versioning {
+            Versioning::LastWriteWins(it) if !spec.threats().has(Threat::TimestampsTie) => it.tick,
+            _ => Span::ZERO,
+        };
+        let (pause, late) = (tick.max(hop * 10), hop * 500);
+        let patience = late * 5;
+        let hint_life = cluster.hints.as_on().and_then(|hints| {
+            let scans = hints.scan_every.map_or(Span::ZERO, |every| every.min(LONGEST_WAIT) * 2);
+            hints.ttl.filter(|ttl| *ttl <= LONGEST_WAIT).map(|ttl| ttl + scans + patience)
+        });
+        let tombstone_life = match cluster.deletes {
+            Deletes::Tombstone { keep, .. } => keep.filter(|keep| *keep <= LONGEST_WAIT),
+            Deletes::Remove => Some(Span::ZERO),
+        };
+        let (skew, time_to_notice) = ((late * 2).max(pause * 10), detection(spec).map(|time| time + pause));
+        Pace { hop, pause, slow: hop * 50, late, patience, skew, time_to_notice, hint_life, tombstone_life }
+    }
+
+    /// The time of the first phase.
+    pub(super) fn start(&self) -> Span {
+        self.pause * 10
+    }
+
+    /// The next time at which a phase can begin.
+    pub(super) fn rounded(&self, time: Span) -> Span {
+        self.pause * time.0.div_ceil(self.pause.0)
+    }
+}
+
+/// How long the failure detector takes; `None` if it takes no time, or never notices.
+fn detection(spec: &Spec) -> Option<Span> {
+    let (detector, coordination) = (spec.cluster.detector, &spec.cluster.coordination);
+    match detector {
+        Detector::Perfect => None,
+        Detector::Local { .. } | Detector::Gossiped { .. } => coordination.peer_timeout.0.or(coordination.timeout.0),
+        Detector::Policy { .. } => Some(UNKNOWN_TIME),
+        // Heartbeats that travel by gossip come at uneven intervals, which makes the detector more patient.
+        Detector::Phi { .. } | Detector::Ping { .. } => {
+            Some(Span::from_secs((1.5 * crate::scenario::effects::detection_time(detector).as_secs()) as u64 + 1))
+        }
+    }
+}

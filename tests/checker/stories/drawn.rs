@@ -1,0 +1,136 @@
+//! Draws scenarios for the exhaustive search. A third have a store, and a third several groups. The unit tests of the search
+//! have this file too, so it uses nothing of the suite but its dice.
+
+use serde_json::{Value as Json, json};
+
+use super::Dice;
+
+const PROPERTIES: [&str; 11] = [
+    "regular",
+    "regular",
+    "read_your_writes",
+    "monotonic_reads",
+    "no_lost_acknowledged_writes",
+    "no_lost_acknowledged_writes",
+    "no_resurrected_deletes",
+    "recreated_keys_survive",
+    "convergence",
+    "monotonic_writes",
+    "writes_follow_reads",
+];
+
+/// The numbers in `STORY_SCENARIOS`, as `1..300`, or else the first `usual`.
+pub fn numbers(usual: u64) -> std::ops::RangeInclusive<u64> {
+    let given = std::env::var("STORY_SCENARIOS").ok();
+    let ends = given.as_ref().map(|range| range.split_once("..").unwrap());
+    ends.map_or(1..=usual, |(first, last)| first.parse().unwrap()..=last.parse().unwrap())
+}
+
+fn is_one_in(dice: &mut Dice, ways: u64) -> bool {
+    dice.between(1, ways) == 1
+}
+
+/// A tiny scenario has two replicas and fewer nodes, so that a search without pruning can end.
+pub fn scenario(number: u64, is_tiny: bool) -> Json {
+    let dice = &mut Dice::new(number);
+    let (property, has_store) = (dice.pick(&PROPERTIES), number % 3 == 0);
+    let deletes = property.contains("delete") || property.contains("recreated") || is_one_in(dice, 8);
+    let mut file = json!({
+        "version": 2, "duration": "8s", "cluster": cluster(dice, has_store, is_tiny), "expect": [property],
+        "network": { "within_region": { "lognormal": { "median": "1ms", "p99": "20ms" } } },
+    });
+    if has_store {
+        file["store"] = dice.pick(&["cassandra-4.1", "cassandra-4.1", "riak-3", "scylladb-6"]).into();
+    }
+    if deletes && !is_one_in(dice, 3) {
+        file["cluster"]["deletes"] = json!({ "tombstone": { "keep": "2s" } });
+    }
+    let mut places = ["n1", "n2"];
+    match dice.between(1, if is_tiny { 1 } else { 6 }) {
+        2 => {
+            (file["cluster"]["nodes"], file["cluster"]["racks"], places) = (6.into(), 3.into(), ["rack:r1", "rack:r2"]);
+        }
+        3 if file["store"] != "riak-3" => {
+            (file["cluster"]["nodes"], file["cluster"]["regions"]) = (4.into(), json!(["east", "west"]));
+            let level = dice.pick(&["quorum", "local_quorum"]);
+            for (field, value) in [("n", json!({ "per_region": 2 })), ("r", level.into()), ("w", level.into())] {
+                file["cluster"]["replication"][field] = value;
+            }
+            (file["network"]["between_regions"], places) = ("10ms".into(), ["region:east", "region:west"]);
+        }
+        _ => {}
+    }
+    file["chaos"] = chaos(dice, places[0]);
+    if file["chaos"]["join"].is_object() {
+        file["cluster"]["spares"] = 1.into();
+    }
+    let groups = if number % 3 == 1 { dice.between(2, if is_tiny { 2 } else { 3 }) } else { 1 };
+    file["clients"] = (0..groups).map(|group| clients(dice, group, deletes)).collect();
+    file
+}
+
+fn cluster(dice: &mut Dice, has_store: bool, is_tiny: bool) -> Json {
+    let levels: &[[u32; 3]] = match is_tiny {
+        true => &[[2, 1, 2], [2, 2, 1], [2, 2, 2], [2, 1, 1]],
+        false => &[[3, 2, 2], [3, 2, 2], [3, 2, 2], [3, 1, 3], [3, 3, 1], [3, 2, 3], [2, 1, 2], [3, 1, 1]],
+    };
+    let [n, r, w] = dice.pick(levels);
+    let nodes = if is_tiny { dice.between(2, 3) } else { dice.between(3, 5) };
+    let mut cluster = json!({ "nodes": nodes, "replication": { "n": n, "r": r, "w": w } });
+    if is_one_in(dice, 3) {
+        cluster["storage"] = json!({ "flush": dice.pick(&["before_ack", "5s"]) });
+    }
+    if has_store {
+        return cluster;
+    }
+    cluster["replication"]["quorum"] = dice.pick(&["strict", "strict", "sloppy"]).into();
+    cluster["versioning"] =
+        dice.pick(&["dotted", "dotted", "vector_clock", "last_write_wins", "newest_sibling"]).into();
+    let repairs =
+        [json!("off"), json!("on"), json!({ "mode": "blocking" }), json!({ "mode": "blocking", "chance": 0.9 })];
+    cluster["read_repair"] = dice.pick(&repairs);
+    cluster["hints"] = dice.pick(&[json!("on"), json!("on"), json!("off"), json!({ "ttl": "2s" })]);
+    cluster["anti_entropy"] = dice.pick(&[json!("off"), json!({ "every": "2s" }), json!({ "every": "2s" })]);
+    if is_one_in(dice, 3) {
+        cluster["reads"] = json!({ "ask": "needed", "order": dice.pick(&["list", "random"]) });
+    }
+    if is_one_in(dice, 4) {
+        cluster["coordination"] = json!({ "write_coordinator": dice.pick(&["first", "contacted"]) });
+    }
+    cluster
+}
+
+/// Two classes of faults, the first of which may hit only one `place`.
+fn chaos(dice: &mut Dice, place: &str) -> Json {
+    let (mut chaos, mut classes) = (json!({ "present": 1, "down_at_once": 2 }), Vec::new());
+    while classes.len() < 2 {
+        let class = dice.pick(&["crash", "crash", "pause", "cut", "cut", "link", "wipe", "wipe", "skew", "join"]);
+        chaos[class] = json!({ "every": { "exponential": { "mean": "3s" } } });
+        classes.extend((!classes.contains(&class)).then_some(class));
+    }
+    if is_one_in(dice, 2) && classes[0] != "join" {
+        chaos[classes[0]]["among"] = place.into();
+    }
+    chaos["faults"] = classes.into();
+    chaos
+}
+
+fn clients(dice: &mut Dice, number: u64, deletes: bool) -> Json {
+    let mixes =
+        [json!({ "get": 1, "put": 1 }), json!({ "get": 1, "update": 1 }), json!({ "get": 1 }), json!({ "put": 1 })];
+    let mut mix = dice.pick(&mixes[..if number == 0 { 2 } else { 4 }]);
+    if deletes && number == 0 {
+        mix["delete"] = 1.into();
+    }
+    let mut group = json!({
+        "name": format!("g{number}"), "count": dice.pick(&[1, 3]), "keys": 3, "mix": mix,
+        "arrival": { "closed": { "think": { "exponential": { "mean": "60ms" } } } },
+    });
+    let rarer = [("context", json!("last_read")), ("one_at_a_time", json!(true)), ("routing", json!("ring_aware"))];
+    for (field, value) in rarer {
+        if is_one_in(dice, 5) {
+            group[field] = value;
+        }
+    }
+    group
+}

@@ -1,0 +1,145 @@
+//! Violations that are easy to prune away, searches that end early, and explanations that are easy to get wrong.
+
+use std::process::Output;
+
+use serde_json::{Value as Json, json};
+
+use crate::common::{Folder, folder, other_build, printed, read, status};
+
+fn with(name: &str) -> Folder {
+    folder(&[(name, &read(format!("tests/data/check/stories/{name}")))])
+}
+
+fn command(place: &Folder, arguments: &str) -> std::process::Command {
+    let mut command = std::process::Command::new(other_build().unwrap_or(crate::common::PROGRAM.into()));
+    command.args(["check", "--exhaustive"]).args(arguments.split(' ')).current_dir(place.path());
+    command
+}
+
+fn report_in(place: &Folder, arguments: &str) -> Json {
+    let output: Output = command(place, arguments).args(["--format", "json"]).output().unwrap();
+    serde_json::from_slice(&output.stdout).unwrap_or_else(|_| panic!("{}", printed(&output)))
+}
+
+/// `arguments` begin with the name of a file.
+fn report(arguments: &str) -> Json {
+    report_in(&with(arguments.split(' ').next().unwrap()), arguments)
+}
+
+fn fewest(arguments: &str) -> Option<u64> {
+    report(arguments)["findings"][0]["faults"].as_u64()
+}
+
+#[test]
+fn a_pause_is_tried_also_where_cuts_are() {
+    let found = ["", " --set chaos=[\"pause\"]"].map(|more| fewest(&format!("pause.json --faults 1{more}")));
+    assert_eq!(found, [Some(1); 2]);
+}
+
+#[test]
+fn a_fault_that_may_hit_only_some_nodes_gets_a_key_that_they_own() {
+    for rack in ["r1", "r2", "r3", "r4"] {
+        assert_eq!(fewest(&format!("among.json --faults 1 --set chaos.wipe.among=rack:{rack}")), Some(1), "{rack}");
+    }
+}
+
+#[test]
+fn a_skew_that_ends_loses_a_write_of_one_session() {
+    assert_eq!(fewest("skew.json --faults 1"), Some(1));
+}
+
+#[test]
+fn two_groups_with_a_lock_each_lose_an_update_that_one_lock_keeps() {
+    for (names, expected) in [(&["a"][..], None), (&["a", "b"], Some(0))] {
+        let group = |name| json!({ "name": name, "count": 2, "rate": "9/s", "keys": 1, "one_at_a_time": true, "mix": { "update": 1 } });
+        let file = json!({
+            "version": 2, "duration": "10s", "clients": names.iter().map(group).collect::<Json>(),
+            "cluster": { "nodes": 3, "versioning": "last_write_wins", "replication": { "quorum": "strict" } },
+            "expect": ["no_lost_acknowledged_writes"],
+        });
+        let report = report_in(&folder(&[("a.json", &file.to_string())]), "a.json --faults 0");
+        assert_eq!(report["findings"][0]["faults"].as_u64(), expected, "{names:?}");
+    }
+}
+
+#[test]
+fn a_chance_has_both_outcomes_whatever_the_seed() {
+    for seed in 1..=4 {
+        assert_eq!(fewest(&format!("chance.json --faults 0 --set seed={seed}")), Some(0), "{seed}");
+    }
+    assert_eq!(fewest("chance.json --faults 0 --set cluster.read_repair.chance=1"), None);
+}
+
+#[test]
+fn a_partition_is_one_fault_and_a_second_join_is_named_as_not_tried() {
+    assert_eq!(fewest("partition.json --faults 1"), Some(1));
+    assert!(report("two-joins.json --faults 1")["faults"]["not_tried"].to_string().contains("a second join"));
+}
+
+#[test]
+#[ignore = "slow"]
+fn ordinary_files_finish_one_fault_within_a_tenth_of_the_budget() {
+    for file in ["crash.json", "all.json", "regions.json"] {
+        assert_eq!(report(&format!("{file} --faults 1 --budget 20000"))["status"], "held", "{file}");
+    }
+}
+
+#[test]
+fn tried_has_only_the_faults_of_stories_that_ran() {
+    let faults = &report("regions.json --budget 40")["faults"];
+    assert!(faults["tried"] == json!([]) && faults["not_tried"].to_string().contains("crashes"), "{faults}");
+}
+
+/// With R = 1, one of the first stories has a stale read. Five faults take minutes.
+#[test]
+#[cfg(unix)]
+fn an_interrupted_search_reports_what_it_has_found() {
+    let mut file: Json = serde_json::from_str(&read("tests/data/check/stories/all.json")).unwrap();
+    (file["expect"], file["sweep"]) = (json!(["regular", "convergence"]), json!({ "axes": { "r": [1, 2] } }));
+    let place = folder(&[("a.json", &file.to_string())]);
+    let mut command = command(&place, "a.json --faults 5 --format junit");
+    let child = command.stdout(std::process::Stdio::piped()).stderr(std::process::Stdio::null()).spawn().unwrap();
+    std::thread::park_timeout(std::time::Duration::from_secs(4));
+    assert!(std::process::Command::new("kill").args(["-INT", &child.id().to_string()]).status().unwrap().success());
+    let output = child.wait_with_output().unwrap();
+    let has_all = ["regular with r=1 is violated without any fault", "convergence with r=2", "</testsuite"]
+        .map(|words| printed(&output).contains(words));
+    assert!(status(&output) == 130 && has_all == [true; 3], "{}", printed(&output));
+}
+
+fn told(arguments: &str) -> String {
+    let finding = &report(arguments)["findings"][0];
+    format!("{} {}", finding["steps"], finding["cause"])
+}
+
+#[test]
+fn each_lost_message_is_a_fault_and_is_told_in_its_direction() {
+    let finding = &report("lost-forward.json --faults 2 --set chaos=[\"link\"]")["findings"][0];
+    let steps = finding["steps"].to_string();
+    assert!(finding["faults"] == 1 && steps.matches(" is lost").count() == 1, "{finding}");
+    assert!(steps.contains("the confirmation of the forwarded write from") && steps.contains("once more"), "{steps}");
+}
+
+#[test]
+fn a_fallback_on_the_node_of_an_owner_is_told_as_a_stand_in() {
+    let script = json!([
+        { "at": "0s", "client": "ann", "put": { "key": "K", "value": "v1", "via": "n1" } },
+        { "at": "1s", "cut": [["n1"], ["n2", "n3", "n4", "n5"]] },
+        { "at": "150s", "client": "ann", "get": { "key": "K", "via": "n1" } },
+    ]);
+    let file = json!({
+        "version": 2, "store": "riak-3", "cluster": { "nodes": 5, "replication": { "r": 1, "w": 3 } },
+        "keys": { "K": { "first": "n1" } }, "script": script,
+    });
+    let place = folder(&[("a.json", &file.to_string())]);
+    let mut trace = std::process::Command::new(other_build().unwrap_or(crate::common::PROGRAM.into()));
+    let trace = printed(&trace.args(["trace", "a.json"]).current_dir(place.path()).output().unwrap());
+    assert!(trace.contains("a stand-in on n1 answered; a stand-in counted"), "{trace}");
+    assert!(told("riak-r1.json --faults 1").contains("a stand-in counted"));
+}
+
+#[test]
+fn each_hint_that_expires_is_a_step() {
+    let told = told("hint-ttl.json");
+    assert!(told.matches(" expires.").count() == 3 && !told.contains("before its owner was back"), "{told}");
+}

@@ -97,10 +97,10 @@ writers() {
 }
 
 # Usage: each CASE UNIT COUNT ARGUMENT... The instructions of a whole command, for each of so many rows or runs. A check may
-# find a violation.
+# find a violation, or use up its budget.
 each() {
   valgrind --tool=cachegrind --cache-sim=no --cachegrind-out-file=/dev/null "${DYNAMO_SIM:-./target/release/dynamo-sim}" \
-    "${@:4}" >"$work/$1.log" 2>&1 || [ "$?$4" = 1check ] || { cat "$work/$1.log" >&2; return 1; }
+    "${@:4}" >"$work/$1.log" 2>&1 || [[ "$?$4" = [13]check ]] || { cat "$work/$1.log" >&2; return 1; }
   printf '%-10s  each  %-8s  %d\n' "$1" "$2" $(($(sed -n 's/.*I *refs: *//p' "$work/$1.log" | tr -d ,) / $3))
 }
 export -f steady growth backlog siblings longer step crashes joining writers each
@@ -137,6 +137,7 @@ joining
 writers
 each power seed 60 check benches/power.json --seeds 60 --jobs 1
 each story seed 60 check benches/five-scripted.json --as-is --seeds 60 --jobs 1 --set settle=5s
+each stories story 1000 check tests/data/check/stories/regions.json --exhaustive --faults 1 --budget 1000 --jobs 1
 each reading row 100000 validate $work/trace.json
 each trace second 2 trace quickstart --to 2s
 each sweep run 200 sweep benches/small-runs.json --seeds 100 --jobs 1 --quiet --out $work/sweep
@@ -150,5 +151,5 @@ awk -v mode="${1:-}" -v renewed="$work/renewed" '
     printf "%-10s  %s %-8s  %s\n", $1, $2, $3, ($4 < old || mode == "--raise" ? $4 : old) >renewed
     held += verdict == "held"
   }
-  END { exit held < 24 }' "$known" "$work/now"
+  END { exit held < 25 }' "$known" "$work/now"
 case ${1:-} in --renew | --raise) cp "$work/renewed" "$known" ;; esac

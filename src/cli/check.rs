@@ -84,11 +84,7 @@ fn stories(arguments: &CheckArguments, file: &str) -> Result<u8, Stop> {
     };
     let status = print_data(text.as_bytes()).map_or_else(Stop::say, |_| check.status().exit_code());
     check.notices().iter().filter(|_| !arguments.quiet).for_each(|notice| say(&format!("note: {notice}")));
-    if check.report.is_interrupted {
-        Err(Stop { status: INTERRUPTED as u8, why: "interrupted".into() })
-    } else {
-        Ok(status)
-    }
+    Ok(if check.report.is_interrupted { INTERRUPTED as u8 } else { status })
 }
 
 fn suite(arguments: &CheckArguments) -> Result<u8, Stop> {

@@ -109,7 +109,10 @@ impl Trace<'_> {
         self.emit_node_line(at, about, |names| {
             let hints = node.hints().iter_key(key).next().map_or("", |_| ", and its hints");
             let versions = || node.versions(key).iter().map(|version| names.version_as_data(version)).collect();
-            let text = format!("answers itself: {}{hints}", names.versions(node.versions(key)));
+            // The answer of a fallback vnode is not what the node has as an owner.
+            let may_stand_in = names.config.ring.has_vnodes() && node.suspects().next().is_some();
+            let how = if may_stand_in { " from one of its vnodes; as an owner it has" } else { ":" };
+            let text = format!("answers itself{how} {}{hints}", names.versions(node.versions(key)));
             (text, style.fields(|| vec![("versions", versions())]))
         });
     }

@@ -121,7 +121,7 @@ impl Report {
             // A scenario that writes nothing has not passed, although it names no property.
             finding.status = if searched.stories == 0 { Status::Inconclusive } else { finding.status };
             if let Answer::Violated { story, spec, example } = answer {
-                let (steps, cause) = telling::told(scope, &story, &spec, goal.property)?;
+                let (steps, cause) = telling::told(scope, &story, &spec, goal)?;
                 let about = format!("A test of {}: a story with {}.", finding.property, counted(story.faults, "fault"));
                 finding.story = Some(scope.file_of(&spec, goal, &about));
                 let controlled = goal.is_asserted().then(|| with_control(&spec)).flatten();

@@ -44,6 +44,7 @@ pub(crate) struct Case {
 /// A key by its preference list.
 struct Key {
     position: Position,
+    /// Each as often as it has a replica.
     owners: Vec<NodeId>,
     others: Vec<NodeId>,
     /// The owners that a join takes the key from.
@@ -111,15 +112,15 @@ impl Finder<'_> {
             Vec::from_iter((0..self.config.node_names.len() as u32).map(|it| self.nature(NodeId(it), clients)));
         let (mut keys, mut known) = (Vec::new(), BTreeSet::new());
         for segment in (0..ring.segments()).map(SegmentId) {
-            let (owners, list) = (ring.replicas_of(segment, ring.replicas()), ring.list(segment));
+            let (owners, list) = (ring.votes_of(segment, ring.replicas()), ring.list(segment));
             let is_displaced = |node: &NodeId| joined.as_ref().is_some_and(|after| !after.holds(*node, segment));
             let describe = |node: &NodeId| (natures[node.index()], list.iter().position(|own| own == node));
             let displaced = Vec::from_iter(owners.iter().copied().filter(is_displaced));
-            let described = [&list[..list.len().min(2 * owners.len())], &displaced]
+            let described = [&list[..list.len().min(2 * owners.len())], &owners, &displaced]
                 .map(|it| Vec::from_iter(it.iter().map(describe)));
             if known.insert(described) {
                 let (position, others) = (Position(layout.middle_of(segment)), [list, members].concat());
-                keys.push(Key { position, owners: owners.to_vec(), others, displaced });
+                keys.push(Key { position, owners, others, displaced });
             }
         }
         // A join does nothing to the other keys, and each of them has a twin among these unless its owners differ.
@@ -205,6 +206,11 @@ impl Key {
 }
 
 impl Case {
+    /// Whether all nodes that a session may contact take part, so that a story can take them down.
+    pub(super) fn has_all_contacts(&self, session: Session) -> bool {
+        self.contacts[session as usize].count_ones() as usize == self.clients.role(session).contacts.len()
+    }
+
     /// The places of the owners.
     pub fn owners(&self) -> std::ops::Range<usize> {
         0..self.participants.partition_point(|it| it.copies > 0)

@@ -3,7 +3,7 @@
 use super::schedules::Session;
 use crate::scenario::name_table::NameTable;
 use crate::scenario::spec::{Among, ClientGroup, Data, ListedLevel, Location, Reach, Routing, Spec};
-use crate::workload::config::{Pick, ReplicaOrder};
+use crate::workload::config::{Failover, Pick, ReplicaOrder};
 
 /// The sessions of a group that are in one region and use one pair of levels.
 #[derive(Clone, PartialEq, Debug)]
@@ -42,6 +42,11 @@ impl Role {
             Routing::RingAware(polling) => polling.order == ReplicaOrder::List,
             Routing::ClientDriven(_) => false,
         }
+    }
+
+    /// Whether its requests go to another region while all nodes of its own are down.
+    pub fn fails_over(&self) -> bool {
+        matches!(&self.group.routing, Routing::LoadBalancer(it) if it.among == Among::Near && it.failover == Failover::Nearest)
     }
 
     /// The roles of a group: one for each of its regions, and for each level that a policy may choose.

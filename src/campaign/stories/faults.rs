@@ -3,7 +3,7 @@
 use crate::kernel::ids::NodeId;
 use crate::protocol::disk::DiskFate;
 use crate::scenario::name_table::NameTable;
-use crate::scenario::spec::{Chaos, Selector, Spec};
+use crate::scenario::spec::{Chaos, ClientGroup, Select, Selector, Spec};
 use crate::scenario::swarm::FaultKind;
 
 /// A set of kinds of fault.
@@ -44,12 +44,20 @@ pub(super) struct Faults {
     by_node: Vec<Kinds>,
     /// Also those that hit only clients.
     pub anywhere: Kinds,
+    /// The groups whose clocks may be skewed.
+    skewed_groups: Vec<String>,
 }
 
 impl Faults {
     pub fn of(spec: &Spec, chaos: &Chaos, names: &NameTable) -> Faults {
         use FaultKind::*;
-        let mut faults = Faults { by_node: vec![Kinds::default(); names.nodes.len()], anywhere: Kinds::default() };
+        let may_skew = |group: &&ClientGroup| {
+            let has_it = |part: &Select| matches!(part, Select::Clients) || *part == Select::Client(group.name.clone());
+            chaos.skew.as_on().is_some_and(|skew| skew.among.0 == [Select::All] || skew.among.0.iter().any(has_it))
+        };
+        let skewed_groups = spec.clients.iter().filter(may_skew).map(|group| group.name.0.clone()).collect();
+        let mut faults =
+            Faults { by_node: vec![Kinds::default(); names.nodes.len()], anywhere: Kinds::default(), skewed_groups };
         let mut add = |kind: Kinds, among: &Selector| {
             let takes_down = kind.has_wipe() || [Crash, PowerFailure, Pause, LostDisk].iter().any(|it| kind.has(*it));
             if chaos.present.0 > 0.0 && !(takes_down && chaos.down_at_once == 0) {
@@ -79,6 +87,10 @@ impl Faults {
     pub fn kinds(&self) -> Kinds {
         let wipe = if self.anywhere.has_wipe() { Kinds::of(FaultKind::LostDisk) } else { Kinds::default() };
         Kinds(self.anywhere.0 & !Kinds::WIPE.0).with(wipe)
+    }
+
+    pub fn may_skew(&self, group: &ClientGroup) -> bool {
+        self.anywhere.has(FaultKind::Skew) && self.skewed_groups.contains(&group.name.0)
     }
 
     pub fn at(&self, node: NodeId) -> Kinds {

@@ -133,7 +133,7 @@ impl Goal {
     }
 
     /// Whether only a read can violate it.
-    pub(super) const fn is_of_reads(&self) -> bool {
+    pub const fn is_of_reads(&self) -> bool {
         use Property::*;
         matches!(self.property, Regular | Linearizable | ReadYourWrites | MonotonicReads)
     }

@@ -6,6 +6,7 @@
 
 mod cases;
 mod clients;
+mod contacts;
 mod faults;
 mod goals;
 mod lateness;

@@ -7,7 +7,7 @@ use super::clients::Clients;
 use super::faults::{Faults, Kinds};
 use super::goals::Goal;
 use super::pace::{LONGEST_WAIT, Pace};
-use super::schedules::Operation;
+use super::schedules::{Operation, Session};
 use crate::campaign::plan::Campaign;
 use crate::campaign::verdicts::checklist::Handling;
 use crate::check::Property;
@@ -114,6 +114,12 @@ impl Scope {
         let threats = user.threats();
         let unsettled = goals.iter().map(|goal| goal.property).filter(|it| threats.lacks_only_time(*it)).collect();
         let mut beyond = beyond(&user, pace, faults.anywhere, joiners.len());
+        let fails_over = |case: &Case| {
+            let is_open =
+                |it: &Session| !case.has_all_contacts(*it) && case.clients.role(*it).contacts.len() < names.nodes.len();
+            Session::ALL.iter().any(|it| is_open(it) && case.clients.role(*it).fails_over())
+        };
+        beyond.extend(cases.iter().any(fails_over).then_some("the outage of a whole region"));
         beyond.extend(has_more_keys.then_some("keys with yet other owners"));
         let (files, settle, traits) = (loaded.files, user.settle, Traits::of(&user, &names));
         let inherits_clients = !workload_of_a_base(source).is_empty();
@@ -182,6 +188,7 @@ fn beyond(user: &Spec, pace: Pace, kinds: Kinds, joiners: usize) -> Vec<&'static
         pace.tombstone_life.is_none() && matches!(cluster.deletes, Deletes::Tombstone { keep: Some(_), .. });
     let all = [
         (kinds.has(FaultKind::Cut), "one-way and partial partitions"),
+        (kinds.has(FaultKind::Cut), "clients that are cut off"),
         (kinds.has(FaultKind::Link), "duplicated messages"),
         (joiners > 1, "a second join"),
         (joiners > 0, "leaves, other orders in which nodes learn of a join"),

@@ -339,11 +339,17 @@ impl Writer<'_> {
                 };
                 (action, until(self.story.end_of_outage(number, node)))
             }
-            Choice::Skew(node) => {
+            Choice::Skew { node, is_ahead } => {
                 let client = phase.operation.map(|(operation, _)| Select::Client(Name(operation.client.name().into())));
                 let nodes = if node.is_some() { nodes } else { Selector(Vec::from_iter(client)) };
                 let gap = self.story.phases[number..].iter().find(|it| it.operation.is_none());
-                (Action::Skew(Skew { nodes, by: SignedSpan(scope.pace.skew.0 as i64) }), until(gap.map(|it| &**it)))
+                (
+                    Action::Skew(Skew {
+                        nodes,
+                        by: SignedSpan(scope.pace.skew.0 as i64 * if is_ahead { 1 } else { -1 }),
+                    }),
+                    until(gap.map(|it| &**it)),
+                )
             }
             Choice::Unconfirmed(_) => {
                 let (operation, via) = phase.operation.expect("only a write is forwarded");

@@ -211,13 +211,17 @@ impl<'a> Search<'a> {
         // Further faults do not make a failed write succeed, unless they make its coordinator turn to other nodes.
         let is_in_vain =
             prunes && outlook.needs_acknowledgement && operation.next == Next::AfterIt && !seen.has_acknowledged_write;
-        if operation.next != Next::WithIt && !(is_in_vain && !scope.is_sloppy(case, operation)) {
+        if operation.next != Next::WithIt && (!is_in_vain || scope.is_sloppy(case, operation)) {
             let may_add = story.faults < self.limits.faults;
             let is_idle = |it: &[Choice]| {
                 prunes && outlook.needs_acknowledgement && matches!(it[0], Choice::Lost(Leg::WriteAck, _))
             };
             let mut all = of_run.faults_of_operation(before, &rows, may_add);
-            all.extend(of_run.skew().filter(|_| may_add && outlook.has_later_write).map(|skew| vec![skew]));
+            all.extend(
+                if may_add { of_run.skews(outlook.has_later_write) } else { Vec::new() }
+                    .into_iter()
+                    .map(|skew| vec![skew]),
+            );
             all.extend(if is_in_vain { Vec::new() } else { of_run.lateness(&rows) });
             all.iter().filter(|it| !is_idle(it)).for_each(|choices| self.push_with((story, before), &rows, choices));
         }

@@ -39,7 +39,7 @@ impl State {
             for choice in &phase.choices {
                 match choice {
                     Choice::Join(_) => has_join = true,
-                    Choice::Skew(_) => has_skew = true,
+                    Choice::Skew { .. } => has_skew = true,
                     _ => continue,
                 }
                 lasting.push(choice.code());

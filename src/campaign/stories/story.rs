@@ -36,8 +36,11 @@ pub(crate) enum Choice {
         how: Outage,
         is_noticed: bool,
     },
-    /// The clock that stamps a write is ahead during it: that of this coordinator, or else that of the client.
-    Skew(Option<usize>),
+    /// The clock that stamps a write is wrong during it: that of this coordinator, or else that of the client.
+    Skew {
+        node: Option<usize>,
+        is_ahead: bool,
+    },
     /// An outage goes on through a gap and the next operation, as the same fault.
     StaysOut(usize),
     /// The node crashes and restarts within a gap.
@@ -74,7 +77,7 @@ impl Choice {
                 DiskFate::Lost => FaultKind::LostDisk,
             },
             Wipe(_) => FaultKind::LostDisk,
-            Skew(_) => FaultKind::Skew,
+            Skew { .. } => FaultKind::Skew,
             Join(_) => FaultKind::MembershipChange,
         })
     }
@@ -93,7 +96,7 @@ impl Choice {
         match self {
             Asks(node) | ForwardsTo(node) | Late(_, node) | Lost(_, node) | Out { node, .. } => Some(node),
             StaysOut(node) | Crash(node, _) | Wipe(node) | Join(node) | Unconfirmed(node) => Some(node),
-            Skew(node) => node,
+            Skew { node, .. } => node,
             NoRepair | Wait(_) => None,
         }
     }
@@ -104,7 +107,7 @@ impl Choice {
             Choice::Late(leg, _) => (1, leg as u64),
             Choice::Lost(leg, _) => (2, leg as u64),
             Choice::Out { how, is_noticed, .. } => (3, 2 * how.code() + is_noticed as u64),
-            Choice::Skew(_) => (4, 0),
+            Choice::Skew { is_ahead, .. } => (4, is_ahead as u64),
             Choice::StaysOut(_) => (5, 0),
             Choice::Crash(_, disk) => (6, disk as u64),
             Choice::Wipe(_) => (7, 0),

@@ -1,17 +1,16 @@
-//! The ways in which a story can go on: with more choices in its last phase, or with a next operation.
+//! The ways in which a story can go on: with faults in its last phase, or with time that passes.
 //!
 //! A fault that cannot touch the outcome needs no story. So one hits only a message that the run has sent, or a node that
 //! holds something of the key (Alvaro et al., "Lineage-driven Fault Injection", 2015). No kind of fault stands for another.
 
 use super::cases::Case;
 use super::faults::Kinds;
-use super::quorums::{has, members, set_of};
+use super::quorums::{has, members};
 use super::schedules::Operation;
 use super::scope::Scope;
 use super::state::State;
 use super::story::{Choice, OpenOutage, Outage, Phase, Story};
 use crate::check::probe::{NodeState, Observed, Places};
-use crate::kernel::time::Span;
 use crate::network::Leg;
 use crate::protocol::config::StampClock;
 use crate::protocol::disk::DiskFate;
@@ -51,7 +50,7 @@ impl Successors<'_> {
         places
     }
 
-    fn all(&self) -> Places {
+    pub fn all(&self) -> Places {
         Places::MAX >> (Places::BITS as usize - self.case.nodes.len())
     }
 
@@ -162,7 +161,7 @@ impl Successors<'_> {
     }
 
     /// The crashes that differ in what they take from a node.
-    fn crashes(&self, faults: Kinds, state: &NodeState) -> Vec<DiskFate> {
+    pub fn crashes(&self, faults: Kinds, state: &NodeState) -> Vec<DiskFate> {
         let mut all = Vec::new();
         for (disk, loses_more) in
             [(DiskFate::Kept, true), (DiskFate::TailLost, state.is_unflushed), (DiskFate::Lost, state.has_write)]
@@ -184,18 +183,31 @@ impl Successors<'_> {
         self.timings().iter().filter(|_| is_possible).map(cut).collect()
     }
 
-    /// The skew of the clock that stamps the last write.
-    pub fn skew(&self) -> Option<Choice> {
-        let (_, via) = self.story.last().operation.filter(|(operation, _)| operation.kind != OpKind::Get)?;
-        let coordinator = self.seen.coordinator.unwrap_or(via);
-        let skew = match &self.scope.spec.cluster.versioning {
-            Versioning::LastWriteWins(it) if it.clock == StampClock::Client => {
-                self.scope.faults.anywhere.has(FaultKind::Skew).then_some(Choice::Skew(None))
-            }
-            scheme => (scheme.keeps_one_version() && self.case.participants[coordinator].faults.has(FaultKind::Skew))
-                .then_some(Choice::Skew(Some(coordinator))),
+    /// The skews of the clock that stamps the last write: ahead if another write follows, and behind if one came before.
+    pub fn skews(&self, has_later_write: bool) -> Choices {
+        let Some((operation, via)) = self.story.last().operation.filter(|(it, _)| it.kind != OpKind::Get) else {
+            return Vec::new();
         };
-        skew.filter(|skew| !self.story.last().choices.contains(skew))
+        let coordinator = self.seen.coordinator.unwrap_or(via);
+        let (node, may_be_skewed) = match &self.scope.spec.cluster.versioning {
+            Versioning::LastWriteWins(it) if it.clock == StampClock::Client => {
+                (None, self.scope.faults.may_skew(&self.case.clients.role(operation.client).group))
+            }
+            scheme => (
+                Some(coordinator),
+                scheme.keeps_one_version() && self.case.participants[coordinator].faults.has(FaultKind::Skew),
+            ),
+        };
+        if !may_be_skewed || self.story.last().choices.iter().any(|it| matches!(it, Choice::Skew { .. })) {
+            return Vec::new();
+        }
+        let has_earlier_write = self.story.operations().iter().filter(|it| it.kind != OpKind::Get).count() > 1;
+        let directions = [(true, has_later_write), (false, has_earlier_write)];
+        directions
+            .into_iter()
+            .filter(|(_, matters)| *matters)
+            .map(|(is_ahead, _)| Choice::Skew { node, is_ahead })
+            .collect()
     }
 
     /// The faults that may be added to the last gap.
@@ -212,7 +224,7 @@ impl Successors<'_> {
         all
     }
 
-    fn has_join(&self) -> bool {
+    pub fn has_join(&self) -> bool {
         self.case.joiner.is_some_and(|node| self.story.choices().any(|choice| choice == Choice::Join(node)))
     }
 
@@ -255,54 +267,5 @@ impl Successors<'_> {
             story
         };
         waits.into_iter().map(shortened).collect()
-    }
-
-    /// The phases of a next operation, one for each node that its client may contact.
-    pub fn operations(&self, at: Span, operation: Operation, rows: &[u64], is_last_read: bool) -> Vec<Phase> {
-        let (case, role) = (self.case, self.case.clients.role(operation.client));
-        let stopped = self.outages.iter().filter(|it| it.how != Outage::CutOff).fold(0, |all, it| all | 1 << it.node);
-        let outsider = case.joiner.filter(|_| !self.has_join()).map_or(0, |node| 1 << node);
-        let reachable = case.contacts[operation.client as usize] & !stopped & !outsider;
-        let (mut contacts, others): (Vec<usize>, Vec<usize>) = members(reachable)
-            .into_iter()
-            .partition(|it| case.participants[*it].copies > 0 || Some(*it) == case.joiner);
-        if !role.knows_the_ring() || contacts.is_empty() {
-            let nature = |place: usize| {
-                (case.participants[place].faults, case.participants[place].region, has(self.out(), place))
-            };
-            let is_first =
-                |(at, place): &(usize, &usize)| others[..*at].iter().all(|it| nature(*it) != nature(**place));
-            contacts.extend(others.iter().enumerate().filter(is_first).map(|(_, place)| *place));
-        }
-        let earlier =
-            || self.story.phases.iter().rev().filter_map(|it| it.operation).find(|it| it.0.client == operation.client);
-        let usual = match role.keeps_its_node() {
-            true if role.knows_the_ring() => contacts.first().copied(),
-            true => earlier().map(|(_, via)| via).filter(|via| !has(stopped, *via)),
-            false => None,
-        };
-        let is_calm =
-            || self.outages.is_empty() && case.joiner.is_none() && self.seen.nodes.iter().all(|it| !it.suspects);
-        let regions = Vec::from_iter(case.participants.iter().map(|it| u64::from(it.region)));
-        // Then the coordinator need not be among those that answer, and only its region matters.
-        let is_any_good = is_last_read && usual.is_none() && self.scope.traits.order_is_a_choice && is_calm();
-        let is_any_good = is_any_good && self.scope.any_quorum_may_answer(case, operation);
-        let phase = |via: usize| {
-            // A client leaves its usual node only if that is down.
-            let Some(node) = usual.filter(|usual| *usual != via) else {
-                return vec![Phase { at, operation: Some((operation, via)), choices: Vec::new() }];
-            };
-            let crashes = self.crashes(case.participants[node].faults, &self.seen.nodes[node]).into_iter();
-            let down = crashes.filter(|_| !has(self.out(), node)).map(|disk| Choice::Out {
-                node,
-                how: Outage::Down(disk),
-                is_noticed: false,
-            });
-            down.map(|down| Phase { at, operation: Some((operation, via)), choices: vec![down] }).collect()
-        };
-        self.distinct(set_of(&contacts), if is_any_good { &regions } else { rows })
-            .into_iter()
-            .flat_map(phase)
-            .collect()
     }
 }

@@ -109,7 +109,7 @@ impl WriteTracker<'_> {
     pub(super) fn hider(&self, read: &Operation, write: &Operation) -> Option<&Operation> {
         read.counted.iter().find_map(|node| match write.fate_at(*node, read.answered_at(*node))?.1 {
             Fate::Displaced(by) => self.operation(by).filter(|by| read.returns(by) || !self.replaces(by, write)),
-            Fate::Stored if !has_stand_in(read) => read.read.iter().find_map(|version| self.write_of(version)),
+            Fate::Stored if !read.has_stand_in() => read.read.iter().find_map(|version| self.write_of(version)),
             _ => None,
         })
     }
@@ -141,14 +141,10 @@ impl WriteTracker<'_> {
             None if in_both().next().is_none() && read.counted.len() + write.counted.len() <= write.owners.len() => {
                 Cause::NoOverlap
             }
-            None if has_stand_in(read) || has_stand_in(write) => Cause::StandIn,
+            None if read.has_stand_in() || write.has_stand_in() => Cause::StandIn,
             None => Cause::NoOverlap,
         }
     }
-}
-
-fn has_stand_in(operation: &Operation) -> bool {
-    (0..operation.counted.len()).any(|place| operation.is_stand_in(place))
 }
 
 fn rank(write: &Operation) -> Option<impl Ord> {

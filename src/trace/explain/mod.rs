@@ -66,10 +66,16 @@ impl WriteTracker<'_> {
                 let is_held = |write: &&Operation| write.nodes().any(|node| write.is_on(node, at));
                 let (write, node) = self.writes().rev().filter(is_held).find_map(|it| Some((it, lacking(it)?)))?;
                 let events = vec![self.write_event(write), self.absence(write, node, at)];
-                Some(Explanation::new(events, "no hint, read repair or anti-entropy has repaired it by the end".into()))
+                Some(Explanation::new(
+                    events,
+                    "no hint, read repair or anti-entropy has brought the write to that replica by the end".into(),
+                ))
             }
             NoResurrectedDeletes => {
                 let delete = self.writes().rfind(|write| write.is_delete() && write.is_acknowledged_by(at))?;
+                if self.rival_of(delete).is_some_and(|rival| rival.began < delete.began) {
+                    return Some(self.explain_loss(delete));
+                }
                 let events =
                     delete.nodes().map(|node| self.absence(delete, node, at)).chain([self.write_event(delete)]);
                 Some(Explanation::new(
@@ -169,6 +175,9 @@ impl WriteTracker<'_> {
         let mut events = vec![self.write_event(earlier), self.absence(earlier, node, at)];
         events.extend(read.map(|it| (it.ended_at(), format!("{}, and returns the write", self.clause(it)))));
         events.push((at, format!("{} stores {}", self.name(node), self.subject(later))));
-        Some(Explanation::new(events, "the later write does not replace the earlier one, which the node lacks".into()))
+        Some(Explanation::new(
+            events,
+            format!("{} stores the later write without the earlier one, which it does not replace", self.name(node)),
+        ))
     }
 }

@@ -31,13 +31,24 @@ impl WriteTracker<'_> {
             let values = if values.is_empty() { "nothing".into() } else { with_and(values) };
             let Some(put) = self.all().find(|it| it.id != first.id && whole(it.id) == first.id) else {
                 let is_read = first.kind == OpKind::Get && first.outcome() == Some(Outcome::Ok);
-                return self.clause(first) + &if is_read { format!(", and returns {values}") } else { String::new() };
+                let result = if is_read { format!(", and returns {values}") } else { String::new() };
+                return self.clause(first) + &result + &self.suspicions(first);
             };
             let (client, key) = (self.names.session(first.id.session()), self.names.key(first.key));
             let (quorum, value, end) = (self.quorum(first), self.value(put), self.end(put));
-            format!("{client}'s update reads {key} = {values} from {quorum}, and its write of {key}{value}{end}")
+            format!(
+                "{client}'s update reads {key} = {values} from {quorum}, and its write of {key}{value}{end}{}",
+                self.suspicions(put)
+            )
         });
         told.collect()
+    }
+
+    /// Why stand-ins have counted, if the coordinator has suspected owners.
+    fn suspicions(&self, operation: &Operation) -> String {
+        let suspects = Vec::from_iter(operation.suspected.iter().map(|node| self.name(*node)));
+        let coordinator = operation.coordinator.filter(|_| !suspects.is_empty() && operation.has_stand_in());
+        coordinator.map_or(String::new(), |node| format!("; {} suspects {}", self.name(node), with_and(suspects)))
     }
 
     /// The values of groups of clients are only numbers, which say nothing.
@@ -64,7 +75,9 @@ impl WriteTracker<'_> {
             true => format!("the stand-in {}", self.name(*node)),
             false => self.name(*node),
         };
-        with_and(operation.counted.iter().enumerate().map(name).collect())
+        let (stand_ins, owners): (Vec<_>, Vec<_>) =
+            operation.counted.iter().enumerate().partition(|(place, _)| operation.is_stand_in(*place));
+        with_and(owners.into_iter().chain(stand_ins).map(name).collect())
     }
 
     pub(super) fn clause(&self, operation: &Operation) -> String {
@@ -174,8 +187,13 @@ impl WriteTracker<'_> {
             }
             Scheme::LastWriteWins => format!("{winner} had not seen {loser}, and only the higher timestamp is kept"),
             _ if is_truncated => format!("a truncated vector clock makes {winner} seem to have seen {loser}"),
+            Scheme::VectorClock { .. } if rival.ended_at() <= write.began => {
+                format!(
+                    "{loser} gets a vector clock that is not above that of {winner}, which came first, so replicas ignore it"
+                )
+            }
             Scheme::VectorClock { .. } => {
-                format!("{winner} had not seen {loser}, but its vector clock says so, since it counts per coordinator")
+                format!("{winner} had not seen {loser}, but replaces it, since a vector clock counts per coordinator")
             }
             Scheme::Dotted => format!("{winner} had not seen {loser}, but its clock has that dot from another write"),
         }

@@ -83,7 +83,7 @@ pub(super) struct Operation {
     pub skew: Option<Skew>,
     /// When a version was made of it, and where. That happens twice if a forwarded write seems lost, or is retried.
     pub made: Vec<(SimTime, NodeId)>,
-    /// In the order of time. A read has an arrival for each answer.
+    /// In the order of time. A read has one for each answer: `Stored` if the node has a value, and else `Arrives`.
     pub fates: Vec<(SimTime, NodeId, Fate)>,
 }
 
@@ -221,8 +221,10 @@ impl<'a> WriteTracker<'a> {
             };
             write.version.is_some() && !write.is_delete() && !read.read.iter().any(is_as_new)
         };
+        let finds_nothing = read.read.is_empty() && !self.of_key(Some(read.key)).any(Operation::is_delete);
         let has_one = |node: &NodeId| {
-            self.of_key(Some(read.key)).filter(is_unknown).any(|it| it.is_on(*node, read.answered_at(*node)))
+            finds_nothing && read.is_on(*node, read.ended_at())
+                || self.of_key(Some(read.key)).filter(is_unknown).any(|it| it.is_on(*node, read.answered_at(*node)))
         };
         let stood_in = |node: &NodeId| !read.suspected.is_empty() && read.owners.contains(node) && has_one(node);
         let fallbacks = read.counted.iter().copied().filter(stood_in).collect();
@@ -305,7 +307,8 @@ impl<'a> WriteTracker<'a> {
     fn on_reply(&mut self, (now, node): (SimTime, NodeId), op: OpId, nodes: Inspector<'_>) {
         let Some((kind, key)) = self.operation(op).map(|it| (it.kind, it.key)) else { return };
         if kind == OpKind::Get {
-            return self.note(op, (now, node, Fate::Arrives));
+            let has_value = nodes.get(node).is_some_and(|it| it.versions(key).iter().any(|own| !own.is_tombstone()));
+            return self.note(op, (now, node, if has_value { Fate::Stored } else { Fate::Arrives }));
         }
         self.poll((now, node), key, Fate::Discarded, nodes);
         let held = self.held.get(&(key, node)).map_or(&[][..], Vec::as_slice);
@@ -392,6 +395,10 @@ impl Operation {
         let times = |nodes: &[NodeId]| nodes.iter().filter(|node| **node == self.counted[place]).count();
         times(&self.counted[..=place]) > times(&self.owners) + times(&self.former_owners)
             || self.fallbacks.contains(&self.counted[place])
+    }
+
+    pub fn has_stand_in(&self) -> bool {
+        (0..self.counted.len()).any(|place| self.is_stand_in(place))
     }
 
     pub fn is_delete(&self) -> bool {

@@ -6,7 +6,13 @@ use crate::view::stories::{Report, StoryFinding};
 
 fn cases(report: &Report) -> Vec<Case> {
     let case = |finding: &StoryFinding| {
-        let text = [vec![finding.sentence()], finding.story_lines()].concat().join("\n");
+        let end = match finding.status {
+            Status::Inconclusive if finding.not_tested.is_some() => "",
+            Status::Inconclusive if report.is_interrupted => ", but the search was interrupted",
+            Status::Inconclusive => ", but the budget is used up",
+            _ => "",
+        };
+        let text = [vec![finding.sentence() + end], finding.story_lines()].concat().join("\n");
         let is_skipped = finding.status == Status::Passed
             && !finding.is_named
             && finding.survives.is_none_or(|_| finding.faults.is_some());

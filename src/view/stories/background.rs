@@ -28,11 +28,17 @@ impl Happening {
     }
 }
 
+/// An operation on the key.
+pub(super) struct Timed {
+    pub op: OpId,
+    pub began: SimTime,
+    pub ended: Option<SimTime>,
+}
+
 pub(super) struct Background<'a> {
     names: Names<'a>,
     key: Option<KeyId>,
-    /// The operations on the key, with the times at which they began.
-    pub operations: Vec<(OpId, SimTime)>,
+    pub operations: Vec<Timed>,
     /// When each step of the script began.
     pub steps: Vec<SimTime>,
     /// The messages that the script has made the network lose, each with its operation.
@@ -40,13 +46,15 @@ pub(super) struct Background<'a> {
     pub happenings: Vec<Happening>,
     /// The writes in the order in which they were first coordinated.
     writes: Vec<OpId>,
+    /// The node to which the latest write was forwarded first.
+    first_forward: Option<NodeId>,
 }
 
 impl<'a> Background<'a> {
     pub fn new(config: &'a RunConfig, key: Option<KeyId>) -> Background<'a> {
-        let (operations, losses, happenings, writes) = Default::default();
+        let (operations, losses, happenings, writes, first_forward) = Default::default();
         let steps = vec![SimTime::ZERO; config.steps.len()];
-        Background { names: Names { config }, key, operations, steps, losses, happenings, writes }
+        Background { names: Names { config }, key, operations, steps, losses, happenings, writes, first_forward }
     }
 
     fn value(&self, version: &Version) -> String {
@@ -105,9 +113,22 @@ impl<'a> Background<'a> {
         }
     }
 
-    /// Whether a later write has been coordinated.
+    /// Whether a later write was coordinated in a later step. Concurrent updates reach their replicas in any order.
     fn is_outdated(&self, version: &Version) -> bool {
-        self.writes.last().is_some_and(|last| *last != operation_of(version.write()))
+        let of = |write: OpId| self.operations.iter().find(|it| it.op == whole(write));
+        let ended = of(operation_of(version.write())).map_or(Some(SimTime::ZERO), |it| it.ended);
+        self.writes.last().and_then(|last| of(*last)).is_some_and(|last| ended.is_some_and(|ended| ended < last.began))
+    }
+
+    /// A first forward is worth telling only if a second one follows.
+    fn on_forward(&mut self, now: SimTime, header: Header, is_again: bool) {
+        let (Some(from), Some(to)) = (header.from.as_node(), header.to.as_node()) else { return };
+        if !is_again {
+            return self.first_forward = Some(to);
+        }
+        let (from, first) = (self.names.node(from), self.first_forward.map_or(String::new(), |it| self.names.node(it)));
+        let before = format!("{from} has forwarded the write to {first}, gets no confirmation, and turns to ");
+        self.note((now, to), before, Default::default());
     }
 
     fn on_lost(&mut self, header: Header, message: &Message) {
@@ -137,7 +158,10 @@ impl Observer for Background<'_> {
     fn observe(&mut self, now: SimTime, observation: &Observation<'_>) {
         match *observation {
             Observation::Started { op, key, part: false, .. } if Some(key) == self.key => {
-                self.operations.push((op, now))
+                self.operations.push(Timed { op, began: now, ended: None })
+            }
+            Observation::Finished(finished) => {
+                self.operations.iter_mut().filter(|it| it.op == whole(finished.op)).for_each(|it| it.ended = Some(now));
             }
             Observation::StepBegins { step } => self.steps[step as usize] = now,
             Observation::Node { node, note, .. } => self.on_node_event((now, node), note),
@@ -146,17 +170,14 @@ impl Observer for Background<'_> {
                 message,
                 fate: MessageFate::Lost(DropReason::Script | DropReason::Chance),
                 ..
-            } => self.on_lost(header, message),
-            Observation::Sent { header, message: Message::Put { key, again: true, .. }, .. }
-                if Some(*key) == self.key =>
-            {
-                if let (Some(from), Some(to)) = (header.from.as_node(), header.to.as_node()) {
-                    let before = format!(
-                        "{} gets no answer from the node to which it has forwarded the write, and turns to ",
-                        self.names.node(from)
-                    );
-                    self.note((now, to), before, Default::default());
+            } => {
+                self.on_lost(header, message);
+                if let Message::Put { again, .. } = *message {
+                    self.on_forward(now, header, again);
                 }
+            }
+            Observation::Sent { header, message: &Message::Put { key, again, .. }, .. } if Some(key) == self.key => {
+                self.on_forward(now, header, again);
             }
             _ => {}
         }

@@ -95,7 +95,7 @@ impl Report {
                 let budget = stories(self.limits.stories);
                 let fewer = first.survives.map_or(String::new(), |faults| format!(", or take --faults {faults}"));
                 format!(
-                    "Inconclusive: {}, but {budget} were too few to go on; raise --budget{fewer}.",
+                    "Inconclusive: {}, but the budget of {budget} is used up; raise --budget{fewer}.",
                     first.sentence()
                 )
             }

@@ -1,14 +1,14 @@
 //! Tells a story in sentences.
 
-use super::background::Background;
+use super::background::{Background, Timed};
 use crate::kernel::sort;
 use crate::kernel::time::SimTime;
+use crate::protocol::config::Joins;
 use std::sync::Arc;
 
 use crate::campaign::runs::result::Checks;
 use crate::campaign::runs::simulate::simulate_observed;
-use crate::campaign::stories::{Choice, KEY, Next, Outage, Phase, Scope, Story};
-use crate::check::Property;
+use crate::campaign::stories::{Choice, Goal, KEY, Next, Outage, Phase, Scope, Story};
 use crate::measure::wording::{capitalized, length};
 use crate::network::Leg;
 use crate::protocol::disk::DiskFate;
@@ -22,8 +22,9 @@ pub(super) fn told(
     scope: &Scope,
     story: &Story,
     spec: &Spec,
-    property: Property,
+    goal: &Goal,
 ) -> Result<(Vec<String>, Option<String>), InputError> {
+    let property = goal.property;
     let config = scope.config_of(spec)?;
     let key = config.keys.id(KEY);
     let (mut tracker, mut background) = (WriteTracker::new(&config, key), Background::new(&config, key));
@@ -33,7 +34,8 @@ pub(super) fn told(
     let cause = site.and_then(|site| tracker.explain(property, site));
     let mut steps = own_steps(scope, story, spec, &background, tracker.told());
     // What follows a stale read does not explain it.
-    let until = site.and_then(|site| site.at).unwrap_or(SimTime::MAX);
+    let last_read = background.operations.last().filter(|_| goal.is_of_reads()).map(|it| it.began);
+    let until = last_read.or(site.and_then(|site| site.at)).unwrap_or(SimTime::MAX);
     steps.extend(background.happenings.iter().filter(|it| it.at <= until).map(|it| (it.at, it.sentence())));
     sort::by_key(&mut steps, |(at, _)| *at);
     Ok((steps.into_iter().map(|(_, step)| step).collect(), cause.map(|explanation| explanation.cause)))
@@ -51,6 +53,14 @@ fn own_steps(
         spec.script.iter().zip(&seen.steps).filter(|(step, _)| !step.action.is_operation()).map(|(_, at)| *at);
     let mut operations = operations.into_iter().zip(&seen.operations);
     let (mut steps, mut now, mut meanwhile) = (Vec::new(), SimTime::ZERO, "");
+    let participants = &scope.cases[story.case].participants;
+    let copies: usize = participants.iter().map(|it| it.copies).sum();
+    for (place, own) in participants.iter().enumerate().filter(|(_, it)| it.copies > 1) {
+        steps.push((
+            now,
+            format!("{} has {} of the {copies} replicas of {KEY}.", scope.name(story.case, place), own.copies),
+        ));
+    }
     for (number, phase) in story.phases.iter().enumerate() {
         for choice in phase.in_order() {
             let began = faults.by_ref().take(usize::from(choice.is_a_step())).fold(now, SimTime::max);
@@ -58,16 +68,29 @@ fn own_steps(
             now = began;
             steps.push((now, sentence));
         }
-        let Some((operation, _)) = phase.operation else { continue };
-        let Some((told, &(op, began))) = operations.next() else { break };
+        let Some((operation, via)) = phase.operation else { continue };
+        let Some((told, &Timed { op, began, ended })) = operations.next() else { break };
         now = now.max(began);
         let lost = Vec::from_iter(seen.losses.iter().filter(|(own, _)| *own == op).map(|(_, words)| words.clone()));
         steps.extend(
             (!lost.is_empty())
                 .then(|| (now, format!("During the following {}, {}.", verb(operation.kind), with_and(lost)))),
         );
-        let after = if operation.next == Next::WhileUnderWay { ", but only after the following reads" } else { "" };
-        steps.push((now, format!("{meanwhile}{told}{after}{}.", remarks(scope, story, phase))));
+        // What happens during an operation comes before its result.
+        now = if operation.next == Next::AfterIt { ended.unwrap_or(now) } else { now };
+        let remarks = remarks(scope, story, phase);
+        steps.push((
+            now,
+            match operation.next {
+                Next::WhileUnderWay => format!(
+                    "{} begins a {} through {}{remarks}. Only after the following reads, {told}.",
+                    operation.client.name(),
+                    verb(operation.kind),
+                    scope.name(story.case, via)
+                ),
+                _ => format!("{meanwhile}{told}{remarks}."),
+            },
+        ));
         meanwhile = if operation.next == Next::WithIt { "Meanwhile " } else { "" };
     }
     steps
@@ -102,7 +125,11 @@ fn sentence(scope: &Scope, story: &Story, phase: usize, choice: Choice) -> Optio
             let end = story.end_of_outage(phase, node).map(|gap| gap.at);
             let word = |it: &Arc<Phase>| match it.operation {
                 Some((own, _)) => Some(verb(own.kind).to_string()),
-                None => it.choices.iter().any(|choice| matches!(choice, Choice::Wait(_))).then(|| "wait".into()),
+                None => it
+                    .choices
+                    .iter()
+                    .any(|choice| matches!(choice, Choice::Wait(_)))
+                    .then(|| "the time that passes".into()),
             };
             let during = story.phases[phase..].iter().filter(|it| end.is_none_or(|end| it.at < end));
             let during = with_and(during.filter_map(word).collect());
@@ -120,14 +147,15 @@ fn sentence(scope: &Scope, story: &Story, phase: usize, choice: Choice) -> Optio
                     (format!("A partition cuts {} off from {rest}", with_and(few)), "")
                 }
             };
-            let noticed = if is_noticed { ", which the failure detector has noticed" } else { "" };
-            format!("{state} during the following {during}{noticed}{after}.")
+            let noticed = if is_noticed { "; the failure detector notices that beforehand" } else { "" };
+            format!("{state} during the following {during}{after}{noticed}.")
         }
-        Choice::Skew(node) => {
+        Choice::Skew { node, is_ahead } => {
             let whose = node.map_or(own?.client.name(), |_| name);
             format!(
-                "The clock of {whose} is {} ahead during the following {operation}, and is then set right.",
-                length(scope.pace.skew)
+                "The clock of {whose} is {} {} during the following {operation}, and is then set right.",
+                length(scope.pace.skew),
+                if is_ahead { "ahead" } else { "behind" }
             )
         }
         Choice::Crash(_, DiskFate::Kept) => format!("{name} crashes, and restarts with its disk."),
@@ -136,6 +164,9 @@ fn sentence(scope: &Scope, story: &Story, phase: usize, choice: Choice) -> Optio
         }
         Choice::Crash(_, DiskFate::Lost) => format!("{name} crashes, and restarts with an empty disk."),
         Choice::Wipe(_) => format!("{name} loses its disk."),
+        Choice::Join(_) if scope.spec.cluster.transfer.joins == Joins::Empty => {
+            format!("{name} joins the ring without data.")
+        }
         Choice::Join(_) => format!("{name} begins to join the ring."),
         Choice::Wait(_) => format!("{} pass.", capitalized(&length(scope.wait_in(story, phase).unwrap_or_default()))),
     })

@@ -20,6 +20,7 @@ const PROPERTIES: [&str; 11] = [
 ];
 
 /// The numbers in `STORY_SCENARIOS`, as `1..300`, or else the first `usual`.
+#[expect(clippy::disallowed_methods, reason = "it selects the inputs of a test")]
 pub fn numbers(usual: u64) -> std::ops::RangeInclusive<u64> {
     let given = std::env::var("STORY_SCENARIOS").ok();
     let ends = given.as_ref().map(|range| range.split_once("..").unwrap());
@@ -33,10 +34,10 @@ fn is_one_in(dice: &mut Dice, ways: u64) -> bool {
 /// A tiny scenario has two replicas and fewer nodes, so that a search without pruning can end.
 pub fn scenario(number: u64, is_tiny: bool) -> Json {
     let dice = &mut Dice::new(number);
-    let (property, has_store) = (dice.pick(&PROPERTIES), number % 3 == 0);
+    let (property, has_store) = (dice.pick(&PROPERTIES), number.is_multiple_of(3));
     let deletes = property.contains("delete") || property.contains("recreated") || is_one_in(dice, 8);
     let mut file = json!({
-        "version": 2, "duration": "8s", "cluster": cluster(dice, has_store, is_tiny), "expect": [property],
+        "version": 2, "duration": "5s", "cluster": cluster(dice, has_store, is_tiny), "expect": [property],
         "network": { "within_region": { "lognormal": { "median": "1ms", "p99": "20ms" } } },
     });
     if has_store {
@@ -65,7 +66,8 @@ pub fn scenario(number: u64, is_tiny: bool) -> Json {
         file["cluster"]["spares"] = 1.into();
     }
     let groups = if number % 3 == 1 { dice.between(2, if is_tiny { 2 } else { 3 }) } else { 1 };
-    file["clients"] = (0..groups).map(|group| clients(dice, group, deletes)).collect();
+    let keys = dice.pick(&[1, 1, 3]);
+    file["clients"] = (0..groups).map(|group| clients(dice, group, keys, deletes)).collect();
     file
 }
 
@@ -105,7 +107,7 @@ fn chaos(dice: &mut Dice, place: &str) -> Json {
     let (mut chaos, mut classes) = (json!({ "present": 1, "down_at_once": 2 }), Vec::new());
     while classes.len() < 2 {
         let class = dice.pick(&["crash", "crash", "pause", "cut", "cut", "link", "wipe", "wipe", "skew", "join"]);
-        chaos[class] = json!({ "every": { "exponential": { "mean": "3s" } } });
+        chaos[class] = json!({ "every": { "exponential": { "mean": "1500ms" } } });
         classes.extend((!classes.contains(&class)).then_some(class));
     }
     if is_one_in(dice, 2) && classes[0] != "join" {
@@ -115,7 +117,7 @@ fn chaos(dice: &mut Dice, place: &str) -> Json {
     chaos
 }
 
-fn clients(dice: &mut Dice, number: u64, deletes: bool) -> Json {
+fn clients(dice: &mut Dice, number: u64, keys: u32, deletes: bool) -> Json {
     let mixes =
         [json!({ "get": 1, "put": 1 }), json!({ "get": 1, "update": 1 }), json!({ "get": 1 }), json!({ "put": 1 })];
     let mut mix = dice.pick(&mixes[..if number == 0 { 2 } else { 4 }]);
@@ -123,8 +125,8 @@ fn clients(dice: &mut Dice, number: u64, deletes: bool) -> Json {
         mix["delete"] = 1.into();
     }
     let mut group = json!({
-        "name": format!("g{number}"), "count": dice.pick(&[1, 3]), "keys": 3, "mix": mix,
-        "arrival": { "closed": { "think": { "exponential": { "mean": "60ms" } } } },
+        "name": format!("g{number}"), "count": dice.pick(&[1, 3, 3]), "keys": keys, "mix": mix,
+        "arrival": { "closed": { "think": { "exponential": { "mean": "40ms" } } } },
     });
     let rarer = [("context", json!("last_read")), ("one_at_a_time", json!(true)), ("routing", json!("ring_aware"))];
     for (field, value) in rarer {

@@ -104,6 +104,7 @@ fn an_interrupted_search_reports_what_it_has_found() {
     let output = child.wait_with_output().unwrap();
     let has_all = ["regular with r=1 is violated without any fault", "convergence with r=2", "</testsuite"]
         .map(|words| printed(&output).contains(words));
+    assert_eq!(printed(&output).matches("<?xml").count(), 1);
     assert!(status(&output) == 130 && has_all == [true; 3], "{}", printed(&output));
 }
 
@@ -142,4 +143,76 @@ fn a_fallback_on_the_node_of_an_owner_is_told_as_a_stand_in() {
 fn each_hint_that_expires_is_a_step() {
     let told = told("hint-ttl.json");
     assert!(told.matches(" expires.").count() == 3 && !told.contains("before its owner was back"), "{told}");
+}
+
+fn finding_of(file: &Json) -> Json {
+    report_in(&folder(&[("a.json", &file.to_string())]), "a.json --faults 1")["findings"][0].take()
+}
+
+/// The write is acknowledged by the only node of the east, and is late in the west.
+#[test]
+fn a_client_whose_region_is_down_reads_in_another() {
+    for (failover, faults) in [("nearest", Some(1)), ("never", None)] {
+        let replication =
+            json!({ "n": { "per_region": 1 }, "r": "local_quorum", "w": "local_quorum", "quorum": "strict" });
+        let file = json!({
+            "version": 2, "duration": "10s", "chaos": ["crash"], "expect": ["read_your_writes"],
+            "cluster": { "nodes": 2, "regions": ["east", "west"], "replication": replication },
+            "network": { "between_regions": "40ms" },
+            "clients": [{ "rate": "9/s", "mix": { "put": 1, "get": 1 }, "location": "region:east",
+                "routing": { "load_balancer": { "failover": failover } } }],
+        });
+        assert_eq!(finding_of(&file)["faults"].as_u64(), faults, "{failover}");
+    }
+}
+
+/// Only the node of the second writer can be skewed, so its clock must be behind.
+#[test]
+fn a_clock_that_is_behind_undoes_a_delete_and_one_that_is_ahead_buries_a_new_value() {
+    let group = |name, mix, node| json!({ "name": name, "rate": "9/s", "mix": mix, "routing": { "load_balancer": { "among": node } } });
+    for (property, way) in [("no_resurrected_deletes", "behind"), ("recreated_keys_survive", "ahead")] {
+        let file = json!({
+            "version": 2, "duration": "10s", "chaos": { "faults": ["skew"], "skew": { "among": "n2" } }, "expect": [property],
+            "cluster": { "nodes": 3, "versioning": "last_write_wins", "replication": { "quorum": "strict" } },
+            "clients": [group("a", json!({ "put": 1, "get": 1 }), "n1"), group("b", json!({ "delete": 1 }), "n2")],
+        });
+        let finding = finding_of(&file);
+        let is_told =
+            finding["steps"].to_string().contains(way) && finding["cause"].to_string().contains("higher timestamp");
+        assert!(finding["faults"] == 1 && is_told, "{finding}");
+    }
+}
+
+#[test]
+fn a_forward_that_is_repeated_is_told_before_the_result_of_its_write() {
+    let steps = report("pause.json --faults 1")["findings"][0]["steps"].to_string();
+    assert!(steps.find("gets no confirmation").unwrap() < steps.find("is acknowledged").unwrap(), "{steps}");
+}
+
+#[test]
+fn picks_decide_whom_a_read_asks_and_have_a_notice_where_chance_decides_nothing() {
+    let script = |node| {
+        json!([
+            { "at": "0s", "client": "ann", "put": { "key": "K", "value": "v1", "via": "n1", "reaches": ["n1", "n2"] } },
+            { "at": "5ms", "client": "ann", "get": { "key": "K", "via": "n1", "r": 1 }, "picks": { "asks": [node] } },
+        ])
+    };
+    let cluster = json!({ "nodes": 3, "reads": { "ask": "needed", "order": "random" } });
+    for (node, result) in [("n2", "get K: v1"), ("n3", "get K: not found")] {
+        let place =
+            folder(&[("a.json", &json!({ "version": 2, "cluster": cluster, "script": script(node) }).to_string())]);
+        (1..=4).for_each(|seed| drop(place.exits(&format!("trace a.json --seed {seed}"), 0, &[result])));
+        place.exits("validate a.json --set cluster.reads.order=list", 0, &["picks.asks: has an effect only"]);
+    }
+}
+
+/// 64 partitions do not divide among three nodes, so one node has two of the three that meet at the end of the ring.
+#[test]
+fn a_node_with_two_replicas_of_the_key_is_a_step() {
+    let file = json!({
+        "version": 2, "duration": "10s", "store": "riak-3", "cluster": { "nodes": 3 }, "chaos": ["wipe"],
+        "clients": [{ "rate": "9/s", "mix": { "put": 1 } }], "expect": ["no_lost_acknowledged_writes"],
+    });
+    let finding = &report_in(&folder(&[("a.json", &file.to_string())]), "a.json")["findings"][0];
+    assert!(finding["faults"] == 2 && finding["steps"][0].to_string().contains("has 2 of the 3 replicas"), "{finding}");
 }

@@ -209,8 +209,8 @@ fn two_crashes_lose_a_write_whose_hints_expire() {
         });
         let check = stories(&file, 2);
         assert_eq!(check.findings()[0].faults, faults, "{}", check.text());
-        let is_told =
-            ["a hint that expired", "is down during the following put and wait"].map(|it| check.text().contains(it));
+        let is_told = ["a hint that expired", "is down during the following put and the time that passes"]
+            .map(|it| check.text().contains(it));
         assert_eq!(is_told, [faults.is_some(); 2], "{}", check.text());
     }
 }

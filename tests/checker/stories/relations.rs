@@ -63,20 +63,22 @@ fn variants(file: &Json) -> Vec<(&'static str, Json, bool)> {
 }
 
 /// The script of a violation by random faults, if `shrink` has reduced one to one key and three operations.
-fn small_violation(place: &Folder, file: &Json) -> Option<Vec<Json>> {
+fn small_violation(place: &Folder, file: &Json) -> Result<Vec<Json>, &'static str> {
     let output = run(place, file, &["check", "--seeds", "20", "--fail-fast", "1", "--format", "json"]);
-    let seed = serde_json::from_slice::<Json>(&output.stdout).ok()?["failing"][0]["seed"].as_u64()?.to_string();
+    let report: Json = serde_json::from_slice(&output.stdout).unwrap();
+    let seed = report["failing"][0]["seed"].as_u64().ok_or("no violation")?.to_string();
     let shrunk = run(
         place,
         file,
-        &["shrink", "--chaos", "--seed", &seed, "--test", "--budget", "400", "-o", "b.json", "--force"],
+        &["shrink", "--chaos", "--seed", &seed, "--test", "--budget", "600", "-o", "b.json", "--force"],
     );
-    let test: Json = serde_json::from_str(&place.read("b.json")).ok().filter(|_| status(&shrunk) == 0)?;
-    let mut script = test["script"].as_array().filter(|_| test["clients"].is_null())?.clone();
+    let test = (status(&shrunk) == 0).then(|| serde_json::from_str::<Json>(&place.read("b.json")).unwrap());
+    let test = test.ok_or("not shrunk")?;
+    let mut script = test["script"].as_array().filter(|_| test["clients"].is_null()).ok_or("not shrunk")?.clone();
     script.retain(|step| !step["name"].as_str().is_some_and(|name| name.starts_with("control")));
     let operations = Vec::from_iter(script.iter().filter_map(operation));
     let keys = BTreeSet::from_iter(operations.iter().map(|it| it["key"].as_str().or(it.as_str())));
-    (operations.len() <= 3 && keys.len() == 1).then_some(script)
+    (operations.len() <= 3 && keys.len() == 1).then_some(script).ok_or("larger")
 }
 
 fn operation(step: &Json) -> Option<&Json> {
@@ -131,7 +133,9 @@ fn the_fewest_faults_obey_the_relations_of_a_sound_search() {
                 _ => {}
             }
         }
-        let Some(script) = small_violation(&place, &file) else { continue };
+        let Ok(script) = small_violation(&place, &file).inspect_err(|why| count(format!("random: {why}"))) else {
+            continue;
+        };
         let is_missed = faults_of(&script) < least;
         count(format!("random: {}", if is_missed { "named as not tried" } else { "found" }));
         if is_missed && !is_named(&script, &not_tried) {

@@ -224,6 +224,7 @@ fn with_a_greater_count(table: &str) -> String {
     rows.iter().map(|row| row.join(",") + "\n").collect()
 }
 
+#[expect(clippy::disallowed_methods, reason = "it selects the inputs of a test")]
 fn assert_nothing_is_found(inputs: u64, sabotage: fn(u64, &mut Found)) {
     let inputs = std::env::var("SABOTAGE_INPUTS").map_or(inputs, |all| all.parse::<u64>().expect("a count") / 2);
     let mut found = Found::new();

@@ -317,8 +317,11 @@ impl Judge<'_> {
                     self.numbers.overwritten += u64::from(put.acked);
                     continue;
                 }
+                let cause = truth.cause(put.put);
+                let is_buried = cause == LossCause::Tombstone
+                    || cause == LossCause::LastWriteWins && self.replicas.held(key).all(Version::is_tombstone);
                 let (count, ..) = lost
-                    .entry((key, truth.cause(put.put), put.content == Content::Recreation))
+                    .entry((key, cause, is_buried && put.content == Content::Recreation))
                     .or_insert((0, put.dot, put.op));
                 *count += put.acked;
             }
@@ -348,7 +351,7 @@ impl Judge<'_> {
         self.report_masked(masked);
     }
 
-    /// Takes the number of lost writes by key, cause and whether they followed a delete, with the first of them.
+    /// Takes the number of lost writes by key, cause and whether the tombstone of an earlier delete hides them, with the first of them.
     fn report_lost(&mut self, lost: BTreeMap<(KeyId, LossCause, bool), (u32, Dot, OpId)>) {
         for ((key, cause, recreates), (count, dot, op)) in lost {
             self.numbers.count_lost(cause, count.into());
@@ -369,7 +372,7 @@ impl Judge<'_> {
             if cause == LossCause::Truncation {
                 self.found.add_at(Property::PruningIsSafe, None, &involved, example);
             }
-            if recreates && cause == LossCause::Tombstone {
+            if recreates {
                 self.found.add_at(Property::RecreatedKeysSurvive, None, &involved, example);
             }
         }

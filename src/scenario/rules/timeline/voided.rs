@@ -3,7 +3,7 @@
 
 use crate::kernel::time::Span;
 use crate::protocol::admin::Task;
-use crate::protocol::config::{Deliver, Flush};
+use crate::protocol::config::{Deliver, Fanout, Flush};
 use crate::protocol::disk::DiskFate;
 use crate::scenario::rules::Rules;
 use crate::scenario::spec::*;
@@ -11,7 +11,7 @@ use crate::scenario::spec::*;
 pub(super) fn check(rules: &mut Rules<'_>) {
     let spec = rules.spec;
     for (number, step) in spec.script.iter().enumerate() {
-        for (field, why) in voided(&spec.cluster, &step.action) {
+        for (field, why) in voided(&spec.cluster, &step.action).into_iter().chain(idle_picks(&spec.cluster, step)) {
             rules.cx.notice_of_kind(
                 crate::cluster::notice::NoticeKind::Untested,
                 &format!("{}.{field}: {why}", rules.steps[number]),
@@ -61,6 +61,32 @@ fn voided(cluster: &Cluster, action: &Action) -> Vec<(&'static str, &'static str
         }
         _ => Vec::new(),
     };
+    rows.into_iter().filter(|(applies, ..)| *applies).map(|(_, field, why)| (field, why)).collect()
+}
+
+/// The picks of a step where chance decides nothing, each with the reason.
+fn idle_picks(cluster: &Cluster, step: &Step) -> Vec<(&'static str, &'static str)> {
+    let Some(Picks { asks, forwards_to, read_repair }) = &step.picks else { return Vec::new() };
+    let reads = matches!(step.action, Action::Get(_) | Action::Update(_));
+    let has_order = cluster.reads.ask != Fanout::All && cluster.reads.order.is_left_to_chance();
+    let has_chance = cluster.read_repair.as_on().is_some_and(|it| it.chance > 0.0 && it.chance < 1.0);
+    let rows = [
+        (
+            !(asks.is_empty() || reads && has_order),
+            "picks.asks",
+            "has an effect only on a read that asks some replicas, by chance or by their speed",
+        ),
+        (
+            !forwards_to.is_empty() && matches!(step.action, Action::Get(_)),
+            "picks.forwards_to",
+            "has no effect, since a get is not forwarded",
+        ),
+        (
+            read_repair.is_some() && !(reads && has_chance),
+            "picks.read_repair",
+            "has an effect only on a read whose `read_repair.chance` is between 0 and 1",
+        ),
+    ];
     rows.into_iter().filter(|(applies, ..)| *applies).map(|(_, field, why)| (field, why)).collect()
 }
 

@@ -44,7 +44,7 @@ impl Successors<'_> {
     /// If chance has decided whom the last operation asks or forwards to: what it has decided, and all that it could have.
     pub fn chance(&self, rows: &[u64]) -> Option<(Choices, Vec<Choices>)> {
         let (operation, via) = self.story.last().operation.filter(|(operation, _)| operation.next != Next::WithIt)?;
-        let owners = set_of(&Vec::from_iter(self.case.owners()));
+        let owners = set_of(&Vec::from_iter(self.case.owners().chain(self.case.joiner.filter(|_| self.has_join()))));
         let is_open = |test: fn(Choice) -> bool| self.chosen(test) == 0;
         if self.scope.traits.order_is_a_choice
             && self.may_answers_differ(operation)

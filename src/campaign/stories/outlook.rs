@@ -63,9 +63,8 @@ pub(super) struct Agenda<'a> {
 
 impl<'a> Agenda<'a> {
     pub fn new(scope: &'a Scope) -> Agenda<'a> {
-        let of_goal = |goal: &Goal| {
-            scope.cases.iter().map(|it| schedules(goal.property, &it.clients, scope.traits.hides_writes)).collect()
-        };
+        let of_goal =
+            |goal: &Goal| scope.cases.iter().map(|it| schedules(goal.property, &it.clients, scope.traits)).collect();
         let schedules: Vec<Vec<Vec<Schedule>>> = scope.goals.iter().map(of_goal).collect();
         let answers = scope.goals.iter().zip(&schedules).map(|(goal, schedules)| match () {
             () if schedules.iter().all(Vec::is_empty) => {

@@ -1,6 +1,7 @@
 //! The sequences of operations that can violate each property.
 
 use super::clients::Clients;
+use super::scope::Traits;
 use crate::check::Property;
 use crate::scenario::spec::Data;
 use crate::workload::OpKind;
@@ -113,8 +114,8 @@ fn followed_by(schedules: &[Schedule], next: impl Fn(Operation) -> Option<Operat
 }
 
 /// The schedules in which some clients could violate a property; none if they lack the operations for that.
-pub(super) fn schedules(property: Property, clients: &Clients, hides_writes: bool) -> Vec<Schedule> {
-    let mut all = with_any_sessions(property, clients, hides_writes);
+pub(super) fn schedules(property: Property, clients: &Clients, traits: Traits) -> Vec<Schedule> {
+    let mut all = with_any_sessions(property, clients, traits);
     // The clients without a role have the schedules in which it does nothing.
     for (role, session) in [(&clients.other_writer, Session::Ben), (&clients.other_reader, Session::Cleo)] {
         all.retain(|schedule| role.is_none() || schedule.iter().any(|operation| operation.client == session));
@@ -122,10 +123,10 @@ pub(super) fn schedules(property: Property, clients: &Clients, hides_writes: boo
     all
 }
 
-fn with_any_sessions(property: Property, clients: &Clients, hides_writes: bool) -> Vec<Schedule> {
+fn with_any_sessions(property: Property, clients: &Clients, traits: Traits) -> Vec<Schedule> {
     use Property::*;
     let Beginnings { one_write, two_writes, concurrent_updates, deletes, overlapping } =
-        Beginnings::of(clients, hides_writes);
+        Beginnings::of(clients, traits.hides_writes);
     let (group, is_alone) = (&clients.writer.group, clients.other_reader.is_none());
     let get = |session: Session| clients.role(session).group.reads().then_some(by(session, OpKind::Get));
     let read = |schedules: &[Schedule]| {
@@ -136,11 +137,17 @@ fn with_any_sessions(property: Property, clients: &Clients, hides_writes: bool) 
     let write =
         |schedules: &[Schedule]| followed_by(schedules, |last| write_of(last.client).or(write_of(Session::Ann)));
     // If no write can hide another, a second one adds nothing, as long as the key has an older value to read.
-    let rivals =
-        if !hides_writes && group.preload { Vec::new() } else { [&two_writes[..], &concurrent_updates].concat() };
+    let rivals = if !traits.hides_writes && group.preload {
+        Vec::new()
+    } else {
+        [&two_writes[..], &concurrent_updates].concat()
+    };
     let writes = [&one_write[..], &rivals, &deletes].concat();
     let two_reads = read(&read(&[&one_write[..], &overlapping].concat()));
     let second = if clients.has_peers { Session::Ben } else { Session::Ann };
+    // A stale read takes the context of its own write from a session.
+    let own_read = followed_by(&one_write, |_| get(Session::Ann).filter(|_| traits.has_contexts));
+    let forgetful = followed_by(&own_read, |_| write_of(Session::Ann).filter(|it| it.kind == OpKind::Put));
     match property {
         Regular => read(&writes),
         MonotonicReads => two_reads,
@@ -152,8 +159,13 @@ fn with_any_sessions(property: Property, clients: &Clients, hides_writes: bool) 
             followed_by(&rivals, |last| get(Session::Ann).filter(|_| last.client != Session::Ann)),
         ]
         .concat(),
+        NoLostAcknowledgedWrites if traits.hides_writes && !clients.has_peers => {
+            [writes, write(&deletes), forgetful].concat()
+        }
         NoLostAcknowledgedWrites => [writes, write(&deletes)].concat(),
-        MonotonicWrites => two_writes.iter().filter(|schedule| schedule[1].client == Session::Ann).cloned().collect(),
+        MonotonicWrites => {
+            two_writes.into_iter().filter(|schedule| schedule[1].client == Session::Ann).chain(forgetful).collect()
+        }
         WritesFollowReads => followed_by(&followed_by(&one_write, |_| get(second)), |_| write_of(second)),
         RecreatedKeysSurvive => write(&deletes),
         MergesKeepItems if matches!(group.data, Data::Blob(_)) => Vec::new(),

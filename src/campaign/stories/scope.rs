@@ -62,6 +62,8 @@ pub(crate) struct Scope {
 pub(super) struct Traits {
     /// Whether the clock or the timestamp of a write can make it replace one that it should not.
     pub hides_writes: bool,
+    /// Whether a write replaces only what its client has seen.
+    pub has_contexts: bool,
     /// Whether the clock of a write depends on what its coordinator has coordinated before.
     pub has_rough_clocks: bool,
     /// Whether a write reaches another region through one of its nodes.
@@ -75,9 +77,11 @@ impl Traits {
     fn of(spec: &Spec, names: &NameTable) -> Traits {
         let (cluster, coordination) = (&spec.cluster, &spec.cluster.coordination);
         let hides_writes = !matches!(&cluster.versioning, Versioning::Dotted(dotted) if dotted.new_id_after_wipe);
+        let has_contexts = !matches!(cluster.versioning, Versioning::LastWriteWins(_));
         Traits {
             hides_writes,
-            has_rough_clocks: hides_writes && !matches!(cluster.versioning, Versioning::LastWriteWins(_)),
+            has_contexts,
+            has_rough_clocks: hides_writes && has_contexts,
             relays: coordination.remote_writes == RemoteWrites::Relayed && names.regions.len() > 1,
             order_is_a_choice: cluster.reads.ask != Fanout::All && cluster.reads.order.is_left_to_chance(),
             repair_is_a_choice: cluster.read_repair.as_on().is_some_and(|it| it.chance > 0.0 && it.chance < 1.0),

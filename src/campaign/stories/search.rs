@@ -11,8 +11,8 @@ use super::outlook::{Agenda, Outlook};
 use super::play::{Answer, Job, StoryRun};
 use super::schedules::Next;
 use super::scope::Scope;
-use super::state::{Detail, State};
-use super::story::{Choice, Phase, Story};
+use super::state::{Grain, State};
+use super::story::{Choice, OpenOutage, Phase, Story};
 use super::successors::Successors;
 use crate::check::opportunities::Opportunities;
 use crate::check::probe::{Observed, hash};
@@ -182,20 +182,26 @@ impl<'a> Search<'a> {
         }
     }
 
+    fn successors<'s>(
+        &self,
+        story: &'s Story,
+        seen: &'s Observed,
+        outages: &'s [OpenOutage],
+        outlook: &Outlook,
+    ) -> Successors<'s>
+    where
+        'a: 's,
+    {
+        let (scope, prunes, is_last) = (self.scope, self.prunes, outlook.next.is_empty());
+        let is_last_read = outlook.is_over && story.last().operation.is_some();
+        Successors { scope, case: &scope.cases[story.case], story, seen, outages, prunes, is_last_read, is_last }
+    }
+
     fn after_operation(&mut self, story: &Story, before: &Arc<State>, seen: &Observed, ended_at: Span) {
         let (scope, outlook, outages) = (self.scope, self.agenda.outlook(story, None), story.outages());
         let (operation, _) = story.last().operation.expect("it is an operation");
         let (case, prunes, is_last_read) = (&scope.cases[story.case], self.prunes, outlook.is_over);
-        let of_run = Successors {
-            scope,
-            case,
-            story,
-            seen,
-            outages: &outages,
-            prunes,
-            is_last_read,
-            is_last: outlook.next.is_empty(),
-        };
+        let of_run = self.successors(story, seen, &outages, &outlook);
         if !outlook.is_open || prunes && of_run.has_waited() {
             return;
         }
@@ -228,7 +234,7 @@ impl<'a> Search<'a> {
         if is_last_read || is_in_vain {
             return;
         }
-        let state = Arc::new(self.state(&of_run, Detail::All));
+        let state = Arc::new(self.state(&of_run, Grain::All));
         if !self.known.insert(state.key) {
             return;
         }
@@ -249,17 +255,8 @@ impl<'a> Search<'a> {
 
     fn after_gap(&mut self, story: &Story, before: &Arc<State>, seen: &Observed, ended_at: Span) {
         let (scope, outlook, outages) = (self.scope, self.agenda.outlook(story, None), story.outages());
-        let (case, rows) = (&scope.cases[story.case], before.rows_within(story.last()));
-        let of_run = Successors {
-            scope,
-            case,
-            story,
-            seen,
-            outages: &outages,
-            prunes: self.prunes,
-            is_last_read: false,
-            is_last: outlook.next.is_empty(),
-        };
+        let rows = before.rows_within(story.last());
+        let of_run = self.successors(story, seen, &outages, &outlook);
         of_run.shorter_waits().into_iter().for_each(|shorter| self.push(shorter, before, None));
         let earlier = Story { phases: story.phases[..story.phases.len() - 1].to_vec(), ..*story };
         if !self.is_ending(&of_run) {
@@ -267,7 +264,7 @@ impl<'a> Search<'a> {
                 self.push_with((story, before), &rows, &choices);
             }
         }
-        let state = Arc::new(self.state(&of_run, Detail::All));
+        let state = Arc::new(self.state(&of_run, Grain::All));
         if !self.known.insert(state.key) {
             return;
         }
@@ -292,7 +289,7 @@ impl<'a> Search<'a> {
                 continue;
             }
             let is_last_read = self.prunes && self.agenda.outlook(of_run.story, Some(operation)).is_over;
-            let state = if is_last_read { Arc::new(self.state(of_run, Detail::Visible)) } else { Arc::clone(state) };
+            let state = if is_last_read { Arc::new(self.state(of_run, Grain::Visible)) } else { Arc::clone(state) };
             if is_last_read && !self.known.insert(hash(&[state.key, operation.code()])) {
                 continue;
             }
@@ -303,8 +300,8 @@ impl<'a> Search<'a> {
     }
 
     /// Without pruning, no two stories and no two nodes are alike, whatever the order of the choices.
-    fn state(&self, of_run: &Successors<'_>, detail: Detail) -> State {
-        let mut state = State::after(self.scope, of_run.story, (of_run.seen, of_run.outages), detail);
+    fn state(&self, of_run: &Successors<'_>, grain: Grain) -> State {
+        let mut state = State::after(self.scope, of_run.story, (of_run.seen, of_run.outages), grain);
         if !self.prunes {
             state.rows = (0..state.rows.len() as u64).map(|place| hash(&[place])).collect();
             let of_phase = |phase: &Arc<Phase>| state.key_within(phase, &state.rows_within(phase), &[]);

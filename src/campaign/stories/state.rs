@@ -18,7 +18,7 @@ pub(super) struct State {
 
 /// How much of a node's state tells two stories apart.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Detail {
+pub(super) enum Grain {
     All,
     /// What decides the result of a read, if nothing follows that.
     Visible,
@@ -31,8 +31,8 @@ impl State {
     }
 
     /// The state after a story.
-    pub fn after(scope: &Scope, story: &Story, (seen, outages): (&Observed, &[OpenOutage]), detail: Detail) -> State {
-        let (case, mut lasting) = (&scope.cases[story.case], vec![story.case as u64, detail as u64]);
+    pub fn after(scope: &Scope, story: &Story, (seen, outages): (&Observed, &[OpenOutage]), grain: Grain) -> State {
+        let (case, mut lasting) = (&scope.cases[story.case], vec![story.case as u64, grain as u64]);
         let (mut has_join, mut has_skew) = (false, false);
         for phase in &story.phases {
             lasting.push(if let Some((operation, _)) = phase.operation { operation.code() } else { u64::MAX });
@@ -47,11 +47,11 @@ impl State {
         }
         // Who has coordinated a write, and who has lost data since, shows in clocks that are not exact.
         let minds_the_past =
-            case.clients.keep_their_nodes || detail == Detail::All && (scope.traits.has_rough_clocks || has_skew);
+            case.clients.keep_their_nodes || grain == Grain::All && (scope.traits.has_rough_clocks || has_skew);
         let mut rows = Vec::with_capacity(seen.nodes.len());
         for place in 0..seen.nodes.len() {
             let node = &seen.nodes[place];
-            let own = if detail == Detail::All { node.whole } else { node.visible };
+            let own = if grain == Grain::All { node.whole } else { node.visible };
             let (view, past) =
                 (if has_join { node.view } else { 0 }, if minds_the_past { past(story, place) } else { 0 });
             rows.push(hash(&[case.participants[place].class, own, view, past]));

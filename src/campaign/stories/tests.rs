@@ -68,7 +68,6 @@ fn pruned_stories_find_the_same_fewest_faults_as_all_stories() {
 
 #[test]
 #[ignore = "slow"]
-#[expect(clippy::disallowed_macros, reason = "with --nocapture it shows how much was compared")]
 fn pruning_keeps_the_fewest_faults_of_drawn_scenarios() {
     let (limits, mut compared, mut too_large, mut breaches) =
         (Limits { faults: 1, stories: 6_000 }, [0; 3], 0, Vec::new());
@@ -87,6 +86,6 @@ fn pruning_keeps_the_fewest_faults_of_drawn_scenarios() {
             breaches.push(format!("{number}: {least} faults, and {expected} without pruning\n{file}\n{story:?}"));
         }
     }
-    println!("compared, by the fewest faults: {compared:?}; too large: {too_large}");
+    drawn::show(&format!("compared, by the fewest faults: {compared:?}; too large: {too_large}"));
     assert!(breaches.is_empty() && compared.iter().all(|count| *count > 0), "{}", breaches.join("\n\n"));
 }

@@ -8,7 +8,7 @@ pub(crate) mod expectation_words;
 pub(crate) mod of_run;
 pub(crate) mod script;
 
-use crate::campaign::verdicts::checklist::{Excuse, Omission};
+use crate::campaign::verdicts::checklist::Omission;
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -500,7 +500,7 @@ impl Summary {
 impl SkippedSetting {
     pub(crate) fn omission(&self) -> Omission {
         let values = Vec::from_iter(self.values.0.iter().map(|(axis, value)| format!("{axis}={value}")));
-        Omission::new(&values.join(", "), &self.because, Excuse::Invalid)
+        Omission::new(&values.join(", "), &self.because, crate::campaign::verdicts::checklist::Excuse::Invalid)
     }
 }
 

@@ -73,6 +73,7 @@ impl WriteTracker<'_> {
         let name = |(place, node): (usize, &NodeId)| match operation.is_stand_in(place) {
             true if operation.owners.contains(node) => format!("a stand-in on {}", self.name(*node)),
             true => format!("the stand-in {}", self.name(*node)),
+            false if operation.pending.contains(node) => format!("the pending replica {}", self.name(*node)),
             false => self.name(*node),
         };
         let (stand_ins, owners): (Vec<_>, Vec<_>) =
@@ -154,6 +155,10 @@ impl WriteTracker<'_> {
         let (r, w, n) = (read.counted.len(), write.counted.len(), write.owners.len());
         match self.hider(read, write) {
             Some(rival) => self.why_hidden(write, rival),
+            None if cause == Cause::OwnersChanged && read.owners.iter().all(|node| write.owners.contains(node)) => {
+                "the owners of the key are changing, and only one of the two coordinators knows of the latest step"
+                    .into()
+            }
             None if cause == Cause::NoOverlap && r + w <= n => format!("{} (R = {r}, W = {w}, N = {n})", cause.words()),
             None if cause == Cause::NoOverlap && read.counted.iter().all(|node| !write.counted.contains(node)) => {
                 "the read and the write were answered by different replicas".into()

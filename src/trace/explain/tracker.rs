@@ -69,6 +69,8 @@ pub(super) struct Operation {
     pub owners: Vec<NodeId>,
     /// Those that owned the key before the latest change of the members, which a coordinator may not have heard of.
     pub former_owners: Vec<NodeId>,
+    /// The nodes that are about to own the key.
+    pub pending: Vec<NodeId>,
     /// The owners that the coordinator suspected.
     pub suspected: Vec<NodeId>,
     /// The replicas whose answers counted towards R or W.
@@ -109,6 +111,8 @@ pub(crate) struct WriteTracker<'a> {
     last_read: Option<OpId>,
     placement: Option<Rc<Placement>>,
     former_placement: Option<Rc<Placement>>,
+    /// The latest one with pending replicas.
+    changing_placement: Option<Rc<Placement>>,
     lost_disks: Vec<(SimTime, NodeId)>,
     skews: Vec<Skew>,
     /// The number of stale reads of each cause; `None` if it is not known.
@@ -129,6 +133,7 @@ impl<'a> WriteTracker<'a> {
             last_read: None,
             placement: None,
             former_placement: None,
+            changing_placement: None,
             lost_disks: Vec::new(),
             skews: Vec::new(),
             stale_reads: BTreeMap::new(),
@@ -171,11 +176,11 @@ impl<'a> WriteTracker<'a> {
             return;
         }
         let (owners, former_owners, suspected, counted, read, parents, fates) = Default::default();
-        let (ended, coordinator, version, skew, made, fallbacks) = Default::default();
+        let (ended, coordinator, version, skew, made, fallbacks, pending) = Default::default();
         #[rustfmt::skip]
         let operation = Operation {
             id, kind, key, is_part, began, ended, coordinator, owners, former_owners, suspected, counted, read, version, parents, skew, made, fates,
-            fallbacks,
+            fallbacks, pending,
         };
         self.operations.insert(id, operation);
         if kind != OpKind::Get || self.only.is_some() {
@@ -266,6 +271,10 @@ impl<'a> WriteTracker<'a> {
                 (nodes.keys.segment(operation.key), self.former_placement.iter().map(|it| &it.ring));
             let former = former.flat_map(|ring| ring.replicas_of(segment, ring.replicas())).copied();
             operation.former_owners = former.filter(|node| !operation.owners.contains(node)).collect();
+            let pending = self.changing_placement.iter().filter_map(|it| it.gaining.get(&segment)).flatten().copied();
+            operation.pending = pending
+                .filter(|node| ![&operation.owners, &operation.former_owners].iter().any(|it| it.contains(node)))
+                .collect();
             let suspects = nodes.get(node).into_iter().flat_map(|state| state.suspects());
             operation.suspected = suspects.filter(|peer| operation.owners.contains(peer)).collect();
         }
@@ -356,10 +365,13 @@ impl Observer for WriteTracker<'_> {
                 };
                 self.on_write_request(now, header, fate);
             }
-            Observation::Placed { placement, .. }
-                if self.placement.as_ref().is_none_or(|known| placement.in_force.len() > known.in_force.len()) =>
-            {
-                self.former_placement = self.placement.replace(Rc::clone(placement));
+            Observation::Placed { placement, .. } => {
+                if !placement.gaining.is_empty() {
+                    self.changing_placement = Some(Rc::clone(placement));
+                }
+                if self.placement.as_ref().is_none_or(|known| placement.in_force.len() > known.in_force.len()) {
+                    self.former_placement = self.placement.replace(Rc::clone(placement));
+                }
             }
             Observation::DataLost { node, crash, nodes } => {
                 self.on_data_lost((now, node), crash.unwrap_or(DiskFate::Lost), nodes);
@@ -393,7 +405,7 @@ impl Operation {
     /// Whether the answer at this place among `counted` is that of a stand-in, which may be on the node of an owner.
     pub fn is_stand_in(&self, place: usize) -> bool {
         let times = |nodes: &[NodeId]| nodes.iter().filter(|node| **node == self.counted[place]).count();
-        times(&self.counted[..=place]) > times(&self.owners) + times(&self.former_owners)
+        times(&self.counted[..=place]) > times(&self.owners) + times(&self.former_owners) + times(&self.pending)
             || self.fallbacks.contains(&self.counted[place])
     }
 

@@ -46,15 +46,27 @@ pub(super) struct Background<'a> {
     pub happenings: Vec<Happening>,
     /// The writes in the order in which they were first coordinated.
     writes: Vec<OpId>,
+    /// The places of the happenings that are repairs by a read which has not ended.
+    repairs: Vec<usize>,
     /// The node to which the latest write was forwarded first.
     first_forward: Option<NodeId>,
 }
 
 impl<'a> Background<'a> {
     pub fn new(config: &'a RunConfig, key: Option<KeyId>) -> Background<'a> {
-        let (operations, losses, happenings, writes, first_forward) = Default::default();
+        let (operations, losses, happenings, writes, repairs, first_forward) = Default::default();
         let steps = vec![SimTime::ZERO; config.steps.len()];
-        Background { names: Names { config }, key, operations, steps, losses, happenings, writes, first_forward }
+        Background {
+            names: Names { config },
+            key,
+            operations,
+            steps,
+            losses,
+            happenings,
+            writes,
+            repairs,
+            first_forward,
+        }
     }
 
     fn value(&self, version: &Version) -> String {
@@ -106,8 +118,11 @@ impl<'a> Background<'a> {
                     AppliedBy::AntiEntropy => "anti-entropy",
                     AppliedBy::Transfer => "the transfer of a range",
                 };
-                let what = self.value(version);
+                let (what, known) = (self.value(version), self.happenings.len());
                 self.note(at, String::new(), ["s", ""].map(|ending| format!(" store{ending} {what} from {how}")));
+                if *by == AppliedBy::ReadRepair && self.operations.last().is_some_and(|it| it.ended.is_none()) {
+                    self.repairs.extend(known..self.happenings.len());
+                }
             }
             _ => {}
         }
@@ -162,6 +177,8 @@ impl Observer for Background<'_> {
             }
             Observation::Finished(finished) => {
                 self.operations.iter_mut().filter(|it| it.op == whole(finished.op)).for_each(|it| it.ended = Some(now));
+                // A repair follows from the answers of a read, so it is told after them.
+                self.repairs.drain(..).for_each(|place| self.happenings[place].at = now);
             }
             Observation::StepBegins { step } => self.steps[step as usize] = now,
             Observation::Node { node, note, .. } => self.on_node_event((now, node), note),

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use crate::campaign::runs::result::Checks;
 use crate::campaign::runs::simulate::simulate_observed;
 use crate::campaign::stories::{Choice, Goal, KEY, Next, Outage, Phase, Scope, Story};
-use crate::measure::wording::{capitalized, length};
+use crate::measure::wording::length;
 use crate::network::Leg;
 use crate::protocol::disk::DiskFate;
 use crate::scenario::input_error::InputError;
@@ -125,11 +125,7 @@ fn sentence(scope: &Scope, story: &Story, phase: usize, choice: Choice) -> Optio
             let end = story.end_of_outage(phase, node).map(|gap| gap.at);
             let word = |it: &Arc<Phase>| match it.operation {
                 Some((own, _)) => Some(verb(own.kind).to_string()),
-                None => it
-                    .choices
-                    .iter()
-                    .any(|choice| matches!(choice, Choice::Wait(_)))
-                    .then(|| "the time that passes".into()),
+                None => it.choices.iter().any(|choice| matches!(choice, Choice::Wait(_))).then(|| "wait".into()),
             };
             let during = story.phases[phase..].iter().filter(|it| end.is_none_or(|end| it.at < end));
             let during = with_and(during.filter_map(word).collect());
@@ -168,6 +164,6 @@ fn sentence(scope: &Scope, story: &Story, phase: usize, choice: Choice) -> Optio
             format!("{name} joins the ring without data.")
         }
         Choice::Join(_) => format!("{name} begins to join the ring."),
-        Choice::Wait(_) => format!("{} pass.", capitalized(&length(scope.wait_in(story, phase).unwrap_or_default()))),
+        Choice::Wait(_) => format!("A wait of {} begins.", length(scope.wait_in(story, phase).unwrap_or_default())),
     })
 }

@@ -27,6 +27,11 @@ pub fn numbers(usual: u64) -> std::ops::RangeInclusive<u64> {
     ends.map_or(1..=usual, |(first, last)| first.parse().unwrap()..=last.parse().unwrap())
 }
 
+#[expect(clippy::disallowed_macros, reason = "with --nocapture it shows how much was compared")]
+pub fn show(text: &str) {
+    println!("{text}");
+}
+
 fn is_one_in(dice: &mut Dice, ways: u64) -> bool {
     dice.between(1, ways) == 1
 }

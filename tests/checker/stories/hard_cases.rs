@@ -78,7 +78,7 @@ fn a_partition_is_one_fault_and_a_second_join_is_named_as_not_tried() {
 
 #[test]
 #[ignore = "slow"]
-fn ordinary_files_finish_one_fault_within_a_tenth_of_the_budget() {
+fn ordinary_files_finish_one_fault_within_a_tenth_of_the_usual_budget() {
     for file in ["crash.json", "all.json", "regions.json"] {
         assert_eq!(report(&format!("{file} --faults 1 --budget 20000"))["status"], "held", "{file}");
     }
@@ -215,4 +215,29 @@ fn a_node_with_two_replicas_of_the_key_is_a_step() {
     });
     let finding = &report_in(&folder(&[("a.json", &file.to_string())]), "a.json")["findings"][0];
     assert!(finding["faults"] == 2 && finding["steps"][0].to_string().contains("has 2 of the 3 replicas"), "{finding}");
+}
+
+/// The joining node gets the write and misses the delete, whose tombstones are gone when it receives its ranges.
+#[test]
+#[ignore = "slow"]
+fn a_read_may_ask_a_node_that_has_joined_whatever_the_seed() {
+    let file = json!({
+        "version": 2, "seed": 77, "duration": "5s", "store": "cassandra-4.1", "chaos": ["join"],
+        "cluster": { "nodes": 4, "spares": 1, "replication": { "r": 2, "w": 3 }, "deletes": { "tombstone": { "keep": "2s" } } },
+        "clients": [{ "arrival": "closed", "mix": { "get": 1, "put": 1, "delete": 1 } }], "expect": ["no_resurrected_deletes"],
+    });
+    let finding = finding_of(&file);
+    assert!(finding["faults"] == 1 && finding["steps"].to_string().contains("the pending replica n5"), "{finding}");
+}
+
+/// The read misses the first write, so the second has no context that would replace it.
+#[test]
+fn a_stale_read_between_two_writes_of_a_session_is_tried() {
+    let file = json!({
+        "version": 2, "duration": "5s", "chaos": ["wipe"], "expect": ["monotonic_writes"],
+        "cluster": { "nodes": 3, "replication": { "r": 1, "w": 3, "quorum": "strict" }, "read_repair": "off" },
+        "clients": [{ "arrival": "closed", "mix": { "get": 1, "put": 1 } }],
+    });
+    let finding = finding_of(&file);
+    assert!(finding["faults"] == 1 && finding["steps"].to_string().contains("ann's get"), "{finding}");
 }

@@ -103,10 +103,13 @@ fn stories_find_the_harms_of_the_counterexamples_from_their_clusters_alone() {
         ("ce-7-read-one-write-all", "put", "read_your_writes", 1, "a stand-in counted"),
     ];
     for (example, write, property, faults, cause) in harms {
+        // A lost disk would violate most of these properties too, and so would a second writer under vector clocks.
+        let sessions = if property == "read_your_writes" { 1 } else { 2 };
+        let wipe = if example.contains("disk") { "on" } else { "off" };
         let file = json!({
-            "version": 2, "duration": "10s", "chaos": { "wipe": "on", "skew": "on" }, "expect": [property],
+            "version": 2, "duration": "10s", "chaos": { "wipe": wipe, "skew": "on" }, "expect": [property],
             "cluster": read_json(format!("scenarios/{example}.json"))["cluster"],
-            "clients": [{ "count": 2, "arrival": "closed", "mix": { "get": 1, write: 1 } }],
+            "clients": [{ "count": sessions, "arrival": "closed", "mix": { "get": 1, write: 1 } }],
         });
         let check = stories(&file, 1);
         let found = &check.findings()[0];
@@ -173,12 +176,12 @@ fn no_story_violates_a_guarantee_of_many_drawn_configurations() {
     assert_that_no_story_violates_a_guarantee(200, "3000");
 }
 
-fn assert_that_one_join_violates(property: &str, cluster: &Json) {
+fn assert_that_one_join_violates(property: &str, cluster: &Json, cause: &str) {
     let file = json!({
         "version": 2, "duration": "10s", "chaos": ["join"], "expect": [property], "cluster": cluster,
         "clients": [{ "arrival": "closed", "mix": { "get": 1, "put": 1 } }],
     });
-    let (check, cause) = (stories(&file, 1), "owners of the key changed");
+    let check = stories(&file, 1);
     assert!(check.findings()[0].faults == Some(1) && check.text().contains(cause), "{}", check.text());
 }
 
@@ -187,7 +190,7 @@ fn assert_that_one_join_violates(property: &str, cluster: &Json) {
 fn one_join_without_data_makes_a_read_of_one_replica_stale() {
     let replication = json!({ "n": 2, "r": 1, "w": 2, "quorum": "strict" });
     let cluster = json!({ "nodes": 3, "spares": 1, "transfer": { "joins": "empty" }, "replication": replication });
-    assert_that_one_join_violates("read_your_writes", &cluster);
+    assert_that_one_join_violates("read_your_writes", &cluster, "owners of the key changed");
 }
 
 /// The new ring's write quorum and the old ring's read quorum need not meet while only some nodes know that the join is
@@ -195,7 +198,7 @@ fn one_join_without_data_makes_a_read_of_one_replica_stale() {
 #[test]
 fn one_join_makes_a_read_of_a_strict_quorum_stale_while_its_end_spreads() {
     let cluster = json!({ "nodes": 3, "spares": 1, "replication": { "quorum": "strict" } });
-    assert_that_one_join_violates("regular", &cluster);
+    assert_that_one_join_violates("regular", &cluster, "only one of the two coordinators knows");
 }
 
 /// With N = 2 and W = 1, a write rests on hints alone only if both owners are down.
@@ -209,8 +212,8 @@ fn two_crashes_lose_a_write_whose_hints_expire() {
         });
         let check = stories(&file, 2);
         assert_eq!(check.findings()[0].faults, faults, "{}", check.text());
-        let is_told = ["a hint that expired", "is down during the following put and the time that passes"]
-            .map(|it| check.text().contains(it));
+        let is_told =
+            ["a hint that expired", "is down during the following put and wait"].map(|it| check.text().contains(it));
         assert_eq!(is_told, [faults.is_some(); 2], "{}", check.text());
     }
 }

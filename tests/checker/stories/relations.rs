@@ -110,7 +110,6 @@ fn is_named(script: &[Json], not_tried: &str) -> bool {
 
 #[test]
 #[ignore = "slow"]
-#[expect(clippy::disallowed_macros, reason = "with --nocapture it shows how much was compared")]
 fn the_fewest_faults_obey_the_relations_of_a_sound_search() {
     let (place, mut counts, mut breaches) = (folder(&[]), BTreeMap::<String, u32>::new(), Vec::new());
     let mut count = |what: String| *counts.entry(what).or_default() += 1;
@@ -120,7 +119,7 @@ fn the_fewest_faults_obey_the_relations_of_a_sound_search() {
         count(found.as_ref().map_or_else(|why| format!("scenarios: {why}"), |_| "scenarios: finished".into()));
         let Ok((least, not_tried)) = found else { continue };
         let mut breach = |what: String| {
-            println!("{number}: {least} faults, but {what}\n{file}\n");
+            drawn::show(&format!("{number}: {least} faults, but {what}\n{file}\n"));
             breaches.push(number);
         };
         for (name, changed, may_rise) in variants(&file) {
@@ -142,7 +141,7 @@ fn the_fewest_faults_obey_the_relations_of_a_sound_search() {
             breach(format!("random faults find {}", Json::from(script)));
         }
     }
-    println!("{counts:#?}");
+    drawn::show(&format!("{counts:#?}"));
     assert_eq!(breaches, [0; 0]);
     assert!(counts["random: found"] > 0 && counts["names: compared"] > 0);
 }

@@ -76,7 +76,8 @@ def test_shrink_and_trace(cart, printed_by, tmp_path):
 
 def test_a_regression_test_extends_its_file(printed_by, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    base = {"version": 2, "duration": "1s", "clients": [{"rate": "200/s", "keys": 1}], "expect": ["lost.writes = 0"]}
+    racing = {"count": 8, "rate": "1000/s", "keys": 1, "mix": {"update": 1}}
+    base = {"version": 2, "duration": "1s", "clients": [racing], "expect": ["lost.writes = 0"]}
     (tmp_path / "base.json").write_text(json.dumps({**base, "cluster": {"nodes": 3, "versioning": "last_write_wins"}}))
     (tmp_path / "tests").mkdir()
     ds.shrink("base.json", test="tests/lost.json")

@@ -139,7 +139,7 @@ def predict(files: list[str], version: str, record: Path | None) -> list[Experim
     """A recorded prediction is never replaced: a later program may have been corrected to the result."""
     experiments = {file: Experiment(file, version) for file in dict.fromkeys(files)}
     for experiment in experiments.values():
-        if record and experiment.is_timed and not (path := record / "predicted" / f"{experiment.name}.json").exists():
+        if record and not (path := record / "predicted" / f"{experiment.name}.json").exists():
             append(path, experiment.prediction)
     return [experiments[file] for file in files]
 
@@ -182,8 +182,8 @@ def main() -> None:
         directory = arguments.record if arguments.record and arguments.record.is_dir() else None
         experiments = predict(arguments.scenario, arguments.version, directory)
         if arguments.predict:
-            if arguments.record and not (directory and all(experiment.is_timed for experiment in experiments)):
-                raise Failure("--predict records only into a directory, and only scenarios with delays or loss")
+            if arguments.record and not directory:
+                raise Failure("--predict records only into a directory")
             for experiment in experiments:
                 print_table(experiment, {})
         else:

@@ -203,6 +203,7 @@ impl Environment<'_> {
 
     pub(super) fn lose_in_flight(&mut self, delivery: &Delivery) {
         self.transport.network.lose_in_flight(delivery.header.leg);
+        self.on_lost(delivery.header);
         if self.interest.messages {
             self.notify_arrived(delivery, Reception::Stopped);
         }

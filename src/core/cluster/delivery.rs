@@ -115,7 +115,17 @@ impl Environment<'_> {
                 let number = self.next_message_number();
                 self.deliver_at(second, Header { number, ..header }, message);
             }
-            MessageFate::Lost(_) => drop(message.take()),
+            MessageFate::Lost(_) => {
+                self.on_lost(header);
+                drop(message.take());
+            }
+        }
+    }
+
+    /// Handles a message that will not reach a running receiver.
+    pub(super) fn on_lost(&mut self, header: Header) {
+        if matches!(header.leg, Leg::ClientRequest | Leg::ClientResponse) {
+            self.waits.on_lost((header.op, header.attempt));
         }
     }
 
@@ -235,6 +245,7 @@ impl Environment<'_> {
             }
             _ => false,
         };
+        self.on_lost(delivery.header);
         if self.processes.is_without_power(node) {
             return;
         }

@@ -1,8 +1,10 @@
 //! The client requests that are outstanding, by operation and attempt. A timeout or response for any other attempt is
 //! ignored.
 
+use std::collections::{BTreeMap, VecDeque};
+
 use crate::kernel::by_session::BySession;
-use crate::kernel::ids::OpId;
+use crate::kernel::ids::{NodeId, OpId};
 use crate::kernel::time::SimTime;
 
 #[derive(Clone, Copy, Debug)]
@@ -10,6 +12,15 @@ struct Wait {
     slot: u32,
     /// The id of the connection on which the request counts as outstanding, or 0 if it is not counted.
     connection: u32,
+    /// Whether the request or its response has been lost, so that no response will come.
+    is_lost: bool,
+}
+
+/// A request that its driver has given up, but counts as in flight until the response comes.
+#[derive(Clone, Copy, Debug)]
+struct Orphan {
+    connection: u32,
+    node: NodeId,
 }
 
 /// What a driver that chooses replicas by load knows of a connection.
@@ -24,12 +35,15 @@ struct Load {
 pub(super) struct Waits {
     waits: BySession<(OpId, u16), Wait>,
     on_connection: Vec<Load>,
+    orphans: BTreeMap<(OpId, u16), Orphan>,
+    /// When each orphan is forgotten if no response has come, in the order in which they were given up.
+    expiries: VecDeque<(SimTime, (OpId, u16))>,
 }
 
 impl Waits {
     /// Records a request as outstanding. `slot` is the index of its operation among the pending operations.
     pub fn begin(&mut self, op: OpId, attempt: u16, slot: u32) {
-        self.waits.insert(op.session(), (op, attempt), Wait { slot, connection: 0 });
+        self.waits.insert(op.session(), (op, attempt), Wait { slot, connection: 0, is_lost: false });
     }
 
     /// Counts a request towards the load of a connection until the request ends.
@@ -64,7 +78,7 @@ impl Waits {
     /// Ends an outstanding attempt, and returns the index of its operation; `None` if the attempt has ended already.
     #[inline(always)]
     pub fn end(&mut self, op: OpId, attempt: u16) -> Option<u32> {
-        let Wait { slot, connection } = self.waits.remove(op.session(), (op, attempt))?;
+        let Wait { slot, connection, .. } = self.waits.remove(op.session(), (op, attempt))?;
         if connection > 0 {
             self.on_connection[connection as usize].outstanding -= 1;
         }
@@ -74,12 +88,58 @@ impl Waits {
     /// As [`Waits::end`], for an attempt that the node has answered, be it with an error.
     #[inline(always)]
     pub fn end_by_response(&mut self, now: SimTime, op: OpId, attempt: u16) -> Option<u32> {
-        let Wait { slot, connection } = self.waits.remove(op.session(), (op, attempt))?;
+        let Some(Wait { slot, connection, .. }) = self.waits.remove(op.session(), (op, attempt)) else {
+            self.forget_orphan((op, attempt));
+            return None;
+        };
         if connection > 0 {
             let load = &mut self.on_connection[connection as usize];
             *load = Load { outstanding: load.outstanding - 1, answered_at: [load.answered_at[1], Some(now)] };
         }
         Some(slot)
+    }
+
+    /// Keeps a request in the load of its connection to `node` after it has ended: until its response comes, and at
+    /// most until `expires_at`.
+    pub fn orphan(&mut self, request: (OpId, u16), node: NodeId, expires_at: SimTime) {
+        if let Some(&Wait { connection, is_lost: false, .. }) = self.waits.get(request.0.session(), request)
+            && connection > 0
+        {
+            self.on_connection[connection as usize].outstanding += 1;
+            self.orphans.insert(request, Orphan { connection, node });
+            self.expiries.push_back((expires_at, request));
+        }
+    }
+
+    /// Records that a request or its response was lost. A real connection would send it again, so it must not count
+    /// against the node for long.
+    #[cold]
+    pub fn on_lost(&mut self, request: (OpId, u16)) {
+        match self.waits.get_mut(request.0.session(), request) {
+            Some(wait) => wait.is_lost = true,
+            None => self.forget_orphan(request),
+        }
+    }
+
+    #[cold]
+    fn forget_orphan(&mut self, request: (OpId, u16)) {
+        if let Some(Orphan { connection, .. }) = self.orphans.remove(&request) {
+            self.on_connection[connection as usize].outstanding -= 1;
+        }
+    }
+
+    /// Forgets the orphans of a node whose process has ended.
+    pub fn forget_orphans_of(&mut self, node: NodeId) {
+        let requests = self.orphans.iter().filter(|(_, orphan)| orphan.node == node).map(|(request, _)| *request);
+        Vec::from_iter(requests).into_iter().for_each(|request| self.forget_orphan(request));
+    }
+
+    #[inline]
+    pub fn forget_expired_orphans(&mut self, now: SimTime) {
+        while let Some(&(_, request)) = self.expiries.front().filter(|(at, _)| *at <= now) {
+            self.expiries.pop_front();
+            self.forget_orphan(request);
+        }
     }
 }
 

@@ -114,3 +114,34 @@ fn slow_replicas_keep_their_share_if_they_are_half_of_all_or_the_driver_is_anoth
         assert!((sent * pairs / 4_000.0 - 1.0).abs() < 0.15, "{driver}: {sent}");
     }
 }
+
+/// When one session, which reads without a pause and waits for 2 s, has sent a request to A, in seconds.
+fn requests_to_a(group: Json, fault: Json) -> Vec<f64> {
+    let mut reader = json!({ "name": "app", "start": "1s", "r": "quorum", "timeout": "2s",
+        "arrival": { "closed": { "think": "10ms" } }, "keys": { "only": ["K"] }, "mix": { "get": 1 } });
+    reader.as_object_mut().unwrap().extend(group.as_object().unwrap().clone());
+    let story = story(with(with(one_region(), "clients", [reader]), "duration", "13s"), &[fault]);
+    let to_a = story.sent.iter().filter(|sent| sent.leg == Leg::ClientRequest && sent.to == "A");
+    to_a.map(|sent| sent.at.0 as f64 / 1e9).collect()
+}
+
+/// A answers after its own timeout of 5 s. Until then it has one request more in flight than any other replica.
+#[test]
+fn a_request_that_the_driver_has_given_up_is_in_flight_until_its_response_comes() {
+    let alone = json!({ "at": "0s", "cut": { "between": ["A", ["B", "C"]] } });
+    for group in [json!({}), json!({ "hedge": "20ms" })] {
+        let times = requests_to_a(group, alone.clone());
+        assert!(
+            times.len() == 3 && times.windows(2).all(|pair| (5.0..5.5).contains(&(pair[1] - pair[0]))),
+            "{times:?}"
+        );
+    }
+    let ideal = json!({ "failures_known": "at_once" });
+    assert!(requests_to_a(ideal, alone).len() > 4);
+}
+
+#[test]
+fn a_request_that_is_lost_is_not_in_flight_after_its_timeout() {
+    let times = requests_to_a(json!({}), json!({ "at": "0s", "for": "2s", "cut": { "between": ["A", "client:app"] } }));
+    assert!(times[1] - times[0] < 2.5, "{times:?}");
+}

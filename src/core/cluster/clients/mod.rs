@@ -396,10 +396,11 @@ impl Clients {
 
     /// Fails an attempt whose client timeout has expired, unless the attempt has ended already.
     pub fn on_timeout(&mut self, env: &mut Environment<'_>, script: &mut Script, op: OpId, attempt: u16) {
-        if let Some(slot) = env.waits.end(op, attempt) {
+        if let Some(slot) = env.waits.slot(op, attempt) {
             env.events += 1;
             env.record(op.0, u64::from(attempt), 2 << 56);
             self.router.on_timeout(env, &self.operations[slot as usize], attempt);
+            env.waits.end(op, attempt);
             self.on_end(env, script, (slot as usize, attempt), Answer::without_data(Outcome::Timeout));
         }
     }

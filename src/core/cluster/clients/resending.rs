@@ -15,7 +15,7 @@ use crate::kernel::time::Span;
 use crate::protocol::operation::Outcome;
 
 use super::operation::{Answer, PendingOperation, Stage};
-use super::{Clients, pacing};
+use super::{Clients, pacing, routing};
 
 impl Clients {
     /// Schedules the hedge of a get that is being sent, if its group hedges and the request is not itself a hedge.
@@ -54,6 +54,7 @@ impl Clients {
             if !is_ok && env.waits.has(op.op, twin) {
                 return true;
             }
+            routing::orphan(env, op, twin);
             env.waits.end(op.op, twin);
             if is_ok && attempt > twin {
                 notify(env, op, Resend::HedgeWon);

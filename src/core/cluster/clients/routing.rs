@@ -17,7 +17,7 @@ use crate::kernel::time::{SimTime, Span};
 use crate::protocol::config::{Quorum, WriteCoordinator};
 use crate::ring::{Placement, View};
 use crate::version::Scheme;
-use crate::workload::config::{Failover, Pick, Routing};
+use crate::workload::config::{Failover, Pick, ReplicaOrder, Routing};
 use crate::workload::session::scale;
 
 use super::operation::PendingOperation;
@@ -115,17 +115,19 @@ impl Router {
     }
 
     /// Records a timed-out request against its node, which the driver may then give up. A node that would still answer
-    /// the driver's heartbeat is only slow, and is kept.
-    pub fn on_timeout(&mut self, env: &Environment<'_>, op: &PendingOperation, attempt: u16) {
+    /// the driver's heartbeat is only slow, and is kept. The request must still be outstanding.
+    pub fn on_timeout(&mut self, env: &mut Environment<'_>, op: &PendingOperation, attempt: u16) {
         let Some(group) = env.config.groups.get(op.group.index()).filter(|group| group.driver.reconnect.is_some())
         else {
             return;
         };
-        if let Some(node) = op.node_of(attempt).filter(|&node| node.index() < env.members && !answers(env, op, node)) {
-            let sent_at = SimTime(env.now.0 - group.timeout.map_or(0, |timeout| timeout.0));
-            self.unresponsive.abandon(pool_of(env, op), node, sent_at);
-            self.give_up_unresponsive(env, op);
+        let Some(node) = op.node_of(attempt).filter(|&node| node.index() < env.members) else { return };
+        if answers(env, op, node) {
+            return orphan(env, op, attempt);
         }
+        let sent_at = SimTime(env.now.0 - group.timeout.map_or(0, |timeout| timeout.0));
+        self.unresponsive.abandon(pool_of(env, op), node, sent_at);
+        self.give_up_unresponsive(env, op);
     }
 
     #[cold]
@@ -334,6 +336,17 @@ fn pool_of(env: &Environment<'_>, op: &PendingOperation) -> Pool {
 
 fn reconnect_period(env: &Environment<'_>, op: &PendingOperation) -> Option<Span> {
     env.config.groups.get(op.group.index())?.driver.reconnect
+}
+
+/// Lets a driver that compares load count a request that it gives up until the response comes, as the Java driver's
+/// `InFlightHandler` does. If a node drops the request, it counts for as long as the driver would bear silence.
+pub(super) fn orphan(env: &mut Environment<'_>, op: &PendingOperation, attempt: u16) {
+    let driver = &env.config.groups[op.group.index()].driver;
+    if let (ReplicaOrder::TwoChoices, Some(node)) = (driver.order, op.node_of(attempt))
+        && driver.patience.silent_for > Span::ZERO
+    {
+        env.waits.orphan((op.op, attempt), node, env.now + driver.patience.silent_for);
+    }
 }
 
 /// Whether a node would answer a client now.

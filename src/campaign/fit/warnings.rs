@@ -32,8 +32,10 @@ pub enum WarningKind {
     Regions,
     /// A node is saturated at a forecast level, so the true latencies may be far higher.
     Saturated,
-    /// A load generator has counted failed requests in its percentiles, so some of these are left out.
+    /// Measured requests have failed, so the percentiles that they may decide are left out.
     MeasuredFailures,
+    /// A load generator has added samples for requests that it never sent, so its percentiles are too high.
+    SyntheticSamples,
 }
 
 impl WarningKind {
@@ -51,6 +53,7 @@ impl WarningKind {
             WarningKind::Regions => "regions",
             WarningKind::Saturated => "saturated",
             WarningKind::MeasuredFailures => "measured_failures",
+            WarningKind::SyntheticSamples => "synthetic_samples",
         }
     }
 }
@@ -91,6 +94,14 @@ pub(super) fn all(
         warnings.push(warning(WarningKind::Failures, text));
     }
     warnings.extend(measured_failures(problem));
+    warnings.extend(problem.measured.iter().find(|series| series.has_synthetic_samples).map(|series| {
+        let text = format!(
+            "the percentiles of {} are too high, above all in the tail: wrk has added samples for the time that its slow \
+             requests took. Measure with wrk2, hey or vegeta",
+            series.source
+        );
+        warning(WarningKind::SyntheticSamples, text)
+    }));
     warnings.extend(assumptions::all(problem, found));
     warnings.extend(saturated.iter().map(|&(level, count)| {
         let text = format!(
@@ -114,8 +125,8 @@ fn measured_failures(problem: &Problem<'_>) -> Option<Warning> {
     });
     let shares = Vec::from_iter(shares).join(", ");
     let text = format!(
-        "the measured percentiles include failed requests: up to {shares}. Those that the failures may decide are left out, \
-         and the others may be off too. Measure without failures, or give the samples"
+        "measured requests failed, or waited behind failed ones: up to {shares}. The percentiles that they may decide are \
+         left out, and the others may be off too. Measure at a load at which they succeed"
     );
     (!shares.is_empty()).then(|| warning(WarningKind::MeasuredFailures, text))
 }

@@ -171,7 +171,7 @@ fn the_last_line_of_each_operation_of_go_ycsb_counts() {
     ]
     .concat();
     assert_eq!(points(&run), points("quantile,get_ms,put_ms\n0.5,1.1,1.2\n0.99,2.1,2.2\n"));
-    assert!(shown(&run).contains("the errors in line 4"));
+    assert!(shown(&run).contains("line 4 counts errors"));
     let error = Measurements::default().with("", &InputFile::from_text("m.txt", &run.repeat(2))).unwrap_err();
     assert!(error.to_string().starts_with("m.txt:7: a second run"), "{error}");
     // Within the minimum and the maximum, these buckets span 0.5 to 1 ms and 2 to 2.4 ms.
@@ -191,9 +191,9 @@ fn latte_output_is_refused_if_a_cycle_has_more_than_one_request() {
     let three = fixture("latte-three-requests.txt");
     let error = Measurements::default().with("", &InputFile::from_text("m.txt", &three)).unwrap_err().to_string();
     assert!(error.starts_with("m.txt:10: req/op: latte times whole functions"), "{error}");
-    let one = three.replace(" 3.0\n", " 1.0\n");
-    assert!(shown(&one).contains("the errors in line 8") && !shown(&one).contains("req/op"));
-    assert!(!shown(&one.replace(" 800", " 0")).contains("errors"));
+    let one = three.replace(" 3.0\n", " 1.0\n").replace(" 800", " 008");
+    assert!(shown(&one).contains("line 8 counts errors") && !shown(&one).contains("req/op"));
+    assert!(!shown(&one.replace(" 008", " 0")).contains("errors"));
     assert!(shown(include_str!("../../data/fit/files/latte.txt")).contains("no line gives `req/op`"));
 }
 
@@ -209,7 +209,7 @@ fn ycsb_histogram_values_are_read_as_lower_bucket_edges() {
     assert_eq!([points(&text), points(&old)], [expected.clone(), expected]);
     let fast = text.replace("1100", "200").replace("3400", "2400").replace("(us), 1000\n", "(us), 0\n");
     assert_eq!(points(&fast), points("quantile,get_ms\n0.95,0.6\n0.99,2.2\n"));
-    assert!(shown(&(text + "[READ], Return=ERROR, 70\n")).contains("the errors in line 11"));
+    assert!(shown(&(text + "[READ], Return=ERROR, 7\n")).contains("line 11 counts errors"));
 }
 
 #[test]

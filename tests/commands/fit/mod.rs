@@ -6,6 +6,7 @@ mod generators;
 mod hidden;
 mod inputs;
 mod testers;
+mod trust;
 mod uneven;
 
 use std::sync::Arc;

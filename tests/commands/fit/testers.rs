@@ -8,18 +8,18 @@ use dynamo_sim::{FitWarningKind, InputFile, Measurements};
 use super::inputs::{labelled_points, points};
 use super::{compared, small};
 
-fn file(name: &str) -> String {
+pub(super) fn file(name: &str) -> String {
     crate::common::read(format!("tests/data/fit/testers/{name}"))
 }
 
 /// `expected` is a table of quantiles, with a space for each line end.
 #[track_caller]
-fn is_read(label: &str, text: &str, expected: &str) {
+pub(super) fn is_read(label: &str, text: &str, expected: &str) {
     assert_eq!(labelled_points(label, text), points(&format!("quantile,{}", expected.replace(' ', "\n"))));
 }
 
 #[track_caller]
-fn is_refused(label: &str, text: &str, says: &str) {
+pub(super) fn is_refused(label: &str, text: &str, says: &str) {
     let error = Measurements::default().with(label, &InputFile::from_text("m", text)).unwrap_err().to_string();
     assert!(error.contains(says), "{error}");
 }
@@ -29,15 +29,16 @@ fn table(head: &str, rows: &str) -> String {
     format!("{head}\n{}", format!("{rows}\n").repeat(20))
 }
 
+/// They have 40 to 1,188 requests, too few for their highest percentiles.
 #[test]
 fn reports_are_read_as_printed_and_as_pasted() {
     for (name, label, expected) in [
-        ("wrk2.txt", "get,unit:ms", "get_ms 50,7.75 75,9.8 90,12.23 99,19.1 99.9,24.01"),
-        ("wrk2.txt", "put,tag:uncorrected", "put_ms 50,6.96 75,9.16 90,11.36 99,18.62 99.9,23.31"),
-        ("hey-few.txt", "get", "get_ms 10,5.4 25,6 50,7.1 75,8.7 90,13.2 95,16.8"),
-        ("vegeta.txt", "get", "get_us 50,7192 90,11795 95,13508 99,18468"),
-        ("scylla-bench-write.txt", "", "put_ns 50,3866623 90,6193151 95,7700479 99,18153471 99.9,30277631"),
-        ("scylla-bench-mixed.txt", "get", "get_ns 50,3407871 90,4161535 95,4653055 99,6651903 99.9,7405567"),
+        ("wrk2.txt", "get,unit:ms", "get_ms 50,7.75 75,9.8 90,12.23"),
+        ("wrk2.txt", "put,tag:uncorrected", "put_ms 50,6.96 75,9.16 90,11.36"),
+        ("hey-few.txt", "get", "get_ms 25,6 50,7.1 75,8.7"),
+        ("vegeta.txt", "get", "get_us 50,7192 90,11795 95,13508"),
+        ("scylla-bench-write.txt", "", "put_ns 50,3866623 90,6193151 95,7700479 99,18153471"),
+        ("scylla-bench-mixed.txt", "get", "get_ns 50,3407871 90,4161535 95,4653055 99,6651903"),
         ("counts-with-an-exponent.txt", "", "put_ms 95,1.45 99,1.64"),
     ] {
         let text = file(name);
@@ -59,7 +60,7 @@ fn percentiles_that_failures_may_decide_are_left_out_with_a_warning() {
     is_read("", &file("locust-failing.csv"), "get_ms,put_ms 50,8,12 66,10,14 75,11,16 80,12,17");
     is_read("", &file("no-errors.csv"), "put_ms 50,1.07 99,1.64");
     is_read("", &file("no-errors.csv").replace("0.00%", "1%"), "put_ms 50,1.07");
-    is_refused("", &file("no-errors.csv").replace("0.00%", "30%"), "are up to 30.00% of all");
+    is_refused("", &file("no-errors.csv").replace("0.00%", "30%"), "30.00% of the puts failed");
     let warns = |name| {
         compared(&small(), &file(name)).warnings().iter().any(|one| one.kind == FitWarningKind::MeasuredFailures)
     };
@@ -71,7 +72,8 @@ fn percentiles_that_failures_may_decide_are_left_out_with_a_warning() {
 #[test]
 fn the_failures_of_wrk_count_by_the_time_that_they_may_have_taken() {
     let text = file("wrk-failing.txt");
-    is_refused("get", &text, "may decide each percentile");
+    is_read("get", &text, "get_ms 50,8.9");
+    is_refused("get", &text.replace("responses: 26", "responses: 30"), "may decide each percentile");
     is_read("get", &text.replace("responses: 26", "responses: 2"), "get_ms 50,8.9 75,76.75");
 }
 
@@ -119,7 +121,8 @@ fn the_summary_of_k6_gives_the_requests_that_succeeded() {
          ✓ http_req_duration....: avg=9ms min=0s med=1ms max=1m0s p(90)=7ms p(99.9)=30s\n{successes}\
            http_req_failed......: 2.00% 20 out of 1000\n  http_reqs............: 1000 99.5/s\n"
     );
-    is_read("get", &text, "get_ms 50,0.9 90,5 99.9,1200");
+    is_read("get", &text, "get_ms 50,0.9 90,5");
+    is_read("get", &text.replace("2.00%", "0.00%").replace(": 1000 ", ": 10000 "), "get_ms 50,0.9 90,5 99.9,1200");
     is_read("get", &text.replace(successes, ""), "get_ms 50,1 90,7");
     is_refused("get", &text.replace("http_req_duration", "cql"), "`tag:NAME=FILE` chooses one");
     is_read("get,tag:cql", &text.replace("http_req_duration", "cql"), "get_ms 50,1 90,7");

@@ -32,8 +32,16 @@ pub struct SeriesCells {
     pub quantiles: Vec<QuantileRow>,
     pub resolution: Resolution,
     pub count: Option<u64>,
-    /// The share of failed requests among those that the quantiles cover.
+    /// A limit on the requests behind each quantile, if their `count` is not known.
+    pub count_at_most: Option<u64>,
+    /// The share of the requests that failed, whether or not the quantiles cover them.
     pub failed: f64,
+    /// The share of the requests that may have waited behind failed ones.
+    pub held_up: f64,
+    /// The latencies of the failed requests beside `samples`; `Span::MAX` where none is given.
+    pub failed_samples: Vec<Span>,
+    /// Whether the tool has added samples for requests that it never sent.
+    pub has_synthetic_samples: bool,
 }
 
 /// What the label of a file says about its table.
@@ -59,8 +67,9 @@ pub struct QuantileRow {
     pub line: u32,
 }
 
-/// The series by client, level and operation.
-type AllCells = BTreeMap<(Option<String>, Option<String>, Option<&'static str>), SeriesCells>;
+/// The client, level and operation of a series.
+type SeriesKey = (Option<String>, Option<String>, Option<&'static str>);
+type AllCells = BTreeMap<SeriesKey, SeriesCells>;
 
 /// The role of each column of a latency table.
 #[derive(Default)]
@@ -101,8 +110,10 @@ pub fn read(text: &str, selection: Selection<'_>) -> Result<Option<Parsed<Vec<Se
     let Some(mut sheet) = tools::sheet_of_vegeta(&text).or_else(|| sheet(&text)) else { return Ok(None) };
     let Some(columns) = Columns::new(&mut sheet, selection)? else { return Ok(None) };
     let (mut all, mut errors, mut skipped) = (AllCells::new(), FileErrors::default(), BTreeMap::new());
+    let mut failures = BTreeMap::new();
     for row in sheet.rows().filter(|row| columns.is_selected(row)) {
         if let Some(label) = columns.reason_to_skip(&row, &sheet.headings) {
+            columns.add_failure(&row, &sheet.headings, &mut failures);
             let label =
                 if skipped.len() < SKIPPED_MAX || skipped.contains_key(&label) { label } else { "others".into() };
             skipped.entry(label).or_insert((row.line, 0)).1 += 1;
@@ -111,6 +122,9 @@ pub fn read(text: &str, selection: Selection<'_>) -> Result<Option<Parsed<Vec<Se
         {
             errors.add(row.line, reason);
         }
+    }
+    for (key, cells) in all.iter_mut().filter(|(_, cells)| !cells.samples.is_empty()) {
+        cells.failed_samples = failures.remove(key).unwrap_or_default();
     }
     let skipped = skipped
         .iter()
@@ -214,7 +228,7 @@ impl Columns {
             ));
         }
         columns.time = columns.time.filter(|_| is_across);
-        if is_across && columns.time.is_none() {
+        if is_across {
             columns.find_failures(&sheet.headings, &first);
         }
         columns.select_rows(sheet, selection, chosen[0].0).map_err(|error| error.on_line(sheet.line))?;
@@ -250,7 +264,8 @@ impl Columns {
 
     /// Finds the columns that count the requests and the failures behind a row of percentiles.
     fn find_failures(&mut self, headings: &[Heading], first: &Row<'_>) {
-        self.count = self.count.or(called(headings, "request_count requests reqs"));
+        let of_tool = called(headings, "n").filter(|_| self.tool == Some(Tool::BashoBench));
+        self.count = self.count.or(called(headings, "request_count requests reqs")).or(of_tool);
         self.failures = called(headings, "failure_count failures fails errors error_count error failed").filter(|at| {
             is_numeric(first.cell(*at))
                 && (self.count.is_some() && headings[*at].unit.is_none() || first.cell(*at).ends_with('%'))
@@ -375,7 +390,11 @@ impl Columns {
             let mark = if column.context.mark == DecimalMark::Comma { DecimalMark::Comma } else { DecimalMark::Point };
             cells.count = cell(row, self.count).and_then(|count| quantity::count(count, mark).ok());
             let failures = cell(row, self.failures).filter(|cell| !is_missing(cell));
-            cells.failed = failures.map_or(Ok(0.0), |cell| rows::failed_share(cell, cells.count, mark))?;
+            let failed = failures.map_or(Ok(0.0), |cell| rows::failed_share(cell, cells.count, mark));
+            // An interval may have more errors than requests that it has timed.
+            let failed = if self.time.is_some() { failed.unwrap_or(1.0) } else { failed? };
+            cells.failed += (failed - cells.failed) / cells.quantiles.len() as f64;
+            cells.count_at_most = cells.count_at_most.max(cells.count);
         }
         Ok(())
     }

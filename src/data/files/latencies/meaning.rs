@@ -8,8 +8,7 @@ use crate::workload::OpKind;
 
 /// Words that mark a column as something other than a latency. The words of `SUMMARIES` mark statistics that say too
 /// little about the distribution of latencies.
-const NON_LATENCY_WORDS: &str =
-    "timeout limit threshold sla slo target deadline count ops rate throughput size errors retries";
+const NON_LATENCY_WORDS: &str = "timeout limit threshold sla slo target deadline count ops rate throughput size errors retries think sleep pacing backoff";
 const SUMMARIES: &str = "mean avg average min max std stddev stdev sd sum mid midpoint";
 
 /// Numbers that are percentiles even without a `p`.

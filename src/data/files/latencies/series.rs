@@ -87,8 +87,10 @@ pub struct Series {
     pub max: Option<Span>,
     /// The number of requests, if it is known.
     pub count: Option<u64>,
-    /// The share of failed requests, if percentiles were left out because the tool counts failures in them.
+    /// The share of the requests that failed or were held up by failed ones, if percentiles were left out for that.
     pub failed: Option<f64>,
+    /// Whether the tool has added samples for requests that it never sent.
+    pub has_synthetic_samples: bool,
 }
 
 impl Series {

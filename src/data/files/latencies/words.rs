@@ -45,3 +45,8 @@ pub fn ycsb_name_in_heading(heading: &str) -> Option<&str> {
     let (name, metric) = heading.strip_prefix('[')?.split_once(']')?;
     metric.to_ascii_lowercase().contains("percentilelatency").then_some(name)
 }
+
+/// The operation whose failures YCSB or go-ycsb time under this name.
+pub fn failed_operation(name: &str) -> Option<&str> {
+    name.strip_suffix("-FAILED").or(name.strip_suffix("_ERROR"))
+}

@@ -2,10 +2,12 @@
 //!
 //! It prints such lines during a run too. Each covers the run so far, so the last line of an operation counts.
 
+use std::collections::BTreeMap;
+
 use super::Resolution;
 use super::columns::{QuantileRow, SeriesCells};
-use super::report::{Report, count, latency, lines};
-use super::words::ycsb_operation;
+use super::report::{Report, count, latency, lines, share_of_failures};
+use super::words::{failed_operation, ycsb_operation};
 use super::ycsb::{BUCKET, centre_in_buckets};
 use crate::kernel::time::Span;
 use crate::scenario::files::FileErrors;
@@ -21,24 +23,28 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
         return Ok(None);
     }
     let second_run = |line| InputError::new("a second run").hint("give each run a file of its own").on_line(line);
-    let (mut report, mut is_finished) = (Report::default(), false);
+    let (mut report, mut is_finished, mut failures) = (Report::default(), false, BTreeMap::new());
     for (number, line) in lines(text) {
         if line.contains("Run finished") && std::mem::replace(&mut is_finished, true) {
             return Err(second_run(number).into());
         }
         let Some((before, fields)) = line.split_once(SIGN) else { continue };
         let name = before.split_whitespace().next_back().unwrap_or("");
-        if name.ends_with("_ERROR") {
+        let cells = summary(fields, number).map_err(|error| error.on_line(number))?;
+        if let Some(operation) = failed_operation(name) {
+            failures.insert(operation.to_string(), cells.count.unwrap_or(0));
             report.errors.push(number);
             continue;
         }
-        let cells = summary(fields, number).map_err(|error| error.on_line(number))?;
         let known = report.operation(name)?;
         if cells.count < known.count {
             return Err(second_run(number).into());
         }
         *known = SeriesCells { kind: ycsb_operation(&name.replace('_', "-")), ..cells };
         report.load = Some(number);
+    }
+    for (name, cells) in &mut report.operations {
+        cells.failed = cells.count.zip(failures.get(name)).map_or(0.0, |(good, bad)| share_of_failures(good, *bad));
     }
     if report.operations.iter().any(|(_, cells)| cells.resolution == Resolution::Step(BUCKET)) {
         report.notes.push("its percentiles are the upper edges of buckets of 1 ms, whose middles are taken".into());

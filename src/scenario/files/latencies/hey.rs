@@ -1,17 +1,22 @@
-//! The report of hey: `99% in 0.0220 secs`. Its percentiles cover all responses, whatever their status.
+//! The report of hey: `99% in 0.0220 secs`. Its percentiles cover all responses, whatever their status, and no request
+//! without one.
 
 use super::Resolution;
-use super::report::{Report, count};
+use super::report::{Report, count, share_of_failures};
 use crate::kernel::time::Span;
 use crate::scenario::files::FileErrors;
 use crate::scenario::text::contains;
+
+/// hey keeps no more responses than these.
+const RESPONSES_MAX: u64 = 1_000_000;
 
 /// `None` if the text is not hey's.
 pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
     if !contains(text, "Latency distribution:") || !contains(text, "% in ") {
         return Ok(None);
     }
-    let (mut all, mut failed) = (0.0, 0.0);
+    let (mut responded, mut refused, mut unanswered) = (0_u64, 0_u64, None::<u64>);
+    let (mut seconds, mut rate) = (None, None);
     let report = Report::of_lines(text, |report, line, words| {
         match *words {
             // hey prints this for a percentile that has too few requests.
@@ -21,19 +26,33 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
                 report.operation("")?.resolution = Resolution::Step(Span::from_us(100));
             }
             [rank, "in", ..] if rank.ends_with('%') => report.unread.push(line),
-            ["Requests/sec:", _] => report.load = Some(line),
+            ["Total:", time, "secs"] => seconds = time.parse::<f64>().ok(),
+            ["Requests/sec:", number] => (rate, report.load) = (number.parse::<f64>().ok(), Some(line)),
             [status, responses, "responses"] => {
-                let responses = count(responses)? as f64;
-                all += responses;
+                let responses = count(responses)?;
+                responded = responded.saturating_add(responses);
                 if !status.starts_with("[2") {
-                    failed += responses;
+                    refused = refused.saturating_add(responses);
                     report.errors.push(line);
                 }
             }
-            ["Error", "distribution:"] => report.errors.push(line),
+            ["Error", "distribution:"] => {
+                unanswered = Some(0);
+                report.errors.push(line);
+            }
+            [errors, ..] if errors.starts_with('[') && errors.ends_with(']') => {
+                if let Some(sum) = &mut unanswered {
+                    *sum = sum.saturating_add(count(errors.trim_matches(['[', ']']))?);
+                }
+            }
             _ => {}
         }
         Ok(())
     })?;
-    Ok(Some(report.with_requests((all > 0.0).then_some(all as u64), failed / all.max(1.0))))
+    // The rate counts all requests, so it shows the errors of a report that is cut short. Both factors are rounded.
+    let sent =
+        seconds.zip(rate).filter(|_| (1..RESPONSES_MAX).contains(&responded)).map(|(time, rate)| 0.999 * time * rate);
+    let unanswered = unanswered.or(sent.map(|sent| (sent as u64).saturating_sub(responded))).unwrap_or(0);
+    let failed = share_of_failures(responded - refused, refused.saturating_add(unanswered));
+    Ok(Some(report.with_requests((responded > 0).then_some(responded), failed)))
 }

@@ -57,5 +57,7 @@ pub(super) fn read(text: &str, tag: Option<&str>) -> Result<Option<Report>, File
     if tag.is_none() {
         report.notes.push(format!("{K6_METRIC} mixes all HTTP methods; `k6 run --out csv=FILE` keeps them apart, and `tag:NAME=FILE` takes a line in braces"));
     }
-    Ok(Some(report.with_requests(all.filter(|_| tag.is_none()), if wanted == SUCCESSES { 0.0 } else { failed })))
+    let mut report = report.with_requests(all.filter(|_| tag.is_none()), failed);
+    report.operations.iter_mut().for_each(|(_, cells)| cells.count_at_most = all);
+    Ok(Some(report))
 }

@@ -2,7 +2,7 @@
 
 use super::columns::QuantileRow;
 use super::kind;
-use super::report::{Report, count, latency, lines};
+use super::report::{Report, count, latency, lines, share_of_failures};
 use super::words::level;
 use crate::scenario::files::FileErrors;
 use crate::scenario::files::fractions::named;
@@ -23,7 +23,7 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
     let (mut report, mut wrong) = (Report::default(), FileErrors::default());
     // The function that the current section measures, and whether the section's rows are used.
     let mut section = None::<(String, bool)>;
-    let mut counts_requests = false;
+    let (mut counts_requests, mut cycles, mut errors) = (false, None, 0);
     for (number, line) in lines(text) {
         let words: Vec<&str> = line.split_whitespace().collect();
         if let Some((name, _)) = line.split_once(OF_FUNCTION).and_then(|(_, rest)| rest.split_once(" [ms]")) {
@@ -43,8 +43,10 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
             match words[..] {
                 ["Consistency", word] => report.level = level(word),
                 ["Throughput", "[op/s]" | "[req/s]", ..] => report.load = Some(number),
+                ["Cycles" | "Calls", "[op]", all, ..] => cycles = count(all).ok(),
                 ["Errors", _, failed, ..] | ["Failed", "Reqs", _, failed, ..] if count(failed) != Ok(0) => {
-                    report.errors.push(number)
+                    errors = errors.max(count(failed).unwrap_or(0));
+                    report.errors.push(number);
                 }
                 [_, "[req/op]", count, ..] | ["[req/op]", count, ..] if has_functions => {
                     counts_requests = true;
@@ -67,7 +69,10 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
             .notes
             .push("latte times whole functions, and no line gives `req/op`; each is taken as one request".into());
     }
-    report.operations.iter_mut().for_each(|(name, cells)| cells.kind = name.split('_').find_map(kind));
+    let failed = cycles.map_or(0.0, |all| share_of_failures(all.saturating_sub(errors), errors));
+    for (name, cells) in &mut report.operations {
+        (cells.kind, cells.count_at_most, cells.failed) = (name.split('_').find_map(kind), cycles, failed);
+    }
     wrong.or(Some(report))
 }
 

@@ -10,6 +10,7 @@ mod latte;
 mod report;
 mod scylla_bench;
 mod stress;
+mod trust;
 mod vegeta;
 mod wrk;
 mod ycsb;
@@ -21,6 +22,7 @@ pub use words::word;
 use columns::{QuantileRow, SeriesCells};
 use dynamo_sim_data::files::latencies::{columns, series, words};
 use report::Report;
+use trust::LeftOut;
 use words::{kind, ycsb_operation};
 
 use super::quantiles::drop_rounded_repeats;
@@ -79,7 +81,7 @@ pub fn read(file: &str, text: &str, label: &Label) -> Result<Parsed<Vec<Series>>
     } else if is_log {
         found.log(text)?;
     } else {
-        found.table(text)?;
+        found.table(text).map_err(|errors| without_summary(text).unwrap_or(errors))?;
     }
     let Found { mut series, notes, .. } = found;
     series.retain(|series| label.kind.is_none_or(|kind| series.kind == Some(kind)));
@@ -106,13 +108,26 @@ impl Found<'_> {
         self.label.kind.zip(cells.kind).is_none_or(|(wanted, own)| wanted == own)
     }
 
+    /// Adds a note that several series may share.
+    fn note(&mut self, note: String) {
+        if !self.notes.contains(&note) {
+            self.notes.push(note);
+        }
+    }
+
     fn add(&mut self, mut cells: SeriesCells) -> Result<&mut Series, FileErrors> {
         cells.sort_samples();
-        let SeriesCells { kind, client, level, samples, mut quantiles, resolution, count, failed } = cells;
-        let resolution = if samples.is_empty() { resolution } else { Resolution::of_samples(&samples) };
-        let failed = drop_quantiles_of_failures(&mut quantiles, failed)?.then_some(failed);
-        let count = Some(samples.len() as u64).filter(|count| *count > 0).or(count);
-        let (points, max) = if samples.is_empty() { of_quantiles(quantiles)? } else { of_sorted_samples(&samples)? };
+        if !cells.samples.is_empty() {
+            cells.quantiles = of_sorted_samples(&cells.samples);
+            (cells.resolution, cells.count) =
+                (Resolution::of_samples(&cells.samples), Some(cells.samples.len() as u64));
+        }
+        let LeftOut { for_failures: failed, note } = trust::keep_trusted(&mut cells)?;
+        note.into_iter().for_each(|note| self.note(note));
+        let SeriesCells { kind, client, level, samples, quantiles, resolution, count, has_synthetic_samples, .. } =
+            cells;
+        let (points, max) = of_quantiles(quantiles)?;
+        let max = samples.last().copied().or(max);
         if let Some((_, lowest)) = points.first().filter(|(_, lowest)| *lowest > Span::from_secs(3_600)) {
             let error = InputError::new(format!("its latencies would begin at {lowest}")).allowed("at most an hour");
             return Err(error.hint("are they timestamps, or in another unit?").into());
@@ -132,6 +147,7 @@ impl Found<'_> {
             max,
             count,
             failed,
+            has_synthetic_samples,
         });
         Ok(self.series.last_mut().expect("it was just added"))
     }
@@ -169,6 +185,12 @@ impl Found<'_> {
             return Err(FileErrors::of_file(format!("its writes were measured at {own}, and its label says {given}")));
         }
         for ((_, cells), _) in report.operations.into_iter().zip(chosen).filter(|(_, is_chosen)| *is_chosen) {
+            if !self.wants(&cells) {
+                continue;
+            }
+            if cells.count.or(cells.count_at_most).is_none() && cells.samples.is_empty() {
+                self.note("its counts of requests and errors are missing, so no percentile is checked against them; is it cut short?".into());
+            }
             let setup = &mut self.add(cells)?.setup;
             setup.write_level = printed.cloned().or(setup.write_level.take());
         }
@@ -265,32 +287,30 @@ impl Found<'_> {
 /// Fractions with their latencies, and the slowest request.
 type Points = (Vec<(f64, Span)>, Option<Span>);
 
-fn of_sorted_samples(values: &[Span]) -> Result<Points, FileErrors> {
-    let count = values.len() as f64;
-    // A quantile with fewer than ten samples beyond it is mostly noise.
-    let fractions = FRACTIONS.into_iter().filter(|fraction| count * fraction.min(1.0 - fraction) > 9.999);
-    let points = fractions.map(|fraction| (fraction, values[(fraction * count).ceil() as usize - 1]));
-    let points: Vec<(f64, Span)> = points.filter(|(_, value)| value.0 > 0).collect();
-    if points.is_empty() {
-        return Err(FileErrors::of_file(format!("{count} samples (allowed at least 20, and not all 0)")));
-    }
-    Ok((points, values.last().copied()))
+fn of_sorted_samples(values: &[Span]) -> Vec<QuantileRow> {
+    let value = |fraction: f64| values[(fraction * values.len() as f64).ceil() as usize - 1];
+    FRACTIONS.map(|fraction| QuantileRow { fraction, value: value(fraction), line: 0 }).into()
 }
 
-/// Removes the quantiles that this share of failed requests may decide, and returns whether a fit would have used one.
-/// Failures may be the slowest requests or the fastest, so they may be at most a quarter of those on either side.
-fn drop_quantiles_of_failures(rows: &mut Vec<QuantileRow>, failed: f64) -> Result<bool, FileErrors> {
-    let usable = |rows: &[QuantileRow]| rows.iter().filter(|row| USABLE.contains(&row.fraction)).count();
-    let (before, line) = (usable(rows), rows.first().map_or(1, |row| row.line));
-    rows.retain(|row| 4.0 * failed <= row.fraction.min(1.0 - row.fraction));
-    if before > 0 && usable(rows) == 0 {
-        let reason = format!(
-            "failed requests, and any that they held up, are up to {:.2}% of all, and may decide each percentile",
-            100.0 * failed
-        );
-        return Err(InputError::new(reason).hint("measure without failures, or give the samples").on_line(line).into());
-    }
-    Ok(usable(rows) < before)
+/// Signs of the tools whose output has something before its summary.
+const BEGINNINGS: [(&str, &str); 10] = [
+    ("cassandra-stress", "total ops,"),
+    ("cassandra-stress", "Stress Settings"),
+    ("scylla-bench", "Configuration\nMode:"),
+    ("scylla-bench", "Concurrency:\t"),
+    ("latte", "CONFIG ═"),
+    ("YCSB", "Command line:"),
+    ("hey", "Slowest:"),
+    ("wrk", " test @ "),
+    ("vegeta", "[total, rate"),
+    ("k6", "execution: local"),
+];
+
+/// The error for a text that is no table, if it is the beginning of a report.
+fn without_summary(text: &str) -> Option<FileErrors> {
+    let (tool, _) = BEGINNINGS.iter().find(|(_, sign)| text.contains(sign))?;
+    let error = InputError::new(format!("this output of {tool} ends before its summary"));
+    Some(error.hint("give the whole output of a run that has finished").into())
 }
 
 fn of_quantiles(mut rows: Vec<QuantileRow>) -> Result<Points, FileErrors> {

@@ -60,7 +60,7 @@ impl Report {
         self.quantile(name, QuantileRow { fraction, value, line }).map(drop)
     }
 
-    /// Gives all operations the number of their requests, and the share of failures that their quantiles include.
+    /// Gives all operations the number of their requests, and the share of these that failed.
     pub fn with_requests(mut self, count: Option<u64>, failed: f64) -> Report {
         self.operations.iter_mut().for_each(|(_, cells)| (cells.count, cells.failed) = (count, failed));
         self
@@ -99,7 +99,9 @@ impl Report {
             format!("the load in line {line} is left out, and the scenario's is simulated; `rate:RATE=FILE` sets it")
         });
         let errors = self.errors.first().map(|line| {
-            format!("the errors in line {line} are left out: requests failed, so these latencies may not be those of normal operation")
+            format!(
+                "line {line} counts errors: requests failed, so these latencies may not be those of normal operation"
+            )
         });
         (!lines.is_empty())
             .then_some(unread)
@@ -135,6 +137,11 @@ pub(super) fn latency(text: &str, unit_ns: f64) -> Result<Span, InputError> {
 /// A printed count.
 pub(super) fn count(text: &str) -> Result<u64, InputError> {
     quantity::count(text, DecimalMark::Point).map_err(|refusal| refusal.error(text, "count", "a whole number"))
+}
+
+/// The share of failures among all requests.
+pub(super) fn share_of_failures(succeeded: u64, failed: u64) -> f64 {
+    failed as f64 / succeeded.saturating_add(failed).max(1) as f64
 }
 
 /// A printed percentage, as a share.

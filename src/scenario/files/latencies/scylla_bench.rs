@@ -1,6 +1,6 @@
 //! The results of scylla-bench: sections such as `c-o fixed read latency :`, with lines such as `99th: 6.651903ms`.
 
-use super::report::{Report, count};
+use super::report::{Report, count, share_of_failures};
 use super::words::{kind, level};
 use crate::scenario::files::FileErrors;
 use crate::scenario::input_error::InputError;
@@ -41,11 +41,9 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
     })?;
     for (name, cells) in &mut report.operations {
         cells.kind = operation(name).or(mode);
-        // Only the sections of all requests include those that timed out.
-        if let (None, Some(succeeded)) = (operation(name), succeeded) {
-            (cells.count, cells.failed) =
-                (Some(succeeded), failed as f64 / succeeded.saturating_add(failed).max(1) as f64);
-        }
+        // A mixed run counts its reads and writes together.
+        (cells.count, cells.count_at_most) = (succeeded.filter(|_| operation(name).is_none()), succeeded);
+        cells.failed = succeeded.map_or(0.0, |succeeded| share_of_failures(succeeded, failed));
     }
     Ok(Some(report))
 }

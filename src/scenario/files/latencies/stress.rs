@@ -1,7 +1,9 @@
 //! The results of cassandra-stress: `Latency 99th percentile : 2.5 ms [READ: 2.6 ms, WRITE: 2.1 ms]`.
 
+use std::collections::BTreeMap;
+
 use super::columns::QuantileRow;
-use super::report::{Report, latency, lines};
+use super::report::{Report, latency, lines, share_of_failures};
 use super::words::level;
 use super::{Resolution, kind};
 use crate::kernel::time::Span;
@@ -19,6 +21,7 @@ pub(super) fn read(text: &str, lower: &str) -> Result<Option<Report>, FileErrors
         return Ok(None);
     }
     let (mut report, mut wrong) = (Report::default(), FileErrors::default());
+    let (mut partitions, mut errors) = (BTreeMap::new(), BTreeMap::new());
     for (number, line) in lines(text) {
         // A log may have a time before each line.
         let line =
@@ -35,8 +38,13 @@ pub(super) fn read(text: &str, lower: &str) -> Result<Option<Report>, FileErrors
                 report.load = Some(number);
                 Ok(())
             }
-            ["total", "errors"] if value.trim_start().starts_with(|first: char| ('1'..='9').contains(&first)) => {
-                report.errors.push(number);
+            ["total", "partitions"] => {
+                partitions = counts(value);
+                Ok(())
+            }
+            ["total", "errors"] => {
+                errors = counts(value);
+                report.errors.extend(errors.get("").is_some_and(|count| *count > 0).then_some(number));
                 Ok(())
             }
             ["latency", "mean"] => Ok(()),
@@ -56,8 +64,22 @@ pub(super) fn read(text: &str, lower: &str) -> Result<Option<Report>, FileErrors
         };
         done.unwrap_or_else(|error| wrong.add(number, error));
     }
-    report.operations.iter_mut().for_each(|(name, cells)| cells.kind = kind(name));
+    for (name, cells) in &mut report.operations {
+        let own = |counts: &BTreeMap<String, u64>| counts.get(name.as_str()).or(counts.get("")).copied();
+        // A request may have several partitions.
+        (cells.kind, cells.count_at_most) = (kind(name), own(&partitions));
+        cells.failed = own(&partitions).zip(own(&errors)).map_or(0.0, |(good, bad)| share_of_failures(good, bad));
+    }
     wrong.or(Some(report))
+}
+
+/// The counts of `1,000 [READ: 600, WRITE: 400]` by operation, and their total under no name.
+fn counts(text: &str) -> BTreeMap<String, u64> {
+    let (total, parts) = text.split_once('[').unwrap_or((text, ""));
+    let parts = parts.trim().trim_end_matches(']').split(", ").filter_map(|part| part.split_once(':'));
+    // Java groups the digits as the user's locale does.
+    let whole = |text: &str| String::from_iter(text.chars().filter(char::is_ascii_digit)).parse().ok();
+    parts.chain([("", total)]).filter_map(|(name, count)| Some((name.trim().to_string(), whole(count)?))).collect()
 }
 
 /// Adds a quantile for each operation listed in brackets, or else for all operations together.

@@ -11,8 +11,8 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
     if !contains(text, "Thread Stats") && !contains(text, "Latency Distribution (HdrHistogram") {
         return Ok(None);
     }
-    let (mut section, mut all, mut failed) = (None, None, 0);
-    let (mut connections, mut slowest, mut duration) = (None, None, None);
+    let (mut section, mut all, mut refused, mut broken) = (None, None, 0, 0_u64);
+    let (mut connections, mut mean, mut slowest, mut duration) = (None, None, None, None);
     let report = Report::of_lines(text, |report, line, words| {
         match (words, section.take()) {
             (["Latency", "Distribution", title @ ..], _) => {
@@ -24,15 +24,21 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
             }
             ([rank, _], None) if rank.ends_with('%') => report.unread.push(line),
             ([_, "threads", "and", number, "connections"], _) => connections = Some(count(number)? as f64),
-            (["Latency", _, _, max, _], _) => slowest = nanoseconds(max),
+            (["Latency", average, _, max, _], _) => (mean, slowest) = (nanoseconds(average), nanoseconds(max)),
             ([requests, "requests", "in", time, ..], _) => {
                 (all, duration) = (Some(count(requests)?), nanoseconds(time.trim_end_matches(',')))
             }
             (["Non-2xx", .., responses], _) => {
-                failed = count(responses)?;
+                refused = count(responses)?;
                 report.errors.push(line);
             }
-            (["Socket", "errors:", ..], _) => report.errors.push(line),
+            (["Socket", "errors:", errors @ ..], _) => {
+                // A connection that was never made has had no request.
+                for pair in errors.chunks_exact(2).filter(|pair| pair[0] != "connect") {
+                    broken = broken.saturating_add(count(pair[1].trim_end_matches(','))?);
+                }
+                report.errors.push(line);
+            }
             (["Requests/sec:", _], _) => report.load = Some(line),
             _ => {}
         }
@@ -41,10 +47,18 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
     if report.operations.is_empty() {
         return Err(InputError::new("this report of wrk has no percentiles").hint("run it with --latency").into());
     }
-    // Both tools also count the requests that a slow one has held up, so a failure weighs by the time that it took.
-    let by_time = || Some(slowest? / (connections? * duration?));
-    let weight = all.map_or(0.0, |all| 1.0 / all as f64).max(by_time().unwrap_or(0.0)).min(1.0);
-    Ok(Some(report.with_requests(all, (failed as f64 * weight).min(1.0))))
+    let failed = all.map_or(0.0, |all| (refused as f64 + broken as f64) / all.max(1) as f64).min(1.0);
+    let mut report = report.with_requests(all, failed);
+    let time_of_connections = || Some(connections? * duration?);
+    // Both tools also count the requests that a slow one has held up.
+    let held_up = || Some((refused as f64 * slowest? / time_of_connections()?).min(1.0));
+    // By Little's law, the requests that wrk has sent cannot take more time than its connections had. Those of wrk2 can,
+    // since it times each from when it was due.
+    let is_padded = || Some(mean? * all? as f64 > 1.05 * time_of_connections()? && !contains(text, "HdrHistogram"));
+    for (_, cells) in &mut report.operations {
+        (cells.held_up, cells.has_synthetic_samples) = (held_up().unwrap_or(0.0), is_padded().unwrap_or(false));
+    }
+    Ok(Some(report))
 }
 
 /// In wrk, `m` is a minute.

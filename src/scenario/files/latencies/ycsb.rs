@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use super::Resolution;
 use super::columns::{QuantileRow, SeriesCells};
-use super::report::{Report, count, latency, lines};
-use super::words::{level, ycsb_operation};
+use super::report::{Report, count, latency, lines, share_of_failures};
+use super::words::{failed_operation, level, ycsb_operation};
 use crate::kernel::time::Span;
 use crate::scenario::files::FileErrors;
 use crate::scenario::files::fractions::named;
@@ -18,6 +18,8 @@ const RAW: &str = " latency raw data:";
 /// The beginnings of metrics that a fit has no use for, in lower case. Those with a digit first are buckets.
 const UNUSED: [&str; 8] = ["average", "latencyvariance", "return=", "below is", "runtime", "count", "time(", ">"];
 
+const SUCCESSES: [&str; 3] = ["ok", "0", "batched_ok"];
+
 /// The width of the buckets of `measurementtype=histogram`.
 pub(super) const BUCKET: Span = Span(1_000_000);
 
@@ -28,7 +30,7 @@ pub(super) fn read(text: &str, lower: &str) -> Result<Option<Report>, FileErrors
         return Ok(None);
     }
     let (mut report, mut errors, mut raw) = (Report::default(), FileErrors::default(), None::<String>);
-    let mut fastest = BTreeMap::new();
+    let (mut fastest, mut returns) = (BTreeMap::new(), BTreeMap::new());
     let [read_level, write_level] =
         ["readconsistencylevel=", "writeconsistencylevel="].map(|name| property(lower, name));
     for (number, line) in lines(text) {
@@ -42,6 +44,7 @@ pub(super) fn read(text: &str, lower: &str) -> Result<Option<Report>, FileErrors
         } else if let Some(name) =
             first.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')).filter(|_| cells.len() > 1)
         {
+            count_returns(returns.entry(name.to_string()).or_default(), &cells[1..]);
             metric(&mut report, &mut fastest, name, &cells[1..], number)
         } else if raw.is_some() && cells.len() > 1 && (raw.as_deref() == Some(first) || ycsb_operation(first).is_some())
         {
@@ -60,6 +63,7 @@ pub(super) fn read(text: &str, lower: &str) -> Result<Option<Report>, FileErrors
         };
         done.unwrap_or_else(|error| errors.add(number, error));
     }
+    add_failures(&mut report, &returns);
     // YCSB also times the closing of its connections.
     report
         .operations
@@ -80,6 +84,32 @@ pub(super) fn read(text: &str, lower: &str) -> Result<Option<Report>, FileErrors
         report.notes.push(note.into());
     }
     errors.or(Some(report))
+}
+
+/// Adds a line such as `Return=ERROR, 7` to the successes and failures of its operation. "Not found" is an answer.
+fn count_returns([succeeded, failed]: &mut [u64; 2], cells: &[&str]) {
+    if let [metric, value] = cells
+        && let (Some(status), Ok(value)) = (metric.to_lowercase().strip_prefix("return="), count(value))
+    {
+        let sum = if SUCCESSES.contains(&status) || status == "not_found" { succeeded } else { failed };
+        *sum = sum.saturating_add(value);
+    }
+}
+
+/// Gives each operation its failures: by its returns, or else by the operation under which YCSB has timed them.
+fn add_failures(report: &mut Report, returns: &BTreeMap<String, [u64; 2]>) {
+    let timed = report.operations.iter().filter_map(|(name, cells)| {
+        Some((failed_operation(name)?.to_string(), (cells.count.unwrap_or(0), cells.samples.clone())))
+    });
+    let mut timed = BTreeMap::from_iter(timed);
+    for (name, cells) in &mut report.operations {
+        let (count, samples) = timed.remove(name).unwrap_or_default();
+        match returns.get(name.trim_start_matches("Intended-")).filter(|returns| **returns != [0, 0]) {
+            _ if !samples.is_empty() => cells.failed_samples = samples,
+            Some(&[succeeded, failed]) => cells.failed = share_of_failures(succeeded, failed),
+            None => cells.failed = cells.count.map_or(0.0, |succeeded| share_of_failures(succeeded, count)),
+        }
+    }
 }
 
 /// The level that a property such as `cassandra.readconsistencylevel` has in the `Command line:`. The last one counts.
@@ -121,7 +151,7 @@ fn metric(
     } else if metric.starts_with("min") {
         // If there were no operations, the value is not a latency and is ignored.
         fastest.extend(value().and_then(|value| latency(value, unit_ns)).ok().map(|value| (name.into(), value)));
-    } else if metric.strip_prefix("return=").is_some_and(|status| !["ok", "0", "batched_ok"].contains(&status)) {
+    } else if metric.strip_prefix("return=").is_some_and(|status| !SUCCESSES.contains(&status)) {
         report.errors.push(line);
     } else if UNUSED.iter().any(|unused| metric.starts_with(unused)) || metric.parse::<f64>().is_ok() {
     } else if word.ends_with("operations") {

@@ -20,8 +20,8 @@ const WHOLE: &str =
     "latency lat duration elapsed response resp request req op client rtt value total overall took time in";
 const PHASES: &str = "dns connect dial tls handshake wait waiting ttfb send sending receive receiving";
 const INSTANTS: &str = "timestamp stamp ts at start started begin end ended sent date epoch unix offset";
-/// The words in the headings of row numbers.
-const POSITIONS: &str = "index id seq unnamed";
+/// The words in the headings of numbers that name something.
+const POSITIONS: &str = "index id seq unnamed key token user session shard partition node port";
 
 /// The column with this heading, or with this name before its unit.
 pub(super) fn named_column(headings: &[Heading], name: &str) -> Result<(usize, Meaning), InputError> {
@@ -45,10 +45,28 @@ pub(super) fn named_column(headings: &[Heading], name: &str) -> Result<(usize, M
 
 /// Whether a column rises in even steps, as elapsed time does. The last interval of a run may be shorter.
 fn is_clock(sheet: &Sheet<'_>, column: usize) -> bool {
-    let values = sheet.rows().take(100).map_while(|row| row.cell(column).replace(',', ".").parse::<f64>().ok());
-    let steps = Vec::from_iter(Vec::from_iter(values).windows(2).map(|pair| pair[1] - pair[0]));
+    let steps = Vec::from_iter(numbers(sheet, column).windows(2).map(|pair| pair[1] - pair[0]));
     let uneven = steps.iter().filter(|step| (*step / steps[0] - 1.0).abs() > 0.1).count();
     steps.len() >= 2 && steps.iter().all(|step| *step > 0.0) && uneven <= steps.len() / 3
+}
+
+/// Whether a column such as `request_time` tells when requests were sent: it keeps rising beside a latency that does not.
+fn is_time_of_day(sheet: &Sheet<'_>, column: usize) -> bool {
+    const ROWS_MIN: usize = 20;
+    let rises = |at| numbers(sheet, at).is_sorted();
+    let is_latency = |heading: &Heading| heading.is_named_for(Dimension::Time);
+    let heading = &sheet.headings[column];
+    has_word(heading, "time")
+        && !is_latency(heading)
+        && kind(heading.name.split('_').next().unwrap_or("")).is_none()
+        && numbers(sheet, column).len() >= ROWS_MIN
+        && rises(column)
+        && sheet.headings.iter().enumerate().any(|(at, other)| is_latency(other) && !rises(at))
+}
+
+/// The first numbers of a column.
+fn numbers(sheet: &Sheet<'_>, column: usize) -> Vec<f64> {
+    sheet.rows().take(100).map_while(|row| row.cell(column).replace(',', ".").parse().ok()).collect()
 }
 
 impl Columns {
@@ -62,7 +80,8 @@ impl Columns {
         let is_the_clock = |(at, heading): (usize, &Heading)| match self.tool {
             Some(Tool::BashoBench) => heading.name == "elapsed",
             _ => {
-                heading.is_named_for(Dimension::Time) && Meaning::from_heading(heading) == plain && is_clock(sheet, at)
+                let is_elapsed = || heading.is_named_for(Dimension::Time) && is_clock(sheet, at);
+                Meaning::from_heading(heading) == plain && (is_elapsed() || is_time_of_day(sheet, at))
             }
         };
         let clock = sheet.headings.iter().enumerate().position(is_the_clock).filter(|_| self.quantile.is_none());

@@ -1,15 +1,18 @@
 //! Which rows of a table time a whole request that has succeeded.
 
-use super::{Columns, Selection, called, cell};
+use std::collections::BTreeMap;
+
+use super::{Columns, Selection, SeriesKey, called, cell};
 use crate::files::fractions::named;
 use crate::files::heading::Heading;
 use crate::files::latencies::meaning::is_among;
 use crate::files::latencies::tools::{self, K6_METRIC, Tool};
-use crate::files::latencies::words::kind;
+use crate::files::latencies::words::{failed_operation, kind, level, word};
 use crate::files::samples::mixed_metrics;
 use crate::files::sheet::{Sheet, is_missing, is_summary};
 use crate::files::table::Row;
 use crate::input_error::InputError;
+use crate::kernel::time::Span;
 use crate::quantity::{self, Context, DecimalMark, unambiguous_count};
 use crate::text::excerpt;
 
@@ -76,14 +79,37 @@ impl Columns {
             return Some(cell(row, self.request).map_or("no operation".into(), excerpt));
         }
         let is_total = |first: &&str| is_summary(first) && !(self.quantile.is_some() && named(first).is_some());
+        let reason = Some(row.cell(0))
+            .filter(is_total)
+            .or(cell(row, self.op).filter(|_| !self.has_no_operations && self.operation(row).is_none()));
+        reason.or(self.sign_of_failure(row, headings)).map(excerpt)
+    }
+
+    /// The cell that says that a row's request has failed.
+    fn sign_of_failure<'a>(&self, row: &'a Row<'_>, headings: &[Heading]) -> Option<&'a str> {
         // A status of 1 may be a success or a failure.
         let is_flag = || self.outcome.is_some_and(|at| is_among(&headings[at].name, "success ok"));
         let is_failure = |cell: &&str| !(is_success(cell) || unambiguous_count(cell) == Some(1) && is_flag());
         let is_error = |cell: &&str| !is_missing(cell) && !is_among(cell, "false no") && !is_zero(cell);
-        let reason = Some(row.cell(0))
-            .filter(is_total)
-            .or(cell(row, self.op).filter(|_| !self.has_no_operations && self.operation(row).is_none()));
-        reason.or(cell(row, self.outcome).filter(is_failure)).or(cell(row, self.error).filter(is_error)).map(excerpt)
+        cell(row, self.outcome).filter(is_failure).or(cell(row, self.error).filter(is_error))
+    }
+
+    /// Keeps the latency of a skipped row under its series, if it is that of a failed request.
+    pub(super) fn add_failure(&self, row: &Row<'_>, headings: &[Heading], all: &mut BTreeMap<SeriesKey, Vec<Span>>) {
+        let named_as_failed = cell(row, self.op)
+            .and_then(failed_operation)
+            .and_then(|name| tools::operation(self.tool, self.op_is_label, name));
+        let sign = self.sign_of_failure(row, headings).map(excerpt);
+        if named_as_failed.is_none() && (sign.is_none() || sign != self.reason_to_skip(row, headings)) {
+            return;
+        }
+        let latencies = self.values.iter().map(|(column, meaning)| (meaning.kind, column.amount(row).ok().flatten()));
+        // Among the columns of several operations, only a latency tells whose failure it is.
+        for (kind, latency) in latencies.filter(|(_, latency)| latency.is_some() || self.values.len() == 1) {
+            let kind = kind.or(named_as_failed).or(self.operation(row));
+            let key = (cell(row, self.client).map(String::from), cell(row, self.level).and_then(level), kind.map(word));
+            all.entry(key).or_default().push(latency.map_or(Span::MAX, Span));
+        }
     }
 }
 

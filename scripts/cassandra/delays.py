@@ -58,9 +58,10 @@ def injected(scenario: Json) -> dict[str, list[Lognormal]]:
 
 
 def as_simulated(scenario: Json) -> Json:
-    """The scenario with factors of `slow` that give a simulated disk the mean time of the real one.
+    """The scenario with the rules that injected delays follow on the real cluster.
 
-    A real node multiplies only the injected delay, and the simulator also the machine's own time.
+    A real node multiplies only the injected delay of a `slow` disk, and the simulator also the machine's own time, so
+    it gets the factor that gives the same mean. Messages are delayed above TCP, whose timeouts never see that.
     """
     delays = {name: parts for name, parts in injected(scenario).items() if name in ("read", "write")}
     sleep = sum(one.weight * one.median_s * math.exp(one.sigma**2 / 2) for parts in delays.values() for one in parts)
@@ -68,7 +69,13 @@ def as_simulated(scenario: Json) -> Json:
     scenario = copy.deepcopy(scenario)
     for slow in (step["slow"] for step in scenario.get("script", []) if "slow" in step):
         slow["storage"] = round((own + slow.get("storage", 1) * sleep) / (own + sleep), 4)
+    if delays_messages(scenario):
+        scenario["network"]["connections"]["adds_round_trip"] = False
     return scenario
+
+
+def delays_messages(scenario: Json) -> bool:
+    return any(PLACES[name] == "network" for name in injected(scenario))
 
 
 def is_timed(scenario: Json) -> bool:
@@ -90,6 +97,8 @@ def refuse_the_rest(scenario: Json, version: str) -> None:
         return
     if not version.startswith("4.1.") or actions - {"slow", "pause", "cut"}:
         raise Failure("delays and loss need Cassandra 4.1, and no steps but `slow`, `pause` and `cut`")
+    if delays_messages(scenario) and scenario["network"].get("loss"):
+        raise Failure("network.loss: TCP resends after its own round trip, which lacks the injected delay of messages")
     fields = {**scenario["network"], **storage}
     for name, place in (PLACES | {"client": "network"}).items():
         if isinstance(fields.get(name), dict) and name not in delays:

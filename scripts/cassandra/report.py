@@ -184,8 +184,10 @@ class Page:
             agreeing = [sum(map(test, rows)) for test in (Row.was_predicted, Row.agrees)]
             counts[f"{part}_counts"] = " | ".join(map(str, [len(self.index[part]), len(rows), *agreeing]))
         last_hint = self.last_hint()
+        rival = json.loads((DATA / "predicted" / "orphans-forgotten.json").read_text())["predicted"]
         return Template((HERE / "page.md").read_text()).substitute(
             counts | latency.sections(),
+            forgotten=extent([run["all_failed"] for run in rival]),
             last_hint_real=number(last_hint.real[0]),
             last_hint_simulated=number(last_hint.simulated[0]),
             known=self.table(self.index["known"]),

@@ -50,11 +50,19 @@ struct Mention<'a> {
 
 /// Keyspaces that the store or its vendor's tools create.
 fn is_internal(keyspace: &str) -> bool {
-    keyspace == "system" || ["system_", "dse_"].iter().any(|prefix| keyspace.starts_with(prefix))
+    const OF_SYSTEM: &str = "auth auth_v2 distributed distributed_everywhere schema traces views virtual_schema backups \
+                             replicated_keys cluster_metadata metrics accord";
+    let is_of_system = keyspace.strip_prefix("system_").is_some_and(|rest| OF_SYSTEM.split(' ').any(|own| own == rest));
+    keyspace == "system" || is_of_system || keyspace.starts_with("dse_")
 }
 
-/// Keyspaces with a copy on every node, or on one: no application has its data there.
+/// Keyspaces in which no application has its data: those of tools for operators and of load tests, and those with a copy on every node or on
+/// one.
 fn keyspaces_of_tools(contents: &Contents) -> BTreeSet<&str> {
+    const NAMES: &str = "OpsCenter reaper_db HiveMetaStore solr_admin cfs cfs_archive dsefs data_endpoint_auth \
+                         stargate_system keyspace1 scylla_bench";
+    // Reaper's keyspace may have any name, and an application's may be called `audit`, as ScyllaDB's is.
+    let is_of_tool = |keyspace: &str, table: &str| table == "repair_run" || (keyspace, table) == ("audit", "audit_log");
     let is_special = |(key, class): &(String, String)| {
         key == "class" && ["EverywhereStrategy", "LocalStrategy"].iter().any(|end| class.ends_with(end))
     };
@@ -63,10 +71,11 @@ fn keyspaces_of_tools(contents: &Contents) -> BTreeSet<&str> {
             (Object::Keyspace(name), Some((_, OptionValue::Map(entries)))) if entries.iter().any(is_special) => {
                 Some(name.as_str())
             }
+            (Object::Table { keyspace, name }, _) if is_of_tool(keyspace, name) => Some(keyspace.as_str()),
             _ => None,
         }
     });
-    names.collect()
+    names.chain(NAMES.split(' ')).collect()
 }
 
 /// The options of a keyspace or table after all its statements are applied, and the location of a counter column, if

@@ -34,3 +34,22 @@ fn a_statement_in_a_stress_profile_ends_with_its_block() {
         assert_eq!(cluster(&[&text])["replication"]["n"], json!({ "per_region": 2 }));
     }
 }
+
+#[test]
+fn the_keyspace_of_a_tool_is_taken_only_if_there_is_no_other() {
+    let keyspace = |name: &str, table: &str| {
+        format!(
+            "CREATE KEYSPACE {name} WITH replication = {{'class': 'SimpleStrategy', 'replication_factor': '2'}};\n\
+             CREATE TABLE {name}.{table} (id text PRIMARY KEY);\n"
+        )
+    };
+    for (tool, table) in
+        [("\"OpsCenter\"", "reports"), ("reaper_db", "cluster"), ("ops", "repair_run"), ("audit", "audit_log")]
+    {
+        let both = import(&[&(keyspace(tool, table) + &keyspace("shop", "carts"))]);
+        assert!(text_of(both.assumed(), "keyspace").starts_with("shop,"), "{tool}");
+        assert_eq!(super::cluster(&[&keyspace(tool, table)])["replication"]["n"], 2);
+    }
+    let both = import(&[&(keyspace("keyspace1", "standard1") + &keyspace("system_of_record", "carts"))]);
+    assert!(text_of(both.assumed(), "keyspace").starts_with("system_of_record,"));
+}

@@ -134,3 +134,18 @@ fn the_first_recorded_size_of_a_key_is_that_of_its_initial_value() {
         assert!((mean - ms).abs() < 0.01, "{sizes:?}: {mean}");
     }
 }
+
+/// A session has a row every 40 ms, so a pause of 1 s holds up 25 of its 125 rows, though the median takes 2 ms.
+#[test]
+fn rows_that_wait_behind_a_stalled_one_get_a_warning() {
+    let rows = String::from_iter((0..125).map(|row| format!("{},get,k{row},ann\n", 40 * row)));
+    let healthy = r#"{ "version": 2, "duration": "5s", "cluster": { "nodes": 3 }, "script": [],
+        "clients": [ { "arrival": { "trace": { "file": "t.csv" } } } ] }"#;
+    let stalled = healthy.replace("[]", r#"[ { "at": "2s", "for": "1s", "pause": "all" } ]"#);
+    let folder = crate::common::folder(&[("t.csv", &format!("at_ms,op,key,client\n{rows}"))]);
+    for (scenario, waits) in [(healthy, false), (&stalled, true)] {
+        folder.write("s.json", scenario);
+        let text = crate::common::printed(&folder.run("run s.json --force"));
+        assert_eq!(text.contains("trace_overlaps"), waits, "{text}");
+    }
+}

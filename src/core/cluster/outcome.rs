@@ -90,6 +90,8 @@ pub struct Activity {
     pub offered_to: SimTime,
     /// Until when operations arrived or were in progress; `SimTime::MAX` if some never ended.
     pub to: SimTime,
+    /// How many operations waited for an earlier one of their session or group, and for how long in all.
+    pub waited: (u64, Span),
 }
 
 /// When a property was violated, and what was involved.

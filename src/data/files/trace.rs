@@ -158,14 +158,6 @@ impl Trace {
     }
 }
 
-/// How many rows come less than `gap` after the previous row of their client.
-pub fn count_within(rows: &[TraceRow], gap: Span) -> usize {
-    let clients = rows.iter().filter_map(|row| row.client).max().map_or(0, |last| last as usize + 1);
-    let mut previous = vec![None; clients];
-    let gaps = rows.iter().filter_map(|row| row.at.0.checked_sub(previous[row.client? as usize].replace(row.at.0)?));
-    gaps.filter(|own| *own < gap.0).count()
-}
-
 fn sheet(text: &str) -> Result<Sheet<'_>, FileErrors> {
     let score = |headings: &[Heading]| (0..3).filter(|kind| !find(headings, *kind).is_empty()).count();
     let named = Sheet::with_names(text, score)?;

@@ -1,7 +1,6 @@
 //! Notices about overload, predicted before a run or measured after it, and about what the measurements hide.
 
 use crate::campaign::runs::names::is_unnamed;
-use dynamo_sim_data::files::trace::count_within;
 
 use super::kind::{Notice, NoticeKind};
 use super::phases::{Phase, phases};
@@ -196,21 +195,23 @@ fn hidden_stall(group: &GroupConfig, id: GroupId, measured: &Measured) -> Option
     ))
 }
 
-/// A client of a trace is one sequential session. If it stands for a whole service, its rows queue even in an idle cluster.
+/// A client of a trace is one sequential session. If it stands for a whole service, its rows queue in an idle cluster, or
+/// behind each slow one.
 fn waiting_rows(group: &GroupConfig, id: GroupId, measured: &Measured) -> Option<String> {
     // A short trace is a script, whose rows may be meant to wait.
     const ROWS_MIN: usize = 100;
-    const SHARE_MIN: f64 = 0.1;
+    const SHARE_OF_LATENCY_MIN: f64 = 0.1;
     let Arrival::Trace(trace) = &group.arrival else { return None };
-    let median = measured.tally(0, Some(id)).latency(MetricOp::Ops as usize, None, false).quantile(0.5);
-    let waiting = count_within(&trace.rows, Span((median as f64 * trace.speed) as u64));
-    let share = waiting as f64 / trace.rows.len() as f64;
-    (!group.trace_overlaps && waiting >= ROWS_MIN && share >= SHARE_MIN).then(|| {
+    let latency = measured.tally(0, Some(id)).latency(MetricOp::Ops as usize, None, false);
+    let (rows, waited) = measured.end().activities.get(id.index())?.waited;
+    let matters = rows > 0 && waited.0 as f64 >= SHARE_OF_LATENCY_MIN * latency.mean() * latency.count() as f64;
+    (!group.one_at_a_time && trace.rows.len() >= ROWS_MIN && matters).then(|| {
         format!(
-            "rows of clients {} wait for their session, which counts as latency ({} of the rows); if a client of the trace is \
-             a whole service, set `\"trace_overlaps\": true`",
+            "{} of clients {} waited for their session, {:.1} ms on average, which counts as latency; if a client of the \
+             trace is a whole service, set `\"trace_overlaps\": true`",
+            counted(rows, "row"),
             group.name,
-            whole_percent(share)
+            waited.as_ms() / rows as f64
         )
     })
 }

@@ -25,7 +25,7 @@ impl Clients {
                 false => config.stop,
             };
             let offered_to = offered_to.min(load_ended_at);
-            Activity { from: config.start, offered_to, to: offered_to.max(ended_at) }
+            Activity { from: config.start, offered_to, to: offered_to.max(ended_at), waited: group.waited }
         });
         activities.collect()
     }

@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 
 use crate::kernel::ids::{GroupId, SessionId};
 use crate::kernel::rng::{Purpose, Stream};
-use crate::kernel::time::SimTime;
+use crate::kernel::time::{SimTime, Span};
 use crate::protocol::plugin::Instance;
 use crate::protocol::policy::Merge;
 use crate::workload::arrivals::{Arrivals, Arriving};
@@ -37,6 +37,8 @@ pub(super) struct Group {
     /// `None` for closed groups, which offer load until their last operation ends.
     pub last_arrived_at: Option<SimTime>,
     pub last_ended_at: SimTime,
+    /// How many operations have waited for a lock, and for how long in all.
+    pub waited: (u64, Span),
     first_session: SessionId,
     /// The locks that serialize operations: either one lock for the whole group, or one for each session.
     locks: Vec<Lock>,
@@ -70,6 +72,7 @@ impl Group {
             chooser: config.levels.as_ref().map(|choice| Box::new(LevelChooser::new(choice, id, seed))),
             last_arrived_at: None,
             last_ended_at: config.start,
+            waited: (0, Span::ZERO),
             first_session: config.first_session,
             next: None,
             locks,
@@ -86,6 +89,10 @@ impl Group {
     pub fn lock(&mut self, session: SessionId) -> &mut Lock {
         let own = if self.locks.len() > 1 { session.0 - self.first_session.0 } else { 0 };
         &mut self.locks[own as usize]
+    }
+
+    pub fn count_wait(&mut self, lasted: Span) {
+        self.waited = (self.waited.0 + u64::from(lasted > Span::ZERO), self.waited.1 + lasted);
     }
 
     /// Takes the arrival that [`Group::next_arrival`] scheduled for `now`. Returns `None` if a change of the load has

@@ -517,6 +517,7 @@ impl Clients {
         }
         self.groups[op.group.index()].last_ended_at = env.now;
         if let Some(intent) = self.groups[op.group.index()].lock(op.session()).leave() {
+            self.groups[op.group.index()].count_wait(env.now.since(intent.at));
             self.begin_operation(env, script, intent);
         }
         let config = &env.config.groups[op.group.index()];

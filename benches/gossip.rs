@@ -104,6 +104,8 @@ fn config() -> Config {
             workers_per_partition: false,
             stages: None,
             throughput: None,
+            stops_on_error: false,
+            keys_in_memory: false,
             flush: Flush::BeforeAck,
             buffer: None,
             cache: None,

@@ -28,7 +28,7 @@ const FIELDS: [(&str, &str, &str); 10] = [
 
 /// Settings for mechanisms that the model of ScyllaDB does not have.
 fn is_cassandra_only(name: &str) -> bool {
-    ["dynamic_snitch", "phi_", "concurrent_", "hinted_handoff_throttle", "native_transport_"]
+    ["dynamic_snitch", "phi_", "concurrent_", "hinted_handoff_throttle", "native_transport_", "disk_failure_"]
         .iter()
         .any(|prefix| name.starts_with(prefix))
 }
@@ -49,6 +49,9 @@ pub(super) fn write(contents: &Contents, writer: &mut Writer) {
     }
     if let Some(own) = is_off("auto_bootstrap") {
         writer.take_field("joining nodes", "cluster.transfer.joins", json!("empty"), &own.place);
+    }
+    if let Some(own) = is_word("disk_failure_policy", "ignore").or(is_word("disk_failure_policy", "best_effort")) {
+        writer.take_field("stop at a disk error", "cluster.storage.stops_on_error", json!(false), &own.place);
     }
     if let Some(own) = is_off("dynamic_snitch") {
         let order = if simple_snitch.is_some() { "list" } else { "nearest" };

@@ -80,6 +80,9 @@ impl Trace<'_> {
             NodeEvent::WrittenOut { key } => self.on_flushed(at, Some(*key)),
             NodeEvent::Flushed { .. } => self.on_flushed(at, None),
             NodeEvent::RepairSent { to, key, version } => self.on_repair(at, *to, *key, version),
+            NodeEvent::DiskFailed => self.emit_node_line(at, LineTags::new(Kind::Faults, "disk_failed"), |_| {
+                ("has a disk error, for which it shuts down".into(), Vec::new())
+            }),
             NodeEvent::ViewChanged => self.on_view(at, nodes),
             NodeEvent::ChangeInPlace { change } => self.on_change_in_place(at, *change),
             NodeEvent::RangeArrived { keys, bytes } => self.on_range_arrived(at, (*keys).into(), *bytes),

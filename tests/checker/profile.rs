@@ -50,6 +50,8 @@ const NOT_DRAWN: &[(&str, &[&str])] = &[
             "cluster.membership.admits_clients_after",
             "cluster.placement.tokens",
             "cluster.reads.hedge.warm",
+            "cluster.storage.keys_in_memory",
+            "cluster.storage.stops_on_error",
             "cluster.transfer.sources.nearest",
             "clients.failures_known.by_effects.driver",
         ],

@@ -140,6 +140,7 @@ impl<'a> Marker<'a> {
             | NodeEvent::KeysExchanged { .. }
             | NodeEvent::ExchangeOver { .. }
             | NodeEvent::RepairOver { .. }
+            | NodeEvent::DiskFailed
             | NodeEvent::NotYetHeard { .. }
             | NodeEvent::Replied { .. }
             | NodeEvent::Counted { .. }

@@ -64,7 +64,7 @@ fn can_end_an_operation(env: &Environment<'_>, faults: &Faults, due: Due<&Event,
         Due::Event(Event::Cpu { node, .. }) => env.backlogs[node.index()]
             .iter()
             .any(|(_, waiting)| is_awaited((waiting.header.op, waiting.header.attempt))),
-        Due::Event(Event::ReadBack(_) | Event::NoCoordinator(..) | Event::Retry(_)) => true,
+        Due::Event(Event::ReadBack(_) | Event::NoCoordinator(..) | Event::Retry(_) | Event::DiskFailed(_)) => true,
         Due::Event(&Event::FaultEnds { fault }) => faults.is_pause(env.config, fault),
         Due::Event(
             Event::BackgroundTimer { .. }

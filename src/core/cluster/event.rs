@@ -58,6 +58,8 @@ pub(super) enum Event {
     FaultEnds {
         fault: u32,
     },
+    /// A node shuts down, since an access to its disk has failed.
+    DiskFailed(NodeId),
     /// Checks whether the recovery with this index is complete. The check changes no node, so it is not counted as an
     /// event.
     RecoveryPoll(u32),

@@ -42,6 +42,8 @@ pub(super) struct Faults {
     begun: Vec<FaultRecord>,
     /// The numbers of the faults that have not ended.
     active: BTreeSet<u32>,
+    /// The nodes that have shut down for a disk error, each with its step.
+    stopped_disks: BTreeSet<(u32, NodeId)>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -174,6 +176,9 @@ impl Faults {
                         _ => None,
                     });
                     env.nodes[node.index()].hardware.disk_error = errors.last();
+                    if transition == Transition::Ends && env.config.node.storage.stops_on_error {
+                        resume(env, script, node, number);
+                    }
                 }
             }
 
@@ -194,6 +199,31 @@ impl Faults {
             // The event loop passes load changes to the clients.
             (Fault::Load(_), Transition::Begins | Transition::Ends) => {}
         }
+    }
+
+    /// Shuts a node down as Cassandra's `disk_failure_policy: stop` does: it tells its peers, closes the connections of
+    /// its clients, and loses nothing. It stays down until the fault of its disk ends.
+    #[cold]
+    pub fn stop_for_disk(&mut self, env: &mut Environment<'_>, script: &mut Script, node: NodeId) {
+        let is_its_error = |number: &&u32| {
+            let fault = fault_of(env.config, self.begun[**number as usize].step);
+            matches!(fault, Fault::DiskError { nodes, .. } if nodes.contains(&node))
+        };
+        let Some(&number) = self.active.iter().rfind(is_its_error).filter(|_| env.processes.is_up(node)) else {
+            return;
+        };
+        let (step, name) = (self.begun[number as usize].step, &env.config.node_names[node.index()]);
+        if self.stopped_disks.insert((step, node)) {
+            let at = env.now.since(SimTime::ZERO).as_secs();
+            let why = format!("{name} shut down at {at:.3} s for a disk error (`cluster.storage.stops_on_error`)");
+            script.notice(env.config, step, &why);
+        }
+        env.end_quiescence();
+        notify_peers(env, script, &[node], true);
+        crash_and_disconnect(env, node, DiskFate::Kept, number, false);
+        script.repairs.on_crash(env, node);
+        env.on_connections_changed(script);
+        script.check_sources(env);
     }
 
     pub fn is_load(&self, config: &RunConfig, number: u32) -> bool {
@@ -230,8 +260,9 @@ impl Faults {
                 && let Some(fault) = env.processes.stopped_by(node)
             {
                 resume(env, script, node, fault);
-                // The crash is over when all its nodes have restarted.
-                if !env.processes.has_stopped_by(fault) {
+                // The crash is over when all its nodes have restarted. A restart mends no disk.
+                let is_crash = matches!(fault_of(env.config, self.begun[fault as usize].step), Fault::Crash { .. });
+                if is_crash && !env.processes.has_stopped_by(fault) {
                     self.end(env, script, fault);
                 }
             }
@@ -249,7 +280,9 @@ impl Faults {
 
     /// Returns how often a fault has taken effect so far.
     fn hits(&self, env: &Environment<'_>, number: u32) -> u64 {
-        let missed = env.processes.hits(number, |node| env.passed_over(node));
+        // The hits of a disk are its errors, also if it has stopped its node.
+        let is_disk = matches!(fault_of(env.config, self.begun[number as usize].step), Fault::DiskError { .. });
+        let missed = if is_disk { 0 } else { env.processes.hits(number, |node| env.passed_over(node)) };
         let own = self.begun[number as usize].hits + self.growth(env, number);
         own + missed + env.transport.network.hits(FaultId(number))
     }
@@ -362,6 +395,7 @@ fn crash(env: &mut Environment<'_>, node: NodeId, disk: DiskFate, fault: u32) ->
     let hints = holder.crash(&mut env.shared, disk);
     let keys = if disk == DiskFate::Lost { keys } else { holder.stats.keys_undone - undone_before };
     env.processes.crash(env.now, node, fault, env.passed_over(node));
+    env.waits.forget_orphans_of(node);
     env.on_process_changed(node);
     notify_data_lost(env, node, Some(disk));
     keys + hints + requests as u64

@@ -120,7 +120,8 @@ fn late_hints(config: &RunConfig, step: u32) -> Span {
     let loses_messages = matches!(
         config.steps[step as usize].action,
         Action::Fault(Fault::Crash { .. } | Fault::Cut(_) | Fault::Link { .. })
-    );
+    ) || config.node.storage.stops_on_error
+        && matches!(config.steps[step as usize].action, Action::Fault(Fault::DiskError { .. }));
     if loses_messages { longest_hint_delay(config) } else { Span::ZERO }
 }
 

@@ -391,6 +391,7 @@ impl Recorder {
             | NodeEvent::KeysExchanged { .. }
             | NodeEvent::ExchangeOver { .. }
             | NodeEvent::RepairOver { .. }
+            | NodeEvent::DiskFailed
             | NodeEvent::NotYetHeard { .. }
             | NodeEvent::Replied { .. }
             | NodeEvent::Counted { .. }

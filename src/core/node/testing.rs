@@ -99,6 +99,8 @@ pub fn config(n: u8) -> Config {
             workers_per_partition: false,
             stages: None,
             throughput: None,
+            stops_on_error: false,
+            keys_in_memory: false,
             flush: Flush::BeforeAck,
             buffer: None,
             cache: None,

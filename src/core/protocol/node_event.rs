@@ -111,6 +111,8 @@ pub enum NodeEvent {
     ExchangeOver { with: NodeId, op: OpId },
     /// An anti-entropy repair that a script ordered has ended. `missed` lists the peers with which it did not complete.
     RepairOver { order: u32, missed: Vec<NodeId> },
+    /// An access has failed, for which the node shuts down.
+    DiskFailed,
     /// The node has deleted a key that others own now.
     Removed { key: KeyId },
     /// A cleanup has deleted a key that this node no longer owns, without checking that the owners have the key.

@@ -428,7 +428,11 @@ impl Names<'_> {
                     FailingAccess::Write => "writes",
                     FailingAccess::Both => "reads and writes",
                 };
-                format!("disk of {} fails {}% of {on}", all(nodes), chance * 100.0)
+                format!(
+                    "disk of {} fails {}% of {on}",
+                    all(nodes),
+                    crate::measure::wording::significant(chance * 100.0, 10)
+                )
             }
             Fault::Skew { nodes, clients, by } => {
                 let groups: Vec<&String> =

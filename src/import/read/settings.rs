@@ -75,7 +75,7 @@ enum Kind {
 /// A setting's name and value format in Cassandra 4.1, and its older name and format, if any.
 type Known = (&'static str, Kind, Option<(&'static str, Kind)>);
 
-const KNOWN: [Known; 28] = [
+const KNOWN: [Known; 29] = [
     ("native_transport_max_threads", Kind::Count, None),
     ("native_transport_timeout", Kind::Duration, None),
     ("auto_bootstrap", Kind::Switch, None),
@@ -113,6 +113,7 @@ const KNOWN: [Known; 28] = [
         Kind::Rate,
         Some(("stream_throughput_outbound_megabits_per_sec", Kind::RateIn(125_000))),
     ),
+    ("disk_failure_policy", Kind::Word, None),
     ("enable_tablets", Kind::Switch, None),
     ("tablets_mode_for_new_keyspaces", Kind::Word, None),
     ("commitlog_sync_group_window", Kind::Duration, Some(("commitlog_sync_group_window_in_ms", Kind::Milliseconds))),
@@ -120,7 +121,7 @@ const KNOWN: [Known; 28] = [
 
 /// Name prefixes of settings that would affect behaviour but are not simulated.
 const UNSIMULATED: &str = "auto_hints_cleanup auto_repair back_pressure_enabled cache_hit_rate_read_balancing \
-    commit_failure_policy compaction_throughput disk_failure_policy enable_repair_based_node_ops entire_sstable_ \
+    commit_failure_policy compaction_throughput enable_repair_based_node_ops entire_sstable_ \
     failure_detector_timeout hint_window_persistent hinted_handoff_disabled_datacenters hints_flush_period \
     inter_dc_stream_throughput inter_dc_tcp_nodelay internode_compression join_ring max_concurrent_requests_per_shard \
     max_hinted_handoff_concurrency max_hints_delivery_threads max_hints_size_per_host cql_start_time \

@@ -151,6 +151,8 @@ impl Builder<'_> {
                 .map(|cache| to::Cache { count: cache.count, hit: self.dist("cluster.storage.cache.hit", &cache.hit) }),
             background: storage.background,
             throughput: throughput(&storage.throughput),
+            stops_on_error: storage.stops_on_error,
+            keys_in_memory: storage.keys_in_memory,
         }
     }
 

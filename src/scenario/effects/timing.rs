@@ -122,6 +122,9 @@ impl<'a> Disk<'a> {
             // These can only bring an acknowledgement forward.
             flush: _,
             buffer: _,
+            keys_in_memory: _,
+            // It acts only under a fault.
+            stops_on_error: _,
         } = storage;
         let hit = cache.as_on().map(|Cache { hit, count: _ }| hit);
         Disk {

@@ -20,11 +20,13 @@ impl Facts<'_> {
 
     /// Whether a crash may lose acknowledged writes.
     pub(super) fn loses_unflushed_writes(&self) -> bool {
-        self.acks_early()
-            && self.script_or_chaos_does(
-                |action| matches!(action, Action::Crash(_)),
-                |chaos| chaos.crash != Mechanism::Off,
-            )
+        self.acks_early() && self.ends_processes()
+    }
+
+    /// Whether a node may crash, or shut down for a disk error.
+    pub(super) fn ends_processes(&self) -> bool {
+        any_action(self.spec, |action| self.spec.cluster.storage.ends_processes_in(action))
+            || self.spec.chaos.as_ref().is_some_and(|chaos| chaos.crash != Mechanism::Off)
     }
 
     pub(super) fn loses_data(&self) -> bool {

@@ -59,11 +59,8 @@ impl Facts<'_> {
     /// Whether a write may get another timestamp after it has been acknowledged or read.
     pub(super) fn renews_timestamps(&self) -> bool {
         let Some(timestamps) = self.timestamps() else { return false };
-        let closes = self.spec.network.connections.as_on().is_some_and(|rules| rules.close_on_crash)
-            && self.script_or_chaos_does(
-                |action| matches!(action, Action::Crash(_)),
-                |chaos| chaos.crash != Mechanism::Off,
-            );
+        let closes =
+            self.spec.network.connections.as_on().is_some_and(|rules| rules.close_on_crash) && self.ends_processes();
         let retries = |group: &ClientGroup| {
             group.retries > 0 && group.retry_rule.on.contains(&Outcome::Timeout) || closes && group.resends_puts()
         };

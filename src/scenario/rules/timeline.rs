@@ -168,6 +168,9 @@ fn node_states(rules: &mut Rules<'_>) {
             {
                 node_states.iter_mut().for_each(|state| state.uncertain = true);
             }
+            Action::DiskError(_) => {
+                touched(rules, step).into_iter().for_each(|node| node_states[node].uncertain = true)
+            }
             Action::Crash(Crash { nodes, .. }) => {
                 let until = step.for_.map(|length| Span(at.0.saturating_add(length.0)));
                 for node in name_table.nodes_of(nodes).into_iter().flatten() {
@@ -208,7 +211,7 @@ fn node_states(rules: &mut Rules<'_>) {
 
 /// Whether a crash may fail a join, so that a script has reason to repeat it.
 fn joins_may_fail(spec: &Spec) -> bool {
-    let crashes = spec.script.iter().any(|step| matches!(step.action, Action::Crash(_)));
+    let crashes = spec.script.iter().any(|step| spec.cluster.storage.ends_processes_in(&step.action));
     spec.cluster.transfer.source_crash_fails_join && (crashes || spec.chaos.is_some() || spec.failures.is_some())
 }
 
@@ -217,7 +220,10 @@ fn touched(rules: &Rules<'_>, step: &Step) -> Vec<usize> {
     let name_table = rules.name_table;
     let everyone = || (0..name_table.nodes.len()).collect::<Vec<_>>();
     match &step.action {
-        Action::Crash(Crash { nodes, .. }) | Action::Restart(NodesOnly { nodes }) => match name_table.nodes_of(nodes) {
+        Action::DiskError(_) if !rules.spec.cluster.storage.stops_on_error => Vec::new(),
+        Action::Crash(Crash { nodes, .. })
+        | Action::Restart(NodesOnly { nodes })
+        | Action::DiskError(DiskError { nodes, .. }) => match name_table.nodes_of(nodes) {
             Some(nodes) => nodes.into_iter().collect(),
             None => everyone(),
         },

@@ -390,6 +390,10 @@ object! {
         background: Background = "unlimited",
         /// What a disk reads and writes in all, so that large values take longer. With `sample`, streams take their share.
         throughput: OrUnlimited<super::Throughput> = "unlimited",
+        /// Whether a node shuts down at the first access that a `disk_error` fails, and restarts when that fault ends.
+        stops_on_error: bool = false,
+        /// Whether a node knows its keys from memory, so that a read of an absent key takes no service time.
+        keys_in_memory: bool = false,
     }
 }
 
@@ -530,6 +534,12 @@ words! {
 }
 
 impl Storage {
+    /// Whether an action may end the processes of its nodes: a crash, or a disk error for which they shut down.
+    pub(crate) fn ends_processes_in(&self, action: &super::Action) -> bool {
+        matches!(action, super::Action::Crash(_))
+            || self.stops_on_error && matches!(action, super::Action::DiskError(_))
+    }
+
     /// The workers that serve reads and those that serve writes, which are the same without stages. `None` is any number.
     pub(crate) fn workers_by_side(&self) -> [Option<u32>; 2] {
         [self.workers.0, self.write_workers.as_ref().map_or(self.workers.0, |own| own.0)]

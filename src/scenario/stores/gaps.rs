@@ -130,6 +130,11 @@ const GAPS: &[Gap] = &[
     ),
     gap(
         SCYLLADB,
+        Sign::Run(|config, _| any_disk_error(config) && !config.node.storage.stops_on_error),
+        "a disk error takes the node out of service; here only with `cluster.storage.stops_on_error`",
+    ),
+    gap(
+        SCYLLADB,
         Sign::Run(|_, run| timeouts(run, MetricOp::Put) > 0.0),
         "a write that times out leaves no hints for silent replicas; here it does",
     ),
@@ -231,11 +236,6 @@ const GAPS: &[Gap] = &[
         "only a leaving node hands off its partitions, so its leave waits while it is down; here other replicas complete it",
     ),
     gap(
-        RIAK,
-        Sign::None,
-        "an empty vnode answers sooner than one with the key, so false \"not found\" is up to twice as frequent as here",
-    ),
-    gap(
         &Store::ALL,
         Sign::Run(|config, _| config.retransmits_lost_packets()),
         "TCP sends more slowly after a loss, and a large message is many packets; here neither, so the tail is too low: \
@@ -256,6 +256,11 @@ const GAPS: &[Gap] = &[
     ),
     gap(BOTH, Sign::None, "limits on the bytes of requests and on the hints in progress"),
     gap(CASSANDRA, Sign::None, "the limit of two hint targets"),
+    gap(
+        CASSANDRA,
+        Sign::None,
+        "the Java driver 4 renews a connection on which more than 256 requests have timed out; here only that to a silent node",
+    ),
     gap(
         CASSANDRA,
         Sign::None,
@@ -281,7 +286,8 @@ const GAPS: &[Gap] = &[
     gap(
         RIAK,
         Sign::None,
-        "a read that has answered \"not found\" after two empty vnodes does not repair them from a later response; here it does",
+        "with the leveled backend, a read that has answered \"not found\" after two empty vnodes does not repair them from a \
+         later response; here it does, as with Bitcask",
     ),
     gap(
         RIAK,

@@ -19,3 +19,12 @@ fn cassandra_5_is_known_by_its_settings() {
     let dse = fixture("datacenter-without-tokens.yaml").replace(": cassandra\n", ": dse\n").replace("4.1.3", "5.1.30");
     assert_eq!([store(YAML), store(&dse)], ["cassandra-4.1"; 2]);
 }
+
+#[test]
+fn a_disk_failure_policy_that_keeps_the_node_serving_is_taken() {
+    let stops = |policy: &str| {
+        let import = import(&[&format!("num_tokens: 16\ndisk_failure_policy: {policy}\n")]);
+        tree(&import)["cluster"]["storage"]["stops_on_error"] != false
+    };
+    assert_eq!(["stop", "die", "stop_paranoid", "best_effort", "ignore"].map(stops), [true, true, true, false, false]);
+}

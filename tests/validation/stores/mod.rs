@@ -3,6 +3,7 @@
 
 mod connections;
 mod defaults;
+mod disks;
 mod drivers;
 mod garage;
 mod hints;

@@ -270,14 +270,16 @@ fn is_service_time(at: &AuditedStep<'_>, time: Span) -> bool {
     let capacity = config.capacity.get(at.me.index()).copied().filter(|capacity| *capacity > 0.0).unwrap_or(1.0);
     let factor = at.here.hardware().storage_factor / capacity;
     let hit = config.storage.cache.as_ref().map(|cache| &cache.hit);
-    [&config.storage.read, &config.storage.write].into_iter().chain(hit).any(|dist| match dist {
-        // The time of the bytes comes on top.
-        Dist::Constant(constant) if config.storage.throughput.is_some() => {
-            *constant as f64 * factor <= time.0 as f64 + 1.0
-        }
-        Dist::Constant(constant) => (*constant as f64 * factor - time.0 as f64).abs() <= 1.0,
-        _ => true,
-    })
+    let is_absent_key = config.storage.keys_in_memory && time == Span::ZERO;
+    is_absent_key
+        || [&config.storage.read, &config.storage.write].into_iter().chain(hit).any(|dist| match dist {
+            // The time of the bytes comes on top.
+            Dist::Constant(constant) if config.storage.throughput.is_some() => {
+                *constant as f64 * factor <= time.0 as f64 + 1.0
+            }
+            Dist::Constant(constant) => (*constant as f64 * factor - time.0 as f64).abs() <= 1.0,
+            _ => true,
+        })
 }
 
 /// Whether a copy is in the table, or among the hints for the owner that this node stands in for.

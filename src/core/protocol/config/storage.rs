@@ -125,6 +125,10 @@ pub struct Storage {
     pub background: Background,
     /// The bytes per second that a node's disk reads and writes. With `None`, size takes no time.
     pub throughput: Option<f64>,
+    /// Whether a node shuts down when an access fails, until the fault of its disk ends.
+    pub stops_on_error: bool,
+    /// Whether a read of an absent key takes no service time, because the node knows its keys from memory.
+    pub keys_in_memory: bool,
 }
 
 /// Separate workers for reads and for writes, as Cassandra's `concurrent_reads` and `concurrent_writes`.

@@ -92,7 +92,7 @@ fn long_cut(table: &mut Table) {
     table.ratio("last 40 s: gets refused at `pr` = 2, %", &runs, &["pr"], &late, ["get_failed", "gets"]);
     table.ratio("last 40 s: puts refused at `pw` = 2, %", &runs, &["pw"], &late, ["put_failed", "puts"]);
     table.ratio("last 40 s: false “not found” at A, % ●", &runs, &["coldA"], &late, ["not_found", "gets"]);
-    table.ratio("the same at B, % †1", &runs, &["coldB"], &late, ["not_found", "gets"]);
+    table.ratio("the same at B, % ● †1", &runs, &["coldB"], &late, ["not_found", "gets"]);
     table.ratio("the same at both, with `notfound_ok: false`, %", &waiting, &["nf"], &late, ["not_found", "gets"]);
     table.ratio(
         "30 s after the heal: gets refused at `pr` = 2, % ●",
@@ -148,7 +148,7 @@ fn outages(table: &mut Table) {
     table.begin("wipe", "A node returns with an empty disk");
     let runs = Runs::of(&plans::wipe(110, 110));
     table.ratio(
-        "false “not found” at `r` = 1 in 30 s, % †1",
+        "false “not found” at `r` = 1 in 30 s, % ● †1",
         &runs,
         &["r1"],
         &("back0", 45.0..75.0),

@@ -97,23 +97,27 @@ fn config() -> Config {
         transfer: transfer(),
         moves_bulk: false,
         deletes: Deletes::kept_for(None),
-        storage: Storage {
-            read: Dist::Constant(0),
-            write: Dist::Constant(0),
-            workers: Some(1),
-            workers_per_partition: false,
-            stages: None,
-            throughput: None,
-            stops_on_error: false,
-            keys_in_memory: false,
-            flush: Flush::BeforeAck,
-            buffer: None,
-            cache: None,
-            queue: Default::default(),
-            background: Background::Unlimited,
-        },
+        storage: instant_storage(),
         cpu: Span::ZERO,
         capacity: Vec::new(),
+    }
+}
+
+fn instant_storage() -> Storage {
+    Storage {
+        read: Dist::Constant(0),
+        write: Dist::Constant(0),
+        workers: Some(1),
+        workers_per_partition: false,
+        stages: None,
+        throughput: None,
+        stops_on_error: false,
+        keys_in_memory: false,
+        flush: Flush::BeforeAck,
+        buffer: None,
+        cache: None,
+        queue: Default::default(),
+        background: Background::Unlimited,
     }
 }
 

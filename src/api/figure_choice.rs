@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use super::edits::{no_line, restyle_all};
+use super::figures::unite;
 use super::{Error, Figure, FigureChoice, FigureEdits, FigureScope, InputFile, Results};
 use crate::plot::Drawing;
 use crate::results::reader;
@@ -90,6 +91,7 @@ impl Results {
             let options = FigureOptions { y: y.to_vec(), ..options.clone() };
             chosen.figures.extend(self.wrapped(vec![self.custom(&options, &mut chosen.notes)?]));
         }
+        unite(&mut chosen.figures, &[]);
         Ok(chosen)
     }
 
@@ -168,6 +170,10 @@ impl Results {
                 Err(error) => chosen.left_out.push(format!("`{}` of `show` is not drawn: {error}", shown.name)),
             }
         }
+        let unchosen = self.shown_figures().iter().filter(|own| !chosen.figures.is_empty() && !is_wanted(own));
+        let unchosen = unchosen.filter_map(|own| self.figures_of_show(own, &mut Vec::new()).ok()).flatten();
+        let unchosen = Vec::from_iter(unchosen);
+        unite(&mut chosen.figures, &unchosen);
         built_in.retain(|drawing| chosen.figures.iter().all(|own| own.name() != drawing.caption().name));
         chosen.leading = chosen.figures.len();
         chosen.figures.extend(self.wrapped(built_in));

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use super::{Error, Results};
 use crate::plot::table::Table;
-use crate::plot::{Caption, Drawing, Sheet};
+use crate::plot::{Caption, Drawing, Presentation};
 use crate::results::summary::SettingOfSweep;
 use crate::scenario::show::layout;
 pub use crate::scenario::show::layout::Layout;
@@ -22,6 +22,8 @@ pub struct Figure {
     pub(super) layout: Layout,
     /// The format that `show` gives it.
     pub(super) format: Option<String>,
+    /// The drawings of its set, which all have a legend if one of them needs it; each with the size that `show` gives it.
+    pub(super) set: Arc<[(Drawing, Layout)]>,
 }
 
 /// The settings and the latencies that the figures of a sweep show.
@@ -89,7 +91,7 @@ impl Layout {
 impl Figure {
     /// Wraps a drawing that does not belong to a sweep.
     pub(super) fn from_drawing(drawing: Drawing) -> Figure {
-        Figure { drawing, settings: Arc::default(), layout: Layout::default(), format: None }
+        Figure { drawing, settings: Arc::default(), layout: Layout::default(), format: None, set: Arc::default() }
     }
 
     /// The figure's name, such as `trade-off`.
@@ -116,19 +118,19 @@ impl Figure {
 
     /// The figure as an SVG file.
     pub fn svg(&self, layout: &Layout) -> Result<String, Error> {
-        Ok(String::from_utf8_lossy(&self.drawing.svg(&self.sheet(layout)?)).into_owned())
+        Ok(String::from_utf8_lossy(&self.drawing.svg(self.sheet(layout)?)).into_owned())
     }
 
     /// The figure as a PNG file, with twice the resolution.
     #[cfg(not(target_family = "wasm"))]
     pub fn png(&self, layout: &Layout) -> Result<Vec<u8>, Error> {
-        Ok(self.drawing.png(&self.sheet(layout)?))
+        Ok(self.drawing.png(self.sheet(layout)?))
     }
 
     /// The figure as a PDF file, with its font embedded.
     #[cfg(not(target_family = "wasm"))]
     pub fn pdf(&self, layout: &Layout) -> Result<Vec<u8>, Error> {
-        Ok(self.drawing.pdf(&self.sheet(layout)?))
+        Ok(self.drawing.pdf(self.sheet(layout)?))
     }
 
     /// The figure's data as CSV, with a row for each plotted point. A table keeps its own rows.
@@ -145,7 +147,8 @@ impl Figure {
     /// A table as LaTeX, with the rules of the package booktabs. Without a title it is only a `tabular`. Fails for any other
     /// figure.
     pub fn latex(&self, layout: &Layout) -> Result<String, Error> {
-        Ok(table_files::latex(self.table()?, !layout.or(&self.layout).no_title))
+        let Layout { no_title, width, .. } = layout.or(&self.layout);
+        Ok(table_files::latex(self.table()?, !no_title, width))
     }
 
     pub(super) fn table(&self) -> Result<&Table, Error> {
@@ -159,15 +162,37 @@ impl Figure {
     }
 
     /// The page geometry of this figure. Fails if the figure needs more height than the layout allows.
-    pub(super) fn sheet(&self, layout: &Layout) -> Result<Sheet, Error> {
+    pub(super) fn sheet(&self, layout: &Layout) -> Result<Presentation, Error> {
+        let needs_legend = |(drawing, own): &(Drawing, Layout)| {
+            layout.or(own).figure_sheet().is_ok_and(|sheet| drawing.needs_legend(&sheet))
+        };
         let sheet = layout.or(&self.layout).figure_sheet().map_err(Error::input)?;
-        match sheet.height.map(|height| (height, self.drawing.height(&sheet))) {
+        let presentation = Presentation { sheet, has_legend: self.set.iter().any(needs_legend) };
+        match sheet.height.map(|height| (height, self.drawing.height(presentation))) {
             Some((height, least)) if least > height + 0.5 => {
                 Err(Error::input(format!("--height: {} needs {}mm", self.name(), (least * 25.4 / 96.0).ceil())))
             }
-            _ => Ok(sheet),
+            _ => Ok(presentation),
         }
     }
+}
+
+/// Makes figures a set with `others`, so that all name their lines in one way.
+pub(super) fn unite(figures: &mut [Figure], others: &[Figure]) {
+    let all = figures.iter().chain(others).map(|figure| (figure.drawing.clone(), figure.layout));
+    let set: Arc<[(Drawing, Layout)]> = all.collect();
+    figures.iter_mut().for_each(|figure| figure.set = Arc::clone(&set));
+}
+
+/// Lets the sets of figures know of the edits of their labels and axes.
+#[cfg(not(target_family = "wasm"))]
+pub(super) fn reunite(figures: &mut [Figure]) {
+    let Some(set) = figures.first().map(|first| Arc::clone(&first.set)) else { return };
+    let count = figures.iter().take_while(|figure| Arc::ptr_eq(&figure.set, &set) && !set.is_empty()).count();
+    let unchosen = set.iter().skip(count);
+    let unchosen =
+        unchosen.map(|(drawing, layout)| Figure { layout: *layout, ..Figure::from_drawing(drawing.clone()) });
+    unite(&mut figures[..count], &Vec::from_iter(unchosen));
 }
 
 impl Results {

@@ -179,6 +179,7 @@ pub fn plot_all<'a>(results: impl IntoIterator<Item = &'a Results>, options: &Pl
     }
     require_each_figure(choice, scope, &chosen)?;
     notes.extend(edits.apply(chosen.iter_mut().flat_map(|(_, figures)| figures))?);
+    chosen.iter_mut().for_each(|(_, figures)| super::figures::reunite(figures));
     let targets =
         figure_files::targets(&Vec::from_iter(chosen.iter().map(|(results, _)| *results)), options.out.as_deref());
     file.map_or_else(|| require_distinct_paths(&targets, &chosen), |file| require_single_figure(file, &chosen))?;

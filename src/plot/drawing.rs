@@ -1,15 +1,17 @@
 //! Every kind of figure, behind one interface.
 
+use std::borrow::Cow;
+
 use crate::canvas::{At, Blank, Canvas};
 use crate::facets::{self, Facets};
 use crate::figure::Figure;
 use crate::grids::{self, Grids};
-use crate::layout::{Frame, Layout, Sheet};
+use crate::layout::{Frame, Layout, Presentation, Sheet};
 use crate::scorecard::{self, Scorecard};
 use crate::strips::{self, Strips};
 use crate::svg::Svg;
 use crate::table::{self, Table};
-use crate::{draw, element, svg_of};
+use crate::{draw, element, line_names, svg_of};
 
 /// A figure that can be drawn.
 #[derive(Clone, PartialEq, Debug)]
@@ -105,18 +107,28 @@ impl Drawing {
         (size, Box::new(paint))
     }
 
-    fn laid_out(&self, sheet: &Sheet) -> (At, Painter<'_>) {
+    /// Whether names at the ends of its lines would not tell these apart.
+    pub fn needs_legend(&self, sheet: &Sheet) -> bool {
+        match self {
+            Drawing::Chart(figure) => line_names::need_legend(figure, sheet.width / sheet.scale()),
+            Drawing::Facets(figure) => figure.needs_legend(),
+            _ => false,
+        }
+    }
+
+    fn laid_out(&self, Presentation { sheet, has_legend }: Presentation) -> (At, Painter<'_>) {
+        let sheet = &sheet;
         match self {
             Drawing::Facets(figure) => {
-                let own = *sheet;
-                self.framed(sheet, move |frame, stretch, canvas| facets::paint(figure, frame, &own, stretch, canvas))
+                let (own, figure) = (*sheet, if has_legend { figure.with_legend() } else { Cow::Borrowed(figure) });
+                self.framed(sheet, move |frame, stretch, canvas| facets::paint(&figure, frame, &own, stretch, canvas))
             }
             Drawing::Grids(figure) => {
                 self.framed(sheet, move |frame, stretch, canvas| grids::paint(figure, frame, stretch, canvas))
             }
             Drawing::Table(table) => self.framed(sheet, move |frame, _, canvas| table::paint(table, frame, canvas)),
             Drawing::Chart(figure) => {
-                let layout = Layout::new(figure, sheet);
+                let layout = Layout::presented(figure, Presentation { sheet: *sheet, has_legend });
                 (layout.size, Box::new(move |canvas| draw::figure(figure, &layout, canvas)))
             }
             Drawing::Scorecard(card) => {
@@ -131,34 +143,37 @@ impl Drawing {
     }
 
     /// The drawing's height in pixels, which exceeds the sheet's height if the content does not fit.
-    pub fn height(&self, sheet: &Sheet) -> f64 {
-        self.laid_out(sheet).0.1 * sheet.scale()
+    pub fn height(&self, presentation: impl Into<Presentation>) -> f64 {
+        let presentation = presentation.into();
+        self.laid_out(presentation).0.1 * presentation.sheet.scale()
     }
 
     /// Paints the drawing on any canvas, and returns its size.
     pub fn paint(&self, sheet: &Sheet, canvas: &mut dyn Canvas) -> At {
-        let (size, paint) = self.laid_out(sheet);
+        let (size, paint) = self.laid_out(sheet.into());
         paint(canvas);
         size
     }
 
     /// The drawing as a PDF file.
     #[cfg(not(target_family = "wasm"))]
-    pub fn pdf(&self, sheet: &Sheet) -> Vec<u8> {
-        let (size, paint) = self.laid_out(sheet);
-        crate::pdf::file(self.caption().title, size, sheet.scale(), paint)
+    pub fn pdf(&self, presentation: impl Into<Presentation>) -> Vec<u8> {
+        let presentation = presentation.into();
+        let (size, paint) = self.laid_out(presentation);
+        crate::pdf::file(self.caption().title, size, presentation.sheet.scale(), paint)
     }
 
     /// The drawing as an SVG file.
-    pub fn svg(&self, sheet: &Sheet) -> Vec<u8> {
-        let (size, paint) = self.laid_out(sheet);
-        svg_of(self.caption().title, size, sheet, paint)
+    pub fn svg(&self, presentation: impl Into<Presentation>) -> Vec<u8> {
+        let presentation = presentation.into();
+        let (size, paint) = self.laid_out(presentation);
+        svg_of(self.caption().title, size, &presentation.sheet, paint)
     }
 
     /// The drawing as a PNG file, at twice the resolution of the SVG.
     #[cfg(not(target_family = "wasm"))]
-    pub fn png(&self, sheet: &Sheet) -> Vec<u8> {
-        let (size, mut paint) = self.laid_out(sheet);
+    pub fn png(&self, presentation: impl Into<Presentation>) -> Vec<u8> {
+        let (size, mut paint) = self.laid_out(presentation.into());
         crate::png_of(size, &mut paint)
     }
 

@@ -9,8 +9,11 @@ mod panel;
 
 pub(crate) use layout::paint;
 
+use std::borrow::Cow;
+
 use crate::figure::{Axis, Point};
-use crate::legend::Key;
+use crate::legend::{Key, Sign};
+use crate::line_names::have_ends_that_meet;
 
 #[derive(Clone, PartialEq, Debug)]
 pub struct Facets {
@@ -120,6 +123,41 @@ impl From<Point> for Dot {
 impl Facets {
     pub fn panels(&self) -> impl Iterator<Item = &Facet> {
         self.rows.iter().flat_map(|row| &row.panels)
+    }
+
+    /// A key for each name of a line.
+    fn line_keys(&self) -> Vec<Key> {
+        let mut keys = Vec::new();
+        for key in self.panels().flat_map(Facet::named_lines).map(|line| Sign::Series(line.style).means(&line.name)) {
+            keys.extend((!keys.contains(&key)).then_some(key));
+        }
+        keys
+    }
+
+    /// Whether it has a legend for its lines, or a line ends on another. On a shelf, the names have room beside their line.
+    pub(crate) fn needs_legend(&self) -> bool {
+        let is_ambiguous = |panel: &Facet| {
+            let lines =
+                panel.named_lines().map(|line| (&line.name[..], line.dots.iter().map(|dot| &dot.point).collect()));
+            have_ends_that_meet([&self.x[panel.x], &self.y], &Vec::from_iter(lines))
+        };
+        match self.naming {
+            Naming::Legend => self.line_keys().len() > 1,
+            Naming::End => self.shelves.is_empty() && self.panels().any(is_ambiguous),
+            Naming::Start | Naming::Along => false,
+        }
+    }
+
+    /// The figure with a legend in place of the names at the ends of its lines.
+    pub(crate) fn with_legend(&self) -> Cow<'_, Facets> {
+        if self.naming != Naming::End || self.line_keys().len() < 2 {
+            return Cow::Borrowed(self);
+        }
+        Cow::Owned(Facets {
+            naming: Naming::Legend,
+            legend: [self.line_keys(), self.legend.clone()].concat(),
+            ..self.clone()
+        })
     }
 
     pub fn panels_mut(&mut self) -> impl Iterator<Item = &mut Facet> {

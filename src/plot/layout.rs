@@ -3,6 +3,7 @@
 use super::axis::{Room, Ruler};
 use super::font::{fitting, width, wrapped};
 use super::labels::Rect;
+use super::line_names::{need_legend, suit_legend};
 use crate::figure::{Axis, Figure, Panel, Point, Scale, Series, SeriesStyle};
 
 /// The width of a figure for a screen. Panels grow with the figure up to this width.
@@ -63,6 +64,21 @@ impl Sheet {
     /// Whether the sheet is at least 200 mm wide, like a slide or a screen.
     pub fn is_wide(&self) -> bool {
         self.width * 25.4 / 96.0 > 199.99
+    }
+}
+
+/// How a drawing is put on a sheet.
+#[derive(Clone, Copy, Debug)]
+pub struct Presentation {
+    /// The sheet.
+    pub sheet: Sheet,
+    /// Whether lines are named in a legend even if names at their ends would do, as in the other figures of a set.
+    pub has_legend: bool,
+}
+
+impl From<&Sheet> for Presentation {
+    fn from(sheet: &Sheet) -> Presentation {
+        Presentation { sheet: *sheet, has_legend: false }
     }
 }
 
@@ -173,24 +189,6 @@ pub fn is_line(series: &Series) -> bool {
     matches!(series.mark, SeriesStyle::Line | SeriesStyle::Step | SeriesStyle::Dashed)
 }
 
-/// Whether a legend tells the lines apart better than names at their ends: a name would be cut short there, or two
-/// lines end in one point.
-fn has_lines_in_legend(figure: &Figure, full: f64) -> bool {
-    let is_named = |series: &&Series| is_line(series) && !series.name.is_empty();
-    let all = Vec::from_iter(figure.panels.iter().flat_map(|panel| &panel.series).filter(is_named));
-    let has_one_name_per_color =
-        all.iter().all(|one| all.iter().all(|other| (one.color == other.color) == (one.name == other.name)));
-    let end = |series: &Series| series.points.iter().rfind(|point| point.y.is_finite()).map(|point| (point.x, point.y));
-    let is_ambiguous = |panel: &Panel| {
-        let lines = || panel.series.iter().filter(is_named);
-        lines().any(|one| {
-            let is_cut = shortened_line_name(&one.name, full) != one.name;
-            lines().any(|other| one.name != other.name && (is_cut || end(one) == end(other)))
-        })
-    };
-    has_one_name_per_color && figure.panels.iter().any(is_ambiguous)
-}
-
 /// The width of the symbol of a series in the legend, and its name there.
 pub fn legend_entry(series: &Series, full: f64) -> (f64, String) {
     match is_line(series) {
@@ -235,22 +233,28 @@ fn y_axis_with_default_limit(panel: &Panel) -> Axis {
 impl Layout {
     /// Lays out a figure, scaling its panels to the sheet's height as far as they stay legible.
     pub fn new(figure: &Figure, sheet: &Sheet) -> Layout {
-        let free = Layout::stretched(figure, sheet, 1.0);
+        Layout::presented(figure, sheet.into())
+    }
+
+    /// As [`Layout::new`], perhaps with a legend that only another figure needs.
+    pub fn presented(figure: &Figure, Presentation { sheet, has_legend }: Presentation) -> Layout {
+        let has_legend = has_legend && suit_legend(figure) || need_legend(figure, sheet.width / sheet.scale());
+        let (sheet, names_ends) = (&sheet, !has_legend);
+        let free = Layout::stretched(figure, sheet, names_ends, 1.0);
         let Some(height) = sheet.height.map(|height| height / sheet.scale()) else { return free };
         let heights = || free.panels.iter().map(|place| place.area.height);
         let panels: f64 = heights().sum();
         let least = PANEL_HEIGHT_MIN / heights().fold(f64::INFINITY, f64::min);
         let stretch = (panels + height - free.size.1) / panels;
-        let layout = Layout::stretched(figure, sheet, stretch.max(least));
+        let layout = Layout::stretched(figure, sheet, names_ends, stretch.max(least));
         if stretch < least { layout } else { Layout { size: (free.size.0, height), ..layout } }
     }
 
-    fn stretched(figure: &Figure, sheet: &Sheet, stretch: f64) -> Layout {
+    fn stretched(figure: &Figure, sheet: &Sheet, names_ends: bool, stretch: f64) -> Layout {
         let frame = Frame::new(&figure.title, &figure.about, &figure.notes, sheet);
         let Frame { width: full, margin, top: y, .. } = frame;
         let height = |panel: &Panel| height(figure, panel, full) * stretch;
         let left = margin + left_width(figure, full, &height);
-        let names_ends = !has_lines_in_legend(figure, full);
         let right = full - margin - if names_ends { right_width(figure, full) } else { 12.0 };
         let (legend, y) = legend(figure, names_ends, (left, y), &frame);
         let x_values = values(figure.panels.iter().flat_map(points), |point| (point.x, point.x_interval));

@@ -19,6 +19,7 @@ pub mod grids;
 mod labels;
 mod layout;
 pub mod legend;
+mod line_names;
 #[cfg(not(target_family = "wasm"))]
 mod pdf;
 #[cfg(not(target_family = "wasm"))]
@@ -42,7 +43,7 @@ pub use canvas::{Align, At, Canvas, Color, Dashes};
 pub use draw::{BLACK, GRAY, GRID, PAPER, WHOLE};
 pub use drawing::{Caption, Drawing};
 pub use font::{fitting, has_glyph, width, wrapped};
-pub use layout::Sheet;
+pub use layout::{Presentation, Sheet};
 pub use layout::{SMALL, TITLE};
 pub use reference::ReferenceArea;
 pub use style::{STYLE_WORDS, Style};

@@ -5,7 +5,7 @@ use std::ops::Range;
 use super::{Cell, Grid, Grids, Section};
 use crate::axis::estimate;
 use crate::canvas::{Align, At, Canvas, Color};
-use crate::draw::{BLACK, GRAY, WHOLE, rectangle, target};
+use crate::draw::{BLACK, GRAY, PAPER, WHOLE, rectangle, target};
 use crate::figure::Form;
 use crate::font::{fitting, widest, width, wrapped};
 use crate::labels::Rect;
@@ -105,15 +105,33 @@ fn stacked(text: &str) -> Vec<&str> {
 /// The colours of a cell and of its text. Shades darken steadily, so they keep their order in grey.
 fn shade(value: Option<f64>, figure: &Grids) -> (Color, Color) {
     const RAMP: [[f64; 3]; 3] = [[254.0, 232.0, 205.0], [246.0, 150.0, 72.0], [135.0, 42.0, 4.0]];
+    if value.is_some_and(f64::is_infinite) {
+        return (PAPER, BLACK);
+    }
     let Some(value) = value.filter(|value| *value > 0.0) else {
         return (Color::solid("tint", (245, 245, 245)), GRAY);
     };
     let span = figure.darkest - figure.lightest;
-    // A percentile that failures reach is higher than all others.
     let along = if value > figure.lightest { (2.0 * (value - figure.lightest) / span).min(2.0) } else { 0.0 };
     let (from, share) = if along < 1.0 { (0, along) } else { (1, along - 1.0) };
     let rgb = [0, 1, 2].map(|part| (RAMP[from][part] + share * (RAMP[from + 1][part] - RAMP[from][part])) as u8);
     (Color::solid("", rgb.into()), Color::solid("", if along > 1.45 { (255, 255, 255) } else { (0, 0, 0) }))
+}
+
+/// Marks a cell whose value is beyond every shade, and leaves room for a text of width `clear`.
+fn hatch(Rect { x, y, width, height }: Rect, clear: f64, canvas: &mut dyn Canvas) {
+    let (left, top, wide, high) = (x + 1.0, y + 1.0, width - 2.0, height - 2.0);
+    for diagonal in (1..(wide + high) as u32).step_by(6).map(f64::from) {
+        let (across, down) = (diagonal.min(wide), diagonal.min(high));
+        canvas.line(
+            &[(left + across, top + diagonal - across), (left + diagonal - down, top + down)],
+            GRAY,
+            0.9,
+            WHOLE,
+        );
+    }
+    let text = Rect::around((x + width / 2.0, y + height / 2.0), clear + 4.0, SMALL + 2.0);
+    rectangle((text.x, text.y), (text.x + text.width, text.y + text.height), PAPER, canvas);
 }
 
 impl Block<'_> {
@@ -208,6 +226,9 @@ impl Block<'_> {
         });
         rectangle((area.x + 0.5, area.y + 0.5), (right - 0.5, bottom - 0.5), fill, canvas);
         let (x, y) = (area.x + area.width / 2.0, area.y + area.height / 2.0 + 4.3);
+        if cell.value.is_some_and(f64::is_infinite) {
+            hatch(area, width(&cell.text, SMALL), canvas);
+        }
         let shift = if cell.detail.is_empty() { 0.0 } else { TIGHT_LINE / 2.0 };
         canvas.text(&cell.text, (x, y - shift), Align::Middle, SMALL, color);
         if !cell.detail.is_empty() {

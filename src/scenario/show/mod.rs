@@ -11,6 +11,7 @@ use super::metrics::query;
 use super::quantity::same_label;
 use super::source::Source;
 use super::spec::Spec;
+use super::spec::show::{Show, ShowFigure};
 use super::sweep::{axis_called, axis_paths, points_of, written_name};
 use super::text;
 use super::{Loaded, Setting};
@@ -83,7 +84,13 @@ impl Shown {
             wrong.extend(added.err().map(|error| (format!("show.metrics.{number}"), error)));
         }
         shown.replaces_columns = !shown.columns.is_empty();
-        for (number, figure) in base.show.iter().flat_map(|show| &show.figures).enumerate() {
+        let problem_of_defaults = base.show.as_ref().and_then(|show| check_defaults(show).err());
+        let show = base.show.iter().filter(|_| problem_of_defaults.is_none());
+        for (number, (show, figure)) in
+            show.flat_map(|show| show.figures.iter().map(move |one| (show, one))).enumerate()
+        {
+            let is_table = FigureOptions::from_spec(figure, number).kind().is_ok_and(|kind| kind == Kind::Table);
+            let figure = &show.completed(figure, is_table);
             let files = figure.reference.iter().flat_map(|all| all.as_slice());
             let added =
                 files.map(|one| reference(&one.file, source)).collect::<Result<_, _>>().and_then(|references| {
@@ -93,6 +100,7 @@ impl Shown {
                 });
             wrong.extend(added.err().map(|(field, error)| (format!("show.figures.{number}.{field}"), error)));
         }
+        wrong.extend(problem_of_defaults.map(|(field, error)| (format!("show.{field}"), error)));
         for rule in base.show.iter().flat_map(|show| &show.style).flat_map(|all| all.as_slice()) {
             match StyleChange::parse(rule) {
                 Ok(_) => shown.styles.push(rule.clone()),
@@ -199,6 +207,17 @@ fn reference(file: &str, source: &dyn Source) -> Result<(String, String), Option
         curves::read(file, &text).map(|_| (file.into(), text::with_lf(&text).to_string()))
     };
     read().map_err(|error: InputError| ("reference", error.in_file(file)))
+}
+
+/// Checks the fields that `show` has for all its figures.
+fn check_defaults(show: &Show) -> Result<(), OptionError> {
+    let blank: ShowFigure = super::decode::defaults();
+    let completed = show.completed(&blank, false);
+    if show.figures.is_empty() && completed != blank {
+        let error = InputError::new("has no figure for this size or format");
+        return Err(("figures", error.hint("list a built-in one as `{\"figure\": \"trade-off\"}`")));
+    }
+    check_options(&FigureOptions { y: vec![String::new()], ..FigureOptions::from_spec(&completed, 0) })
 }
 
 /// Checks the options of a figure that can be validated without a scenario.

@@ -15,6 +15,18 @@ object! {
         figures: Vec<ShowFigure> = [],
         /// `LABEL=STYLE` for each label that has its own colour, mark or dashes in all figures, like `"hedged=green,square"`.
         style: Option<OneOrMany<String>>,
+        /// The `width` of each of the `figures` that gives none.
+        width: Option<String>,
+        /// The `height` of each that gives none, except tables.
+        height: Option<String>,
+        /// The `font_size` of each that gives none.
+        font_size: Option<String>,
+        /// Whether those that do not say leave title and notes to a caption.
+        no_title: Option<bool>,
+        /// Whether those that do not say keep their text as text.
+        text: Option<bool>,
+        /// The `format` of each that gives none, except tables.
+        format: Option<String>,
     }
 }
 
@@ -65,5 +77,22 @@ object! {
         text: Option<bool>,
         /// `svg`, `png`, `both`, `pdf` or `csv`, and for a table also `markdown` or `latex`.
         format: Option<String>,
+    }
+}
+
+impl Show {
+    /// A figure with what it leaves open taken from here. A table has formats of its own, and the height of its rows.
+    pub(crate) fn completed(&self, figure: &ShowFigure, is_table: bool) -> ShowFigure {
+        let own = figure.clone();
+        let of_drawing = |default: &Option<String>| default.clone().filter(|_| !is_table);
+        ShowFigure {
+            width: own.width.or(self.width.clone()),
+            height: own.height.or(of_drawing(&self.height)),
+            font_size: own.font_size.or(self.font_size.clone()),
+            no_title: own.no_title.or(self.no_title),
+            text: own.text.or(self.text),
+            format: own.format.or(of_drawing(&self.format)),
+            ..own
+        }
     }
 }

@@ -4,7 +4,7 @@ use super::common::{
     Estimate, LINES_MAX, axis, distinct, failing_settings_note, listed, metric_axis, metric_label, not_drawn_note,
     series, tail_latency, window_words,
 };
-use super::metric::scale_of;
+use super::metric::{scale_of, scale_of_steps};
 use super::settings::{Setting, Settings};
 use super::units::NumericAxis;
 use crate::campaign::advice::answer::Bound;
@@ -116,7 +116,7 @@ pub fn curve(settings: &Settings) -> Option<Figure> {
         AxisUnit::PerSecond => format!("Offered load: {}", lines.load.label()),
         _ => format!("Load: {}", lines.load.label()),
     };
-    let scale = scale_of(settings.list.iter().filter_map(|setting| lines.load.position(setting)));
+    let scale = scale_of_steps(settings.list.iter().filter_map(|setting| lines.load.position(setting)));
     Some(Figure {
         name: "throughput-latency".into(),
         title,

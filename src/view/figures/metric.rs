@@ -59,6 +59,20 @@ pub fn scale_of(values: impl Iterator<Item = f64> + Clone) -> Scale {
     if least > 0.0 && most / least >= 10.0 { Scale::Log } else { Scale::Linear }
 }
 
+/// The scale for the values of a sweep's axis: logarithmic only if that also makes their widest gap narrower.
+pub fn scale_of_steps(values: impl Iterator<Item = f64> + Clone) -> Scale {
+    let mut sorted = Vec::from_iter(values.clone());
+    crate::kernel::sort::by(&mut sorted, f64::total_cmp);
+    let widest_gap = |place: fn(f64) -> f64| {
+        let gaps = sorted.windows(2).map(|pair| place(pair[1]) - place(pair[0]));
+        gaps.clone().fold(0.0, f64::max) / gaps.sum::<f64>()
+    };
+    match scale_of(values) {
+        Scale::Log if widest_gap(crate::kernel::math::ln) < widest_gap(|value| value) => Scale::Log,
+        _ => Scale::Linear,
+    }
+}
+
 /// A figure of one metric, with a row for each setting.
 pub fn by_setting(settings: &Settings, column: &str) -> Option<Figure> {
     rows(settings, column, |_, _| true)
@@ -86,7 +100,7 @@ fn rows(settings: &Settings, column: &str, is_explained: fn(&Setting, &Cell) -> 
         name: file_name(column),
         title: format!("{} by {}", number.axis().label, settings.axis_title()),
         about: settings.subtitle_with_keys(&settings.description(all.iter().map(|(_, own)| own))),
-        x: Axis { scale: scale_of(points.iter().map(|point| point.x)), ..number.axis() },
+        x: Axis { scale: scale_of_steps(points.iter().map(|point| point.x)), ..number.axis() },
         panels: vec![Panel { title: String::new(), y, series: vec![series("", 0, SeriesStyle::Dots, points)] }],
         shades: Vec::new(),
         notes,

@@ -17,6 +17,7 @@ mod curves;
 mod finish;
 mod labels;
 mod levels;
+mod papers;
 mod ratios;
 mod references;
 mod styles;

@@ -90,11 +90,14 @@ pub(super) fn heatmap(figure: &CustomFigure, subjects: &[Subject], values: &Valu
     let cells = || grids.iter().flat_map(|grid| &grid.cells).flatten().flatten();
     let known = || cells().filter_map(|cell| cell.value).filter(|value| value.is_finite());
     let key = if cells().any(|cell| !cell.detail.is_empty()) { "; below each value is its interval" } else { "" };
+    let has_unbounded = cells().any(|cell| cell.value.is_some_and(f64::is_infinite));
+    let hatched =
+        if has_unbounded { " Hatched cells have no finite value: failures reach it, or it has not ended." } else { "" };
     Ok(Grids {
         darkest: known().fold(0.0, f64::max),
         lightest: known().reduce(f64::min).unwrap_or(0.0),
         has_shares: unit == Unit::Fraction,
-        legend: vec![Sign::None.means(format!("Darker is higher{key}."))],
+        legend: vec![Sign::None.means(format!("Darker is higher{key}.{hatched}"))],
         notes: Vec::from_iter(not_drawn.map(|note| note + " --where chooses them.")),
         sections: vec![Section { title, aside: String::new(), grids }],
         ..Grids::default()

@@ -10,7 +10,7 @@ use crate::scenario::show::custom::{Abscissa, CustomFigure, Plotted};
 use crate::scenario::show::options::Kind;
 use crate::view::cell::NO_DATA;
 use crate::view::figures::common::{Estimate, axis, distinct};
-use crate::view::figures::metric::scale_of;
+use crate::view::figures::metric::{scale_of, scale_of_steps};
 use crate::view::figures::units::NumericAxis;
 
 /// A number that is named as a column has the digits of that column.
@@ -53,7 +53,8 @@ pub(super) fn content<'a>(
         Abscissa::Time | Abscissa::Values { .. } => unreachable!("series and distributions have no marks"),
     };
     if x.scale == Scale::Linear {
-        x.scale = scale_of(places.iter().flatten().map(|(x, _)| *x).filter(|x| x.is_finite()));
+        let values = places.iter().flatten().map(|(x, _)| *x).filter(|x| x.is_finite());
+        x.scale = if matches!(figure.x, Abscissa::Number(_)) { scale_of(values) } else { scale_of_steps(values) };
     }
     let mut traces = Vec::new();
     for (y, number) in figure.y.iter().enumerate() {

@@ -1,0 +1,177 @@
+//! A table as LaTeX. One that is too long or too wide for a page becomes several, which need no further package.
+
+use std::ops::Range;
+
+use super::caption;
+use crate::plot;
+use crate::plot::grids::Cell;
+use crate::plot::table::{Row, Table};
+use crate::scenario::text::printable;
+
+/// With more columns of numbers, LaTeX has the intervals below the values, so that the table fits a page.
+const SIDE_BY_SIDE_MAX: usize = 3;
+/// A heading in LaTeX is wrapped after about this many characters.
+const HEADING: usize = 14;
+/// The page of the class `article`: its width, the lines of a table that leave room for its heading, and the characters
+/// in a line of a caption.
+const TEXT_WIDTH_PT: f64 = 345.0;
+const PAGE_LINES: usize = 38;
+const CAPTION_LINE: usize = 70;
+const COLUMN_GAP_PT: f64 = 12.0;
+/// A table that is so much wider than the text is still legible when it has shrunk.
+const SHRINKING_MAX: f64 = 1.5;
+const FLOATS_MAX: usize = 16;
+
+/// `tabular`s with the rules of the package booktabs, each of which fits a page; with a caption, each within a `table`
+/// that shrinks it to the width of the text. `width` is that of the text in pixels, if it is known.
+pub(crate) fn latex(table: &Table, has_caption: bool, width: Option<f64>) -> String {
+    let caption = escaped(&Vec::from_iter(caption(table)).join(" ")).replace(" \\%", "\\,\\%");
+    let room = width.map_or(TEXT_WIDTH_PT, |pixels| pixels * 0.75) * if has_caption { SHRINKING_MAX } else { 1.0 };
+    let lines =
+        PAGE_LINES.saturating_sub(if has_caption { caption.len() / CAPTION_LINE } else { 0 }).max(PAGE_LINES / 4);
+    let is_stacked = table.columns.len() > SIDE_BY_SIDE_MAX || width_pt(table, 0..table.columns.len(), false) > room;
+    let has_details = table.rows.iter().flat_map(|row| &row.cells).any(|cell| !cell.detail.is_empty());
+    let rows_max = if is_stacked && has_details { lines * 4 / 7 } else { lines };
+    let rows_each = table.rows.len().div_ceil(table.rows.len().div_ceil(rows_max).max(1)).max(1);
+    let blocks = blocks_of_columns(table, room, is_stacked);
+    let parts = blocks.iter().flat_map(|columns| {
+        table.rows.chunks(rows_each).map(move |rows| tabular(table, rows, columns.clone(), is_stacked))
+    });
+    if !has_caption {
+        // A blank after the table would shift it off the centre.
+        return format!(
+            "% Needs \\usepackage{{booktabs}}\n{}%\n",
+            Vec::from_iter(parts).join("\\par\\medskip\\noindent\n")
+        );
+    }
+    let float = |(number, part): (usize, String)| {
+        // LaTeX holds only so many floats back.
+        let flush = if number > 0 && number % FLOATS_MAX == 0 { "\\clearpage\n" } else { "" };
+        let caption = match number {
+            0 => format!("\\caption{{{caption}}}"),
+            _ => format!("\\addtocounter{{table}}{{-1}}\\caption{{{} (continued).}}", escaped(&table.title)),
+        };
+        let fitted = format!("\\resizebox{{\\ifdim\\width>\\linewidth\\linewidth\\else\\width\\fi}}{{!}}{{%\n{part}}}");
+        format!("{flush}\\begin{{table}}\n\\centering\n{caption}\\smallskip\n{fitted}\n\\end{{table}}\n")
+    };
+    format!("% Needs \\usepackage{{booktabs,graphicx}}\n{}", String::from_iter(parts.enumerate().map(float)))
+}
+
+/// Splits the columns into as few blocks as fit `room`, each beside the labels of the rows.
+fn blocks_of_columns(table: &Table, room: f64, is_stacked: bool) -> Vec<Range<usize>> {
+    let mut blocks: Vec<Range<usize>> = Vec::new();
+    for column in 0..table.columns.len() {
+        match blocks.last_mut().filter(|block| width_pt(table, block.start..column + 1, is_stacked) <= room) {
+            Some(block) => block.end += 1,
+            None => blocks.push(column..column + 1),
+        }
+    }
+    blocks
+}
+
+/// About how wide the labels and these columns are in a text of 10 pt.
+fn width_pt(table: &Table, columns: Range<usize>, is_stacked: bool) -> f64 {
+    // Our font is wider than LaTeX's, whose intervals have 7 pt.
+    let (normal, small) = (|text: &str| plot::width(text, 8.8), |text: &str| plot::width(text, 6.6));
+    let widest = |heading: &str, of_row: &dyn Fn(&Row) -> f64| {
+        let lines = heading_lines(heading);
+        COLUMN_GAP_PT + lines.iter().map(|line| normal(line)).chain(table.rows.iter().map(of_row)).fold(0.0, f64::max)
+    };
+    let of_cell = |cell: &Cell| match is_stacked {
+        true => normal(&cell.text).max(small(&cell.detail)),
+        false => normal(&cell.text) + small(&format!("  ({})", cell.detail)),
+    };
+    let keys = table.keys.iter().enumerate().map(|(at, key)| widest(key, &|row| normal(&row.labels[at])));
+    keys.chain(columns.map(|at| widest(&table.columns[at].heading, &|row| of_cell(&row.cells[at])))).sum()
+}
+
+/// `is_stacked` puts the intervals below the values.
+fn tabular(table: &Table, rows: &[Row], columns: Range<usize>, is_stacked: bool) -> String {
+    let line = |cells: Vec<String>| format!("{} \\\\\n", cells.join(" & ").trim());
+    let small = |cell: &Cell, [open, close]: [&str; 2]| match &cell.detail[..] {
+        "" => String::new(),
+        detail => format!("{{\\scriptsize {open}{}{close}}}", escaped(detail)),
+    };
+    let mut text =
+        format!("\\begin{{tabular}}{{{}{}}}\n\\toprule\n", "l".repeat(table.keys.len()), "r".repeat(columns.len()));
+    let keys = table.keys.iter().map(|key| heading(key, 'l'));
+    let headings = table.columns[columns.clone()].iter().map(|column| heading(&column.heading, 'r'));
+    text += &(line(keys.chain(headings).collect()) + "\\midrule\n");
+    for Row { labels, cells, .. } in rows {
+        let cells = &cells[columns.clone()];
+        let (labels, values) =
+            (labels.iter().map(|label| escaped(label)), cells.iter().map(|cell| escaped(&cell.text)));
+        if !is_stacked {
+            let both =
+                values.zip(cells).map(|(value, cell)| format!("{value} {}", small(cell, ["(", ")"])).trim().into());
+            text += &line(labels.chain(both).collect());
+        } else if cells.iter().all(|cell| cell.detail.is_empty()) {
+            text += &line(labels.chain(values).collect());
+        } else {
+            text += &line(labels.clone().chain(values).collect()).replace("\\\\\n", "\\\\[-0.7ex]\n");
+            text +=
+                &line(labels.map(|_| String::new()).chain(cells.iter().map(|cell| small(cell, ["", ""]))).collect());
+        }
+    }
+    text + "\\bottomrule\n\\end{tabular}"
+}
+
+/// A heading is wrapped at blanks, and the path of a field at its dots.
+fn heading_lines(text: &str) -> Vec<String> {
+    let is_path = !text.contains(' ');
+    let mut lines: Vec<String> = Vec::new();
+    for word in text.split_inclusive(if is_path { '.' } else { ' ' }) {
+        match lines.last_mut().filter(|line| line.chars().count() + word.trim().chars().count() <= HEADING) {
+            Some(line) => *line += word,
+            None => lines.push(word.into()),
+        }
+    }
+    lines.iter().map(|line| line.trim().into()).collect()
+}
+
+fn heading(text: &str, alignment: char) -> String {
+    match Vec::from_iter(heading_lines(text).iter().map(|line| escaped(line))) {
+        lines if lines.len() < 2 => lines.concat(),
+        lines => format!("\\begin{{tabular}}[b]{{@{{}}{alignment}@{{}}}}{}\\end{{tabular}}", lines.join("\\\\")),
+    }
+}
+
+/// Characters that pdfLaTeX has only in formulas, with the names of their commands.
+const SYMBOLS: [(&str, &str); 2] = [
+    (
+        "αβγδεζηθικλμνξπρστυφχψω",
+        "alpha beta gamma delta varepsilon zeta eta theta iota kappa lambda mu nu xi pi rho sigma tau upsilon varphi chi psi omega",
+    ),
+    (
+        "ΓΔΘΛΞΠΣΦΨΩ≥≤×∞≈→±µ",
+        "Gamma Delta Theta Lambda Xi Pi Sigma Phi Psi Omega geq leq times infty approx rightarrow pm mu",
+    ),
+];
+
+/// Escapes a text for any engine and font encoding of LaTeX.
+fn escaped(text: &str) -> String {
+    let symbol = |own: char| {
+        let name =
+            |(all, names): &(&str, &'static str)| all.chars().zip(names.split(' ')).find(|(known, _)| *known == own);
+        Some(format!("$\\{}$", SYMBOLS.iter().find_map(name)?.1))
+    };
+    let escape = |own: char| match own {
+        '%' | '&' | '_' | '#' | '$' | '{' | '}' => format!("\\{own}"),
+        '\\' => "\\textbackslash{}".into(),
+        '~' => "\\textasciitilde{}".into(),
+        '^' => "\\textasciicircum{}".into(),
+        '<' => "\\textless{}".into(),
+        '>' => "\\textgreater{}".into(),
+        '|' => "\\textbar{}".into(),
+        '"' => "\\texttt{\\char34}".into(),
+        '`' => "\\textasciigrave{}".into(),
+        // At the start of a row, these would be arguments of the line break before it.
+        '[' | ']' | '*' => format!("{{{own}}}"),
+        _ => symbol(own).unwrap_or(own.into()),
+    };
+    // Two hyphens would become one dash.
+    String::from_iter(printable(text).chars().map(escape))
+        .replace("--", "-{}-")
+        .replace("--", "-{}-")
+        .replace('–', "--")
+}

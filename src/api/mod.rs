@@ -4,6 +4,7 @@
 mod check;
 mod check_causes;
 mod check_plan;
+mod check_runs;
 mod choose;
 mod compare;
 #[cfg(feature = "cli")]

@@ -22,6 +22,16 @@ const cluster = new Cluster($("cluster"), (request) => recorder.ask(request));
 let workbench;
 /** The cluster's scenario, as the editor last got it or gave it back. */
 let handedOver;
+let hasUsedCluster = false;
+/** The text that the page's address carries, if the editor has it. */
+let linked;
+
+/** A reload opens the address again, so that must not keep a text that the editor has left behind. */
+function dropOutdatedLink(text) {
+  if (linked === undefined || text === linked) return;
+  linked = undefined;
+  history.replaceState(history.state, "", location.href.split("#")[0]);
+}
 
 function showTab(wanted) {
   for (const tab of ["cluster", "workbench"]) {
@@ -29,12 +39,21 @@ function showTab(wanted) {
     $(`to-${tab}`).setAttribute("aria-selected", tab === wanted);
   }
   tell("");
-  if (wanted === "workbench") workbench ??= new Workbench(module, () => cluster.current());
+  // It outlasts a reload, and no more.
+  history.replaceState({ tab: wanted }, "");
+  if (wanted === "workbench") workbench ??= new Workbench(module, () => cluster.current(), dropOutdatedLink);
+  workbench?.markAge();
 }
 
 $("to-workbench").onclick = async () => {
+  const isFirst = !workbench;
   showTab("workbench");
   const current = await cluster.current();
+  // Steps on the live cluster are more recent than a stored text.
+  if (isFirst && workbench.resumed && !hasUsedCluster) {
+    workbench.resume();
+    return;
+  }
   // An example that somebody has opened stays.
   if (!workbench.hasCluster || current.text === handedOver) return;
   // So does what somebody has written. The menu leads to the cluster's scenario.
@@ -58,7 +77,8 @@ $("to-cluster").onclick = async () => {
 
 async function putIntoAddress() {
   const shared = $("cluster").hidden ? workbench.current() : clusterLink(await cluster.current());
-  history.replaceState(null, "", await toLink({ ...shared, program: DATA.program }));
+  history.replaceState(history.state, "", await toLink({ ...shared, program: DATA.program }));
+  linked = workbench?.text ?? "";
   return shared;
 }
 
@@ -77,16 +97,22 @@ $("share").onclick = async () => {
   const sharing = putIntoAddress();
   const copied = await copy(sharing.then(() => location.href)).then(() => true, () => false);
   const shared = await sharing;
-  const contents = shared.digest ? "the scenario, the seed and the digest" : "the scenario, which has not run yet";
+  const ran = shared.isCheck ? "the scenario and its check" : "the scenario, the seed and the digest";
+  const contents = shared.digest ? ran : "the scenario, which has not run yet";
   const lacks = $("cluster").hidden && hasOpenedFiles() ? " The files that you opened with it are not in the link." : "";
   tell((copied ? `Link copied. It contains ${contents}.` : `The address of this page now contains ${contents}.`) + lacks);
 };
 $("download").onclick = async () => {
   if (!$("cluster").hidden) return download(await cluster.current());
-  download({ ...workbench.current(), ofExample: workbench.source.ofExample });
-  tell(hasOpenedFiles() ? "Put it where its paths lead to the files that you opened with it." : "");
+  const current = workbench.current();
+  download({ ...current, ofExample: workbench.source.ofExample });
+  const check = current.isCheck && `This verdict is that of "dynamo-sim check ${workbench.request.name} --seeds ${current.seeds[1]}". To get one failing run, play it first.`;
+  tell([check, hasOpenedFiles() && "Put it where its paths lead to the files that you opened with it."].filter(Boolean).join(" "));
 };
-$("cluster").addEventListener("click", () => tell(""));
+$("cluster").addEventListener("click", () => {
+  hasUsedCluster = true;
+  tell("");
+});
 $("workbench").addEventListener("click", () => tell(""));
 
 const challengeOf = (hash) => CHALLENGES.find(({ name }) => hash === `#challenge=${name}`);
@@ -97,8 +123,14 @@ async function openLink(hash) {
   const live = shared?.tab === "cluster" && recognized(shared.text, CHALLENGES);
   if (shared && !live) {
     showTab("workbench");
-    return workbench.openLink(shared);
+    linked = undefined;
+    const opening = workbench.openLink(shared);
+    if (workbench.own.length > 0) tell("This is the scenario of the link. Your own texts are in the menu of scenarios.");
+    await opening;
+    linked = workbench.isEdited ? "" : workbench.text;
+    return dropOutdatedLink(workbench.text);
   }
+  hasUsedCluster ||= Boolean(live);
   showTab("cluster");
   if (live) {
     await cluster.load(live);
@@ -112,4 +144,5 @@ async function openLink(hash) {
 addEventListener("hashchange", () => openLink(location.hash));
 const firstChallenge = challengeOf(location.hash);
 cluster.begin(firstChallenge ?? FREE_PLAY);
-if (!firstChallenge) await openLink(location.hash);
+if (!location.hash && history.state?.tab === "workbench") $("to-workbench").click();
+else if (!firstChallenge) await openLink(location.hash);

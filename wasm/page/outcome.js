@@ -1,6 +1,5 @@
 // What the editor's tab says of the program's answer to a run or a check, and what can be played or saved of it.
 
-const TABLES = [["csv", "CSV"], ["md", "Markdown"], ["tex", "LaTeX"]];
 /** Of more failing runs, the others get no button. */
 const FAILING_MAX = 10;
 
@@ -19,20 +18,28 @@ export function ofRun({ summary: json, seeds, digest, seconds, page }) {
   const settings = (summary.settings ?? []).map(({ values }) => Object.entries(values).map((pair) => pair.join("=")).join(" "));
   const failing = (summary.violating_runs ?? []).map(({ seed, setting }) => (
     settings.length > 1 ? { seed, setting, label: `${settings[setting]}, seed ${seed}` } : { seed, label: `seed ${seed}` }));
-  const figures = [...page.matchAll(/<figure [^>]*data-figure="([\w-]+)"/g)].map(([, figure]) => figure);
+  const drawn = [...new DOMParser().parseFromString(page.replaceAll(/<(svg|script|style)\b.*?<\/\1>|<link [^>]*>|<meta [^>]*>/gs, ""), "text/html").querySelectorAll("figure[data-figure]")];
+  const figures = drawn.map((figure) => ({ figure: figure.dataset.figure, title: figure.querySelector("h3").textContent }));
+  const labelOf = ({ figure, title }) => (figures.filter((other) => other.title === title).length > 1 ? `${title} (${figure})` : title);
   const files = [
-    { label: "report (HTML)", file: "report.html", text: page },
-    ...(summary.columns?.length > 0 && summary.settings ? TABLES : []).map(([ending, format]) => ({ label: `table (${format})`, file: `table.${ending}`, ending })),
-    ...figures.flatMap((figure) => ["svg", "csv"].map((ending) => ({ label: `${figure} (${ending.toUpperCase()})`, file: `${figure}.${ending}`, figure, ending }))),
+    { label: "Report", file: "report", text: page, formats: ["HTML"] },
+    ...(summary.columns?.length > 0 && summary.settings ? [{ label: "Table", file: "table", formats: ["CSV", "Markdown", "LaTeX"] }] : []),
+    ...figures.map((one) => ({ label: labelOf(one), file: one.figure, figure: one.figure, formats: ["SVG", "PNG", "CSV"] })),
   ];
   return { seeds, digest, settings, failing, files, parts: [statusWords(summary), seedWords(seeds), `digest ${digest}`, `${seconds} s`] };
 }
 
-export function ofCheck({ status, failing, markdown, seconds }, seeds) {
+export function ofCheck({ status, failing, markdown, seconds, digest, drawsFaults }, seeds) {
   return {
-    seeds, settings: [], chaos: true,
+    seeds, digest, settings: [], isCheck: true,
     failing: failing.slice(0, FAILING_MAX).map((seed) => ({ seed, label: `seed ${seed}` })),
-    files: [{ label: "report (Markdown)", file: "check.md", text: markdown }],
-    parts: [status, `check of ${seedWords(seeds)}`, `${failing.length} failing`, `${seconds} s`],
+    files: [{ label: "Report", file: "check", text: markdown, formats: ["Markdown"] }],
+    parts: [status, `check of ${seedWords(seeds)} ${checkWords(drawsFaults)}`, `${failing.length} failing`, `${seconds} s`],
   };
 }
+
+/** A scenario with faults of its own gets no random ones. */
+export const checkWords = (drawsFaults) => (drawsFaults ? "with random faults" : "as written");
+
+/** The colour of a verdict. */
+export const kindOf = ([status]) => ({ passed: "good", violated: "bad" })[status] ?? "open";

@@ -41,10 +41,21 @@ async function downloaded(page, button) {
   return download.suggestedFilename();
 }
 
-async function saved(page, label) {
+async function saved(page, label, format) {
   await page.selectOption("#saved", { label });
-  return read(await downloaded(page, "#save"));
+  await page.selectOption("#format", { label: format });
+  return readFileSync(join(folder, await downloaded(page, "#save")), format === "PNG" ? null : "utf8");
 }
+
+/** Whether all of an element lies within the window. */
+const isInView = (page, selector) => page.locator(selector).evaluate((element) => {
+  const { top, bottom, height } = element.getBoundingClientRect();
+  return height > 0 && top >= 0 && bottom <= innerHeight + 1;
+});
+
+/** Without faults it passes. Random ones make a read stale in some seeds. */
+const CART = `{ "version": 2, "duration": "4s", "settle": "30s", "cluster": { "nodes": 5 },
+  "clients": [ { "name": "app", "count": 3, "rate": "20/s", "keys": 3, "mix": { "get": 0.5, "update": 0.5 } } ], "expect": [ "regular" ] }`;
 
 /** Seeds 1 and 2 pass, and 3 is the first that violates. */
 const SLOPPY = `{ "version": 2, "duration": "10s", "settle": "30s", "cluster": { "nodes": 5, "replication": { "r": 2, "w": 2 } },
@@ -52,6 +63,108 @@ const SLOPPY = `{ "version": 2, "duration": "10s", "settle": "30s", "cluster": {
   "chaos": {}, "expect": [ "read_your_writes" ] }`;
 
 const tests = {
+  async "the download and the link of every result give its verdict and its violation in the program"() {
+    const { page, state, close } = await open();
+    const playFailing = (at) => () => page.locator("#failing button").nth(at).click();
+    const press = (button) => () => page.click(button);
+    for (const [scenario, act, shows, command] of [
+      [SLOPPY, press("#run"), /^passed · seed 1 /, ["run"]],
+      [undefined, press("#again"), /^passed · seed 2 /, ["run"]],
+      [undefined, press("#many"), /^violated · seeds 1 to 20 /, ["run"]],
+      [undefined, playFailing(1), /^violated · seed \d+ · digest/, ["run"]],
+      [CART, press("#properties"), /^violated · check of/, ["check", "--seeds", "100"]],
+      [undefined, playFailing(0), /^violated · seed \d+ with the faults of Check · digest/, ["run"]],
+    ]) {
+      if (scenario) await write(page, scenario);
+      await act();
+      const said = await state(shows);
+      const name = await downloaded(page, "#download");
+      const { status, stdout } = program(command[0], name, ...command.slice(1), ...(command[0] === "run" ? ["--force", "-o", "handed"] : []));
+      assert.equal(status, said.startsWith("passed") ? 0 : 1, stdout);
+      if (status) assert.match(stdout, /read_your_writes|regular/);
+      if (/seed \d/.test(said)) assert.equal(QUICKSTART.exec(stdout)[1], QUICKSTART.exec(said)[1]);
+      await page.click("#share");
+      await page.locator("#told", { hasText: /contains/ }).waitFor();
+      const link = new URL(page.url()).hash;
+      assert.equal((await fromLink(link)).text, read(name));
+      const other = await open(link);
+      assert.match(await other.state(/the same as in the link/), new RegExp(`^${said.split(" ")[0]} `));
+      await other.close();
+    }
+    const played = JSON.parse(read(await downloaded(page, "#download")));
+    assert.ok(played.script.length > 0 && !played.chaos, "the faults are steps");
+    await page.click("#to-results");
+    assert.equal(read(await downloaded(page, "#download")), CART);
+    await close();
+  },
+
+  async "texts and files survive a reload, a link and a second window"() {
+    const { page, state, close } = await open();
+    const withFile = SLOPPY.replace('{ "exponential": { "mean": "5ms" } }', '{ "samples": { "file": "kept.csv" } }');
+    await write(page, withFile);
+    await page.setInputFiles("#files", { name: "kept.csv", mimeType: "text/csv", buffer: Buffer.from("1ms\n2ms\n") });
+    await page.locator("#example :checked", { hasText: "1: scenario" }).waitFor({ state: "attached" });
+    await page.click("#share");
+    await page.locator("#told", { hasText: /contains/ }).waitFor();
+    await write(page, withFile.replace("10s", "7s"));
+    await page.waitForURL((address) => !address.hash);
+    await page.reload();
+    await state(/seed 1 · digest/);
+    assert.match(await text(page), /"7s"/);
+    const second = await page.context().newPage();
+    await second.goto(page.url() + await toLink({ name: "theirs", text: CART }));
+    await second.locator("#told", { hasText: "in the menu" }).waitFor();
+    await write(second, CART.replace("4s", "3s"));
+    await write(page, withFile.replace("10s", "6s"));
+    await page.reload();
+    await state(/seed 1 · digest/);
+    assert.match(await text(page), /"6s"/);
+    assert.equal(await page.locator("#own option").count(), 2);
+    page.once("dialog", (dialog) => dialog.accept());
+    await page.click("#forget");
+    await page.reload();
+    await state(/seed 1 · digest/);
+    assert.equal(await page.locator("#own option").count(), 1);
+    await close();
+  },
+
+  async "a browser that keeps nothing says so, and the editor works"() {
+    const { page, state, close } = await open();
+    await page.evaluate(() => { Storage.prototype.setItem = () => { throw new DOMException("full", "QuotaExceededError"); }; });
+    await write(page, SLOPPY);
+    await page.locator("#unkept", { hasText: "Download" }).waitFor();
+    await page.addInitScript(() => Object.defineProperty(window, "localStorage", { get() { throw new DOMException("no", "SecurityError"); } }));
+    page.once("dialog", (dialog) => dialog.accept());
+    await page.reload();
+    await state(QUICKSTART);
+    await close();
+  },
+
+  async "on a telephone the verdict and an error are in view, and old results look old"() {
+    const { page, state, picture, close } = await open("", { viewport: { width: 375, height: 667 } });
+    await page.click("#new");
+    await state(/^passed · seed 1/);
+    assert.match(await text(page), /"version": 2/);
+    assert.equal(await page.locator(".cm-line").count(), 6);
+    await picture("new-375");
+    await write(page, CART.replace("nodes", "nodez"));
+    await page.locator("#errors", { hasText: "did you mean" }).waitFor();
+    assert.ok(await isInView(page, "#errors") && await isInView(page, "#verdict"));
+    assert.match(await page.textContent("#verdict"), /earlier text/);
+    assert.ok(await page.locator("#shown").evaluate((shown) => getComputedStyle(shown).opacity < 0.6));
+    await page.screenshot({ path: `${process.argv[3]}/error-375.png` });
+    await write(page, CART);
+    await page.locator("#properties", { hasText: "random faults" }).click();
+    await state(/checking/);
+    assert.ok(await isInView(page, "#verdict"));
+    await state(/^violated · check of seeds 1 to 100 with random faults/);
+    assert.ok(await isInView(page, "#verdict"));
+    await page.screenshot({ path: `${process.argv[3]}/check-375.png` });
+    await write(page, CART.replace('"expect"', '"script": [ { "at": "1s", "crash": "n1" } ], "expect"'));
+    await page.locator("#properties", { hasText: "as written" }).waitFor();
+    await close();
+  },
+
   async "a download has the seed of the page, and a failing seed is played at a click"() {
     const { page, state, picture, close } = await open();
     await write(page, SLOPPY);
@@ -79,13 +192,13 @@ const tests = {
     const { page, state, picture, close } = await open();
     await write(page, SLOPPY.replace('"chaos": {}, ', "").replace('"10s"', '"4s"').replace("50/s", "20/s"));
     await page.click("#properties");
-    await state(/^violated · check of seeds 1 to 100 · [1-9]/);
+    await state(/^violated · check of seeds 1 to 100 with random faults · [1-9]/);
     await picture("check");
     await downloaded(page, "#download");
     const check = program("check", "scenario.json", "--seeds", "100");
     assert.equal(check.status, 1);
     assert.equal(await page.textContent("#results pre"), `$ dynamo-sim check scenario.json --seeds 100\n${check.stdout}`);
-    assert.match(await saved(page, "report (Markdown)"), /^### ❌/);
+    assert.match(await saved(page, "Report", "Markdown"), /^### ❌/);
     await page.locator("#failing button").first().click();
     await page.frameLocator("#playback iframe").locator("button:enabled", { hasText: "stale read" }).waitFor();
     await close();
@@ -108,12 +221,18 @@ const tests = {
     await state(/^no expectations, so nothing was tested · seeds 1 to 2 /);
     await picture("opened");
     program("run", "grid.json", "-o", "grid");
-    for (const [label, file, ...options] of [["trade-off (SVG)", "own.svg", "--figure", "trade-off"], ["table (LaTeX)", "own.tex"], ["table (CSV)", "own.csv", "--kind", "table"]]) {
+    const title = await page.frameLocator("#results iframe").locator("#figure-trade-off h3").textContent();
+    for (const [label, format, file, ...options] of [[title, "SVG", "own.svg", "--figure", "trade-off"], ["Table", "LaTeX", "own.tex"], ["Table", "CSV", "own.csv", "--kind", "table"]]) {
       program("plot", "grid", "-o", file, ...options);
-      assert.equal(await saved(page, label), read(file), label);
+      assert.equal(await saved(page, label, format), read(file), label);
     }
+    program("plot", "grid", "-o", "own.png", "--figure", "trade-off");
+    const png = await saved(page, title, "PNG");
+    // The signature, the width and the height.
+    assert.deepEqual(png.subarray(0, 24), readFileSync(join(folder, "own.png")).subarray(0, 24));
+    writeFileSync(join(process.argv[3], "saved.png"), png);
     program("report", "grid", "-o", "own.html");
-    assert.ok(await saved(page, "report (HTML)") === read("own.html"), "the report");
+    assert.ok(await saved(page, "Report", "HTML") === read("own.html"), "the report");
     await page.click("#to-playback");
     await page.locator("#setting :checked", { hasText: "the first 6 of 9" }).waitFor({ state: "attached" });
     await page.selectOption("#setting", { label: "r=3 w=2" });

@@ -7,7 +7,9 @@ import { editor } from "./editor.js";
 import { Hand } from "./hand.js";
 import { comparedWithLink } from "./link.js";
 import { opened } from "./opening.js";
-import { ofCheck, ofRun } from "./outcome.js";
+import { checkWords, kindOf, ofCheck, ofRun } from "./outcome.js";
+import { offer, pngOf } from "./saving.js";
+import { forget, rememberLast, store, storedTexts } from "./texts.js";
 
 const $ = (id) => document.getElementById(id);
 const FIRST = ["quickstart", "quorum-choice", "clock-divergence", "cart-split-brain"];
@@ -17,6 +19,16 @@ const CHECKED = ["1", "100"];
 const CLUSTER = "cluster:";
 /** The values in that menu for the user's own texts begin with this. */
 const OWN = "own:";
+const SKELETON = `{ "version": 2, "duration": "10s",
+  "cluster": { "nodes": 5, "replication": { "n": 3, "r": 2, "w": 2 } },
+  "clients": [ { "name": "app", "rate": "200/s", "keys": 100 } ],
+  "script": [ { "at": "3s", "for": "3s", "crash": "n1" } ],
+  "expect": [ "lost.writes = 0", "get.latency.p50 < 10ms" ]
+}`;
+const UNKEPT = {
+  text: "This browser does not keep your text: its storage is full or forbidden. Download it before you leave the page.",
+  files: "This browser keeps your text, but has no room for its files. Open them again next time.",
+};
 /** In a frame without an address, a link to a section would load the outer page. */
 const SECTION_LINKS = `<script>addEventListener("click", (event) => {
   const href = event.target.closest("a[href^='#']")?.getAttribute("href");
@@ -24,11 +36,6 @@ const SECTION_LINKS = `<script>addEventListener("click", (event) => {
   event.preventDefault();
   location.hash = href;
 });</script>`;
-
-function say(text, kind = "") {
-  refill($("state"), text).className = kind;
-  announce(text);
-}
 
 function frame(tab, html) {
   refill($(tab), el("iframe", { title: tab, sandbox: "allow-scripts allow-downloads", srcdoc: html + SECTION_LINKS }));
@@ -41,14 +48,15 @@ function fillMenu() {
   };
   const first = FIRST.map((name) => DATA.examples.find((example) => example.name === name));
   refill($("example"), el("option", { value: CLUSTER }, "the live cluster, with your steps"),
-    el("optgroup", { label: "Yours, until you close the page", id: "own", hidden: true }),
+    el("option", { value: "", hidden: true }, "a new scenario"),
+    el("optgroup", { label: "Yours, kept in this browser", id: "own", hidden: true }),
     el("optgroup", { label: "Start here" }, first.map(option)),
     el("optgroup", { label: "All examples" }, DATA.examples.filter((example) => !first.includes(example)).map(option)));
 }
 
 export class Workbench {
-  /** `currentCluster` gives the name and the text of the live cluster's scenario. */
-  constructor(module, currentCluster) {
+  /** `currentCluster` gives the name and the text of the live cluster's scenario, and `onChange` hears of every new text. */
+  constructor(module, currentCluster, onChange) {
     // One worker runs the scenario, and the other checks what is typed meanwhile.
     Object.assign(this, { module, runner: new Hand(module, DATA.worker), checker: new Hand(module, DATA.worker), requestCount: 0 });
     // `source` is what was last put into the editor, and `own` has the user's texts that gave way to another.
@@ -57,12 +65,25 @@ export class Workbench {
       this.editor.text = text;
       return this.run();
     };
-    this.editor = editor($("editor"), DATA.schema, (text) => this.check(text), (text) => showControls($("controls"), text, change));
+    this.editor = editor($("editor"), DATA.schema, (text) => this.check(text), (text) => {
+      showControls($("controls"), text, change);
+      // Whoever sets the text also sets its source, and does so next.
+      queueMicrotask(() => {
+        this.onText();
+        onChange(text);
+      });
+    });
     fillMenu();
+    const { all, last } = storedTexts();
+    all.forEach((source) => this.list(source));
+    /** The user's text that the editor had when the page was left. */
+    this.resumed = last;
     $("example").onchange = async ({ target: { value } }) => {
       if (value === CLUSTER) return this.openCluster(await currentCluster());
       return value.startsWith(OWN) ? this.open(this.own[value.slice(OWN.length)]) : this.openExample(value);
     };
+    $("new").onclick = () => this.openNew();
+    $("forget").onclick = () => this.forget();
     $("run").onclick = () => this.run();
     $("again").onclick = () => this.runWithSeeds(([first]) => Array(2).fill(String(BigInt.asUintN(64, BigInt(first) + 1n))));
     $("many").onclick = () => this.runWithSeeds(() => ["1", String(MANY)]);
@@ -70,11 +91,12 @@ export class Workbench {
     $("stop").onclick = () => this.runner.stop();
     $("open").onclick = () => $("files").click();
     $("files").onchange = () => this.openFiles();
-    $("save").onclick = () => this.save(this.shown.files[$("saved").selectedIndex]);
+    $("save").onclick = () => this.save(this.chosenFile());
     $("setting").onchange = ({ target: { selectedIndex } }) => this.play({ ...this.shown.played, setting: selectedIndex > 0 ? selectedIndex - 1 : undefined });
     $("to-results").onclick = () => this.show("results");
     $("to-playback").onclick = () => this.show("playback");
     $("program").textContent = DATA.program;
+    addEventListener("beforeunload", (event) => this.isUnkept && event.preventDefault());
     // Before the editor gets the key, which would insert a line.
     addEventListener("keydown", (event) => {
       if (event.key !== "Enter" || !(event.ctrlKey || event.metaKey) || $("workbench").hidden) return;
@@ -109,27 +131,93 @@ export class Workbench {
     return $("example").value === CLUSTER;
   }
 
-  /** What is in the editor now. It has a digest only if it is what ran last. */
+  /** Whether the results on the page are of another text, or of other files. */
+  get isOutdated() {
+    const { request } = this.shown ?? {};
+    return Boolean(request) && (request.text !== this.text || request.files !== this.source.files);
+  }
+
+  /** The single run that the tab Playback shows, if the results are of more. */
+  get playedRun() {
+    return $("playback").hidden || this.isOutdated ? undefined : this.shown?.playedRun;
+  }
+
+  /** What Share and Download hand on: what the page shows, or else the text as it is now, without a digest. */
   current() {
-    const { name, text, shown } = this;
-    return shown?.request.text === text && shown.digest ? { name, text, seeds: shown.seeds, digest: shown.digest } : { name, text };
+    const { name, text, shown, playedRun } = this;
+    if (playedRun) return { name: playedRun.name, text: playedRun.text, seeds: playedRun.seeds, digest: playedRun.digest, tab: "playback" };
+    return shown && !this.isOutdated ? { name, text, seeds: shown.seeds, digest: shown.digest, isCheck: shown.isCheck } : { name, text };
+  }
+
+  /** Says what is going on, or what has gone wrong. */
+  say(text, kind = "") {
+    this.isVerdictShown = false;
+    refill($("state"), text);
+    $("verdict").className = kind;
+    this.markAge();
+    announce(text);
+  }
+
+  sayVerdict() {
+    const { parts: [status, ...details], kind } = this.playedRun ?? this.shown;
+    this.isVerdictShown = true;
+    announce(refill($("state"), el("strong", {}, status), ["", ...details].join(" · ")).textContent);
+    $("verdict").className = kind;
+    this.markAge();
+  }
+
+  markAge() {
+    const isOld = this.isOutdated;
+    $("shown").classList.toggle("old", isOld);
+    $("verdict").classList.toggle("old", isOld && this.isVerdictShown);
+    $("outdated").hidden = !(isOld && this.isVerdictShown);
+    $("download").textContent = this.playedRun && !$("workbench").hidden ? `Download seed ${this.playedRun.seeds[0]}` : "Download";
+  }
+
+  /** Stores the text if it is the user's, and marks the results of another. */
+  onText() {
+    const { source, text } = this;
+    const isOwn = source.isOwn || this.isEdited;
+    if (!isOwn) forget(source);
+    // An editor that has been emptied is about to get another text.
+    const unkept = isOwn && text.trim() !== "" ? store(source, this.name, text) : undefined;
+    rememberLast(source);
+    this.isUnkept ||= unkept === "text";
+    Object.assign($("unkept"), { textContent: UNKEPT[unkept] ?? "", hidden: !unkept });
+    $("forget").hidden = !isOwn;
+    this.markAge();
+  }
+
+  /** Adds a text of the user to the menu. */
+  list(source) {
+    $("own").append(el("option", { value: OWN + this.own.length }, `${this.own.length + 1}: ${source.name}`));
+    $("own").hidden = false;
+    this.own.push(source);
   }
 
   /** Puts the text into the menu, where no other replaces it, and returns its value there. */
   keep() {
     if (!this.own.includes(this.source)) {
       this.source = { ...this.source, name: this.name, isOwn: true };
-      $("own").append(el("option", { value: OWN + this.own.length }, `${this.own.length + 1}: ${this.source.name}`));
-      $("own").hidden = false;
-      this.own.push(this.source);
+      this.list(this.source);
     }
     this.source.text = this.text;
     return OWN + this.own.indexOf(this.source);
   }
 
+  async forget() {
+    if (!confirm(`Delete "${this.name}" and its files from this browser?`)) return;
+    forget(this.source);
+    $("own").querySelector(`[value="${OWN}${this.own.indexOf(this.source)}"]`)?.remove();
+    $("own").hidden = !$("own").firstChild;
+    this.source = { name: "scenario", text: this.text, files: {} };
+    await this.openNew();
+  }
+
   /** The live cluster has taken over the text. */
   release() {
     this.source = { ...this.source, text: this.text };
+    this.onText();
   }
 
   put(source) {
@@ -143,6 +231,17 @@ export class Workbench {
   open(source, link) {
     this.put(source);
     return this.run(link);
+  }
+
+  openNew() {
+    $("example").value = "";
+    return this.open({ name: "scenario", text: SKELETON });
+  }
+
+  /** Opens the text that the user has left the page with. */
+  resume() {
+    $("example").value = OWN + this.own.indexOf(this.resumed);
+    return this.open(this.resumed);
   }
 
   openCluster({ name, text }) {
@@ -159,11 +258,12 @@ export class Workbench {
     const { files } = DATA.examples.find(({ name }) => name === shared.name) ?? { files: {} };
     this.put({ name: shared.name, text: shared.text, files, ofExample: files });
     $("example").value = shared.name;
-    await (shared.seeds ? this.runWithSeeds(() => shared.seeds.map(String), shared) : this.run(shared));
+    if (shared.isCheck) return this.checkProperties(shared);
+    return (shared.seeds ? this.runWithSeeds(() => shared.seeds.map(String), shared) : this.run(shared));
   }
 
   async openFiles() {
-    const found = await opened([...$("files").files], this.text).catch((error) => say(error.message, "bad"));
+    const found = await opened([...$("files").files], this.text).catch((error) => this.say(error.message, "bad"));
     // Or choosing the same file again would do nothing.
     $("files").value = "";
     if (!found) return;
@@ -172,6 +272,7 @@ export class Workbench {
       this.put({ ...found.scenario, files: { ...this.source.files, ...found.files }, isOwn: true });
       $("example").value = this.keep();
     } else this.source.files = { ...this.source.files, ...found.files };
+    this.onText();
     await this.check(this.text);
     await this.run();
   }
@@ -185,6 +286,7 @@ export class Workbench {
     const errors = answer.errors ?? (answer.panic ? [{ message: answer.panic }] : []);
     $("errors").textContent = errors[0]?.text ?? errors.map((error) => error.message).join("\n");
     $("errors").hidden = !errors.length;
+    if (!errors.length) $("properties").textContent = `Check ${checkWords(answer.drawsFaults)}`;
     refill($("notices"), (answer.notices ?? []).map((notice) => el("li", {}, notice)));
     return errors;
   }
@@ -196,15 +298,15 @@ export class Workbench {
     // Before its first work the module is being compiled.
     let begin = performance.now();
     this.module.then(() => { begin = performance.now(); });
-    say(`${activity} …`);
-    const answer = await this.runner.ask(request, (share) => say(`${activity}: ${Math.floor(share * 100)} %`));
+    this.say(`${activity} …`);
+    const answer = await this.runner.ask(request, (share) => this.say(`${activity}: ${Math.floor(share * 100)} %`));
     if (number !== this.requestCount) return undefined;
     $("stop").disabled = true;
-    if (!answer) say("stopped");
+    if (!answer) this.say("stopped");
     else if (answer.panic !== undefined) {
       const seed = request.do === "play" ? `seed ${request.seeds[0]}` : "the seeds";
-      say(`The program has a bug and stopped, with ${seed} of this scenario. Please report the scenario and the seed. The error: ${answer.panic}`, "bad");
-    } else if (answer.errors) say(answer.errors[0].text ?? answer.errors[0].message, "bad");
+      this.say(`The program has a bug and stopped, with ${seed} of this scenario. Please report the scenario and the seed. The error: ${answer.panic}`, "bad");
+    } else if (answer.errors) this.say(answer.errors[0].text ?? answer.errors[0].message, "bad");
     else return { ...answer, seconds: plain((performance.now() - begin) / 1000) };
     return undefined;
   }
@@ -217,31 +319,52 @@ export class Workbench {
     }
     const { shown } = this;
     $("which").hidden = wanted !== "playback" || !shown?.hasChoice;
+    if (shown && this.isVerdictShown) this.sayVerdict();
     if (wanted !== "playback" || !shown || shown.isRecorded) return;
-    const { played, settings, chaos } = shown;
-    const request = { do: "play", ...shown.request, seeds: [played.seed, played.seed], setting: played.setting, chaos };
-    const answer = await this.ask(request, `${shown.verdict} · recording seed ${played.seed}`);
+    const { played, settings } = shown;
+    const activity = `${shown.parts.join(" · ")} · recording seed ${played.seed}`;
+    const isPart = shown.isCheck || shown.seeds[0] !== shown.seeds[1];
+    const playedRun = isPart ? await this.runAlone(played.seed, activity) : undefined;
+    if (isPart && !playedRun) return;
+    const request = { do: "play", ...(playedRun?.request ?? shown.request), seeds: [played.seed, played.seed], setting: played.setting };
+    const answer = await this.ask(request, activity);
     if (!answer) return;
-    Object.assign(shown, { isRecorded: true, hasChoice: answer.settings < settings.length });
+    Object.assign(shown, { playedRun, isRecorded: true, hasChoice: answer.settings < settings.length });
     const together = played.setting === undefined ? `the first ${answer.settings} of ${settings.length}; more do not fit on a page` : "the first ones, side by side";
     refill($("setting"), [together, ...settings].map((label, at) => el("option", { selected: at === (played.setting ?? -1) + 1 }, label)));
     $("which").hidden = !shown.hasChoice || $("playback").hidden;
     frame("playback", answer.page);
-    say(shown.verdict, shown.kind);
+    this.sayVerdict();
+  }
+
+  /** Makes one seed of the results a scenario of its own, and runs it. So what is played is what can be handed on. */
+  async runAlone(seed, activity) {
+    const { request: whole, isCheck, seeds: all } = this.shown;
+    const seeds = [seed, seed];
+    const text = isCheck ? (await this.ask({ do: "write_out", ...whole, seeds }, activity))?.text : withSeeds(whole.text, seeds, all);
+    if (text === undefined) return undefined;
+    const name = `${whole.name.replace(/\.jsonc?$/, "")}-seed-${seed}`;
+    const request = { ...whole, name: fileName(name, text), text };
+    const answer = await this.ask({ do: "run", ...request }, activity);
+    if (!answer) return undefined;
+    const { parts, digest } = ofRun(answer);
+    if (isCheck) parts[1] += " with the faults of Check";
+    return { name, text, request, seeds, digest, parts, kind: kindOf(parts) };
   }
 
   /** Plays a seed, in one setting if that is given. */
   play(played) {
-    Object.assign(this.shown, { played, isRecorded: false });
+    Object.assign(this.shown, { played, isRecorded: false, playedRun: undefined });
     return this.show("playback");
   }
 
   async save({ file, text, figure, ending }) {
     const { shown } = this;
-    const answer = text ? { text } : await this.ask({ do: "save", ...shown.request, figure, ending }, `${shown.verdict} · drawing`);
+    const request = { do: "save", ...shown.request, figure, ending: ending === "png" ? "svg" : ending };
+    const answer = text ? { text } : await this.ask(request, `${shown.parts.join(" · ")} · drawing`);
     if (!answer) return;
-    save(`${shown.request.name.replace(/\.jsonc?$/, "")}-${file}`, answer.text);
-    say(shown.verdict, shown.kind);
+    save(`${shown.request.name.replace(/\.jsonc?$/, "")}-${file}.${ending}`, ending === "png" ? await pngOf(answer.text) : answer.text);
+    this.sayVerdict();
   }
 
   /** Writes other seeds into the text, and runs it. `choose` gets the first and the last seed that it has now. */
@@ -258,17 +381,18 @@ export class Workbench {
   }
 
   /** Takes over the outcome of a run or a check. Its playback is that of the first failing seed. */
-  present(request, outcome, compared) {
-    const verdict = [...outcome.parts, ...(compared ? [compared.text] : [])].join(" · ");
-    const kind = compared ? (compared.isSame ? "good" : "bad") : "";
-    this.shown = { ...outcome, request, verdict, kind, played: outcome.failing[0] ?? { seed: outcome.seeds[0] } };
+  present(request, outcome, link) {
+    const compared = link.digest && comparedWithLink(link, outcome.digest, DATA.program);
+    const parts = [...outcome.parts, ...(compared ? [compared.text] : [])];
+    const kind = compared && !compared.isSame ? "bad" : kindOf(parts);
+    this.shown = { ...outcome, request, parts, kind, played: outcome.failing[0] ?? { seed: outcome.seeds[0] } };
     // The menu must not go on naming the example that a new text has replaced.
     if (this.isEdited && this.name !== this.source.name) $("example").value = this.keep();
     refill($("playback"));
     refill($("failing"), outcome.failing.length > 0 && ["Play a failing run: ", outcome.failing.map((run) => el("button", { onclick: () => this.play(run) }, run.label))]);
-    refill($("saved"), outcome.files.map(({ label }) => el("option", {}, label)));
+    this.chosenFile = offer(outcome.files, $("saved"), $("format"));
     $("saving").hidden = false;
-    say(verdict, kind);
+    this.sayVerdict();
   }
 
   /** Runs the scenario. A `link` may expect a digest, and name the tab to show. */
@@ -277,17 +401,17 @@ export class Workbench {
     const answer = await this.ask({ do: "run", ...request }, "running");
     if (!answer) return;
     frame("results", answer.page);
-    this.present(request, ofRun(answer), link.digest && comparedWithLink(link, answer.digest, DATA.program));
+    this.present(request, ofRun(answer), link);
     // A script of a few operations is best seen as it goes.
-    await this.show(answer.hasClients || link.tab === "results" ? "results" : "playback");
+    await this.show(link.tab === "playback" || (!answer.hasClients && link.tab !== "results") ? "playback" : "results");
   }
 
-  async checkProperties() {
+  async checkProperties(link = {}) {
     const { request } = this;
     const answer = await this.ask({ do: "properties", ...request, seeds: CHECKED }, "checking");
     if (!answer) return;
     refill($("results"), el("pre", {}, `$ dynamo-sim check ${request.name} --seeds ${CHECKED[1]}\n${answer.text}`));
-    this.present(request, ofCheck(answer, CHECKED));
+    this.present(request, ofCheck(answer, CHECKED), link);
     await this.show("results");
   }
 }

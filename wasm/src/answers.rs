@@ -85,13 +85,16 @@ pub fn answer(request: &[u8], progress: fn(f64)) -> String {
     let scenario = || scenario(&request).host(Arc::new(Page { report: progress, done: 0.into(), total: 1.into() }));
     let answer = match request["do"].as_str() {
         Some("begin") => Ok(begin()),
-        Some("check") => scenario().validate().map(|plan| json!({ "notices": plan.notices(), "seeds": seeds(&plan) })),
+        Some("check") => scenario().validate().map(|plan| {
+            json!({ "notices": plan.notices(), "seeds": seeds(&plan), "drawsFaults": scenario().check_draws_faults() })
+        }),
+        Some("write_out") => scenario().run_of_check().map(|text| json!({ "text": text })),
         Some("run") => with_results(&request, scenario, results),
         Some("save") => with_results(&request, scenario, |_, results| saved(results, &request)),
         Some("properties") => properties(&scenario()),
         Some("play") => {
             let (first, most) = request["setting"].as_u64().map_or((0, PLAYBACK_SETTINGS), |one| (one as usize, 1));
-            let played = scenario().chaos(request["chaos"] == true).playback_from(first, most);
+            let played = scenario().playback_from(first, most);
             played.map(|(page, settings)| json!({ "page": page, "settings": settings }))
         }
         Some("record") => record(&scenario(), Scenario::playback_data),
@@ -209,9 +212,12 @@ fn saved(results: &Results, request: &Json) -> Result<Json, Error> {
 fn properties(scenario: &Scenario) -> Result<Json, Error> {
     let check = scenario.check()?;
     let failing = Vec::from_iter(check.failing().iter().map(|run| run.seed.to_string()));
-    Ok(
-        json!({ "text": without_styles(&check.text()), "status": check.status().to_string(), "failing": failing, "markdown": check.markdown() }),
-    )
+    let text = without_styles(&check.text());
+    Ok(json!({
+        "digest": format!("{:032x}", xxh3_128(format!("{} {failing:?}", check.status()).as_bytes())), "text": text,
+        "status": check.status().to_string(), "failing": failing, "markdown": check.markdown(),
+        "drawsFaults": scenario.check_draws_faults(),
+    }))
 }
 
 /// A text for a terminal without its colours.

@@ -1,0 +1,45 @@
+//! One seed of `check` as a scenario that gives the same run without it.
+
+use super::drills::Derived;
+use super::{Error, Scenario, Status};
+use crate::campaign::shrink::faults::without_chaos;
+use crate::scenario::build::run_config;
+use crate::scenario::decode::Decode;
+use crate::scenario::layout;
+use crate::scenario::spec::Spec;
+
+impl Scenario {
+    /// Whether `check` runs this scenario with random faults.
+    #[doc(hidden)]
+    pub fn check_draws_faults(&self) -> bool {
+        let loaded = self.clone().chaos(true).seed(1).loaded();
+        loaded.is_ok_and(|(loaded, _)| loaded.settings.iter().any(|setting| setting.spec.chaos.is_some()))
+    }
+
+    /// The text of the run that `check` makes of this seed, with its faults as steps. Of several settings, it is the first
+    /// that fails, or else the first of all.
+    #[doc(hidden)]
+    pub fn run_of_check(&self) -> Result<String, Error> {
+        let selection = self.clone().chaos(true).select(usize::MAX)?;
+        let text_of = |spec: &Spec| layout::text(&spec.encode());
+        let fails = |text: &str| {
+            let source = Derived { name: self.source.name().into(), text: text.into(), of: self.source.clone() };
+            Scenario::from_source(source).max_memory(self.max_memory).run().map(|run| run.status() == Status::Violated)
+        };
+        let mut first = None;
+        for setting in &selection.campaign.loaded.settings {
+            let spec = setting.spec.single(selection.seed);
+            let drawn = text_of(&spec);
+            let has_failed = fails(&drawn)?;
+            // Steps cannot express every drawn fault exactly. If that changes the verdict, the faults stay in `chaos`.
+            let built = run_config(&spec, selection.seed, &selection.campaign.loaded.files).ok();
+            let steps = built.map(|built| text_of(&without_chaos(&spec, &built)));
+            let text = steps.filter(|steps| fails(steps).is_ok_and(|fails| fails == has_failed)).unwrap_or(drawn);
+            if has_failed {
+                return Ok(text);
+            }
+            first.get_or_insert(text);
+        }
+        Ok(first.expect("a scenario has a setting"))
+    }
+}

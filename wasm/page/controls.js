@@ -48,9 +48,9 @@ const milliseconds = (value) => {
   return number && Number(number) * { us: 1e-3, ms: 1, s: 1e3 }[unit];
 };
 
-/** A choice among a few numbers or words. */
+/** A choice among a few numbers or words. A store has other defaults than `fallback`. */
 const choice = (name, path, fallback, options, title) => ({
-  name, path, title, read: (text) => text.get(path) ?? fallback, options, write: (text, value) => text.with(path, value),
+  name, path, title, read: (text) => text.get(path) ?? (text.get(["store"]) ? undefined : fallback), options, write: (text, value) => text.with(path, value),
 });
 
 /** A delay by chance, as its mean. */

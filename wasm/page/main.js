@@ -48,12 +48,12 @@ function showTab(wanted) {
 $("to-workbench").onclick = async () => {
   const isFirst = !workbench;
   showTab("workbench");
-  const current = await cluster.current();
   // Steps on the live cluster are more recent than a stored text.
   if (isFirst && workbench.resumed && !hasUsedCluster) {
     workbench.resume();
     return;
   }
+  const current = await cluster.current();
   // An example that somebody has opened stays.
   if (!workbench.hasCluster || current.text === handedOver) return;
   // So does what somebody has written. The menu leads to the cluster's scenario.

@@ -31,10 +31,11 @@ export function ofRun({ summary: json, seeds, digest, seconds, page }) {
 
 export function ofCheck({ status, failing, markdown, seconds, digest, drawsFaults }, seeds) {
   return {
-    seeds, digest, settings: [], isCheck: true,
-    failing: failing.slice(0, FAILING_MAX).map((seed) => ({ seed, label: `seed ${seed}` })),
+    seeds, digest, settings: [], isCheck: true, drawsFaults,
+    // A seed may fail in several settings.
+    failing: [...new Set(failing)].slice(0, FAILING_MAX).map((seed) => ({ seed, label: `seed ${seed}` })),
     files: [{ label: "Report", file: "check", text: markdown, formats: ["Markdown"] }],
-    parts: [status, `check of ${seedWords(seeds)} ${checkWords(drawsFaults)}`, `${failing.length} failing`, `${seconds} s`],
+    parts: [status, `check of ${seedWords(seeds)} ${checkWords(drawsFaults)}`, `${new Set(failing).size} failing`, `${seconds} s`],
   };
 }
 

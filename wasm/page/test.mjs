@@ -340,6 +340,8 @@ const tests = {
     const setting = (name) => page.locator(".control", { hasText: name }).first().locator("select");
     await setting("R").locator(":scope:disabled").waitFor();
     assert.ok(await setting("W").isEnabled());
+    await write(page, '{ "version": 2, "store": "cassandra-4.1", "duration": "1s", "cluster": { "nodes": 3 } }');
+    assert.equal(await setting("W").locator(":checked").textContent(), "–", "the store's level is not 2");
     await close();
   },
 

@@ -339,7 +339,7 @@ export class Workbench {
 
   /** Makes one seed of the results a scenario of its own, and runs it. So what is played is what can be handed on. */
   async runAlone(seed, activity) {
-    const { request: whole, isCheck, seeds: all } = this.shown;
+    const { request: whole, isCheck, drawsFaults, seeds: all } = this.shown;
     const seeds = [seed, seed];
     const text = isCheck ? (await this.ask({ do: "write_out", ...whole, seeds }, activity))?.text : withSeeds(whole.text, seeds, all);
     if (text === undefined) return undefined;
@@ -348,7 +348,7 @@ export class Workbench {
     const answer = await this.ask({ do: "run", ...request }, activity);
     if (!answer) return undefined;
     const { parts, digest } = ofRun(answer);
-    if (isCheck) parts[1] += " with the faults of Check";
+    if (drawsFaults) parts[1] += " with the faults of Check";
     return { name, text, request, seeds, digest, parts, kind: kindOf(parts) };
   }
 

@@ -29,6 +29,7 @@ const NOT_DRAWN: &[(&str, &[&str])] = &[
         ],
     ),
     ("`check` chooses it", &["seed"]),
+    ("it fixes the outcome of chances that the seeds draw", &["script.picks"]),
     ("it needs a user's policy", &["clients.levels"]),
     (
         "it reads a file",

@@ -97,6 +97,10 @@ impl Successors<'_> {
             let may_relay = self.may_relay(operation, node);
             for choice in own {
                 all.push(vec![choice]);
+                let takes_write_along = choice == Choice::Unconfirmed(node)
+                    && has(self.seen.messages(Leg::WriteRequest), via)
+                    && !self.story.last().choices.contains(&Choice::Late(Leg::WriteRequest, via));
+                all.extend(takes_write_along.then(|| vec![choice, Choice::Late(Leg::WriteRequest, via)]));
                 all.extend(
                     (may_relay && !matches!(choice, Choice::Lost(Leg::WriteAck, _)))
                         .then(|| vec![choice, Choice::ForwardsTo(node)]),
@@ -134,7 +138,10 @@ impl Successors<'_> {
         };
         let lost = MAY_BE_LOST.iter().filter(|leg| (may_lose(node) || may_lose(via)) && matters(leg));
         let may_confirm = self.seen.coordinator == Some(node) && node != via && operation.kind != OpKind::Get;
-        let is_open = may_confirm && is_spared && !self.story.last().choices.contains(&Choice::Unconfirmed(node));
+        // It may follow late messages, since it takes along those to the contacted node that are in time.
+        let is_open = may_confirm
+            && (is_spared || !has(self.chosen(|choice| choice.fault().is_some()), node))
+            && !self.story.last().choices.contains(&Choice::Unconfirmed(node));
         let confirmation = (is_open && (may_lose(node) || may_lose(via))).then_some(Choice::Unconfirmed(node));
         lost.map(|leg| Choice::Lost(*leg, node)).chain(confirmation).collect()
     }

@@ -58,6 +58,8 @@ const OTHERS: &[Switch] = &[
     ("keys", 20, r#"[{"k1":{"value":"v"}}, {"x":{"at":"90deg"}}, {"k1":{"first":"n1"}}]"#),
     ("cluster.coordination.admission", 10, r#"[{"limit":1}, {"limit":1,"queue":3}]"#),
     ("cluster.storage.write", 10, r#"[{"exponential":{"mean":"30ms"}}]"#),
+    ("cluster.storage.stops_on_error", 4, "[true]"),
+    ("cluster.storage.keys_in_memory", 10, "[true]"),
     ("cluster.replication.stand_in_acks", 6, r#"["ignore"]"#),
     ("cluster.anti_entropy", 8, r#"[{"every":"200ms"}, {"every":"100ms","pairs":"in_turn"}]"#),
     ("cluster.hints", 30, r#"[{"flush_every":"2s","scan_every":"500ms"}, {"ttl":"as_tombstones"}]"#),
@@ -105,6 +107,8 @@ const STEPS: &str = r#"[
      {"at":"700ms","client":"ann","update":{"key":"s","add":"b","merge":"newest","n":3,"quorum":"strict"}},
      {"at":"501ms","client":"bob","update":{"key":"s","remove":"a","quorum":"sloppy","legs":{"write_request":"300ms"}}}],
     [{"at":"500ms","client":"ann","put":{"key":"k1","value":"a","via":"n4","timeout":"5ms","legs":{"forward":"300ms"}}}],
+    [{"at":"500ms","client":"ann","put":{"key":"k1","value":"a","via":"n4"},"picks":{"forwards_to":["n2"]}},
+     {"at":"700ms","client":"ann","get":{"key":"k1"},"picks":{"asks":["n1","n2"],"read_repair":false}}],
     [{"at":"500ms","client":"ann","put":{"key":"k1","value":"a","w":3}},
      {"at":"700ms","client":"bob","delete":{"key":"k1","context":"none","w":3}},
      {"at":"900ms","client":"ann","get":{"key":"k1","n":4,"r":3,"quorum":"strict"}}]]"#;

@@ -64,7 +64,8 @@ fn a_weekly_repair_keeps_deletes_unless_a_node_misses_it() {
     }
 }
 
-/// From apache/cassandra-dtest and basho/riak_test; each file is named after its original.
+/// From apache/cassandra-dtest and basho/riak_test; each file is named after its original. Where a dtest makes a replica
+/// reject requests, its port has a `disk_error` that does not stop the node.
 #[test]
 #[ignore = "slow"]
 fn ported_cassandra_dtests_and_riak_tests_pass_or_are_listed_as_modelling_gaps() {

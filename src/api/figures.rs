@@ -170,7 +170,8 @@ impl Figure {
         let presentation = Presentation { sheet, has_legend: self.set.iter().any(needs_legend) };
         match sheet.height.map(|height| (height, self.drawing.height(presentation))) {
             Some((height, least)) if least > height + 0.5 => {
-                Err(Error::input(format!("--height: {} needs {}mm", self.name(), (least * 25.4 / 96.0).ceil())))
+                let field = if layout.height.is_some() { "--height" } else { "`height` in `show`" };
+                Err(Error::input(format!("{field}: {} needs {}mm", self.name(), (least * 25.4 / 96.0).ceil())))
             }
             _ => Ok(presentation),
         }

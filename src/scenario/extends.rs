@@ -3,7 +3,7 @@
 //! The files are merged into one text before anything else reads them, so results, hashes and derived scenarios know of no
 //! base. Only errors are traced back to the file that has the value.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Arc;
 
@@ -263,15 +263,18 @@ pub(super) fn are_forms(shapes: &Shapes, one: &str, other: &str) -> bool {
     shapes.with("properties").all(|fields| fields.get(one).is_none() || fields.get(other).is_none())
 }
 
+/// Whether no field of one object is of another form than a field of the other.
+fn have_one_form(shapes: &Shapes, one: &[Entry], other: &[Entry]) -> bool {
+    // An object may have thousands of free names, such as keys, which are forms only where it takes a single one.
+    let is_choice = shapes.with("maxProperties").any(|most| most == 1);
+    let [one, other] = [one, other].map(|entries| {
+        Vec::from_iter(entries.iter().filter(|entry| is_choice || shapes.field_name(&entry.name).is_some()))
+    });
+    !other.iter().any(|own| one.iter().any(|known| are_forms(shapes, &own.name, &known.name)))
+}
+
 /// Objects merge field by field, unless they are different forms of a choice. Anything else replaces what the base has.
 fn merge((base, written): (&mut Node, &mut Written), (mut own, mut own_written): (Node, Written), shapes: &Shapes) {
-    let is = |entry: &Entry, other: &Entry| {
-        entry.name == other.name
-            || shapes.field_name(&entry.name).is_some_and(|name| name.eq_ignore_ascii_case(&other.name))
-    };
-    let has_form = |known: &[Entry], own: &[Entry]| {
-        !own.iter().any(|one| known.iter().any(|other| are_forms(shapes, &one.name, &other.name)))
-    };
     // A short form, such as a list of faults, stands for an object.
     let has_regions =
         shapes.is("RegionalCopies") && base.get("per_region").is_some() != own.get("per_region").is_some();
@@ -287,15 +290,18 @@ fn merge((base, written): (&mut Node, &mut Written), (mut own, mut own_written):
         *written = Written::new(base, &written.name.1, written.place.0);
     }
     match (&mut base.value, own.value) {
-        (Value::Map(known), Value::Map(entries)) if has_form(known, &entries) => {
+        (Value::Map(known), Value::Map(entries)) if have_one_form(shapes, known, &entries) => {
             // What the object as a whole lacks is reported in the scenario's own file.
             (written.name, written.place) = (own_written.name, own_written.place);
             // Two spellings of one field must both stay, to be reported.
-            let mut open = Vec::from_iter(0..known.len());
+            let name_of = |entry: &Entry| shapes.field_name(&entry.name).unwrap_or(&entry.name).to_string();
+            let mut open = BTreeMap::<String, Vec<usize>>::new();
+            known.iter().enumerate().rev().for_each(|(at, entry)| open.entry(name_of(entry)).or_default().push(at));
             for (entry, part) in entries.into_iter().zip(own_written.parts) {
-                match open.iter().position(|at| is(&entry, &known[*at])).map(|found| open.remove(found)) {
+                let name = name_of(&entry);
+                match open.get_mut(&name).and_then(Vec::pop) {
                     Some(at) => {
-                        let inner = shapes.field(shapes.field_name(&entry.name).unwrap_or(&entry.name));
+                        let inner = shapes.field(&name);
                         known[at].name = entry.name;
                         merge((&mut known[at].node, &mut written.parts[at]), (entry.node, part), &inner);
                     }

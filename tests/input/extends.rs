@@ -153,3 +153,17 @@ fn stored_results_read_no_base_outside_their_folder() {
     forge(&folder.join("out"), "scenario.json", r#"{ "extends": "../merged.json" }"#);
     folder.refused("replay out", 2, "the results hold no copy of this file");
 }
+
+/// If each key were compared with each, this would take minutes.
+#[test]
+fn thousands_of_named_keys_are_merged_by_their_names() {
+    let keys = |numbers: std::ops::Range<u32>, value: &str| {
+        Map::from_iter(numbers.map(|number| (format!("key{number}"), json!({ "value": value }))))
+    };
+    let base = json!({ "version": 2, "duration": "1ms", "cluster": { "nodes": 3 }, "keys": keys(0..4_000, "base") });
+    let own = json!({ "extends": "base.json", "keys": keys(2_000..6_000, "own") });
+    let folder = folder(&[("base.json", &base.to_string()), ("own.json", &own.to_string())]);
+    let merged: Json = serde_json::from_str(&folder.ok("validate own.json --expand")).unwrap();
+    let values = ["key1999", "key2000", "key5999"].map(|key| merged["keys"][key]["value"].as_str().unwrap());
+    assert_eq!((merged["keys"].as_object().unwrap().len(), values), (6_000, ["base", "own", "own"]));
+}

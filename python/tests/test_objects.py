@@ -7,10 +7,10 @@ import tempfile
 from pathlib import Path
 
 import pytest
+from released import RELEASED
 
 import dynamo_sim as ds
 
-RELEASED = Path(__file__).parents[2] / "tests/released"
 STORED = sorted(path.parent for path in RELEASED.glob("*/*/summary.json"))
 
 

@@ -7,12 +7,12 @@ from pathlib import Path
 
 import jsonschema
 import pytest
+from released import RELEASED
 
 import dynamo_sim as ds
 
-RELEASED = Path(__file__).parents[2] / "tests/released"
 SCENARIO = RELEASED / "c970450/stored.json"
-SHORT = RELEASED.parent / "data/first/short.json"
+SHORT = Path(__file__).parents[2] / "tests/data/first/short.json"
 
 
 @pytest.fixture(scope="module")
@@ -64,8 +64,8 @@ def test_the_schema_of_scenarios_takes_short_forms_and_refuses_near_misses():
 
 def test_every_scenario_file_that_the_program_accepts_fits_the_schema():
     validator, valid = jsonschema.Draft202012Validator(ds.schema()), 0
-    for folder in ["scenarios", "examples", "benches", "tests"]:
-        for file in (RELEASED.parents[1] / folder).rglob("*.json"):
+    for folder in ["scenarios", "examples", "benches", "tests", RELEASED]:
+        for file in (Path(__file__).parents[2] / folder).rglob("*.json"):
             try:
                 tree = json.loads(file.read_bytes())
             except ValueError:

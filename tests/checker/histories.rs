@@ -515,8 +515,8 @@ fn invalid_native_histories_are_refused_with_line_and_field() {
 #[test]
 fn sessions_in_history_files_of_every_version_are_numbered_from_1_as_in_traces() {
     let stored = [
-        (include_str!("../released/be0eea6/run/history.jsonl"), 1),
-        (include_str!("../released/1b82a3f/run/history.jsonl"), 1),
+        (&crate::common::read(crate::common::released("be0eea6/run/history.jsonl"))[..], 1),
+        (&crate::common::read(crate::common::released("1b82a3f/run/history.jsonl"))[..], 1),
         (include_str!("../data/samples/history-2.jsonl"), 0),
     ];
     for (text, shift) in stored {

@@ -208,7 +208,7 @@ fn a_sweep_with_too_few_seeds_gives_no_verdict_but_names_the_best_setting_so_far
 fn opening_sweeps_of_old_releases_recomputes_the_pareto_front_and_the_recommendation() {
     for release in ["be0eea6", "1b82a3f", "format-3"] {
         let place: Folder = folder(&[]);
-        copy(&root().join("tests/released").join(release), place.path());
+        copy(&crate::common::released(release), place.path());
         assert!(place.read("sweep/summary.json").contains("is dominated by"), "{release}: by three seeds");
         let stored = Results::open(place.join("sweep")).expect("it opens");
         assert!(stored.frontier().is_some_and(|frontier| !frontier.conclusive && frontier.dominated.is_empty()));

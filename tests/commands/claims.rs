@@ -125,7 +125,7 @@ fn the_figures_of_a_suite_and_of_a_second_sweep_have_names_of_their_own() {
 #[test]
 fn shards_of_a_released_example_merge_after_it_was_edited() {
     let folder = folder(&[]);
-    copy(&root().join("tests/released/2e1e0a6/example-shard"), &folder.join("shard"));
+    copy(&crate::common::released("2e1e0a6/example-shard"), &folder.join("shard"));
     folder.ok("merge clock-set-back shard -o out");
     assert_eq!(folder.read("out/scenario.json"), folder.read("shard/scenario.json"));
     assert_eq!(folder.run("merge buffer-lost shard -o other").status.code(), Some(2));

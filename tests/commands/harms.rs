@@ -213,7 +213,7 @@ fn a_guarantee_of_no_stale_reads_warns_if_writes_can_still_be_lost() {
 fn anomalies_that_an_older_build_did_not_record_are_not_regressions() {
     for name in ["unread-return", "cart", "never-lost", "others-delete", "backlog"] {
         let place = folder(&[]);
-        copy(&root().join("tests/released/1aa1273/baselines").join(name), &place.join("old"));
+        copy(&crate::common::released("1aa1273/baselines").join(name), &place.join("old"));
         let set = if name == "cart" { "--set clients.cart.data.set.merge=newest" } else { "" };
         place.run(&format!("run old/scenario.json -o new {set}"));
         place.exits("compare old new", 0, &[]);

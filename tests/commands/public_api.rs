@@ -89,7 +89,7 @@ fn a_sweep_in_memory_equals_the_saved_one_if_an_expected_metric_is_also_in_show(
 fn results_of_every_release_open_and_are_saved_as_they_are() {
     let place = folder(&[]);
     for name in ["be0eea6/run", "be0eea6/sweep", "1b82a3f/run", "1b82a3f/sweep"] {
-        let old = Results::open(format!("{}/tests/released/{name}", env!("CARGO_MANIFEST_DIR"))).unwrap();
+        let old = Results::open(crate::common::released(name)).unwrap();
         assert!(old.settings().iter().all(|setting| setting.metric("get.count").unwrap() > 0.0), "{name}");
         old.save(place.join(name)).unwrap();
         let copy = Results::open(place.join(name)).unwrap();

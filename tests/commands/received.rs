@@ -8,7 +8,7 @@ use std::path::Path;
 
 use serde_json::json;
 
-use crate::common::{Folder, copy, entries, folder, forge, printed, reseal, root, status};
+use crate::common::{Folder, copy, entries, folder, forge, printed, reseal, status};
 
 const SCENARIO: &str = r#"{ "version": 1, "duration": "50ms", "cluster": { "nodes": 3 },
   "network": { "within_region": { "samples": { "file": "d.csv" } } },
@@ -160,7 +160,7 @@ fn no_write_follows_a_symlink() {
 #[test]
 fn results_of_another_build_are_not_moved_through_a_link() {
     let machine = Machine(folder(&SECRETS));
-    copy(&root().join("tests/released/a1474f7/sweep"), &machine.results());
+    copy(&crate::common::released("a1474f7/sweep"), &machine.results());
     machine.link("../earlier", "private");
     assert!(machine.run("sweep inbox/r/scenario.json -o inbox/r").1.contains("a link is in the way"));
 }

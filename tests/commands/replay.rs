@@ -4,7 +4,7 @@ use std::fs;
 
 use dynamo_sim::{Policies, Scenario};
 
-use crate::common::{Folder, copy, folder, forge, reseal, root};
+use crate::common::{Folder, copy, folder, forge, reseal};
 
 const SCENARIO: &str = r#"// The comment must survive the name scenario.json.
 { "version": 1, "duration": "300ms", "cluster": { "nodes": 3 },
@@ -129,7 +129,7 @@ fn a_file_that_is_too_large_to_copy_is_asked_for_and_checked() {
 #[test]
 fn results_of_another_build_are_replayed_and_a_different_digest_fails() {
     let place = folder(&[]);
-    copy(&root().join("tests/released/be0eea6/run"), &place.join("old"));
+    copy(&crate::common::released("be0eea6/run"), &place.join("old"));
     place.exits("replay old", 1, &["✗ Not reproduced", "The results are from dynamo-sim 0.1.0 (build be0eea6)"]);
 }
 

@@ -6,6 +6,7 @@ mod files;
 mod invocation;
 mod process;
 mod program;
+mod released;
 mod scenarios;
 
 pub use dice::Dice;
@@ -14,4 +15,5 @@ pub use files::*;
 pub use invocation::*;
 pub use process::*;
 pub use program::*;
+pub use released::*;
 pub use scenarios::*;

@@ -51,7 +51,7 @@ fn from_base64url(text: &str) -> Vec<u8> {
 
 #[test]
 fn a_released_playground_link_carries_a_valid_scenario() {
-    let link = std::fs::read_to_string(root().join("tests/released/1b82a3f/playground-link.txt")).expect("it is there");
+    let link = std::fs::read_to_string(crate::common::released("1b82a3f/playground-link.txt")).expect("it is there");
     let packed = from_base64url(link.trim().strip_prefix("#run=").expect("it is a link"));
     let mut text = String::new();
     flate2::read::DeflateDecoder::new(&packed[..]).read_to_string(&mut text).expect("it is deflated text");

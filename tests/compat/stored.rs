@@ -12,7 +12,7 @@ use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
 
 use crate::common::{Folder, Table, copy, folder, root};
 
-/// The folders of `tests/released`.
+/// The archives of `tests/released` that have results.
 const RELEASES: [&str; 20] = [
     "be0eea6",
     "1b82a3f",
@@ -58,7 +58,7 @@ impl Folder {
     }
 
     fn add(&self, released: &str, name: &str) {
-        copy(&root().join("tests/released").join(released), &self.join(name));
+        copy(&crate::common::released(released), &self.join(name));
     }
 
     /// Changes a journal as another program would have written it, with valid checksums.
@@ -222,8 +222,7 @@ fn opening_sweep_results_in_an_older_format_recomputes_the_pareto_front_from_the
 #[test]
 fn opening_sweeps_of_every_release_derives_the_consistency_guarantees_of_each_setting() {
     for release in RELEASES {
-        let sweep =
-            dynamo_sim::Results::open(root().join("tests/released").join(release).join("sweep")).expect("it opens");
+        let sweep = dynamo_sim::Results::open(crate::common::released(release).join("sweep")).expect("it opens");
         let regular = |setting: &dynamo_sim::Setting| {
             setting.guarantees().iter().find(|one| one.property == "regular").expect("it is listed").because.clone()
         };

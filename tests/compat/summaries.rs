@@ -3,14 +3,15 @@
 use dynamo_sim::campaign::{Campaign, RunSummaries, RunSummary};
 use dynamo_sim::check::Verdict;
 
-use crate::common::{copy, folder, load_file, root};
+use crate::common::{copy, folder, load_file};
 
 /// Its clients only read, and with R = 3 they fail at once while a node is down.
-const FOLDER: &str = "tests/released/191f355/facts";
+const FOLDER: &str = "191f355/facts";
 
 #[test]
 fn summaries_that_a_program_rebuilds_field_by_field_get_the_same_verdicts() {
-    let campaign = Campaign::new(load_file(format!("{FOLDER}/shard/scenario.json"), &[]), None).unwrap();
+    let campaign =
+        Campaign::new(load_file(crate::common::released(FOLDER).join("shard/scenario.json"), &[]), None).unwrap();
     let rebuilt = campaign.jobs().into_iter().map(|(setting, seed)| {
         let kept = campaign.simulate_one(setting, seed).unwrap().kept;
         let RunSummary { setting, seed, digest, broken_step, answers, findings, failed } = kept;
@@ -27,7 +28,7 @@ fn summaries_that_a_program_rebuilds_field_by_field_get_the_same_verdicts() {
 #[test]
 fn released_shards_and_results_keep_what_was_not_tested_and_what_failed() {
     let folder = folder(&[]);
-    copy(&root().join(FOLDER), folder.path());
+    copy(&crate::common::released(FOLDER), folder.path());
     let says = ["? no_lost_acknowledged_writes", "not tested", "of gets failed"];
     folder.exits("merge shard/scenario.json shard -o out", 1, &says);
     folder.exits("report run --text", 0, &says);

@@ -2,14 +2,14 @@
 
 use dynamo_sim::{BUILD, Results};
 
-use crate::common::{copy, entries, folder, root};
+use crate::common::{copy, entries, folder};
 
 #[test]
 #[ignore = "slow"]
 fn results_of_the_same_scenario_by_another_build_are_moved_aside_whole() {
     for (release, mark) in [("be0eea6", "be0eea6"), ("1b82a3f", "1b82a3f"), ("c970450", "76d99bb3ae42")] {
         let place = folder(&[]);
-        copy(&root().join("tests/released").join(release), place.path());
+        copy(&crate::common::released(release), place.path());
         for (command, out) in [
             ("run stored.json --set sweep=null --history", "run"),
             ("run stored.json", "sweep"),

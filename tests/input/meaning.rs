@@ -4,7 +4,7 @@ use dynamo_sim::scenario::load;
 use dynamo_sim::scenario::source::Memory;
 use serde_json::{Value as Json, json};
 
-use crate::common::{copy, folder, load_text, root};
+use crate::common::{copy, folder, load_text};
 
 fn scenario(cluster: &Json, group: &Json) -> Json {
     let mut file = json!({ "version": 2, "duration": "1s", "cluster": cluster, "clients": [group],
@@ -56,7 +56,7 @@ fn the_short_form_of_an_action_keeps_its_other_fields() {
 #[test]
 fn released_results_whose_override_replaced_the_keys_replay_as_they_ran() {
     let folder = folder(&[]);
-    copy(&root().join("tests/released/a26844c/keys"), &folder.join("old"));
+    copy(&crate::common::released("a26844c/keys"), &folder.join("old"));
     for results in ["set", "axis"] {
         folder.exits(&format!("replay old/{results}"), 0, &["Reproduced"]);
     }
@@ -263,7 +263,7 @@ fn the_contacted_node_coordinates_by_default_only_where_a_write_is_local() {
 #[test]
 fn a_released_sweep_that_skipped_a_local_level_replays_as_it_ran() {
     let folder = folder(&[]);
-    copy(&root().join("tests/released/a26844c/local"), &folder.join("old"));
+    copy(&crate::common::released("a26844c/local"), &folder.join("old"));
     folder.exits("replay old", 0, &["Reproduced"]);
 }
 

@@ -375,7 +375,8 @@ const tests = {
   },
 
   async "a link of a released version opens"() {
-    const link = readFileSync(new URL("../../tests/released/1b82a3f/playground-link.txt", import.meta.url), "utf8");
+    const archive = readFileSync(new URL("../../tests/released/1b82a3f.tar.gz", import.meta.url));
+    const link = spawnSync("tar", ["-xzOf", "-", "1b82a3f/playground-link.txt"], { input: archive, encoding: "utf8" }).stdout;
     const { state, close } = await open(link.trim());
     assert.match(await state(/the link/), /^no expectations, so nothing was tested · seed 2 · digest/);
     await close();

@@ -3,7 +3,7 @@
 use dynamo_sim::{Fit, Results, Status};
 
 use super::{bound_scenario, chosen, sizes};
-use crate::common::{copy, folder, folder_with_scenario, root};
+use crate::common::{copy, folder, folder_with_scenario};
 
 #[test]
 #[ignore = "slow"]
@@ -46,7 +46,7 @@ fn a_percentile_bound_pools_latencies_of_all_runs_and_states_how_rare_a_problem_
 #[test]
 fn verdicts_of_an_older_release_are_recomputed_from_its_journal_or_withdrawn() {
     let place = folder(&[]);
-    copy(&root().join("tests/released/c970450/choose"), &place.join("choose"));
+    copy(&crate::common::released("c970450/choose"), &place.join("choose"));
     let stored = place.json("choose/summary.json")["answer"].clone();
     let answer =
         Results::open(place.join("choose")).expect("it opens").answer().expect("its journal has the latencies");

@@ -178,8 +178,8 @@ fn settings_are_matched_by_their_values() {
 
 #[test]
 fn results_of_every_release_can_be_compared_and_missing_histograms_are_reported() {
-    let stored = |path: &str| Results::open(root().join("tests/released").join(path)).unwrap();
-    let scenario = Scenario::load(root().join("tests/released/46b460d/stored.json")).unwrap();
+    let stored = |path: &str| Results::open(crate::common::released(path)).unwrap();
+    let scenario = Scenario::load(crate::common::released("46b460d/stored.json")).unwrap();
     let (sweep, run) = (scenario.sweep().unwrap(), scenario.clone().set("sweep", "null").unwrap().run().unwrap());
     let lacks =
         |changes: &Changes| changes.notes.iter().any(|note| note.starts_with("old lacks the latency histograms"));

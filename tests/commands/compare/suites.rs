@@ -2,7 +2,7 @@
 
 use serde_json::{Value as Json, json};
 
-use crate::common::{Folder, copy, folder, printed, root};
+use crate::common::{Folder, copy, folder, printed};
 
 const BASE: &str = r#"{ "version": 2, "duration": "1s", "cluster": { "nodes": 4, "replication": { "quorum": "strict" } },
   "network": { "within_region": "1ms" }, "clients": [ { "rate": "50/s" } ], "sweep": { "seeds": 5 } }"#;
@@ -59,7 +59,7 @@ fn fewer_copies_and_copies_in_fewer_regions_are_worse() {
 #[test]
 fn what_two_builds_count_differently_is_neither_better_nor_the_same() {
     let folder = folder(&[]);
-    copy(&root().join("tests/released/191f355/deletes"), &folder.join("old"));
+    copy(&crate::common::released("191f355/deletes"), &folder.join("old"));
     folder.ok("run old/scenario.json --seeds 6 -o new");
     let said = folder.exits("compare old new", 0, &["The same events, which the two builds count differently"]);
     assert!(!said.to_lowercase().contains("better") && !said.contains("the same values"), "{said}");

@@ -132,7 +132,7 @@ fn choose_picks_a_setting_that_meets_the_bounds_in_every_fault_case() {
 fn drill_results_in_older_formats_can_still_be_plotted_and_reported() {
     for format in ["format-6", "format-7"] {
         let folder = folder(&[]);
-        crate::common::copy(&root().join("tests/released").join(format).join("drills"), &folder.join("drills"));
+        crate::common::copy(&crate::common::released(format).join("drills"), &folder.join("drills"));
         folder.exits("plot drills --format svg", 0, &["drills.svg"]);
         folder.exits("report drills --text", 0, &["node-pause n3 1 s"]);
         folder.ok("report drills");

@@ -4,7 +4,7 @@ use dynamo_sim::scenario::load;
 use serde_json::{Value as Json, json};
 
 use super::exits;
-use crate::common::{Dice, Folder, copy, copy_of, folder, root};
+use crate::common::{Dice, Folder, copy, copy_of, folder};
 
 const BASE: &str = r#"{ "version": 2, "duration": "200ms", "cluster": { "nodes": 4 }, "clients": [ { "rate": "50/s" } ],
   "network": { "within_region": { "lognormal": { "median": "1ms", "sigma": 0.5 } } }, "sweep": { "axes": { "r": [1, 2] } } }"#;
@@ -108,7 +108,7 @@ fn an_axis_of_version_1_replaces_the_whole_object() {
 #[test]
 fn results_of_0_11_replay_by_its_rule() {
     let folder = folder(&[]);
-    copy(&root().join("tests/released/e9d9a48/short-forms"), folder.path());
+    copy(&crate::common::released("e9d9a48/short-forms"), folder.path());
     exits(&folder, "replay .", 0, &["Reproduced: the digests of 2 runs"]);
 }
 

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use serde_json::Value as Json;
 
-use crate::common::{copy, folder, read, read_json, root, run, status, text};
+use crate::common::{copy, folder, read, read_json, run, status, text};
 
 /// The path of every key.
 fn keys(json: &Json, path: &str) -> BTreeSet<String> {
@@ -30,7 +30,7 @@ fn names(results: &Path) -> BTreeSet<String> {
 
 #[test]
 fn nines_still_writes_every_json_key_and_csv_row_of_its_earlier_output_formats() {
-    let (released, directory) = (root().join("tests/released"), folder(&[]));
+    let (released, directory) = (crate::common::released(""), folder(&[]));
     let scenario = released.join("c970450/failing.json");
     let output = run(&["nines", scenario.to_str().unwrap(), "--out", "today"], directory.path());
     assert!(directory.path().join("today").exists(), "{}: {}", status(&output), text(&output.stderr));

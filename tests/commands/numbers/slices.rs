@@ -1,7 +1,7 @@
 //! Stored results answer by window, group and region, without a new run.
 
 use super::{CUT, follow_advice, numbers, says, with};
-use crate::common::{copy, entries, folder, root};
+use crate::common::{copy, entries, folder};
 
 #[test]
 fn run_prints_the_success_rate_of_a_partitioned_region_in_its_own_row() {
@@ -98,7 +98,7 @@ fn settings_are_ranked_by_the_number_of_a_region() {
 #[test]
 fn results_of_every_release_return_stored_metrics_and_name_the_missing_ones() {
     let releases =
-        Vec::from_iter(entries(root().join("tests/released")).into_iter().filter(|one| one.join("sweep").exists()));
+        Vec::from_iter(entries(crate::common::released("")).into_iter().filter(|one| one.join("sweep").exists()));
     assert!(releases.len() >= 14);
     for release in releases {
         let folder = folder(&[]);

@@ -158,7 +158,7 @@ fn the_table_of_a_sweep_shows_what_differs_and_what_is_asked_for() {
 #[test]
 fn results_that_predate_the_stored_tables_show_what_they_have() {
     let folder = folder(&[]);
-    copy(&root().join("tests/released/46b460d"), folder.path());
+    copy(&crate::common::released("46b460d"), folder.path());
     for (name, says) in [
         ("run", "n2 is down from 500 ms to 800 ms"),
         ("sweep", "stale reads"),

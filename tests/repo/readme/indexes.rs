@@ -12,7 +12,11 @@ fn the_index_of_a_folder_names_each_entry() {
     for folder in FOLDERS {
         let index = page(&format!("{folder}/README.md"));
         let names = entries(root().join(folder)).into_iter().map(|it| it.file_name().unwrap().display().to_string());
-        let is_named = |name: &String| [format!("`{name}`"), format!("`{name}/`")].iter().any(|it| index.contains(it));
+        let is_named = |name: &String| {
+            [format!("`{name}`"), format!("`{}/`", name.trim_end_matches(".tar.gz"))]
+                .iter()
+                .any(|it| index.contains(it))
+        };
         let missing = Vec::from_iter(
             names.filter(|name| !name.starts_with(['.', '_']) && name != "README.md" && !is_named(name)),
         );

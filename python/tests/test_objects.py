@@ -7,9 +7,9 @@ import tempfile
 from pathlib import Path
 
 import pytest
-from released import RELEASED
 
 import dynamo_sim as ds
+from released import RELEASED
 
 STORED = sorted(path.parent for path in RELEASED.glob("*/*/summary.json"))
 

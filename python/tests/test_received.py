@@ -4,13 +4,11 @@ import os
 import pickle
 import shutil
 import tempfile
-from pathlib import Path
 
 import pytest
-from released import RELEASED
 
 import dynamo_sim as ds
-
+from released import RELEASED
 
 
 @pytest.fixture

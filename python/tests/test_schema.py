@@ -7,9 +7,9 @@ from pathlib import Path
 
 import jsonschema
 import pytest
-from released import RELEASED
 
 import dynamo_sim as ds
+from released import RELEASED
 
 SCENARIO = RELEASED / "c970450/stored.json"
 SHORT = Path(__file__).parents[2] / "tests/data/first/short.json"

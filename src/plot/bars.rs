@@ -3,8 +3,8 @@
 use crate::canvas::{At, Canvas};
 use crate::draw::{BLACK, GRAY, PAPER, WHOLE, color, rectangle};
 use crate::figure::{Axis, Panel, Scale, Series, SeriesStyle};
-use crate::font::width;
-use crate::layout::{PanelLayout, SMALL};
+use crate::font::{SMALL, width};
+use crate::layout::PanelLayout;
 use crate::style::Style;
 
 /// The share of a name's room that its bars take.

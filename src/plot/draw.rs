@@ -7,12 +7,10 @@ use super::bars;
 use super::canvas::{Align, At, Canvas, Color, Dashes};
 use super::clip::Plane;
 use super::escaped;
-use super::font::width;
+use super::font::{SMALL, TEXT, TITLE, width};
 use super::labels::{LabelRequest, Rect, Segment, Side, placed};
-use super::layout::{
-    Frame, LINE, Layout, PanelLayout, SMALL, TEXT, TIGHT_LINE, TITLE, is_line, legend_entry, shortened_line_name,
-    shortened_setting_name,
-};
+use super::layout::{Frame, LINE, Layout, PanelLayout, TIGHT_LINE, legend_entry, shortened_setting_name};
+use super::line_names::{is_line, shortened_line_name};
 use crate::figure::{Axis, Figure, Form, Panel, Point, Scale, Series, SeriesStyle, stairs};
 use crate::style::Style;
 use crate::thinning::thinned;

@@ -5,6 +5,13 @@
 
 use ab_glyph::{Font, FontRef, GlyphId};
 
+/// Size of the title.
+pub const TITLE: f64 = 20.0;
+/// The font size of the subtitle and of the names of axes.
+pub const TEXT: f64 = 13.0;
+/// Size of ticks, labels and notes.
+pub const SMALL: f64 = 12.0;
+
 /// The font as a file.
 pub const BYTES: &[u8] = include_bytes!("DejaVuSans-subset.ttf");
 

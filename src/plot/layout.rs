@@ -1,28 +1,20 @@
 //! The layout of a chart, in pixels from the upper left corner.
 
 use super::axis::{Room, Ruler};
-use super::font::{fitting, width, wrapped};
+use super::font::{SMALL, TEXT, TITLE, fitting, width, wrapped};
 use super::labels::Rect;
-use super::line_names::{need_legend, suit_legend};
+use super::line_names::{is_line, need_legend, shortened_line_name, suit_legend};
 use crate::figure::{Axis, Figure, Panel, Point, Scale, Series, SeriesStyle};
 
 /// The width of a figure for a screen. Panels grow with the figure up to this width.
 const WIDTH: f64 = 960.0;
 const GROWN: f64 = 680.0;
-/// Size of the title.
-pub const TITLE: f64 = 20.0;
-/// The font size of the subtitle and of the names of axes.
-pub const TEXT: f64 = 13.0;
-/// Size of ticks, labels and notes.
-pub const SMALL: f64 = 12.0;
 /// The line height of small text.
 pub const LINE: f64 = 17.0;
 /// The distance between two lines of small text within one label.
 pub const TIGHT_LINE: f64 = 14.0;
 /// Names of settings are shortened to this part of the width.
 const NAME_WIDTH: f64 = 0.45;
-/// Names of lines are shortened to this part of the width.
-const END_WIDTH: f64 = 0.25;
 /// The greatest length of a name that is turned upright.
 const UPRIGHT_NAME: f64 = 130.0;
 const LEGEND_WIDTH: f64 = 0.72;
@@ -184,11 +176,6 @@ pub struct PanelLayout {
     pub names_ends: bool,
 }
 
-/// Whether a series is a line, which is usually named beside its end rather than above the panels.
-pub fn is_line(series: &Series) -> bool {
-    matches!(series.mark, SeriesStyle::Line | SeriesStyle::Step | SeriesStyle::Dashed)
-}
-
 /// The width of the symbol of a series in the legend, and its name there.
 pub fn legend_entry(series: &Series, full: f64) -> (f64, String) {
     match is_line(series) {
@@ -340,11 +327,6 @@ fn x_room(axis: &Axis) -> Room {
 /// Shortens the name of a setting for a figure of width `full`.
 pub fn shortened_setting_name(name: &str, full: f64) -> String {
     fitting(name, SMALL, NAME_WIDTH * full)
-}
-
-/// Shortens the name of a line for a figure of width `full`.
-pub fn shortened_line_name(name: &str, full: f64) -> String {
-    fitting(name, SMALL, END_WIDTH * full)
 }
 
 /// The width that the tick labels of the vertical axes need.

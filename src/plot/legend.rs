@@ -2,8 +2,8 @@
 
 use crate::canvas::{Align, At, Canvas, Color, Dashes};
 use crate::draw::{BLACK, GRAY, PAPER, WHOLE, rectangle};
-use crate::font::{width, wrapped};
-use crate::layout::{Frame, LINE, SMALL};
+use crate::font::{SMALL, width, wrapped};
+use crate::layout::{Frame, LINE};
 use crate::style::Style;
 
 /// An entry of a legend.

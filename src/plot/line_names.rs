@@ -1,12 +1,24 @@
 //! Whether the lines of a chart are named at their ends, or in a legend.
 
 use crate::axis::{Room, Ruler};
-use crate::figure::{Axis, Figure, Panel, Point, Series};
-use crate::layout::{is_line, shortened_line_name};
+use crate::figure::{Axis, Figure, Panel, Point, Series, SeriesStyle};
+use crate::font::{SMALL, fitting};
 
 /// Lines are too close to be told apart within this share of a panel's height, and ends within this share of its width.
 const NEAR_Y: f64 = 0.03;
 const NEAR_X: f64 = 0.05;
+/// Names of lines are shortened to this part of the width.
+const END_WIDTH: f64 = 0.25;
+
+/// Whether a series is a line, which is usually named beside its end rather than above the panels.
+pub fn is_line(series: &Series) -> bool {
+    matches!(series.mark, SeriesStyle::Line | SeriesStyle::Step | SeriesStyle::Dashed)
+}
+
+/// Shortens the name of a line for a figure of width `full`.
+pub fn shortened_line_name(name: &str, full: f64) -> String {
+    fitting(name, SMALL, END_WIDTH * full)
+}
 
 fn named_lines(panel: &Panel) -> impl Iterator<Item = &Series> + Clone {
     panel.series.iter().filter(|series| is_line(series) && !series.name.is_empty())

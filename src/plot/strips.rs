@@ -6,8 +6,8 @@ use crate::axis::{Room, Ruler};
 use crate::canvas::{Align, At, Canvas, Color};
 use crate::draw::{self, BLACK, COLORS, GRAY, GRID, WHOLE, rectangle};
 use crate::figure::{Axis, Form, Scale};
-use crate::font::{fitting, width};
-use crate::layout::{Frame, LINE, SMALL, Sheet, TEXT};
+use crate::font::{SMALL, TEXT, fitting, width};
+use crate::layout::{Frame, LINE, Sheet};
 
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct Strips {

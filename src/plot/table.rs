@@ -4,9 +4,9 @@
 
 use crate::canvas::{Align, Canvas};
 use crate::draw::{BLACK, GRAY, WHOLE};
-use crate::font::{fitting, widest, wrapped};
+use crate::font::{SMALL, fitting, widest, wrapped};
 use crate::grids::Cell;
-use crate::layout::{Frame, SMALL, TIGHT_LINE};
+use crate::layout::{Frame, TIGHT_LINE};
 
 /// The gap between two columns.
 const GAP: f64 = 14.0;

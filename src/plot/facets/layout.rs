@@ -6,9 +6,9 @@ use crate::axis::{Room, Ruler, nice_step};
 use crate::canvas::{Align, Canvas};
 use crate::draw::BLACK;
 use crate::figure::{Axis, Scale};
-use crate::font::{widest, width, wrapped};
+use crate::font::{SMALL, TEXT, widest, width, wrapped};
 use crate::labels::Rect;
-use crate::layout::{Frame, SMALL, Sheet, TEXT, TIGHT_LINE};
+use crate::layout::{Frame, Sheet, TIGHT_LINE};
 use crate::legend;
 
 /// The gap between two panels.

@@ -7,9 +7,9 @@ use crate::axis::estimate;
 use crate::canvas::{Align, At, Canvas, Color, Dashes};
 use crate::draw::{GRAY, PAPER, WHOLE, marker_size, target};
 use crate::figure::Scale;
-use crate::font::{fitting, width};
+use crate::font::{SMALL, fitting, width};
 use crate::labels::{LabelRequest, Rect, Segment, Side, placed, spread};
-use crate::layout::{SMALL, TIGHT_LINE};
+use crate::layout::TIGHT_LINE;
 use crate::legend;
 use crate::style::Style;
 

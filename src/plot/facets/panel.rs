@@ -7,9 +7,9 @@ use crate::axis::{Ruler, Tick};
 use crate::canvas::{Align, At, Canvas, Color};
 use crate::clip::Plane;
 use crate::draw::{BLACK, GRAY, GRID, PAPER, WHOLE, rectangle};
-use crate::font::{fitting, width, wrapped};
+use crate::font::{SMALL, fitting, width, wrapped};
 use crate::labels::{Rect, spread};
-use crate::layout::{SMALL, TIGHT_LINE};
+use crate::layout::TIGHT_LINE;
 
 /// The height in which guides bend towards their labels.
 pub const FAN: f64 = 8.0;

@@ -7,9 +7,9 @@ use crate::axis::estimate;
 use crate::canvas::{Align, At, Canvas, Color};
 use crate::draw::{BLACK, GRAY, PAPER, WHOLE, rectangle, target};
 use crate::figure::Form;
-use crate::font::{fitting, widest, width, wrapped};
+use crate::font::{SMALL, TEXT, fitting, widest, width, wrapped};
 use crate::labels::Rect;
-use crate::layout::{Frame, LINE, SMALL, TEXT, TIGHT_LINE};
+use crate::layout::{Frame, LINE, TIGHT_LINE};
 use crate::legend::{self, BORDER_WIDTH};
 
 /// The gap between two grids.

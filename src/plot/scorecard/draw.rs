@@ -4,8 +4,8 @@ use super::layout::{CELL_LINE, ColumnLayout, Layout, SIGN, cell_lines, row_lines
 use super::{Cell, Column, Row, Scorecard, Verdict};
 use crate::canvas::{Align, At, Canvas, Color};
 use crate::draw::{self, BLACK, COLORS, GRAY, GRID, TEXT_COLORS, WHOLE, rectangle};
-use crate::font::{fitting, width, wrapped};
-use crate::layout::{LINE, SMALL, TEXT};
+use crate::font::{SMALL, TEXT, fitting, width, wrapped};
+use crate::layout::LINE;
 
 /// Indices into the palette.
 const BLUE: usize = 0;

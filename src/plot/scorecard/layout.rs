@@ -1,8 +1,8 @@
 //! Where the rows and columns of a scorecard are, in pixels from the upper left corner.
 
 use super::{Cell, Column, Row, Scorecard, Verdict};
-use crate::font::{least_width, width, wrapped};
-use crate::layout::{Frame, LINE, SMALL, Sheet, TEXT};
+use crate::font::{SMALL, TEXT, least_width, width, wrapped};
+use crate::layout::{Frame, LINE, Sheet};
 
 /// Width of the sign of a verdict, with the gap after it.
 pub const SIGN: f64 = 13.0;

@@ -98,14 +98,19 @@ fn an_interrupted_search_reports_what_it_has_found() {
     (file["expect"], file["sweep"]) = (json!(["regular", "convergence"]), json!({ "axes": { "r": [1, 2] } }));
     let place = folder(&[("a.json", &file.to_string())]);
     let mut command = command(&place, "a.json --faults 5 --format junit");
-    let child = command.stdout(std::process::Stdio::piped()).stderr(std::process::Stdio::null()).spawn().unwrap();
-    std::thread::park_timeout(std::time::Duration::from_secs(4));
-    assert!(std::process::Command::new("kill").args(["-INT", &child.id().to_string()]).status().unwrap().success());
-    let output = child.wait_with_output().unwrap();
-    let has_all = ["regular with r=1 is violated without any fault", "convergence with r=2", "</testsuite"]
-        .map(|words| printed(&output).contains(words));
+    command.stdout(std::process::Stdio::piped()).stderr(std::process::Stdio::null());
+    let interrupted_after = |seconds| {
+        let mut process = crate::common::Process::start(&mut command);
+        std::thread::park_timeout(std::time::Duration::from_secs(seconds));
+        process.signal("INT");
+        process.output()
+    };
+    // A busy machine needs longer for the first finding.
+    let has_finding = |output: &Output| printed(output).contains("regular with r=1 is violated without any fault");
+    let output = [2, 8, 32].into_iter().map(interrupted_after).find(has_finding).unwrap();
+    let has_all = ["convergence with r=2", "</testsuite"].map(|words| printed(&output).contains(words));
     assert_eq!(printed(&output).matches("<?xml").count(), 1);
-    assert!(status(&output) == 130 && has_all == [true; 3], "{}", printed(&output));
+    assert!(status(&output) == 130 && has_all == [true; 2], "{}", printed(&output));
 }
 
 fn told(arguments: &str) -> String {

@@ -1,6 +1,6 @@
 //! Scenarios that users wrote for a released version stay valid.
 //!
-//! `released/COMMIT/scenarios/` has the files that a release shipped, except those that an earlier release has unchanged.
+//! In the archive of a release, `scenarios/` has the files that it shipped, except those that an earlier one has unchanged.
 
 use std::io::Read;
 
@@ -11,7 +11,7 @@ use dynamo_sim::scenario::source::{Disk, Memory, Source};
 use dynamo_sim::scenario::sweep::is_column;
 use serde_json::{Value as Json, json};
 
-use crate::common::{Folder, folder, json_files_below, read_json, root};
+use crate::common::{Folder, folder, json_files_below, read_json, released};
 
 /// Loads a scenario and configures a run of each setting. Returns the notices.
 fn validate(source: &dyn Source) -> Result<Vec<String>, String> {
@@ -32,7 +32,7 @@ fn stored(name: &str) -> Json {
 fn every_scenario_that_a_release_shipped_is_valid() {
     let mut wrong = Vec::new();
     for (commit, count) in [("be0eea6", 126), ("1b82a3f", 33)] {
-        let files = json_files_below(root().join("tests").join(format!("released/{commit}/scenarios")));
+        let files = json_files_below(released(format!("{commit}/scenarios")));
         assert_eq!(files.len(), count, "scenarios of {commit}");
         for file in files {
             let source = Disk::open(file.to_str().expect("the path is text")).expect("it can be read");
@@ -51,7 +51,7 @@ fn from_base64url(text: &str) -> Vec<u8> {
 
 #[test]
 fn a_released_playground_link_carries_a_valid_scenario() {
-    let link = std::fs::read_to_string(crate::common::released("1b82a3f/playground-link.txt")).expect("it is there");
+    let link = std::fs::read_to_string(released("1b82a3f/playground-link.txt")).expect("it is there");
     let packed = from_base64url(link.trim().strip_prefix("#run=").expect("it is a link"));
     let mut text = String::new();
     flate2::read::DeflateDecoder::new(&packed[..]).read_to_string(&mut text).expect("it is deflated text");

@@ -8,6 +8,8 @@ use crate::campaign::runs::result::RunResult;
 use crate::check::Judgement;
 #[cfg(feature = "cli")]
 use crate::cluster::notice::{HasNotices, NoticeKind};
+#[cfg(feature = "cli")]
+use crate::kernel::digest::ContextHash;
 use crate::measure::wording::list;
 use crate::protocol::plugin;
 #[cfg(feature = "cli")]
@@ -43,6 +45,17 @@ impl Scenario {
         let mut judgements = campaign.evaluate(&RunSummaries::collect(&campaign.checks, [run.kept()]));
         judgements.retain(|judgement| judgement.setting == setting);
         Ok(Replay { selection, run, judgements, stored_digest })
+    }
+
+    /// The digest of the run of [`Scenario::replay`] by the hash of large contexts that it does not use. A bare digest
+    /// does not say which version made it.
+    #[cfg(feature = "cli")]
+    pub(crate) fn digest_by_other_hash(&self) -> Result<u128, Error> {
+        let mut selection = self.select(1)?;
+        let hash = &mut selection.config.context_hash;
+        *hash = if *hash == ContextHash::Summed { ContextHash::DotByDot } else { ContextHash::Summed };
+        let setting = selection.setting().number;
+        Ok(self.host.simulate(&selection.config, setting, &Default::default(), false, None)?.end.digest)
     }
 
     /// The digest of the stored run. Fails if the scenario was restored from results that do not contain this run.

@@ -57,10 +57,11 @@ impl Results {
 
     /// Only the stored runs are simulated, since a sweep may be partial, or have added seeds as they were needed.
     fn simulated_again(&self, scenario: Scenario) -> Result<Results, Error> {
-        if !self.is_sweep() {
-            return Ok(scenario.run()?.into_results());
-        }
         let mut campaign = scenario.sweep_campaign()?;
+        campaign.context_hash = self.manifest.provenance().build().context_hash();
+        if !self.is_sweep() {
+            return Ok(scenario.plan(campaign)?.run()?.into_results());
+        }
         campaign.sampling = self.manifest.provenance().sampling;
         let place = |number: u32| campaign.loaded.settings.iter().position(|setting| setting.number == number);
         let runs = self.digests_by_run()?.into_keys();

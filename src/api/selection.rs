@@ -39,7 +39,8 @@ impl Scenario {
             return Err(self.ambiguous(&loaded.settings, &settings));
         }
         let (seed, _) = seeds.unwrap_or_else(|| loaded.base.sweep.seeds.bounds(loaded.base.seed.0));
-        let campaign = Campaign::from_scenario(loaded, Some((seed, seed))).map_err(|reason| self.error(reason))?;
+        let mut campaign = Campaign::from_scenario(loaded, Some((seed, seed))).map_err(|reason| self.error(reason))?;
+        campaign.context_hash = self.stored.as_ref().map(|stored| stored.context_hash).unwrap_or_default();
         let (config, more) = campaign.config(settings[0], seed).map_err(|reason| self.error(reason))?;
         let own = &campaign.loaded.settings[settings[0]].notices;
         let notices = campaign.loaded.notices.iter().chain(own).chain(&more).cloned().collect();

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use super::stored_source::StoredSource;
 use super::{Error, Policies, Results, Scenario};
+use crate::kernel::digest::ContextHash;
 use crate::results::provenance::Build;
 use crate::results::reader::{Results as Tables, Row};
 use crate::scenario::{Loaded, swarm};
@@ -13,6 +14,7 @@ use crate::scenario::{Loaded, swarm};
 pub(super) struct StoredRuns {
     /// The digests by setting and seed. A run in which the simulator panicked has no digest.
     pub digests: BTreeMap<(u32, u64), Option<u128>>,
+    pub context_hash: ContextHash,
     /// The reasons why a replay may differ from the stored run.
     pub caveats: Vec<String>,
 }
@@ -57,7 +59,9 @@ impl Results {
                 ),
             }
         }
-        Ok(Scenario { stored: Some(Arc::new(StoredRuns { digests: self.digests_by_run()?, caveats })), ..scenario })
+        let stored =
+            StoredRuns { digests: self.digests_by_run()?, context_hash: origin.build().context_hash(), caveats };
+        Ok(Scenario { stored: Some(Arc::new(stored)), ..scenario })
     }
 
     /// A sentence for the program and for each policy that has changed since the results were made.

@@ -8,7 +8,7 @@ use super::out::{Stop, print_styled, say, terminal_width};
 use super::trace::RunSelector;
 use super::verify::{self, Twin};
 use super::{BROKEN, HELD, load};
-use crate::{ResultSet, Results};
+use crate::{ResultSet, Results, Scenario};
 
 /// Arguments of `replay`.
 #[derive(Debug, clap::Args)]
@@ -62,18 +62,19 @@ pub(super) fn replay(arguments: &ReplayArguments) -> Result<u8, Stop> {
         let (seed, setting) = (arguments.other_seed.unwrap_or(trace.run().seed), trace.run().setting);
         let stored = scenario.stored_digest(setting as u32, trace.run().seed)?;
         let digest = verify::verify(&trace, &Twin { which, text: scenario.source().text(), seed, setting })?;
-        return Ok(digest.map_or(BROKEN, |digest| {
-            compare(*expect_digest, digest).or_else(|| compare(stored, digest)).unwrap_or(HELD)
-        }));
+        let Some(digest) = digest else { return Ok(BROKEN) };
+        let expected = translated(*expect_digest, digest, &scenario)?;
+        return Ok(compare(expected, digest).or_else(|| compare(stored, digest)).unwrap_or(HELD));
     }
     let replay = scenario.replay()?;
-    print_styled(&(replay.screen(arguments.details, *expect_digest, terminal_width()) + &omissions))?;
-    let status = match replay.stored_digest().or(*expect_digest) {
+    let expected = translated(*expect_digest, replay.digest(), &scenario)?;
+    print_styled(&(replay.screen(arguments.details, expected, terminal_width()) + &omissions))?;
+    let status = match replay.stored_digest().or(expected) {
         Some(expected) if expected == replay.digest() => HELD,
         Some(_) => BROKEN,
         None => replay.status().exit_code(),
     };
-    Ok(compare(*expect_digest, replay.digest()).unwrap_or(status))
+    Ok(compare(expected, replay.digest()).unwrap_or(status))
 }
 
 /// Repeats every run of a sweep or a suite.
@@ -89,6 +90,20 @@ fn replay_all(set: &ResultSet, arguments: &ReplayArguments) -> Result<u8, Stop> 
     }
     print_styled(&replays.screen(arguments.details, terminal_width()))?;
     ended.map(|()| replays.status().exit_code())
+}
+
+/// Replaces an expected digest by `digest` if both stand for the same run, and differ only in the hash of large contexts.
+fn translated(expected: Option<u128>, digest: u128, scenario: &Scenario) -> Result<Option<u128>, Stop> {
+    match expected {
+        Some(other) if other != digest && other == scenario.digest_by_other_hash()? => {
+            say(&format!(
+                "{other:032x} and {digest:032x} are digests of the same run: version 0.12.0 changed the hash of large \
+                 causal contexts"
+            ));
+            Ok(Some(digest))
+        }
+        _ => Ok(expected),
+    }
 }
 
 /// The exit status for a digest that differs from the expected one; `None` otherwise.

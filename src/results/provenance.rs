@@ -7,15 +7,19 @@ use std::fmt;
 
 use crate::campaign::advice::sampling::Sampling;
 use crate::campaign::{Campaign, SummaryOptions};
+use crate::kernel::digest::ContextHash;
 use crate::scenario::policies::HASH_PREFIX;
 
 /// Marks what this source simulates and measures: a hash of the files in `tests/golden` that pin runs, metrics and stores,
 /// and of the names of the metrics. A test in `tests/compat/stored.rs` prints the new value when one changes.
-pub const BUILD: &str = "33d34945f9c5";
+pub const BUILD: &str = "2f2dfd9c40f4";
 
 /// The releases of version 0.1.0 stored no mark. Their formats tell them apart, and their commits name them.
 pub(super) const FIRST_RELEASE: &str = "be0eea6";
 pub(super) const SECOND_RELEASE: &str = "1b82a3f";
+
+/// The mark of a build that has the version 0.12.0 and the digests of earlier versions.
+const PREVIEW_OF_0_12: &str = "33d34945f9c5";
 
 /// The program and its version.
 pub fn program() -> String {
@@ -35,6 +39,13 @@ impl Build {
     /// This program.
     pub fn current() -> Build {
         Build { program: program(), mark: BUILD.into() }
+    }
+
+    /// How this build hashed large contexts into its digests.
+    pub(crate) fn context_hash(&self) -> ContextHash {
+        let minor = self.program.split_once(" 0.").and_then(|(_, rest)| rest.split('.').next()?.parse::<u32>().ok());
+        let is_earlier = minor.is_some_and(|minor| minor < 12) || self.mark == PREVIEW_OF_0_12;
+        if is_earlier { ContextHash::DotByDot } else { ContextHash::Summed }
     }
 }
 

@@ -2,6 +2,7 @@
 
 mod api_shape;
 mod distributions;
+mod large_contexts;
 mod old_paths;
 mod old_scenarios;
 mod stored;

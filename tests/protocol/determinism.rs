@@ -65,6 +65,13 @@ const RUNS: &[Chosen] = &[
     ),
     // The driver avoids slow replicas.
     ("tests/data/cassandra/scenarios/link-43.json", 0, 1, &[("clients.quorum", "null"), ("clients.all.stop", "25s")]),
+    // Contexts grow beyond 1,000 scattered dots.
+    (
+        "benches/hot-key.json",
+        0,
+        1,
+        &[("duration", "2300ms"), ("clients.writers.count", "2"), ("clients.readers.rate", "20/s")],
+    ),
 ];
 
 fn config(file: &str, setting: usize, seed: u64, changes: Set<'_>) -> RunConfig {

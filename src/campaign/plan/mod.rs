@@ -5,6 +5,7 @@ pub(crate) mod rounds;
 
 use super::verdicts::checklist::{Checklist, Omission};
 use crate::encoding::record;
+use crate::kernel::digest::ContextHash;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -73,6 +74,8 @@ pub struct Campaign {
     pub(crate) rank_by: Option<RankBy>,
     /// What the user has asked of the summary. The manifest records it, so that a replay can ask the same.
     pub(crate) options: SummaryOptions,
+    /// Differs from the default only while runs of an earlier build are repeated.
+    pub(crate) context_hash: ContextHash,
     /// The computed durability and availability risks that expectations about nines need.
     risks: Arc<Risks>,
     /// Data computed for the first run and shared by the others, if there are several.
@@ -137,6 +140,7 @@ impl Campaign {
             seeds,
             sampling: Sampling::Fixed,
             rank_by: None,
+            context_hash: ContextHash::default(),
             options: SummaryOptions::default(),
             precomputed: Arc::default(),
         };
@@ -198,6 +202,7 @@ impl Campaign {
         let built = build::run_config(spec, seed, &self.loaded.files);
         let mut built = built.map_err(|wrong| wrong.join("\n"))?;
         built.notices.extend(mutant::planted().map(mutant::notice));
+        built.config.context_hash = self.context_hash;
         built.config.precomputed = Arc::clone(&self.precomputed);
         let (config, shown) = (&mut built.config, &self.loaded.shown);
         [config.series, config.numbers] = [&shown.series, &[&shown.numbers[..], &shown.pooled].concat()]

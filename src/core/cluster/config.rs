@@ -6,6 +6,7 @@ use crate::protocol::picks::Picks;
 use std::sync::Arc;
 
 use crate::cluster::precomputed::Precomputed;
+use crate::kernel::digest::ContextHash;
 use crate::kernel::dist::Dist;
 use crate::kernel::ids::{GroupId, KeyId, NodeId, OpId, SessionId};
 use crate::kernel::time::{SimTime, Span};
@@ -469,6 +470,7 @@ pub struct RunConfig {
     pub bulk: Option<Bulk>,
     /// The name of the real store whose defaults the scenario uses. It affects only notices, not the simulation.
     pub store: Option<String>,
+    pub context_hash: ContextHash,
     /// Key hashes and delay tables that similar runs share to save time. They have no effect on results.
     pub precomputed: Arc<Precomputed>,
     /// Keeps alive the samples that its distributions refer to.
@@ -612,6 +614,7 @@ impl RunConfig {
         RunConfig {
             seed: 1,
             store: None,
+            context_hash: ContextHash::default(),
             precomputed: Arc::default(),
             shared_samples: Vec::new(),
             warmup: SimTime::ZERO,

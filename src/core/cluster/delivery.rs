@@ -167,7 +167,7 @@ impl Environment<'_> {
         let Header { from, to, op, attempt, leg, .. } = delivery.header;
         let ends = u64::from(from.0) << 32 | u64::from(to.0);
         let kind = 4 << 56 | (leg.index() as u64) << 48 | u64::from(attempt) << 32;
-        self.record(ends, op.0, kind ^ content_hash(&delivery.message) >> 16);
+        self.record(ends, op.0, kind ^ content_hash(&delivery.message, self.config.context_hash) >> 16);
         if self.interest.messages {
             self.notify_arrived(delivery, end);
         }

@@ -2,6 +2,7 @@
 //! pending.
 
 use crate::cluster::observation::Header;
+use crate::kernel::digest::ContextHash;
 use crate::kernel::ids::{ActorId, GroupId, NodeId, OpId, SessionId};
 use crate::kernel::time::SimTime;
 use crate::node::message::Message;
@@ -150,28 +151,32 @@ pub(super) fn background_timer_code(timer: BackgroundTimer) -> u64 {
 /// Hashes the contents of a message for the digest of the run. For a response to a client, the hash covers everything
 /// that the client receives.
 #[inline(always)]
-pub(super) fn content_hash(message: &Message) -> u64 {
+pub(super) fn content_hash(message: &Message, contexts: ContextHash) -> u64 {
     match message {
         Message::Repair { several: Some(versions), .. } => versions.hash(),
         Message::Write { version, .. } | Message::Repair { version, .. } => version.hash(),
         Message::Relay(relay) => relay.version.hash(),
         Message::ReadReply { siblings: Some(siblings), .. } => siblings.hash(),
-        Message::GetReply { outcome, fastest, siblings } => reply_hash(*outcome, fastest.0, siblings),
-        Message::PutReply { outcome, version } => reply_hash(*outcome, 0, version.as_slice()),
+        Message::GetReply { outcome, fastest, siblings } => reply_hash(*outcome, fastest.0, siblings, contexts),
+        Message::PutReply { outcome, version } => reply_hash(*outcome, 0, version.as_slice(), contexts),
         _ => 0,
     }
 }
 
 /// Hashes a response to a client. [`Version::hash`] alone is not enough: two values with the same clock share that
 /// hash, and it omits the causal past of a dotted version. So the write id, the timestamp and the clock are hashed too.
-fn reply_hash(outcome: Outcome, fastest: u32, versions: &[Version]) -> u64 {
+fn reply_hash(outcome: Outcome, fastest: u32, versions: &[Version], contexts: ContextHash) -> u64 {
     let mix = |hash: u64, word: u64| (hash ^ word).wrapping_mul(0x9e37_79b9_7f4a_7c15).rotate_left(31);
     let of_dot = |actor: ActorId, counter: u32| u64::from(actor.0) << 32 | u64::from(counter);
     let mut hash = mix(1 + outcome as u64, u64::from(fastest) << 8);
     for version in versions {
         hash = [version.hash(), version.write().0, version.stamp(), version.wire_bytes()].into_iter().fold(hash, mix);
         hash = version.clock().entries().iter().fold(hash, |hash, entry| mix(hash, of_dot(entry.actor, entry.counter)));
-        hash = version.scattered().iter().fold(hash, |hash, dot| mix(hash, of_dot(dot.actor, dot.counter)));
+        match version.scattered_set() {
+            dots if dots.is_empty() => {}
+            dots if dots.len() > ContextHash::LARGE && contexts == ContextHash::Summed => hash = mix(hash, dots.hash()),
+            dots => dots.for_each(|dot| hash = mix(hash, of_dot(dot.actor, dot.counter))),
+        }
     }
     hash
 }
@@ -181,7 +186,7 @@ mod tests {
     use std::collections::BTreeSet;
 
     use super::*;
-    use crate::version::{NextCounter, Scheme, Siblings, Value, Write, WriteId, coordinate};
+    use crate::version::{Dot, NextCounter, Parts, Scheme, Siblings, Value, Write, WriteId, coordinate};
 
     #[test]
     fn replies_that_tell_a_client_different_things_have_different_hashes() {
@@ -200,8 +205,23 @@ mod tests {
         let gets = gets.chain(outcomes.map(|outcome| get(outcome, Siblings::new())));
         let puts = outcomes.map(|outcome| Message::PutReply { outcome, version: None });
         // The digest keeps the upper 48 bits.
-        let count =
-            |replies: &[Message]| replies.iter().map(|one| content_hash(one) >> 16).collect::<BTreeSet<_>>().len();
+        let count = |replies: &[Message]| {
+            replies.iter().map(|one| content_hash(one, ContextHash::Summed) >> 16).collect::<BTreeSet<_>>().len()
+        };
         assert_eq!((count(&gets.collect::<Vec<_>>()), count(&puts)), (8, 4));
+    }
+
+    #[test]
+    fn only_contexts_of_more_than_a_thousand_dots_have_another_hash_and_each_dot_counts() {
+        let hashes = |count: u32, moved: u32| {
+            let dot = |counter| Dot { actor: ActorId(1), counter };
+            let scattered = (1..=count).map(|at| dot(2 * at + u32::from(at == moved))).collect();
+            let ((clock, evicted, kept), value, write) = (Default::default(), Value::Blob(0), WriteId(1));
+            let parts = Parts { clock, dot: dot(9_999), evicted, scattered, kept, stamp: 0, value, size: 1, write };
+            let reply = Message::PutReply { outcome: Outcome::Ok, version: Some(Version::new(Scheme::Dotted, parts)) };
+            [ContextHash::Summed, ContextHash::DotByDot].map(|contexts| content_hash(&reply, contexts) >> 16)
+        };
+        assert_eq!([1_000, 1_001].map(|count| hashes(count, 0)).map(|[new, old]| new == old), [true, false]);
+        assert_eq!(BTreeSet::from_iter((0..=1_001).map(|moved| hashes(1_001, moved)[0])).len(), 1_002);
     }
 }

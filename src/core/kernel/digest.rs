@@ -11,6 +11,23 @@ const RECORD: usize = 32;
 const BLOCK: usize = 128 * RECORD;
 const CHECKPOINTS_MAX: usize = 4096;
 
+/// How a large causal context enters the digest. The run itself is the same either way.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+#[non_exhaustive]
+pub enum ContextHash {
+    /// As one sum, which is kept up as the context grows.
+    #[default]
+    Summed,
+    /// Like a small context, at a cost that is quadratic in the length of a run. Versions before 0.12.0 did so, and
+    /// their digests can only be checked this way.
+    DotByDot,
+}
+
+impl ContextHash {
+    /// A context is large if it has more scattered dots than this.
+    pub const LARGE: u64 = 1_000;
+}
+
 /// A running hash of records.
 #[derive(Clone)]
 pub struct Digest {

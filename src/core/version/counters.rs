@@ -5,7 +5,6 @@
 //! file, `local` is what the coordinator stores for the key, and `issued` is the last counter that it has issued for
 //! the key.
 
-use super::past::greatest_counter;
 use super::write::merged_clock;
 use super::{Clock, Dot, Entry, NextCounter, Past, Scheme, Version};
 use crate::kernel::ids::ActorId;
@@ -105,8 +104,7 @@ fn untruncated_counter(version: &Version, actor: ActorId) -> u32 {
 /// The greatest counter of `actor` in a version's own dot and causal past.
 fn greatest_dot_counter(version: &Version, actor: ActorId) -> u32 {
     let own = if version.0.dot.actor == actor { version.0.dot.counter } else { 0 };
-    let beyond = if version.scattered().is_empty() { 0 } else { greatest_counter(version.scattered(), actor) };
-    own.max(beyond).max(version.clock().get(actor))
+    own.max(version.scattered_set().greatest_counter(actor)).max(version.clock().get(actor))
 }
 
 /// The sorted dots of the siblings that a write from a stale context must not replace: all stored versions, and the

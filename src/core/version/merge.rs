@@ -37,7 +37,7 @@ fn split<'a>(versions: &[&'a Version], others: &[&Version], scheme: Scheme) -> (
 /// For each dot of an actor from `first` to `last`, whether one of the versions has it or had seen it.
 fn seen_between(first: Dot, last: Dot, versions: &[&Version]) -> Vec<bool> {
     let (mut is_seen, mut counted) = (vec![false; (last.counter - first.counter) as usize + 1], 0);
-    let mut see = |dot: &Dot| {
+    let mut see = |dot: Dot| {
         if dot.actor == first.actor
             && let Some(is_seen) = is_seen.get_mut(dot.counter.wrapping_sub(first.counter) as usize)
         {
@@ -46,9 +46,8 @@ fn seen_between(first: Dot, last: Dot, versions: &[&Version]) -> Vec<bool> {
     };
     for version in versions {
         counted = version.clock().get(first.actor).max(counted);
-        see(&version.dot());
-        let beyond = &version.scattered()[version.scattered().partition_point(|dot| *dot < first)..];
-        beyond.iter().take_while(|dot| **dot <= last).for_each(&mut see);
+        see(version.dot());
+        version.scattered_set().for_each_in(&(first..=last), &mut see);
     }
     is_seen[..(counted.min(last.counter) + 1).saturating_sub(first.counter) as usize].fill(true);
     is_seen

@@ -8,7 +8,7 @@
 use smallvec::SmallVec;
 
 use super::vector_clock::{Clock, Dot};
-use super::{Parts, Scheme, Value, Version, WriteId, counters};
+use super::{DotSet, Parts, Scheme, Value, Version, WriteId, counters};
 use crate::kernel::ids::ActorId;
 
 /// A write as its coordinator receives it.
@@ -36,7 +36,7 @@ pub struct Write {
 pub fn coordinate(scheme: Scheme, local: &[Version], context: &[Version], write: Write) -> Version {
     let Write { actor, now_ms, stamp, value, size, write, issued } = write;
     let mut evicted = SmallVec::new();
-    let mut scattered: Box<[Dot]> = Box::default();
+    let mut scattered = DotSet::default();
     let mut kept: Box<[Dot]> = Box::default();
     let mut truncated = false;
     let clock;
@@ -65,8 +65,8 @@ pub fn coordinate(scheme: Scheme, local: &[Version], context: &[Version], write:
             clock = Clock::new();
         }
     }
-    let parts = Parts { clock, dot, evicted, scattered, kept, stamp, value, size, write };
-    Version::with_lineage(scheme, parts, truncated)
+    let parts = Parts { clock, dot, evicted, scattered: Box::default(), kept, stamp, value, size, write };
+    Version::with_lineage(scheme, parts, scattered, truncated)
 }
 
 /// The least clock that descends from the clocks of all `versions`.

@@ -116,6 +116,7 @@ fn build(spec: &Spec, seed: u64, files: &Files, like: Option<&RunConfig>) -> Res
         series: Vec::new(),
         numbers: Vec::new(),
         sample: 1,
+        context_hash: Default::default(),
         bulk: None,
         settle: spec.settle,
         node,

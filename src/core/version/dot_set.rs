@@ -1,0 +1,281 @@
+//! A persistent set of dots: a changed copy shares all unchanged parts with the original. It exists for speed and memory.
+//!
+//! A client that writes a shared key and never reads it has a dot in its context for each of its writes, and each of its
+//! versions holds that context. The set is a binary trie whose leaves are bitmaps of 64 counters, so the next version
+//! costs one path of the trie. Its shape depends on the dots alone.
+
+use std::ops::RangeInclusive;
+use std::rc::Rc;
+
+use super::vector_clock::{Clock, Dot, Entry};
+use crate::kernel::ids::ActorId;
+use crate::kernel::rng::derive;
+
+/// The keys of a leaf differ only in so many of their lowest bits.
+const LEAF_BITS: u32 = 6;
+const IN_LEAF: u64 = (1 << LEAF_BITS) - 1;
+
+/// A sorted set of dots.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub(crate) struct DotSet(Option<Rc<Node>>);
+
+/// A subtree, which is never empty.
+#[derive(PartialEq, Eq, Debug)]
+struct Node {
+    first: u64,
+    last: u64,
+    len: u64,
+    /// The sum of the hashes of its leaves.
+    hash: u64,
+    content: Content,
+}
+
+#[derive(PartialEq, Eq, Debug)]
+enum Content {
+    Bitmap(u64),
+    /// Split at the highest bit in which `first` and `last` differ.
+    Halves([DotSet; 2]),
+}
+use Content::{Bitmap, Halves};
+
+/// Keys sort as their dots do.
+fn key_of(dot: Dot) -> u64 {
+    u64::from(dot.actor.0) << 32 | u64::from(dot.counter)
+}
+
+fn dot_of(key: u64) -> Dot {
+    Dot { actor: ActorId((key >> 32) as u32), counter: key as u32 }
+}
+
+impl DotSet {
+    pub const EMPTY: &DotSet = &DotSet(None);
+
+    /// The set of these dots. It is built fastest if they are sorted.
+    pub fn of(dots: &[Dot]) -> DotSet {
+        let leaves = dots.chunk_by(|one, next| key_of(*one) >> LEAF_BITS == key_of(*next) >> LEAF_BITS);
+        leaves.fold(DotSet::default(), |all, dots| {
+            let bitmap = dots.iter().fold(0, |bitmap, dot| bitmap | 1 << (key_of(*dot) & IN_LEAF));
+            all.union(&DotSet::leaf(key_of(dots[0]), bitmap))
+        })
+    }
+
+    pub fn len(&self) -> u64 {
+        self.0.as_ref().map_or(0, |node| node.len)
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.0.is_none()
+    }
+
+    /// A hash of all dots, in constant time. It is part of the digest of a run, so it must not change.
+    pub fn hash(&self) -> u64 {
+        self.0.as_ref().map_or(0, |node| node.hash)
+    }
+
+    #[inline]
+    pub fn contains(&self, dot: Dot) -> bool {
+        let (key, mut set) = (key_of(dot), self);
+        while let Some(node) = set.0.as_ref().filter(|node| node.first <= key && key <= node.last) {
+            match &node.content {
+                Bitmap(bitmap) => return bitmap >> (key & IN_LEAF) & 1 == 1,
+                Halves(halves) => set = &halves[(key >> (node.first ^ node.last).ilog2() & 1) as usize],
+            }
+        }
+        false
+    }
+
+    /// The greatest counter of an actor; 0 if it has no dot.
+    #[inline]
+    pub fn greatest_counter(&self, actor: ActorId) -> u32 {
+        let mut set = self;
+        while let Some(node) = &set.0 {
+            let (first, last) = (dot_of(node.first), dot_of(node.last));
+            match &node.content {
+                _ if last.actor == actor => return last.counter,
+                Halves(halves) if first.actor <= actor && actor < last.actor => {
+                    set = &halves[(actor.0 >> (first.actor.0 ^ last.actor.0).ilog2() & 1) as usize];
+                }
+                _ => break,
+            }
+        }
+        0
+    }
+
+    /// Visits all dots in ascending order.
+    pub fn for_each(&self, mut visit: impl FnMut(Dot)) {
+        self.for_each_in(&(dot_of(0)..=dot_of(u64::MAX)), &mut visit);
+    }
+
+    /// Visits the dots of a range in ascending order.
+    pub fn for_each_in(&self, range: &RangeInclusive<Dot>, visit: &mut impl FnMut(Dot)) {
+        let Some(node) = &self.0 else { return };
+        let (first, last) = (key_of(*range.start()).max(node.first), key_of(*range.end()).min(node.last));
+        match &node.content {
+            _ if first > last => {}
+            Halves(halves) => halves.iter().for_each(|half| half.for_each_in(range, visit)),
+            Bitmap(bitmap) => {
+                let mut left = bitmap & u64::MAX << (first & IN_LEAF) & u64::MAX >> (!last & IN_LEAF);
+                while left != 0 {
+                    visit(dot_of(first & !IN_LEAF | u64::from(left.trailing_zeros())));
+                    left &= left - 1;
+                }
+            }
+        }
+    }
+
+    /// All dots in ascending order.
+    pub fn to_vec(&self) -> Vec<Dot> {
+        let mut dots = Vec::with_capacity(self.len() as usize);
+        self.for_each(|dot| dots.push(dot));
+        dots
+    }
+
+    /// The dots of both sets. Parts that they share, or in which one has no gap, cost nothing.
+    pub fn union(&self, other: &DotSet) -> DotSet {
+        let (Some(mine), Some(theirs)) = (&self.0, &other.0) else {
+            return if self.is_empty() { other.clone() } else { self.clone() };
+        };
+        let (first, last) = (mine.first.min(theirs.first), mine.last.max(theirs.last));
+        if Rc::ptr_eq(mine, theirs) || mine.len > last - first {
+            return self.clone();
+        } else if theirs.len > last - first {
+            return other.clone();
+        }
+        let reused = |len: u64| [self, other].into_iter().find(|set| set.len() == len).cloned();
+        match (&mine.content, &theirs.content) {
+            (Bitmap(one), Bitmap(other)) if first ^ last <= IN_LEAF => {
+                reused((one | other).count_ones().into()).unwrap_or_else(|| DotSet::leaf(first, one | other))
+            }
+            _ => {
+                let bit = (first ^ last).ilog2();
+                let [lower, upper] = [0, 1].map(|side| self.half(bit, side).union(other.half(bit, side)));
+                reused(lower.len() + upper.len()).unwrap_or_else(|| DotSet::joined(lower, upper))
+            }
+        }
+    }
+
+    /// Advances the clock over the dots that continue it without a gap, and returns those that it then does not cover.
+    pub fn beyond(&self, clock: &mut Clock) -> DotSet {
+        let Some(node) = &self.0 else { return DotSet::default() };
+        let actor = dot_of(node.first).actor;
+        let covered = key_of(Dot { actor, counter: clock.get(actor) });
+        match &node.content {
+            _ if node.last <= covered => DotSet::default(),
+            _ if node.first > covered + 1 && dot_of(node.last).actor == actor => self.clone(),
+            Halves([lower, upper]) => {
+                let (lower, upper) = (lower.beyond(clock), upper.beyond(clock));
+                if lower.len() + upper.len() == node.len { self.clone() } else { DotSet::joined(lower, upper) }
+            }
+            Bitmap(bitmap) => {
+                let next = ((covered + 1) & IN_LEAF) as u32;
+                let adjoining = (bitmap >> next).trailing_ones();
+                if adjoining > 0 {
+                    clock.set(Entry { actor, counter: dot_of(covered).counter + adjoining, at_ms: 0 });
+                }
+                DotSet::leaf(node.first, bitmap & u64::MAX.unbounded_shl(next + adjoining))
+            }
+        }
+    }
+
+    /// The keys that have the value `side` in a bit above which all keys of the set agree.
+    fn half(&self, bit: u32, side: u64) -> &DotSet {
+        match self.0.as_deref() {
+            Some(Node { first, last, content: Halves(halves), .. }) if (first ^ last) >> bit == 1 => {
+                &halves[side as usize]
+            }
+            Some(node) if node.first >> bit & 1 == side => self,
+            _ => DotSet::EMPTY,
+        }
+    }
+
+    /// The leaf into which `key` falls, with these bits.
+    fn leaf(key: u64, bitmap: u64) -> DotSet {
+        let base = key & !IN_LEAF;
+        DotSet((bitmap != 0).then(|| {
+            Rc::new(Node {
+                first: base | u64::from(bitmap.trailing_zeros()),
+                last: base | u64::from(bitmap.ilog2()),
+                len: bitmap.count_ones().into(),
+                hash: derive(derive(base, 1) ^ bitmap, 1),
+                content: Bitmap(bitmap),
+            })
+        }))
+    }
+
+    /// Joins the two sides of a split, either of which may be empty.
+    fn joined(lower: DotSet, upper: DotSet) -> DotSet {
+        let (Some(low), Some(high)) = (&lower.0, &upper.0) else { return DotSet(lower.0.or(upper.0)) };
+        let (first, last, len, hash) = (low.first, high.last, low.len + high.len, low.hash.wrapping_add(high.hash));
+        DotSet(Some(Rc::new(Node { first, last, len, hash, content: Halves([lower, upper]) })))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use super::*;
+    use crate::kernel::rng::{Purpose, Stream};
+
+    const ACTORS: [u32; 4] = [0, 1, 6, u32::MAX];
+
+    fn dot(actor: u32, counter: u32) -> Dot {
+        Dot { actor: ActorId(actor), counter }
+    }
+
+    /// Sorted lists from full to empty, of which some end at the greatest counter.
+    fn drawn() -> Vec<Vec<Dot>> {
+        let mut draws = Stream::new(1, Purpose::Delay, 0);
+        Vec::from_iter((0..60).map(|case: u32| {
+            let counters = (1..case * 5).chain((u32::MAX - 70..=u32::MAX).filter(|_| case % 4 == 1));
+            let all = ACTORS.into_iter().flat_map(|actor| counters.clone().map(move |counter| dot(actor, counter)));
+            all.filter(|_| draws.chance([1.0, 0.98, 0.5, 0.05, 0.005, 0.9, 0.995][case as usize % 7])).collect()
+        }))
+    }
+
+    #[test]
+    fn a_set_answers_as_a_sorted_list_does() {
+        for list in drawn() {
+            let set = DotSet::of(&list);
+            assert_eq!((set.to_vec(), set.len()), (list.clone(), list.len() as u64));
+            for actor in ACTORS.into_iter().chain([3, 7]) {
+                let last = list.iter().rfind(|dot| dot.actor.0 == actor);
+                assert_eq!(set.greatest_counter(ActorId(actor)), last.map_or(0, |dot| dot.counter));
+                for dot in (0..320).chain([u32::MAX]).map(|counter| dot(actor, counter)) {
+                    assert_eq!(set.contains(dot), list.binary_search(&dot).is_ok(), "{dot}");
+                }
+                for (first, last) in [(1, 1), (5, 63), (63, 64), (64, 200), (130, u32::MAX)] {
+                    let (range, mut found) = (dot(actor, first)..=dot(actor, last), Vec::new());
+                    set.for_each_in(&range, &mut |dot| found.push(dot));
+                    assert!(found.iter().eq(list.iter().filter(|dot| range.contains(dot))), "{range:?}");
+                }
+            }
+        }
+    }
+
+    #[test]
+    fn a_union_has_the_shape_and_the_hash_of_its_dots() {
+        let lists = drawn();
+        for (one, other) in lists.iter().flat_map(|one| lists.iter().step_by(5).map(move |other| (one, other))) {
+            let both = Vec::from_iter(BTreeSet::from_iter(one.iter().chain(other).copied()));
+            let union = DotSet::of(one).union(&DotSet::of(other));
+            assert!(union.to_vec() == both && union == DotSet::of(&both));
+            assert_eq!(union.hash() == DotSet::of(one).hash(), both == *one);
+        }
+    }
+
+    #[test]
+    fn a_clock_takes_the_dots_up_to_the_first_gap() {
+        for list in drawn() {
+            for counter in [0, 1, 62, 63, 64, 127, 250, u32::MAX - 71, u32::MAX] {
+                let entry = |Dot { actor, counter }| Entry { actor, counter, at_ms: 0 };
+                let mut clock = Clock::from_entries(ACTORS[1..].iter().map(|actor| entry(dot(*actor, counter))));
+                let (mut wanted, mut left) = (clock.clone(), Vec::new());
+                for &dot in list.iter().filter(|dot| !clock.covers(**dot)) {
+                    if dot.counter == wanted.get(dot.actor) + 1 { wanted.set(entry(dot)) } else { left.push(dot) }
+                }
+                assert_eq!((DotSet::of(&list).beyond(&mut clock), clock), (DotSet::of(&left), wanted));
+            }
+        }
+    }
+}

@@ -30,9 +30,14 @@ fn nearest_of<'a>(name: &str, known: &mut dyn Iterator<Item = &'a str>) -> Optio
         if SYNONYMS.contains(&(&lower, candidate)) {
             return Some(candidate);
         }
-        let distance = strsim::damerau_levenshtein(&lower, &candidate.to_lowercase());
-        let near_enough = distance <= (candidate.chars().count().max(name.chars().count()) / 3).max(1);
-        if near_enough && best.is_none_or(|(least, _)| distance < least) {
+        let limit = (candidate.chars().count().max(name.chars().count()) / 3).max(1);
+        let other = candidate.to_lowercase();
+        // The distance is at least the difference in length, which is far cheaper to find.
+        if lower.chars().count().abs_diff(other.chars().count()) > limit {
+            continue;
+        }
+        let distance = strsim::damerau_levenshtein(&lower, &other);
+        if distance <= limit && best.is_none_or(|(least, _)| distance < least) {
             best = Some((distance, candidate));
         }
     }

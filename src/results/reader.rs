@@ -19,13 +19,13 @@ use super::summary::{SUMMARY, Summary, SummaryOfRun, SummaryOfSweep};
 use super::upgrade;
 use crate::encoding::Encoded;
 use crate::scenario::files::cells::unguarded;
+use crate::scenario::files::columns::ColumnIndex;
 
 /// A CSV file whose cells can be read by column name.
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct Table {
     header: Vec<String>,
-    /// The index of each column by name. A map, since a table has hundreds of columns.
-    column_indices: BTreeMap<String, usize>,
+    columns: ColumnIndex,
     rows: Vec<StringRecord>,
 }
 
@@ -48,8 +48,7 @@ impl Table {
                 }
             }
         }
-        let column_indices = header.iter().cloned().enumerate().rev().map(|(at, name)| (name, at)).collect();
-        Ok(Table { header, column_indices, rows })
+        Ok(Table { columns: ColumnIndex::of(&header), header, rows })
     }
 
     /// Names of the columns, in order.
@@ -74,12 +73,12 @@ impl Table {
 
     /// The place of a column.
     pub(crate) fn index(&self, column: &str) -> Option<usize> {
-        self.column_indices.get(column).copied()
+        self.columns.position(column)
     }
 
     /// Whether it has a column.
     pub fn has(&self, column: &str) -> bool {
-        self.header.iter().any(|name| name == column)
+        self.columns.position(column).is_some()
     }
 }
 
@@ -93,7 +92,7 @@ pub struct Row<'a> {
 impl<'a> Row<'a> {
     /// The text of a cell; empty if there is no such column.
     pub fn text(&self, column: &str) -> &'a str {
-        self.table.column_indices.get(column).and_then(|at| self.cells.get(*at)).map(unguarded).unwrap_or_default()
+        self.table.columns.position(column).and_then(|at| self.cells.get(at)).map(unguarded).unwrap_or_default()
     }
 
     /// The texts of all cells, in order.

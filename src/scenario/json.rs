@@ -404,9 +404,9 @@ impl LineIndex {
         let end = (range.end + self.shift).clamp(start, self.text.len());
         let line = self.line_starts.partition_point(|at| *at <= start) - 1;
         // Columns count characters, except in very long lines, where bytes are counted for speed.
-        let before = &self.text.as_bytes()[self.line_starts[line]..start];
-        let column =
-            if before.len() > 4096 { before.len() } else { before.iter().filter(|byte| **byte & 0xc0 != 0x80).count() };
+        let before = self.line_starts[line]..start;
+        let short = self.text.get(before.clone()).filter(|text| text.len() <= 4096);
+        let column = short.map_or(before.len(), |text| text.chars().count());
         Origin::File { line: line as u32 + 1, column: column as u32 + 1, start: start as u32, end: end as u32 }
     }
 }

@@ -88,9 +88,10 @@ pub(crate) fn nearest_by_words<'a>(name: &str, known: impl IntoIterator<Item = &
     let words = Vec::from_iter(
         name.split(['.', '_']).map(|word| Vec::from_iter(synonyms(word).map(|own| -> &str { own }).chain([word]))),
     );
+    let of_whole_name = Vec::from_iter(synonyms(&name));
     let has_all = |known: &&str| {
         words.iter().all(|meanings| known.split(['.', '_']).any(|own| meanings.contains(&own)))
-            || synonyms(&name).any(|own| own == *known)
+            || of_whole_name.contains(known)
     };
     known.into_iter().filter(has_all).min_by_key(|known| (known.split(['.', '_']).count(), !known.starts_with("ops.")))
 }

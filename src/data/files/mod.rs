@@ -5,6 +5,7 @@
 
 pub mod cache;
 pub mod cells;
+pub mod columns;
 mod dates;
 pub mod fractions;
 pub mod heading;

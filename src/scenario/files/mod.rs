@@ -12,7 +12,7 @@ mod replay;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-pub(crate) use dynamo_sim_data::files::{FileErrors, Parsed, cells, histogram_log, samples};
+pub(crate) use dynamo_sim_data::files::{FileErrors, Parsed, cells, columns, histogram_log, samples};
 use dynamo_sim_data::files::{fractions, heading, round_trips, sheet, table, trace, trace_variants};
 pub(super) use replay::TimedTrace;
 use round_trips::RoundTrips;

@@ -307,6 +307,12 @@ impl PathPart for CoveragePoint {
 
 /// The parts of `text` that stand where `pattern` has `{}`.
 pub(super) fn match_pattern<'a>(pattern: &str, text: &'a str) -> Option<Vec<&'a str>> {
+    // A path is tried against hundreds of patterns, and nearly all differ from it at one of their ends.
+    let starts = pattern.bytes().take_while(|byte| *byte != b'{').zip(text.bytes());
+    let ends = pattern.bytes().rev().take_while(|byte| *byte != b'}').zip(text.bytes().rev());
+    if starts.chain(ends).any(|(wanted, found)| wanted != found) {
+        return None;
+    }
     let mut literals = pattern.split("{}");
     let mut rest = text.strip_prefix(literals.next()?)?;
     let mut parts = Vec::new();

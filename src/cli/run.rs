@@ -1,8 +1,5 @@
 //! `run`.
 
-#[cfg(test)]
-mod tests;
-
 use super::host::{Display, Terminal};
 use super::out::say_omissions;
 use super::out::{Stop, print_data, print_file, print_results, refuse, terminal_width};

@@ -23,6 +23,7 @@ mod public_api;
 mod received;
 mod recipes;
 mod replay;
+mod run_files;
 mod screens;
 mod shrink;
 mod signals;

@@ -1,21 +1,10 @@
 //! What `run` writes, prints and exits with.
 
-use std::path::Path;
-
+use dynamo_sim::measure::Metric;
+use dynamo_sim::{History, Scenario, Status};
 use serde_json::{Value as Json, json};
 
-use super::*;
-use crate::cli::options::{ResultOptions, Where};
-use crate::cli::{BAD_INPUT, NO_OUTPUT};
-use crate::results::files::sorted_entries;
-use crate::{History, Status};
-
-const HISTORY: &str = "history.jsonl";
-
-/// Runs the command, and returns its exit status.
-fn run(arguments: &RunArguments) -> u8 {
-    super::run(arguments).unwrap_or_else(Stop::say)
-}
+use crate::common::{Folder, folder, status, text};
 
 /// A scenario with one put and one get, in which each message takes one millisecond.
 const PAIR: &str = r#"{
@@ -37,41 +26,27 @@ const LOAD: &str = r#"{
   "sweep": { "seeds": 3, "axes": [ { "name": "r", "path": "cluster.replication.r", "values": [1, 2] } ] }
 }"#;
 
-fn arguments(directory: &Path, scenario: &str, out: &str, more: fn(&mut RunArguments)) -> RunArguments {
-    let file = directory.join("pair.json");
-    std::fs::write(&file, scenario).expect("it can be written");
-    let mut arguments = RunArguments {
-        files: vec![file.to_string_lossy().into_owned()],
-        only: Where::default(),
-        common: Common {
-            results: ResultOptions { out: Some(directory.join(out)), quiet: true, ..ResultOptions::default() },
-            ..Common::default()
-        },
-        show: Default::default(),
-        chaos: false,
-        history: false,
-    };
-    more(&mut arguments);
-    arguments
+/// A folder whose `pair.json` is [`PAIR`] with these expectations.
+fn pair(expect: &str) -> Folder {
+    folder(&[("pair.json", &PAIR.replace("EXPECT", expect))])
 }
 
-fn contents(directory: &Path) -> Vec<(String, Vec<u8>)> {
-    let names = sorted_entries(directory).expect("it is there");
-    names.into_iter().map(|name| (name.clone(), std::fs::read(directory.join(name)).expect("it is a file"))).collect()
+/// A folder with one run of [`LOAD`] in `out`.
+fn run_under_load(seed: u64) -> Folder {
+    let folder = folder(&[("load.json", LOAD)]);
+    folder.ok(&format!("run load.json --seed {seed} --set sweep=null -o out"));
+    folder
 }
 
-fn status_of(expect: &str) -> u8 {
-    let directory = tempfile::tempdir().expect("a temporary directory");
-    run(&arguments(directory.path(), &PAIR.replace("EXPECT", expect), "out", |_| {}))
+fn status_of(expect: &str) -> i32 {
+    status(&pair(expect).run("run pair.json"))
 }
 
 #[test]
 fn a_run_writes_its_metrics_to_disk() {
-    let directory = tempfile::tempdir().expect("a temporary directory");
-    let path = directory.path();
-    let scenario = PAIR.replace("EXPECT", r#"{ "metric": "stale.reads", "equals": 0 }"#);
-    assert_eq!(run(&arguments(path, &scenario, "a", |_| {})), HELD);
-    let names: Vec<String> = contents(&path.join("a")).into_iter().map(|(name, _)| name).collect();
+    let folder = pair(r#"{ "metric": "stale.reads", "equals": 0 }"#);
+    folder.ok("run pair.json -o a");
+    let names = Vec::from_iter(folder.files("a").into_keys());
     let wanted = [
         "distributions.csv",
         "latency.csv",
@@ -83,8 +58,7 @@ fn a_run_writes_its_metrics_to_disk() {
         "timeline.csv",
     ];
     assert_eq!(names, wanted);
-    let summary = std::fs::read_to_string(path.join("a/summary.json")).expect("it is there");
-    let summary: Json = serde_json::from_str(&summary).expect("it is JSON");
+    let summary = folder.json("a/summary.json");
     assert_eq!((&summary["status"], &summary["scenario"]), (&json!("held"), &json!("pair")));
     let metrics = &summary["metrics"];
     // Four messages of one millisecond each: from the client to A, to a replica, back to A, and back to the client.
@@ -97,32 +71,25 @@ fn a_run_writes_its_metrics_to_disk() {
     );
     assert_eq!(summary["clients"]["bob"]["get.count"], json!(1));
     // A second run gives the same bytes.
-    assert_eq!(run(&arguments(path, &scenario, "b", |_| {})), HELD);
-    assert_eq!(contents(&path.join("a")), contents(&path.join("b")));
+    folder.ok("run pair.json -o b");
+    assert_eq!(folder.files("a"), folder.files("b"));
 }
 
 #[test]
 fn the_history_of_a_run_is_written_and_judged() {
-    let directory = tempfile::tempdir().expect("a temporary directory");
-    let path = directory.path();
-    let scenario = PAIR.replace("EXPECT", "");
-    assert_eq!(run(&arguments(path, &scenario, "plain", |_| {})), HELD);
-    assert_eq!(run(&arguments(path, &scenario, "out", |a| a.history = true)), HELD);
-    let text = std::fs::read_to_string(path.join("out").join(HISTORY)).expect("it is there");
-    assert_eq!(text, GOLDEN_HISTORY);
-    let check = History::load(path.join("out").join(HISTORY), None).expect("it is a history").check();
+    let folder = pair("");
+    folder.ok("run pair.json -o plain");
+    folder.ok("run pair.json -o out --history");
+    assert_eq!(folder.read("out/history.jsonl"), GOLDEN_HISTORY);
+    let check = History::load(folder.join("out/history.jsonl"), None).expect("it is a history").check();
     assert_eq!(check.keys().collect::<Vec<_>>(), [("K", Status::Passed)]);
     // The run is the same, and the manifest names one file more.
-    let manifest = |name: &str| -> Json {
-        let text = std::fs::read_to_string(path.join(name).join("manifest.json")).expect("it is there");
-        serde_json::from_str(&text).expect("it is JSON")
-    };
-    assert_eq!(manifest("plain")["digests"], manifest("out")["digests"]);
-    let hash = format!("{:032x}", xxhash_rust::xxh3::xxh3_128(text.as_bytes()));
-    assert_eq!(manifest("out")["files"][HISTORY], json!(hash));
-    let field = |a: &mut RunArguments| a.common.results.set = vec![("measure.history".into(), "true".into())];
-    assert_eq!(run(&arguments(path, &scenario, "field", field)), HELD);
-    assert_eq!(std::fs::read_to_string(path.join("field").join(HISTORY)).expect("it is there"), text);
+    let manifest = folder.json("out/manifest.json");
+    assert_eq!(folder.json("plain/manifest.json")["digests"], manifest["digests"]);
+    let hash = format!("{:032x}", xxhash_rust::xxh3::xxh3_128(GOLDEN_HISTORY.as_bytes()));
+    assert_eq!(manifest["files"]["history.jsonl"], json!(hash));
+    folder.ok("run pair.json -o field --set measure.history=true");
+    assert_eq!(folder.read("field/history.jsonl"), GOLDEN_HISTORY);
 }
 
 const GOLDEN_HISTORY: &str = r#"{"format":"dynamo-sim history","version":2,"object":"siblings"}
@@ -145,24 +112,15 @@ fn the_exit_status_reflects_the_verdict() {
 
 #[test]
 fn the_manifest_names_every_file_by_its_hash() {
-    let directory = tempfile::tempdir().expect("a temporary directory");
-    let path = directory.path();
-    let single = |a: &mut RunArguments| {
-        a.common.seed = Some(3);
-        a.common.results.set = vec![("sweep".into(), "null".into())];
-    };
-    assert_eq!(run(&arguments(path, LOAD, "out", single)), HELD);
-    let files = contents(&path.join("out"));
-    let manifest = &files.iter().find(|(name, _)| name == "manifest.json").expect("it is there").1;
-    let manifest: Json = serde_json::from_slice(manifest).expect("it is JSON");
-    let others: Vec<_> = files.iter().filter(|(name, _)| name != "manifest.json").collect();
+    let folder = run_under_load(3);
+    let (files, manifest) = (folder.files("out"), folder.json("out/manifest.json"));
+    let others: Vec<_> = files.iter().filter(|(name, _)| *name != "manifest.json").collect();
     assert_eq!(manifest["files"].as_object().expect("a map").len(), others.len());
     for (name, bytes) in others {
         let hash = format!("{:032x}", xxhash_rust::xxh3::xxh3_128(bytes));
         assert_eq!(manifest["files"][name], json!(hash), "{name}");
     }
-    let summary = &files.iter().find(|(name, _)| name == "summary.json").expect("it is there").1;
-    let summary: Json = serde_json::from_slice(summary).expect("it is JSON");
+    let summary = folder.json("out/summary.json");
     assert_eq!((&manifest["seeds"], &manifest["digests"]), (&json!([3]), &json!([summary["digest"]])));
     let fields: Vec<&String> = summary.as_object().expect("an object").keys().collect();
     let documented = [
@@ -194,20 +152,13 @@ fn the_manifest_names_every_file_by_its_hash() {
 
 #[test]
 fn the_histograms_of_a_run_are_read_back_whole() {
-    use crate::scenario::files::histogram_log::from_base64;
+    use dynamo_sim_data::files::histogram_log::from_base64;
     use hdrhistogram::serialization::Deserializer;
     use hdrhistogram::serialization::interval_log::{IntervalLogIterator, LogEntry};
-    let directory = tempfile::tempdir().expect("a temporary directory");
-    let path = directory.path();
-    let single = |a: &mut RunArguments| {
-        a.common.seed = Some(3);
-        a.common.results.set = vec![("sweep".into(), "null".into())];
-    };
-    assert_eq!(run(&arguments(path, LOAD, "out", single)), HELD);
-    let log = std::fs::read(path.join("out/latency.hlog")).expect("it is there");
-    let csv = std::fs::read_to_string(path.join("out/latency.csv")).expect("it is there");
+    let folder = run_under_load(3);
+    let (log, csv) = (folder.read("out/latency.hlog"), folder.read("out/latency.csv"));
     let mut read = 0;
-    for entry in IntervalLogIterator::new(&log) {
+    for entry in IntervalLogIterator::new(log.as_bytes()) {
         let LogEntry::Interval(interval) = entry.expect("each line is one of a log") else { continue };
         let bytes = from_base64(interval.encoded_histogram()).expect("it is base64");
         let histogram: hdrhistogram::Histogram<u64> =
@@ -226,18 +177,16 @@ fn the_histograms_of_a_run_are_read_back_whole() {
 
 #[test]
 fn results_do_not_depend_on_the_number_of_jobs() {
-    let directory = tempfile::tempdir().expect("a temporary directory");
-    let path = directory.path();
-    assert_eq!(run(&arguments(path, LOAD, "one", |a| a.common.jobs.count = Some(1))), HELD);
-    assert_eq!(run(&arguments(path, LOAD, "three", |a| a.common.jobs.count = Some(3))), HELD);
-    let one = contents(&path.join("one"));
-    assert_eq!(one, contents(&path.join("three")));
-    let runs = String::from_utf8(one.iter().find(|(name, _)| name == "runs.csv").expect("it is there").1.clone());
-    let runs = runs.expect("it is text");
+    let folder = folder(&[("load.json", LOAD)]);
+    folder.ok("run load.json -j 1 -o one");
+    folder.ok("run load.json -j 3 -o three");
+    let one = folder.files("one");
+    assert_eq!(one, folder.files("three"));
+    let runs = text(&one["runs.csv"]);
     assert!(runs.starts_with("setting,r,seed,digest,status,get.count,"), "{runs}");
     assert_eq!(runs.lines().count(), 7, "two settings and three seeds");
     let header: Vec<&str> = runs.lines().next().expect("a header").split(',').skip(5).collect();
-    let order: Vec<String> = crate::measure::Metric::all().iter().map(crate::measure::Metric::column).collect();
+    let order: Vec<String> = Metric::all().iter().map(Metric::column).collect();
     let places: Vec<Option<usize>> =
         header.iter().map(|column| order.iter().position(|known| known == column)).collect();
     assert!(places.iter().all(Option::is_some) && places.is_sorted(), "columns stand as in the reference: {header:?}");
@@ -246,22 +195,14 @@ fn results_do_not_depend_on_the_number_of_jobs() {
     for row in rows {
         assert_eq!((row.len(), row[p9999]), (header.len(), ""), "too few samples leave a cell empty");
     }
-    let summary = &one.iter().find(|(name, _)| name == "summary.csv").expect("it is there").1;
-    let summary = String::from_utf8_lossy(summary);
+    let summary = text(&one["summary.csv"]);
     assert!(summary.starts_with("setting,r,seeds,broken,get.count,get.count.low,get.count.high,"), "{summary}");
 }
 
 #[test]
 fn a_fault_shows_in_windows_nodes_and_timeline() {
-    let directory = tempfile::tempdir().expect("a temporary directory");
-    let path = directory.path();
-    let single = |a: &mut RunArguments| {
-        a.common.seed = Some(7);
-        a.common.results.set = vec![("sweep".into(), "null".into())];
-    };
-    assert_eq!(run(&arguments(path, LOAD, "out", single)), HELD);
-    let summary = std::fs::read_to_string(path.join("out/summary.json")).expect("it is there");
-    let summary: Json = serde_json::from_str(&summary).expect("it is JSON");
+    let folder = run_under_load(7);
+    let summary = folder.json("out/summary.json");
     let number = |json: &Json| json.as_f64().unwrap_or_else(|| panic!("{json} is no number in {summary}"));
     let [all, off] = [&summary["metrics"], &summary["windows"]["off"]];
     assert!(number(&off["ops.count"]) > 50.0 && number(&off["ops.count"]) < number(&all["ops.count"]) / 2.0);
@@ -281,7 +222,7 @@ fn a_fault_shows_in_windows_nodes_and_timeline() {
     assert!((shares - 1.0).abs() < 1e-5, "{shares}");
     assert_eq!((&summary["faults"][0]["kind"], &summary["faults"][0]["to_ms"]), (&json!("crash"), &json!(900.0)));
     assert_eq!(all["ops.count"], summary["clients"]["users"]["ops.count"]);
-    let timeline = std::fs::read_to_string(path.join("out/timeline.csv")).expect("it is there");
+    let timeline = folder.read("out/timeline.csv");
     let rows: Vec<&str> = timeline.lines().collect();
     assert!(rows[1].ends_with(",off,,"), "{timeline}");
     assert!(rows[2].ends_with(",,,"), "no fault was on in the second bucket: {timeline}");
@@ -289,36 +230,29 @@ fn a_fault_shows_in_windows_nodes_and_timeline() {
 
 #[test]
 fn output_that_cannot_be_written_is_refused_before_the_run() {
-    let directory = tempfile::tempdir().expect("a temporary directory");
-    let path = directory.path();
-    let scenario = PAIR.replace("EXPECT", "");
-    std::fs::write(path.join("file"), b"").expect("it can be written");
-    assert_eq!(run(&arguments(path, &scenario, "file", |_| {})), NO_OUTPUT);
-    std::fs::create_dir(path.join("full")).expect("it can be made");
-    std::fs::write(path.join("full/mine.txt"), b"keep").expect("it can be written");
-    assert_eq!(run(&arguments(path, &scenario, "full", |_| {})), NO_OUTPUT);
-    assert_eq!(contents(&path.join("full")).len(), 1, "nothing was written");
-    assert_eq!(run(&arguments(path, &scenario, "full", |a| a.common.results.force = true)), HELD);
+    let folder = pair("");
+    folder.write("file", "");
+    folder.exits("run pair.json -o file", 4, &[]);
+    folder.write("full/mine.txt", "keep");
+    folder.exits("run pair.json -o full", 4, &[]);
+    assert_eq!(folder.files("full").len(), 1, "nothing was written");
+    folder.ok("run pair.json -o full --force");
 }
 
 #[test]
 fn bad_input_has_its_own_exit_status() {
-    let directory = tempfile::tempdir().expect("a temporary directory");
-    let path = directory.path();
-    assert_eq!(run(&arguments(path, "{", "out", |_| {})), BAD_INPUT);
-    assert_eq!(run(&arguments(path, LOAD, "out", |a| a.files[0] = "missing.json".into())), BAD_INPUT);
-    assert!(!path.join("out").exists(), "nothing is written for a scenario that cannot run");
-    let many = |a: &mut RunArguments| a.common.results.set = vec![("sweep.seeds".into(), "\"1..9000000000\"".into())];
-    assert_eq!(run(&arguments(path, LOAD, "out", many)), BAD_INPUT);
+    let folder = folder(&[("torn.json", "{"), ("load.json", LOAD)]);
+    for input in ["torn.json", "missing.json", r#"load.json --set sweep.seeds="1..9000000000""#] {
+        folder.exits(&format!("run {input} -o out"), 2, &[]);
+    }
+    assert!(!folder.join("out").exists(), "nothing is written for a scenario that cannot run");
 }
 
 #[test]
 fn the_text_summarizes_the_run() {
-    let directory = tempfile::tempdir().expect("a temporary directory");
-    let scenario =
-        PAIR.replace("EXPECT", r#"{ "metric": "get.count", "above": 1 }, { "metric": "lost.writes", "equals": 0 }"#);
-    let arguments = arguments(directory.path(), &scenario, "out", |_| {});
-    let text = Scenario::load(&arguments.files[0]).and_then(|scenario| scenario.run()).expect("it runs").details(80);
+    let folder = pair(r#"{ "metric": "get.count", "above": 1 }, { "metric": "lost.writes", "equals": 0 }"#);
+    let text =
+        Scenario::load(folder.join("pair.json")).and_then(|scenario| scenario.run()).expect("it runs").details(80);
     let plain = anstream::adapter::strip_str(&text).to_string();
     let lines: Vec<&str> = plain.lines().filter(|line| !line.contains("digest") && !line.contains("events")).collect();
     assert_eq!(lines.join("\n"), GOLDEN, "{plain}");

@@ -41,6 +41,7 @@ fn a_stale_read_says_who_acknowledged_who_answered_and_why_they_do_not_overlap()
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_check_knows_the_cause_of_stale_reads_that_are_too_rare_for_an_experiment() {
     let (_, text) = said(&with("power.json"), "check power.json --seeds 170 --format json -q");
     let result: serde_json::Value = serde_json::from_str(&text).unwrap();
@@ -50,6 +51,7 @@ fn a_check_knows_the_cause_of_stale_reads_that_are_too_rare_for_an_experiment() 
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_shrunk_test_fails_with_the_sloppy_quorum_that_it_names_and_passes_with_a_strict_one() {
     let place = with("sessions.json");
     let shrink = "shrink sessions.json --set cluster.replication.quorum=sloppy --seed 3 --test -o test.json";

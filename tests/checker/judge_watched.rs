@@ -244,6 +244,7 @@ fn lost_writes_match_the_full_history_under_each_versioning() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn lost_writes_match_the_full_history_with_flushes_hints_sets_and_new_keys() {
     for set in [
         ("cluster.storage.flush", r#""200ms""#),

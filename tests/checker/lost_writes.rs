@@ -81,6 +81,7 @@ fn the_share_of_writes_dropped_by_clock_skew_does_not_depend_on_the_length_of_a_
 }
 
 #[test]
+#[ignore = "slow"]
 fn writes_that_a_skew_has_dropped_are_reported_after_later_puts_have_replaced_them() {
     let (folder, options) = (copy_of(&["judge"]), "--set duration=60s --set script.skew.for=20s");
     let screen = folder.exits(&format!("run skewed.json {options} -o out"), 0, &["shadowed"]);

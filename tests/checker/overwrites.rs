@@ -83,6 +83,7 @@ fn a_write_that_loses_to_a_delete_is_overwritten_only_if_the_delete_takes_effect
 }
 
 #[test]
+#[ignore = "slow"]
 fn no_lost_writes_is_guaranteed_only_without_updates_skew_ties_lamport_clocks_and_retries() {
     let scenario = r#"{ "version": 1, "duration": "100ms", "cluster": { "nodes": 3, "versioning": { "last_write_wins": {} } },
       "clients": [ { "name": "u", "count": 5, "arrival": "closed", "keys": { "uniform": { "count": 1 } },

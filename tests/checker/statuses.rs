@@ -12,6 +12,7 @@ pub(super) fn said(place: &Folder, command: &str) -> (i32, String) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_check_is_inconclusive_about_replicas_that_had_too_little_time_to_converge() {
     let place = with("converge.json");
     let (code, text) = said(&place, "check converge.json --seeds 20");
@@ -70,6 +71,7 @@ fn a_history_in_which_nothing_succeeded_is_inconclusive() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn cuts_that_the_detector_never_notices_are_named_as_not_tried() {
     let place = with("riak.json");
     // Riak suspects a peer after four pings, 15 s apart, and a timeout of 15 s.

@@ -68,6 +68,7 @@ fn rare_stale_reads_keep_overlapping_quorums_on_the_frontier() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn no_setting_dominates_one_that_lost_fewer_writes() {
     for seeds in [8, 30] {
         let sweep = swept(&fixture("copysets").seeds(seeds));

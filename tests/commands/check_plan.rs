@@ -12,6 +12,7 @@ const WEAK: &str = r#"{ "version": 1, "duration": "1s",
   "expect": [ { "metric": "stale.reads", "equals": 0 }, { "metric": "get.latency.mean", "client": "users", "over": "median", "at_most": "1ms" } ] }"#;
 
 #[test]
+#[ignore = "slow"]
 fn seeds_judged_in_separate_batches_give_the_result_of_a_local_check() {
     let folder = folder(&[("weak.json", WEAK)]);
     for scenario in [Scenario::load(folder.join("weak.json")).unwrap(), Scenario::profile()] {

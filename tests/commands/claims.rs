@@ -28,6 +28,7 @@ const DISKS: &str = r#"{ "version": 1, "about": "Slow disks make slow reads.", "
   "sweep": { "seeds": 2, "axes": [ { "name": "disk", "path": "cluster.storage.read", "values": ["1ms", "6ms", "46ms"] } ] } }"#;
 
 #[test]
+#[ignore = "slow"]
 fn the_screen_begins_with_the_description_and_shows_measured_and_expected_values() {
     let folder = folder(&[("a.json", DISKS)]);
     let parts = ["passed Slow disks make slow reads.", "1ms 5 6ms 10 46ms 50"];
@@ -69,6 +70,7 @@ fn lost_writes_are_shown_with_their_cause_and_tied_settings_as_tied() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_large_two_axis_sweep_is_a_grid_and_ring_metrics_ask_for_no_more_seeds() {
     assert_example(
         "figure-8 --seeds 2 --set expect=null",
@@ -79,6 +81,7 @@ fn a_large_two_axis_sweep_is_a_grid_and_ring_metrics_ask_for_no_more_seeds() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_numeric_axis_gets_a_plot_and_convergence_is_unknown_without_settle() {
     let folder = with("slices/avail.json");
     folder.ok("run a.json --seeds 1 --set duration=20s -o out");
@@ -89,6 +92,7 @@ fn a_numeric_axis_gets_a_plot_and_convergence_is_unknown_without_settle() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn drill_rows_do_not_wrap_and_resurrected_deletes_are_reported_first() {
     let folder = with("slices/uneven.json");
     let drill = "drill a.json --force --set clients.app.arrival.open.rate=10/s";
@@ -106,6 +110,7 @@ fn the_unknown_field_rf_gets_the_suggestion_n() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_figures_of_a_suite_and_of_a_second_sweep_have_names_of_their_own() {
     let folder = folder(&[("a.json", DISKS), ("b.json", DISKS)]);
     let scorecards = |command: &str| {

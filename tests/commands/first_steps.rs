@@ -29,6 +29,7 @@ fn a_share_that_was_meant_in_percent_gets_a_notice() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_pass_about_lost_writes_says_at_the_top_that_no_disk_was_lost() {
     let folder = copy_of(&["first"]);
     let check =

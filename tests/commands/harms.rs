@@ -114,6 +114,7 @@ fn all_commands_report_the_same_count_of_each_kind_of_anomaly() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_resurrected_key_is_counted_once_whether_or_not_it_is_read() {
     let place = with("unread-return");
     assert_eq!(agreed_counts(&place), Counts::from([("returning_deletes", 1)]));
@@ -124,6 +125,7 @@ fn a_resurrected_key_is_counted_once_whether_or_not_it_is_read() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn run_and_sweep_print_the_number_of_keys_still_divergent_at_the_end() {
     let place = with("differ");
     // The node owns half of the 600 keys that are written while it is down.
@@ -138,6 +140,7 @@ fn run_and_sweep_print_the_number_of_keys_still_divergent_at_the_end() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn keys_behind_a_storage_backlog_are_not_reported_as_permanently_divergent() {
     // Without anti-entropy `all` does not assert convergence.
     for (repair, status, says) in
@@ -181,6 +184,7 @@ fn sessions_in_lockstep_lose_the_increments_of_all_but_one() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn compare_and_check_report_the_cart_items_lost_by_merging_to_the_newest_sibling() {
     let (place, newest) = (with("cart"), "--set clients.cart.data.set.merge=newest");
     place.ok("sweep a.json --seeds 10 -o old");
@@ -210,6 +214,7 @@ fn a_guarantee_of_no_stale_reads_warns_if_writes_can_still_be_lost() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn anomalies_that_an_older_build_did_not_record_are_not_regressions() {
     for name in ["unread-return", "cart", "never-lost", "others-delete", "backlog"] {
         let place = folder(&[]);

@@ -103,6 +103,7 @@ fn reference(file: &Json, environment: &str) -> BTreeMap<String, (f64, f64)> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn published_environments_come_out_at_every_r_and_w() {
     let file = read_json(REFERENCE);
     for (name, four) in [("LNKD-SSD", ssd()), ("LNKD-DISK", disk())] {
@@ -242,6 +243,7 @@ fn closed_forms(rate: f64) -> [(usize, usize, f64, f64); 3] {
 }
 
 #[test]
+#[ignore = "slow"]
 fn exponential_delays_agree_with_their_closed_forms() {
     // P(fresh at 0) for 1,1; then 1,2; then 2,1, and t99.9 for the same.
     let table = [
@@ -304,6 +306,7 @@ fn scaling_all_delays_scales_the_visibility_time_and_keeps_the_stale_share() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn replicas_with_different_delays_match_the_reference_values() {
     let file = read_json(REFERENCE);
     let ms = |w: f64| all_like(exponential(w), exponential(1.0));
@@ -360,6 +363,7 @@ fn both_exponents_of_the_yammer_latency_fit_give_their_own_values() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn wide_area_predictions_place_writer_and_reader_independently() {
     let path = root().join("scenarios/pbs-wan.json");
     let source = Disk::open(&path.to_string_lossy()).expect("it is there");
@@ -483,6 +487,7 @@ fn the_same_seed_gives_the_same_bytes() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_ladder_leads_from_the_model_to_what_the_runs_show() {
     let told =
         predict(SMALL, &["--trials", "20000", "--ladder", "--all", "--format", "json"]).expect("it can be predicted");

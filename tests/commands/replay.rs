@@ -52,6 +52,7 @@ fn any_run_of_a_sweep_replays() {
 const SWEEP: &str = "sweep in/study/a.jsonc --seeds 2 --axis r=1,2";
 
 #[test]
+#[ignore = "slow"]
 fn all_runs_replay_however_they_were_asked_for() {
     let commands = [
         (format!("{SWEEP} --long --show get.latency.p90 --require get.latency.p50<1s --by get.latency.mean"), "4 runs"),

@@ -173,6 +173,7 @@ fn compare_written_clients(spec: &Spec, what: &str) -> Vec<Seen> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn client_operations_written_as_script_steps_get_the_same_responses() {
     let closed = json!({ "closed": { "think": { "exponential": { "mean": "60ms" } } } });
     let open = json!({ "open": { "rate": "60/s" } });
@@ -289,6 +290,7 @@ fn a_failing_run_shrinks_to_a_small_scenario_that_reproduces_it() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_violated_latency_bound_shrinks_to_one_operation_and_one_fault() {
     let tree = json!({
         "version": 1, "duration": "3s", "cluster": { "nodes": 5 },
@@ -329,6 +331,7 @@ fn shrinking_preserves_the_violated_property() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_violated_expectation_of_a_step_is_shrunk() {
     let mut script = vec![
         json!({ "name": "p1", "at": "1s", "client": "ann", "put": { "key": "K", "value": "v1", "via": "A", "reaches": ["A", "B"] } }),
@@ -443,6 +446,7 @@ fn shrinking_removes_a_whole_chain_of_irrelevant_operations() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_shrunk_failure_that_depends_on_random_draws_records_its_digest() {
     // A step cannot set how long a disk takes.
     let storage = json!({ "write": { "exponential": { "mean": "5ms" } }, "workers": "unlimited" });

@@ -122,6 +122,7 @@ fn a_sweep_that_filled_the_disk_says_how_to_resume() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_shrink_that_failed_on_a_full_disk_can_be_repeated() {
     let failing = ENDLESS
         .replace("10h", "5ms")

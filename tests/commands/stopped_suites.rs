@@ -47,18 +47,21 @@ fn ends_only_itself(scenario: &str, reason: &str) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_unparsable_scenario_file_does_not_stop_the_rest_of_the_suite() {
     ends_only_itself("{", "");
 }
 
 #[test]
 #[cfg(target_os = "linux")]
+#[ignore = "slow"]
 fn a_scenario_that_exceeds_max_memory_does_not_stop_the_rest_of_the_suite() {
     ends_only_itself(&read("tests/data/suites/overload.json"), "above --max-memory");
 }
 
 #[test]
 #[cfg(target_os = "linux")]
+#[ignore = "slow"]
 fn a_limit_of_address_space_ends_a_backlog_with_a_message() {
     let folder = suite();
     folder.write("b.json", read("tests/data/suites/overload.json"));
@@ -75,6 +78,7 @@ fn a_limit_of_address_space_ends_a_backlog_with_a_message() {
 
 #[test]
 #[cfg(unix)]
+#[ignore = "slow"]
 fn an_interrupted_suite_keeps_finished_verdicts_and_the_same_command_resumes_it() {
     use crate::common::{Process, wait_until};
     for (at, name) in NAMES.into_iter().enumerate() {

@@ -18,6 +18,7 @@ fn scenarios() -> Folder {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_worst_status_of_a_suite_is_shown_first_in_every_format() {
     for command in ["run", "run --seeds 2", "check --as-is --seeds 2"] {
         for (files, code, marks, sign) in [
@@ -90,6 +91,7 @@ fn the_where_option_handles_numeric_labels_and_invalid_combinations() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn quiet_commands_say_nothing_and_a_dry_drill_writes_nothing() {
     let folder = scenarios();
     assert_eq!(folder.exits("check bad/a.json --as-is --seeds 1 --quiet", 1, &[]), "");

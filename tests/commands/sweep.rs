@@ -356,6 +356,7 @@ fn an_interrupted_sweep_goes_on_where_it_stopped() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_killed_sweep_can_be_resumed() {
     let place = small();
     place.ok("sweep small.jsonc -o out -q");

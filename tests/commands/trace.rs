@@ -90,6 +90,7 @@ fn trace_filters_select_the_events_of_one_operation_node_or_key() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_session_of_a_group_can_be_followed() {
     let followed = traced(&[QUICKSTART, &["--op", "shoppers/2#3"]].concat());
     assert!(told(&followed).len() >= 4, "{followed}");

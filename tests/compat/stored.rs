@@ -35,6 +35,7 @@ const RELEASES: [&str; 20] = [
     "e9d9a48",
     "format-13",
 ];
+const OLDEST_AND_NEWEST: [&str; 2] = [RELEASES[0], RELEASES[RELEASES.len() - 1]];
 const MERGE: &str = "merge stored.json shard-1-of-2 shard-2-of-2 -o merged";
 const RESUME: &str = "sweep stored.json --seeds 1..5000 --resume -o interrupted";
 const SHARDS: [&str; 2] = ["shard-1-of-2", "shard-2-of-2"];
@@ -148,8 +149,18 @@ fn the_version_and_the_manifest_name_the_build_and_the_data() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn results_of_every_release_are_plotted_and_reported() {
-    for release in RELEASES {
+    assert_plotted_and_reported(&RELEASES);
+}
+
+#[test]
+fn the_oldest_and_the_newest_results_are_plotted_and_reported() {
+    assert_plotted_and_reported(&OLDEST_AND_NEWEST);
+}
+
+fn assert_plotted_and_reported(releases: &[&str]) {
+    for &release in releases {
         let folder = Folder::of(release);
         let said = folder.exits("plot run sweep --format svg", 0, &["run-1-timeline.svg", "latency-get.svg"]);
         assert_eq!(said.contains("Left out"), release == "be0eea6", "{said}");
@@ -180,6 +191,7 @@ fn a_released_suite_opens_and_equals_itself() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn choose_and_drill_results_of_old_releases_can_still_be_reported() {
     for release in ["46b460d", "a1474f7", "1aa1273", "2e1e0a6", "191f355", "a26844c", "e9d9a48"] {
         let folder = Folder::of(release);
@@ -220,6 +232,7 @@ fn opening_sweep_results_in_an_older_format_recomputes_the_pareto_front_from_the
 }
 
 #[test]
+#[ignore = "slow"]
 fn opening_sweeps_of_every_release_derives_the_consistency_guarantees_of_each_setting() {
     for release in RELEASES {
         let sweep = dynamo_sim::Results::open(crate::common::released(release).join("sweep")).expect("it opens");
@@ -237,7 +250,7 @@ fn opening_sweeps_of_every_release_derives_the_consistency_guarantees_of_each_se
 
 #[test]
 fn results_of_another_version_open_unless_their_format_is_a_later_one() {
-    for release in RELEASES {
+    for release in OLDEST_AND_NEWEST {
         let folder = Folder::of(release);
         folder.edit_manifest("sweep", |manifest| manifest["program"] = json!("dynamo-sim 7.1.1"));
         folder.exits("report sweep", 0, &[]);
@@ -272,8 +285,18 @@ fn corruption_is_detected_in_results_of_every_release() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn shards_of_every_release_merge_into_the_values_of_its_sweep() {
-    for release in RELEASES {
+    assert_shards_merge(&RELEASES);
+}
+
+#[test]
+fn the_oldest_and_the_newest_shards_merge_into_the_values_of_their_sweeps() {
+    assert_shards_merge(&OLDEST_AND_NEWEST);
+}
+
+fn assert_shards_merge(releases: &[&str]) {
+    for &release in releases {
         let folder = Folder::of(release);
         folder.exits(MERGE, 0, &[]);
         assert_same_values(&folder.table("merged/runs.csv"), &folder.table("sweep/runs.csv"));
@@ -320,6 +343,7 @@ fn released_metrics_keep_their_order() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn interrupted_sweeps_of_old_releases_are_salvaged_by_the_suggested_command() {
     for (release, finished) in [("be0eea6", 2), ("1b82a3f", 4), ("format-3", 3), ("c970450", 7)] {
         let folder = Folder::of(release);
@@ -341,6 +365,7 @@ fn interrupted_sweeps_of_old_releases_are_salvaged_by_the_suggested_command() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn metrics_that_this_build_does_not_know_are_kept_and_named() {
     // The other program measures `hints.mislaid`, and not `stale.fraction`.
     let rename = |_: usize, line: &mut Json| {

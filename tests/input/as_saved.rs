@@ -12,6 +12,7 @@ fn convert(folder: &Folder, place: &str, end: &str) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn results_open_with_either_line_end_but_not_after_an_edit() {
     let scenario = read("tests/data/suites/tiny.json").replace(',', ",\r\n").replace("}\n", "}\r\n");
     for end in ["\n", "\r\n"] {

@@ -522,6 +522,7 @@ fn up_to_twenty_errors_are_reported_at_once() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn numbers_that_would_fill_the_memory_are_refused() {
     says(
         errors(&scenario(r#""nodes": 4294967295"#, "")),

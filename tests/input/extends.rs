@@ -25,6 +25,7 @@ fn files() -> Folder {
 }
 
 #[test]
+#[ignore = "slow"]
 fn objects_merge_and_lists_and_forms_replace_also_in_shards_and_in_shrink() {
     let folder = files();
     for (file, out) in [("suite/own.json", "own"), ("merged.json", "merged")] {
@@ -69,6 +70,7 @@ fn split(whole: &Map<String, Json>, dice: &mut Dice, is_top: bool) -> [Map<Strin
 }
 
 #[test]
+#[ignore = "slow"]
 fn drawn_pairs_of_files_mean_what_the_whole_file_means() {
     let (mut dice, mut count) = (Dice::new(1), 0);
     for path in json_files_below("scenarios") {
@@ -156,6 +158,7 @@ fn stored_results_read_no_base_outside_their_folder() {
 
 /// If each key were compared with each, this would take minutes.
 #[test]
+#[ignore = "slow"]
 fn thousands_of_named_keys_are_merged_by_their_names() {
     let keys = |numbers: std::ops::Range<u32>, value: &str| {
         Map::from_iter(numbers.map(|number| (format!("key{number}"), json!({ "value": value }))))

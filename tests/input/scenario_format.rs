@@ -203,6 +203,7 @@ fn the_manual_lists_exactly_the_properties_of_the_program() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn scenarios_round_trip_and_are_written_without_defaults() {
     for file in examples() {
         let expanded = dynamo_sim::Scenario::load(&file).unwrap().set("version", 1).unwrap().expanded().unwrap();

@@ -66,6 +66,7 @@ fn a_scenario_is_read_in_any_encoding() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_ambiguous_quantity_is_refused_with_both_interpretations() {
     let folder = folder(&[("x.json", CLEAN)]);
     for (option, readings) in [

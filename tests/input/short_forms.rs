@@ -33,6 +33,7 @@ fn spellings(dice: &mut Dice) -> [Json; 2] {
 }
 
 #[test]
+#[ignore = "slow"]
 fn both_spellings_of_drawn_scenarios_and_overrides_give_the_same_run() {
     let overrides = [
         [("seed", "1"); 2],

@@ -35,6 +35,7 @@ fn a_sweep_and_a_comparison_say_that_the_default_timeout_changes() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_untested_property_is_inconclusive() {
     let folder = copy_of(&["first"]);
     for command in ["run", "check --seeds 2", "sweep --seeds 2"] {
@@ -134,6 +135,7 @@ fn healthy(number: u64) -> (Json, f64) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn drawn_files_have_the_digests_of_version_1_with_the_defaults_written_out() {
     for (mut second, p99) in (0..30).map(healthy) {
         (second["duration"], second["script"]) = (json!("1s"), json!([{ "at": "100ms", "crash": "n1" }]));

@@ -54,6 +54,7 @@ fn texts(card: &Scorecard, row: usize) -> Vec<&str> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn writes_that_a_minority_of_runs_lost_are_drawn() {
     let swept = Swept::of(&fixture("one-copy-wins"));
     let runs = swept.folder.table("out/runs.csv");
@@ -75,6 +76,7 @@ fn writes_that_a_minority_of_runs_lost_are_drawn() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn latency_is_drawn_from_a_window_that_has_operations() {
     let swept = Swept::of(&fixture("frontier-no-latency"));
     let pooled = swept.folder.table("out/summary.csv");

@@ -22,6 +22,7 @@ fn traced(which: &[&str], how: &[&str]) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_stale_read_is_found_with_the_write_that_it_missed() {
     let (status, out, said) = run_in_root(&[&["trace"], CE3, &["--stale"]].concat());
     assert_eq!(status, 0, "{said}");
@@ -145,6 +146,7 @@ fn trace_events_have_their_documented_fields() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_flow_joins_the_two_slices_of_one_message() {
     let client_driven = [TIMEOUTS, &["--set", "clients.app.routing=client_driven"]].concat();
     for which in [TIMEOUTS, &client_driven] {

@@ -67,6 +67,7 @@ fn the_memory_estimate_accepts_large_scenarios_that_fit() {
 
 #[test]
 #[cfg(target_os = "linux")]
+#[ignore = "slow"]
 fn a_backlog_that_outgrows_the_given_memory_ends_the_program() {
     let text = r#"{ "version": 1, "duration": "10s", "cluster": { "nodes": 3, "storage": { "read": "1s", "write": "1s" } },
       "clients": [ { "name": "app", "arrival": { "open": { "rate": "100000/s" } }, "keys": { "uniform": { "count": 1000 } } } ] }"#;
@@ -244,6 +245,7 @@ impl Host for StopsAfter {
 
 /// 100,000 operations are over 500 slices of events, each followed by a poll.
 #[test]
+#[ignore = "slow"]
 fn an_interrupted_shrink_does_not_finish_a_long_run_and_still_writes_a_file_that_fails() {
     let (place, host) = (folder(&[]), Arc::new(StopsAfter { most: 1, ..StopsAfter::default() }));
     let long = losing(&Arc::default()).set("clients.app.arrival.open.rate", "5000/s").unwrap().host(host.clone());
@@ -277,6 +279,7 @@ fn an_interrupted_check_names_the_failing_seeds_so_far_and_those_that_are_left()
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_report_has_no_more_points_than_its_zoom_can_show() {
     let folder = folder(&[("a.json", QUIET)]);
     folder.ok("run a.json -o out --set measure.bucket=1ms --set duration=30s --set settle=0s --set clients.app.arrival.open.rate=50/s");

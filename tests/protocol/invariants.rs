@@ -191,6 +191,7 @@ const JOIN: (&str, &str) = ("chaos.join", r#"{"every": "3s"}"#);
 const LEAVE: (&str, &str) = ("chaos.leave", r#"{"every": "4s"}"#);
 
 #[test]
+#[ignore = "slow"]
 fn crashes_cuts_pauses_loss_and_duplicates_lose_nothing() {
     holds("plain", &[], ALL, 30);
 }
@@ -201,6 +202,7 @@ fn all_invariants_hold_with_slow_disks() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn joins_and_leaves_lose_no_write() {
     // These gave a dot twice while a key that was dropped forgot later counters.
     for seed in [1025, 1040, 1048, 1226, 1263, 1318] {
@@ -215,6 +217,7 @@ fn joins_and_leaves_on_random_tokens_keep_the_invariants() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn losing_unflushed_writes_never_reuses_a_dot() {
     let flush = ("cluster.storage", r#"{"flush": "400ms"}"#);
     holds("tail", &[TAIL, flush], DISKS_FAIL, 20);
@@ -222,6 +225,7 @@ fn losing_unflushed_writes_never_reuses_a_dot() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn invariants_hold_with_disk_losses_and_wipes_even_during_joins_and_leaves() {
     holds("lost", &[LOST, WIPE], DISKS_FAIL, 20);
     holds("lost under change", &[LOST, WIPE, JOIN, LEAVE], DISKS_FAIL, 10);

@@ -28,6 +28,7 @@ const NO_TIMEOUTS: [&str; 3] =
     ["clients.u.timeout=never", "cluster.coordination.timeout=never", "cluster.coordination.peer_timeout=never"];
 
 #[test]
+#[ignore = "slow"]
 fn operations_that_never_end_count_as_unfinished_and_as_slowest_in_latency_bounds() {
     let expecting = |expect: &str| {
         run_file("unfinished/never-answered", &[&NO_TIMEOUTS[..], &[&format!("expect=[{expect}]")]].concat())

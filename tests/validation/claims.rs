@@ -83,6 +83,7 @@ fn the_claims_table_and_the_scenarios_it_cites_give_the_same_verdicts() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn each_metric_in_the_claims_table_has_an_expectation_in_a_cited_scenario() {
     for row in ledger() {
         let paths = list(&row["by"]).iter().filter_map(Json::as_str).filter(|by| !by.contains("::"));

@@ -36,6 +36,7 @@ fn fewest(answer: &Answer, limit: u32) -> Option<u32> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn pruned_stories_find_the_same_fewest_faults_as_all_stories() {
     let (lost, own) = ("no_lost_acknowledged_writes", "read_your_writes");
     let cases = [

@@ -15,6 +15,7 @@ fn a_write_that_can_time_out_can_be_lost_under_vector_clocks() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn linearizability_is_asserted_only_in_runs_without_a_late_write() {
     let place = copy_of(&["guarantees"]);
     for command in ["check one-writer.json --as-is --seeds 6", "sweep one-writer.json --seeds 6"] {

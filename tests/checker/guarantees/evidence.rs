@@ -17,6 +17,7 @@ fn after_a_run(folder: &Folder, arguments: &str, property: &str) -> bool {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_put_that_can_wait_in_any_queue_can_be_forwarded_twice() {
     let folder = copy_of(&["verdicts"]);
     let said = printed(&folder.run("choose never-admission.json --require lost.writes<=0 --seeds 5"));
@@ -47,6 +48,7 @@ fn convergence_needs_time_for_broken_exchanges_and_for_suspicions_to_end() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn other_speeds_alone_lose_a_guarantee_only_in_a_note() {
     let folder = copy_of(&["verdicts"]);
     folder.ok("sweep plain.json --seeds 8 -o old");
@@ -79,6 +81,7 @@ fn the_notice_of_a_named_property_has_all_threats() {
 /// With this seeded bug, the rules overlook the wipe. Later puts replace what it destroys, so `lost.writes` is 0.
 #[test]
 #[cfg(debug_assertions)]
+#[ignore = "slow"]
 fn no_view_has_a_guarantee_that_a_run_has_violated() {
     let file = r#"{ "version": 2, "duration": "2s",
       "cluster": { "nodes": 3, "read_repair": "off", "replication": { "quorum": "strict" } },

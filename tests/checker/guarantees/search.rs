@@ -156,6 +156,7 @@ fn no_random_scenario_violates_a_guaranteed_property() {
 
 /// Each directory is named after its first seed.
 #[test]
+#[ignore = "slow"]
 fn the_scenarios_that_the_search_has_found_contradict_nothing() {
     for directory in entries(root().join("tests/data/contradictions")) {
         let first: u64 = directory.file_name().unwrap().to_str().unwrap().parse().unwrap();

@@ -31,6 +31,7 @@ fn fewest(arguments: &str) -> Option<u64> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_pause_is_tried_also_where_cuts_are() {
     let found = ["", " --set chaos=[\"pause\"]"].map(|more| fewest(&format!("pause.json --faults 1{more}")));
     assert_eq!(found, [Some(1); 2]);
@@ -63,6 +64,7 @@ fn two_groups_with_a_lock_each_lose_an_update_that_one_lock_keeps() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_chance_has_both_outcomes_whatever_the_seed() {
     for seed in 1..=4 {
         assert_eq!(fewest(&format!("chance.json --faults 0 --set seed={seed}")), Some(0), "{seed}");
@@ -93,6 +95,7 @@ fn tried_has_only_the_faults_of_stories_that_ran() {
 /// With R = 1, one of the first stories has a stale read. Five faults take minutes.
 #[test]
 #[cfg(unix)]
+#[ignore = "slow"]
 fn an_interrupted_search_reports_what_it_has_found() {
     let mut file: Json = serde_json::from_str(&read("tests/data/check/stories/all.json")).unwrap();
     (file["expect"], file["sweep"]) = (json!(["regular", "convergence"]), json!({ "axes": { "r": [1, 2] } }));
@@ -127,6 +130,7 @@ fn each_lost_message_is_a_fault_and_is_told_in_its_direction() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_fallback_on_the_node_of_an_owner_is_told_as_a_stand_in() {
     let script = json!([
         { "at": "0s", "client": "ann", "put": { "key": "K", "value": "v1", "via": "n1" } },

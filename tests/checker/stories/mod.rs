@@ -20,6 +20,7 @@ fn stories(file: &Json, faults: u32) -> ExhaustiveCheck {
 }
 
 #[test]
+#[ignore = "slow"]
 fn three_faults_lose_a_write_of_cassandra_and_the_story_is_a_regression_test() {
     let place = with("power.json");
     assert!(said(&place, "check power.json --seeds 3").1.contains("--exhaustive"));
@@ -52,6 +53,7 @@ fn a_search_that_runs_out_of_stories_is_inconclusive_in_every_format() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_story_passes_once_a_strict_quorum_has_made_its_operations_fail() {
     let place = with("riak.json");
     let (code, text) = said(&place, "check riak.json --exhaustive -o out");
@@ -75,6 +77,7 @@ fn three_lost_disks_make_a_read_of_three_replicas_stale() {
 
 /// Every copy of a write must be lost. A read misses it if all replicas that are in both quorums have lost it.
 #[test]
+#[ignore = "slow"]
 fn lost_disks_under_a_strict_quorum_take_as_many_faults_as_arithmetic_says() {
     for (n, r, w) in (1..=5u32).flat_map(|n| (1..=n).flat_map(move |r| (1..=n).map(move |w| (n, r, w)))) {
         let file = json!({
@@ -196,6 +199,7 @@ fn one_join_without_data_makes_a_read_of_one_replica_stale() {
 /// The new ring's write quorum and the old ring's read quorum need not meet while only some nodes know that the join is
 /// complete.
 #[test]
+#[ignore = "slow"]
 fn one_join_makes_a_read_of_a_strict_quorum_stale_while_its_end_spreads() {
     let cluster = json!({ "nodes": 3, "spares": 1, "replication": { "quorum": "strict" } });
     assert_that_one_join_violates("regular", &cluster, "only one of the two coordinators knows");

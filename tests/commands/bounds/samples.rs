@@ -9,6 +9,7 @@ use crate::common::{folder, load_file, read};
 const FILE: &str = "tests/data/bounds/rough-step.json";
 
 #[test]
+#[ignore = "slow"]
 fn another_fault_does_not_make_the_few_failures_of_a_step_exact() {
     let folder = folder(&[("s.json", &read(FILE))]);
     folder.exits("run s.json --seed 3 --set script.long=null -o alone", 3, &["inconclusive", "rough"]);

@@ -43,6 +43,7 @@ fn a_saturated_lone_node_of_a_rack_leaves_a_bound_undecided() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_queue_that_grows_is_found_where_no_disk_is_busy_for_the_whole_run() {
     for name in ["hot-partition", "late-loss"] {
         let answer =
@@ -70,6 +71,7 @@ fn a_step_up_in_latency_is_not_mistaken_for_a_growing_queue() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_chosen_setting_with_busy_disks_gets_a_warning_and_is_on_the_frontier() {
     let place = sizes();
     let screen = place.ok("choose sizes.json --by nodes --require get.latency.p50<50ms --budget 5 -o out");

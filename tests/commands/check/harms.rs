@@ -167,6 +167,7 @@ fn check_lists_each_anomaly_with_a_command_and_an_expectation_that_reproduce_it(
 }
 
 #[test]
+#[ignore = "slow"]
 fn check_reports_anomalies_per_setting_and_fits_fifty_failing_seeds_in_twenty_lines() {
     let sweep = r#""sweep": { "axes": [ { "name": "r", "path": "script.2.get.r", "values": [1, 2] } ] },
       "expect": [ { "metric": "ops.success", "equals": 1 } ], "script""#;

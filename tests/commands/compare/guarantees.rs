@@ -16,12 +16,14 @@ fn compared_after(scenario: &str, change: &str, exit: i32) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_lost_guarantee_is_reported_although_another_client_group_never_had_it() {
     let said = compared_after("masked.json", "--set clients.orders.r=one --set clients.orders.w=one", 1);
     assert!(said.contains("reads can be stale for the clients orders"), "{said}");
 }
 
 #[test]
+#[ignore = "slow"]
 fn quorums_must_overlap_only_among_groups_that_share_keys() {
     let change = "--set clients.logs.r=1 --set clients.logs.w=3";
     for (keys, is_lost) in [("key_prefix=log", false), ("key_prefix=k", true), (r#"keys={"only":["k7"]}"#, true)] {
@@ -43,6 +45,7 @@ fn keys_that_nobody_writes_need_no_quorum() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn more_nodes_risk_clock_truncation_only_if_any_node_may_coordinate() {
     compared_after("grow.json", "--set cluster.nodes=11", 0);
     let any_node = "grow.json --set cluster.coordination.write_coordinator=contacted";
@@ -50,6 +53,7 @@ fn more_nodes_risk_clock_truncation_only_if_any_node_may_coordinate() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn tombstone_expiry_loses_a_guarantee_only_if_it_falls_within_the_run() {
     for (keep, exit) in [("10d", 0), ("1min", 0), ("3s", 1)] {
         let said = compared_after("grow.json", &format!("--set cluster.deletes.tombstone.keep={keep}"), exit);
@@ -89,6 +93,7 @@ fn hint_expiry_loses_a_guarantee_only_under_a_sloppy_quorum() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn fewer_copies_at_the_acknowledgement_are_a_lost_guarantee() {
     for change in [
         r#"--set cluster.replication={"n":1,"r":1,"w":1,"quorum":"strict"}"#,

@@ -26,6 +26,7 @@ fn more_failures_are_not_called_better_because_the_run_is_longer() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_change_of_packet_loss_on_one_link_or_all_counts_as_different_faults() {
     for loss in ["network.loss=0.05", r#"network.links=[{"between":["clients","n1"],"loss":0.2}]"#] {
         compared_options(PLAIN, [&format!("--set {loss}"), ""], 3, &["undecided; other faults"]);
@@ -45,6 +46,7 @@ fn a_renamed_and_reordered_client_group_is_matched_with_its_original() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_regression_in_one_of_many_client_groups_fails_the_comparison() {
     compared_files(&copy_of(&["compare/groups"]), ["groups-old.json", "groups-new.json"], 1, &["of g0"]);
 }

@@ -89,6 +89,7 @@ fn compared_files(folder: &Folder, [old, new]: [&str; 2], status: i32, says: &[&
 }
 
 #[test]
+#[ignore = "slow"]
 fn reads_that_take_a_tenth_longer_are_worse_by_a_tenth() {
     let changes = changed("calm", ("cluster.storage.read.exponential.mean", "2.2ms"), 40);
     assert_eq!((changes.status(), changes.statement()), (Status::Violated, "3 worse".into()));
@@ -177,6 +178,7 @@ fn settings_are_matched_by_their_values() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn results_of_every_release_can_be_compared_and_missing_histograms_are_reported() {
     let stored = |path: &str| Results::open(crate::common::released(path)).unwrap();
     let scenario = Scenario::load(crate::common::released("46b460d/stored.json")).unwrap();

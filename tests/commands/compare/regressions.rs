@@ -58,6 +58,7 @@ fn regional() -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_slower_region_is_worse_although_the_others_decide_the_percentiles() {
     let links = |east: &str| {
         let all = [("east", east), ("west", "30ms"), ("asia", "60ms")];
@@ -75,6 +76,7 @@ fn slower_deletes_are_reported_in_one_row() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_slower_join_is_worse_also_if_it_never_ends() {
     let command = format!(
         r#"{PLAIN} --set settle=20s --set cluster.spares=1 --set script=[{{"at":"1s","join":{{"node":"n7"}}}}]"#

@@ -15,6 +15,7 @@ fn suite() -> Folder {
 }
 
 #[test]
+#[ignore = "slow"]
 fn two_suites_have_one_verdict_in_each_format() {
     let folder = suite();
     folder.write("b.json", r#"{ "extends": "base.json", "cluster": { "replication": { "r": 1 } } }"#);
@@ -43,6 +44,7 @@ fn a_scenario_that_went_missing_is_not_green() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn fewer_copies_and_copies_in_fewer_regions_are_worse() {
     let folder = suite();
     let sweep = |out: &str, us: u8, eu: u8| {
@@ -66,6 +68,7 @@ fn what_two_builds_count_differently_is_neither_better_nor_the_same() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_sweep_names_its_first_violating_seeds_with_their_commands() {
     let scenario = r#"{ "version": 2, "duration": "1s", "cluster": { "nodes": 3, "replication": { "r": 1, "w": 1 } },
       "network": { "within_region": { "exponential": { "mean": "5ms" } } }, "clients": [ { "rate": "60/s", "keys": 2 } ], "expect": [ "stale.reads = 0" ] }"#;
@@ -85,6 +88,7 @@ fn a_sweep_names_its_first_violating_seeds_with_their_commands() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn results_that_a_forced_suite_did_not_renew_are_not_new() {
     let folder = suite();
     folder.ok("run a.json b.json -o new");

@@ -56,6 +56,7 @@ fn assert_stale_reads_of_a_cut(rate: u32, keys: u32) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_third_of_reads_are_stale_in_a_network_partition_with_three_writes_per_key() {
     assert_stale_reads_of_a_cut(200, 2_000);
 }

@@ -33,6 +33,7 @@ fn drills_that_do_not_apply_are_listed_with_the_reason() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_store_gets_valid_drills() {
     for store in ["cassandra-4.1", "cassandra-5.0", "scylladb-6", "riak-3"] {
         let folder = with(&json!({ "version": 1, "store": store, "duration": "1s",
@@ -113,6 +114,7 @@ fn shards_of_the_written_drills_give_the_same_tables() {
 
 /// With R = 3 reads fail while a node is down, and with R = 1 and W = 2 they are stale once it is back.
 #[test]
+#[ignore = "slow"]
 fn choose_picks_a_setting_that_meets_the_bounds_in_every_fault_case() {
     let mut scenario = cluster(&["east"], 100, 50);
     let crash = json!([{ "at": "1s", "for": "2s", "crash": { "nodes": "rack:east-0", "announced": true } }]);

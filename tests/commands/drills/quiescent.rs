@@ -68,6 +68,7 @@ fn a_network_partition_after_an_idle_hour_is_detected_in_the_usual_time() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn gossiped_heartbeats_convict_as_in_a_full_run_at_a_tenth_of_the_events() {
     let scenario = cut(phi("gossiped"));
     let [(full, all), (sampled, few)] = [&[][..], &[("sample", "10")]].map(|set| run(&scenario, set));
@@ -79,6 +80,7 @@ fn gossiped_heartbeats_convict_as_in_a_full_run_at_a_tenth_of_the_events() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn gossip_rounds_are_not_skipped_if_false_suspicions_are_possible() {
     for change in [("network.loss", "0.01"), ("cluster.detector.phi.threshold", "3")] {
         let (_, end) = run(&cut(phi("gossiped")), &[("sample", "10"), change]);

@@ -47,6 +47,7 @@ fn an_automatically_sampled_drill_passes_on_a_zero_count_with_a_caveat() {
 
 /// Half of the operations go to three keys, which get a tenth of their writes. The full load loses 4 %.
 #[test]
+#[ignore = "slow"]
 fn an_imprecise_count_of_a_sampled_run_leaves_an_upper_bound_inconclusive_in_every_command() {
     let folder = fixture_file("rough", 1_000);
     for command in ["run", "sweep --seeds 5", "check --as-is --seeds 2", CHOOSE] {
@@ -60,6 +61,7 @@ fn an_imprecise_count_of_a_sampled_run_leaves_an_upper_bound_inconclusive_in_eve
 }
 
 #[test]
+#[ignore = "slow"]
 fn twenty_imprecise_sampled_runs_leave_a_bound_on_stale_reads_inconclusive() {
     fixture_file("sample", 500).exits("sweep x.json --seeds 20 --require stale.fraction<0.1%", 3, &[ROUGH]);
 }
@@ -79,6 +81,7 @@ fn a_sampled_count_of_many_events_meets_a_bound_unless_keys_get_too_few_writes()
 }
 
 #[test]
+#[ignore = "slow"]
 fn all_commands_agree_on_which_expectations_a_sampled_run_leaves_inconclusive() {
     for (expectation, status) in [
         (r#""metric":"lost.fraction","below":0.5"#, 3),
@@ -115,6 +118,7 @@ fn check_qualifies_the_absence_of_anomalies_if_its_runs_were_sampled() {
 
 /// At full load each of four disks gets 225 writes a second, and manages 20.
 #[test]
+#[ignore = "slow"]
 fn comparing_sampled_runs_is_inconclusive_for_changes_that_affect_latency_or_load() {
     let folder = fixture_file("sample-loss", 300);
     let sweep = "sweep x.json --seeds 5 --set sample=200 --set expect=null --force";

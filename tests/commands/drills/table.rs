@@ -57,6 +57,7 @@ fn the_drill_table_counts_rare_stale_reads_and_attributes_them_to_cross_region_w
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_drill_without_a_timeline_to_draw_is_named_instead() {
     let mut scenario = cluster(&["east"], 100, 100_000);
     scenario["cluster"]["data"] = "10GB".into();

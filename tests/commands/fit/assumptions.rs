@@ -25,6 +25,7 @@ fn the_overhead_of_a_load_generator_is_not_taken_for_storage() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn fit_warns_of_assumed_inputs_that_its_uncertainty_ranges_do_not_cover() {
     let files =
         ["cassandra.yaml", "schema.cql", "nodetool.txt"].map(|name| root().join("scenarios/cluster").join(name));

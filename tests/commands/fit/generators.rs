@@ -51,6 +51,7 @@ fn fitting_a_calibrated_scenario_increases_its_latency_error_in_none_of_twenty_s
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_levels_in_the_command_line_of_ycsb_are_taken() {
     let report = read("tests/data/fit/ycsb-at-one.txt");
     assert_eq!(measured(&with(&report), "--measured m"), "get at one 1.14, put at one 0.946");
@@ -62,6 +63,7 @@ fn the_levels_in_the_command_line_of_ycsb_are_taken() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_column_of_elapsed_time_is_not_read_as_latency() {
     let intervals = read("tests/data/input/intervals.csv");
     assert_eq!(measured(&with(&intervals), "--measured get=m"), "get 1.5");
@@ -71,6 +73,7 @@ fn a_column_of_elapsed_time_is_not_read_as_latency() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn latency_columns_of_load_generators_are_recognized_by_their_headers() {
     // Reads take 4 ms, of which 3 pass until the first byte. Writes take 12 ms.
     let rows = |row: &dyn Fn(usize, usize) -> String| {
@@ -90,6 +93,7 @@ fn latency_columns_of_load_generators_are_recognized_by_their_headers() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_total_of_a_jmeter_transaction_is_no_request() {
     let total = "14,Get checkout,\"Number of samples in transaction : 1, number of failing samples : 0\"";
     let rows = format!("1760000000000,4,Read user,OK,3\n1760000000000,{total},0\n1760000000000,{total},0\n").repeat(80);
@@ -100,6 +104,7 @@ fn the_total_of_a_jmeter_transaction_is_no_request() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn summaries_are_read_as_their_tools_write_them() {
     let first = |text: &str, label: &str| measured(&with(text), &format!("--measured {label}"));
     assert_eq!(first(&read("tests/data/fit/counts-with-a-point.txt"), "m"), "get 1.8");

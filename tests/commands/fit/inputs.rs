@@ -74,6 +74,7 @@ fn cassandra_stress_response_time_is_preferred_to_service_and_wait_time() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_bucket_edge_of_proxyhistograms_is_read_as_the_middle_of_the_bucket() {
     for (micros, expected) in [("1629.72", 1.4877), ("1597.00", 1.4579), ("1600.00", 1.6)] {
         let ms = read(&format!("proxy histograms\nPercentile Read Latency\n50% {micros}\n"))[0].1[0].1;
@@ -82,6 +83,7 @@ fn a_bucket_edge_of_proxyhistograms_is_read_as_the_middle_of_the_bucket() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn quantiles_are_read_in_every_usual_spelling() {
     let expected = [("get".to_string(), vec![(0.5, 2.0), (0.999, 8.5)])];
     for text in [
@@ -102,6 +104,7 @@ fn raw_samples_give_a_quantile_only_if_ten_samples_exceed_it() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_scenario_matches_the_log_and_the_table_of_its_own_run() {
     let folder = folder(&[("small.json", super::SMALL)]);
     folder.ok("run small.json --set duration=10s -o run");

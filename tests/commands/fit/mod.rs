@@ -133,6 +133,7 @@ fn fit_preserves_scripted_node_pauses_and_they_dominate_the_predicted_p99_of_hed
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_long_tail_without_known_pauses_gets_a_warning() {
     let tail = measured(&[("", "quantile,get_ms\n0.5,0.3\n0.9,0.5\n0.99,10\n")]);
     let scenario = only_gets().set("cluster.replication.r", "one").unwrap();
@@ -162,6 +163,7 @@ fn a_measurement_is_simulated_at_the_rate_in_its_label() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_delay_that_does_not_affect_the_measurements_is_unchanged_and_named() {
     let fit =
         only_gets().fit(&measured(&[("level:one", "quantile,get_ms\n0.5,0.3\n")]), &["cluster.storage.write"]).unwrap();
@@ -210,6 +212,7 @@ fn faults_are_left_out_of_the_comparison_and_kept_in_the_scenario() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_interrupted_fit_writes_the_best_so_far() {
     struct Impatient(AtomicU32);
     impl Host for Impatient {

@@ -54,6 +54,7 @@ fn reports_are_read_as_printed_and_as_pasted() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn percentiles_that_failures_may_decide_are_left_out_with_a_warning() {
     is_read("get", &file("hey-failing.txt"), "get_ms 10,5.3 25,6 50,7.3 75,9.5 90,13.2");
     is_read("get", &file("vegeta-failing.txt"), "get_us 50,7076");

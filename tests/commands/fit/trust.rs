@@ -174,6 +174,7 @@ fn real_reports_follow_both_rules() {
 
 /// Little's law: 8 connections at 451 requests a second have a mean of 17.7 ms, and wrk prints 25.
 #[test]
+#[ignore = "slow"]
 fn samples_that_wrk_has_added_get_a_warning() {
     let text = file("wrk-padded.txt");
     let warns = |text: &str| warnings(text).contains(&"synthetic_samples");

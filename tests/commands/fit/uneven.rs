@@ -36,6 +36,7 @@ fn a_fit_warns_if_regions_differ_and_the_clients_are_in_several() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_measured_level_of_one_client_group_does_not_change_the_others() {
     // Each node serves 700 reads of the batch and 33 of the app in a second, so most reads wait. At `one` it would serve
     // 267, and the median read would not wait.

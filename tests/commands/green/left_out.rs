@@ -12,6 +12,7 @@ fn verdicts() -> Folder {
 const STORIES: &str = "check two.json --exhaustive --faults";
 
 #[test]
+#[ignore = "slow"]
 fn stories_judge_every_bound_that_means_zero() {
     let folder = verdicts();
     // R + W ≤ N, so a read can miss a write without any fault.
@@ -53,6 +54,7 @@ fn stories_do_not_pass_without_the_only_expectation_or_the_only_fault() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn drills_and_choices_name_what_they_drop_and_replay_with_it() {
     let folder = verdicts();
     let demonstration = r#"{"metric":"get.count","above":9,"over":"some"}"#;

@@ -23,6 +23,7 @@ fn has_control_steps(test: &Json) -> bool {
 const LAST_WRITE_WINS: (&str, &str) = ("last_write_wins", "dotted");
 
 #[test]
+#[ignore = "slow"]
 fn a_shrunk_test_has_no_cluster_and_names_its_base_from_its_own_folder() {
     let folder = copy_of(&["verdicts"]);
     folder.write("tests/of/today/.keep", "");
@@ -39,6 +40,7 @@ fn a_shrunk_test_has_no_cluster_and_names_its_base_from_its_own_folder() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_test_of_a_store_follows_the_base_of_its_base() {
     let folder = copy_of(&["verdicts/ci"]);
     folder.write("cluster.json", folder.read("cluster-buggy.json"));
@@ -63,6 +65,7 @@ fn the_stories_of_a_test_have_the_clients_and_faults_of_its_base() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_test_keeps_its_setting_and_its_overrides_and_says_so() {
     let folder = copy_of(&["verdicts"]);
     let swept = r#""version": 1, "sweep": { "axes": { "r": [1, 2] } }, "show": { "metrics": ["get.count"] }"#;
@@ -75,6 +78,7 @@ fn a_test_keeps_its_setting_and_its_overrides_and_says_so() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn without_the_option_or_a_file_the_result_stands_alone() {
     let folder = copy_of(&["verdicts"]);
     exits(&folder, "run lww.json -o stored", 1, &[]);

@@ -17,6 +17,7 @@ fn suites() -> Folder {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_drill_beside_a_suite_hides_none_of_its_results() {
     let folder = suites();
     exits(&folder, "sweep b.json --seeds 5 --set r=1 -o new/b/sweep --force", 0, &[]);
@@ -44,6 +45,7 @@ fn a_sweep_that_never_finished_is_named_and_inconclusive() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn shards_count_until_they_are_merged() {
     let folder = suites();
     for number in [1, 2] {

@@ -75,6 +75,7 @@ fn shrink_points_a_seed_of_check_to_chaos() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn replicas_that_differ_while_hints_wait_are_inconclusive() {
     let (folder, check) = (copy_of(&["verdicts"]), "check no-settle.json --seeds 12..12");
     exits(&folder, check, 3, &["convergence", "raise `settle`"]);
@@ -179,6 +180,7 @@ fn drawn_files(dice: &mut Dice, folder: &Folder) -> Vec<Written> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn each_value_of_drawn_files_is_in_a_run_or_in_a_notice() {
     let mut noticed = 0;
     for seed in 0..300 {

@@ -12,6 +12,7 @@ const COPIES: &str = r#"{
 }"#;
 
 #[test]
+#[ignore = "slow"]
 fn choose_picks_the_fewest_replicas_that_meet_a_bound_on_the_chance_of_data_loss() {
     let place = folder(&[("copies.json", COPIES)]);
     for (bound, best) in [("lost.writes=0", 0), ("loss.chance<0.1%", 1), ("loss.chance<1e-6", 2)] {

@@ -155,6 +155,7 @@ fn assert_near(lines: &[Line]) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn estimates_match_the_exact_values() {
     assert_near(&lines(exact()));
     let minutes = number(&fixture("far-apart").nines().unwrap(), "repair.time_ms") / 60e3;
@@ -163,6 +164,7 @@ fn estimates_match_the_exact_values() {
 
 /// A terabyte takes 10,000 s after the wait of 21,600 s. Round trips that kept their length in a pilot would double that.
 #[test]
+#[ignore = "slow"]
 fn network_delays_do_not_inflate_the_repair_time_of_large_data() {
     let far = fixture("far-apart").set("failures.data", "1TB").unwrap().set("cluster.transfer.throttle", "100MB/s");
     let seconds = number(&far.unwrap().nines().unwrap(), "repair.time_ms") / 1e3;

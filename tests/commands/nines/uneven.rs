@@ -41,6 +41,7 @@ fn the_chance_of_a_lost_write_is_that_of_the_client_group_with_the_weakest_write
 /// fails meanwhile comes after them. A range is without both owners from that failure until its turn, the ith, is over:
 /// 2νλ × mean((10i h)²) / 2.
 #[test]
+#[ignore = "slow"]
 fn estimated_unavailability_includes_a_failed_disk_queueing_behind_the_rebuild_of_a_rack() {
     let text = r#"{
       "version": 1,

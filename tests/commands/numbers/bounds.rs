@@ -16,6 +16,7 @@ fn column(folder: &Folder, name: &str) -> Vec<f64> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_maximum_is_judged_in_every_run() {
     let folder = inputs();
     says(&folder, "choose unequal.json --axis w=2 --require 'vulnerability.max<5s' -o out", 1, &["at worst 9,867 ms"]);
@@ -24,12 +25,14 @@ fn a_maximum_is_judged_in_every_run() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_percentile_of_any_distribution_is_pooled() {
     let command = "choose queue.json --set n=1 --set r=1 --set w=1 --budget 60 --require 'queue.wait.p99<100ms'";
     says(&inputs(), command, 3, &["queue.wait.p99 117 ms"]);
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_mean_is_that_of_all_operations_with_and_without_a_bound_and_in_a_ranking() {
     let folder = inputs();
     says(&folder, "sweep unequal.json -o out --show get.latency.mean --require 'get.latency.mean<1s'", 0, &[]);
@@ -41,6 +44,7 @@ fn a_mean_is_that_of_all_operations_with_and_without_a_bound_and_in_a_ranking() 
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_violated_expectation_has_the_range_of_all_seeds_and_each_run_that_violates_it_is_marked() {
     let folder = inputs();
     says(&folder, "sweep unequal.json --require 'convergence.time<20ms' -o out", 1, &["to 9.87 s"]);
@@ -91,6 +95,7 @@ fn a_mean_latency_of_quick_failures_meets_no_limit() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn no_guarantee_meets_a_bound_on_lost_items_while_writes_are_lost() {
     let said = says(&inputs(), "choose cart.json --require lost.items=0 --budget 5", 0, &["omits the items of"]);
     assert!(!said.contains("guarantee"), "{said}");

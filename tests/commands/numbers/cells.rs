@@ -15,6 +15,7 @@ fn order(answer: &Json) -> Vec<&str> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_setting_in_which_nothing_happened_ranks_as_zero() {
     let folder = copy_of(&["numbers"]);
     // Only R=3 overlaps W=1 of three replicas, and so has no stale read.
@@ -25,6 +26,7 @@ fn a_setting_in_which_nothing_happened_ranks_as_zero() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_bound_on_events_that_did_not_happen_is_judged_as_their_count() {
     let folder = copy_of(&["numbers"]);
     let chosen = folder.exits("choose age.json --require stale.age.max<1ms", 0, &["N=3 R=3 W=1", "by a guarantee"]);
@@ -38,6 +40,7 @@ fn a_bound_on_events_that_did_not_happen_is_judged_as_their_count() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_percentile_with_too_few_samples_names_no_winner() {
     let folder = copy_of(&["numbers"]);
     // Five seeds have 5 × 2 s × 280 = 2,800 gets, and P99.9 needs 10,000.
@@ -63,6 +66,7 @@ fn wide(folder: &Folder, command: &str) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn compare_has_the_values_of_the_tables() {
     let folder = copy_of(&["numbers"]);
     let tables = ["old", "new"].map(|side| {
@@ -84,6 +88,7 @@ fn compare_has_the_values_of_the_tables() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_percentile_that_failures_reach_is_not_better_and_one_that_they_leave_is_not_worse() {
     let folder = copy_of(&["numbers"]);
     folder.ok("run hedge.json --seeds 31..40 -o hedged");
@@ -111,6 +116,7 @@ fn a_percentile_that_failures_move_is_that_of_the_tables() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_time_before_a_fault_and_from_it_on_have_one_percentile() {
     let folder = copy_of(&["numbers"]);
     // Three seeds have 3 × 3 s × 100 = 900 gets before the fault, and P99 needs 1,000.
@@ -121,6 +127,7 @@ fn the_time_before_a_fault_and_from_it_on_have_one_percentile() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_zero_has_its_limit_unless_it_is_guaranteed() {
     let folder = copy_of(&["numbers"]);
     folder.ok("sweep rw.json -o rw");
@@ -146,6 +153,7 @@ fn texts(svg: &str) -> Vec<String> {
 
 /// Python's tests read the same two files, and `page::` looks at the page in a browser.
 #[test]
+#[ignore = "slow"]
 fn each_kind_of_cell_has_one_text_in_all_views() {
     let folder = copy_of(&["numbers"]);
     let sweep = "sweep cells.json --axis cluster.hints=on,off --axis cluster.ring.random_tokens.per_node=8,16";

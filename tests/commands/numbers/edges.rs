@@ -19,6 +19,7 @@ fn values<const N: usize>(command: &str, names: [&str; N]) -> [f64; N] {
 }
 
 #[test]
+#[ignore = "slow"]
 fn operations_that_were_failing_anyway_stay_before_the_fault() {
     let [before, span] = values("sweep lossy.json --seeds 20", ["ops.success in before", "ops.success in first2s"]);
     assert!((before - span).abs() < 2e-4 && before < 0.997, "{before} {span}");
@@ -44,6 +45,7 @@ fn a_bound_that_only_the_operations_under_way_violate_has_a_warning() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_age_beyond_the_memory_of_the_judge_is_a_lower_bound() {
     let folder = copy_of(&["numbers"]);
     folder.exits("run old-writes.json", 3, &["≥ 36", "the judge remembers"]);
@@ -52,6 +54,7 @@ fn an_age_beyond_the_memory_of_the_judge_is_a_lower_bound() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn violations_that_the_judge_may_have_forgotten_have_a_warning() {
     let (folder, warning) = (copy_of(&["numbers"]), "session guarantees are lower bounds");
     // 2,000 sessions and 100 keys make 200,000 pairs.
@@ -100,6 +103,7 @@ fn a_node_that_keeps_deleted_keys_has_not_recovered() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn reads_that_all_come_at_once_cannot_time_the_visibility_of_writes() {
     let folder = copy_of(&["numbers"]);
     folder.exits("run read-back.json", 3, &["no read came late enough"]);

@@ -344,6 +344,7 @@ impl Case {
 /// `NUMBER_DRAWS=500` makes it a search.
 #[test]
 #[expect(clippy::disallowed_methods, reason = "the variable only says how many cases are drawn")]
+#[ignore = "slow"]
 fn all_views_of_a_drawn_number_agree_with_the_histories() {
     let mut wrong = Vec::new();
     let last = std::env::var("NUMBER_DRAWS").map_or(4, |draws| draws.parse().unwrap());

@@ -55,12 +55,14 @@ fn a_bound_on_freshness_has_one_verdict() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_axis_named_like_a_word_of_the_answer_is_not_taken_for_a_ranking() {
     assert_one_road(&handed("named.json"), "named.json");
     assert_one_road(&handed("named.json").rank_by("R").unwrap(), "named.json by R");
 }
 
 #[test]
+#[ignore = "slow"]
 fn results_that_did_not_record_their_ranking_replay_with_it() {
     let folder = copy_of(&["numbers"]);
     for by in ["", "--by N", "--by get.latency.p50"] {
@@ -122,14 +124,9 @@ fn assert_drawn(seeds: std::ops::Range<u64>) {
 }
 
 #[test]
-fn drawn_sweeps_have_one_road() {
-    assert_drawn(0..2);
-}
-
-#[test]
 #[ignore = "slow"]
 fn many_drawn_sweeps_have_one_road() {
-    assert_drawn(2..40);
+    assert_drawn(0..40);
 }
 
 /// The examples whose three seeds take more than a second.

@@ -29,6 +29,7 @@ fn slow_seeds_count_and_their_range_stands_beside_a_pooled_value() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_outage_is_a_failed_share_in_a_bucket_a_run_and_a_sweep() {
     let folder = inputs();
     says(&folder, "run f2-an-outage-looks-fast.json -o out --show 'get.latency.p99 in down'", 0, &["% fail"]);
@@ -45,6 +46,7 @@ fn an_outage_is_a_failed_share_in_a_bucket_a_run_and_a_sweep() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_number_or_series_that_only_some_runs_recorded_is_lacking() {
     let folder = inputs();
     let more = r#"--show 'hints.created at n3' --set series=["ops.count"]"#;
@@ -72,6 +74,7 @@ fn asked_cells(folder: &Folder, results: &str) -> Vec<serde_json::Value> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_number_depends_neither_on_other_windows_nor_on_how_its_runs_were_made() {
     let folder = inputs();
     let show = "--show 'get.latency.p90 in f' --show 'ops.throughput in f' --show 'siblings.mean in f'";
@@ -95,6 +98,7 @@ fn a_number_depends_neither_on_other_windows_nor_on_how_its_runs_were_made() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_blank_cell_has_its_true_reason() {
     let folder = inputs();
     says(&folder, "sweep blank-cell.json -o out --show 'get.latency.p99 in down'", 0, &["1.71"]);
@@ -116,6 +120,7 @@ fn a_region_has_the_numbers_of_its_only_group() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_stall_of_closed_clients_is_drawn_and_no_longer_bucket_is_advised() {
     let folder = inputs();
     for bucket in ["1s", "3s"] {

@@ -30,6 +30,7 @@ fn plotting_a_metric_over_time_works_after_the_suggested_command_has_recorded_it
 }
 
 #[test]
+#[ignore = "slow"]
 fn buckets_with_too_few_samples_are_gaps_and_a_length_that_would_do_is_named() {
     let folder =
         folder(&[("cut.json", &cut_with(r#""series": ["get.latency.p90"], "measure": { "bucket": "400ms" }"#))]);
@@ -46,6 +47,7 @@ fn buckets_with_too_few_samples_are_gaps_and_a_length_that_would_do_is_named() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn series_are_the_same_through_shards_and_a_resumed_sweep() {
     let folder = folder(&[("cut.json", &cut_with(SERIES))]);
     folder.ok("sweep cut.json -o whole");

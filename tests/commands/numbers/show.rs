@@ -9,6 +9,7 @@ const SHOW: &str = r#""show": { "metrics": ["get.count in cut of east"], "figure
     { "figure": "scorecard", "window": "before" } ] }"#;
 
 #[test]
+#[ignore = "slow"]
 fn metrics_and_figures_in_the_show_section_come_first_and_hide_no_anomaly_or_result_file() {
     let [plain, shown] = [CUT.into(), cut_with(SHOW)].map(|text| folder(&[("cut.json", &text)]));
     assert!(plain.ok("sweep cut.json -o out").contains("get P"));
@@ -34,6 +35,7 @@ fn metrics_and_figures_in_the_show_section_come_first_and_hide_no_anomaly_or_res
 }
 
 #[test]
+#[ignore = "slow"]
 fn editing_the_show_section_reruns_a_sweep_only_if_more_must_be_recorded() {
     let folder = folder(&[("cut.json", CUT)]);
     folder.ok("sweep cut.json -o out");

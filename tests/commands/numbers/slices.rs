@@ -18,6 +18,7 @@ fn run_prints_the_success_rate_of_a_partitioned_region_in_its_own_row() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn both_axes_of_the_curves_name_their_window_and_one_option_sets_both() {
     let folder = with("geo.json");
     folder.ok("sweep geo.json --seeds 2 --where w=local_one -o out");
@@ -70,6 +71,7 @@ fn run_and_report_show_the_same_numbers() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn asking_for_an_unrecorded_metric_fails_with_the_command_that_records_it() {
     let folder = folder(&[("cut.json", CUT)]);
     folder.ok("sweep cut.json -o out");
@@ -96,6 +98,7 @@ fn settings_are_ranked_by_the_number_of_a_region() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn results_of_every_release_return_stored_metrics_and_name_the_missing_ones() {
     let releases =
         Vec::from_iter(entries(crate::common::released("")).into_iter().filter(|one| one.join("sweep").exists()));

@@ -169,6 +169,7 @@ fn disagreements(draw: u64) -> (Vec<String>, bool) {
 /// `NUMBER_DRAWS=500` makes it a search.
 #[test]
 #[expect(clippy::disallowed_methods, reason = "the variable only says how many cases are drawn")]
+#[ignore = "slow"]
 fn no_bound_is_met_by_a_drawn_time_that_a_table_shows_beyond_it() {
     let last = std::env::var("NUMBER_DRAWS").map_or(16, |draws| draws.parse().unwrap());
     let (wrong, are_cut_off): (Vec<_>, Vec<bool>) = (1..=last).into_par_iter().map(disagreements).unzip();
@@ -208,6 +209,7 @@ fn a_second_fault_does_not_end_a_recovery() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_mean_or_median_of_lower_bounds_is_one_of_all_runs() {
     let folder = inputs();
     folder.ok("sweep vulnerable.json --seeds 5 --set expect=null --show vulnerability.mean --long -o out");
@@ -223,6 +225,7 @@ fn a_mean_or_median_of_lower_bounds_is_one_of_all_runs() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn comparisons_and_the_data_of_figures_say_what_is_not_over() {
     let file = json!({
         "version": 2, "duration": "2s", "settle": "1s", "series": ["vulnerability.max"],

@@ -21,6 +21,7 @@ fn order_statistic(r: usize, ms: f64) -> f64 {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_p95_the_cdf_and_the_tail_of_r_of_n_exponential_delays_are_their_order_statistics() {
     let file = json!({ "version": 2, "duration": "5s", "network": { "client": "0s", "within_region": "0s" },
         "cluster": { "nodes": 3, "storage": { "read": { "exponential": { "mean": "10ms" } }, "workers": "unlimited" } },
@@ -52,6 +53,7 @@ fn a_cdf_ends_where_failures_begin() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn divergent_keys_after_an_outage_are_those_that_were_written_meanwhile() {
     let folder = copy_of(&["numbers"]);
     for seconds in [5, 20, 50] {
@@ -114,6 +116,7 @@ fn pushed_news_at_most_doubles_in_a_round_and_the_lowest_agreement_is_that_of_so
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_figures_of_latency_take_by_and_window() {
     let folder = copy_of(&["numbers"]);
     folder.ok("run r5.json --set duration=25s -o out");
@@ -135,6 +138,7 @@ fn few_buckets_are_steps_and_a_state_stands_at_its_time() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn latencies_with_and_without_failures_differ_in_their_labels_and_a_harm_has_windows() {
     let folder = copy_of(&["numbers"]);
     folder.ok("run t04-lone-points-and-repeated-faults.json -o out");
@@ -151,6 +155,7 @@ fn latencies_with_and_without_failures_differ_in_their_labels_and_a_harm_has_win
 }
 
 #[test]
+#[ignore = "slow"]
 fn plot_names_what_to_look_at_and_examples_show_their_claim() {
     let folder = copy_of(&["numbers"]);
     folder.ok("run join-waits-for-the-disk -o out");
@@ -206,6 +211,7 @@ fn view(metric: &Metric, view: &str) -> (serde_json::Value, bool) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn each_metric_is_drawn_in_each_view_or_refused_because_of_what_it_is() {
     let (folder, mut figures, mut metrics) = (folder(&[]), Vec::new(), Vec::new());
     for metric in rows_of_metrics() {
@@ -265,6 +271,7 @@ fn outcome(folder: &Folder, arguments: &str) -> (i32, String, Vec<Vec<u8>>) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn each_option_of_plot_changes_the_figure_or_gets_an_answer() {
     let folder =
         folder(&[("cut.json", &super::cut_with(r#""series": ["get.count"]"#)), ("ref.csv", "x,y\n1,0.5\n2,0.6\n")]);

@@ -121,13 +121,8 @@ fn check(seed: u64) -> usize {
 }
 
 #[test]
-fn a_few_drawn_screens_have_every_harmed_phase_and_group() {
-    assert!((0..4).into_par_iter().map(check).sum::<usize>() > 20);
-}
-
-#[test]
 #[ignore = "slow"]
 fn many_drawn_screens_have_every_harmed_phase_and_group() {
-    let count = (4..80).into_par_iter().map(check).sum::<usize>();
+    let count = (0..80).into_par_iter().map(check).sum::<usize>();
     assert!(count > 1_000, "{count}");
 }

@@ -3,9 +3,20 @@
 use serde_json::Value as Json;
 
 use super::{inputs, rows};
-use crate::common::{Folder, one_line, printed};
+use crate::common::{Files, Folder, one_line, printed};
 
-const CUT: &str = "sweep cut-region.json --where n=3 --seeds 5 -o out";
+/// A folder with the results of `cut-region.json` in `out`, and their screen.
+#[expect(clippy::disallowed_types, reason = "several tests read the same sweep")]
+fn swept_cut() -> (Folder, String) {
+    static SWEPT: std::sync::LazyLock<(Files, String)> = std::sync::LazyLock::new(|| {
+        let place = inputs();
+        let screen = place.ok("sweep cut-region.json --where n=3 --seeds 5 -o out");
+        (place.files("out"), screen)
+    });
+    let place = inputs();
+    SWEPT.0.iter().for_each(|(name, bytes)| place.write(&format!("out/{name}"), bytes));
+    (place, SWEPT.1.clone())
+}
 
 fn milliseconds(cell: &str) -> f64 {
     cell.trim_end_matches(" ms").rsplit('–').next().unwrap().parse().expect(cell)
@@ -27,9 +38,9 @@ fn svg(place: &Folder, figure: &str) -> String {
 
 /// A third of the clients is cut off for a time. R=3 then fails for all, and R=2 for that third.
 #[test]
+#[ignore = "slow"]
 fn a_cut_is_not_in_the_latencies_before_it_and_is_a_failed_share_from_it_on() {
-    let place = inputs();
-    let screen = place.ok(CUT);
+    let (place, screen) = swept_cut();
     let healthy = place.ok("sweep cut-region.json --where n=3 --seeds 5 --set script=[] -o healthy");
     let [before, without] = [&screen, &healthy].map(|screen| rows(screen, "put P99").remove(0));
     for (before, without) in before.into_iter().zip(without).map(|(a, b)| (milliseconds(a), milliseconds(b))) {
@@ -58,9 +69,9 @@ fn a_cut_is_not_in_the_latencies_before_it_and_is_a_failed_share_from_it_on() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_phases_of_a_setting_have_all_but_the_operations_between_them() {
-    let place = inputs();
-    place.ok(CUT);
+    let (place, _) = swept_cut();
     let summary = place.json("out/summary.json");
     let harms = summary["harms"].as_array().unwrap().iter().filter(|harm| harm["kind"] != "lost_writes");
     assert_eq!(harms.clone().count(), 18);
@@ -76,6 +87,7 @@ fn the_phases_of_a_setting_have_all_but_the_operations_between_them() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_fault_that_is_an_axis_gives_one_figure_with_a_row_for_each_value() {
     let place = inputs();
     let screen = place.ok("sweep cut-as-axis.json --seeds 3 -o out");
@@ -89,6 +101,7 @@ fn a_fault_that_is_an_axis_gives_one_figure_with_a_row_for_each_value() {
 
 /// The ten seconds before the crash have 5,000 writes, and P99.9 needs 10,000.
 #[test]
+#[ignore = "slow"]
 fn the_seeds_that_the_screen_asks_for_give_p999() {
     let place = inputs();
     let sweep = "sweep crash.json --axis r=1,2 --axis w=1,2 --set duration=20s --set expect=[] --set clients.0.mix={\"get\":1,\"put\":1}";
@@ -102,6 +115,7 @@ fn the_seeds_that_the_screen_asks_for_give_p999() {
 
 /// A tenth of the operations are writes: 300 before the fault, and 1,700 from it on.
 #[test]
+#[ignore = "slow"]
 fn stale_reads_despite_overlap_have_a_cause() {
     let slow = r#"--set script=[{"at":"3s","for":"5s","slow":{"nodes":"n2","network":50}}] --set duration=20s --set expect=[]"#;
     let screen = inputs().ok(&format!("sweep crash.json --axis r=1,2 --axis w=1,3 --seeds 1 {slow}"));

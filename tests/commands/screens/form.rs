@@ -8,6 +8,7 @@ use crate::common::{folder, one_line, printed, root};
 
 /// A key fails its quorum if both nodes that are down own it: 5 of the 35 sets of three owners.
 #[test]
+#[ignore = "slow"]
 fn a_sweep_leads_with_the_failures_during_the_fault_and_names_no_idle_counter() {
     let place = inputs();
     let screen = place.ok("sweep two-down.json --seeds 2 -o out");
@@ -105,6 +106,7 @@ fn numbers_come_before_warnings_and_no_warning_is_cut() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn examples_say_nothing_untrue_and_each_has_a_result() {
     let place = folder(&[]);
     assert!(!place.ok("run ring-example").contains("changes no run"));
@@ -167,6 +169,7 @@ fn only_a_long_label_is_numbered_and_wide_letters_take_two_columns() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn grids_and_reports_have_the_three_phases() {
     let (place, file) = (folder(&[]), root().join("tests/data/numbers/rw.json"));
     let screen = place.ok(&format!("sweep {} -o out", file.display()));

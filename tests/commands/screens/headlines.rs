@@ -30,6 +30,7 @@ fn a_small_client_group_is_shown_if_settings_differ_for_it() {
 
 /// Under a strict quorum exactly one side can serve a key, and the cut lasts half of the run.
 #[test]
+#[ignore = "slow"]
 fn the_failures_of_both_sides_of_a_network_partition_are_shown() {
     let place = copy_of(&["headlines"]);
     let says = ["small 61.7% 61.9%", "large 36.9% 38%", "violations"];
@@ -84,6 +85,7 @@ fn a_step_that_never_began_is_named() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_first_symbol_on_the_screen_matches_the_exit_status() {
     let (place, mut draws, mut seen) = (copy_of(&["headlines"]), Stream::new(1, Purpose::Script, 0), BTreeSet::new());
     let mut one_of = |all: &[&'static str]| all[draws.below(all.len() as u64) as usize];

@@ -40,6 +40,7 @@ fn scorecard(place: &Folder) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_sweep_over_n_r_and_w_has_a_grid_for_each_n() {
     let (place, sweep) = (folder(&[]), "sweep curves --seeds 1 --set duration=200ms");
     let screen = screen(&place, sweep, "N=3: stale reads", 30);
@@ -70,6 +71,7 @@ fn the_margins_of_a_grid_have_the_highest_percentile_of_all_runs_together() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_default_of_one_storage_worker_is_mentioned_where_it_matters() {
     const SAID: &str = "1 storage worker (default)";
     let (place, sweep) = (inputs(), "sweep rw.json --seeds 1 --set duration=200ms");

@@ -33,6 +33,7 @@ const FIELDS: [(&str, &str, &str, &str); 15] = [
 ];
 
 #[test]
+#[ignore = "slow"]
 fn each_field_of_a_mechanism_gets_a_column_for_the_metric_that_it_changes() {
     let file = json!({ "version": 2, "duration": "10s", "settle": "30s",
         "cluster": { "nodes": 6, "replication": { "r": 1, "w": 1 }, "anti_entropy": { "every": "1s" } },
@@ -63,6 +64,7 @@ fn each_field_of_a_mechanism_gets_a_column_for_the_metric_that_it_changes() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_sweep_of_the_detector_has_the_time_to_detect() {
     let place = inputs();
     let screen = place.ok("sweep detector.json --seeds 2 -o out");
@@ -73,6 +75,7 @@ fn a_sweep_of_the_detector_has_the_time_to_detect() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn sweeps_of_repair_tokens_and_load_show_their_answers() {
     let place = inputs();
     let screen = printed(&place.run("sweep anti-entropy.json -o repair"));

@@ -118,7 +118,7 @@ fn a_page_is_self_contained_and_escapes_user_text() {
 
 #[test]
 fn a_page_is_the_same_bytes_each_time_and_anywhere() {
-    let (first, second) = (played_sweep(), played_sweep());
+    let (first, second) = (sweep(), played_sweep());
     let (path, html) = page(first.path());
     assert_eq!(html, page(first.path()).1);
     assert_eq!(html, page(second.path()).1);

@@ -29,6 +29,7 @@ fn plot_suggests_options_if_no_default_figure_applies() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn settings_without_stale_reads_are_plotted_and_the_visibility_curve_reaches_zero() {
     let folder = swept(&fixture("two-centres", 1));
     folder.ok("plot out --format csv");

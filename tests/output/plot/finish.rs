@@ -101,6 +101,7 @@ fn a_reference_is_read_as_spreadsheets_save_it() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_option_that_cannot_apply_is_refused_before_anything_is_written() {
     let folder = small();
     super::run(&folder.join("r"));

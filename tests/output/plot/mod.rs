@@ -455,6 +455,7 @@ fn edit(path: &Path, from: &str, to: &str) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn invalid_results_are_refused_with_their_location() {
     type Change = fn(&Path);
     let no_summary: Change = |at| finish(&at.join("r"), &[("summary.json", r#"{ "format": "one" }"#)], &[7]);

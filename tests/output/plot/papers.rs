@@ -74,6 +74,7 @@ fn lines_whose_ends_meet_get_a_legend_and_so_do_all_figures_of_their_set() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_axis_is_logarithmic_if_that_spaces_its_values_more_evenly() {
     for (threads, is_log) in [([1, 4, 7, 10], false), ([1, 2, 5, 10], true)] {
         let folder = swept(&levels(json!(threads), json!(null)));

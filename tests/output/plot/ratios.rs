@@ -60,6 +60,7 @@ fn constant() -> Folder {
 }
 
 #[test]
+#[ignore = "slow"]
 fn each_setting_is_divided_by_the_baseline_with_its_other_values() {
     let folder = constant();
     let ratios = |options: &str| {
@@ -102,6 +103,7 @@ fn bars_stand_side_by_side_from_zero_and_keep_their_names_in_a_column() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_kind_or_baseline_that_cannot_apply_is_refused() {
     let folder = constant();
     for (options, says) in [

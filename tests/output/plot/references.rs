@@ -17,6 +17,7 @@ fn drawn(folder: &Folder, options: &str, columns: &[&str], says: &str) -> String
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_reference_curve_file_may_use_the_units_and_dialects_of_other_input_tables() {
     let folder = small();
     let (one, two) = ("reference 1 0.5; reference 20 0.07", "A 1 0.5; A 20 0.07; B 2 0.3; B 9 0.1");

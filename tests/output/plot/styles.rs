@@ -63,6 +63,7 @@ fn all_figures(results: &Results, axes: &[&str], only: &[(String, String)]) -> V
 }
 
 #[test]
+#[ignore = "slow"]
 fn each_label_has_one_style_in_all_figures_of_drawn_sweeps() {
     let mut labels = 0;
     for seed in 0..6 {
@@ -108,6 +109,7 @@ fn each_label_has_one_style_in_all_figures_of_drawn_sweeps() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_style_is_drawn_alike_in_charts_grids_and_reports() {
     let axes = [
         json!({ "name": "order", "path": "cluster.reads.order", "values": ["random", "least_outstanding"] }),

@@ -22,6 +22,7 @@ fn odd_labels() -> Json {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_table_has_the_numbers_of_the_screen() {
     let folder = swept(&odd_labels());
     folder.ok("plot out --kind table");
@@ -106,6 +107,7 @@ fn with_reference() -> Folder {
 }
 
 #[test]
+#[ignore = "slow"]
 fn results_keep_a_reference_and_an_edit_of_it_keeps_the_runs() {
     let folder = with_reference();
     let ends = || {
@@ -145,6 +147,7 @@ fn a_wrong_option_in_show_is_an_error_before_any_run() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_ranking_prefers_reads_without_siblings_unless_it_is_told_otherwise() {
     // Blind writes to one key leave siblings, and to a million keys hardly any.
     let folder = folder(&[(

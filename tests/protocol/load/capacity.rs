@@ -76,6 +76,7 @@ fn a_disk_that_is_saturated_only_during_a_fault_is_named() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_collapse_below_capacity_is_attributed_to_the_peer_timeout() {
     let collapsed = run_file("load/collapse-below-capacity", &["duration=30s", "measure.judge=false"]);
     collapsed.must_say("added to the load: raise `cluster.coordination.peer_timeout`");

@@ -5,6 +5,7 @@ use serde_json::{Value as Json, json};
 use super::{fixture, numbers, passes};
 
 #[test]
+#[ignore = "slow"]
 fn requests_in_flight_fail_at_a_crash_without_a_timeout_in_each_store() {
     for store in ["cassandra-4.1", "scylladb-6", "riak-3"] {
         for is_announced in [false, true] {

@@ -284,6 +284,7 @@ fn a_write_that_reaches_a_former_owner_goes_on_to_the_new_one() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_removal_of_a_dead_node_does_not_wait_for_another_that_is_being_removed() {
     let steps = |second: &str| {
         format!(

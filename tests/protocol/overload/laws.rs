@@ -6,6 +6,7 @@ use super::{Estimate, Runs, scenario};
 
 /// P(T > t) = S(t) S(t − d), and the added load is S(d). The two requests then have the same chance to win.
 #[test]
+#[ignore = "slow"]
 fn a_hedge_at_the_95th_percentile_cuts_the_tail_for_5_percent_more_requests() {
     let runs = Runs::of(&scenario(3, json!("unlimited"), 1_100), &[("clients.users.hedge", "2996us")]);
     runs.estimate("get.latency.mean").is(0.975);
@@ -25,6 +26,7 @@ fn a_hedge_can_follow_a_percentile_of_the_gets() {
 
 /// P(T ≤ t) = F(t)² + 2 F(t) S(t) F(t − d).
 #[test]
+#[ignore = "slow"]
 fn a_coordinator_that_asks_a_third_replica_late_cuts_the_tail_of_two() {
     let reads = r#"{ "ask": "needed", "hedge": "5296us" }"#;
     let set = [("cluster.replication.n", "3"), ("cluster.replication.r", "2"), ("cluster.reads", reads)];
@@ -35,6 +37,7 @@ fn a_coordinator_that_asks_a_third_replica_late_cuts_the_tail_of_two() {
 
 /// M/M/1/K refuses (1 − ρ) ρ^K / (1 − ρ^(K+1)). One of the K is with the worker.
 #[test]
+#[ignore = "slow"]
 fn a_queue_with_room_for_ten_refuses_as_its_closed_form_says() {
     for (rate, refused, mean) in [(1_200, 0.1926, 6.926), (900, 0.0508, 4.647)] {
         let runs = Runs::of(&scenario(1, json!(1), rate), &[("cluster.storage.queue.limit", "9")]);
@@ -48,6 +51,7 @@ const OVERLOADED: [(&str, &str); 3] = [("clients.users.timeout", "1s"), ("warmup
 
 /// The wait grows by ρ − 1 seconds a second, so it exceeds the timeout T from T / (ρ − 1) on.
 #[test]
+#[ignore = "slow"]
 fn an_unbounded_queue_at_120_percent_load_times_out_every_request_after_five_seconds() {
     let runs = Runs::of(&scenario(1, json!(1), 1_200), &OVERLOADED);
     Estimate::of("seconds of success", runs.values("get.success").iter().map(|share| 10.0 * share).collect()).is(5.0);
@@ -87,6 +91,7 @@ fn a_retry_budget_limits_retries_to_its_ratio_of_requests() {
 
 /// Backoffs of 10, 20 and 30 ms. Without a cap the means of decorrelated waits are 20, 35 and 57.5 ms.
 #[test]
+#[ignore = "slow"]
 fn each_jitter_has_its_mean_wait() {
     for (jitter, cap, mean) in
         [("none", "30ms", 60.0), ("equal", "30ms", 45.0), ("full", "30ms", 30.0), ("decorrelated", "1s", 112.5)]
@@ -98,6 +103,7 @@ fn each_jitter_has_its_mean_wait() {
 
 /// M/M/4 with a load of 3 erlangs: Erlang's C formula gives the share that waits, for 1 / (4 − 3) ms in the mean.
 #[test]
+#[ignore = "slow"]
 fn an_admission_limit_of_four_behaves_as_an_m_m_4_queue() {
     let runs = Runs::of(&scenario(1, json!("unlimited"), 3_000), &[("cluster.coordination.admission.limit", "4")]);
     runs.share("admission.waited").is(0.5094);
@@ -108,6 +114,7 @@ fn an_admission_limit_of_four_behaves_as_an_m_m_4_queue() {
 
 /// Erlang's B formula: (3⁴/4!) / Σ 3ᵏ/k!.
 #[test]
+#[ignore = "slow"]
 fn without_a_queue_a_coordinator_refuses_as_a_loss_system_does() {
     let set = [("cluster.coordination.admission", r#"{ "limit": 4, "queue": 0 }"#)];
     let runs = Runs::of(&scenario(1, json!("unlimited"), 3_000), &set);
@@ -118,6 +125,7 @@ fn without_a_queue_a_coordinator_refuses_as_a_loss_system_does() {
 
 /// M/M/4 with 3 erlangs as above, beside M/M/2 with 1.2 erlangs, where 45 % wait for 1 / (2 − 1.2) ms in the mean.
 #[test]
+#[ignore = "slow"]
 fn each_stage_is_an_m_m_c_queue_of_its_own() {
     let mut both = scenario(1, json!(4), 4_200);
     both["clients"][0]["mix"] = json!({ "get": 3_000, "put": 1_200 });

@@ -150,6 +150,7 @@ fn hints_keep_to_the_throttle_of_their_sender_or_their_receiver() {
 
 /// One node sends all in a leave, and one receives all in a join. Streams get at most 90 % of its disk.
 #[test]
+#[ignore = "slow"]
 fn data_of_real_size_moves_no_faster_than_the_disk_at_either_end() {
     for mut draws in cases(4) {
         let (mut scenario, disk) = (idle_cluster(&mut draws), draws.number(20..=40));

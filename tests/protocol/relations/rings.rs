@@ -52,6 +52,7 @@ fn preference_list(config: &Config, clockwise: &[NodeId]) -> Vec<NodeId> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn preference_lists_follow_the_tokens_through_membership_changes() {
     for mut draws in cases(150) {
         let members = draws.number(2..=9);

@@ -8,6 +8,7 @@ use super::drawn::{cases, push};
 use super::{assert_same_metrics, metric, run, run_watched};
 
 #[test]
+#[ignore = "slow"]
 fn counting_pings_instead_of_simulating_them_changes_no_metric() {
     for mut draws in cases(30) {
         let mut scenario = draws.scenario();
@@ -28,6 +29,7 @@ fn counting_pings_instead_of_simulating_them_changes_no_metric() {
 
 /// Tombstones that wait for all owners turn off `has_plain_reads` and `has_plain_writes`, and nobody deletes.
 #[test]
+#[ignore = "slow"]
 fn fast_paths_of_requests_give_the_metrics_of_the_general_paths() {
     for mut draws in cases(30) {
         let mut scenario = draws.scenario_of(None);

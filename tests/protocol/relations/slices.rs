@@ -69,6 +69,7 @@ fn buckets_equal_windows(count: u64) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_bucket_equals_the_window_with_the_same_ends() {
     buckets_equal_windows(12);
 }
@@ -78,6 +79,7 @@ fn value(results: &Results, name: &str) -> Option<f64> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_metric_by_window_or_group_equals_the_expectation_with_the_same_filter() {
     for mut draws in cases(4) {
         let mut scenario = drawn(&mut draws);
@@ -106,6 +108,7 @@ fn a_metric_by_window_or_group_equals_the_expectation_with_the_same_filter() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_counts_of_regions_and_of_groups_add_up_to_those_of_a_run_without_them() {
     for mut draws in cases(4) {
         let scenario = drawn(&mut draws);

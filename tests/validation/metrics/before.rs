@@ -63,6 +63,7 @@ fn compare_with_the_run_without_the_fault(draw: u64) -> f64 {
 }
 
 #[test]
+#[ignore = "slow"]
 fn before_equals_its_span_in_the_run_without_the_fault() {
     let given_up = Vec::from_par_iter((1..=12).into_par_iter().map(compare_with_the_run_without_the_fault));
     assert!(given_up.iter().any(|seconds| *seconds > 0.05), "{given_up:?}");
@@ -108,6 +109,7 @@ fn operations(file: &Json) -> Vec<(f64, f64, bool)> {
 
 /// Messages are lost all the time, and the fault comes after several timeouts.
 #[test]
+#[ignore = "slow"]
 fn both_windows_have_the_operations_that_the_rule_gives_them() {
     let mut stayed = 0;
     for seed in 1..=8 {

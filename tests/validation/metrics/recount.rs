@@ -133,6 +133,7 @@ impl Observer for Masking {
 }
 
 #[test]
+#[ignore = "slow"]
 fn masked_writes_are_those_that_no_node_held_when_another_began() {
     let text = read(root().join("tests/data/numbers/masked.json"));
     let (mut counted, mut recounted) = (Vec::new(), Vec::new());

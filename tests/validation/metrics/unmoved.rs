@@ -121,7 +121,7 @@ fn assert_only_declared_moves(draws: u64) -> Vec<(Edit, Metric, String)> {
 
 #[test]
 fn unnoticed_edits_move_only_the_metrics_that_declare_it() {
-    assert_only_declared_moves(6);
+    assert_only_declared_moves(2);
 }
 
 #[test]

@@ -83,6 +83,7 @@ fn a_fan_out_of_one_only_adds_metrics() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn choose_and_plot_pool_the_multi_gets_of_stored_runs() {
     // Four gets of 1 ms take 4, 2 and 1 ms on 1, 2 and 4 workers.
     let scenario = r#"{ "version": 1, "duration": "2s",

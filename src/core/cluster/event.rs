@@ -8,7 +8,7 @@ use crate::kernel::time::SimTime;
 use crate::node::message::Message;
 use crate::node::outputs::{BackgroundTimer, Timer};
 use crate::protocol::operation::Outcome;
-use crate::version::Version;
+use crate::version::{DotSet, Version};
 
 /// An entry of the agenda, the simulator's event queue.
 #[derive(Debug)]
@@ -166,19 +166,35 @@ pub(super) fn content_hash(message: &Message, contexts: ContextHash) -> u64 {
 /// Hashes a response to a client. [`Version::hash`] alone is not enough: two values with the same clock share that
 /// hash, and it omits the causal past of a dotted version. So the write id, the timestamp and the clock are hashed too.
 fn reply_hash(outcome: Outcome, fastest: u32, versions: &[Version], contexts: ContextHash) -> u64 {
-    let mix = |hash: u64, word: u64| (hash ^ word).wrapping_mul(0x9e37_79b9_7f4a_7c15).rotate_left(31);
-    let of_dot = |actor: ActorId, counter: u32| u64::from(actor.0) << 32 | u64::from(counter);
     let mut hash = mix(1 + outcome as u64, u64::from(fastest) << 8);
     for version in versions {
         hash = [version.hash(), version.write().0, version.stamp(), version.wire_bytes()].into_iter().fold(hash, mix);
         hash = version.clock().entries().iter().fold(hash, |hash, entry| mix(hash, of_dot(entry.actor, entry.counter)));
-        match version.scattered_set() {
-            dots if dots.is_empty() => {}
-            dots if dots.len() > ContextHash::LARGE && contexts == ContextHash::Summed => hash = mix(hash, dots.hash()),
-            dots => dots.for_each(|dot| hash = mix(hash, of_dot(dot.actor, dot.counter))),
+        if let Some(dots) = version.scattered_set() {
+            hash = mix_dots(hash, dots, contexts);
         }
     }
     hash
+}
+
+#[cold]
+#[inline(never)]
+fn mix_dots(mut hash: u64, dots: &DotSet, contexts: ContextHash) -> u64 {
+    if dots.len() > ContextHash::LARGE && contexts == ContextHash::Summed {
+        return mix(hash, dots.hash());
+    }
+    dots.for_each(|dot| hash = mix(hash, of_dot(dot.actor, dot.counter)));
+    hash
+}
+
+#[inline(always)]
+fn mix(hash: u64, word: u64) -> u64 {
+    (hash ^ word).wrapping_mul(0x9e37_79b9_7f4a_7c15).rotate_left(31)
+}
+
+#[inline(always)]
+fn of_dot(actor: ActorId, counter: u32) -> u64 {
+    u64::from(actor.0) << 32 | u64::from(counter)
 }
 
 #[cfg(test)]

@@ -104,7 +104,8 @@ fn untruncated_counter(version: &Version, actor: ActorId) -> u32 {
 /// The greatest counter of `actor` in a version's own dot and causal past.
 fn greatest_dot_counter(version: &Version, actor: ActorId) -> u32 {
     let own = if version.0.dot.actor == actor { version.0.dot.counter } else { 0 };
-    own.max(version.scattered_set().greatest_counter(actor)).max(version.clock().get(actor))
+    let beyond = version.scattered_set().map_or(0, |dots| dots.greatest_counter(actor));
+    own.max(beyond).max(version.clock().get(actor))
 }
 
 /// The sorted dots of the siblings that a write from a stale context must not replace: all stored versions, and the

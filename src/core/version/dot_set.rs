@@ -48,8 +48,6 @@ fn dot_of(key: u64) -> Dot {
 }
 
 impl DotSet {
-    pub const EMPTY: &DotSet = &DotSet(None);
-
     /// The set of these dots. It is built fastest if they are sorted.
     pub fn of(dots: &[Dot]) -> DotSet {
         let leaves = dots.chunk_by(|one, next| key_of(*one) >> LEAF_BITS == key_of(*next) >> LEAF_BITS);
@@ -63,6 +61,7 @@ impl DotSet {
         self.0.as_ref().map_or(0, |node| node.len)
     }
 
+    #[inline(always)]
     pub fn is_empty(&self) -> bool {
         self.0.is_none()
     }
@@ -72,7 +71,7 @@ impl DotSet {
         self.0.as_ref().map_or(0, |node| node.hash)
     }
 
-    #[inline]
+    #[inline(never)]
     pub fn contains(&self, dot: Dot) -> bool {
         let (key, mut set) = (key_of(dot), self);
         while let Some(node) = set.0.as_ref().filter(|node| node.first <= key && key <= node.last) {
@@ -85,7 +84,7 @@ impl DotSet {
     }
 
     /// The greatest counter of an actor; 0 if it has no dot.
-    #[inline]
+    #[inline(never)]
     pub fn greatest_counter(&self, actor: ActorId) -> u32 {
         let mut set = self;
         while let Some(node) = &set.0 {
@@ -184,7 +183,7 @@ impl DotSet {
                 &halves[side as usize]
             }
             Some(node) if node.first >> bit & 1 == side => self,
-            _ => DotSet::EMPTY,
+            _ => &DotSet(None),
         }
     }
 

@@ -47,7 +47,9 @@ fn seen_between(first: Dot, last: Dot, versions: &[&Version]) -> Vec<bool> {
     for version in versions {
         counted = version.clock().get(first.actor).max(counted);
         see(version.dot());
-        version.scattered_set().for_each_in(&(first..=last), &mut see);
+        if let Some(dots) = version.scattered_set() {
+            dots.for_each_in(&(first..=last), &mut see);
+        }
     }
     is_seen[..(counted.min(last.counter) + 1).saturating_sub(first.counter) as usize].fill(true);
     is_seen

@@ -33,7 +33,7 @@ impl Past {
     /// the others.
     fn of_dotted(versions: &[Version]) -> Past {
         let (mut clock, own) = (merged_clock(versions), Vec::from_iter(versions.iter().map(Version::dot)));
-        let sets = versions.iter().map(Version::scattered_set).filter(|set| !set.is_empty());
+        let sets = versions.iter().filter_map(Version::scattered_set);
         let all = sets.fold(DotSet::of(&own), |all, set| all.union(&set.beyond(&mut clock)));
         Past { scattered: all.beyond(&mut clock), clock }
     }
@@ -70,11 +70,12 @@ impl Past {
         self.clock.merge(version.clock());
         if let Scheme::Dotted = scheme {
             let Dot { actor, counter } = version.dot();
-            if self.scattered.is_empty() && version.scattered_set().is_empty() && counter == self.clock.get(actor) + 1 {
+            if self.scattered.is_empty() && version.scattered_set().is_none() && counter == self.clock.get(actor) + 1 {
                 self.clock.set(Entry { actor, counter, at_ms: 0 });
                 return;
             }
-            let all = self.scattered.union(version.scattered_set()).union(&DotSet::of(&[version.dot()]));
+            let own = self.scattered.union(&DotSet::of(&[version.dot()]));
+            let all = version.scattered_set().map(|dots| dots.union(&own)).unwrap_or(own);
             self.scattered = all.beyond(&mut self.clock);
         }
     }

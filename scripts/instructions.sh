@@ -92,8 +92,20 @@ joining() {
 # Writers that never read, beside readers. Their contexts grow with the run.
 writers() {
   local counts
-  counts=($(count hot-key duration=300ms))
-  small=${counts[0]} growth writers hot-key duration=3s
+  counts=($(count hot-key duration=4s))
+  small=${counts[0]} growth writers hot-key duration=40s
+}
+
+# A base and a file with 4,000 named keys each, against 400.
+extending() {
+  local keys counts=()
+  named() { seq "$1" "$2" | awk '{ printf "%s\n\"k%d\": { \"value\": \"v\" }", (NR > 1 ? "," : ""), $1 }'; }
+  for keys in 400 4000; do
+    echo "{ \"version\": 2, \"duration\": \"1ms\", \"cluster\": { \"nodes\": 3 }, \"keys\": { $(named 1 $keys) } }" >"$work/base.json"
+    echo "{ \"extends\": \"base.json\", \"keys\": { $(named $((keys / 2 + 1)) $((keys * 3 / 2))) } }" >"$work/own.json"
+    counts+=($(each extending file 1 validate "$work/own.json" | awk '{ print $4 }'))
+  done
+  awk "BEGIN { printf \"%-10s  times %-8s  %.2f\\n\", \"growth\", \"extends\", ${counts[1]} / ${counts[0]} }"
 }
 
 # Usage: each CASE UNIT COUNT ARGUMENT... The instructions of a whole command, for each of so many rows or runs. A check may
@@ -103,7 +115,7 @@ each() {
     "${@:4}" >"$work/$1.log" 2>&1 || [[ "$?$4" = [13]check ]] || { cat "$work/$1.log" >&2; return 1; }
   printf '%-10s  each  %-8s  %d\n' "$1" "$2" $(($(sed -n 's/.*I *refs: *//p' "$work/$1.log" | tr -d ,) / $3))
 }
-export -f steady growth backlog siblings longer step crashes joining writers each
+export -f steady growth backlog siblings longer step crashes joining writers extending each
 
 awk 'BEGIN {
   print "at_ms,op,key,size_bytes"
@@ -135,6 +147,7 @@ step
 crashes
 joining
 writers
+extending
 each power seed 60 check benches/power.json --seeds 60 --jobs 1
 each story seed 60 check benches/five-scripted.json --as-is --seeds 60 --jobs 1 --set settle=5s
 each stories story 1000 check tests/data/check/stories/regions.json --exhaustive --faults 1 --budget 1000 --jobs 1
@@ -151,5 +164,5 @@ awk -v mode="${1:-}" -v renewed="$work/renewed" '
     printf "%-10s  %s %-8s  %s\n", $1, $2, $3, ($4 < old || mode == "--raise" ? $4 : old) >renewed
     held += verdict == "held"
   }
-  END { exit held < 25 }' "$known" "$work/now"
+  END { exit held < 26 }' "$known" "$work/now"
 case ${1:-} in --renew | --raise) cp "$work/renewed" "$known" ;; esac

@@ -248,8 +248,9 @@ impl Runs for Clients<'_> {
         if let Some([reads, needed]) = self.lacking_reads(setting, seed) {
             let (needed, reads) = (counted(needed, "read"), count(reads));
             return format!(
-                "too few samples: the limit needs {needed} at that time after a write, and a run had {reads}; raise \
-                 `duration`, or read each write back with `write_then_read`"
+                "too few samples: the limit needs {needed} at that time after a write, and a run had {reads}; {}, \
+                 or read each write back with `write_then_read`",
+                self.own.narrow.advice_for_more_samples()
             );
         }
         let Some(op) = counted_op(metric) else { return because };
@@ -263,7 +264,8 @@ impl Runs for Clients<'_> {
         match (self.answer(setting, seed, metric), failed) {
             (MetricValue::TooFewSamples, _) => number(op.count()).map_or(because, |had| {
                 let needed = counted(metric.samples_needed(), noun(op));
-                format!("too few samples: each run needs {needed}, and one had {}; raise `duration`", count(had as u64))
+                let advice = self.own.narrow.advice_for_more_samples();
+                format!("too few samples: each run needs {needed}, and one had {}; {advice}", count(had as u64))
             }),
             (MetricValue::Never, Some(failed)) => failures(&percentile, failed, ""),
             (MetricValue::Never, None) => "failed operations reach the percentile".into(),

@@ -363,7 +363,8 @@ fn known(value: MetricValue, query: &Query) -> Result<f64, String> {
     match value {
         MetricValue::Number(number) => Ok(number),
         MetricValue::TooFewSamples => {
-            Err(format!("too few samples: each run needs {}; raise `duration`", count(query.metric.samples_needed())))
+            let advice = query.narrow.advice_for_more_samples();
+            Err(format!("too few samples: each run needs {}; {advice}", count(query.metric.samples_needed())))
         }
         MetricValue::Never => Ok(f64::INFINITY),
         MetricValue::AtLeast(least) => Err(not_over(least, query)),

@@ -53,6 +53,16 @@ impl fmt::Display for QueryError {
 impl std::error::Error for QueryError {}
 
 impl Narrow {
+    /// What a user must change for more samples. Only some windows grow with `duration`.
+    #[doc(hidden)]
+    pub fn advice_for_more_samples(&self) -> String {
+        match self.window.as_deref() {
+            None | Some("all" | "after") => "raise `duration`".into(),
+            Some("before") => "let the first fault begin later".into(),
+            Some(window) => format!("make the window `{window}` longer, or raise the rate"),
+        }
+    }
+
     /// Splits a name into its first word and the rest. Whatever follows `of` is taken for clients.
     ///
     /// # Errors

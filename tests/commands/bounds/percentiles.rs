@@ -70,6 +70,17 @@ fn verdicts_of_an_older_release_are_recomputed_from_its_journal_or_withdrawn() {
 }
 
 #[test]
+fn a_window_with_too_few_samples_gets_advice_that_makes_it_longer() {
+    for (bound, advice) in [
+        ("put.latency.p99 in before < 1s", "let the first fault begin later"),
+        ("put.latency.p99 in down < 1s", "make the window `down` longer"),
+        ("siblings.p99 in during < 9", "make the window `during` longer"),
+    ] {
+        crate::common::run_text(crate::common::SHOP, &[&format!(r#"expect=["{bound}"]"#)]).must_say(advice);
+    }
+}
+
+#[test]
 fn too_few_operations_for_a_percentile_are_reported_with_the_number_each_run_needs() {
     let even = r#"--set clients.app.mix={"put":1} --set clients.app.operations=7"#;
     let says = "each run needs 1,000 puts, and one had 35; raise `duration`";

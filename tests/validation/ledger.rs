@@ -217,6 +217,7 @@ fn page(rows: &[Row], simulated: &BTreeMap<&str, SimulatedRun>) -> String {
                     let _ = writeln!(page, "  - {} {steps} of the script came out as it says", run.steps);
                 }
                 for number in numbers(&row.id, run) {
+                    let number = if number.len() > 290 { number.replace("), ", "),\n    ") } else { number };
                     let _ = writeln!(page, "  - {number}");
                 }
                 if run.diagram.is_some() {

@@ -257,7 +257,7 @@ fn faults(page: &mut String) {
 fn the_page_comparing_simulation_with_a_real_garage_cluster_is_current() {
     let mut page = String::from(
         "# Beside a real cluster\n\nThree nodes of Garage 2.2.0 with injected delays ([method and data](../../tests/data/garage/README.md)), and \
-         [`scenarios/garage.json`](../../scenarios/garage.json). The scenario is written from those delays, the cost of a hop without \
+         [`scenarios/garage.json`](../../scenarios/garage.json).\nThe scenario is written from those delays, the cost of a hop without \
          them, and the rules in Garage's source. Nothing in it is fitted. † marks a number outside the tolerance that the method states. `cargo test stores::garage -- --include-ignored` checks this page.\n\n\
          ## Latency\n\nR = W = 2, in ms, by coordinator. Measured P99 rests on 233 to 1,240 operations a row; with constant delays it is the machine's noise.\n\n",
     );

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Mutation testing: how many mechanical bugs do `check` and the tests catch? See docs/methods/mutation.md.
+# Mutation testing: how many mechanical bugs do `check` and the tests catch? See docs/methods/self-checks.md.
 # The tree is not changed; the mutants are built in a copy of it below target/mutation. Options: scripts/mutation.sh --help
 set -euo pipefail
 cd "$(dirname "$0")/.."

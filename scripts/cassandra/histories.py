@@ -66,7 +66,7 @@ class History:
 
 
 def measures(history: History, victims: list[str]) -> Measures:
-    """docs/methods/cassandra.md says what each name means."""
+    """README.md says what each name means."""
     found = {**of_nodes(history, victims), **of_clients(history, victims)}
     return {name: round(value, 1) for name, value in found.items() if abs(value) != inf}
 

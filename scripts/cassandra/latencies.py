@@ -54,7 +54,7 @@ def by_age(history: History, reads: list[Operation]) -> dict[int, list[Operation
 
 
 def measures(history: History, scenario: Json) -> Measures:
-    """docs/methods/cassandra.md says what each name means."""
+    """README.md says what each name means."""
     stale = set(history.stale_reads())
     found: Measures = {}
     for name, operations in series(history, scenario).items():

@@ -124,15 +124,14 @@ fn stories_find_the_harms_of_the_counterexamples_from_their_clusters_alone() {
 /// Each replica that two quorums would share must be replaced by a stand-in in one of them.
 #[test]
 #[ignore = "slow"]
-fn the_grid_of_the_readme_and_the_course_is_what_stories_and_arithmetic_give() {
+fn the_grid_of_the_course_is_what_stories_and_arithmetic_give() {
     let check = stories(&read_json("tests/data/check/crashes.json"), 3);
     for (quorum, findings) in ["strict", "sloppy"].into_iter().zip(check.findings().chunks(9)) {
         let shared = (1..=3u32).flat_map(|r| (1..=3).map(move |w| (r + w).saturating_sub(3)));
         let fewest = Vec::from_iter(shared.map(|shared| (quorum == "sloppy" || shared == 0).then_some(shared)));
         assert_eq!(Vec::from_iter(findings.iter().map(|finding| finding.faults)), fewest);
-        let cells = Vec::from_iter(fewest.iter().map(|faults| faults.map_or("> 3".into(), |it| it.to_string())));
-        assert!(read("README.md").contains(&format!("| {quorum} | {} |", cells.join(" | "))));
-        assert!(read("docs/course.md").contains(&format!("|{quorum}|{}|", cells.join("|").replace(' ', ""))));
+        let cells = Vec::from_iter(fewest.iter().map(|faults| faults.map_or(">3".into(), |it| it.to_string())));
+        assert!(read("docs/course.md").contains(&format!("|{quorum}|{}|", cells.join("|"))));
     }
 }
 

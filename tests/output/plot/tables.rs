@@ -83,8 +83,8 @@ fn latex_compiles_the_tables_and_includes_a_figure() {
 
 #[test]
 #[cfg_attr(not(unix), ignore = "needs a shell")]
-fn the_paper_of_the_cookbook_has_six_figures_and_a_table() {
-    let page = read("docs/cookbook.md");
+fn the_artifact_of_the_guide_has_six_figures_and_a_table_that_a_reviewer_redraws() {
+    let page = read("docs/artifact.md");
     let blocks = page.split_once("<!-- file: hedging.json -->").expect("the recipe").1.split("```").skip(1);
     let blocks: Vec<&str> = blocks.step_by(2).filter_map(|block| Some(block.split_once('\n')?.1)).collect();
     let folder = folder(&[("hedging.json", &blocks[0].replace("\"seeds\": 8", "\"seeds\": 2"))]);
@@ -97,6 +97,10 @@ fn the_paper_of_the_cookbook_has_six_figures_and_a_table() {
     );
     // 84 mm are 238.1 pt.
     assert_eq!(files.values().filter(|file| String::from_utf8_lossy(file).contains("[0 0 238.1")).count(), 6);
+    let reviewer = crate::common::folder(&[]);
+    crate::common::copy(&folder.join("results/hedging/sweep"), &reviewer.join("results/hedging/sweep"));
+    tool(&reviewer, "bash", &["-ec", &blocks[2].replace("dynamo-sim", "\"$0\""), PROGRAM]);
+    crate::common::assert_same_files(&files, &reviewer.files("redrawn"));
 }
 
 fn with_reference() -> Folder {

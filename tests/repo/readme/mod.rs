@@ -61,6 +61,8 @@ fn every_scenario_of_a_page_makes_a_run() {
     for name in pages() {
         let text = page(&name);
         let blocks = blocks(&text).into_iter().filter(|block| block.language.starts_with("json"));
+        // A file that extends another is run by the commands of its page.
+        let blocks = blocks.filter(|block| !block.text.contains("\"extends\":"));
         for block in blocks.filter(|block| block.text.contains("\"cluster\":")) {
             let loaded = load(&Memory::new("page.jsonc", block.text), &[]);
             let loaded = loaded.unwrap_or_else(|errors| panic!("{name}: {}\n{errors}", block.text));
@@ -119,8 +121,30 @@ fn the_policy_of_the_manual_is_that_of_the_example() {
 #[test]
 fn the_readme_is_short_and_has_a_picture_early() {
     let readme = page("README.md");
-    assert!(readme.lines().count() <= 130, "move a section to the manual");
-    assert!(readme.lines().take(40).any(|line| line.starts_with("![")));
+    let words = readme.split("```").step_by(2).flat_map(str::split_whitespace).count();
+    assert!(words <= 1_300, "{words} words outside code blocks: move a section to the manual");
+    assert!(readme.lines().take(10).any(|line| line.starts_with("![")));
+}
+
+#[test]
+fn the_manual_is_short_and_has_no_long_line() {
+    let mut words = 0;
+    for name in [pages(), pages_in("results/reference/")].concat() {
+        let text = page(&name);
+        let long = text.lines().find(|line| line.chars().count() > 300);
+        assert_eq!(long, None, "{name}: break the line, or move the cell's details below its table");
+        words += if name.starts_with("docs/") { text.split_whitespace().count() } else { 0 };
+    }
+    assert!(words <= 94_000, "docs/ has {words} words");
+    let changelog = page("CHANGELOG.md");
+    assert!(changelog.split("\n## ").nth(1).expect("it has a version").lines().count() <= 60);
+}
+
+#[test]
+fn the_pages_that_releases_name_in_their_output_exist() {
+    for name in ["check", "methods/compare", "reference/gaps", "reference/metrics", "reference/properties", "stores"] {
+        assert!(root().join(format!("docs/{name}.md")).exists(), "{name}");
+    }
 }
 
 #[test]

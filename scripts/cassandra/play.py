@@ -170,7 +170,7 @@ def play(experiments: list[Experiment], version: str, record: Path | None) -> No
 
 
 def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__, epilog="scripts/cassandra/README.md explains the measures.")
+    parser = argparse.ArgumentParser(description=__doc__, epilog="scripts/cassandra/README.md has the measures.")
     about = 'a file with "store": "cassandra-4.1" or "cassandra-5.0"; several with injected delays share a cluster'
     parser.add_argument("scenario", nargs="+", help=about)
     parser.add_argument("--version", default="4.1.10", choices=["4.1.10", "5.0.5"], help="of Cassandra (%(default)s)")

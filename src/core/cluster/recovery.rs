@@ -4,10 +4,11 @@
 //! Recovery does not wait for replicas that still differ and need a repair, nor for unflushed writes. Polling only
 //! reads the nodes' state, so it does not change the run.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use crate::kernel::ids::{Endpoint, GroupId, NodeId};
 use crate::kernel::time::{SimTime, Span};
+use crate::network::EndpointSet;
 use crate::protocol::admin::Admin;
 use crate::protocol::config::HintHolder;
 
@@ -31,6 +32,8 @@ pub(super) struct Recoveries {
     /// other causes, such as a lossy link.
     hinted_until: Vec<Option<SimTime>>,
     pending_count: usize,
+    /// When the first repetition of each step began.
+    began_at: BTreeMap<u32, SimTime>,
     /// The recoveries whose hints another fault holds up, with their `hinted_until`, by the owners of those hints. The
     /// script does not wait for them, since the other fault may never end, but their results stay open.
     held_up: BTreeMap<Vec<NodeId>, VecDeque<(u32, SimTime)>>,
@@ -45,12 +48,19 @@ impl Recoveries {
             results: Vec::new(),
             hinted_until: Vec::new(),
             pending_count: 0,
+            began_at: BTreeMap::new(),
             held_up: BTreeMap::new(),
         }
     }
 
     pub fn are_over(&self) -> bool {
         self.pending_count == 0
+    }
+
+    pub fn on_step_begins(&mut self, now: SimTime, step: u32) {
+        if self.is_wanted {
+            self.began_at.entry(step).or_insert(now);
+        }
     }
 
     /// Starts to poll for the recovery from a fault or membership change that has just ended.
@@ -79,8 +89,9 @@ impl Recoveries {
         }
         let is_starting = env.processes.starting(env.now).any(|node| scope.nodes.contains(&node));
         if let Some(until) = hinted_until.filter(|until| !is_starting && !scope.has_hint(*until)) {
-            if is_any_hint_left(env, &scope.nodes, until) {
-                self.held_up.entry(scope.nodes).or_default().push_back((number, until));
+            let owners = if scope.nodes.is_empty() { self.separated_nodes(env, step) } else { scope.nodes };
+            if is_any_hint_left(env, &owners, until) {
+                self.held_up.entry(owners).or_default().push_back((number, until));
             } else {
                 self.results[number as usize].to = Some(env.now);
             }
@@ -92,6 +103,32 @@ impl Recoveries {
             env.schedule(next, Event::RecoveryPoll(number));
         }
         None
+    }
+
+    /// The members that a cut or a link fault has separated from another, so that it may have caused hints for them. A
+    /// node that was down all along would have got its hints anyway.
+    fn separated_nodes(&self, env: &Environment<'_>, step: u32) -> Vec<NodeId> {
+        let cuts = match &env.config.steps[step as usize].action {
+            Action::Fault(Fault::Cut(cuts)) => &cuts[..],
+            Action::Fault(Fault::Link { ends, .. }) => std::slice::from_ref(ends),
+            _ => &[],
+        };
+        let began_at = self.began_at.get(&step).copied();
+        let has_run = |node: NodeId| !env.processes.is_down(node) || Some(env.processes.crashed_at(node)) > began_at;
+        let members_of = |side: &EndpointSet| {
+            let members =
+                (0..env.members as u32).map(NodeId).filter(|node| env.serving[node.index()] && has_run(*node));
+            Vec::from_iter(members.filter(|node| side.has_node(*node, env.config.network.nodes[node.index()].region)))
+        };
+        let mut separated = BTreeSet::new();
+        for cut in cuts {
+            let sides = Vec::from_iter(cut.sides().into_iter().map(members_of).filter(|side| !side.is_empty()));
+            // A cut between clients and nodes causes no hints.
+            if sides.len() > 1 {
+                separated.extend(sides.concat());
+            }
+        }
+        separated.into_iter().collect()
     }
 
     /// Needs no polls of its own, because the recovery from the other fault is polled until those hints are gone.

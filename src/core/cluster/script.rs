@@ -128,6 +128,7 @@ impl Script {
         env.record(u64::from(number), u64::from(round), 6 << 56);
         self.advance(number, Progress::UnderWay);
         self.transcript.on_begin(env, number);
+        self.recoveries.on_step_begins(env.now, number);
         if env.interest.faults {
             env.observe(&Observation::StepBegins { step: number });
         }

@@ -77,9 +77,7 @@ impl Draining {
 
     /// Whether the obstacle of a step affects the way between an owner and one of its holders.
     fn hinders(&self, step: u32, owner: NodeId) -> bool {
-        let is_in = |node: NodeId| {
-            move |set: &EndpointSet| set.nodes.contains(&node) || set.regions.contains(&self.regions[node.index()])
-        };
+        let is_in = |node: NodeId| move |set: &EndpointSet| set.has_node(node, self.regions[node.index()]);
         let separates = |ends: &CutSpec| {
             let mut holders = self.backlogs[&owner].holders.iter().copied();
             holders.any(|holder| ends.affects(is_in(holder), is_in(owner)) || ends.affects(is_in(owner), is_in(holder)))

@@ -86,6 +86,11 @@ impl EndpointSet {
         self.nodes.is_empty() && self.groups.is_empty() && self.regions.is_empty()
     }
 
+    /// Whether the set names a node or its region.
+    pub(crate) fn has_node(&self, node: NodeId, region: u32) -> bool {
+        self.nodes.contains(&node) || self.regions.contains(&region)
+    }
+
     /// Whether the set is made of whole regions only.
     pub(super) fn is_regional(&self) -> bool {
         !self.regions.is_empty() && self.nodes.is_empty() && self.groups.is_empty()

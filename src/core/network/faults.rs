@@ -48,6 +48,14 @@ impl CutSpec {
             }
         }
     }
+
+    /// The sets of endpoints that it lies between.
+    pub(crate) fn sides(&self) -> Vec<&EndpointSet> {
+        match self {
+            CutSpec::OneWay { from, to } => vec![from, to],
+            CutSpec::Between(sides) => sides.iter().collect(),
+        }
+    }
 }
 
 /// The effect of a link fault on each message.

@@ -177,10 +177,10 @@ fn no_bound_is_met_by_a_drawn_time_that_a_table_shows_beyond_it() {
     assert!(are_cut_off.contains(&true) && are_cut_off.contains(&false));
 }
 
-/// C is down until 1 s, and D keeps a hint for it, which it sends only when a step says so.
-fn with_a_waiting_hint(steps: &[Json]) -> Folder {
+/// A fault lasts until 1 s. If a put misses C, D keeps a hint for it, which it sends only when a step says so.
+fn with_a_waiting_hint((kind, target): &(&str, Json), steps: &[Json]) -> Folder {
     let first = [
-        json!({ "name": "first", "at": "100ms", "for": "900ms", "crash": "C" }),
+        json!({ "name": "first", "at": "100ms", "for": "900ms", *kind: target }),
         json!({ "at": "200ms", "client": "a", "put": { "key": "K", "value": "v", "via": "A" } }),
     ];
     let file = json!({
@@ -197,14 +197,34 @@ fn with_a_waiting_hint(steps: &[Json]) -> Folder {
 #[test]
 fn a_second_fault_does_not_end_a_recovery() {
     let send = json!({ "at": "3s", "run": { "task": "hints", "node": "D" } });
-    for node in ["C", "D"] {
-        let for_good = with_a_waiting_hint(&[json!({ "at": "1010ms", "crash": node })]);
+    let faults = [
+        ("crash", json!("C")),
+        ("pause", json!("C")),
+        ("cut", json!([["C"], ["A", "B", "D"]])),
+        ("cut", json!([["A"], ["C"]])),
+        ("link", json!({ "from": "A", "to": "C", "loss": 1 })),
+        ("link", json!({ "from": "C", "to": "all", "loss": 1 })),
+    ];
+    for (first, node) in faults.iter().flat_map(|first| [(first, "C"), (first, "D")]) {
+        let for_good = with_a_waiting_hint(first, &[json!({ "at": "1010ms", "crash": node })]);
         says(&for_good, "run s.json", 1, &["never"]);
-        for kind in ["crash", "pause"] {
-            let for_a_time = with_a_waiting_hint(&[json!({ "at": "2s", "for": "500ms", kind: node }), send.clone()]);
+        for (kind, target) in [("crash", json!(node)), ("pause", json!(node)), ("cut", json!([["C"], ["D"]]))] {
+            let second = json!({ "at": "2s", "for": "500ms", kind: target });
+            let for_a_time = with_a_waiting_hint(first, &[second, send.clone()]);
             // The hint is gone just after 3 s, which the poll at 3.1 s sees.
             says(&for_a_time, "run s.json", 0, &["recovered.after of first 2.1 s"]);
         }
+    }
+}
+
+#[test]
+fn the_recovery_from_a_cut_does_not_wait_for_a_node_that_it_never_cut_off() {
+    let down_throughout = (json!([["C"], ["A", "B", "D"]]), "50ms");
+    let on_no_side = (json!([["B"], ["D"]]), "150ms");
+    for (sides, at) in [down_throughout, on_no_side] {
+        let folder = with_a_waiting_hint(&("cut", sides), &[json!({ "at": at, "crash": "C" })]);
+        // That is the first poll.
+        says(&folder, "run s.json", 0, &["recovered.after of first 100 ms"]);
     }
 }
 

@@ -328,7 +328,7 @@ fn is_prompt(config: &RunConfig) -> bool {
 fn is_in(config: &RunConfig, set: &EndpointSet, end: Endpoint) -> bool {
     let network = &config.network;
     match (end.as_node(), end.as_client()) {
-        (Some(node), _) => set.nodes.contains(&node) || set.regions.contains(&network.nodes[node.index()].region),
+        (Some(node), _) => set.has_node(node, network.nodes[node.index()].region),
         (None, Some(session)) => {
             let group = group_of(config, session);
             let region = match network.groups.get(group.index()) {

@@ -7,10 +7,13 @@ cd "$(dirname "$0")/.."
 
 # Runs the tests that are ignored for a reason. The test harness selects only by name, so the names come from the source.
 run_ignored() {
-  local names
-  mapfile -t names < <(grep -rh -A3 --include='*.rs' "#\[ignore = \"$1" src tests | sed -n 's/^ *fn \([a-z0-9_]*\)(.*/::\1/p')
+  local names paths
+  mapfile -t names < <(grep -rh -A3 --include='*.rs' "#\[ignore = \"$1" src tests | sed -n 's/^ *fn \([a-z0-9_]*\)(.*/::\1: test/p')
+  # Whole paths, because one name may be the start of another in a slower tier.
+  mapfile -t paths < <(cargo test --lib --test suite -- --ignored --list | grep -Ff <(printf '%s\n' "${names[@]}") | sed 's/: test$//')
   [ ${#names[@]} -gt 0 ]
-  cargo test --no-fail-fast --lib --test suite -- --ignored "${names[@]}"
+  [ ${#paths[@]} -gt 0 ]
+  cargo test --no-fail-fast --lib --test suite -- --ignored --exact "${paths[@]}"
 }
 
 case ${1:-} in

@@ -159,10 +159,20 @@ const LONG_EXAMPLES: [&str; 26] = [
     "zone-down",
 ];
 
-#[test]
-#[ignore = "slow"]
-fn the_short_examples_have_one_road() {
-    for name in Scenario::examples().filter(|name| !LONG_EXAMPLES.contains(name)) {
+fn assert_short_examples(every: usize) {
+    for name in Scenario::examples().filter(|name| !LONG_EXAMPLES.contains(name)).step_by(every) {
         assert_one_road(&Scenario::example(name).unwrap().seeds(3), name);
     }
+}
+
+#[test]
+#[ignore = "slow"]
+fn every_sixth_short_example_has_one_road() {
+    assert_short_examples(6);
+}
+
+#[test]
+#[ignore = "too slow for CI: four CPU-minutes"]
+fn the_short_examples_have_one_road() {
+    assert_short_examples(1);
 }

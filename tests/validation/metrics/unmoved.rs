@@ -126,6 +126,12 @@ fn unnoticed_edits_move_only_the_metrics_that_declare_it() {
 
 #[test]
 #[ignore = "slow"]
+fn unnoticed_edits_of_50_scenarios_move_only_the_metrics_that_declare_it() {
+    assert_only_declared_moves(50);
+}
+
+#[test]
+#[ignore = "too slow for CI: three CPU-minutes"]
 fn unnoticed_edits_of_300_scenarios_move_exactly_the_metrics_that_declare_it() {
     let found = assert_only_declared_moves(300);
     let row = |metric: &Metric| std::mem::discriminant(metric);

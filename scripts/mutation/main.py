@@ -24,7 +24,7 @@ TESTS += ["protocol::rare_branches::", "checker::", "commands::harms::", "comman
 TESTS += ["commands::drills::table::"]
 # These take seconds, so they come first.
 QUICK_TESTS = ["validation::metrics::", "validation::pbs::", "commands::predict", "commands::nines::"]
-CPU_SECONDS_OF_TESTS = 400
+CPU_SECONDS_OF_TESTS = 800
 # A mutant stops after the first stage with a failing seed.
 STAGES = [2, 8, 24, 64, 128]
 CPU_SECONDS_PER_SEED = 1
@@ -110,13 +110,26 @@ def start(command: list[str], mutant: int | None, cpu_seconds: int) -> subproces
     )
 
 
-def first_failing_test(command: list[str], mutant: int | None) -> str | None:
+def first_failing_test(command: list[str], mutant: int | None, slow: set[str]) -> str | None:
+    """Adds to `slow` the tests that the command leaves to the slow tier."""
     with start(command, mutant, CPU_SECONDS_OF_TESTS) as tests:
         for line in tests.stdout or []:
+            if line.endswith("... ignored, slow\n"):
+                slow.add(line.split()[1])
             if line.endswith("... FAILED\n"):
                 os.killpg(tests.pid, signal.SIGKILL)
                 return line.split()[1]
     return "runs out of time or memory" if tests.returncode else None
+
+
+def failing_test(programs: dict[str, str], mutant: int | None) -> str | None:
+    """The first test that fails: of the quick tier, or else of the same modules' slow tier."""
+    suite = programs["suite"]
+    slow: set[str] = set()
+    for command in ([programs["dynamo_sim_core"]], [suite, *QUICK_TESTS], [suite, *TESTS]):
+        if failure := first_failing_test(command, mutant, slow):
+            return failure
+    return first_failing_test([suite, "--ignored", "--exact", *sorted(slow)], mutant, set()) if slow else None
 
 
 def check(mutant: int | None, first: int, last: int) -> tuple[str | None, str]:
@@ -141,12 +154,7 @@ def main() -> None:
         print("\n".join(f"{number:4} {site}" for number, site in sample.items()))
         return
     programs = build(sample)
-    commands = [[programs["dynamo_sim_core"]], [programs["suite"], *QUICK_TESTS], [programs["suite"], *TESTS]]
-
-    def failing_test(mutant: int | None) -> str | None:
-        return next(filter(None, (first_failing_test(command, mutant) for command in commands)), None)
-
-    if failure := failing_test(None):
+    if failure := failing_test(programs, None):
         sys.exit(f"a test fails without a mutation: {failure}")
     ends = [end for end in STAGES if end < options.seeds] + [options.seeds]
     clean = {}
@@ -166,7 +174,7 @@ def main() -> None:
                 break
             if digest != expected:
                 verdict = "SURVIVED"
-        if not failure and (failure := failing_test(number)):
+        if not failure and (failure := failing_test(programs, number)):
             verdict = "tests"
         tally[verdict] += 1
         print(f"{number:4} {verdict:9} {site}" + (f"   [{failure}]" if failure else ""), flush=True)

@@ -129,7 +129,9 @@ fn recovery_text(row: &CaseRow) -> String {
     match (seconds(row.movement_ms, row.still_moving), seconds(row.recovered_ms, row.not_recovered)) {
         (Some(f64::INFINITY), _) if row.waited_s.is_none() => "still moving".into(),
         (Some(f64::INFINITY), _) | (None, Some(f64::INFINITY)) => never,
-        (Some(took), None | Some(..60.0)) => moved(took),
+        (Some(took), None) => moved(took),
+        // Beside a longer transfer, less than a minute is not worth the width.
+        (Some(took), Some(more)) if more < took.clamp(1.0, 60.0) => moved(took),
         (Some(took), Some(_)) if row.recovered_is_rough => format!("{}, then hints", moved(took)),
         (Some(took), Some(f64::INFINITY)) => format!("{}, hints {never}", moved(took)),
         (Some(took), Some(more)) => format!("{}, hints {} more", moved(took), time(more)),

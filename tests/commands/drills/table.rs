@@ -67,3 +67,15 @@ fn a_drill_without_a_timeline_to_draw_is_named_instead() {
     let page = folder.read("out.html");
     assert!(page.contains("to draw: add-node.") && !page.contains("data-setting=\"1\""));
 }
+
+/// The hints for n1 wait from the end of its pause at 2 s until a step sends them at 12 s.
+#[test]
+fn a_short_transfer_does_not_hide_a_longer_recovery() {
+    let mut script = vec![json!({ "at": "1s", "for": "1s", "pause": "n1" }), json!({ "at": "13s", "join": "n5" })];
+    script.extend(["n2", "n3", "n4"].map(|node| json!({ "at": "12s", "run": { "task": "hints", "node": node } })));
+    let scenario = json!({ "version": 2, "duration": "25s",
+        "cluster": { "nodes": 4, "spares": 1, "detector": "perfect", "hints": { "scan_every": "never" } },
+        "clients": [{ "rate": "20/s", "keys": 10, "mix": { "put": 1 } }],
+        "sweep": { "seeds": 1, "axes": [{ "name": "drill", "cases": true, "points": [{ "label": "both", "set": { "script": script } }] }] } });
+    with(&scenario).exits("sweep x.json -o out", 0, &["hints 10 s more"]);
+}

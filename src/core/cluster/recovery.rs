@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use crate::kernel::ids::{Endpoint, GroupId, NodeId};
 use crate::kernel::time::{SimTime, Span};
-use crate::network::EndpointSet;
+use crate::network::{Degrade, EndpointSet};
 use crate::protocol::admin::Admin;
 use crate::protocol::config::HintHolder;
 
@@ -110,7 +110,9 @@ impl Recoveries {
     fn separated_nodes(&self, env: &Environment<'_>, step: u32) -> Vec<NodeId> {
         let cuts = match &env.config.steps[step as usize].action {
             Action::Fault(Fault::Cut(cuts)) => &cuts[..],
-            Action::Fault(Fault::Link { ends, .. }) => std::slice::from_ref(ends),
+            Action::Fault(Fault::Link { ends, degrade }) if may_cause_hints(env.config, degrade) => {
+                std::slice::from_ref(ends)
+            }
             _ => &[],
         };
         let began_at = self.began_at.get(&step).copied();
@@ -149,6 +151,13 @@ fn is_any_hint_left(env: &Environment<'_>, owners: &[NodeId], until: SimTime) ->
         let hints = env.nodes[holder].hints();
         !hints.is_empty() && owners.iter().any(|owner| hints.oldest_of(*owner).is_some_and(|at| at <= until))
     })
+}
+
+/// Whether a link fault loses messages, or may delay a round trip beyond the timeout that leads to a hint.
+fn may_cause_hints(config: &RunConfig, degrade: &Degrade) -> bool {
+    const RARE: f64 = 1e-6;
+    let one_way = degrade.slower * config.network.delay_exceeded(RARE) + degrade.extra.upper_quantile(RARE);
+    degrade.loss > 0.0 || 2.0 * one_way >= longest_hint_delay(config).0 as f64
 }
 
 /// Returns how long after the end of a fault new hints may still appear. A write that the fault dropped becomes a hint

@@ -204,6 +204,7 @@ fn a_second_fault_does_not_end_a_recovery() {
         ("cut", json!([["A"], ["C"]])),
         ("link", json!({ "from": "A", "to": "C", "loss": 1 })),
         ("link", json!({ "from": "C", "to": "all", "loss": 1 })),
+        ("link", json!({ "from": "A", "to": "C", "extra": "300ms" })),
     ];
     for (first, node) in faults.iter().flat_map(|first| [(first, "C"), (first, "D")]) {
         let for_good = with_a_waiting_hint(first, &[json!({ "at": "1010ms", "crash": node })]);
@@ -218,11 +219,12 @@ fn a_second_fault_does_not_end_a_recovery() {
 }
 
 #[test]
-fn the_recovery_from_a_cut_does_not_wait_for_a_node_that_it_never_cut_off() {
-    let down_throughout = (json!([["C"], ["A", "B", "D"]]), "50ms");
-    let on_no_side = (json!([["B"], ["D"]]), "150ms");
-    for (sides, at) in [down_throughout, on_no_side] {
-        let folder = with_a_waiting_hint(&("cut", sides), &[json!({ "at": at, "crash": "C" })]);
+fn the_recovery_from_a_network_fault_does_not_wait_for_a_node_that_it_never_cut_off() {
+    let down_throughout = (("cut", json!([["C"], ["A", "B", "D"]])), "50ms");
+    let on_no_side = (("cut", json!([["B"], ["D"]])), "150ms");
+    let within_the_timeout = (("link", json!({ "from": "A", "to": "C", "extra": "1ms" })), "150ms");
+    for (first, at) in [down_throughout, on_no_side, within_the_timeout] {
+        let folder = with_a_waiting_hint(&first, &[json!({ "at": at, "crash": "C" })]);
         // That is the first poll.
         says(&folder, "run s.json", 0, &["recovered.after of first 100 ms"]);
     }

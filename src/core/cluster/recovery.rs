@@ -34,9 +34,18 @@ pub(super) struct Recoveries {
     pending_count: usize,
     /// When the first repetition of each step began.
     began_at: BTreeMap<u32, SimTime>,
-    /// The recoveries whose hints another fault holds up, with their `hinted_until`, by the owners of those hints. The
+    /// The recoveries whose hints another fault holds up, by the owners of those hints. The
     /// script does not wait for them, since the other fault may never end, but their results stay open.
-    held_up: BTreeMap<Vec<NodeId>, VecDeque<(u32, SimTime)>>,
+    held_up: BTreeMap<Vec<NodeId>, HeldUp>,
+}
+
+/// Recoveries that wait for the hints of the same owners.
+#[derive(Default)]
+struct HeldUp {
+    /// The index and the `hinted_until` of each.
+    waiting: VecDeque<(u32, SimTime)>,
+    /// The holder and the owner of the hint that the last poll found. It is mostly still there, which saves a search.
+    found: Option<(usize, NodeId)>,
 }
 
 impl Recoveries {
@@ -90,8 +99,8 @@ impl Recoveries {
         let is_starting = env.processes.starting(env.now).any(|node| scope.nodes.contains(&node));
         if let Some(until) = hinted_until.filter(|until| !is_starting && !scope.has_hint(*until)) {
             let owners = if scope.nodes.is_empty() { self.separated_nodes(env, step) } else { scope.nodes };
-            if is_any_hint_left(env, &owners, until) {
-                self.held_up.entry(owners).or_default().push_back((number, until));
+            if find_hint(env, &owners, until).is_some() {
+                self.held_up.entry(owners).or_default().waiting.push_back((number, until));
             } else {
                 self.results[number as usize].to = Some(env.now);
             }
@@ -135,8 +144,12 @@ impl Recoveries {
 
     /// Needs no polls of its own, because the recovery from the other fault is polled until those hints are gone.
     fn end_held_up(&mut self, env: &Environment<'_>) {
-        self.held_up.retain(|owners, waiting| {
-            while let Some(&(number, _)) = waiting.front().filter(|(_, until)| !is_any_hint_left(env, owners, *until)) {
+        self.held_up.retain(|owners, HeldUp { waiting, found }| {
+            while let Some(&(number, until)) = waiting.front() {
+                *found = found.filter(|pair| holds_hint(env, *pair, until)).or_else(|| find_hint(env, owners, until));
+                if found.is_some() {
+                    break;
+                }
                 self.results[number as usize].to = Some(env.now);
                 waiting.pop_front();
             }
@@ -145,11 +158,16 @@ impl Recoveries {
     }
 }
 
-/// Whether any member, running or not, holds a hint for one of `owners` that it stored by the time `until`.
-fn is_any_hint_left(env: &Environment<'_>, owners: &[NodeId], until: SimTime) -> bool {
-    (0..env.members).filter(|holder| env.serving[*holder]).any(|holder| {
-        let hints = env.nodes[holder].hints();
-        !hints.is_empty() && owners.iter().any(|owner| hints.oldest_of(*owner).is_some_and(|at| at <= until))
+/// Whether a member, running or not, holds a hint for `owner` that it stored by the time `until`.
+fn holds_hint(env: &Environment<'_>, (holder, owner): (usize, NodeId), until: SimTime) -> bool {
+    env.serving[holder] && env.nodes[holder].hints().oldest_of(owner).is_some_and(|at| at <= until)
+}
+
+/// The holder and the owner of a hint for one of `owners` that was stored by the time `until`.
+fn find_hint(env: &Environment<'_>, owners: &[NodeId], until: SimTime) -> Option<(usize, NodeId)> {
+    (0..env.members).filter(|holder| !env.nodes[*holder].hints().is_empty()).find_map(|holder| {
+        let owners = env.nodes[holder].hints().owners().into_iter().filter(|owner| owners.contains(owner));
+        owners.map(|owner| (holder, owner)).find(|pair| holds_hint(env, *pair, until))
     })
 }
 

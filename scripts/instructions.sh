@@ -163,6 +163,8 @@ awk -v mode="${1:-}" -v renewed="$work/renewed" '
     printf "%-10s  %s %-8s  %s, was %s: %s\n", $1, $2, $3, $4, old, verdict
     printf "%-10s  %s %-8s  %s\n", $1, $2, $3, ($4 < old || mode == "--raise" ? $4 : old) >renewed
     held += verdict == "held"
+    if (verdict != "held") over = over sprintf("more than 3 %% above its figure: %s %s %s, %s against %s\n", $1, $2, $3, $4, old)
   }
-  END { exit held < 26 }' "$known" "$work/now"
+  # Last, since the end of a log may be all that is shown.
+  END { printf "%s", over; exit held < 26 }' "$known" "$work/now"
 case ${1:-} in --renew | --raise) cp "$work/renewed" "$known" ;; esac

@@ -82,8 +82,16 @@ impl Clock {
     /// Compares two clocks causally. A clock is an ancestor of a different clock if none of its counters is greater. If
     /// each has a greater counter, they are concurrent. An absent entry counts as 0, and times are ignored.
     pub fn compare(&self, other: &Clock) -> Order {
-        let (mut mine, mut theirs) = (self.entries(), other.entries());
+        let (mine, theirs) = (self.entries(), other.entries());
         let (mut ahead, mut behind) = (false, false);
+        // Two clocks of a key mostly have the same actors, and those need no merge of the lists.
+        let mut common = 0;
+        for (x, y) in mine.iter().zip(theirs).take_while(|(x, y)| x.actor == y.actor) {
+            ahead |= x.counter > y.counter;
+            behind |= x.counter < y.counter;
+            common += 1;
+        }
+        let (mut mine, mut theirs) = (&mine[common..], &theirs[common..]);
         let absent_is_0 = !mutant::is(Mutant::MISSING_ACTOR_IS_EQUAL);
         while let ([x, my_rest @ ..], [y, their_rest @ ..]) = (mine, theirs) {
             if x.actor == y.actor {

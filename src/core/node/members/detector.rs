@@ -331,11 +331,13 @@ impl Detector {
     }
 
     /// Forgets the peer's failures and suspicion. Returns whether the peer was suspected.
-    #[inline]
+    #[inline(always)]
     fn clear(&mut self, peer: NodeId) -> bool {
-        if self.filter & bit_of(peer) == 0 {
-            return false;
-        }
+        self.filter & bit_of(peer) != 0 && self.remove_record(peer)
+    }
+
+    #[cold]
+    fn remove_record(&mut self, peer: NodeId) -> bool {
         // The bit may have been set for another peer.
         let Some(record) = self.records.remove(&peer) else { return false };
         if !self.records.keys().any(|&other| bit_of(other) == bit_of(peer)) {

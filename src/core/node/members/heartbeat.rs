@@ -60,6 +60,7 @@ pub fn on_shutdown_of(cx: &mut Context, peer: NodeId, incarnation: u32) {
 /// A message sent before a shutdown may arrive after the notice of that shutdown. After such a notice, only the answer
 /// to a probe, an `Announcement` or a heartbeat of a later incarnation clears the suspicion. If heartbeats are
 /// gossiped, only the answer to a probe ever does.
+#[inline(always)]
 pub fn proves_sender_is_up(cx: &mut Context, peer: NodeId, message: &Message) -> bool {
     let shows = match (message, cx.memory.shut_down.get(&peer)) {
         (Message::Refused(_) | Message::ShuttingDown { .. }, _) => false,

@@ -28,15 +28,25 @@ pub(super) struct Recoveries {
     /// depends on them.
     is_wanted: bool,
     pub results: Vec<RecoveryResult>,
-    /// For each recovery, the time after which its step can cause no more hints, once that is known. Later hints have
-    /// other causes, such as a lossy link.
-    hinted_until: Vec<Option<SimTime>>,
+    /// The number of steps that are over and not yet recovered from.
     pending_count: usize,
-    /// When the first repetition of each step began.
-    began_at: BTreeMap<u32, SimTime>,
+    /// For each step, its repetitions that have begun and are not yet recovered from, the oldest first.
+    open: BTreeMap<u32, VecDeque<Repetition>>,
     /// The recoveries whose hints another fault holds up, by the owners of those hints. The
     /// script does not wait for them, since the other fault may never end, but their results stay open.
     held_up: BTreeMap<Vec<NodeId>, HeldUp>,
+}
+
+/// One occurrence of a fault or membership change. A step without `repeat` has one.
+struct Repetition {
+    began_at: SimTime,
+    /// The index of its recovery, once it has ended.
+    recovery: Option<u32>,
+    /// The time after which it can cause no more hints, once that is known. Later hints have other causes, such as a
+    /// lossy link.
+    hinted_until: Option<SimTime>,
+    /// Whether it has ended its step. The script waits only for the recovery from this one.
+    is_last: bool,
 }
 
 /// Recoveries that wait for the hints of the same owners.
@@ -52,14 +62,7 @@ impl Recoveries {
     pub fn new(config: &RunConfig) -> Recoveries {
         let is_wanted =
             config.awaits_recovery() || config.windows.iter().any(|window| window.span == WindowSpan::Recovery);
-        Recoveries {
-            is_wanted,
-            results: Vec::new(),
-            hinted_until: Vec::new(),
-            pending_count: 0,
-            began_at: BTreeMap::new(),
-            held_up: BTreeMap::new(),
-        }
+        Recoveries { is_wanted, results: Vec::new(), pending_count: 0, open: BTreeMap::new(), held_up: BTreeMap::new() }
     }
 
     pub fn are_over(&self) -> bool {
@@ -68,47 +71,61 @@ impl Recoveries {
 
     pub fn on_step_begins(&mut self, now: SimTime, step: u32) {
         if self.is_wanted {
-            self.began_at.entry(step).or_insert(now);
+            let repetition = Repetition { began_at: now, recovery: None, hinted_until: None, is_last: false };
+            self.open.entry(step).or_default().push_back(repetition);
         }
     }
 
     /// Starts to poll for the recovery from a fault or membership change that has just ended.
-    pub fn begin(&mut self, env: &mut Environment<'_>, step: u32) {
-        if self.is_wanted {
-            env.schedule(POLL_EVERY, Event::RecoveryPoll(self.results.len() as u32));
-            self.results.push(RecoveryResult { step, from: env.now, to: None });
-            self.hinted_until.push(None);
-            self.pending_count += 1;
-        }
+    pub fn begin(&mut self, env: &mut Environment<'_>, step: u32, is_last: bool) {
+        let Some(open) = self.open.get_mut(&step) else { return };
+        let Some(ended) = open.get_mut(open.partition_point(|one| one.recovery.is_some())) else { return };
+        let number = self.results.len() as u32;
+        (ended.recovery, ended.is_last) = (Some(number), is_last);
+        env.schedule(POLL_EVERY, Event::RecoveryPoll(number));
+        self.results.push(RecoveryResult { step, from: env.now, to: None });
+        self.pending_count += usize::from(is_last);
     }
 
-    /// Checks the recovery with the index `number`, and returns its step if the cluster has recovered. Otherwise
-    /// schedules the next poll, unless that would be after `end_at`.
+    /// Checks the recovery with the index `number` and the earlier ones of its step, and returns the step if the cluster
+    /// has recovered from all its repetitions. Otherwise schedules the next poll, unless that would be after `end_at`.
     pub fn poll(&mut self, env: &mut Environment<'_>, number: u32, end_at: Option<SimTime>) -> Option<u32> {
         self.end_held_up(env);
         let RecoveryResult { step, from, .. } = self.results[number as usize];
-        let (scope, waited) = (RecoveryScope::of(env, step), env.now.since(from));
-        let hinted_until = &mut self.hinted_until[number as usize];
-        if hinted_until.is_none()
-            && waited >= late_hints(env.config, step)
-            && !scope.has_suspicion()
-            && !scope.has_stall()
-        {
-            *hinted_until = Some(env.now);
+        let (scope, open) = (RecoveryScope::of(env, step), self.open.get_mut(&step)?);
+        let late = late_hints(env.config, step);
+        let is_due = |index: u32| index <= number && env.now.since(self.results[index as usize].from) >= late;
+        let due = open.partition_point(|one| one.hinted_until.is_some())
+            ..open.partition_point(|one| one.recovery.is_some_and(is_due));
+        if !due.is_empty() && !scope.has_suspicion() && !scope.has_stall() {
+            open.range_mut(due).for_each(|one| one.hinted_until = Some(env.now));
         }
         let is_starting = env.processes.starting(env.now).any(|node| scope.nodes.contains(&node));
-        if let Some(until) = hinted_until.filter(|until| !is_starting && !scope.has_hint(*until)) {
-            let owners = if scope.nodes.is_empty() { self.separated_nodes(env, step) } else { scope.nodes };
+        while let Some(&Repetition { began_at, recovery: Some(index), hinted_until: Some(until), is_last }) =
+            open.front()
+            && index <= number
+            && !is_starting
+            && !scope.has_hint(until)
+        {
+            open.pop_front();
+            let owners =
+                if scope.nodes.is_empty() { Self::separated_nodes(env, step, began_at) } else { scope.nodes.clone() };
             if find_hint(env, &owners, until).is_some() {
-                self.held_up.entry(owners).or_default().waiting.push_back((number, until));
+                self.held_up.entry(owners).or_default().waiting.push_back((index, until));
             } else {
-                self.results[number as usize].to = Some(env.now);
+                self.results[index as usize].to = Some(env.now);
             }
-            self.pending_count -= 1;
-            return Some(step);
+            if is_last {
+                self.open.remove(&step);
+                self.pending_count -= 1;
+                return Some(step);
+            }
         }
-        let next = POLL_EVERY.max(Span(waited.0 / POLLS_PER_WAIT));
-        if end_at.is_none_or(|end| env.now + next <= end) {
+        // The polls of a later repetition take over, so their number does not grow with the recoveries that are open.
+        let ended = open.partition_point(|one| one.recovery.is_some());
+        let is_newest = ended > 0 && open[ended - 1].recovery == Some(number);
+        let next = POLL_EVERY.max(Span(env.now.since(from).0 / POLLS_PER_WAIT));
+        if is_newest && end_at.is_none_or(|end| env.now + next <= end) {
             env.schedule(next, Event::RecoveryPoll(number));
         }
         None
@@ -116,7 +133,7 @@ impl Recoveries {
 
     /// The members that a cut or a link fault has separated from another, so that it may have caused hints for them. A
     /// node that was down all along would have got its hints anyway.
-    fn separated_nodes(&self, env: &Environment<'_>, step: u32) -> Vec<NodeId> {
+    fn separated_nodes(env: &Environment<'_>, step: u32, began_at: SimTime) -> Vec<NodeId> {
         let cuts = match &env.config.steps[step as usize].action {
             Action::Fault(Fault::Cut(cuts)) => &cuts[..],
             Action::Fault(Fault::Link { ends, degrade }) if may_cause_hints(env.config, degrade) => {
@@ -124,8 +141,7 @@ impl Recoveries {
             }
             _ => &[],
         };
-        let began_at = self.began_at.get(&step).copied();
-        let has_run = |node: NodeId| !env.processes.is_down(node) || Some(env.processes.crashed_at(node)) > began_at;
+        let has_run = |node: NodeId| !env.processes.is_down(node) || env.processes.crashed_at(node) > began_at;
         let members_of = |side: &EndpointSet| {
             let members =
                 (0..env.members as u32).map(NodeId).filter(|node| env.serving[node.index()] && has_run(*node));

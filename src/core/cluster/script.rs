@@ -128,7 +128,9 @@ impl Script {
         env.record(u64::from(number), u64::from(round), 6 << 56);
         self.advance(number, Progress::UnderWay);
         self.transcript.on_begin(env, number);
-        self.recoveries.on_step_begins(env.now, number);
+        if step.action.disturbs() {
+            self.recoveries.on_step_begins(env.now, number);
+        }
         if env.interest.faults {
             env.observe(&Observation::StepBegins { step: number });
         }
@@ -159,16 +161,14 @@ impl Script {
         let rounds = &mut self.rounds_left[number as usize];
         *rounds = rounds.saturating_sub(1);
         if *rounds > 0 {
-            return;
+            return self.recoveries.begin(env, number, false);
         }
         self.advance(number, Progress::Over);
         let action = &env.config.steps[number as usize].action;
         if let Action::Admin { .. } = action {
             self.windows.on_change_over(env);
         }
-        if action.disturbs() {
-            self.recoveries.begin(env, number);
-        }
+        self.recoveries.begin(env, number, true);
         self.release_followers(env, number, !action.disturbs());
         self.check_end_of_run(env);
     }

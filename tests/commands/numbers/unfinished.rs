@@ -219,6 +219,26 @@ fn a_second_fault_does_not_end_a_recovery() {
 }
 
 #[test]
+fn every_repetition_of_a_fault_has_a_recovery() {
+    let send = json!({ "at": "3s", "run": { "task": "hints", "node": "D" } });
+    let faults = [
+        ("crash", json!("C")),
+        ("pause", json!("C")),
+        ("cut", json!([["C"], ["A", "B", "D"]])),
+        ("link", json!({ "from": "A", "to": "C", "loss": 1 })),
+    ];
+    for first in &faults {
+        let folder = with_a_waiting_hint(first, std::slice::from_ref(&send));
+        // Only the first repetition causes a hint. The second comes after its delivery, before it, or without a gap.
+        for every in ["4s", "1500ms", "900ms"] {
+            let run = format!("run s.json --set script.first.repeat.every={every} --set script.first.repeat.times=2");
+            // The first ends at 1 s, and the poll at 3.1 s sees that its hint is gone.
+            says(&folder, &run, 0, &["recovered.after of first 2.1 s"]);
+        }
+    }
+}
+
+#[test]
 fn the_recovery_from_a_network_fault_does_not_wait_for_a_node_that_it_never_cut_off() {
     let down_throughout = (("cut", json!([["C"], ["A", "B", "D"]])), "50ms");
     let on_no_side = (("cut", json!([["B"], ["D"]])), "150ms");

@@ -239,6 +239,23 @@ fn every_repetition_of_a_fault_has_a_recovery() {
 }
 
 #[test]
+fn a_fault_is_not_said_to_have_no_effect_if_one_of_its_repetitions_had() {
+    let file = json!({
+        "version": 2, "cluster": { "nodes": 3, "anti_entropy": "off", "hints": "off" },
+        "script": [
+            { "name": "once", "at": "1s", "for": "1s", "disk_error": { "nodes": "n2", "on": "write" }, "repeat": { "every": "2s", "times": 3 } },
+            { "name": "idle", "at": "2s", "for": "1s", "disk_error": { "nodes": "n3", "on": "write" }, "repeat": { "every": "2s", "times": 3 } },
+            { "at": "1500ms", "client": "a", "put": { "key": "K", "value": "v", "via": "n1" } }
+        ]
+    });
+    let folder = folder(&[("s.json", &file.to_string())]);
+    says(&folder, "run s.json", 0, &["faults that had no effect: idle, once (2 of 3 times)"]);
+    let turns =
+        "--set script.once.repeat=null --set script.once.disk_error.nodes=all --set script.once.in_turn.wait=1s";
+    says(&folder, &format!("run s.json {turns}"), 0, &["faults that had no effect: idle, once (2 of 3 times)"]);
+}
+
+#[test]
 fn the_recovery_from_a_network_fault_does_not_wait_for_a_node_that_it_never_cut_off() {
     let down_throughout = (("cut", json!([["C"], ["A", "B", "D"]])), "50ms");
     let on_no_side = (("cut", json!([["B"], ["D"]])), "150ms");

@@ -49,7 +49,17 @@ pub(crate) fn notice(config: &RunConfig, end: &RunEnd) -> Option<Notice> {
     };
     let are_few = 2 * idle().count() < end.faults.len() && !idle().any(|fault| is_named(fault.step));
     let kind = if are_few { NoticeKind::FewIneffectiveFaults } else { NoticeKind::IneffectiveFaults };
-    let mut names = Vec::from_iter(idle().map(|fault| step_words(config, fault.step)));
+    let step_of = |fault: &FaultResult| config.first_turn(fault.step) as usize;
+    // For each step, how many of its repetitions or turns had no effect, and how many there were.
+    let mut times = vec![(0, 0); config.steps.len()];
+    idle().for_each(|fault| times[step_of(fault)].0 += 1);
+    end.faults.iter().for_each(|fault| times[step_of(fault)].1 += 1);
+    let words = |fault: &FaultResult| match std::mem::take(&mut times[step_of(fault)]) {
+        (0, _) => None,
+        (idle, all) if idle == all => Some(step_words(config, fault.step)),
+        (idle, all) => Some(format!("{} ({} of {} times)", step_words(config, fault.step), count(idle), count(all))),
+    };
+    let mut names = Vec::from_iter(idle().filter_map(words));
     names.dedup();
     (!names.is_empty()).then(|| {
         Notice::new(kind, format!("faults that had no effect: {}", list(names.iter().map(String::as_str), NAMED_MAX)))

@@ -196,6 +196,7 @@ fn results_of_every_release_can_be_compared_and_missing_histograms_are_reported(
         ("191f355", true),
         ("a26844c", true),
         ("e9d9a48", true),
+        ("a74fb5d", true),
     ] {
         let old = stored(&format!("{release}/sweep"));
         let changes = old.compare(&sweep).unwrap();

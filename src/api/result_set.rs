@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use super::{Error, Results};
 use crate::campaign::verdicts::checklist::{Excuse, Omission};
-use crate::results::finder::Found;
+use crate::results::folders::finder::Found;
 
 pub(crate) struct ResultSet {
     pub finished: Vec<Results>,

@@ -10,7 +10,7 @@ use serde_json::Value as Json;
 
 use super::error::{Cause, StoredError};
 use super::file_store::Store;
-use super::finder::Found;
+use super::folders::finder::Found;
 use super::histograms;
 use super::manifest::ManifestFile;
 use super::provenance::Build;

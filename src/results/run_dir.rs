@@ -14,12 +14,13 @@ use xxhash_rust::xxh3::{Xxh3, xxh3_128};
 
 use super::error::{Cause, StoredError, system};
 use super::files::{self, OutputError, failed, pretty, publish, sorted_entries};
+use super::folders::earlier_builds;
 use super::lock::DirectoryLock;
 use super::manifest::{FORMAT, ManifestFile, is_of_format_1};
 use super::provenance::{BUILD, Build, Header, Provenance, program};
 use super::unfinished::{self, Leftovers, UnfinishedList};
 use super::untrusted::{self, PARTIAL, is_file_name, read_description};
-use super::{earlier_builds, journal, line_ends};
+use super::{journal, line_ends};
 use crate::encoding::{Encoded, Named};
 use crate::kernel::sort;
 

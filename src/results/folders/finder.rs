@@ -1,15 +1,15 @@
 //! Finds all results below a directory, at any depth, and the directories in which a command has not finished.
 
-use super::manifest::ManifestFile;
+use crate::results::manifest::ManifestFile;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use super::error::{Cause, StoredError, system};
-use super::files::sorted_entries;
-use super::journal::{self, COMPLETE};
-use super::run_dir::{MANIFEST, StoredResults};
-use super::summary::SUMMARY;
-use super::unfinished::stopped_in;
+use crate::results::error::{Cause, StoredError, system};
+use crate::results::files::sorted_entries;
+use crate::results::journal::{self, COMPLETE};
+use crate::results::run_dir::{MANIFEST, StoredResults};
+use crate::results::summary::SUMMARY;
+use crate::results::unfinished::stopped_in;
 
 /// The most directories that are searched.
 const DIRECTORIES_MAX: usize = 50_000;

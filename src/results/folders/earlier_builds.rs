@@ -3,9 +3,9 @@
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-use super::files::create_directory;
-use super::manifest::{MANIFEST, ManifestFile};
-use super::untrusted::{is_file_name, read_description};
+use crate::results::files::create_directory;
+use crate::results::manifest::{MANIFEST, ManifestFile};
+use crate::results::untrusted::{is_file_name, read_description};
 
 /// The sibling folder that holds results of earlier builds. It has no manifest, so `plot` and `report` on the parent do
 /// not mix old and new results.
@@ -13,7 +13,7 @@ const EARLIER: &str = "earlier";
 
 /// Atomically links or copies the results in a directory to a backup directory, and returns its path. The originals
 /// stay until new results replace them.
-pub(super) fn keep(path: &Path, manifest: &ManifestFile) -> io::Result<PathBuf> {
+pub(in crate::results) fn keep(path: &Path, manifest: &ManifestFile) -> io::Result<PathBuf> {
     let path = if path.file_name().is_some() { path.to_path_buf() } else { path.canonicalize()? };
     let mark: String = manifest.build().mark.chars().filter(char::is_ascii_alphanumeric).take(40).collect();
     let name = format!("{}-{mark}", path.file_name().unwrap_or_default().to_string_lossy());

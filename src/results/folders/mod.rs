@@ -1,0 +1,4 @@
+//! Folders of results.
+
+pub(super) mod earlier_builds;
+pub(crate) mod finder;

@@ -200,7 +200,6 @@ impl Property {
     }
 
     /// The threats that the property assumes to be absent. The first one that a configuration has is reported.
-    #[expect(clippy::too_many_lines, reason = "a table, with an arm for each property")]
     fn threatened_by(self) -> &'static [&'static [Threat]] {
         use Property::*;
         match self {

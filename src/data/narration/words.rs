@@ -207,7 +207,6 @@ impl Names<'_> {
     }
 
     /// Describes a message. `key` is the key of its operation, for responses that do not carry one.
-    #[expect(clippy::too_many_lines, reason = "a table, with an arm for each message")]
     pub fn message(&self, message: &Message, key: Option<KeyId>) -> String {
         let name = |key: KeyId| self.key(key);
         let of = key.map_or(String::new(), |key| [" ", &name(key)].concat());

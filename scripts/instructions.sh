@@ -15,6 +15,8 @@ fi
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 export work
+# Valgrind would spend a quarter of its time on the symbols.
+strip -o "$work/dynamo-sim" "${DYNAMO_SIM:-./target/release/dynamo-sim}"
 
 # Instructions and requests of a run with some overrides.
 count() {
@@ -22,7 +24,7 @@ count() {
   local out=$work/$BASHPID-$RANDOM
   for change in "${@:2}"; do more+=(--set "$change"); done
   [ "$name" != everything ] || more+=(--set script.down.at=100ms)
-  valgrind --tool=cachegrind --cache-sim=no --cachegrind-out-file=/dev/null "${DYNAMO_SIM:-./target/release/dynamo-sim}" run \
+  valgrind --tool=cachegrind --cache-sim=no --cachegrind-out-file=/dev/null "$work/dynamo-sim" run \
     "benches/$name.json" "${more[@]}" --quiet --out "$out" 2>"$out.log" >&2 ||
     { cat "$out.log" >&2; return 1; }
   sed -n 's/.*I *refs: *//p' "$out.log" | tr -d ,
@@ -111,7 +113,7 @@ extending() {
 # Usage: each CASE UNIT COUNT ARGUMENT... The instructions of a whole command, for each of so many rows or runs. A check may
 # find a violation, or use up its budget.
 each() {
-  valgrind --tool=cachegrind --cache-sim=no --cachegrind-out-file=/dev/null "${DYNAMO_SIM:-./target/release/dynamo-sim}" \
+  valgrind --tool=cachegrind --cache-sim=no --cachegrind-out-file=/dev/null "$work/dynamo-sim" \
     "${@:4}" >"$work/$1.log" 2>&1 || [[ "$?$4" = [13]check ]] || { cat "$work/$1.log" >&2; return 1; }
   printf '%-10s  each  %-8s  %d\n' "$1" "$2" $(($(sed -n 's/.*I *refs: *//p' "$work/$1.log" | tr -d ,) / $3))
 }

@@ -145,8 +145,14 @@ def table(head: list[str], words: int, rows: Iterable[list[str]]) -> str:
 
 
 class LatencyReport:
-    def __init__(self) -> None:
+    def __init__(self, every: int = 1) -> None:
+        """With `every`, it simulates only one in so many experiments."""
         self.index = json.loads((DATA / "latency.json").read_text())
+        skipped = set[str]()
+        for part in ("healthy", "stressed"):
+            chosen = dict(list(self.index[part].items())[::every])
+            skipped |= self.index[part].keys() - chosen.keys()
+            self.index[part] = chosen
         healthy = [TimedExperiment(*entry) for entry in self.index["healthy"].items()]
         # A prediction is committed before its run.
         self.pending = [name for name in self.index["stressed"] if not (DATA / "measured" / f"{name}.jsonl").exists()]
@@ -162,6 +168,7 @@ class LatencyReport:
         self.rows = self.healthy["p50_ms"] + self.healthy["p99_ms"] + self.stale + self.stressed
         self.missed = {row.place(): row for row in self.rows if not row.accepts(row.today)}
         self.causes = {place: n for n, gap in enumerate(self.index["gaps"], 1) for place in gap["rows"]}
+        self.causes = {place: n for place, n in self.causes.items() if place.split()[0] not in skipped}
 
     def faults(self) -> list[str]:
         """Gaps that have no named cause, and named gaps that are none."""

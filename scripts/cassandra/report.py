@@ -21,6 +21,7 @@ from simulator import Json
 from tools import DATA, HERE, ROOT, Failure
 
 STALE_SEEDS, HINT_SEEDS = 5, 3
+SAMPLE_EVERY = 5
 # Every experiment shows these, if it has them. A measure of clients has the name of its group in front.
 OF_CLIENTS = {"failed": "failed", "timeout": "timed out", "slow": "succeeded after over 1 s"}
 OF_NODES = {
@@ -134,11 +135,15 @@ def extent(values: list[float]) -> str:
 
 
 class Page:
-    def __init__(self) -> None:
+    def __init__(self, every: int = 1) -> None:
+        """With `every`, it simulates only one in so many experiments."""
         self.index = json.loads((DATA / "experiments.json").read_text())
-        self.experiments = {name: Experiment(name) for name in self.index["known"] + self.index["predicted"]}
+        names = self.index["known"] + self.index["predicted"]
+        self.experiments = {name: Experiment(name) for name in names[::every]}
+        self.skipped = set(names) - self.experiments.keys()
         self.rows = [row for experiment in self.experiments.values() for row in experiment.rows()]
         self.causes = {place: n for n, miss in enumerate(self.index["misses"], 1) for place in miss["rows"]}
+        self.causes = {place: n for place, n in self.causes.items() if place.split()[0] not in self.skipped}
 
     def is_corrected(self, row: Row) -> bool:
         return row.experiment in self.index["corrected"].get(row.measure, [])
@@ -151,7 +156,8 @@ class Page:
 
     def faults(self) -> list[str]:
         """Misses that have no named cause, and named misses that are none."""
-        missed = {f"{row.experiment} {row.measure}": row for row in [*self.rows, self.last_hint()] if not row.agrees()}
+        rows = self.rows if self.skipped else [*self.rows, self.last_hint()]
+        missed = {f"{row.experiment} {row.measure}": row for row in rows if not row.agrees()}
         found = [
             f"{place}: real {extent(row.real)}, simulated {extent(row.simulated)}, and no miss of that name is listed"
             for place, row in missed.items()
@@ -201,10 +207,28 @@ class Page:
         return figure.draw(experiment.scenario["about"], experiment.history.fault(), courses)
 
 
+def check_a_sample() -> None:
+    page, latency = Page(SAMPLE_EVERY), LatencyReport(SAMPLE_EVERY)
+    faults = page.faults() + latency.faults()
+    stored = (ROOT / "results" / "reference" / "cassandra.md").read_text(encoding="utf-8")
+    for line in page.table(list(page.experiments)).splitlines():
+        if line not in stored:
+            faults.append(f"cassandra.md lacks this line; run this script without options: {line}")
+    if faults:
+        raise Failure("\n".join(faults))
+    print(f"{len(page.rows) + len(latency.rows)} measures agree, or are known misses")
+    print(f"SKIPPED: the recorded runs of a real Cassandra, but for one in {SAMPLE_EVERY}; --check takes all")
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--check", action="store_true", help="write nothing, and fail if a file would differ")
-    check = parser.parse_args().check
+    parser.add_argument("--sample", action="store_true", help=f"check only one experiment in {SAMPLE_EVERY}")
+    arguments = parser.parse_args()
+    if arguments.sample:
+        check_a_sample()
+        return
+    check = arguments.check
     page, latency = Page(), LatencyReport()
     faults = page.faults() + latency.faults()
     files = {

@@ -98,7 +98,7 @@ for page in "$@"; do
     # The program plays the ledger, so that its test needs no release build of its own.
     ledger)
       cargo build --release --quiet
-      DYNAMO_SIM=$PWD/target/release/dynamo-sim cargo test --test suite ledger:: -- --ignored
+      FULL_SEARCHES=1 DYNAMO_SIM=$PWD/target/release/dynamo-sim cargo test --test suite ledger:: -- --ignored
       ;;
     pbs | intervals) cargo test --profile bench --test suite "$page::" -- --ignored ;;
     error-rates) cargo test --test suite error_rates:: -- --ignored ;;

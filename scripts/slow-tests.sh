@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Runs the tests that `cargo test` leaves out because of their time.
-#   scripts/slow-tests.sh              the slow tier, #[ignore = "slow"], which .ci/run runs too
-#   scripts/slow-tests.sh --beyond-ci  all that are too slow for .ci/run
+#   scripts/slow-tests.sh              the slow tier, with small searches, which .ci/run runs too
+#   scripts/slow-tests.sh --beyond-ci  the searches at their full size, and all that is too slow for .ci/run
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -16,11 +16,26 @@ run_ignored() {
   cargo test --no-fail-fast --lib --test suite -- --ignored --exact "${paths[@]}"
 }
 
+# Lets the tests start the release program, which is faster.
+with_release() {
+  cargo build --release --quiet
+  DYNAMO_SIM=$PWD/target/release/dynamo-sim "$@"
+}
+
 case ${1:-} in
-  "") run_ignored 'slow"' ;;
+  "")
+    # Debug assertions are among what a search may trip.
+    run_ignored 'slow: a search"'
+    with_release run_ignored 'slow"'
+    ;;
   --beyond-ci)
+    export FULL_SEARCHES=1
+    with_release run_ignored 'slow: a search"'
+    cargo test --test mutants -- --ignored
     run_ignored 'too slow for CI'
-    scripts/reference.sh --check scorecard paper nines error-rates fit pbs intervals
+    scripts/scenarios.sh scenarios
+    scripts/cassandra/report.py --check
+    scripts/reference.sh --check ledger scorecard paper nines error-rates fit pbs intervals
     ;;
   *) echo "usage: $0 [--beyond-ci]" >&2; exit 2 ;;
 esac

@@ -3,7 +3,7 @@
 use dynamo_sim::{Fit, Frontier, Harm, HarmKind, Results, Scenario, Status, Sweep};
 use serde_json::json;
 
-use crate::common::{Folder, copy, folder, one_line, root};
+use crate::common::{Folder, copy, folder, one_line, root, search_size};
 
 fn fixture(name: &str) -> Scenario {
     Scenario::load(root().join(format!("tests/data/advice/{name}.json"))).expect("it is there")
@@ -235,9 +235,9 @@ fn choose_finds_the_best_setting_in_a_fifth_of_the_runs_of_a_full_sweep() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "slow: a search"]
 fn the_nrw_tradeoff_example_has_four_pareto_dominated_settings() {
-    let sweep = swept(&Scenario::example("nrw-tradeoff").expect("it is built in").seeds(8));
+    let sweep = swept(&Scenario::example("nrw-tradeoff").expect("it is built in").seeds(search_size(5, 8)));
     let name = |setting: u32| {
         sweep.settings()[setting as usize].values().iter().map(|(_, value)| &value[..]).collect::<String>()
     };

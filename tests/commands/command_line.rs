@@ -318,7 +318,7 @@ fn mutant(dice: &mut Dice) -> Vec<u8> {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "slow: a search"]
 fn corrupted_scenarios_never_crash_the_program() {
     let directory = folder(&[]);
     let file = directory.path().join("m.json");

@@ -4,7 +4,7 @@ use std::process::Command;
 
 use serde_json::Value as Json;
 
-use super::{Folder, PROGRAM, folder, one_line, other_build, printed, read, root, status};
+use super::{Folder, folder, one_line, printed, read, root, status, tested_program};
 
 /// What a command has left.
 pub struct Invocation {
@@ -18,7 +18,7 @@ impl Invocation {
     /// Runs a command beside the scenario `x.json`, with these overrides.
     pub fn of(command: &str, scenario: &str, set: &[&str]) -> Invocation {
         let folder = folder(&[("x.json", scenario)]);
-        let mut program = Command::new(other_build().unwrap_or(PROGRAM.into()));
+        let mut program = Command::new(tested_program());
         program.current_dir(folder.path()).args(command.split(' ')).args(set.iter().flat_map(|set| ["--set", set]));
         let output = program.output().expect("the program starts");
         Invocation { status: status(&output), screen: one_line(&printed(&output)), folder }

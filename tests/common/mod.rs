@@ -8,6 +8,7 @@ mod process;
 mod program;
 mod released;
 mod scenarios;
+mod searches;
 
 pub use dice::Dice;
 pub use file_run::*;
@@ -17,3 +18,4 @@ pub use process::*;
 pub use program::*;
 pub use released::*;
 pub use scenarios::*;
+pub use searches::*;

@@ -13,9 +13,16 @@ pub fn other_build() -> Option<PathBuf> {
     std::env::var_os("DYNAMO_SIM").map(PathBuf::from)
 }
 
+/// The program that tests start: that of `DYNAMO_SIM`, or else that of this build.
+pub fn tested_program() -> PathBuf {
+    other_build().unwrap_or(PROGRAM.into())
+}
+
 /// A command without input, whose output is captured.
 pub fn program(arguments: &[&str], directory: &Path) -> Command {
-    let mut command = Command::new(PROGRAM);
+    // A release build has no seeded bugs.
+    let executable = if arguments.contains(&"--mutant") { PROGRAM.into() } else { tested_program() };
+    let mut command = Command::new(executable);
     command.args(arguments).current_dir(directory).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
     command
 }
@@ -67,7 +74,12 @@ pub fn refused(output: &Output, code: i32, says: &str) {
     let said = text(&output.stderr);
     assert_eq!(status(output), code, "{said}");
     assert!(output.stdout.is_empty(), "data on standard output: {}", text(&output.stdout));
-    assert!(said.contains(says) && !said.contains("panicked"), "{said:?} does not say {says:?}");
+    assert!(mentions(&said, says) && !said.contains("panicked"), "{said:?} does not say {says:?}");
+}
+
+/// Tests spell paths with slashes on every system.
+fn mentions(said: &str, part: &str) -> bool {
+    said.contains(part) || said.replace(std::path::MAIN_SEPARATOR, "/").contains(part)
 }
 
 /// Commands that run in the folder. Their arguments are separated by spaces.
@@ -100,7 +112,7 @@ impl Folder {
         let said = one_line(&printed(&output));
         assert_eq!(status(&output), code, "{arguments}: {said}");
         for part in says {
-            assert!(said.contains(part), "{arguments} does not say {part:?}: {said}");
+            assert!(mentions(&said, part), "{arguments} does not say {part:?}: {said}");
         }
         said
     }

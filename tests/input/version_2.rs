@@ -4,7 +4,7 @@ use dynamo_sim::Scenario;
 use dynamo_sim::scenario::decode::Decode;
 use serde_json::{Value as Json, json};
 
-use crate::common::{Dice, Set, copy_of, digest_of, load_text};
+use crate::common::{Dice, Set, copy_of, digest_of, load_text, search_size};
 
 #[test]
 fn concurrent_writes_become_siblings_and_version_1_names_the_remedy() {
@@ -150,15 +150,16 @@ fn drawn_files_have_the_digests_of_version_1_with_the_defaults_written_out() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "slow: a search"]
 fn drawn_healthy_clusters_lose_no_write_and_have_hardly_any_stale_reads() {
     let (mut stale, mut reads) = (0.0, 0.0);
-    for (file, _) in (0..200).map(healthy) {
+    let clusters = search_size(50, 200);
+    for (file, _) in (0..clusters).map(healthy) {
         let run = Scenario::from_text(&file.to_string()).unwrap().run().unwrap();
         let summary: Json = serde_json::from_slice(&run.file("summary.json").unwrap()).unwrap();
         let of = |metric: &str| summary["metrics"][metric].as_f64();
         assert_eq!((of("lost.writes"), of("masked.writes").unwrap_or(0.0)), (Some(0.0), 0.0), "{file}");
         (stale, reads) = (stale + of("stale.reads").unwrap(), reads + of("get.count").unwrap());
     }
-    assert!(reads > 1e5 && stale <= reads * 1e-4, "{stale} of {reads} reads were stale");
+    assert!(reads > 500.0 * clusters as f64 && stale <= reads * 1e-4, "{stale} of {reads} reads were stale");
 }

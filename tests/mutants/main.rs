@@ -21,7 +21,7 @@ use dynamo_sim::cluster::config::RunConfig;
 use dynamo_sim::kernel::mutant::{self, CaughtBy, Mutant};
 use dynamo_sim::scenario::swarm::{Additions, Swarm, built_in};
 
-use crate::common::{Folder, config_of, folder, load_text, text};
+use crate::common::{Folder, config_of, folder, load_text, search_size, text};
 use checks::checks_of;
 
 /// The default chaos profile: six nodes, N = 3, R = W = 2, 20 keys, 200 operations a client in about 60 s.
@@ -121,17 +121,18 @@ fn search(turn: &Planted, mutant: Mutant, name: &'static str, seeds: u32) {
     let configs = configs(changes(mutant), seeds);
     let is_violated = |finding: &Finding| matches!(finding, Finding::Violated { .. });
     let judged = |config: &RunConfig| (config.seed, judge(config, property));
-    let false_alarm = configs.par_iter().map(judged).find_any(|(_, finding)| is_violated(finding));
+    let clean_runs = configs.par_iter().take(search_size(16, configs.len()));
+    let false_alarm = clean_runs.map(judged).find_any(|(_, finding)| is_violated(finding));
     assert_eq!(false_alarm, None, "{mutant:?} is not planted");
 
     turn.plant(mutant);
-    let found: Vec<(u64, Finding)> = configs.par_iter().map(judged).collect();
-    let broken: Vec<&(u64, Finding)> = found.iter().filter(|(_, finding)| is_violated(finding)).collect();
-    let count = broken.len();
-    let Some((seed, Finding::Violated { example, .. })) = broken.first() else {
+    let first = configs.iter().map(judged).find(|(_, finding)| is_violated(finding));
+    let Some((seed, Finding::Violated { example, .. })) = first else {
         panic!("{mutant:?} is not caught by {name} in {seeds} seeds");
     };
-    eprintln!("{} {name} broken in {count:>3} of {seeds:>3} seeds, first in {seed}: {example}", mutant.id());
+    mutant::plant(None);
+    assert!(!is_violated(&judge(&configs[seed as usize - 1], property)), "{mutant:?} is not planted");
+    eprintln!("{} {name} first broken in seed {seed} of {seeds}: {example}", mutant.id());
 }
 
 /// Some seed of the built-in profile of `check` violates the property. CI shows with the release build that none does

@@ -11,7 +11,7 @@ use dynamo_sim::results::reader::Results;
 use dynamo_sim::view::figures::{against, drawings};
 use serde_json::{Value as Json, json};
 
-use crate::common::{Folder, PROGRAM, folder, one_line, other_build, printed, read_json, status, text};
+use crate::common::{Folder, folder, one_line, printed, read_json, status, tested_program, text};
 
 fn fixture(name: &str) -> Json {
     read_json(format!("tests/data/advice/{name}.json"))
@@ -186,7 +186,7 @@ fn drawing_costs(tens: usize) -> [f64; 2] {
     ["plot out --format svg", "report out"].map(|command| {
         let counted = Command::new("valgrind")
             .args(["--tool=cachegrind", "--cache-sim=no", "--cachegrind-out-file=counts"])
-            .arg(other_build().unwrap_or(PROGRAM.into()))
+            .arg(tested_program())
             .args(command.split(' '))
             .current_dir(folder.path())
             .output();

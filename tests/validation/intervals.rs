@@ -16,7 +16,7 @@ use dynamo_sim::scenario::source::Memory;
 use dynamo_sim::scenario::{Loaded, load};
 use rayon::prelude::*;
 
-use crate::common::assert_golden;
+use crate::common::{assert_golden, search_size};
 
 /// Operations of a run, one after the other: enough for a P99.
 const OPERATIONS: u64 = 1_000;
@@ -151,9 +151,9 @@ fn check(rows: &[Row]) {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "slow: a search"]
 fn confidence_intervals_over_seeds_have_their_stated_coverage() {
-    check(&measure(30));
+    check(&measure(search_size(10, 30)));
 }
 
 const PAGE: &str = "results/reference/intervals.md";

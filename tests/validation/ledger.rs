@@ -7,9 +7,38 @@ use std::process::Command;
 
 use serde_json::Value as Json;
 
-use crate::common::{PROGRAM, assert_golden, folder, other_build, text};
+use crate::common::{assert_golden, folder, is_renewing, read, search_size, tested_program, text};
 
 const PAGE: &str = "results/reference/ledger.md";
+
+/// The long scenarios whose expectations also hold with fewer seeds, and those seeds.
+const FEWER_SEEDS: [(&str, &str); 5] = [
+    ("scenarios/ablations.json", "1"),
+    ("scenarios/black-friday.json", "1"),
+    ("scenarios/e1-set-under-partition.json", "10"),
+    ("scenarios/gossip-rounds.json", "10"),
+    ("scenarios/lww-skew.json", "200"),
+];
+
+fn shortened_scenarios() -> &'static [(&'static str, &'static str)] {
+    if is_renewing() { &[] } else { search_size(&FEWER_SEEDS[..], &[]) }
+}
+
+/// The lines of the page, without the numbers of the shortened scenarios.
+fn comparable_lines(page: &str) -> Vec<&str> {
+    let mut lines = Vec::new();
+    let mut is_shortened = false;
+    for line in page.lines() {
+        let is_detail = line.starts_with("  ");
+        if !is_detail {
+            is_shortened = shortened_scenarios().iter().any(|(path, _)| line == format!("- `{path}`"));
+        }
+        if !(is_detail && is_shortened) {
+            lines.push(line);
+        }
+    }
+    lines
+}
 
 /// Letters of the claims, and what they are about.
 const SECTIONS: [(&str, &str); 8] = [
@@ -61,7 +90,7 @@ struct SimulatedRun {
 }
 
 fn program() -> Command {
-    Command::new(other_build().unwrap_or(PROGRAM.into()))
+    Command::new(tested_program())
 }
 
 /// Where the diagram of a scenario lies beside the page.
@@ -79,11 +108,12 @@ fn drawn(path: &str) -> Option<Vec<u8>> {
 
 fn simulate(path: &str) -> SimulatedRun {
     let out = folder(&[]);
-    let run = program()
-        .args(["run", path, "--format", "json", "--out"])
-        .arg(out.path().join("results"))
-        .output()
-        .expect("the program can be started");
+    let mut command = program();
+    command.args(["run", path, "--format", "json", "--out"]).arg(out.path().join("results"));
+    if let Some((_, seeds)) = shortened_scenarios().iter().find(|(shortened, _)| *shortened == path) {
+        command.args(["--seeds", seeds]);
+    }
+    let run = command.output().expect("the program can be started");
     let said = String::from_utf8_lossy(&run.stderr);
     let printed: Json = serde_json::from_slice(&run.stdout).unwrap_or_else(|error| panic!("{path}: {error}: {said}"));
     let list = |name: &str| printed[name].as_array().cloned().unwrap_or_default();
@@ -182,7 +212,11 @@ fn the_page_of_claims_matches_fresh_runs() {
     for (path, svg) in diagrams {
         assert_golden(&path, &text(svg), "scripts/reference.sh ledger");
     }
-    assert_golden(PAGE, &page, "scripts/reference.sh ledger");
+    if shortened_scenarios().is_empty() {
+        assert_golden(PAGE, &page, "scripts/reference.sh ledger");
+    } else {
+        assert_eq!(comparable_lines(&read(PAGE)), comparable_lines(&page), "renew it: scripts/reference.sh ledger");
+    }
 }
 
 fn page(rows: &[Row], simulated: &BTreeMap<&str, SimulatedRun>) -> String {

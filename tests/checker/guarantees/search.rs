@@ -11,7 +11,7 @@ use dynamo_sim::scenario::{Loaded, load};
 
 use super::{drawn, every_field};
 use crate::checker::profile::{add_said, assert_covers_the_format};
-use crate::common::{entries, load_file, root, write};
+use crate::common::{entries, load_file, root, search_size, write};
 use crate::protocol::relations::drawn::Draws;
 use dynamo_sim::kernel::time::Span;
 use dynamo_sim::measure::Metric;
@@ -147,11 +147,14 @@ fn search(scenarios: impl IntoIterator<Item = u64>) -> u64 {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "slow: a search"]
 fn no_random_scenario_violates_a_guaranteed_property() {
     // These have shown rarer kinds: a redirected write, a cleanup, a merged tombstone, a reaped value, backlogs, and a
     // duplicate that overtakes its original in storage.
-    search((EVERY_FIELD_FROM..EVERY_FIELD_FROM + 140).chain([392, 472, 1_252, 1_664, 444, 487, 3_822, 5_409, 201_508]));
+    search(
+        (EVERY_FIELD_FROM..EVERY_FIELD_FROM + search_size(30, 140))
+            .chain([392, 472, 1_252, 1_664, 444, 487, 3_822, 5_409, 201_508]),
+    );
 }
 
 /// Each directory is named after its first seed.

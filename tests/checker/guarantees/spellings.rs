@@ -9,7 +9,7 @@ use dynamo_sim::scenario::source::Memory;
 use serde_json::{Value as Json, json};
 
 use super::drawn::{self, one_in, pick};
-use crate::common::{Folder, folder, load_file};
+use crate::common::{Folder, folder, load_file, search_size};
 use crate::protocol::relations::drawn::Draws;
 
 /// The `duration` of drawn scenarios.
@@ -208,9 +208,9 @@ fn search(pairs: std::ops::RangeInclusive<u64>) {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "slow: a search"]
 fn equivalent_ways_to_write_a_scenario_give_the_same_guarantees_and_faults() {
-    search(1..=120);
+    search(1..=search_size(21, 120));
 }
 
 #[test]

@@ -4,14 +4,14 @@ use std::process::Output;
 
 use serde_json::{Value as Json, json};
 
-use crate::common::{Folder, folder, other_build, printed, read, status};
+use crate::common::{Folder, folder, printed, read, status, tested_program};
 
 fn with(name: &str) -> Folder {
     folder(&[(name, &read(format!("tests/data/check/stories/{name}")))])
 }
 
 fn command(place: &Folder, arguments: &str) -> std::process::Command {
-    let mut command = std::process::Command::new(other_build().unwrap_or(crate::common::PROGRAM.into()));
+    let mut command = std::process::Command::new(tested_program());
     command.args(["check", "--exhaustive"]).args(arguments.split(' ')).current_dir(place.path());
     command
 }
@@ -142,7 +142,7 @@ fn a_fallback_on_the_node_of_an_owner_is_told_as_a_stand_in() {
         "keys": { "K": { "first": "n1" } }, "script": script,
     });
     let place = folder(&[("a.json", &file.to_string())]);
-    let mut trace = std::process::Command::new(other_build().unwrap_or(crate::common::PROGRAM.into()));
+    let mut trace = std::process::Command::new(tested_program());
     let trace = printed(&trace.args(["trace", "a.json"]).current_dir(place.path()).output().unwrap());
     assert!(trace.contains("a stand-in on n1 answered; a stand-in counted"), "{trace}");
     assert!(told("riak-r1.json --faults 1").contains("a stand-in counted"));

@@ -11,7 +11,7 @@ use dynamo_sim::{ExhaustiveCheck, ExhaustiveOptions, Scenario, Status};
 use serde_json::{Value as Json, json};
 
 use super::statuses::{said, with};
-use crate::common::{Dice, PROGRAM, first_lines, folder, other_build, printed, read, read_json, status};
+use crate::common::{Dice, first_lines, folder, printed, read, read_json, status, tested_program};
 
 fn stories(file: &Json, faults: u32) -> ExhaustiveCheck {
     let mut options = ExhaustiveOptions::default();
@@ -153,7 +153,7 @@ fn assert_that_no_story_violates_a_guarantee(configurations: u64, budget: &str) 
         group["count"] = json!(if seed % 3 == 0 { 2 } else { 1 });
         file["clients"] = json!([group]);
         place.write("drawn.json", file.to_string());
-        let output = Command::new(other_build().unwrap_or(PROGRAM.into()))
+        let output = Command::new(tested_program())
             .args(["check", "drawn.json", "--exhaustive", "--faults", "1", "--budget", budget])
             .current_dir(place.path())
             .output()
@@ -167,7 +167,7 @@ fn assert_that_no_story_violates_a_guarantee(configurations: u64, budget: &str) 
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "slow: a search"]
 fn no_story_violates_a_guarantee_of_a_few_drawn_configurations() {
     assert_that_no_story_violates_a_guarantee(5, "400");
 }

@@ -7,7 +7,7 @@ use std::process::{Command, Output};
 use serde_json::Value as Json;
 
 use super::drawn;
-use crate::common::{Folder, PROGRAM, folder, other_build, printed, status};
+use crate::common::{Folder, folder, printed, search_size, status, tested_program};
 
 /// A search that needs more stories is too large.
 const BUDGET: &str = "6000";
@@ -17,7 +17,7 @@ const MORE: u64 = 2;
 
 fn run(place: &Folder, file: &Json, arguments: &[&str]) -> Output {
     place.write("a.json", file.to_string());
-    let mut command = Command::new(other_build().unwrap_or(PROGRAM.into()));
+    let mut command = Command::new(tested_program());
     let output = command.args(arguments).args(["a.json", "-j", "1"]).current_dir(place.path()).output().unwrap();
     assert!(status(&output) <= 3, "{file}\n{}", printed(&output));
     output
@@ -109,11 +109,11 @@ fn is_named(script: &[Json], not_tried: &str) -> bool {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "slow: a search"]
 fn the_fewest_faults_obey_the_relations_of_a_sound_search() {
     let (place, mut counts, mut breaches) = (folder(&[]), BTreeMap::<String, u32>::new(), Vec::new());
     let mut count = |what: String| *counts.entry(what).or_default() += 1;
-    for number in drawn::numbers(20) {
+    for number in drawn::numbers(search_size(6, 20)) {
         let file = drawn::scenario(number, false);
         let found = fewest(&place, &file);
         count(found.as_ref().map_or_else(|why| format!("scenarios: {why}"), |_| "scenarios: finished".into()));

@@ -1,6 +1,6 @@
 //! The screen of `drill`.
 
-use crate::common::{copy, copy_of, first_lines, folder, root};
+use crate::common::{copy, copy_of, first_lines, folder, root, search_size};
 
 #[test]
 fn drill_prints_the_greatest_outage_and_the_consistency_levels_of_the_clients() {
@@ -14,11 +14,12 @@ fn drill_prints_the_greatest_outage_and_the_consistency_levels_of_the_clients() 
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "slow: a search"]
 fn the_drill_of_an_imported_cluster_fits_32_lines() {
     let place = folder(&[]);
     copy(&root().join("scenarios/cluster"), place.path());
-    place.ok("import cassandra.yaml schema.cql nodetool.txt --level local_quorum");
+    let rate = search_size("--rate 100/s", "");
+    place.ok(&format!("import cassandra.yaml schema.cql nodetool.txt --level local_quorum {rate}"));
     let screen = place.ok("drill cluster.json");
     assert!(screen.lines().count() <= 32, "{screen}");
 }

@@ -8,10 +8,10 @@ mod written;
 
 use std::process::{Command, Output};
 
-use crate::common::{Folder, PROGRAM, one_line, other_build, printed, status};
+use crate::common::{Folder, one_line, printed, status, tested_program};
 
 fn run(folder: &Folder, arguments: &str) -> Output {
-    let mut program = Command::new(other_build().unwrap_or(PROGRAM.into()));
+    let mut program = Command::new(tested_program());
     program.args(arguments.split_whitespace()).current_dir(folder.path()).output().expect("the program starts")
 }
 

@@ -8,7 +8,9 @@ use std::process::Output;
 use serde_json::{Value as Json, json};
 
 use super::{exits, run};
-use crate::common::{Dice, Folder, copy, entries, first_lines, folder, forge, one_line, printed, status, text};
+use crate::common::{
+    Dice, Folder, copy, entries, first_lines, folder, forge, one_line, printed, search_size, status, text,
+};
 
 const FORMATS: [&str; 4] = ["text", "json", "junit", "markdown"];
 
@@ -124,6 +126,10 @@ fn try_formats(folder: &Folder, command: &str, formats: &[&str], (planted, word)
                 .entry(format!("{planted}: {} as {format}", verb.join(" ")))
                 .or_insert_with(|| first_lines(12, &printed(&output)));
         }
+        // Only a green result can be silent, and other tests show that the format does not change the status.
+        if status(&output) != 0 && search_size(true, false) {
+            break;
+        }
     }
 }
 
@@ -238,13 +244,13 @@ fn assert_nothing_is_found(inputs: u64, sabotage: fn(u64, &mut Found)) {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "slow: a search"]
 fn no_command_is_green_and_silent_about_a_planted_violation() {
     assert_nothing_is_found(PLANTS, sabotage_a_scenario);
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "slow: a search"]
 fn no_command_is_green_and_silent_about_sabotaged_results() {
     assert_nothing_is_found(7, sabotage_results);
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde_json::{Value as Json, json};
 
 use super::{report_data, says};
-use crate::common::{Dice, Folder, folder, one_line, printed, run, status};
+use crate::common::{Dice, Folder, folder, one_line, printed, run, search_size, status};
 
 const SEEDS: u64 = 4;
 const READ_QUORUMS: [&str; 2] = ["1", "3"];
@@ -344,10 +344,10 @@ impl Case {
 /// `NUMBER_DRAWS=500` makes it a search.
 #[test]
 #[expect(clippy::disallowed_methods, reason = "the variable only says how many cases are drawn")]
-#[ignore = "slow"]
+#[ignore = "slow: a search"]
 fn all_views_of_a_drawn_number_agree_with_the_histories() {
     let mut wrong = Vec::new();
-    let last = std::env::var("NUMBER_DRAWS").map_or(4, |draws| draws.parse().unwrap());
+    let last = std::env::var("NUMBER_DRAWS").map_or(search_size(1, 4), |draws| draws.parse().unwrap());
     // In 194 a bucket has no operation of the group. In 312 one setting fails, and the other has too few samples.
     for draw in (1..=last).chain([194, 312]) {
         let mut case = Case::new(draw);

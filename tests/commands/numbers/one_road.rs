@@ -3,7 +3,7 @@
 use dynamo_sim::measure::Metric;
 use dynamo_sim::{Coverage, Destination, Existing, Results, Scenario, Shard};
 
-use crate::common::{Dice, copy_of, folder, one_line, printed, root};
+use crate::common::{Dice, copy_of, folder, one_line, printed, root, search_size};
 
 fn files(results: &Results) -> Vec<(String, String)> {
     let text = |name: &str| String::from_utf8_lossy(&results.file(name).unwrap()).into_owned();
@@ -124,9 +124,9 @@ fn assert_drawn(seeds: std::ops::Range<u64>) {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "slow: a search"]
 fn many_drawn_sweeps_have_one_road() {
-    assert_drawn(0..40);
+    assert_drawn(0..search_size(5, 40));
 }
 
 /// The examples whose three seeds take more than a second.
@@ -166,13 +166,7 @@ fn assert_short_examples(every: usize) {
 }
 
 #[test]
-#[ignore = "slow"]
-fn every_sixth_short_example_has_one_road() {
-    assert_short_examples(6);
-}
-
-#[test]
-#[ignore = "too slow for CI: four CPU-minutes"]
+#[ignore = "slow: a search"]
 fn the_short_examples_have_one_road() {
-    assert_short_examples(1);
+    assert_short_examples(search_size(24, 1));
 }

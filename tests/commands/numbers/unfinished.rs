@@ -169,7 +169,7 @@ fn disagreements(draw: u64) -> (Vec<String>, bool) {
 /// `NUMBER_DRAWS=500` makes it a search.
 #[test]
 #[expect(clippy::disallowed_methods, reason = "the variable only says how many cases are drawn")]
-#[ignore = "slow"]
+#[ignore = "slow: a search"]
 fn no_bound_is_met_by_a_drawn_time_that_a_table_shows_beyond_it() {
     let last = std::env::var("NUMBER_DRAWS").map_or(16, |draws| draws.parse().unwrap());
     let (wrong, are_cut_off): (Vec<_>, Vec<bool>) = (1..=last).into_par_iter().map(disagreements).unzip();

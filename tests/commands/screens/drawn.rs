@@ -6,7 +6,7 @@ use rayon::prelude::*;
 use serde_json::{Value as Json, json};
 
 use super::table::{Entry, entries};
-use crate::common::{Dice, Folder, folder, printed};
+use crate::common::{Dice, Folder, folder, printed, search_size};
 
 fn scenario(dice: &mut Dice) -> Json {
     let fault = dice.pick(&[
@@ -121,8 +121,9 @@ fn check(seed: u64) -> usize {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "slow: a search"]
 fn many_drawn_screens_have_every_harmed_phase_and_group() {
-    let count = (0..80).into_par_iter().map(check).sum::<usize>();
-    assert!(count > 1_000, "{count}");
+    let screens = search_size(20, 80);
+    let count = (0..screens).into_par_iter().map(check).sum::<usize>();
+    assert!(count > search_size(140, 1_000), "{count}");
 }

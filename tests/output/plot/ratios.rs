@@ -4,7 +4,7 @@ use dynamo_sim::{FigureChoice, FigureScope, Results};
 use serde_json::{Value as Json, json};
 
 use super::trade_offs::{number, swept};
-use crate::common::{Folder, folder};
+use crate::common::{Folder, folder, search_size};
 
 /// Only the disks take time, and nothing queues. A read is as fast as the first of the replicas that it asks.
 fn reads(axes: Json) -> Json {
@@ -19,7 +19,7 @@ fn reads(axes: Json) -> Json {
 /// The least of two exponential times is exponential with half the mean, and a longer mean scales every quantile. The
 /// second case shares all its random numbers with the baseline, so only the histograms' rounding is left.
 #[test]
-#[ignore = "slow"]
+#[ignore = "slow: a search"]
 fn intervals_hold_the_exact_ratio_in_nine_of_ten_sweeps() {
     let scenario = reads(json!([{ "name": "case", "points": [{ "label": "base", "set": {} },
         { "label": "two", "set": { "cluster.reads.ask": 2 } },
@@ -33,7 +33,9 @@ fn intervals_hold_the_exact_ratio_in_nine_of_ten_sweeps() {
     ];
     let (folder, mut held, mut widths) = (folder(&[("s.json", &scenario.to_string())]), [[0; 3]; 4], 0.0);
     let options = String::from_iter(known.map(|(name, _)| format!(" --y {name}")));
-    for sweep in 0..200 {
+    // Intervals that hold in 95 % of sweeps stay under either limit with a chance of less than 0.4 %.
+    let (sweeps, least) = search_size((30, 25), (200, 180));
+    for sweep in 0..sweeps {
         folder.ok(&format!("sweep s.json -q -j 1 -o out --force --seeds {}..{}", 5 * sweep + 1, 5 * sweep + 5));
         folder.ok(&format!("plot out --kind table --baseline case=base -o t.csv{options}"));
         let rows = folder.table("t.csv");
@@ -45,9 +47,9 @@ fn intervals_hold_the_exact_ratio_in_nine_of_ten_sweeps() {
             }
         }
     }
-    assert!(held.as_flattened().iter().all(|held| *held >= 180), "{held:?}");
+    assert!(held.as_flattened().iter().all(|held| *held >= least), "{held:?}");
     // Unpaired means of 1,500 exponential times would give 2 × 2.78 × √(2 / 1500) = 0.2.
-    assert!(widths / 600.0 < 0.2, "{widths}");
+    assert!(widths / f64::from(3 * sweeps) < 0.2, "{widths}");
 }
 
 /// Each read takes the constant time of its disk, and two trips of the client.

@@ -63,7 +63,7 @@ fn all_figures(results: &Results, axes: &[&str], only: &[(String, String)]) -> V
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "slow: a search"]
 fn each_label_has_one_style_in_all_figures_of_drawn_sweeps() {
     let mut labels = 0;
     for seed in 0..6 {

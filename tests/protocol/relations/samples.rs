@@ -11,7 +11,7 @@ use serde_json::{Value as Json, json};
 
 use super::drawn::{Draws, STORES, push};
 use super::run;
-use crate::common::config;
+use crate::common::{config, search_size};
 
 /// The operations a second of all groups, and the seconds of an outage.
 const RATE: f64 = 30.0;
@@ -194,9 +194,9 @@ fn assert_agreement(seeds: RangeInclusive<u64>, wrong_max: usize, marked_max: us
 }
 
 #[test]
-#[ignore = "slow"]
-fn twelve_sampled_runs_match_their_full_runs_or_are_marked_as_imprecise() {
-    assert_agreement(1..=12, 1, 4);
+#[ignore = "slow: a search"]
+fn some_sampled_runs_match_their_full_runs_or_are_marked_as_imprecise() {
+    assert_agreement(1..=search_size(4, 12), 1, search_size(2, 4));
 }
 
 #[test]

@@ -17,7 +17,7 @@ use std::os::windows::fs::symlink_dir as symlink;
 use std::path::Path;
 use std::process::Command;
 
-use crate::common::{PROGRAM, folder, other_build, root};
+use crate::common::{folder, other_build, root, tested_program};
 
 /// A fenced block of a page: its language, the comment before it, and where its text stands.
 pub struct Block<'a> {
@@ -62,7 +62,7 @@ fn commands<'a>(block: &Block<'a>) -> Vec<(&'a str, Range<usize>)> {
 }
 
 fn printed(command: &str, folder: &Path) -> String {
-    let program = other_build().unwrap_or(PROGRAM.into());
+    let program = tested_program();
     let mut path = program.parent().expect("a program lies in a folder").as_os_str().to_owned();
     path.push(":");
     path.push(std::env::var_os("PATH").unwrap_or_default());

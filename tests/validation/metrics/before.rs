@@ -3,7 +3,7 @@
 use rayon::prelude::*;
 use serde_json::{Value as Json, json};
 
-use crate::common::{Dice, folder};
+use crate::common::{Dice, folder, search_size};
 
 fn summary(file: &Json) -> Json {
     let folder = folder(&[("s.json", &file.to_string())]);
@@ -63,16 +63,16 @@ fn compare_with_the_run_without_the_fault(draw: u64) -> f64 {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "slow: a search"]
 fn before_equals_its_span_in_the_run_without_the_fault() {
     let given_up = Vec::from_par_iter((1..=12).into_par_iter().map(compare_with_the_run_without_the_fault));
     assert!(given_up.iter().any(|seconds| *seconds > 0.05), "{given_up:?}");
 }
 
 #[test]
-#[ignore = "slow"]
-fn before_equals_its_span_in_200_drawn_scenarios() {
-    (1..=200).into_par_iter().for_each(|draw| _ = compare_with_the_run_without_the_fault(draw));
+#[ignore = "slow: a search"]
+fn before_equals_its_span_in_many_drawn_scenarios() {
+    (1..=search_size(24, 200)).into_par_iter().for_each(|draw| _ = compare_with_the_run_without_the_fault(draw));
 }
 
 /// A read takes 2 ms and a write 302 ms. The write of 800 ms is open at the fault, and the read of 900 ms lies between the

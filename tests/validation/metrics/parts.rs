@@ -8,7 +8,7 @@ use dynamo_sim::measure::{Measured, Metric, MetricValue, Recorder, Scope};
 use rayon::prelude::*;
 use serde_json::{Value as Json, json};
 
-use crate::common::{Dice, config};
+use crate::common::{Dice, config, search_size};
 
 fn scenario(dice: &mut Dice) -> Json {
     let mixes = [
@@ -141,7 +141,7 @@ fn parts_and_wholes_agree() {
 }
 
 #[test]
-#[ignore = "slow"]
-fn parts_and_wholes_agree_in_300_scenarios() {
-    assert_relations(300);
+#[ignore = "slow: a search"]
+fn parts_and_wholes_agree_in_many_scenarios() {
+    assert_relations(search_size(80, 300));
 }

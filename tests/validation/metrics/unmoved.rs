@@ -7,7 +7,7 @@ use dynamo_sim::measure::metrics::Edit;
 use rayon::prelude::*;
 use serde_json::{Value as Json, json};
 
-use crate::common::{Dice, folder, read, root};
+use crate::common::{Dice, folder, read, root, search_size};
 
 const EDITS: [(Edit, &str); 6] = [
     (Edit::VoidFault, "a fault without effect"),
@@ -125,9 +125,9 @@ fn unnoticed_edits_move_only_the_metrics_that_declare_it() {
 }
 
 #[test]
-#[ignore = "slow"]
-fn unnoticed_edits_of_50_scenarios_move_only_the_metrics_that_declare_it() {
-    assert_only_declared_moves(50);
+#[ignore = "slow: a search"]
+fn unnoticed_edits_of_many_scenarios_move_only_the_metrics_that_declare_it() {
+    assert_only_declared_moves(search_size(8, 50));
 }
 
 #[test]

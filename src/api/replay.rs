@@ -13,6 +13,8 @@ use crate::kernel::digest::ContextHash;
 use crate::measure::wording::list;
 use crate::protocol::plugin;
 #[cfg(feature = "cli")]
+use crate::results::compare::drift::{Drift, main_metrics};
+#[cfg(feature = "cli")]
 use crate::{results::summary::of_run::of_campaign, scenario::Loaded, view::terminal};
 
 /// A run that was repeated.
@@ -120,7 +122,21 @@ impl Replay {
         let own = campaign.loaded.typed(notices).into_iter().filter(|notice| notice.kind != NoticeKind::Skipped);
         let notices = Vec::from_iter(own.map(|notice| notice.text));
         let run = of_campaign(campaign, &notices, config, &self.run, &self.judgements);
-        terminal::replayed(self.digest(), self.stored_digest, expected, self.caveats(), width)
+
+        let mut caveats = self.caveats().to_vec();
+        if let Some(stored) = &self.selection.scenario.stored
+            && self.stored_digest.is_some_and(|digest| digest != self.digest())
+            && let Some(numbers) = stored.numbers.get(&(self.selection.setting().number, self.selection.seed))
+        {
+            let mut drift = Drift::default();
+            for (metric, stored_value) in main_metrics().iter().zip(numbers) {
+                let now = run.metrics.get(&metric.column()).and_then(|value| value.number());
+                drift.add("", metric, *stored_value, now);
+            }
+            caveats.insert(0, drift.sentence());
+            caveats.extend(stored.remedy.clone());
+        }
+        terminal::replayed(self.digest(), self.stored_digest, expected, &caveats, width)
             + &terminal::run(&run, verbosity, width)
     }
 }

@@ -1,17 +1,21 @@
 //! Repeats all runs of stored results, and compares their digests and their numbers.
 
 use super::{Error, Job, Results, Scenario};
+use crate::measure::Metric;
+use crate::results::compare::drift::Drift;
 use crate::results::compare::files::Differences;
 use crate::results::journal;
 use crate::results::legacy_text::rankings_from_legacy_text;
 use crate::results::provenance::Build;
 use crate::results::summary::Summary;
+use crate::scenario::text::printable;
 use crate::view::terminal::Reproduction;
 
 impl Results {
     /// `scenario` is that of [`Results::scenario`].
     pub(crate) fn reproduce(&self, scenario: Scenario) -> Result<Reproduction, Error> {
         let mut caveats = scenario.stored.as_ref().map_or(Vec::new(), |stored| stored.caveats.clone());
+        let remedy = scenario.stored.as_ref().and_then(|stored| stored.remedy.clone());
         let partial = self.manifest.partial.iter();
         caveats
             .extend(partial.map(|it| format!("The results are partial: {} of the sweep's {} runs.", it.runs, it.of)));
@@ -28,8 +32,28 @@ impl Results {
                 false => left_out.push(name.to_string()),
             }
         }
-        let (runs, other_runs) = (stored_digests.len(), other_runs.map(|(run, _)| *run).collect());
-        Ok(Reproduction { runs, other_runs, is_same_build, differences, left_out, caveats })
+        let other_runs: Vec<(u32, u64)> = other_runs.map(|(run, _)| *run).collect();
+        if !other_runs.is_empty() {
+            caveats.insert(0, self.drift_to(&again));
+            caveats.extend(remedy);
+        }
+        Ok(Reproduction { runs: stored_digests.len(), other_runs, is_same_build, differences, left_out, caveats })
+    }
+
+    /// Says how far the numbers of the settings have moved.
+    fn drift_to(&self, again: &Results) -> String {
+        let metrics = Metric::all();
+        let mut drift = Drift::default();
+        for stored in self.settings() {
+            let Some(now) = again.settings().iter().find(|now| now.values() == stored.values()) else { continue };
+            let name = if stored.values().is_empty() { String::new() } else { stored.to_string() };
+            for metric in &metrics {
+                let column = metric.column();
+                drift.add(&printable(&name), metric, stored.metric(&column), now.metric(&column));
+            }
+        }
+        let method = if self.manifest.seeds.len() > 1 { " These are medians over the seeds." } else { "" };
+        drift.sentence() + method
     }
 
     /// Adds `--show`, `--by` and `--history`, which are no overrides.

@@ -6,9 +6,15 @@ use std::sync::Arc;
 use super::stored_source::StoredSource;
 use super::{Error, Policies, Results, Scenario};
 use crate::kernel::digest::ContextHash;
+#[cfg(feature = "cli")]
+use crate::results::compare::drift::main_metrics;
 use crate::results::provenance::Build;
 use crate::results::reader::{Results as Tables, Row};
 use crate::scenario::{Loaded, swarm};
+
+/// The values of the [`main_metrics`], by setting and seed.
+#[cfg(feature = "cli")]
+type MainNumbers = BTreeMap<(u32, u64), Vec<Option<f64>>>;
 
 /// The stored runs that a replay is compared with.
 pub(super) struct StoredRuns {
@@ -17,6 +23,11 @@ pub(super) struct StoredRuns {
     pub context_hash: ContextHash,
     /// The reasons why a replay may differ from the stored run.
     pub caveats: Vec<String>,
+    /// What to do if a replay differs.
+    #[cfg(feature = "cli")]
+    pub remedy: Option<String>,
+    #[cfg(feature = "cli")]
+    pub numbers: MainNumbers,
 }
 
 impl StoredRuns {
@@ -59,8 +70,15 @@ impl Results {
                 ),
             }
         }
-        let stored =
-            StoredRuns { digests: self.digests_by_run()?, context_hash: origin.build().context_hash(), caveats };
+        let stored = StoredRuns {
+            digests: self.digests_by_run()?,
+            context_hash: origin.build().context_hash(),
+            caveats,
+            #[cfg(feature = "cli")]
+            remedy: self.remedy(&loaded),
+            #[cfg(feature = "cli")]
+            numbers: self.numbers_by_run()?,
+        };
         Ok(Scenario { stored: Some(Arc::new(stored)), ..scenario })
     }
 
@@ -68,9 +86,47 @@ impl Results {
     fn changed_code(&self, loaded: &Loaded) -> Vec<String> {
         let (stored, current) = (self.manifest.provenance().build(), Build::current());
         let build = (stored != current).then(|| format!("The results are from {stored}, and this is {current}."));
+        let changed = self.changed_policies(loaded).into_iter();
+        build.into_iter().chain(changed.map(|name| format!("The code of policy {name} has changed."))).collect()
+    }
+
+    fn changed_policies(&self, loaded: &Loaded) -> Vec<&String> {
         let is_known = |hash: &String| loaded.files.hashes.values().any(|own| format!("{own:032x}") == *hash);
-        let changed = self.manifest.policies.iter().filter(|(_, hash)| !is_known(hash));
-        build.into_iter().chain(changed.map(|(name, _)| format!("The code of policy {name} has changed."))).collect()
+        self.manifest.policies.iter().filter(|(_, hash)| !is_known(hash)).map(|(name, _)| name).collect()
+    }
+
+    /// How to get the stored runs again, if other code has made them.
+    #[cfg(feature = "cli")]
+    fn remedy(&self, loaded: &Loaded) -> Option<String> {
+        let build = self.manifest.provenance().build();
+        let mut needs = Vec::new();
+        if build != Build::current() {
+            needs.push(build.to_string());
+        }
+        if !self.changed_policies(loaded).is_empty() {
+            needs.push("the policies as they were".into());
+        }
+        if needs.is_empty() { None } else { Some(format!("To get the stored runs, use {}.", needs.join(" and "))) }
+    }
+
+    #[cfg(feature = "cli")]
+    fn numbers_by_run(&self) -> Result<MainNumbers, Error> {
+        let columns = Vec::from_iter(main_metrics().iter().map(|metric| metric.column()));
+        let mut numbers = MainNumbers::new();
+        match self.tables()? {
+            Tables::Run(run) => {
+                let values = columns.iter().map(|column| run.values.metrics.get(column)?.number());
+                numbers.insert((0, run.values.seed), values.collect());
+            }
+            Tables::Sweep(sweep) => {
+                for row in sweep.runs.rows() {
+                    if let (Ok(setting), Ok(seed)) = (row.text("setting").parse(), row.text("seed").parse()) {
+                        numbers.insert((setting, seed), columns.iter().map(|column| row.number(column)).collect());
+                    }
+                }
+            }
+        }
+        Ok(numbers)
     }
 
     pub(super) fn digests_by_run(&self) -> Result<BTreeMap<(u32, u64), Option<u128>>, Error> {

@@ -197,3 +197,35 @@ fn an_unexpected_digest_is_reported_in_the_first_line() {
         assert!(said.starts_with("✗ Not reproduced"), "{said}");
     }
 }
+
+#[test]
+fn the_hash_of_a_policy_and_the_checksums_after_it_are_no_results() {
+    let place = published(project(), SWEEP);
+    let journal = place.read("paper/journal.jsonl");
+    let journal = journal.replacen(r#""data":{"#, r#""data":{"policy:Coin":"00ff","#, 1);
+    forge(&place.join("paper"), "journal.jsonl", &journal.replace(r#""xxh3":""#, r#""xxh3":"0"#));
+    place.exits("replay paper", 0, &[SAME]);
+}
+
+#[test]
+fn other_runs_are_told_with_their_largest_change() {
+    // A get takes two messages of the client and two between nodes.
+    let scenario = r#"{ "version": 2, "duration": "1s", "cluster": { "nodes": 3 },
+      "network": { "within_region": "1ms", "client": "1ms" }, "clients": [ { "rate": "200/s", "mix": { "get": 1 } } ] }"#;
+    for command in ["run a.json", "sweep a.json --seeds 2"] {
+        let place = published(folder(&[("a.json", scenario)]), command);
+        forge(&place.join("paper"), "scenario.json", &scenario.replace(r#""client": "1ms""#, r#""client": "2ms""#));
+        for replay in ["replay paper", "replay paper --seed 1"] {
+            place.exits(replay, 1, &["largest change", "get.latency.p50, from 4 ms to 6 ms (50% more)"]);
+        }
+    }
+}
+
+#[test]
+fn runs_that_only_an_earlier_version_gives_are_told_with_that_version() {
+    let place = folder(&[]);
+    copy(&crate::common::released("46b460d/drill"), &place.join("old"));
+    let advice =
+        format!("To get the stored runs, use {}", place.json("old/manifest.json")["program"].as_str().unwrap());
+    place.exits("replay old", 1, &["Not reproduced", "The largest change", &advice]);
+}

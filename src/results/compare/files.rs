@@ -6,9 +6,13 @@ use serde_json::Value as Json;
 
 use crate::results::error::StoredError;
 use crate::results::reader::Table;
+use crate::scenario::policies::HASH_PREFIX;
 
 /// The keys of sentences that depend on how results were made, such as from shards, or on where the scenario was.
 const CIRCUMSTANCES: [&str; 2] = ["notices", "replay"];
+
+/// The checksum of a journal's line. It covers all lines before it, so it repeats any difference in those.
+const CHECKSUM: &str = "xxh3";
 
 /// The most characters of a value that a difference keeps.
 const VALUE_MAX: usize = 40;
@@ -81,7 +85,7 @@ impl Differences {
         match (stored, now) {
             (Json::Object(stored), Json::Object(now)) => {
                 let keys = stored.keys().chain(now.keys().filter(|key| !stored.contains_key(*key)));
-                for key in keys.filter(|key| !CIRCUMSTANCES.contains(&key.as_str())) {
+                for key in keys.filter(|key| is_outcome(key, stored.get(*key).unwrap_or(&Json::Null))) {
                     if self.is_exact || stored.contains_key(key) && now.contains_key(key) && key != "columns" {
                         below(self, key, stored.get(key).unwrap_or(&Json::Null), now.get(key).unwrap_or(&Json::Null));
                     }
@@ -119,4 +123,10 @@ impl Differences {
         });
         self.list.push(Difference { place, stored, now });
     }
+}
+
+/// Whether a field says what happened in the runs. The code of a policy may change, as by a comment, and give the same.
+fn is_outcome(key: &str, value: &Json) -> bool {
+    let is_hash_of_policy = key.starts_with(HASH_PREFIX) && value.is_string();
+    !CIRCUMSTANCES.contains(&key) && key != CHECKSUM && !is_hash_of_policy
 }

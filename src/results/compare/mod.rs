@@ -3,6 +3,8 @@
 #![allow(missing_docs, reason = "a field or variant whose name says it has no comment")]
 
 mod conditions;
+#[cfg(feature = "cli")]
+pub(crate) mod drift;
 mod edits;
 mod family;
 #[cfg(feature = "cli")]

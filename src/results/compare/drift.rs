@@ -1,0 +1,87 @@
+//! How far the numbers of a replay are from the stored ones, where its runs are not the same.
+
+use crate::measure::Metric;
+use crate::measure::wording::{percent, quantity};
+
+/// What clients see. Among all metrics, some rare counter would always change the most.
+const MAIN_METRICS: [&str; 9] = [
+    "get.latency.p50",
+    "get.latency.p99",
+    "get.latency.p999",
+    "put.latency.p50",
+    "put.latency.p99",
+    "put.latency.p999",
+    "ops.success",
+    "stale.fraction",
+    "lost.writes",
+];
+
+const MAIN_WORDS: &str = "latency percentiles, success, stale reads and lost writes";
+
+pub(crate) fn main_metrics() -> Vec<Metric> {
+    MAIN_METRICS.iter().map(|path| Metric::from_path(path).expect("it is in the table of metrics")).collect()
+}
+
+/// A metric with two different values.
+struct Shift {
+    metric: Metric,
+    /// Empty if there is only one setting.
+    setting: String,
+    stored: f64,
+    now: f64,
+}
+
+impl Shift {
+    /// The difference as a share of the larger value, so that a fall counts like the opposite rise.
+    fn size(&self) -> f64 {
+        1.0 - self.stored.min(self.now) / self.stored.max(self.now)
+    }
+
+    fn words(&self) -> String {
+        let mut text = self.metric.to_string();
+        if !self.setting.is_empty() {
+            text += &format!(" with {}", self.setting);
+        }
+        let unit = self.metric.unit();
+        text += &format!(", from {} to {}", quantity(self.stored, unit), quantity(self.now, unit));
+
+        // The rounded values may not show a small change.
+        let growth = self.now / self.stored - 1.0;
+        if growth.abs() < 1.0 {
+            text += &format!(" ({} {})", percent(growth.abs()), if growth > 0.0 { "more" } else { "less" });
+        }
+        text
+    }
+}
+
+/// The metrics that differ between stored results and their replay.
+#[derive(Default)]
+pub(crate) struct Drift(Vec<Shift>);
+
+impl Drift {
+    /// A value that one side lacks is not compared.
+    pub fn add(&mut self, setting: &str, metric: &Metric, stored: Option<f64>, now: Option<f64>) {
+        if let (Some(stored), Some(now)) = (stored, now)
+            && stored != now
+        {
+            self.0.push(Shift { metric: metric.clone(), setting: setting.into(), stored, now });
+        }
+    }
+
+    pub fn sentence(&self) -> String {
+        let main_metrics = main_metrics();
+        if let Some(shift) = self.largest(|metric| main_metrics.contains(metric)) {
+            return format!("The largest change among {MAIN_WORDS}: {}.", shift.words());
+        }
+        let unchanged = format!("The {MAIN_WORDS} that both have are the same.");
+        match self.largest(|_| true) {
+            Some(shift) => format!("{unchanged} The largest change of another metric: {}.", shift.words()),
+            None => unchanged,
+        }
+    }
+
+    fn largest(&self, counts: impl Fn(&Metric) -> bool) -> Option<&Shift> {
+        let shifts = self.0.iter().filter(|shift| counts(&shift.metric));
+        shifts.max_by(|one, other| one.size().total_cmp(&other.size()))
+    }
+}

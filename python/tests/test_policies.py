@@ -142,3 +142,22 @@ def test_a_policy_that_is_not_deterministic_is_named_though_a_fixed_level_comes_
 def test_a_policy_that_ends_its_process_does_not_hang_the_sweep():
     with pytest.raises(ds.PolicyError, match="ended with status 9"):
         ds.sweep(LEVELS, policies=coin("import os; os._exit(9)"))
+
+
+def test_a_sweep_replays_after_a_comment_was_added_to_its_policy(tmp_path):
+    def command(*arguments):
+        program = [sys.executable, "-m", "dynamo_sim", "--policies", "coin.py"]
+        return subprocess.run([*program, *arguments], cwd=tmp_path, capture_output=True, text=True, check=False)
+
+    file, source = tmp_path / "coin.py", coin("return request.among[0]")
+    file.write_text(source)
+    command("sweep", LEVELS, "--seeds=2", "--set=duration=500ms", f"--set={BY}=policy:Coin", "-o", "out")
+    file.write_text(source + "# A comment.\n")
+    replay = command("replay", "out")
+    assert replay.returncode == 0, replay.stdout + replay.stderr
+    assert "The code of policy Coin has changed." in replay.stdout
+
+    file.write_text(coin("return request.among[-1]"))
+    replay = command("replay", "out")
+    assert (replay.returncode, "use the policies as they were" in replay.stdout) == (1, True)
+    assert "is an input of this command" in command("trace", LEVELS, "--format=csv", "-o", "coin.py").stderr

@@ -31,6 +31,7 @@ use crate::view;
 pub struct Measurements {
     series: Vec<Series>,
     notes: Vec<String>,
+    file_names: Vec<String>,
 }
 
 impl Measurements {
@@ -48,6 +49,7 @@ impl Measurements {
             latencies::read(&file.name, &file.text, &label).map_err(|wrong| Error::input(wrong.text(&file.name)))?;
         self.series.extend(read.value);
         self.notes.extend(read.notices);
+        self.file_names.push(file.name.clone());
         Ok(self)
     }
 }
@@ -147,7 +149,11 @@ impl Scenario {
         if !is_png && figure.extension().is_none_or(|end| end != "svg") || path.as_ref() == Some(&figure) {
             return Err(Error::input("--figure: the figure needs a name of its own that ends in .svg or .png"));
         }
-        path.iter().chain([&figure]).try_for_each(|path| may_write(path, overwrite))?;
+        for output in path.iter().chain([&figure]) {
+            self.protect_from_rewrite(output)?;
+            super::inputs::protect_files(output, &measured.file_names)?;
+            may_write(output, overwrite)?;
+        }
         let interruption = if path.is_some() { Interruption::KeepsBest } else { Interruption::Fails };
         let calibration = self.calibrate(measured, options, interruption)?;
         let (drawing, layout) = (calibration.figure(), Layout::default());

@@ -25,6 +25,7 @@ mod history;
 mod host;
 mod import;
 mod input;
+mod inputs;
 #[cfg(feature = "cli")]
 mod narrowing;
 mod nines;
@@ -91,6 +92,14 @@ pub use crate::results::compare::{Change, ChangeVerdict, Changes};
 pub use crate::results::files::OutputError;
 #[cfg(feature = "cli")]
 pub(crate) use crate::results::files::replace as replace_file;
+#[cfg(feature = "cli")]
+pub(crate) use crate::results::folders::{
+    finder::has_results_nearby,
+    names::numbered_names,
+    pairing::{Pairing, Partners},
+    place::{FolderKind, FolderRequest},
+    renewed::SuiteFolder,
+};
 pub use crate::results::merge::Coverage;
 pub use crate::results::numbers::series::SeriesPoint;
 pub use crate::scenario::numbers::Seeds;
@@ -117,6 +126,8 @@ pub use history::{History, HistoryCheck, HistoryOptions};
 pub use host::{Host, Progress, Threads};
 pub use import::Import;
 pub use input::InputFile;
+#[cfg(feature = "cli")]
+pub(crate) use inputs::protect_files;
 pub use nines::{Bias, Cause, Nines, NinesSetting, Risk};
 pub use numbers::RunValue;
 pub use plan::{Destination, Existing, Plan};

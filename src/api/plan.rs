@@ -9,8 +9,13 @@ use crate::campaign::runs::result::RunSummary;
 use crate::campaign::{Campaign, Replication};
 use crate::protocol::plugin;
 use crate::results::files::is_provisional;
+#[cfg(feature = "cli")]
+use crate::results::folders::place::{FolderRequest, NewRuns, Place, has_journal_of};
+use crate::results::folders::replacement::{FORCE, Permission, replacement_note};
 use crate::results::provenance::{DataHashes, Provenance};
-use crate::results::run_dir::{OverwritePolicy, RunDir};
+#[cfg(feature = "cli")]
+use crate::results::reuse::EarlierRuns;
+use crate::results::run_dir::RunDir;
 use crate::scenario::sweep::describe;
 
 /// The runs of a scenario that was found valid: each setting with each seed.
@@ -130,8 +135,35 @@ impl Plan {
         self.bug_of(run).inspect(|bug| self.scenario.host.say(bug));
     }
 
-    /// Notifies the user if results of another build were moved out of the directory.
-    pub(super) fn report_set_aside(&self, directory: &RunDir) {
+    /// The folder to which a command writes these runs.
+    #[cfg(feature = "cli")]
+    pub(crate) fn place(&self, request: &FolderRequest<'_>) -> Place {
+        request.place(&NewRuns {
+            scenario: self.name(),
+            provenance: &Provenance::of(&self.campaign, None),
+            extend: &|path| EarlierRuns::open(path, &self.campaign).is_some(),
+        })
+    }
+
+    /// Whether a directory holds an interrupted sweep of exactly these runs.
+    #[cfg(feature = "cli")]
+    pub(crate) fn finds_own_journal(&self, destination: &Destination) -> bool {
+        has_journal_of(destination.path(), &Provenance::of(&self.campaign, None))
+    }
+
+    /// Locks a directory for results that are written in one go.
+    pub(super) fn prepare_directory(&self, destination: &Destination, runs: &Provenance) -> Result<RunDir, Error> {
+        self.scenario.protect_from_results(destination.path(), &self.campaign.loaded)?;
+        let directory = RunDir::prepare_for(destination.path(), runs, destination.permission())?;
+        self.report_former_contents(&directory, destination);
+        Ok(directory)
+    }
+
+    /// Tells the user what becomes of the other runs that were in the directory.
+    pub(super) fn report_former_contents(&self, directory: &RunDir, destination: &Destination) {
+        if destination.reports_losses && !directory.losses.is_empty() {
+            self.scenario.host.say(&replacement_note(&directory.losses.join(" and "), directory.path()));
+        }
         if let Some((build, place)) = directory.set_aside() {
             let (from, to) = (directory.path().display(), place.display());
             self.scenario.host.say(&format!("note: {from} held results of {build}; they are now in {to}"));
@@ -154,6 +186,10 @@ pub struct Destination {
     pub(crate) has_spot_checks: bool,
     /// Whether the command has no `--resume`, and resumes its interrupted sweep automatically.
     pub(crate) resumes_unasked: bool,
+    /// The words for the options that replace what this directory holds.
+    pub(crate) force_advice: String,
+    /// Whether the host is told what is overwritten.
+    pub(crate) reports_losses: bool,
 }
 
 /// How to treat an output directory that is not empty. Complete results of the same runs are always replaced. Results
@@ -183,6 +219,8 @@ impl Destination {
             long_table: false,
             has_spot_checks: false,
             resumes_unasked: false,
+            force_advice: FORCE.into(),
+            reports_losses: false,
         }
     }
 
@@ -206,8 +244,12 @@ impl Destination {
         if self.long_table { Err(Error::input("only `sweep_into` and `merge` write long.csv")) } else { Ok(()) }
     }
 
-    pub(super) fn may(&self) -> OverwritePolicy {
-        if self.existing == Existing::Overwrite { OverwritePolicy::Overwrite } else { OverwritePolicy::Begin }
+    pub(super) fn permission(&self) -> Permission<'_> {
+        if self.existing == Existing::Overwrite {
+            Permission::Anything
+        } else {
+            Permission::SameRuns { force_advice: &self.force_advice }
+        }
     }
 }
 
@@ -230,8 +272,4 @@ pub(super) fn may_write(path: &Path, overwrite: bool) -> Result<(), OutputError>
         return Ok(());
     };
     Err(OutputError { path: path.to_path_buf(), reason: why.into() })
-}
-
-pub(super) fn is_same_path(one: &Path, other: &Path) -> bool {
-    matches!((one.canonicalize(), other.canonicalize()), (Ok(one), Ok(other)) if one == other)
 }

@@ -3,8 +3,9 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use super::inputs::protect_files;
 use super::{Error, Figure, FigureChoice, FigureEdits, FigureScope, Layout, Results, figure_files, write_file};
-use crate::results::files::{create_directory, failed, replace};
+use crate::results::files::{NewFile, create_directory, failed, replace};
 use crate::scenario::errors::nearest;
 use crate::scenario::show::options::UNWINDOWED_FIGURES;
 use crate::view::figures;
@@ -191,29 +192,36 @@ pub fn plot_all<'a>(results: impl IntoIterator<Item = &'a Results>, options: &Pl
         figure.sheet(layout)?;
         format_of(figure).is_of_tables().then(|| figure.table()).transpose()?;
     }
-    let mut plots = Plots { paths: Vec::new(), notes };
+
+    let references = Vec::from_iter(edits.references.iter().map(|reference| &reference.name));
+    let mut new_files = Vec::new();
     for ((results, drawn), (directory, prefix)) in chosen.iter().zip(&targets) {
         for figure in drawn {
-            let (directory, stem) = (directory.clone(), format!("{prefix}{}", figure.name()));
-            let directory = file.and_then(Path::parent).map_or(directory, Path::to_path_buf);
-            let made =
-                if options.out.is_some() { fs::create_dir_all(&directory) } else { create_directory(&directory) };
-            made.map_err(failed(&directory))?;
             for (extension, bytes) in format_of(figure).files(figure, layout)? {
-                let path = file.map_or_else(|| directory.join(format!("{stem}.{extension}")), Path::to_path_buf);
-                match file {
-                    Some(_) => write_file(&path, bytes)?,
-                    None => replace(&path, &bytes)?,
-                }
-                plots.paths.push(path);
+                let name = format!("{prefix}{}.{extension}", figure.name());
+                let path = file.map_or_else(|| directory.join(name), Path::to_path_buf);
+                protect_files(&path, &references)?;
+                new_files.push(NewFile { path, bytes });
             }
-            plots
-                .notes
-                .extend(layout.or(&figure.layout).no_title.then(|| format!("{}: {}", figure.name(), figure.caption())));
+            if layout.or(&figure.layout).no_title {
+                notes.push(format!("{}: {}", figure.name(), figure.caption()));
+            }
         }
-        plots.notes.extend(results.guide(drawn, options, prefix)?);
+        notes.extend(results.guide(drawn, options, prefix)?);
     }
-    Ok(plots)
+
+    let mut paths = Vec::new();
+    for NewFile { path, bytes } in new_files {
+        let directory = path.parent().unwrap_or(Path::new(""));
+        let made = if options.out.is_some() { fs::create_dir_all(directory) } else { create_directory(directory) };
+        made.map_err(failed(directory))?;
+        match file {
+            Some(_) => write_file(&path, bytes)?,
+            None => replace(&path, &bytes)?,
+        }
+        paths.push(path);
+    }
+    Ok(Plots { paths, notes })
 }
 
 /// Of more figures than this, `plot` names the few to look at.

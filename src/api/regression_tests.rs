@@ -5,7 +5,7 @@ use std::path::{Component, Path, PathBuf};
 use serde_json::{Value as Json, json};
 
 use super::drills::Derived;
-use super::plan::is_same_path;
+use super::inputs::is_same_path;
 use super::{Error, Scenario, Status};
 use crate::measure::wording::list;
 use crate::scenario::combinations::labels;

@@ -1,16 +1,22 @@
 //! All that a directory holds, for the commands whose verdict must account for it.
 
 use crate::view::terminal::{self, Replays};
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use super::{Error, Results};
 use crate::campaign::verdicts::checklist::{Excuse, Omission};
 use crate::results::folders::finder::Found;
+use crate::results::folders::pairing::{Candidate, Pairing, pairings};
+use crate::results::folders::renewed::{LIST, Renewal, SuiteFolder};
 
 pub(crate) struct ResultSet {
+    root: PathBuf,
     pub finished: Vec<Results>,
     /// The directories that get no verdict.
     pub omissions: Vec<Omission>,
+    /// What was skipped because it is not current.
+    pub notes: Vec<String>,
 }
 
 impl ResultSet {
@@ -19,11 +25,12 @@ impl ResultSet {
         let real = |path: &Path| path.canonicalize().unwrap_or_else(|_| path.into());
         let other = other.map(real).filter(|other| other.starts_with(real(path)) && *other != real(path));
         let is_own = |directory: &PathBuf| other.as_ref().is_none_or(|other| !real(directory).starts_with(other));
-        let Found { mut finished, mut unfinished, .. } = Found::below(path)?;
+        let Found { mut finished, mut unfinished, with_backups, .. } = Found::below(path)?;
         finished.retain(is_own);
         unfinished.retain(|(directory, _)| is_own(directory));
         if finished.is_empty() {
-            return Ok(ResultSet { finished: Results::open_all(path)?, omissions: Vec::new() });
+            let finished = Results::open_all(path)?;
+            return Ok(ResultSet { root: path.into(), finished, omissions: Vec::new(), notes: Vec::new() });
         }
         let is_one = finished[0] == path;
         let omission = |directory: &Path, because: &str| {
@@ -34,7 +41,65 @@ impl ResultSet {
         let nested = nested.iter().map(|directory| omission(directory, "it holds other results than those named"));
         let unfinished = unfinished.iter().map(|(directory, cause)| omission(directory, &format!("it {cause}")));
         let omissions = unfinished.chain(nested).collect();
-        Ok(ResultSet { finished: finished.iter().map(Results::open).collect::<Result<_, _>>()?, omissions })
+        let finished = finished.iter().map(Results::open).collect::<Result<_, _>>()?;
+
+        let mut notes = Vec::new();
+        for folder in with_backups.into_iter().filter(is_own) {
+            notes.push(format!("note: the results of earlier builds in {} are left out", folder.display()));
+        }
+        Ok(ResultSet { root: path.into(), finished, omissions, notes })
+    }
+
+    /// After `--out results`, a command without that option writes below the first results, and may outdate them.
+    pub fn add_later_results(&mut self) -> Result<(), Error> {
+        let [own] = &self.finished[..] else { return Ok(()) };
+        let usual_folder = self.root.join(own.name());
+        if own.path() != Some(&self.root) || !usual_folder.is_dir() {
+            return Ok(());
+        }
+        for path in Found::below(&usual_folder)?.finished {
+            let name = path.display().to_string();
+            if let Some(position) = self.omissions.iter().rposition(|omission| omission.what == name) {
+                self.omissions.remove(position);
+                self.finished.push(Results::open(&path)?);
+            }
+        }
+        Ok(())
+    }
+
+    /// Leaves out the results that the last suite with `--force` has not renewed.
+    pub fn drop_outdated(&mut self) {
+        for results in std::mem::take(&mut self.finished) {
+            let path = results.path().unwrap_or(&self.root);
+            if SuiteFolder(&self.root).renewal(path, results.name()) == Renewal::Outdated {
+                let path = path.display();
+                self.notes
+                    .push(format!("note: {path} is left out: the last suite with --force has not listed it in {LIST}"));
+            } else {
+                self.finished.push(results);
+            }
+        }
+    }
+
+    /// Which of these results are compared with which of `new`.
+    pub fn pairings_with(&self, new: &ResultSet) -> Vec<Pairing> {
+        pairings(&self.candidates(), &new.candidates())
+    }
+
+    fn candidates(&self) -> Vec<Candidate<'_>> {
+        let root = self.root.as_path();
+        let mut candidates = Vec::new();
+        for (index, results) in self.finished.iter().enumerate() {
+            let path = results.path().unwrap_or(root);
+            candidates.push(Candidate { index, root, path, scenario: results.name(), manifest: &results.manifest });
+        }
+        candidates
+    }
+
+    /// The folder with the names of its scenarios, for a message.
+    pub fn inventory(&self) -> String {
+        let names = BTreeSet::from_iter(self.finished.iter().map(Results::name));
+        format!("{} has {}", self.root.display(), Vec::from_iter(names).join(", "))
     }
 
     /// The omissions that make a verdict inconclusive.

@@ -9,7 +9,7 @@ use std::path::Path;
 
 use xxhash_rust::xxh3::xxh3_128;
 
-use super::plan::is_same_path;
+use super::inputs::is_same_path;
 use super::{Answer, CaseTable, Destination, Error, Frontier, Harm, Plan, Precision, Setting, Status};
 use crate::encoding::Encoded;
 use crate::results::error::Cause;
@@ -73,23 +73,6 @@ impl Plan {
         files.insert(MANIFEST.into(), text.into_bytes());
         Results::of_store(Store::Memory(files.into()))
     }
-
-    /// Whether a directory holds an interrupted sweep of exactly these runs.
-    #[cfg(feature = "cli")]
-    pub(crate) fn finds_own_journal(&self, destination: &Destination) -> bool {
-        let (found, runs) =
-            (journal::provenance(&destination.path().join(journal::NAME)), Provenance::of(&self.campaign, None));
-        found.is_ok_and(|found| found.header.shard.is_none() && found.differs(&runs).is_none())
-    }
-
-    /// Whether a directory holds finished results that this plan would neither repeat nor extend.
-    #[cfg(feature = "cli")]
-    pub(crate) fn finds_other_results(&self, destination: &Destination) -> bool {
-        let (path, runs) = (destination.path(), Provenance::of(&self.campaign, None));
-        StoredResults::read(path).is_ok_and(|stored| stored.declared.is_in_the_way_of(&runs))
-            && !path.join(journal::NAME).exists()
-            && self.earlier_runs(destination).is_none()
-    }
 }
 
 impl Results {
@@ -108,13 +91,6 @@ impl Results {
     #[cfg(feature = "cli")]
     pub(crate) fn omissions(&self) -> Vec<String> {
         crate::view::omissions::sentences(&self.summary.omissions())
-    }
-
-    /// Whether a directory, or one in it, has a manifest.
-    #[cfg(feature = "cli")]
-    pub(crate) fn are_in(path: &Path) -> bool {
-        let below = crate::results::files::sorted_entries(path).unwrap_or_default();
-        path.join(MANIFEST).exists() || below.iter().any(|name| path.join(name).join(MANIFEST).exists())
     }
 
     fn of_tables(tables: files::Results) -> Result<Results, Error> {
@@ -354,7 +330,7 @@ impl Results {
             return Ok(());
         }
         let provenance = self.manifest.provenance();
-        let mut directory = RunDir::prepare_for(destination.path(), &provenance, destination.may())?;
+        let mut directory = RunDir::prepare_for(destination.path(), &provenance, destination.permission())?;
         for name in self.file_names().chain([MANIFEST]) {
             let mut file = self.store.reader(name)?;
             directory.stream(name, |out| std::io::copy(&mut file, out).map(drop).map_err(|error| error.to_string()))?;

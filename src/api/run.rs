@@ -13,7 +13,6 @@ use crate::cluster::config::RunConfig;
 use crate::cluster::observation::Observer;
 use crate::history::log::HistoryLog;
 use crate::results::provenance::Provenance;
-use crate::results::run_dir::RunDir;
 use crate::results::single_run::SingleRun;
 use crate::results::{ongoing, tables};
 
@@ -55,8 +54,7 @@ impl Plan {
         let (destination, simulation) = (destination.into(), Simulation::from_plan(self)?);
         destination.refuse_long_table()?;
         let provenance = Provenance::of(&self.campaign, None);
-        let mut directory = RunDir::prepare_for(&destination.path, &provenance, destination.may())?;
-        self.report_set_aside(&directory);
+        let mut directory = self.prepare_directory(&destination, &provenance)?;
         let history = simulation.has_history().then(|| directory.begin(HISTORY)).transpose()?;
         // An incomplete history is useless.
         let ended = simulation.run(history).inspect_err(|_| drop(directory.remove(&format!("{HISTORY}.partial"))));

@@ -99,13 +99,15 @@ impl Scenario {
     ) -> Result<(Counterexample, CounterexampleFiles), Error> {
         let (found, (path, picture)) = self.search(options, |name| {
             let path = path.map_or(name.into(), Path::to_path_buf);
-            may_write(&path, overwrite)?;
             self.refuse_to_replace_a_base(&path, options.as_test)?;
+            self.protect_from_rewrite(&path)?;
+            may_write(&path, overwrite)?;
             let picture = path.with_extension("svg");
             if picture == path {
                 let why = "the scenario needs another file name; this one is used for its diagram";
                 return Err(Error::about(&path.to_string_lossy())(why));
             }
+            self.protect_from(&picture)?;
             may_write(&picture, overwrite)?;
             Ok((path, picture))
         })?;

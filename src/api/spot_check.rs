@@ -18,6 +18,7 @@ pub struct SpotCheck {
     plan: Plan,
     /// The stored digests of the runs to repeat, by setting and seed.
     digests: BTreeMap<(u32, u64), u128>,
+    force_advice: String,
 }
 
 impl Plan {
@@ -44,7 +45,7 @@ impl Plan {
                 picked.extend(runs.rev().step_by(STRIDE).chain(first).map(|(run, digest)| (*run, *digest)));
             }
         }
-        SpotCheck { plan: self.clone(), digests: picked }
+        SpotCheck { plan: self.clone(), digests: picked, force_advice: destination.force_advice.clone() }
     }
 }
 
@@ -75,7 +76,8 @@ impl SpotCheck {
         let what = format!(
             "is not deterministic, or a library or file that it uses has changed: setting {setting} with seed {seed} gave \
              another run when it was repeated. Take time and random draws from `cx`, and keep no state in libraries. \
-             --force discards the stored runs"
+             {} discards the stored runs",
+            self.force_advice
         );
         Err(Error::Bug(plugin::failure(&names.join("` or `"), &what)))
     }

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use std::str::FromStr;
 use std::sync::Arc;
 
-use super::plan::is_same_path;
+use super::inputs::is_same_path;
 use super::{Coverage, Destination, Error, Existing, Job, Plan, Results, Scenario, Status, SweepWriter};
 use crate::campaign::MAX_RUNS;
 use crate::campaign::advice::sampling::Sampling;
@@ -149,8 +149,7 @@ impl Plan {
         if shards.iter().any(|shard| is_same_path(shard, destination.path())) {
             return Err(Error::input(format!("--out: {} is one of the shards", destination.path.display())));
         }
-        let directory = RunDir::prepare_for(destination.path(), &provenance, destination.may())?;
-        plan.report_set_aside(&directory);
+        let directory = plan.prepare_directory(&destination, &provenance)?;
         plan.write_sweep(directory, aggregate, destination.long_table)
     }
 

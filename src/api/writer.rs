@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use super::host::Abort;
-use super::{Destination, Error, Existing, Host, OutputError, Plan, Progress, Shard, Sweep};
+use super::{Destination, Error, Existing, Host, Plan, Progress, Shard, Sweep};
 use crate::campaign::advice::sampling::Sampling;
 use crate::campaign::aggregate::{Aggregate, Record};
 use crate::campaign::plan::rounds::Rounds;
@@ -11,11 +11,11 @@ use crate::campaign::runs::result::RunSummary;
 use crate::kernel::sort;
 use crate::protocol::plugin;
 use crate::results::files::replace;
+use crate::results::folders::replacement::{Permission, interrupted_sweep};
 use crate::results::journal::{self, Codec, Damage};
 use crate::results::ongoing::{OpenSweep, REPORT, Refusal, Resumption};
 use crate::results::provenance::Provenance;
 use crate::results::reuse::EarlierRuns;
-use crate::results::run_dir::{OverwritePolicy, interrupted_sweep};
 use crate::results::sweep::unfinished;
 
 /// One run of a sweep.
@@ -32,10 +32,7 @@ pub struct Job {
 pub struct SweepWriter {
     plan: Plan,
     shard: Option<Shard>,
-    long_table: bool,
-    has_spot_checks: bool,
-    /// The command that resumes the sweep after an interruption.
-    continuation: &'static str,
+    destination: Destination,
     pub(super) open_sweep: OpenSweep,
     /// The runs that must end before more are planned, sorted by seed and setting. `missing` counts the unfinished
     /// ones.
@@ -165,6 +162,7 @@ impl Worker {
 
 impl SweepWriter {
     pub(super) fn open(plan: &Plan, destination: &Destination, shard: Option<Shard>) -> Result<SweepWriter, Error> {
+        plan.scenario.protect_from_results(destination.path(), &plan.campaign.loaded)?;
         if destination.has_spot_checks {
             plan.spot_check_of(destination, shard).simulate()?;
         }
@@ -172,39 +170,34 @@ impl SweepWriter {
         let resumes = matches!(destination.existing, Existing::Resume | Existing::ResumeIfInterrupted);
         // A batch system can only retry the same command, so a shard repairs its journal.
         let damage = if shard.is_some() { Damage::Drop } else { Damage::Refuse };
-        let how = Resumption { damage, file: plan.scenario.argument(), set: &plan.scenario.set };
-        let resumed = if resumes { OpenSweep::resume_with(path, &plan.campaign, &header, &how) } else { Ok(None) };
         let earlier = if shard.is_none() { plan.earlier_runs(destination) } else { None };
+        // The earlier files stay until the new ones are written, which have all their runs.
+        let permission = if earlier.is_some() { Permission::Anything } else { destination.permission() };
+        let how = Resumption { damage, permission, file: plan.scenario.argument(), set: &plan.scenario.set };
+        let resumed = if resumes { OpenSweep::resume_with(path, &plan.campaign, &header, &how) } else { Ok(None) };
         let open_sweep = match resumed {
             Ok(Some(open_sweep)) => open_sweep,
-            // The earlier files stay until the new ones are written.
-            Ok(None) if earlier.is_some() && !journal::has_runs(&path.join(journal::NAME)) => {
-                OpenSweep::create(path, &plan.campaign, &header, OverwritePolicy::Overwrite)?
+            Ok(None) if earlier.is_some() && journal::has_runs(&path.join(journal::NAME)) => {
+                let runs = Provenance::of(&plan.campaign, None);
+                return Err(interrupted_sweep(path, &runs, &destination.force_advice).into());
             }
-            Ok(None) if earlier.is_some() => {
-                let reason = interrupted_sweep(path, &Provenance::of(&plan.campaign, None));
-                return Err(OutputError { path: path.into(), reason }.into());
-            }
-            Ok(None) if destination.existing == Existing::Resume && shard.is_none() => {
+            Ok(None) if destination.existing == Existing::Resume && shard.is_none() && earlier.is_none() => {
                 let reason = format!("nothing to resume: {} holds no interrupted sweep", path.display());
                 return Err(plan.stored_error(reason));
             }
-            Ok(None) => OpenSweep::create(path, &plan.campaign, &header, destination.may())?,
+            Ok(None) => OpenSweep::create(path, &plan.campaign, &header, permission)?,
             Err(Refusal::Output(error)) => return Err(error.into()),
             Err(Refusal::Journal(reason)) => return Err(plan.stored_error(reason)),
         };
         if let Some(line) = open_sweep.journal.lines().damaged_line() {
             plan.report_damage(path, line, "the runs from there on are repeated");
         }
-        plan.report_set_aside(&open_sweep.directory);
+        plan.report_former_contents(&open_sweep.directory, destination);
         open_sweep.folded.summaries().for_each(|run| plan.report_bug(run));
-        let (continuation, plan, long_table) = (continuation(plan, destination), plan.clone(), destination.long_table);
         let mut writer = SweepWriter {
-            plan,
+            plan: plan.clone(),
             shard,
-            long_table,
-            has_spot_checks: destination.has_spot_checks,
-            continuation,
+            destination: destination.clone(),
             open_sweep,
             round: Vec::new(),
             missing: 0,
@@ -265,8 +258,10 @@ impl SweepWriter {
                 ended => ended.and_then(|()| self.advance())?,
             }
         }
-        if self.has_spot_checks {
-            self.plan.spot_check_of(&self.open_sweep.directory.path().into(), self.shard).simulate()?;
+        if self.destination.has_spot_checks {
+            // The journal now has the runs to keep, also after `--force`.
+            let stored = self.destination.clone().existing(Existing::Resume);
+            self.plan.spot_check_of(&stored, self.shard).simulate()?;
         }
         Ok(())
     }
@@ -283,7 +278,7 @@ impl SweepWriter {
                 aggregate.count(),
                 if sampling == Sampling::Fixed { "" } else { "at least " },
                 place.display(),
-                self.continuation,
+                continuation(&self.plan, &self.destination),
             )
         }))
     }
@@ -298,7 +293,8 @@ impl SweepWriter {
         }
         // Not every system removes a file that is open.
         drop(self.earlier);
-        let mut sweep = self.plan.write_sweep(self.open_sweep.directory, self.open_sweep.folded, self.long_table)?;
+        let mut sweep =
+            self.plan.write_sweep(self.open_sweep.directory, self.open_sweep.folded, self.destination.long_table)?;
         sweep.reused = self.reused;
         Ok(sweep)
     }

@@ -4,7 +4,7 @@ use super::options::{Jobs, ResultOptions};
 use super::out::Stop;
 use super::sweep::{self, Bounds, SweepOptions};
 use super::{Common, Format};
-use crate::{Seeds, parse};
+use crate::{FolderKind, Seeds, parse};
 
 #[derive(Debug, clap::Args)]
 #[command(mut_arg("out", |arg| arg.help("Output directory, instead of results/NAME/choose")))]
@@ -44,5 +44,5 @@ pub(super) fn choose(arguments: ChooseArguments) -> Result<u8, Stop> {
     let common = Common { seed: None, seeds, jobs, results, format, details, folder: None };
     let scenario = bounds.apply(common.scenario(&file)?)?;
     let plan = budget.into_iter().fold(scenario, crate::Scenario::budget).plan_choice()?;
-    sweep::simulate_as("choose", plan, &common, &SweepOptions { dry_run, resume, ..SweepOptions::default() })
+    sweep::simulate_as(FolderKind::Choice, plan, &common, &SweepOptions { dry_run, resume, ..SweepOptions::default() })
 }

@@ -1,11 +1,10 @@
 //! `compare`: whether new results are worse than old ones.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
+use super::VerdictFormat;
 use super::out::{Stop, print_data, print_styled, refuse, say, terminal_width};
-use super::{VerdictFormat, renewed};
-use crate::{CompareOptions, ResultSet, Results, ScenarioReport, SuiteReport, parse};
+use crate::{CompareOptions, Pairing, Partners, ResultSet, Results, ScenarioReport, SuiteFolder, SuiteReport, parse};
 
 #[derive(Debug, clap::Args)]
 pub(super) struct CompareArguments {
@@ -29,16 +28,20 @@ pub(super) fn compare(arguments: &CompareArguments) -> Result<u8, Stop> {
     let options = arguments.tolerance.map_or_else(CompareOptions::default, |tolerance| CompareOptions { tolerance });
     let open = |path: &Path, other: &Path| Ok::<_, Stop>(ResultSet::open(directory(path)?, Some(other))?);
     let (old, mut new) = (open(&arguments.old, &arguments.new)?, open(&arguments.new, &arguments.old)?);
-    if let Some(mixed) = [&arguments.old, &arguments.new].into_iter().find(|path| renewed::is_mixed(path)) {
+    if let Some(mixed) = [&arguments.old, &arguments.new].into_iter().find(|path| SuiteFolder(path).is_mixed()) {
         let why = "has the results of one scenario and those of a suite; write the current ones to an empty directory";
         return refuse(format!("{}: {why}", mixed.display()));
     }
-    new.finished.retain(|results| renewed::outdated(&arguments.new, results).inspect(|note| say(note)).is_none());
+    new.add_later_results()?;
+    new.drop_outdated();
+    for note in old.notes.iter().chain(&new.notes) {
+        say(note);
+    }
     if new.finished.is_empty() {
         return refuse(format!("{}: no scenario of its last suite has finished", arguments.new.display()));
     }
     if !old.is_one() || !new.is_one() {
-        let report = compare_suites([(&arguments.old, &old), (&arguments.new, &new)], &options)?;
+        let report = compare_suites(&old, &new, &options)?;
         return super::suite::print(&report, arguments.format, arguments.details);
     }
     let mut changes = old.finished[0].compare_with(&new.finished[0], &options)?;
@@ -53,36 +56,41 @@ pub(super) fn compare(arguments: &CompareArguments) -> Result<u8, Stop> {
     Ok(changes.status().exit_code())
 }
 
-/// The results of a suite by the names of their scenarios, or else by their folders.
-fn by_name<'a>(root: &Path, all: &'a [Results], are_distinct: bool) -> BTreeMap<String, &'a Results> {
-    let folder = |results: &Results| Some(results.path()?.strip_prefix(root).ok()?.to_string_lossy().into());
-    all.iter().map(|one| (folder(one).filter(|_| !are_distinct).unwrap_or(one.name().into()), one)).collect()
-}
-
-fn compare_suites(sides: [(&Path, &ResultSet); 2], options: &CompareOptions) -> Result<SuiteReport, Stop> {
-    let are_distinct = |all: &[Results]| BTreeSet::from_iter(all.iter().map(Results::name)).len() == all.len();
-    let are_distinct = sides.iter().all(|(_, set)| are_distinct(&set.finished));
-    let [old, new] = sides.map(|(root, set)| by_name(root, &set.finished, are_distinct));
-    if old.keys().all(|name| !new.contains_key(name)) {
-        let [old, new] = [(sides[0].0, old), (sides[1].0, new)]
-            .map(|(root, all)| format!("{} has {}", root.display(), Vec::from_iter(all.into_keys()).join(", ")));
+fn compare_suites(old: &ResultSet, new: &ResultSet, options: &CompareOptions) -> Result<SuiteReport, Stop> {
+    let pairings = old.pairings_with(new);
+    if pairings.iter().all(|pairing| matches!(pairing.partners, Partners::OnlyOld | Partners::OnlyNew)) {
         return refuse(format!(
-            "no scenario is on both sides: {old}; {new}. Name one directory of results on each side"
+            "no scenario is on both sides: {}; {}. Name one directory of results on each side",
+            old.inventory(),
+            new.inventory()
         ));
     }
-    let report = |name: &String| match (old.get(name), new.get(name)) {
-        (Some(old), Some(new)) => match old.compare_with(new, options) {
-            Ok(changes) => {
-                let mut report = ScenarioReport::of_changes(name, &changes);
-                (report.json, report.details) = (changes.json(), changes.details(terminal_width()));
-                report
+
+    let mut reports = Vec::new();
+    for Pairing { name, partners } in pairings {
+        reports.push(match partners {
+            Partners::Both { old: old_index, new: new_index } => {
+                compare_pair(&name, &old.finished[old_index], &new.finished[new_index], options)
             }
-            Err(error) => ScenarioReport::of_error(name, "compare", error.exit_code(), &error.to_string()),
-        },
-        (old, _) => ScenarioReport::of_one_side(name, old.is_some()),
-    };
-    let omitted = sides.iter().flat_map(|(_, set)| &set.omissions).map(ScenarioReport::of_omission);
-    Ok(SuiteReport(BTreeSet::from_iter(old.keys().chain(new.keys())).into_iter().map(report).chain(omitted).collect()))
+            Partners::OnlyOld => ScenarioReport::of_one_side(&name, true),
+            Partners::OnlyNew => ScenarioReport::of_one_side(&name, false),
+            Partners::Ambiguous { folders, commands } => ScenarioReport::ambiguous(&name, &folders, commands),
+        });
+    }
+    reports.extend(old.omissions.iter().chain(&new.omissions).map(ScenarioReport::of_omission));
+    Ok(SuiteReport(reports))
+}
+
+fn compare_pair(name: &str, old: &Results, new: &Results, options: &CompareOptions) -> ScenarioReport {
+    match old.compare_with(new, options) {
+        Ok(changes) => {
+            let mut report = ScenarioReport::of_changes(name, &changes);
+            report.json = changes.json();
+            report.details = changes.details(terminal_width());
+            report
+        }
+        Err(error) => ScenarioReport::of_error(name, "compare", error.exit_code(), &error.to_string()),
+    }
 }
 
 fn directory(path: &Path) -> Result<&Path, Stop> {

@@ -39,6 +39,7 @@ pub(super) fn drill(arguments: &DrillArguments) -> Result<u8, Stop> {
     let drills = scenario.drills(&names.iter().map(String::as_str).collect::<Vec<_>>())?;
     let plan = drills.scenario().validate()?;
     if let Some(path) = write {
+        scenario.protect_from_rewrite(path)?;
         if path.exists() && !common.results.force {
             return refuse(format!("{}: already exists; --force overwrites it", path.display()));
         }

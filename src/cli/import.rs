@@ -102,6 +102,7 @@ pub(super) fn import(arguments: ImportArguments) -> Result<u8, Stop> {
         remote_round_trip,
         set,
     };
+    crate::protect_files(&out, &files)?;
     let files: Vec<InputFile> = files.iter().map(|file| load::input(file)).collect::<Result<_, _>>()?;
     let import = Import::new(&files, &options)?;
     if out.as_os_str() == "-" {

@@ -67,7 +67,7 @@ pub(super) fn stored(argument: &str) -> Result<Option<Scenario>, Stop> {
 /// Whether an argument names a directory of results, and not a file or an example.
 pub(super) fn is_of_results(argument: &str) -> bool {
     let path = Path::new(argument);
-    argument != "-" && path.is_dir() && (Scenario::example(argument).is_err() || Results::are_in(path))
+    argument != "-" && path.is_dir() && (Scenario::example(argument).is_err() || crate::has_results_nearby(path))
 }
 
 pub(super) fn scenario_of(results: &Results) -> Result<Scenario, Stop> {

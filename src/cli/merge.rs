@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use super::options::ResultOptions;
 use super::out::Stop;
 use super::{Common, Format, sweep};
-use crate::Coverage;
+use crate::{Coverage, FolderKind};
 
 #[derive(Debug, clap::Args)]
 #[command(mut_arg("out", |arg| arg.help("Output directory, instead of results/NAME/sweep")))]
@@ -43,8 +43,11 @@ pub(super) fn merge(arguments: &MergeArguments) -> Result<u8, Stop> {
         ..Common::default()
     };
     let plan = arguments.bounds.apply(common.scenario(&arguments.file)?)?.host(sweep::host(&common)).validate()?;
-    let (coverage, name) =
-        if arguments.partial { (Coverage::Partial, "partial") } else { (Coverage::Complete, "sweep") };
-    let destination = common.destination(&plan, name).long_table(arguments.long);
+    let (coverage, kind) = if arguments.partial {
+        (Coverage::Partial, FolderKind::PartialSweep)
+    } else {
+        (Coverage::Complete, FolderKind::MergedSweep)
+    };
+    let destination = common.destination(&plan, kind, false).long_table(arguments.long);
     sweep::print(&plan.merge(&arguments.shards, coverage, destination)?, &common)
 }

@@ -27,7 +27,6 @@ mod out;
 mod panics;
 mod plot;
 mod predict;
-mod renewed;
 mod replay;
 mod report;
 mod run;
@@ -49,7 +48,7 @@ use std::process::ExitCode;
 use clap::builder::PossibleValue;
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand, ValueEnum};
 
-use crate::{BUILD, Destination, Error, Policies, Scenario, Seeds, Status, parse};
+use crate::{BUILD, Destination, Error, FolderKind, FolderRequest, Plan, Policies, Scenario, Seeds, Status, parse};
 use options::{Jobs, ResultOptions, ValueError, Where, no_progress};
 use out::{Stop, print_data};
 
@@ -273,7 +272,7 @@ struct Common {
     /// Print all settings, tables, faults and notes
     #[arg(long)]
     details: bool,
-    /// The folder in `results`, instead of the name of the scenario.
+    /// The name of the folder that a suite has reserved for the scenario.
     #[arg(skip)]
     folder: Option<String>,
 }
@@ -285,27 +284,23 @@ impl Common {
         self.results.axes.apply(load::open(file, &self.results.set, seeds)?)
     }
 
-    /// The output directory; by default the one of this name among the results of the plan.
-    fn destination(&self, plan: &crate::Plan, name: &str) -> Destination {
-        let folder = self.folder.as_deref().unwrap_or(plan.name());
-        let path = self.results.out.clone().unwrap_or_else(|| Path::new("results").join(folder).join(name));
-        Destination::new(path).existing(self.results.existing())
-    }
+    /// The output directory. A note says if other results keep it from being the usual one.
+    fn destination(&self, plan: &Plan, kind: FolderKind, resume: bool) -> Destination {
+        let ResultOptions { ref out, force, quiet, .. } = self.results;
+        let request = FolderRequest { kind, out: out.as_deref(), name_in_suite: self.folder.as_deref(), force, resume };
+        let place = plan.place(&request);
+        if let Some(occupied) = &place.occupied {
+            out::say(&format!(
+                "note: {} holds other results, so these go to {}",
+                occupied.display(),
+                place.path.display()
+            ));
+        }
 
-    /// As [`destination`](Common::destination), but if the default directory holds other results, `NAME-2` or the next
-    /// that does not.
-    fn free_destination(&self, plan: &crate::Plan, name: &str) -> Destination {
-        let (first, mut number) = (self.destination(plan, name), 1);
-        let mut free = first.clone();
-        while self.results.out.is_none() && !self.results.force && plan.finds_other_results(&free) {
-            number += 1;
-            free = self.destination(plan, &format!("{name}-{number}"));
-        }
-        if number > 1 {
-            let (first, free) = (first.path().display(), free.path().display());
-            out::say(&format!("note: {first} holds other results, so these go to {free}"));
-        }
-        free
+        let mut destination = Destination::new(place.path).existing(self.results.existing());
+        destination.force_advice = place.force_advice;
+        destination.reports_losses = force && !quiet;
+        destination
     }
 }
 
@@ -371,14 +366,13 @@ pub fn main_with_interpreter(
     interpreter: Option<Interpreter>,
 ) -> u8 {
     let arguments = Vec::from_iter(arguments);
-    apart::remember(launcher.clone(), &arguments);
     stop::install_handlers();
     panics::install_hook();
     let option = clap::arg!(--policies <FILE> "Python file with the classes that the scenario names as policy:NAME");
     let option = option.global(true).hide(interpreter.is_none()).value_parser(clap::value_parser!(PathBuf));
     let mut program = help::grouped(Arguments::command().arg(option));
-    let matches = program.try_get_matches_from_mut(&arguments);
-    let matches = matches.unwrap_or_else(|error| unknown_flags::with_tip(error, &program, &arguments).exit());
+    let matches = parse_or_exit(&mut program, &arguments);
+    apart::remember(launcher.clone(), &arguments);
     let read = interpreter.unwrap_or(|_| {
         Err("--policies: this program cannot run Python. Install the Python package (`pip install ./python` in a clone), \
              and run `python -m dynamo_sim` with the same arguments"
@@ -405,6 +399,7 @@ pub fn main_with_interpreter(
     let bug = |why: String| Err(Stop { status: FAILED, why: Error::from_panic(&why).to_string() });
     let work = || {
         if let Some((read, file)) = policies {
+            protect_policies(file, &matches)?;
             load::register_interpreted(read(file)?);
         }
         dispatch(arguments.command)
@@ -413,6 +408,22 @@ pub fn main_with_interpreter(
     let status = ended.unwrap_or_else(|stop| fail(&matches, stop));
     meter::stop();
     status
+}
+
+fn parse_or_exit(program: &mut clap::Command, arguments: &[OsString]) -> clap::ArgMatches {
+    let matches = program.try_get_matches_from_mut(arguments);
+    matches.unwrap_or_else(|error| unknown_flags::with_tip(error, program, arguments).exit())
+}
+
+/// Refuses an output file that is the file of `--policies`, which only the command line knows.
+fn protect_policies(file: &Path, matches: &clap::ArgMatches) -> Result<(), Error> {
+    let Some((_, given)) = matches.subcommand() else { return Ok(()) };
+    for option in ["out", "write"] {
+        if let Ok(Some(output)) = given.try_get_one::<PathBuf>(option) {
+            crate::protect_files(output, &[file])?;
+        }
+    }
+    Ok(())
 }
 
 /// Reports why the command ends early, and returns its exit status.

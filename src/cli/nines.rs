@@ -4,7 +4,7 @@ use clap::ValueEnum;
 
 use super::host::{Display, Terminal};
 use super::options::{Jobs, ResultOptions};
-use super::out::{Stop, print_data, print_styled, terminal_width};
+use super::out::{Stop, print_data, print_styled, say, terminal_width};
 use super::{HELD, load};
 use crate::{Scenario, Seeds, parse};
 
@@ -51,8 +51,13 @@ pub(super) fn nines(arguments: &NinesArguments) -> Result<u8, Stop> {
     let scenario = results.axes.apply(scenario)?;
     let scenario = budget.into_iter().fold(precision.into_iter().fold(scenario, Scenario::precision), Scenario::budget);
     let host = Terminal::new(jobs.count, Display::Progress);
-    let (nines, path) =
-        host.with(scenario, |scenario| scenario.nines_into(results.out.as_deref(), results.existing()))?;
+    let note = |text: &str| {
+        if !results.quiet {
+            say(text);
+        }
+    };
+    let (nines, path) = host
+        .with(scenario, |scenario| scenario.nines_into_with_notes(results.out.as_deref(), results.existing(), &note))?;
     match format {
         NinesFormat::Text if results.quiet => Ok(HELD),
         NinesFormat::Text => {

@@ -48,6 +48,9 @@ pub(super) fn replay(arguments: &ReplayArguments) -> Result<u8, Stop> {
     let mut omissions = String::new();
     if !is_of_one_run && load::is_of_results(&which.file) {
         let set = ResultSet::open(Path::new(&which.file), None)?;
+        for note in &set.notes {
+            say(note);
+        }
         if set.finished.len() > 1 || set.unfinished().next().is_some() || set.finished.iter().any(Results::is_sweep) {
             return replay_all(&set, arguments);
         }

@@ -42,6 +42,9 @@ pub(super) fn report(arguments: &ReportArguments) -> Result<u8, Stop> {
         let names: Vec<String> = directories.iter().map(|directory| directory.display().to_string()).collect();
         return refuse(format!("--out names one file, and there are several results: {}", names.join(", ")));
     }
+    if let Some(out) = &arguments.out {
+        crate::protect_files(out, &directories)?;
+    }
     if arguments.playback && found.iter().all(Results::is_sweep) {
         return refuse(
             "--playback needs the results of a single run; for a run of a sweep, use `dynamo-sim trace --format html`",

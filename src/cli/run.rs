@@ -5,8 +5,8 @@ use super::out::say_omissions;
 use super::out::{Stop, print_data, print_file, print_results, refuse, terminal_width};
 use super::suite::{Part, Suite};
 use super::sweep::{self, SweepOptions};
-use super::{Common, Format, HELD, RunArguments, VerdictFormat, load, renewed};
-use crate::{Plan, Results, Run, Scenario, ScenarioReport, Sweep};
+use super::{Common, Format, HELD, RunArguments, VerdictFormat, load};
+use crate::{Error, FolderKind, Plan, Results, Run, Scenario, ScenarioReport, SuiteFolder, Sweep};
 
 /// Runs scenarios and writes their results.
 pub(super) fn run(arguments: &RunArguments) -> Result<u8, Stop> {
@@ -41,9 +41,11 @@ fn suite(arguments: &RunArguments) -> Result<u8, Stop> {
         Format::Markdown => VerdictFormat::Markdown,
         Format::Csv => return refuse("--format csv: takes one scenario, since each has its own columns; use json"),
     };
-    let out = common.results.out.as_deref();
-    if Part::of_this_process().is_none() {
-        out.map_or(Ok(()), |out| renewed::begin(out, common.results.force))?;
+    let out = common.results.out.as_deref().map(SuiteFolder);
+    if let Some(out) = out
+        && Part::of_this_process().is_none()
+    {
+        out.begin(common.results.force).map_err(Error::from)?;
     }
     Suite { command: "run", files, format, details: common.details, quiet: common.results.quiet }.run(|file, part| {
         let scenario = common.scenario(file)?;
@@ -53,10 +55,11 @@ fn suite(arguments: &RunArguments) -> Result<u8, Stop> {
         let folder =
             part.take_folder(&plan.as_ref().map_or_else(|_| scenario.intended_name(), |plan| plan.name().into()));
         let plan = plan?;
-        let mut own = Common { folder: Some(folder.clone()), ..common.clone() };
-        own.results.out = own.results.out.map(|out| out.join(&folder));
+        let own = Common { folder: Some(folder.clone()), ..common.clone() };
         let report = |results: &Results| {
-            out.map_or(Ok(()), |out| renewed::add(out, &folder))?;
+            if let Some(out) = out {
+                out.mark_as_current(&folder).map_err(Error::from)?;
+            }
             let mut report = ScenarioReport::of_results(file, &results.for_ci(), results.path());
             report.json = String::from_utf8_lossy(&results.file("summary.json")?).into();
             report.details = results.details(terminal_width());
@@ -80,24 +83,15 @@ fn validated(arguments: &RunArguments, file: &str, scenario: Scenario) -> Result
 }
 
 fn all_runs(plan: Plan, common: &Common) -> Result<Sweep, Stop> {
-    let destination =
-        sweep::destination("sweep", &plan, common, &SweepOptions { resumes_unasked: true, ..SweepOptions::default() });
+    let options = SweepOptions { resumes_unasked: true, ..SweepOptions::default() };
+    let destination = sweep::destination(FolderKind::Sweep, &plan, common, &options);
     sweep::simulate_unsharded(plan, destination, common)
 }
 
 fn only_run(plan: Plan, common: &Common, chaos: bool) -> Result<Run, Stop> {
     let seed = *plan.seeds().start();
-    let place = if chaos { Common::destination } else { Common::free_destination };
-    let mut destination = place(common, &plan, &format!("run-{seed}"));
-    // `check` suggests commands with `--chaos`, and they must work whatever results already exist.
-    if chaos && common.results.out.is_none() && !common.results.force {
-        for number in 1.. {
-            if !destination.path().exists() {
-                break;
-            }
-            destination = common.destination(&plan, &format!("run-{seed}-chaos-{number}"));
-        }
-    }
+    let kind = if chaos { FolderKind::RunWithChaos { seed } } else { FolderKind::Run { seed } };
+    let destination = common.destination(&plan, kind, false);
     let host = Terminal::new(Some(1), Display::Time);
     host.end(plan.host(host.clone()).run_into(destination))
 }

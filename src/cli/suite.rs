@@ -53,7 +53,7 @@ impl Part {
     }
 
     fn free_folder(&self, name: &str) -> String {
-        let mut folders = std::iter::once(name.to_string()).chain((2_u64..).map(|number| format!("{name}-{number}")));
+        let mut folders = crate::numbered_names(name);
         folders.find(|folder| !self.taken.contains(&folder.to_lowercase())).expect("the numbers do not end")
     }
 }

@@ -7,7 +7,7 @@ use super::host::{Display, Terminal};
 use super::options::Where;
 use super::out::{Stop, print_data, print_file, print_results, print_styled, refuse, say, terminal_width};
 use super::{Common, Format, HELD};
-use crate::{Destination, DryRun, Existing, Plan, Scenario, Shard, ShardResult, Sweep, parse};
+use crate::{Destination, DryRun, Existing, FolderKind, Plan, Scenario, Shard, ShardResult, Sweep, parse};
 
 #[derive(Debug, Default, clap::Args)]
 #[command(mut_arg("points", |arg| arg.conflicts_with("shard")))]
@@ -98,11 +98,11 @@ pub(super) fn host(common: &Common) -> Arc<Terminal> {
 
 /// Simulates all runs of a plan and writes their results.
 pub(super) fn simulate(plan: Plan, common: &Common, how: &SweepOptions) -> Result<u8, Stop> {
-    simulate_as("sweep", plan, common, how)
+    simulate_as(FolderKind::Sweep, plan, common, how)
 }
 
-/// Simulates all runs of a plan and writes their results. `name` is the name of the default directory.
-pub(super) fn simulate_as(name: &str, plan: Plan, common: &Common, how: &SweepOptions) -> Result<u8, Stop> {
+/// Simulates all runs of a plan and writes their results. `kind` names the default directory.
+pub(super) fn simulate_as(kind: FolderKind, plan: Plan, common: &Common, how: &SweepOptions) -> Result<u8, Stop> {
     if matches!(common.format, Format::Junit | Format::Markdown) && (how.dry_run || how.shard.is_some()) {
         return refuse(
             "--format: a dry run or a shard has no verdict to report; give it to the whole sweep or to `merge`",
@@ -110,8 +110,11 @@ pub(super) fn simulate_as(name: &str, plan: Plan, common: &Common, how: &SweepOp
     }
     let host = host(common);
     let plan = plan.host(host.clone());
-    let name = how.shard.map(Shard::pair).map_or(name.into(), |(number, of)| format!("shard-{number}-of-{of}"));
-    let mut destination = destination(&name, &plan, common, how);
+    let kind = match how.shard.map(Shard::pair) {
+        Some((number, of)) => FolderKind::Shard { number, of },
+        None => kind,
+    };
+    let mut destination = destination(kind, &plan, common, how);
     let path = destination.path().to_path_buf();
     if how.dry_run {
         let clock = cpu_clock();
@@ -138,10 +141,8 @@ pub(super) fn simulate_as(name: &str, plan: Plan, common: &Common, how: &SweepOp
     Ok(result.status().exit_code())
 }
 
-pub(super) fn destination(name: &str, plan: &Plan, common: &Common, how: &SweepOptions) -> Destination {
-    // Shards keep their regular directory names, since users pass them to `merge` by a pattern.
-    let destination_for = if how.shard.is_some() { Common::destination } else { Common::free_destination };
-    let mut destination = destination_for(common, plan, name).long_table(how.long);
+pub(super) fn destination(kind: FolderKind, plan: &Plan, common: &Common, how: &SweepOptions) -> Destination {
+    let mut destination = common.destination(plan, kind, how.resume).long_table(how.long);
     destination.resumes_unasked = how.resumes_unasked;
     let resumes = how.resume || how.resumes_unasked && !common.results.force && plan.finds_own_journal(&destination);
     if resumes { destination.existing(Existing::Resume) } else { destination }

@@ -198,6 +198,9 @@ pub(super) fn trace(arguments: &TraceArguments) -> Result<u8, Stop> {
         Form::Csv => TraceFormat::Csv,
     };
     let scenario = which.scenario()?;
+    if let Some(out) = &export.out {
+        scenario.protect_from(out)?;
+    }
     let name = scenario.source().name();
     let trace = scenario.trace()?.between(*from, *to)?.background(*all);
     let mut trace = trace.keys(key).nodes(node).operations(op).kinds(kind.iter().copied());
@@ -249,6 +252,10 @@ fn playback(arguments: &TraceArguments) -> Result<u8, Stop> {
     if key.len() > 1 {
         return refuse("a page opens with one --key; others are chosen there");
     }
-    let page = which.scenario()?.playback(&PlaybackOptions { from: *from, to: *to, key: key.first().cloned() })?;
+    let scenario = which.scenario()?;
+    if let Some(out) = &export.out {
+        scenario.protect_from(out)?;
+    }
+    let page = scenario.playback(&PlaybackOptions { from: *from, to: *to, key: key.first().cloned() })?;
     write_to(export.out.as_deref(), page.file_name.as_ref(), &page.html)
 }

@@ -11,9 +11,10 @@ use super::command::{assignments, quoted};
 use super::data_copies;
 use super::error::{Cause, StoredError};
 use super::files::OutputError;
+use super::folders::replacement::Permission;
 use super::journal::{self, Codec, Damage, Journal, Lines, Shelf};
 use super::provenance::{Build, Header, Provenance};
-use super::run_dir::{Manifest, OverwritePolicy, RunDir};
+use super::run_dir::{Manifest, RunDir};
 use crate::campaign::Campaign;
 use crate::campaign::aggregate::{Aggregate, Record, Rows};
 
@@ -28,6 +29,8 @@ pub(crate) const SET_ASIDE: &str = "journal.damaged.partial";
 pub(crate) struct Resumption<'a> {
     /// What happens at a damaged line.
     pub damage: Damage,
+    /// What the sweep may replace if its journal is blank, so that it starts anew.
+    pub permission: Permission<'a>,
     /// The scenario file, for the command that a refusal suggests.
     pub file: &'a str,
     /// The overrides, for the same command.
@@ -94,10 +97,10 @@ impl OpenSweep {
         path: &Path,
         campaign: &Campaign,
         header: &Header,
-        may: OverwritePolicy,
+        permission: Permission<'_>,
     ) -> Result<OpenSweep, OutputError> {
         let runs = Provenance::with_data(header.clone(), campaign);
-        let directory = RunDir::prepare_for(path, &runs, may)?;
+        let directory = RunDir::prepare_for(path, &runs, permission)?;
         directory.remove(REPORT)?;
         let journal_path = path.join(journal::NAME);
         let codec = Codec::for_campaign(campaign);
@@ -128,8 +131,10 @@ impl OpenSweep {
             return Ok(None);
         }
         let runs = Provenance::with_data(header.clone(), campaign);
-        // Nothing is overwritten before the journal is known to belong to the same runs.
-        let directory = RunDir::prepare_for(path, &runs, OverwritePolicy::Overwrite)?;
+        // A journal of the same runs shows that they were let in, and nothing is overwritten before that is known.
+        let is_blank = journal::provenance(&journal_path).is_err() && !journal::has_runs(&journal_path);
+        let permission = if is_blank { how.permission } else { Permission::Anything };
+        let directory = RunDir::prepare_for(path, &runs, permission)?;
         let (mut codec, mut aggregate) = (Codec::for_campaign(campaign), Aggregate::default());
         let differs = |found: &Provenance| {
             other_runs(found, &runs).map(|why| match found.build() == Build::current() {
@@ -252,7 +257,7 @@ pub(crate) fn set_aside_headless(path: &Path, runs: &Provenance) -> Result<bool,
     if !journal_path.is_file() || !journal::has_zeroed_header(&journal_path) {
         return Ok(false);
     }
-    let _lock = RunDir::prepare_for(path, runs, OverwritePolicy::Overwrite)?;
+    let _lock = RunDir::prepare_for(path, runs, Permission::Anything)?;
     let renamed = std::fs::rename(&journal_path, path.join(SET_ASIDE));
     renamed.map(|()| true).map_err(|error| OutputError { path: journal_path, reason: error.to_string() })
 }

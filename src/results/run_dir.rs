@@ -13,14 +13,14 @@ use serde_json::Value as Json;
 use xxhash_rust::xxh3::{Xxh3, xxh3_128};
 
 use super::error::{Cause, StoredError, system};
-use super::files::{self, OutputError, failed, pretty, publish, sorted_entries};
-use super::folders::earlier_builds;
+use super::files::{self, OutputError, failed, pretty, publish};
+use super::folders::replacement::{Contents, FORCE, Permission};
+use super::line_ends;
 use super::lock::DirectoryLock;
 use super::manifest::{FORMAT, ManifestFile, is_of_format_1};
 use super::provenance::{BUILD, Build, Header, Provenance, program};
-use super::unfinished::{self, Leftovers, UnfinishedList};
-use super::untrusted::{self, PARTIAL, is_file_name, read_description};
-use super::{journal, line_ends};
+use super::unfinished::{self, UnfinishedList};
+use super::untrusted::{self, is_file_name, read_description};
 use crate::encoding::{Encoded, Named};
 use crate::kernel::sort;
 
@@ -38,6 +38,8 @@ pub struct RunDir {
     unfinished: Option<UnfinishedList>,
     /// The other build whose results were in the directory, and the path of their backup.
     set_aside: Option<(Build, PathBuf)>,
+    /// The other runs that were in the directory, in words.
+    pub(crate) losses: Vec<String>,
 }
 
 /// Which existing contents of a directory may be replaced by new results.
@@ -49,6 +51,15 @@ pub enum OverwritePolicy {
     Overwrite,
 }
 
+impl OverwritePolicy {
+    pub(crate) fn permission(self) -> Permission<'static> {
+        match self {
+            OverwritePolicy::Begin => Permission::SameRuns { force_advice: FORCE },
+            OverwritePolicy::Overwrite => Permission::Anything,
+        }
+    }
+}
+
 impl RunDir {
     /// Makes the directory if it is missing and makes sure that it can be written. One that holds anything but
     /// earlier results of the same runs is refused, unless it may be overwritten.
@@ -56,11 +67,15 @@ impl RunDir {
     /// # Errors
     /// If it is a file, cannot be made or written, holds something else, or another process writes there.
     pub fn prepare(path: &Path, runs: &Header, may: OverwritePolicy) -> Result<RunDir, OutputError> {
-        RunDir::prepare_for(path, &runs.clone().into(), may)
+        RunDir::prepare_for(path, &runs.clone().into(), may.permission())
     }
 
     /// Prepares a directory for results like [`RunDir::prepare`], and also compares and records the data files.
-    pub(crate) fn prepare_for(path: &Path, runs: &Provenance, may: OverwritePolicy) -> Result<RunDir, OutputError> {
+    pub(crate) fn prepare_for(
+        path: &Path,
+        runs: &Provenance,
+        permission: Permission<'_>,
+    ) -> Result<RunDir, OutputError> {
         let fail = |reason: String| OutputError { path: path.to_path_buf(), reason };
         let system = |error: std::io::Error| fail(error.to_string());
         if path.exists() && !path.is_dir() {
@@ -70,43 +85,20 @@ impl RunDir {
         let Some(lock) = DirectoryLock::acquire(path) else {
             return Err(fail("another process is writing results here; --out names another directory".into()));
         };
-        let entries = sorted_entries(path).map_err(system)?;
-        // If there is a manifest, the list of unfinished files is stale: its command has finished, or had not removed
-        // anything yet.
-        let left = if path.join(MANIFEST).exists() { Leftovers::default() } else { unfinished::leftovers(path, runs) };
-        let is_free =
-            left.is_same_command || entries.iter().all(|name| files::is_negligible(name) || left.names.contains(name));
-        let manifest =
-            read_description(&path.join(MANIFEST)).ok().and_then(|bytes| serde_json::from_slice::<Json>(&bytes).ok());
-        let declared = manifest.as_ref().and_then(|manifest| ManifestFile::decode(manifest).ok());
-        let other = declared.as_ref().map_or(Some("other files".into()), |manifest| manifest.other_runs(runs));
-        let superseded = declared.filter(|manifest| may == OverwritePolicy::Begin && manifest.is_superseded_by(runs));
-        if let Some(other) = other.filter(|_| !is_free && may == OverwritePolicy::Begin && superseded.is_none()) {
-            return Err(fail(format!("holds {other}; --force overwrites them, --out names another directory")));
-        }
-        if may == OverwritePolicy::Begin && journal::has_runs(&path.join(journal::NAME)) {
-            return Err(fail(interrupted_sweep(path, runs)));
-        }
+
+        let contents = Contents::read(path, runs)?;
+        contents.admit(permission)?;
         let probe = path.join("writable.partial");
         files::create(&probe).map(drop).and_then(|()| files::remove(&probe)).map_err(system)?;
-        let set_aside =
-            superseded.map(|old| earlier_builds::keep(path, &old).map(|backup| (old.build(), backup))).transpose();
-        let set_aside = set_aside.map_err(|error| {
-            fail(format!(
-                "holds results of another build, which cannot be moved aside ({error}); --force overwrites them"
-            ))
-        })?;
-        // The files in the earlier manifest must be removed, since they would be stale next to the new files.
-        let old = manifest.as_ref().and_then(|manifest| manifest["files"].as_object());
-        let old = old.into_iter().flat_map(|files| files.keys()).filter(|name| is_file_name(name)).cloned();
-        let old = old.chain(left.names).filter(|name| !name.ends_with(PARTIAL));
-        let earlier = [MANIFEST.to_string()].into_iter().chain(old).collect();
+        let set_aside = contents.set_aside(permission)?;
+
         Ok(RunDir {
             path: path.to_path_buf(),
             _lock: lock,
             runs: runs.clone(),
             written: Vec::new(),
-            earlier,
+            losses: contents.losses(),
+            earlier: contents.files_to_remove,
             unfinished: None,
             set_aside,
         })
@@ -215,20 +207,6 @@ impl RunDir {
     pub fn finish(&mut self, manifest: &Manifest<'_>) -> Result<(), OutputError> {
         sort::ascending(&mut self.written);
         self.write(MANIFEST, manifest.text(&self.runs, &self.written).as_bytes())
-    }
-}
-
-/// The message for an interrupted sweep that blocks these runs, with the ways to proceed.
-pub(crate) fn interrupted_sweep(path: &Path, runs: &Provenance) -> String {
-    match journal::provenance(&path.join(journal::NAME)) {
-        Ok(found) if found.build() != Build::current() => format!(
-            "holds an interrupted sweep of {}; merge --partial writes its finished runs as results, --force discards them",
-            found.build()
-        ),
-        Ok(found) if found.differs(runs).is_some() => "holds an interrupted sweep of other runs; --force discards it, \
-             --out names another directory. To continue it, repeat its own command (`sweep` needs --resume)"
-            .into(),
-        _ => "holds an interrupted sweep; --resume continues it, --force starts over".into(),
     }
 }
 
@@ -422,6 +400,7 @@ impl Write for PartialFile {
 }
 #[cfg(test)]
 mod tests {
+    use super::files::sorted_entries;
     use super::*;
 
     fn runs(scenario_hash: &str, seed: u64) -> Header {

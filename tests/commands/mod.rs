@@ -13,6 +13,7 @@ mod drills;
 mod examples;
 mod first_steps;
 mod fit;
+mod folders;
 mod green;
 mod harms;
 mod import;

@@ -7,6 +7,8 @@ use serde_json::Value as Json;
 use super::{Error, Goal, Loaded, Nines, Scenario, hash, view};
 use crate::api::{Existing, Layout, OutputError};
 use crate::results::files::{failed, is_negligible, remove, replace, sorted_entries};
+use crate::results::folders::names::default_folder;
+use crate::results::folders::replacement::replacement_note;
 use crate::results::untrusted::read_description;
 
 const SUMMARY: &str = "nines.json";
@@ -18,24 +20,46 @@ impl Scenario {
     ///
     /// Earlier nines of the same scenario and seed are replaced; anything else only with [`Existing::Overwrite`].
     pub fn nines_into(&self, path: Option<&Path>, existing: Existing) -> Result<(Nines, PathBuf), Error> {
+        self.nines_into_with_notes(path, existing, &|_| {})
+    }
+
+    /// As [`Scenario::nines_into`]; `note` is told what is overwritten.
+    pub(crate) fn nines_into_with_notes(
+        &self,
+        path: Option<&Path>,
+        existing: Existing,
+        note: &dyn Fn(&str),
+    ) -> Result<(Nines, PathBuf), Error> {
         let (loaded, goal) = self.nines_goal()?;
-        let path = path.map_or_else(|| Path::new("results").join(&loaded.name).join("nines"), Path::to_path_buf);
-        let nines = self.estimate(loaded, goal, |loaded, goal| prepare(&path, existing, loaded, goal))?;
+        let path = path.map_or_else(|| default_folder(&loaded.name).join("nines"), Path::to_path_buf);
+        for name in sorted_entries(&path).unwrap_or_default() {
+            if name == SUMMARY || name == TABLE || is_generated_file(&name) {
+                self.protect_from(&path.join(name))?;
+            }
+        }
+
+        let nines = self.estimate(loaded, goal, |loaded, goal| prepare(&path, existing, loaded, goal, note))?;
         nines.write(&path, self)?;
         Ok((nines, path))
     }
 }
 
 /// Makes the directory, and refuses one with other results.
-fn prepare(path: &Path, existing: Existing, loaded: &Loaded, goal: &Goal) -> Result<(), Error> {
+fn prepare(path: &Path, existing: Existing, loaded: &Loaded, goal: &Goal, note: &dyn Fn(&str)) -> Result<(), Error> {
     std::fs::create_dir_all(path).map_err(failed(path))?;
-    let earlier =
-        read_description(&path.join(SUMMARY)).ok().and_then(|bytes| serde_json::from_slice::<Json>(&bytes).ok());
-    let is_same = earlier.is_some_and(|json| json["scenario_hash"] == hash(loaded) && json["seed"] == goal.seed);
-    if is_same
-        || existing == Existing::Overwrite
-        || sorted_entries(path).map_err(failed(path))?.iter().all(|name| is_negligible(name))
-    {
+    let bytes = read_description(&path.join(SUMMARY)).unwrap_or_default();
+    let earlier: Json = serde_json::from_slice(&bytes).unwrap_or_default();
+    if earlier["scenario_hash"] == hash(loaded) && earlier["seed"] == goal.seed {
+        return Ok(());
+    }
+
+    if existing == Existing::Overwrite {
+        if !earlier.is_null() {
+            note(&replacement_note("the nines of another scenario or seed", path));
+        }
+        return Ok(());
+    }
+    if sorted_entries(path).map_err(failed(path))?.iter().all(|name| is_negligible(name)) {
         return Ok(());
     }
     let reason =

@@ -102,11 +102,12 @@ impl OpenSweep {
         header: &Header,
         may: OverwritePolicy,
     ) -> Result<OpenSweep, OutputError> {
-        OpenSweep::create(path, &campaign.as_wanted(), header, may)
+        OpenSweep::create(path, &campaign.as_wanted(), header, may.permission())
     }
 
     pub fn resume(path: &Path, campaign: &Campaign, header: &Header) -> Result<Option<OpenSweep>, Refusal> {
-        let how = Resumption { damage: Damage::Refuse, file: "SCENARIO", set: &[] };
+        let permission = OverwritePolicy::Begin.permission();
+        let how = Resumption { damage: Damage::Refuse, permission, file: "SCENARIO", set: &[] };
         OpenSweep::resume_with(path, &campaign.as_wanted(), header, &how)
     }
 

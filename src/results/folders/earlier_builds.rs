@@ -3,20 +3,20 @@
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
+use super::names::is_named_after;
 use crate::results::files::create_directory;
 use crate::results::manifest::{MANIFEST, ManifestFile};
-use crate::results::untrusted::{is_file_name, read_description};
+use crate::results::run_dir::StoredResults;
+use crate::results::untrusted::{PARTIAL, is_file_name, read_description};
 
-/// The sibling folder that holds results of earlier builds. It has no manifest, so `plot` and `report` on the parent do
-/// not mix old and new results.
+/// The sibling folder that holds results of earlier builds.
 const EARLIER: &str = "earlier";
 
 /// Atomically links or copies the results in a directory to a backup directory, and returns its path. The originals
 /// stay until new results replace them.
-pub(in crate::results) fn keep(path: &Path, manifest: &ManifestFile) -> io::Result<PathBuf> {
+pub(super) fn keep(path: &Path, manifest: &ManifestFile) -> io::Result<PathBuf> {
     let path = if path.file_name().is_some() { path.to_path_buf() } else { path.canonicalize()? };
-    let mark: String = manifest.build().mark.chars().filter(char::is_ascii_alphanumeric).take(40).collect();
-    let name = format!("{}-{mark}", path.file_name().unwrap_or_default().to_string_lossy());
+    let name = format!("{}{}", path.file_name().unwrap_or_default().to_string_lossy(), suffix(manifest));
     let (earlier, text) = (path.with_file_name(EARLIER), read_description(&path.join(MANIFEST))?);
     create_directory(&earlier)?;
     let mut backup = earlier.join(&name);
@@ -42,4 +42,26 @@ pub(in crate::results) fn keep(path: &Path, manifest: &ManifestFile) -> io::Resu
             .or_else(|error| if from.is_symlink() { Err(error) } else { fs::copy(&from, &to).map(drop) })?;
     }
     fs::rename(&partial, &backup).map(|()| backup)
+}
+
+/// Whether [`keep`] has made this directory. A scenario or a folder of the user may be called `earlier` too.
+pub(super) fn is_backup(path: &Path) -> bool {
+    if !path.parent().is_some_and(|parent| parent.ends_with(EARLIER)) {
+        return false;
+    }
+    let name = path.file_name().unwrap_or_default().to_string_lossy();
+    if name.ends_with(PARTIAL) {
+        return true;
+    }
+
+    let Ok(stored) = StoredResults::read(path) else { return false };
+    let suffix = suffix(&stored.declared);
+    let Some((original, _)) = name.rsplit_once(&suffix) else { return false };
+    is_named_after(path, &format!("{original}{suffix}"))
+}
+
+/// What the name of a backup adds to that of its original.
+fn suffix(manifest: &ManifestFile) -> String {
+    let mark: String = manifest.build().mark.chars().filter(char::is_ascii_alphanumeric).take(40).collect();
+    format!("-{mark}")
 }

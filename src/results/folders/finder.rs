@@ -4,6 +4,7 @@ use crate::results::manifest::ManifestFile;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
+use super::earlier_builds::is_backup;
 use crate::results::error::{Cause, StoredError, system};
 use crate::results::files::sorted_entries;
 use crate::results::journal::{self, COMPLETE};
@@ -20,6 +21,8 @@ pub(crate) struct Found {
     pub finished: Vec<PathBuf>,
     /// Those whose results are incomplete, each with the reason.
     pub unfinished: Vec<(PathBuf, Cause)>,
+    /// The folders `earlier` whose backups were skipped.
+    pub with_backups: BTreeSet<PathBuf>,
     shards: Vec<PathBuf>,
     searched: usize,
 }
@@ -57,12 +60,17 @@ impl Found {
             self.unfinished.push((path.into(), Cause::Unreadable(error)));
             Vec::new()
         });
+        let is_named_by_user = above.is_empty();
         above.push(real);
         // Results may come from a stranger, whose links may lead anywhere.
         let has_results = path.join(MANIFEST).exists();
         let is_searched = |it: &PathBuf| it.is_dir() && !it.ends_with(".git") && !(has_results && it.is_symlink());
         for below in names.iter().map(|name| path.join(name)).filter(is_searched) {
-            self.search(&below, above)?;
+            if !is_named_by_user && is_backup(&below) {
+                self.with_backups.insert(path.into());
+            } else {
+                self.search(&below, above)?;
+            }
         }
         above.pop();
         Ok(())
@@ -82,4 +90,11 @@ impl Found {
         };
         self.unfinished.extend(cause.map(|cause| (path.into(), cause)));
     }
+}
+
+/// Whether a directory, or one directly in it, has a manifest.
+#[cfg(feature = "cli")]
+pub(crate) fn has_results_nearby(path: &Path) -> bool {
+    let below = sorted_entries(path).unwrap_or_default();
+    path.join(MANIFEST).exists() || below.iter().any(|name| path.join(name).join(MANIFEST).exists())
 }

@@ -24,6 +24,7 @@ const MARKDOWN_MAX: usize = 60_000;
 
 const WITHOUT_EXPECTATIONS: &str = "without expectations";
 const PASSED_IN_PART: &str = "passed as far as judged";
+const WITH_ERROR: &str = "ended with an error";
 const NOT_TESTED: &str = "with a property that was not tested";
 
 record! {
@@ -43,6 +44,8 @@ record! {
         directory: Option<String>,
         /// Sentences about what has no verdict.
         left_out: Vec<String>,
+        /// Lines that say how to get a verdict.
+        advice: Vec<String>,
         /// What the scenario alone would print as JSON, and with `--details`.
         pub json: String,
         pub details: String,
@@ -140,6 +143,33 @@ impl ScenarioReport {
         ScenarioReport { counted_as: counted_as.into(), is_untested: !is_missing, ..report }
     }
 
+    /// A scenario with several `folders` of results. Each of the `commands` compares one pair.
+    pub fn ambiguous(name: &str, folders: &[String], commands: Vec<String>) -> ScenarioReport {
+        let status = Status::Inconclusive;
+        let verdict = format!("several results, and nothing records which is current: {}", folders.join(", "));
+        let alternative = if commands.is_empty() { "." } else { ", or compare one pair, such as:" };
+        let mut advice = vec![format!("Move the outdated ones out of the compared folders{alternative}")];
+        advice.extend(commands);
+        let explanation = format!("{verdict}\n{}", advice.join("\n"));
+
+        let mut page = Markdown::new(status, &format!("{name} has several results"));
+        page.code(&advice.join("\n"));
+        let suite = Suite::new(name, vec![Case::new("compare", status, &explanation)]);
+        let because = format!("it has {explanation}");
+        let omission = Omission::new(name, &because, Excuse::None);
+        ScenarioReport {
+            counted_as: "undecided".into(),
+            json: json!({ "left_out": [omission.encode()] }).to_string(),
+            advice,
+            ..Self::new(name, status, &verdict, suite, page.finish())
+        }
+    }
+
+    /// Keeps the verdict of a scenario whose files could not be written, and counts it as an error.
+    pub fn ended_with_error(self, exit_status: u8) -> ScenarioReport {
+        ScenarioReport { status: Status::Failed, exit_status, counted_as: WITH_ERROR.into(), ..self }
+    }
+
     fn with_omissions(self, omissions: &[Omission]) -> ScenarioReport {
         let is_partly = self.status == Status::Passed && omissions.iter().any(|one| one.excuse == Excuse::Design);
         let counted_as = if is_partly { PASSED_IN_PART.into() } else { self.counted_as };
@@ -171,7 +201,7 @@ impl ScenarioReport {
         };
         let (junit, exit_status) = (Suite { name: file.into(), ..suite }, status.exit_code());
         let (directory, left_out, json, details) = Default::default();
-        let counted_as = if status == Status::Failed { "ended with an error".into() } else { status.to_string() };
+        let counted_as = if status == Status::Failed { WITH_ERROR.into() } else { status.to_string() };
         ScenarioReport {
             status,
             exit_status,
@@ -182,6 +212,7 @@ impl ScenarioReport {
             markdown,
             directory,
             left_out,
+            advice: Vec::new(),
             json,
             details,
         }
@@ -224,6 +255,7 @@ impl SuiteReport {
             ));
             text.push('\n');
             text.extend(report.left_out.iter().map(|sentence| format!("      ! {}\n", printable(sentence))));
+            text.extend(report.advice.iter().map(|line| format!("      {}\n", printable(line))));
         }
         for report in self.0.iter().filter(|report| has_details && !report.details.is_empty()) {
             text += &format!("\n{}:\n{}", printable(&report.junit.name), report.details);

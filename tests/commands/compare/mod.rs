@@ -171,7 +171,7 @@ fn settings_are_matched_by_their_values() {
     folder.exits("compare all/a all/b", 0, &["Identical", "k=4: not judged, since it is only in new"]);
     folder.exits("compare all/b all/a", 3, &["k=4: runs – – undecided; missing in new"]);
     folder.refused("compare all/a all/c", 2, "no setting in common: all/a has k=2, k=3; all/c has k=5, k=6");
-    folder.refused("compare all all/c", 2, "no scenario is on both sides");
+    folder.exits("compare all all/c", 3, &["nothing records which is current: all/a, all/b"]);
     folder.refused("compare s.json all/c", 2, "needs a directory of results");
     folder.write("all/a/journal.jsonl", "{}\n");
     folder.refused("compare all/a all/b", 2, "journal.jsonl");

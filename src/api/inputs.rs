@@ -1,0 +1,78 @@
+//! Keeps a command from writing over a file that it reads, or over a file of finished results.
+
+use std::path::{Path, PathBuf};
+
+use super::{Error, Scenario};
+use crate::results::folders::names::FILES_OF_RESULTS;
+use crate::results::folders::replacement::is_file_of_results;
+use crate::scenario::Loaded;
+
+/// Fails if writing `output` would destroy one of the `inputs`, or finished results.
+pub(crate) fn protect_files(output: &Path, inputs: &[impl AsRef<Path>]) -> Result<(), Error> {
+    if output.is_file() && is_file_of_results(output) {
+        return Err(refusal(output, "is a file of finished results"));
+    }
+    protect_inputs(output, inputs)
+}
+
+fn protect_inputs(output: &Path, inputs: &[impl AsRef<Path>]) -> Result<(), Error> {
+    // A terminal or a pipe may be both.
+    if output.is_file() && inputs.iter().any(|input| is_same_path(input.as_ref(), output)) {
+        return Err(refusal(output, "is an input of this command"));
+    }
+    Ok(())
+}
+
+fn refusal(output: &Path, reason: &str) -> Error {
+    Error::about(&output.to_string_lossy())(format!("{reason}; choose another place for the output"))
+}
+
+pub(super) fn is_same_path(one: &Path, other: &Path) -> bool {
+    matches!((one.canonicalize(), other.canonicalize()), (Ok(one), Ok(other)) if one == other)
+}
+
+impl Scenario {
+    /// Fails if writing `output` would destroy this scenario, a file that it needs, or finished results.
+    pub(crate) fn protect_from(&self, output: &Path) -> Result<(), Error> {
+        self.protect_from_rewrite(output)?;
+        protect_inputs(output, self.file.as_slice())
+    }
+
+    /// As [`Scenario::protect_from`], for a derived scenario, which may take the place of the scenario's own file.
+    pub(crate) fn protect_from_rewrite(&self, output: &Path) -> Result<(), Error> {
+        if !output.is_file() {
+            return Ok(());
+        }
+        let (loaded, _) = self.loaded()?;
+        protect_files(output, &self.needed_files(&loaded))
+    }
+
+    /// Fails if results in `directory` could take the place of this scenario or of a file that it needs.
+    pub(super) fn protect_from_results(&self, directory: &Path, loaded: &Loaded) -> Result<(), Error> {
+        let mut inputs = self.needed_files(loaded);
+        if let Some(file) = &self.file {
+            // The stored scenario of results may run into them again, since it is written back as it is.
+            let is_written_back =
+                file.ends_with("scenario.json") && std::fs::read(file).is_ok_and(|text| text == loaded.text.as_bytes());
+            if !is_written_back {
+                inputs.push(file.clone());
+            }
+        }
+        for name in FILES_OF_RESULTS {
+            protect_inputs(&directory.join(name), &inputs)?;
+        }
+        Ok(())
+    }
+
+    /// The bases and the data files.
+    fn needed_files(&self, loaded: &Loaded) -> Vec<PathBuf> {
+        let mut files = Vec::new();
+        if let Some(Ok(bases)) = self.source.bases() {
+            files.extend(bases.names().skip(1).map(PathBuf::from));
+        }
+        if let Some(file) = &self.file {
+            files.extend(loaded.files.hashes.keys().map(|name| file.with_file_name(name)));
+        }
+        files
+    }
+}

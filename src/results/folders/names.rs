@@ -1,0 +1,47 @@
+//! The names that the program gives to folders and files.
+
+use std::path::{Path, PathBuf};
+
+/// The files that a run, a sweep or a shard may write, apart from the copies of data files.
+pub(crate) const FILES_OF_RESULTS: [&str; 21] = [
+    "differences.csv",
+    "distributions.csv",
+    "histograms.csv",
+    "history.jsonl",
+    "journal.jsonl",
+    "latency.csv",
+    "latency.hlog",
+    "long.csv",
+    "manifest.json",
+    "regions.csv",
+    "runs.csv",
+    "runs.jsonl",
+    "scenario.json",
+    "series.csv",
+    "slices.csv",
+    "staleness.csv",
+    "summary.csv",
+    "summary.json",
+    "timeline.csv",
+    "timelines.csv",
+    "windows.csv",
+];
+
+/// The folder of a scenario's results, unless the user names another.
+pub(crate) fn default_folder(scenario: &str) -> PathBuf {
+    Path::new("results").join(scenario)
+}
+
+/// `NAME`, `NAME-2`, `NAME-3` and so on, without an end.
+pub(crate) fn numbered_names(name: &str) -> impl Iterator<Item = String> {
+    (1_u64..).map(move |number| if number == 1 { name.into() } else { format!("{name}-{number}") })
+}
+
+/// Whether the last part of a path is `name`, with or without a number.
+pub(super) fn is_named_after(path: &Path, name: &str) -> bool {
+    let own_name = path.file_name().unwrap_or_default().to_string_lossy();
+    match own_name.rsplit_once('-') {
+        Some((stem, number)) if stem == name => number.parse::<u64>().is_ok(),
+        Some(_) | None => own_name == name,
+    }
+}

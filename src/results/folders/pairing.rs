@@ -1,0 +1,249 @@
+//! Which results of two folders are compared with each other.
+//!
+//! A folder's number does not tell whether it is current, since a reverted scenario runs into its first folder again.
+//! Nor does its time, which copies and checkouts change.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use super::place::FolderKind;
+use super::renewed::{Renewal, SuiteFolder};
+use crate::kernel::sort;
+use crate::results::command::quoted;
+use crate::results::manifest::ManifestFile;
+
+/// The most commands that are offered for one scenario.
+const COMMANDS_MAX: usize = 8;
+
+/// Finished results on one side of a comparison.
+#[derive(Clone, Copy)]
+pub(crate) struct Candidate<'a> {
+    /// Their position among the results of their side.
+    pub index: usize,
+    /// The folder that the user has named.
+    pub root: &'a Path,
+    pub path: &'a Path,
+    pub scenario: &'a str,
+    pub manifest: &'a ManifestFile,
+}
+
+/// One line of the comparison of two folders.
+pub(crate) struct Pairing {
+    pub name: String,
+    pub partners: Partners,
+}
+
+pub(crate) enum Partners {
+    /// The positions of the two results.
+    Both {
+        old: usize,
+        new: usize,
+    },
+    OnlyOld,
+    OnlyNew,
+    /// The scenario has several results, and any of them may be outdated.
+    Ambiguous {
+        folders: Vec<String>,
+        commands: Vec<String>,
+    },
+}
+
+/// Pairs results by the name of their scenario, and several of one scenario by their folders.
+pub(crate) fn pairings(old: &[Candidate<'_>], new: &[Candidate<'_>]) -> Vec<Pairing> {
+    let mut scenarios: BTreeMap<&str, Sides<'_>> = BTreeMap::new();
+    for results in old {
+        scenarios.entry(results.scenario).or_default().old.push(*results);
+    }
+    for results in new {
+        scenarios.entry(results.scenario).or_default().new.push(*results);
+    }
+
+    let mut pairings = Vec::new();
+    for (scenario, sides) in scenarios {
+        if sides.old.len() <= 1 && sides.new.len() <= 1 {
+            pairings.push(Pairing { name: scenario.into(), partners: partners(sides.old.first(), sides.new.first()) });
+            continue;
+        }
+
+        let matching = sides.matching();
+        if sides.is_ambiguous(&matching) {
+            let partners = Partners::Ambiguous { folders: sides.folders_in_doubt(), commands: sides.commands() };
+            pairings.push(Pairing { name: scenario.into(), partners });
+        } else {
+            pairings.extend(matching.pairings());
+        }
+    }
+    pairings
+}
+
+fn partners(old: Option<&Candidate<'_>>, new: Option<&Candidate<'_>>) -> Partners {
+    match (old, new) {
+        (Some(old), Some(new)) => Partners::Both { old: old.index, new: new.index },
+        (Some(_), None) => Partners::OnlyOld,
+        (None, _) => Partners::OnlyNew,
+    }
+}
+
+/// All results of one scenario.
+#[derive(Default)]
+struct Sides<'a> {
+    old: Vec<Candidate<'a>>,
+    new: Vec<Candidate<'a>>,
+}
+
+/// The results of one scenario, paired as far as their folders allow.
+struct Matching<'a> {
+    pairs: Vec<(Candidate<'a>, Candidate<'a>)>,
+    only_old: Vec<Candidate<'a>>,
+    only_new: Vec<Candidate<'a>>,
+}
+
+impl Matching<'_> {
+    fn pair_where(&mut self, belong_together: impl Fn(&Candidate<'_>, &Candidate<'_>) -> bool) {
+        for old in std::mem::take(&mut self.only_old) {
+            match self.only_new.iter().position(|new| belong_together(&old, new)) {
+                Some(position) => self.pairs.push((old, self.only_new.remove(position))),
+                None => self.only_old.push(old),
+            }
+        }
+    }
+
+    fn pairings(&self) -> Vec<Pairing> {
+        let mut pairings = Vec::new();
+        for (old, new) in &self.pairs {
+            pairings.push(Pairing { name: new.label(), partners: partners(Some(old), Some(new)) });
+        }
+        for old in &self.only_old {
+            pairings.push(Pairing { name: old.label(), partners: Partners::OnlyOld });
+        }
+        for new in &self.only_new {
+            pairings.push(Pairing { name: new.label(), partners: Partners::OnlyNew });
+        }
+        pairings
+    }
+}
+
+impl Sides<'_> {
+    fn matching(&self) -> Matching<'_> {
+        let mut matching = Matching { pairs: Vec::new(), only_old: self.old.clone(), only_new: self.new.clone() };
+        matching.pair_where(|old, new| old.folder() == new.folder());
+        // Once the user has removed `sweep`, `sweep-2` stands for it.
+        matching.pair_where(|old, new| {
+            old.folder().parent() == new.folder().parent() && old.kind().is_some() && old.kind() == new.kind()
+        });
+        if self.old.len() == 1 {
+            matching.pair_where(|old, new| old.has_form_of(new));
+        }
+        matching
+    }
+
+    fn is_ambiguous(&self, matching: &Matching<'_>) -> bool {
+        if self.old.is_empty() || self.new.is_empty() {
+            return false;
+        }
+        if has_rivals(&self.old) || has_rivals(&self.new) {
+            return true;
+        }
+
+        // New results that nothing is compared with may be the current ones.
+        let paired = Vec::from_iter(matching.pairs.iter().map(|(_, new)| new));
+        for results in &matching.only_new {
+            let is_covered = paired.iter().any(|other| other.has_origin_of(results));
+            let are_all_current = results.is_recorded() && paired.iter().all(|other| other.is_recorded());
+            if !is_covered && !are_all_current {
+                return true;
+            }
+        }
+        false
+    }
+
+    fn folders_in_doubt(&self) -> Vec<String> {
+        let sides = [&self.old, &self.new].into_iter().filter(|side| side.len() > 1);
+        sides.flatten().map(|results| results.path.display().to_string()).collect()
+    }
+
+    /// The commands that compare one pair each. Pairs without a change come last, since they say the least.
+    fn commands(&self) -> Vec<String> {
+        let mut pairs = Vec::new();
+        let new_results = with_own_argument(&self.new);
+        for old in with_own_argument(&self.old) {
+            for new in &new_results {
+                // Results without their like on the old side may still be the only ones that show an edit.
+                let has_its_like = self.old.iter().any(|other| other.has_form_of(new));
+                if old.has_form_of(new) || !has_its_like && old.manifest.is_choice() == new.manifest.is_choice() {
+                    pairs.push((old, *new));
+                }
+            }
+        }
+        sort::by_key(&mut pairs, |(old, new)| (old.has_origin_of(new), old.index, new.index));
+        pairs.truncate(COMMANDS_MAX);
+        pairs.iter().map(|(old, new)| format!("dynamo-sim compare {} {}", old.argument(), new.argument())).collect()
+    }
+}
+
+/// The results that a command can name alone. The root of a side stands for all of them.
+fn with_own_argument<'a>(side: &'a [Candidate<'a>]) -> Vec<&'a Candidate<'a>> {
+    side.iter().filter(|results| side.len() == 1 || results.path != results.root).collect()
+}
+
+fn has_rivals(side: &[Candidate<'_>]) -> bool {
+    side.iter().any(|results| side.iter().any(|other| results.is_rival_of(other)))
+}
+
+impl Candidate<'_> {
+    /// The path below the root.
+    fn folder(&self) -> &Path {
+        self.path.strip_prefix(self.root).unwrap_or(self.path)
+    }
+
+    fn label(&self) -> String {
+        if self.path == self.root { self.scenario.into() } else { self.folder().display().to_string() }
+    }
+
+    /// Whether both are single runs, both sweeps, or both choices.
+    fn has_form_of(&self, other: &Candidate<'_>) -> bool {
+        self.manifest.is_of_a_sweep() == other.manifest.is_of_a_sweep()
+            && self.manifest.is_choice() == other.manifest.is_choice()
+    }
+
+    fn argument(&self) -> String {
+        quoted(&self.path.to_string_lossy())
+    }
+
+    fn is_recorded(&self) -> bool {
+        SuiteFolder(self.root).renewal(self.path, self.scenario) == Renewal::Current
+    }
+
+    /// Whether one of the two may have outdated the other. Folders that the user has named are separate experiments.
+    fn is_rival_of(&self, other: &Candidate<'_>) -> bool {
+        if self.has_origin_of(other) || self.path.parent() != other.path.parent() {
+            return false;
+        }
+        match (self.kind(), other.kind()) {
+            // Two commands may well give one file different options, as `choose` always does.
+            (Some(kind), Some(other_kind)) => kind == other_kind || !self.has_inputs_of(other),
+            (None, _) | (_, None) => false,
+        }
+    }
+
+    fn kind(&self) -> Option<FolderKind> {
+        FolderKind::from_path(self.path, *self.manifest.seeds.first()?)
+    }
+
+    /// Whether the two differ at most in their seeds.
+    fn has_origin_of(&self, other: &Candidate<'_>) -> bool {
+        self.manifest.scenario_hash == other.manifest.scenario_hash && self.has_data_and_build_of(other)
+    }
+
+    /// Whether the two differ at most in their command lines.
+    fn has_inputs_of(&self, other: &Candidate<'_>) -> bool {
+        self.manifest.files.get("scenario.json") == other.manifest.files.get("scenario.json")
+            && self.has_data_and_build_of(other)
+    }
+
+    fn has_data_and_build_of(&self, other: &Candidate<'_>) -> bool {
+        self.manifest.data == other.manifest.data
+            && self.manifest.policies == other.manifest.policies
+            && self.manifest.build() == other.manifest.build()
+    }
+}

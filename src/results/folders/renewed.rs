@@ -1,0 +1,67 @@
+//! Records which results in the folder of a suite are current.
+//!
+//! `--force` deletes no results of a scenario that is gone or invalid. Without this list, `compare` would take them for new.
+
+use std::path::Path;
+
+use super::finder::has_results_nearby;
+use super::names::is_named_after;
+use crate::results::files::{OutputError, replace};
+use crate::results::manifest::MANIFEST;
+
+/// Has a line for each folder that a suite has written since the last `--force`. Without the file, none is outdated.
+pub(crate) const LIST: &str = "renewed.txt";
+
+/// The folder that a suite was given as `--out`.
+#[derive(Clone, Copy)]
+pub(crate) struct SuiteFolder<'a>(pub &'a Path);
+
+/// What the list says of a folder of results.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Renewal {
+    Current,
+    Outdated,
+    Unrecorded,
+}
+
+impl SuiteFolder<'_> {
+    /// Marks the results that a suite is about to supersede as outdated.
+    pub fn begin(self, force: bool) -> Result<(), OutputError> {
+        if force && has_results_nearby(self.0) || self.has_own_results() { self.write("") } else { Ok(()) }
+    }
+
+    pub fn mark_as_current(self, name: &str) -> Result<(), OutputError> {
+        let Some(list) = self.read() else { return Ok(()) };
+        if list.lines().any(|line| line == name) { Ok(()) } else { self.write(&format!("{list}{name}\n")) }
+    }
+
+    /// Whether both a suite and a single scenario have written here, so that either may be the outdated one.
+    pub fn is_mixed(self) -> bool {
+        self.has_own_results() && self.read().is_some()
+    }
+
+    pub fn renewal(self, results: &Path, scenario: &str) -> Renewal {
+        let Some(list) = self.read() else { return Renewal::Unrecorded };
+        if list.lines().any(|name| self.0.join(name) == results) {
+            Renewal::Current
+        } else if results.parent() == Some(self.0) && is_named_after(results, scenario) {
+            Renewal::Outdated
+        } else {
+            // No suite has written this folder, and it may be younger than the list.
+            Renewal::Unrecorded
+        }
+    }
+
+    fn has_own_results(self) -> bool {
+        self.0.join(MANIFEST).exists()
+    }
+
+    fn read(self) -> Option<String> {
+        let path = self.0.join(LIST);
+        path.is_file().then(|| std::fs::read_to_string(path).unwrap_or_default())
+    }
+
+    fn write(self, list: &str) -> Result<(), OutputError> {
+        replace(&self.0.join(LIST), list.as_bytes())
+    }
+}

@@ -1,0 +1,169 @@
+//! What new results may replace in their folder, and the advice where they may not.
+
+use std::path::{Path, PathBuf};
+
+use serde_json::Value as Json;
+
+use super::earlier_builds;
+use crate::encoding::Encoded;
+use crate::measure::wording::counted;
+use crate::results::command::assignments;
+use crate::results::files::{OutputError, failed, is_negligible, sorted_entries};
+use crate::results::journal;
+use crate::results::manifest::{MANIFEST, ManifestFile};
+use crate::results::provenance::{Build, Provenance, printable};
+use crate::results::unfinished::{self, Leftovers};
+use crate::results::untrusted::{PARTIAL, is_file_name, read_description};
+
+pub(crate) const FORCE: &str = "--force";
+
+/// What a command may replace.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Permission<'a> {
+    Anything,
+    /// Only results of the same runs. A refusal recommends `force_advice`, which must aim at this very folder.
+    SameRuns {
+        force_advice: &'a str,
+    },
+}
+
+/// What a folder holds before new runs are written to it.
+pub(in crate::results) struct Contents<'a> {
+    path: &'a Path,
+    runs: &'a Provenance,
+    manifest: Option<ManifestFile>,
+    /// The files of earlier results, the manifest first. They would be stale beside new ones.
+    pub files_to_remove: Vec<String>,
+    /// Whether it is empty, but for what a stopped command has left.
+    is_free: bool,
+    has_interrupted_sweep: bool,
+}
+
+impl<'a> Contents<'a> {
+    pub fn read(path: &'a Path, runs: &'a Provenance) -> Result<Contents<'a>, OutputError> {
+        let entries = sorted_entries(path).map_err(failed(path))?;
+        // If there is a manifest, the list of unfinished files is stale: its command has finished, or had not removed
+        // anything yet.
+        let left = if path.join(MANIFEST).exists() { Leftovers::default() } else { unfinished::leftovers(path, runs) };
+        let is_free =
+            left.is_same_command || entries.iter().all(|name| is_negligible(name) || left.names.contains(name));
+
+        let manifest = manifest_in(path);
+        let mut files_to_remove = listed_files(&manifest);
+        files_to_remove.extend(left.names);
+        files_to_remove.retain(|name| !name.ends_with(PARTIAL));
+
+        Ok(Contents {
+            path,
+            runs,
+            manifest: ManifestFile::decode(&manifest).ok(),
+            files_to_remove,
+            is_free,
+            has_interrupted_sweep: journal::has_runs(&path.join(journal::NAME)),
+        })
+    }
+
+    /// Refuses a folder with anything that may not be replaced.
+    pub fn admit(&self, permission: Permission<'_>) -> Result<(), OutputError> {
+        let Permission::SameRuns { force_advice } = permission else { return Ok(()) };
+        let obstacle = match &self.manifest {
+            _ if self.is_free => None,
+            Some(manifest) if manifest.is_superseded_by(self.runs) => None,
+            Some(manifest) => manifest.other_runs(self.runs),
+            None => Some("other files".into()),
+        };
+
+        if let Some(obstacle) = obstacle {
+            let more = if self.has_interrupted_sweep { ", and an interrupted sweep" } else { "" };
+            let reason =
+                format!("holds {obstacle}{more}; {force_advice} overwrites them, --out names another directory");
+            return Err(OutputError { path: self.path.into(), reason });
+        }
+        if self.has_interrupted_sweep {
+            return Err(interrupted_sweep(self.path, self.runs, force_advice));
+        }
+        Ok(())
+    }
+
+    /// Keeps the results of another build, unless they may be replaced. Returns that build and the path of the backup.
+    pub fn set_aside(&self, permission: Permission<'_>) -> Result<Option<(Build, PathBuf)>, OutputError> {
+        let Permission::SameRuns { force_advice } = permission else { return Ok(None) };
+        let Some(manifest) = &self.manifest else { return Ok(None) };
+        if !manifest.is_superseded_by(self.runs) {
+            return Ok(None);
+        }
+
+        match earlier_builds::keep(self.path, manifest) {
+            Ok(backup) => Ok(Some((manifest.build(), backup))),
+            Err(error) => Err(OutputError {
+                path: self.path.into(),
+                reason: format!(
+                    "holds results of another build, which cannot be moved aside ({error}); {force_advice} overwrites them"
+                ),
+            }),
+        }
+    }
+
+    /// What is lost if the new runs start over here, in words.
+    pub fn losses(&self) -> Vec<String> {
+        let mut losses = Vec::new();
+        if let Some(manifest) = &self.manifest
+            && manifest.other_runs(self.runs).is_some()
+        {
+            let mut text = format!("the results of {}", counted(manifest.digests.len(), "run"));
+            if manifest.build() != self.runs.build() {
+                text += &format!(" by {}", manifest.build());
+            }
+            if !manifest.overrides().is_empty() {
+                text += &format!(" with{}", printable(&assignments(manifest.overrides())));
+            }
+            losses.push(text);
+        }
+        if self.has_interrupted_sweep {
+            losses.push("an interrupted sweep".into());
+        }
+        losses
+    }
+}
+
+/// The note of a command that was allowed to replace something.
+pub(crate) fn replacement_note(losses: &str, folder: &Path) -> String {
+    format!("note: this replaces {losses} in {}", folder.display())
+}
+
+/// The refusal for an interrupted sweep that blocks these runs, with the ways to proceed.
+pub(crate) fn interrupted_sweep(path: &Path, runs: &Provenance, force_advice: &str) -> OutputError {
+    let reason = match journal::provenance(&path.join(journal::NAME)) {
+        Ok(found) if found.build() != Build::current() => format!(
+            "holds an interrupted sweep of {}; merge --partial writes its finished runs as results, \
+             {force_advice} discards them",
+            found.build()
+        ),
+        Ok(found) if found.differs(runs).is_some() => format!(
+            "holds an interrupted sweep of other runs; {force_advice} discards it, --out names another directory. \
+             To continue it, repeat its own command (`sweep`, `choose` and `drill` need --resume)"
+        ),
+        Ok(_) | Err(_) => format!("holds an interrupted sweep; --resume continues it, {force_advice} starts over"),
+    };
+    OutputError { path: path.into(), reason }
+}
+
+/// Whether a file belongs to the finished results in its folder, which would not open without it.
+pub(crate) fn is_file_of_results(path: &Path) -> bool {
+    let manifest = manifest_in(path.parent().unwrap_or(Path::new("")));
+    manifest["scenario_hash"].is_string() && listed_files(&manifest).iter().any(|name| path.ends_with(name))
+}
+
+/// `null` if there is none. It is not verified, since damaged results and those of later formats are results too.
+fn manifest_in(folder: &Path) -> Json {
+    let bytes = read_description(&folder.join(MANIFEST)).unwrap_or_default();
+    serde_json::from_slice(&bytes).unwrap_or_default()
+}
+
+fn listed_files(manifest: &Json) -> Vec<String> {
+    let mut names = vec![MANIFEST.to_string()];
+    if let Some(files) = manifest["files"].as_object() {
+        names.extend(files.keys().filter(|name| is_file_name(name)).cloned());
+    }
+    names
+}

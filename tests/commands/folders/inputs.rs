@@ -1,0 +1,101 @@
+//! No command writes over a file that it reads.
+
+use super::{edit, project, snapshot};
+use crate::common::{Folder, copy, entries, released, root};
+
+const REFUSAL: &str = "is an input of this command";
+
+/// `own.json` extends `a.json`, reads `latency.csv`, and violates its expectation.
+fn project_with_data() -> Folder {
+    let folder = project();
+    folder.write("latency.csv", "1ms\n2ms\n");
+    folder.write(
+        "own.json",
+        r#"{ "extends": "a.json", "network": { "client": { "samples": { "file": "latency.csv" } } },
+          "expect": [ "get.count = 0" ] }"#,
+    );
+    folder
+}
+
+#[track_caller]
+fn assert_refused(folder: &Folder, command: &str, says: &str) {
+    let before = snapshot(folder.path());
+    folder.exits(command, 2, &[says]);
+    assert!(snapshot(folder.path()) == before, "{command} has changed a file");
+}
+
+#[test]
+fn a_trace_replaces_neither_its_scenario_nor_a_base_nor_a_data_file() {
+    let folder = project_with_data();
+    for format in ["csv", "html", "svg", "png", "mermaid", "perfetto", "edn"] {
+        for input in ["own.json", "./a.json", "latency.csv"] {
+            assert_refused(&folder, &format!("trace own.json --to 20ms --format {format} -o {input}"), REFUSAL);
+        }
+    }
+    for _ in 0..2 {
+        folder.ok("trace own.json --format csv -o trace.csv");
+    }
+}
+
+#[test]
+fn force_does_not_replace_an_input() {
+    let folder = project_with_data();
+    copy(&root().join("tests/data/fit/ycsb-at-one.txt"), &folder.join("ycsb.txt"));
+    copy(&root().join("tests/data/import/status-two-centres.txt"), &folder.join("status.txt"));
+    folder.write("nines.json", folder.read("a.json"));
+    for command in [
+        "shrink own.json --budget 1 -o a.json",
+        "shrink own.json --budget 1 -o latency.csv",
+        "drill own.json --write a.json",
+        "fit own.json --measured ycsb.txt --free network --budget 1 -o ycsb.txt",
+        "fit own.json --measured ycsb.txt --free network --budget 1 -o latency.csv",
+        "import status.txt -o status.txt",
+        "run own.json -o .",
+        "sweep own.json --seeds 2 -o .",
+        "drill own.json node-pause=1s -o .",
+        r#"nines nines.json --set failures={"disk":{"afr":0.02,"replaced_after":"12h"},"data":"1GB"} -o ."#,
+    ] {
+        assert_refused(&folder, &format!("{command} --force"), REFUSAL);
+    }
+}
+
+#[test]
+fn an_input_may_have_the_name_of_any_file_of_results() {
+    for results in ["run", "sweep", "drill", "shard-1-of-2"] {
+        for path in entries(released("a74fb5d").join(results)) {
+            let name = path.file_name().unwrap().to_str().unwrap();
+            let folder = project_with_data();
+            folder.write(name, "1ms\n2ms\n");
+            edit(&folder, "own.json", "latency.csv", name);
+            assert_refused(&folder, "run own.json -o . --force", REFUSAL);
+        }
+    }
+}
+
+#[test]
+fn no_view_replaces_a_file_of_results() {
+    let folder = project_with_data();
+    folder.exits("sweep own.json --seeds 2 --axis r=1,2 -o out", 1, &[]);
+    for command in [
+        "report out -o out/summary.json",
+        "plot out --kind table -o out/summary.csv",
+        "trace out --setting 0 --format csv -o out/runs.csv",
+        "trace a.json --format csv -o out/manifest.json",
+        "shrink out --budget 1 --force -o out/scenario.json",
+    ] {
+        assert_refused(&folder, command, "is a file of finished results");
+    }
+    folder.write("curve.csv", "series,x,y\nmeasured,1,5\nmeasured,2,9\n");
+    assert_refused(&folder, "plot out --y get.latency.mean --reference curve.csv -o curve.csv", REFUSAL);
+    folder.ok("report out -o out/report.html");
+}
+
+#[test]
+fn a_scenario_may_be_rewritten_as_a_scenario() {
+    let folder = project_with_data();
+    folder.ok("shrink own.json --budget 1 -o own.json --force");
+    folder.ok("drill b.json --write b.json --force");
+    folder.ok("run a.json -o out");
+    folder.ok("run out/scenario.json --seed 2 -o out --force");
+    folder.ok("validate own.json b.json out/scenario.json");
+}

@@ -1,0 +1,109 @@
+//! What `--force` replaces, and what the advice to use it does.
+
+use super::{advised_force, interrupt, project};
+use crate::common::{assert_same_files, status};
+
+#[test]
+fn the_advice_to_discard_an_interrupted_sweep_spares_the_finished_one() {
+    for (command, first) in [
+        ("sweep a.json", "results/a/sweep"),
+        ("run a.json", "results/a/sweep"),
+        ("drill a.json node-pause=1s", "results/a-drills/sweep"),
+    ] {
+        let folder = project();
+        folder.ok(&format!("{command} --seeds 2"));
+        let finished = folder.files(first);
+        assert_eq!(status(&interrupt(&folder, &format!("{command} --set r=1 --seeds 5000"))), 130);
+
+        let shorter = format!("{command} --set r=1 --seeds 2");
+        let refusal = folder.exits(&shorter, 4, &[&format!("{first}-2: holds an interrupted sweep")]);
+        let said = folder.exits(&format!("{shorter} {}", advised_force(&refusal).unwrap()), 0, &[]);
+
+        assert_same_files(&folder.files(first), &finished);
+        assert!(folder.join(&format!("{first}-2/manifest.json")).exists());
+        assert!(said.contains(&format!("replaces an interrupted sweep in {first}-2")), "{said}");
+    }
+}
+
+#[test]
+fn the_advice_about_other_files_in_a_numbered_folder_spares_the_first_folder() {
+    let folder = project();
+    folder.ok("run a.json");
+    let finished = folder.files("results/a/run-1");
+    folder.write("results/a/run-1-2/notes.txt", "mine");
+
+    let refusal = folder.exits("run a.json --set r=1", 4, &["run-1-2: holds other files"]);
+    folder.ok(&format!("run a.json --set r=1 {}", advised_force(&refusal).unwrap()));
+
+    assert_same_files(&folder.files("results/a/run-1"), &finished);
+    assert_eq!(folder.read("results/a/run-1-2/notes.txt"), "mine");
+}
+
+#[test]
+fn the_advice_of_a_suite_spares_its_other_scenarios() {
+    let folder = project();
+    interrupt(&folder, "sweep b.json --seeds 5000");
+    folder.exits("run a.json b.json --seeds 2", 4, &["`--out results/b/sweep --force`, with this scenario alone,"]);
+    folder.ok("run b.json --seeds 2 --out results/b/sweep --force");
+}
+
+#[test]
+fn a_plain_force_replaces_the_first_folder_and_says_what_was_there() {
+    let folder = project();
+    folder.ok("sweep a.json --seeds 3 --set w=3");
+    folder.ok("sweep a.json --seeds 2 --set r=1");
+    let second = folder.files("results/a/sweep-2");
+
+    let note = "replaces the results of 3 runs with --set cluster.replication.w=3 in results/a/sweep";
+    folder.exits("sweep a.json --seeds 2 --force", 0, &[note]);
+    assert_eq!(folder.table("results/a/sweep/runs.csv").len(), 2);
+    assert_same_files(&folder.files("results/a/sweep-2"), &second);
+
+    // Repeating runs, or adding to them, loses nothing.
+    for command in ["sweep a.json --seeds 2 --force", "sweep a.json --seeds 3"] {
+        assert!(!folder.exits(command, 0, &[]).contains("replaces"), "{command}");
+    }
+}
+
+#[test]
+fn every_command_says_what_force_replaces() {
+    let folder = project();
+    folder.ok("sweep a.json --seeds 2 --shard 1/1 -o shard");
+    let nines = r#"nines a.json --set failures={"disk":{"afr":0.02,"replaced_after":"12h"},"data":"1GB"}"#;
+    for (number, (first, second)) in [
+        ("run a.json", "run a.json --seed 2"),
+        ("run a.json", "merge a.json shard"),
+        ("run a.json", "sweep a.json --seeds 2 --shard 1/2"),
+        ("run a.json b.json", "run a.json b.json --seed 2"),
+        (nines, &format!("{nines} --seed 2")),
+    ]
+    .into_iter()
+    .enumerate()
+    {
+        folder.ok(&format!("{first} -o out-{number}"));
+        folder.exits(&format!("{second} -o out-{number} --force"), 0, &["note: this replaces the "]);
+    }
+}
+
+#[test]
+fn each_of_two_interrupted_sweeps_can_be_resumed() {
+    let folder = project();
+    folder.ok("sweep a.json --seeds 2");
+    let commands = ["sweep a.json --seeds 5000 --set r=1", "sweep a.json --seeds 5000"];
+    for option in ["", "--resume"] {
+        for command in commands {
+            assert_eq!(status(&interrupt(&folder, &format!("{command} {option}"))), 130, "{command} {option}");
+        }
+    }
+}
+
+#[test]
+fn a_journal_without_its_first_line_permits_no_replacement() {
+    let folder = project();
+    folder.ok("sweep a.json --seeds 2 -o out");
+    let runs = folder.read("out/runs.csv");
+    folder.write("out/journal.partial", "");
+    folder.exits("sweep a.json --seeds 2 --set r=1 -o out --resume", 4, &["holds results of another scenario"]);
+    assert_eq!(folder.read("out/runs.csv"), runs);
+    folder.ok("sweep a.json --seeds 3 -o out --resume");
+}

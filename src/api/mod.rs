@@ -54,6 +54,7 @@ mod spot_check;
 mod stored_scenario;
 mod stored_source;
 mod stories;
+mod story_files;
 #[cfg(feature = "cli")]
 mod suggestions;
 mod summary;

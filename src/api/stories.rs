@@ -1,14 +1,10 @@
 //! Tries every small story on a scenario's cluster, and finds the fewest faults that violate each property.
 
-use super::regression_tests::limits;
-use std::path::{Path, PathBuf};
-
 use super::host::Abort;
 use super::{Error, Progress, Scenario, Status};
 use crate::campaign::Campaign;
 use crate::campaign::stories::{Limits, Scope, Search, Searched};
-use crate::results::command::quoted;
-use crate::results::files::{NewFile, failed, pretty, write_together};
+use crate::results::files::pretty;
 use crate::scenario::combinations::labels;
 use crate::scenario::input_error::InputError;
 use crate::scenario::swarm::{Additions, Swarm};
@@ -34,7 +30,7 @@ impl Default for ExhaustiveOptions {
 
 /// The result of trying every small story.
 pub struct ExhaustiveCheck {
-    scenario: Scenario,
+    pub(super) scenario: Scenario,
     pub(crate) report: Report,
 }
 
@@ -126,57 +122,6 @@ impl ExhaustiveCheck {
     /// The number of stories that were run.
     pub fn story_count(&self) -> u64 {
         self.report.stories
-    }
-
-    /// Writes each violating story into a directory, as `NAME-PROPERTY.json`, and replaces earlier files of these
-    /// names. The reports then have the commands that repeat the stories.
-    pub fn write_stories(&mut self, directory: impl AsRef<Path>) -> Result<Vec<PathBuf>, Error> {
-        self.write(directory.as_ref(), |scenario, finding, path| {
-            (finding.story.as_ref().map_or_else(Vec::new, |story| scenario.derived_files(path, story)), None)
-        })
-    }
-
-    /// Like [`write_stories`](ExhaustiveCheck::write_stories), but writes only the stories that fail the check, as regression
-    /// tests. If the scenario is a file, they extend it.
-    pub fn write_tests(&mut self, directory: impl AsRef<Path>) -> Result<Vec<PathBuf>, Error> {
-        let directory = directory.as_ref();
-        self.write(directory, |scenario, finding, path| {
-            let (Some(story), Status::Violated) = (&finding.story, finding.status) else { return (Vec::new(), None) };
-            let story = finding.with_control.as_ref().filter(|text| scenario.is_violated(text)).unwrap_or(story);
-            let test = scenario.test_of_story(story);
-            let notice = scenario.own_file().and_then(|_| limits(test.as_ref()));
-            let files = match test {
-                Some(test) => vec![NewFile { path: path.into(), bytes: test.text_in(directory).into() }],
-                None => scenario.derived_files(path, story),
-            };
-            (files, notice.map(|notice| format!("{}: {notice}", finding.file_name)))
-        })
-    }
-
-    /// `files_of` returns the files of a finding, and a notice about them.
-    fn write(
-        &mut self,
-        directory: &Path,
-        files_of: impl Fn(&Scenario, &StoryFinding, &Path) -> (Vec<NewFile>, Option<String>),
-    ) -> Result<Vec<PathBuf>, Error> {
-        let (mut paths, mut files) = (Vec::new(), Vec::new());
-        for finding in &mut self.report.findings {
-            let path = directory.join(&finding.file_name);
-            let (own, notice) = files_of(&self.scenario, finding, &path);
-            if own.is_empty() {
-                continue;
-            }
-            files.extend(own);
-            self.report.notices.extend(notice);
-            let command = format!("dynamo-sim run {}", quoted(&path.to_string_lossy()));
-            finding.command = Some(self.scenario.source.policies().command(&command));
-            paths.push(path);
-        }
-        if !files.is_empty() {
-            std::fs::create_dir_all(directory).map_err(failed(directory))?;
-            write_together(&files)?;
-        }
-        Ok(paths)
     }
 
     /// The summary that the command line prints: the verdict, the fewest faults, and the first violating stories.

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use super::host::{Display, Terminal};
 use super::out::{Stop, print_data, say};
 use super::suite::Suite;
-use super::{CheckArguments, INTERRUPTED, VerdictFormat, load};
+use super::{CheckArguments, INTERRUPTED, NO_OUTPUT, VerdictFormat, load};
 use crate::{Check, CheckOptions, ExhaustiveCheck, ExhaustiveOptions, Listing, Scenario, ScenarioReport};
 use crate::{counted, duration};
 
@@ -72,7 +72,8 @@ pub(super) fn check(arguments: &CheckArguments) -> Result<u8, Stop> {
 }
 
 fn stories(arguments: &CheckArguments, file: &str) -> Result<u8, Stop> {
-    let check = checked_exhaustively(arguments, file, None)?;
+    let mut check = checked_exhaustively(arguments, file)?;
+    let paths = write_stories(&mut check, &arguments.stories, None);
     super::stop::listen(false);
     let text = match arguments.format {
         VerdictFormat::Text if arguments.quiet => String::new(),
@@ -84,6 +85,10 @@ fn stories(arguments: &CheckArguments, file: &str) -> Result<u8, Stop> {
     };
     let status = print_data(text.as_bytes()).map_or_else(Stop::say, |_| check.status().exit_code());
     check.notices().iter().filter(|_| !arguments.quiet).for_each(|notice| say(&format!("note: {notice}")));
+    say_what_was_written(&check, &paths, &text, arguments.quiet);
+    if check.report.output_error.is_some() {
+        return Ok(NO_OUTPUT);
+    }
     Ok(if check.report.is_interrupted { INTERRUPTED as u8 } else { status })
 }
 
@@ -91,8 +96,15 @@ fn suite(arguments: &CheckArguments) -> Result<u8, Stop> {
     let CheckArguments { ref files, format, details, quiet, .. } = *arguments;
     Suite { command: "check", files, format, details, quiet }.run(|file, part| {
         if arguments.stories.exhaustive {
-            let check = checked_exhaustively(arguments, file, Some(part.take_folder(&Scenario::default_name(file))))?;
+            let folder = part.take_folder(&Scenario::default_name(file));
+            let mut check = checked_exhaustively(arguments, file)?;
+            let paths = write_stories(&mut check, &arguments.stories, Some(&folder));
+            say_what_was_written(&check, &paths, "", quiet);
+
             let mut report = ScenarioReport::of_stories(file, &check.report);
+            if check.report.output_error.is_some() {
+                report = report.ended_with_error(NO_OUTPUT);
+            }
             if check.report.is_interrupted {
                 report.exit_status = INTERRUPTED as u8;
             }
@@ -112,22 +124,44 @@ fn opened(arguments: &CheckArguments, file: &str) -> Result<Scenario, Stop> {
     arguments.only.apply(arguments.axes.apply(load::open(file, &arguments.set, arguments.seeds)?)?)
 }
 
-/// In a suite, each scenario has a `folder` for its stories, since two may have one name.
-fn checked_exhaustively(
-    arguments: &CheckArguments,
-    file: &str,
-    folder: Option<String>,
-) -> Result<ExhaustiveCheck, Stop> {
-    let (StoryArguments { faults, budget, out, test, .. }, usual) = (&arguments.stories, ExhaustiveOptions::default());
+fn checked_exhaustively(arguments: &CheckArguments, file: &str) -> Result<ExhaustiveCheck, Stop> {
+    let StoryArguments { faults, budget, .. } = arguments.stories;
+    let usual = ExhaustiveOptions::default();
     let options =
         ExhaustiveOptions { faults: faults.unwrap_or(usual.faults), budget: budget.map_or(usual.budget, u64::from) };
     let terminal = Terminal::new(arguments.jobs.count, Display::Progress);
-    let mut check =
-        terminal.with(opened(arguments, file)?, |scenario| scenario.check_exhaustively_until_stopped(&options))?;
-    let mut directory = out.clone().unwrap_or_else(|| "results/stories".into());
-    directory.extend(folder);
-    if *test { check.write_tests(directory) } else { check.write_stories(directory) }?;
-    Ok(check)
+    terminal.with(opened(arguments, file)?, |scenario| scenario.check_exhaustively_until_stopped(&options))
+}
+
+/// Returns the paths of the stories. An error goes into the report, so that the verdict of a long search is not lost.
+fn write_stories(check: &mut ExhaustiveCheck, arguments: &StoryArguments, name_in_suite: Option<&str>) -> Vec<PathBuf> {
+    let directory = arguments.out.clone().unwrap_or_else(|| "results/stories".into());
+    let written = if arguments.test {
+        // Tests lie side by side, where a pattern such as `scenarios/*.json` finds them.
+        check.write_tests(directory)
+    } else if let Some(name) = name_in_suite {
+        // Stories replace earlier ones, and two scenarios may have one name.
+        check.write_stories(directory.join(name))
+    } else {
+        check.write_stories(directory)
+    };
+    written.unwrap_or_else(|error| {
+        check.report.output_error = Some(format!("{error}; no story was written, --out names another directory"));
+        Vec::new()
+    })
+}
+
+/// Names the files that the `screen` does not, or says why there are none.
+fn say_what_was_written(check: &ExhaustiveCheck, paths: &[PathBuf], screen: &str, quiet: bool) {
+    if let Some(error) = &check.report.output_error {
+        say(error);
+    }
+    for path in paths {
+        let path = path.display().to_string();
+        if !quiet && !screen.contains(&path) {
+            say(&format!("story in {path}"));
+        }
+    }
 }
 
 fn checked(arguments: &CheckArguments, file: &str, display: Display) -> Result<Check, Stop> {

@@ -68,6 +68,8 @@ pub(crate) struct Report {
     /// Those that the stories of all settings could have.
     allowed: Vec<FaultKind>,
     pub is_interrupted: bool,
+    /// Why its stories could not be written.
+    pub output_error: Option<String>,
     /// What else the clusters can suffer, and no story has.
     beyond: BTreeSet<&'static str>,
     /// The owners of each key, if there is only one setting.
@@ -98,6 +100,7 @@ impl Report {
             handlings: BTreeMap::new(),
             untried_classes: BTreeSet::new(),
             checklist: Checklist::default(),
+            output_error: None,
         }
     }
 
@@ -122,7 +125,7 @@ impl Report {
             finding.status = if searched.stories == 0 { Status::Inconclusive } else { finding.status };
             if let Answer::Violated { story, spec, example } = answer {
                 let (steps, cause) = telling::told(scope, &story, &spec, goal)?;
-                let about = format!("A test of {}: a story with {}.", finding.property, counted(story.faults, "fault"));
+                let about = about_a_story(&finding.property, story.faults);
                 finding.story = Some(scope.file_of(&spec, goal, &about));
                 let controlled = goal.is_asserted().then(|| with_control(&spec)).flatten();
                 finding.with_control = controlled.map(|spec| scope.file_of(&spec, goal, &about));
@@ -249,4 +252,15 @@ fn notices(spec: &Spec, inherits_clients: bool) -> impl Iterator<Item = String> 
         (coordinates, "in stories, a node coordinates for the clients that would do so themselves"),
     ];
     all.into_iter().filter(|(applies, _)| *applies).map(|(_, notice)| notice.into())
+}
+
+/// The `about` of a story's file.
+fn about_a_story(property: &str, faults: u32) -> String {
+    format!("A test of {property}: a story with {}.", counted(faults, "fault"))
+}
+
+/// Whether [`about_a_story`] has made this text.
+pub(crate) fn is_about_a_story(about: &str) -> bool {
+    let has_its_end = about.ends_with(" fault.") || about.ends_with(" faults.");
+    about.starts_with("A test of ") && about.contains(": a story with ") && has_its_end
 }

@@ -22,7 +22,11 @@ fn cases(report: &Report) -> Vec<Case> {
             _ => Case::new(&finding.subject(), finding.status, &text),
         }
     };
-    report.findings.iter().map(case).collect()
+    let mut cases: Vec<Case> = report.findings.iter().map(case).collect();
+    if let Some(error) = &report.output_error {
+        cases.push(Case::new("check", Status::Inconclusive, error));
+    }
+    cases
 }
 
 pub(crate) fn suite(report: &Report) -> Suite {
@@ -32,7 +36,9 @@ pub(crate) fn suite(report: &Report) -> Suite {
 
 pub(crate) fn markdown(report: &Report) -> String {
     let mut page = Markdown::new(report.status(), &format!("{}: {}", report.name, report.answer()));
-    page.list(crate::view::omissions::sentences(report.omissions()));
+    let mut remarks = crate::view::omissions::sentences(report.omissions());
+    remarks.extend(report.output_error.clone());
+    page.list(remarks);
     let first = report.violations().into_iter().find(|finding| finding.status == Status::Violated);
     first.inspect(|finding| page.code(&finding.story_lines().join("\n")));
     let shown = report.findings.iter().filter(|finding| finding.is_of_interest);

@@ -4,6 +4,9 @@ mod current;
 mod inputs;
 #[cfg(unix)]
 mod replacement;
+#[cfg(unix)]
+mod sequences;
+mod stories;
 
 use std::collections::BTreeMap;
 use std::fs;

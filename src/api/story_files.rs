@@ -1,0 +1,130 @@
+//! Writes the stories of an exhaustive check as scenarios, or as regression tests.
+
+use std::path::{Path, PathBuf};
+
+use serde_json::Value as Json;
+
+use super::regression_tests::limits;
+use super::{Error, ExhaustiveCheck, Scenario, Status, StoryFinding};
+use crate::results::command::quoted;
+use crate::results::files::{NewFile, failed, write_together};
+use crate::results::folders::names::numbered_names;
+use crate::results::untrusted;
+use crate::view::stories::is_about_a_story;
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Purpose {
+    Story,
+    Test,
+}
+
+/// The files of one finding.
+struct StoryFiles {
+    /// The scenario, and then the copies of its data files.
+    files: Vec<NewFile>,
+    notice: Option<String>,
+}
+
+impl ExhaustiveCheck {
+    /// Writes each violating story into a directory, as `NAME-PROPERTY.json`, and replaces earlier stories of these
+    /// names. The reports then have the commands that repeat the stories.
+    pub fn write_stories(&mut self, directory: impl AsRef<Path>) -> Result<Vec<PathBuf>, Error> {
+        self.write(directory.as_ref(), Purpose::Story)
+    }
+
+    /// Like [`write_stories`](ExhaustiveCheck::write_stories), but writes only the stories that fail the check, as regression
+    /// tests. If the scenario is a file, they extend it. No file is replaced: a test that differs from the file of its
+    /// name becomes `NAME-PROPERTY-2.json`, and so on.
+    pub fn write_tests(&mut self, directory: impl AsRef<Path>) -> Result<Vec<PathBuf>, Error> {
+        self.write(directory.as_ref(), Purpose::Test)
+    }
+
+    fn write(&mut self, directory: &Path, purpose: Purpose) -> Result<Vec<PathBuf>, Error> {
+        let mut new_files: Vec<NewFile> = Vec::new();
+        let mut placed = Vec::new();
+        for (index, finding) in self.report.findings.iter().enumerate() {
+            let Some(StoryFiles { mut files, notice }) = self.files_of(finding, directory, purpose) else { continue };
+            let story = files.remove(0);
+            let path = self.free_path(&story, purpose, &new_files);
+            if !has_text(&path, &story.bytes) {
+                files.push(NewFile { path: path.clone(), ..story });
+            }
+            // Stories share the copies of their data files.
+            files.retain(|file| new_files.iter().all(|other| other.path != file.path));
+            new_files.extend(files);
+            placed.push((index, path, notice));
+        }
+
+        if !new_files.is_empty() {
+            std::fs::create_dir_all(directory).map_err(failed(directory))?;
+            write_together(&new_files)?;
+        }
+
+        let mut paths = Vec::new();
+        for (index, path, notice) in placed {
+            let command = format!("dynamo-sim run {}", quoted(&path.to_string_lossy()));
+            self.report.findings[index].command = Some(self.scenario.source.policies().command(&command));
+            if let Some(notice) = notice {
+                self.report.notices.push(format!("{}: {notice}", path.file_name().unwrap_or_default().display()));
+            }
+            paths.push(path);
+        }
+        Ok(paths)
+    }
+
+    /// The files under their usual names; `None` if the finding gets none.
+    fn files_of(&self, finding: &StoryFinding, directory: &Path, purpose: Purpose) -> Option<StoryFiles> {
+        let scenario = &self.scenario;
+        let path = directory.join(&finding.file_name);
+        let story = finding.story.as_ref()?;
+        if purpose == Purpose::Story {
+            return Some(StoryFiles { files: scenario.derived_files(&path, story), notice: None });
+        }
+        if finding.status != Status::Violated {
+            return None;
+        }
+
+        let story = match &finding.with_control {
+            Some(with_control) if scenario.is_violated(with_control) => with_control,
+            Some(_) | None => story,
+        };
+        let test = scenario.test_of_story(story);
+        let notice = if scenario.own_file().is_some() { limits(test.as_ref()) } else { None };
+        let files = match test {
+            Some(test) => vec![NewFile { path, bytes: test.text_in(directory).into() }],
+            None => scenario.derived_files(&path, story),
+        };
+        Some(StoryFiles { files, notice })
+    }
+
+    /// The first of `NAME.json`, `NAME-2.json`, … at which the story destroys nothing.
+    fn free_path(&self, story: &NewFile, purpose: Purpose, taken: &[NewFile]) -> PathBuf {
+        let is_free = |path: &PathBuf| {
+            if let Some(other) = taken.iter().find(|other| other.path == *path) {
+                return other.bytes == story.bytes;
+            }
+            if !path.exists() || has_text(path, &story.bytes) {
+                return true;
+            }
+            purpose == Purpose::Story && is_plain_story(path) && self.scenario.protect_from(path).is_ok()
+        };
+        let stem = story.path.file_stem().unwrap_or_default().to_string_lossy();
+        let mut paths = numbered_names(&stem).map(|name| story.path.with_file_name(format!("{name}.json")));
+        paths.find(is_free).expect("the names do not end")
+    }
+}
+
+/// Whether a file has this text, whichever line ends git has given it.
+fn has_text(path: &Path, text: &[u8]) -> bool {
+    let Ok(mut bytes) = untrusted::read(path, Scenario::MAX_BYTES) else { return false };
+    bytes.retain(|byte| *byte != b'\r');
+    bytes == text
+}
+
+/// Whether a file is the story of an earlier check, and neither a regression test nor a scenario of the user.
+fn is_plain_story(path: &Path) -> bool {
+    let bytes = untrusted::read(path, Scenario::MAX_BYTES).unwrap_or_default();
+    let file: Json = serde_json::from_slice(&bytes).unwrap_or_default();
+    let is_test = !file["extends"].is_null() || file["script"][0]["name"] == "control-1";
+    !is_test && file["about"].as_str().is_some_and(is_about_a_story)
+}

@@ -38,6 +38,7 @@ mod trace;
 mod unknown_flags;
 mod validate;
 mod verify;
+mod wildcards;
 
 use std::ffi::OsString;
 use std::ops::RangeInclusive;
@@ -371,8 +372,13 @@ pub fn main_with_interpreter(
     let option = clap::arg!(--policies <FILE> "Python file with the classes that the scenario names as policy:NAME");
     let option = option.global(true).hide(interpreter.is_none()).value_parser(clap::value_parser!(PathBuf));
     let mut program = help::grouped(Arguments::command().arg(option));
-    let matches = parse_or_exit(&mut program, &arguments);
-    apart::remember(launcher.clone(), &arguments);
+    let mut matches = parse_or_exit(&mut program, &arguments);
+    let expanded = wildcards::expand(&arguments, &program, &matches);
+    if expanded != arguments {
+        matches = parse_or_exit(&mut program, &expanded);
+    }
+    // The processes of a suite must see the same files, although each may add some.
+    apart::remember(launcher.clone(), &expanded);
     let read = interpreter.unwrap_or(|_| {
         Err("--policies: this program cannot run Python. Install the Python package (`pip install ./python` in a clone), \
              and run `python -m dynamo_sim` with the same arguments"

@@ -51,6 +51,34 @@ pub fn quoted(word: &str) -> String {
     if word.starts_with('-') && word != "-" {
         return quoted(&format!("./{word}"));
     }
+    if cfg!(windows) { quoted_for_windows(word) } else { quoted_for_unix(word) }
+}
+
+/// `cmd` knows only double quotes. Text that a shell would interpret within those gets the single quotes of PowerShell.
+fn quoted_for_windows(word: &str) -> String {
+    if !word.is_empty() && word.chars().all(|c| c.is_ascii_alphanumeric() || "-_./=:+".contains(c)) {
+        return word.to_string();
+    }
+    if !word.contains(|c: char| c.is_control() || "\"$`%!“”„".contains(c)) {
+        // A backslash would escape the closing quote, and a slash ends a directory just as well.
+        return match word.strip_suffix('\\') {
+            Some(directory) => format!("\"{directory}/\""),
+            None => format!("\"{word}\""),
+        };
+    }
+
+    let mut text = String::from("'");
+    for c in word.chars() {
+        // PowerShell takes each of these for a single quote.
+        if "'‘’‚‛".contains(c) {
+            text.push(c);
+        }
+        text.push(c);
+    }
+    text + "'"
+}
+
+fn quoted_for_unix(word: &str) -> String {
     if word.contains(|c: char| c.is_control() && !c.is_ascii_whitespace()) {
         let escaped =
             |byte: u8| if byte.is_ascii_alphanumeric() { char::from(byte).into() } else { format!("\\{byte:03o}") };
@@ -74,4 +102,23 @@ pub fn choices(settings: &[Setting], many: &[usize]) -> String {
         text.push_str(&format!("\n  … and {} more", many.len() - SHOWN));
     }
     text
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn on_windows_a_path_has_double_quotes_unless_a_shell_would_expand_it() {
+        for (word, argument) in [
+            ("a.json", "a.json"),
+            (r"results\my cart\run-1", r#""results\my cart\run-1""#),
+            (r"results\sweep\", r#""results\sweep/""#),
+            ("get.latency.p99<5ms", r#""get.latency.p99<5ms""#),
+            ("ann's $HOME", "'ann''s $HOME'"),
+            (r#"chaos=["crash"]"#, r#"'chaos=["crash"]'"#),
+        ] {
+            assert_eq!(quoted_for_windows(word), argument);
+        }
+    }
 }

@@ -26,6 +26,7 @@ mod recipes;
 mod replay;
 mod run_files;
 mod screens;
+mod shells;
 mod shrink;
 mod signals;
 mod stopped_suites;

@@ -383,7 +383,7 @@ fn an_unreadable_file_is_refused_with_the_reason() {
     let folder = folder(&[]);
     let path = |name: &str| folder.path().join(name).to_str().expect("a text").to_string();
     let missing = Disk::open(&path("none.json")).expect_err("it is not there");
-    assert!(missing.ends_with("none.json: No such file or directory (os error 2)"), "{missing}");
+    assert!(missing.ends_with(&format!("none.json: {}", std::io::Error::from_raw_os_error(2))), "{missing}");
     let directory = Disk::open(folder.path().to_str().expect("a text")).expect_err("it is a directory");
     assert!(directory.ends_with(": is a directory"), "{directory}");
     std::fs::write(path("latin.json"), b"{ \"about\": \"\xc3\xa9\xe9\" }").expect("it is written");

@@ -540,5 +540,6 @@ fn plot_draws_a_timeline_from_the_results_of_the_run_command() {
     assert_eq!(simulated.status.code(), Some(0), "{}", text(&simulated.stderr));
     let output = common::run(&["plot", "results/small"], directory.path());
     assert_eq!(output.status.code(), Some(0), "{}", text(&output.stderr));
-    assert!(text(&output.stdout).starts_with("results/small/figures/run-1-timeline.svg\n"), "{}", text(&output.stdout));
+    let paths = text(&output.stdout).replace(std::path::MAIN_SEPARATOR, "/");
+    assert!(paths.starts_with("results/small/figures/run-1-timeline.svg\n"), "{paths}");
 }

@@ -1,0 +1,64 @@
+//! Does for paths what the shells of Windows leave to the program: it expands `*` and `?`, and removes single quotes.
+
+use std::ffi::OsString;
+use std::path::Path;
+
+/// Replaces each positional argument that names no file by the paths that it stands for, if there are any.
+pub(super) fn expand(arguments: &[OsString], program: &clap::Command, matches: &clap::ArgMatches) -> Vec<OsString> {
+    let mut positionals = Vec::new();
+    if let Some((name, given)) = matches.subcommand()
+        && let Some(command) = program.find_subcommand(name)
+    {
+        for positional in command.get_positionals() {
+            positionals.extend(given.get_raw(positional.get_id().as_str()).unwrap_or_default());
+        }
+    }
+
+    let mut expanded = Vec::new();
+    for argument in arguments {
+        let paths = match argument.to_str() {
+            Some(text) if positionals.contains(&argument.as_os_str()) => paths_meant_by(text),
+            Some(_) | None => Vec::new(),
+        };
+        if paths.is_empty() {
+            expanded.push(argument.clone());
+        } else {
+            expanded.extend(paths);
+        }
+    }
+    expanded
+}
+
+/// In alphabetical order.
+fn paths_meant_by(argument: &str) -> Vec<OsString> {
+    if Path::new(argument).exists() {
+        return Vec::new();
+    }
+    let unquoted = argument.strip_prefix('\'').and_then(|rest| rest.strip_suffix('\''));
+    // Brackets are common in names on Windows, and no wildcard there.
+    let pattern = unquoted.unwrap_or(argument).replace('[', "[[]");
+    let options = glob::MatchOptions {
+        case_sensitive: !cfg!(windows),
+        require_literal_separator: true,
+        // The crate's own rule for hidden files panics at a name that is not UTF-8.
+        require_literal_leading_dot: false,
+    };
+    let Ok(found) = glob::glob_with(&pattern, options) else { return Vec::new() };
+
+    let mut paths = Vec::new();
+    for entry in found {
+        // The command then reports a directory that cannot be read.
+        let path = entry.unwrap_or_else(|error| error.path().into());
+        if is_hidden(&path) && !is_hidden(Path::new(&pattern)) {
+            continue;
+        }
+        // A leading dash would be parsed as an option.
+        let path = if path.to_string_lossy().starts_with('-') { Path::new(".").join(path) } else { path };
+        paths.push(path.into_os_string());
+    }
+    paths
+}
+
+fn is_hidden(path: &Path) -> bool {
+    path.file_name().is_some_and(|name| name.to_string_lossy().starts_with('.'))
+}

@@ -1,0 +1,41 @@
+//! Arguments as the shells of Windows hand them over: with their wildcards, and from `cmd` with their single quotes.
+
+use crate::common::{Folder, folder, json_files, scenario_text};
+
+fn project() -> Folder {
+    let scenario = scenario_text("folders/small").replace(r#""1s""#, r#""200ms""#);
+    folder(&[("s[1]/b.json", &scenario), ("s[1]/a.json", &scenario), ("s[1]/.hidden.json", "{")])
+}
+
+#[test]
+fn a_wildcard_stands_for_its_files_in_every_command() {
+    let folder = project();
+    for command in ["validate", "run", "check --as-is --seeds 1"] {
+        let spelled_out = folder.ok(&format!("{command} s[1]/a.json s[1]/b.json"));
+        for pattern in ["s[1]/*.json", "'s[1]/?.json'"] {
+            assert_eq!(folder.ok(&format!("{command} {pattern}")).replace('\\', "/"), spelled_out);
+        }
+    }
+    for shard in ["1/2", "2/2"] {
+        folder.ok(&format!("sweep s[1]/a.* --seeds 2 --shard {shard}"));
+    }
+    folder.ok("merge s[1]/a.json results/a/shard-*");
+    folder.exits("replay 'results/a/run-1'", 0, &["Reproduced"]);
+    folder.refused("run s[1]/*.jsn", 2, "s[1]/*.jsn");
+}
+
+#[test]
+fn a_wildcard_does_not_take_the_files_that_its_command_writes() {
+    let folder = project();
+    let options = r#"--exhaustive --faults 0 --set r=1 --set expect=["stale.reads=0"] --test"#;
+    folder.exits(&format!("check s[1]/*.json {options} -o s[1]"), 1, &["2 violated", "b-stale-reads.json"]);
+    assert_eq!(json_files(folder.join("s[1]")).len(), 3 + 2);
+}
+
+#[test]
+#[cfg(unix)]
+fn a_file_with_a_wildcard_in_its_name_stands_for_itself() {
+    let folder = project();
+    folder.write("s[1]/*.json", folder.read("s[1]/a.json"));
+    assert!(!folder.exits("validate s[1]/*.json", 0, &[]).contains("a.json"));
+}

@@ -1,6 +1,6 @@
 //! The names that the program gives to folders and files.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 /// The files that a run, a sweep or a shard may write, apart from the copies of data files.
 pub(crate) const FILES_OF_RESULTS: [&str; 21] = [
@@ -28,7 +28,8 @@ pub(crate) const FILES_OF_RESULTS: [&str; 21] = [
 ];
 
 /// The folder of a scenario's results, unless the user names another.
-pub(crate) fn default_folder(scenario: &str) -> PathBuf {
+#[cfg(any(feature = "cli", not(target_family = "wasm")))]
+pub(crate) fn default_folder(scenario: &str) -> std::path::PathBuf {
     Path::new("results").join(scenario)
 }
 

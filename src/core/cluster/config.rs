@@ -548,6 +548,14 @@ impl RunConfig {
         ClientPlace(super::environment::location_of(self, group))
     }
 
+    /// The group of a session. Each scripted client counts as a group after the others.
+    pub(crate) fn group_of(&self, session: SessionId) -> GroupId {
+        let sessions = |group: &GroupConfig| group.first_session.0..group.first_session.0 + group.sessions;
+        let of_group = self.groups.iter().position(|group| sessions(group).contains(&session.0));
+        let first = self.groups.last().map_or(0, |group| group.first_session.0 + group.sessions);
+        GroupId(of_group.unwrap_or_else(|| self.groups.len() + session.0.saturating_sub(first) as usize) as u16)
+    }
+
     /// The end of the last bucket of the series; `None` without series.
     pub fn series_until(&self) -> Option<SimTime> {
         self.duration.filter(|_| !self.series.is_empty()).map(|duration| duration + self.settle)

@@ -191,7 +191,7 @@ fn find_hint(env: &Environment<'_>, owners: &[NodeId], until: SimTime) -> Option
 fn may_cause_hints(config: &RunConfig, degrade: &Degrade) -> bool {
     const RARE: f64 = 1e-6;
     let one_way = degrade.slower * config.network.delay_exceeded(RARE) + degrade.extra.upper_quantile(RARE);
-    degrade.loss > 0.0 || 2.0 * one_way >= longest_hint_delay(config).0 as f64
+    degrade.loss > 0.0 || 2.0 * one_way >= config.longest_hint_delay().0 as f64
 }
 
 /// Returns how long after the end of a fault new hints may still appear. A write that the fault dropped becomes a hint
@@ -202,17 +202,19 @@ fn late_hints(config: &RunConfig, step: u32) -> Span {
         Action::Fault(Fault::Crash { .. } | Fault::Cut(_) | Fault::Link { .. })
     ) || config.node.storage.stops_on_error
         && matches!(config.steps[step as usize].action, Action::Fault(Fault::DiskError { .. }));
-    if loses_messages { longest_hint_delay(config) } else { Span::ZERO }
+    if loses_messages { config.longest_hint_delay() } else { Span::ZERO }
 }
 
-/// How long a write that gets no answer takes to become a hint.
-pub(crate) fn longest_hint_delay(config: &RunConfig) -> Span {
-    let timeout = match config.node.hints.map(|hints| hints.holder) {
-        Some(HintHolder::Coordinator) => config.node.profiles[0].put_timeout,
-        Some(HintHolder::StandIn) => config.node.coordination.peer_timeout,
-        None => None,
-    };
-    timeout.unwrap_or(Span::ZERO)
+impl RunConfig {
+    /// How long a write that gets no answer takes to become a hint.
+    pub fn longest_hint_delay(&self) -> Span {
+        let timeout = match self.node.hints.map(|hints| hints.holder) {
+            Some(HintHolder::Coordinator) => self.node.profiles[0].put_timeout,
+            Some(HintHolder::StandIn) => self.node.coordination.peer_timeout,
+            None => None,
+        };
+        timeout.unwrap_or(Span::ZERO)
+    }
 }
 
 /// The pairs of nodes that must be healthy again for the cluster to have recovered from a step. Pairs that another

@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use super::measured::MetricValue;
 use crate::cluster::config::{Action, Fault, RunConfig};
 use crate::cluster::inspector::Inspected;
-use crate::cluster::recovery::longest_hint_delay;
 use crate::kernel::ids::NodeId;
 use crate::kernel::time::{SimTime, Span};
 use crate::network::CutSpec;
@@ -70,7 +69,7 @@ impl Draining {
             down: BTreeSet::new(),
             backlogs: BTreeMap::new(),
             recent: VecDeque::new(),
-            hint_delay: longest_hint_delay(config),
+            hint_delay: config.longest_hint_delay(),
             longest: None,
         }
     }

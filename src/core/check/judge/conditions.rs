@@ -8,7 +8,7 @@ use crate::check::properties::Property;
 use crate::cluster::config::{Action, Fates, Fault, RunConfig};
 use crate::cluster::inspector::Inspector;
 use crate::cluster::observation::{Header, Reception};
-use crate::kernel::ids::{Endpoint, GroupId, KeyId, NodeId, OpId, SessionId};
+use crate::kernel::ids::{Endpoint, KeyId, NodeId, OpId, SessionId};
 use crate::kernel::map::Map;
 use crate::kernel::per_key::PerKey;
 use crate::kernel::time::{SimTime, Span};
@@ -19,7 +19,6 @@ use crate::protocol::config::QuorumSettingsId;
 use crate::protocol::operation::Outcome;
 use crate::ring::Placement;
 use crate::version::Version;
-use crate::workload::config::GroupConfig;
 
 /// How long nodes may suspect each other after the last fault.
 const GRACE: Span = Span::from_secs(3);
@@ -330,7 +329,7 @@ fn is_in(config: &RunConfig, set: &EndpointSet, end: Endpoint) -> bool {
     match (end.as_node(), end.as_client()) {
         (Some(node), _) => set.has_node(node, network.nodes[node.index()].region),
         (None, Some(session)) => {
-            let group = group_of(config, session);
+            let group = config.group_of(session);
             let region = match network.groups.get(group.index()) {
                 Some(Site::Region(region)) => Some(*region),
                 Some(Site::Rack(place)) => Some(place.region),
@@ -341,14 +340,6 @@ fn is_in(config: &RunConfig, set: &EndpointSet, end: Endpoint) -> bool {
         }
         (None, None) => false,
     }
-}
-
-/// The group of a session; scripted clients follow the others, one group each.
-pub(super) fn group_of(config: &RunConfig, session: SessionId) -> GroupId {
-    let sessions = |group: &GroupConfig| group.first_session.0..group.first_session.0 + group.sessions;
-    let of_group = config.groups.iter().position(|group| sessions(group).contains(&session.0));
-    let first = config.groups.last().map_or(0, |group| group.first_session.0 + group.sessions);
-    GroupId(of_group.unwrap_or_else(|| config.groups.len() + session.0.saturating_sub(first) as usize) as u16)
 }
 
 #[cfg(test)]

@@ -4,7 +4,6 @@
 use std::ops::Range;
 
 use super::Judge;
-use super::conditions::group_of;
 use crate::check::properties::Property;
 use crate::cluster::config::{Action, RunConfig, ScriptedKind, ScriptedOp};
 use crate::kernel::ids::{KeyId, OpId};
@@ -62,7 +61,7 @@ impl Judge<'_> {
     pub(super) fn on_merged(&mut self, op: OpId, key: KeyId, siblings: &[Version], merged: &Value) {
         let Some(merges) = &mut self.merges else { return };
         let (config, session) = (self.config, op.session());
-        let group = config.groups.get(group_of(config, session).index());
+        let group = config.groups.get(config.group_of(session).index());
         let (mut lost, mut first_item) = (0, None);
         if group.is_some_and(|group| matches!(group.data, Data::Counter(_))) {
             each_missing_step(siblings, merged, |series, steps| {

@@ -4,7 +4,6 @@
 use std::cell::RefCell;
 use std::fmt;
 
-use super::conditions::group_of;
 use super::{Judge, Violations};
 use crate::cluster::config::RunConfig;
 use crate::cluster::outcome::ViolationSite;
@@ -50,7 +49,7 @@ impl fmt::Display for Name<'_> {
                 write!(f, "{}#{}", Names::of(config).session(op.session()), op.number() / 2)
             }
             Named::Session(session) => {
-                let place = group_of(config, session).index();
+                let place = config.group_of(session).index();
                 if let Some(group) = config.groups.get(place) {
                     write!(f, "{}/{}", group.name, session.0 - group.first_session.0 + 1)
                 } else if let Some(name) = config.scripted.get(place - config.groups.len()) {

@@ -435,6 +435,19 @@ impl Staleness {
     /// Like [`Staleness::read`], for a read that may show the effect of any delete that was sent before `now`.
     #[inline]
     pub(crate) fn read_ending_at(&self, now: SimTime, key: KeyId, sent_at: SimTime, read: &Siblings) -> ReadVerdict {
+        self.read_with_misses(now, key, sent_at, read, |_| {})
+    }
+
+    /// Like [`Staleness::read_ending_at`], and passes each missed write to `on_missed`. An initial value has no put.
+    #[inline(always)]
+    pub(crate) fn read_with_misses(
+        &self,
+        now: SimTime,
+        key: KeyId,
+        sent_at: SimTime,
+        read: &Siblings,
+        mut on_missed: impl FnMut(Option<OpId>),
+    ) -> ReadVerdict {
         let mut verdict = ReadVerdict { shows_newest: true, ..ReadVerdict::default() };
         let Some(newest) = self.newest.get(key) else { return verdict };
         let shown_version = self.shown(key, read);
@@ -459,6 +472,7 @@ impl Staleness {
                     verdict.oldest_missed.copy_within(0..MISSED_SHOWN - 1, 1);
                     verdict.oldest_missed[0] = ack.at;
                     verdict.missed += 1;
+                    on_missed((ack.flags & FIRST == 0).then_some(ack.put));
                 } else if ack.flags & ALONE != 0 {
                     return verdict;
                 } else {

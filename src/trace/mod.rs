@@ -407,6 +407,7 @@ impl Observer for Trace<'_> {
             | Observation::WindowCloses { .. }
             | Observation::Bucket { .. }
             | Observation::Due { .. }
+            | Observation::MissedOnlyRemoteWrites
             | Observation::BeforeReaches { .. }
             | Observation::Levels(_)
             | Observation::MembersChanged(_)

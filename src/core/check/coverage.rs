@@ -241,6 +241,7 @@ impl Observer for Marker<'_> {
             | Observation::WindowOpens { .. }
             | Observation::Bucket { .. }
             | Observation::Due { .. }
+            | Observation::MissedOnlyRemoteWrites
             | Observation::BeforeReaches { .. }
             | Observation::Levels(_)
             | Observation::MembersChanged(_)

@@ -230,6 +230,9 @@ pub enum Observation<'a> {
     Due {
         at: SimTime,
     },
+    /// The read that is reported next missed writes, all of clients in other regions. Only a run that is measured by region
+    /// says so.
+    MissedOnlyRemoteWrites,
     /// All operations of the window `before` that were due before `until` have ended, and no fault has begun earlier.
     BeforeReaches {
         until: SimTime,

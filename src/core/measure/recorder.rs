@@ -497,6 +497,7 @@ impl Observer for Recorder {
             &Observation::MultiGetEnded(end) => {
                 self.count_of(end.windows, end.group, end.session, Entry::MultiGetEnded(*end));
             }
+            Observation::MissedOnlyRemoteWrites => {}
             &Observation::Due { at } => self.held_back.due = at,
             &Observation::BeforeReaches { until, is_final } => {
                 self.on_before_reaches(until);

@@ -5,7 +5,6 @@ use crate::cluster::config::RunConfig;
 use crate::cluster::observation::{Finished, Observation};
 use crate::cluster::outcome::UnfinishedOperation;
 use crate::kernel::ids::{GroupId, SessionId};
-use crate::kernel::per_key::PerKey;
 use crate::kernel::time::{SimTime, Span};
 use crate::protocol::operation::Outcome;
 use crate::workload::OpKind;
@@ -41,8 +40,8 @@ pub(super) struct Regions {
     pub timelines: Vec<Vec<RegionBucket>>,
     /// By region.
     pools: Vec<Pool>,
-    /// By region: when its clients last had a write of each key acknowledged.
-    written_at: Vec<PerKey<SimTime>>,
+    /// Whether the read that is reported next has missed only writes of other regions.
+    is_next_remote: bool,
     fault_began_at: SimTime,
 }
 
@@ -63,7 +62,7 @@ impl Regions {
             bucket: config.measure.bucket,
             timelines: vec![Vec::new(); count],
             pools: vec![Pool::default(); count],
-            written_at: vec![PerKey::default(); count],
+            is_next_remote: false,
             fault_began_at: SimTime::ZERO,
         }
     }
@@ -84,6 +83,7 @@ impl Regions {
             Observation::Finished(finished) => {
                 self.add_to_timeline(self.region(finished.group, finished.session), finished)
             }
+            Observation::MissedOnlyRemoteWrites => self.is_next_remote = true,
             Observation::FaultBegins { .. } => {
                 self.fault_began_at = now;
                 self.close_pools(now, true);
@@ -103,13 +103,8 @@ impl Regions {
             return;
         }
         self.at(region, finished.intended_at).operations += whole;
-        if finished.written.is_some() {
-            self.written_at[region].set(finished.key, finished.ended_at);
-        }
         if let Some(verdict) = finished.verdict.filter(|_| finished.kind == OpKind::Get) {
-            // An initial value counts as written here, at time zero.
-            let written_at = || self.written_at[region].get(finished.key).copied().unwrap_or(SimTime::ZERO);
-            let is_remote = verdict.is_stale() && written_at() < verdict.oldest_missed[0];
+            let is_remote = std::mem::take(&mut self.is_next_remote);
             let bucket = self.at(region, finished.intended_at);
             (bucket.reads, bucket.stale) = (bucket.reads + 1, bucket.stale + u64::from(verdict.is_stale()));
             bucket.stale_remote += u64::from(is_remote);

@@ -607,6 +607,7 @@ impl Observer for Recorder<'_> {
             | Observation::WindowCloses { .. }
             | Observation::Bucket { .. }
             | Observation::Due { .. }
+            | Observation::MissedOnlyRemoteWrites
             | Observation::BeforeReaches { .. }
             | Observation::Levels(_)
             | Observation::MembersChanged(_)

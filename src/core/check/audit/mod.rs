@@ -381,6 +381,7 @@ impl Observer for Auditor<'_> {
             }
             Observation::Bucket { .. } | Observation::LoadWindow { .. } | Observation::FirstValue { .. } => {}
             Observation::Due { .. }
+            | Observation::MissedOnlyRemoteWrites
             | Observation::BeforeReaches { .. }
             | Observation::Levels(_)
             | Observation::MembersChanged(_)

@@ -18,6 +18,7 @@ mod multi_get;
 mod operation;
 mod pacing;
 mod pool;
+mod remote_writes;
 mod resending;
 mod restart;
 mod routing;
@@ -442,6 +443,9 @@ impl Clients {
                         let sent_at =
                             if mutant::is(Mutant::STALENESS_FROM_READ_END) { env.now } else { op.first_sent_at };
                         verdict = Some(staleness.read_ending_at(env.now, op.key, sent_at, &answer.read));
+                        if env.config.by_region && verdict.is_some_and(|verdict| verdict.is_stale()) {
+                            remote_writes::observe_stale_read(env, staleness, op, &answer.read);
+                        }
                     }
                 }
                 op.stale = verdict.as_ref().map(ReadVerdict::is_stale).or(op.stale);

@@ -147,7 +147,7 @@ impl PredictedSetting<'_> {
         self.value(self.row.predicted.as_ref()?, metric)
     }
 
-    /// The mean of a metric over the simulated seeds.
+    /// The mean of a metric over the simulated seeds. A time until visible is of their reads together, if one has too few.
     pub fn simulated(&self, metric: &str) -> Option<f64> {
         self.value(self.row.simulated.as_ref()?, metric)
     }

@@ -175,10 +175,10 @@ impl RunPart {
 fn stored_value(Query { metric, narrow }: &Query, row: &Row, samples: Option<&Samples>) -> Option<MetricValue> {
     row.value(metric, narrow).or_else(|| {
         let (samples, of, q) = (samples?, metric.distribution()?, metric.quantile()?);
-        Some(if samples.count(of) < metric.samples_needed() {
-            MetricValue::TooFewSamples
-        } else {
-            MetricValue::Number(samples.quantile(of, q))
+        Some(match samples {
+            Samples::Freshness(freshness) => freshness.time_until_visible(q, metric.samples_needed()),
+            _ if samples.count(of) < metric.samples_needed() => MetricValue::TooFewSamples,
+            _ => MetricValue::Number(samples.quantile(of, q)),
         })
     })
 }

@@ -4,7 +4,9 @@
 //! metrics that expectations use, and the caller supplies the simulator.
 
 pub mod ladder;
+mod simulated;
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::plan::Campaign;
@@ -12,7 +14,6 @@ use super::runs::names::group_names;
 use super::runs::result::{Checks, RunResult};
 use crate::check::expectation::{Narrow, Query};
 use crate::cluster::config::RunConfig;
-use crate::kernel::math;
 use crate::kernel::time::Span;
 use crate::measure::Metric;
 use crate::measure::metrics::{After, MetricOp, Stat, VisibilityQuantile};
@@ -97,8 +98,9 @@ pub(crate) fn predict_settings(
     if comparison == Comparison::Nothing {
         return Ok(rows);
     }
-    let queries = rows.iter().flat_map(|row| row.queries(options)).collect();
-    let checks = Arc::new(Checks { queries, ..Checks::default() });
+    let queries = BTreeSet::from_iter(rows.iter().flat_map(|row| row.queries(options)));
+    let freshness = queries.iter().map(|query| query.narrow.clone()).collect();
+    let checks = Arc::new(Checks { queries, freshness, ..Checks::default() });
     let mut configs = Vec::new();
     for (index, setting) in loaded.settings.iter().enumerate() {
         for seed in seeds.0..=seeds.1 {
@@ -268,26 +270,13 @@ impl Row {
 
     /// Stores the values that the runs of the row's setting measured.
     pub(crate) fn set_simulated(&mut self, runs: &[&RunResult], options: &PredictionOptions) {
-        self.simulated = Some(shown(runs, &self.queries(options)));
+        self.simulated = Some(simulated::estimates(runs, &self.queries(options)));
     }
 
     /// Appends a rung to the ladder, with the values that its runs measured.
     pub(crate) fn add_rung(&mut self, brings: &str, runs: &[&RunResult], options: &PredictionOptions) {
-        self.ladder.push((brings.to_string(), shown(runs, &self.queries(options))));
+        self.ladder.push((brings.to_string(), simulated::estimates(runs, &self.queries(options))));
     }
-}
-
-/// The mean of each query over the runs, with its standard error if there are several runs.
-fn shown(runs: &[&RunResult], queries: &[Query]) -> Numbers {
-    let one = |query: &Query| {
-        let values: Option<Vec<f64>> = runs.iter().map(|run| run.answers.get(query)?.number()).collect();
-        let values = values.filter(|values| !values.is_empty())?;
-        let count = values.len() as f64;
-        let mean = values.iter().sum::<f64>() / count;
-        let squares: f64 = values.iter().map(|value| (value - mean) * (value - mean)).sum();
-        Some(Estimate { value: mean, error: math::sqrt(squares / (count - 1.0) / count) })
-    };
-    queries.iter().map(one).collect()
 }
 
 /// The model's estimate of a metric, in the metric's unit.

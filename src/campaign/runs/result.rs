@@ -5,9 +5,10 @@ use std::sync::Arc;
 
 use super::facts::{Fact, FactValue, Facts};
 
-use crate::check::expectation::{Expectation, Query, Subject};
+use crate::check::expectation::{Expectation, Narrow, Query, Subject};
 use crate::check::properties::{Finding, Property};
 use crate::cluster::outcome::RunEnd;
+use crate::measure::freshness::Freshness;
 use crate::measure::{Measured, Metric, MetricValue};
 use crate::protocol::coverage::Coverage;
 
@@ -24,6 +25,8 @@ pub(crate) struct Checks {
     pub marks: bool,
     /// Whether the notices that follow from a run's measurements are left out, since nobody would read them.
     pub omits_notices: bool,
+    /// The clients whose freshness of reads is kept, so that it can be pooled over runs.
+    pub freshness: BTreeSet<Narrow>,
 }
 
 impl Checks {
@@ -68,6 +71,8 @@ pub(crate) struct RunResult {
     pub answers: BTreeMap<Query, MetricValue>,
     /// The value of each fact of `checks`.
     pub facts: BTreeMap<Fact, FactValue>,
+    /// The freshness that `checks` asks for.
+    pub freshness: BTreeMap<Narrow, Freshness>,
     /// The finding for each property of `checks`.
     pub findings: BTreeMap<Property, Finding>,
     /// The counts of coverage points, if they were requested.

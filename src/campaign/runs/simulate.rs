@@ -89,6 +89,12 @@ pub(crate) fn simulate_while(
     let answer = |query: &Query| Some(measured.as_ref()?.value(&query.metric, &scope(config, &query.narrow)?));
     let fact = |fact: &Fact| (fact.clone(), fact.value(config, measured.as_ref(), violations.as_ref()));
     let rings = properties::Rings::of(config);
+    let mut freshness = std::collections::BTreeMap::new();
+    for narrow in &checks.freshness {
+        if let (Some(measured), Some(scope)) = (&measured, scope(config, narrow)) {
+            freshness.insert(narrow.clone(), measured.tally(scope.window, scope.client).freshness.clone());
+        }
+    }
     Some(RunResult {
         setting,
         seed: config.seed,
@@ -104,6 +110,7 @@ pub(crate) fn simulate_while(
             .iter()
             .map(|property| (*property, properties::judge(*property, &rings, violations.as_ref())))
             .collect(),
+        freshness,
         marks,
         measured: measured.filter(|_| keeps_all),
         broken_step: end

@@ -206,18 +206,10 @@ fn of_samples(metric: &Metric, parts: &[&RunPart], rule: Rule) -> Option<Cell> {
     if all.count(of) < metric.samples_needed() {
         return Some(Cell::gap(Gap::TooFewSamples, Statistic::Pooled));
     }
-    let Some(times) = all.times(of) else {
-        let pooled = all.quantile(of, q);
-        let is_known = pooled.is_finite() && !parts.iter().all(|run| matches!(run.value, MetricValue::AtLeast(_)));
-        let of_runs = || parts.iter().filter_map(|run| run.least()).reduce(f64::min);
-        return Some(match is_known {
-            true => Cell::new((pooled, None), Statistic::Pooled),
-            false => Cell {
-                least: if pooled.is_finite() { of_runs() } else { all.least_visibility() },
-                ..Cell::gap(Gap::Never, Statistic::Pooled)
-            },
-        });
-    };
+    if let Samples::Freshness(freshness) = &all {
+        return Some(visibility_cell(freshness.time_until_visible(q, metric.samples_needed()), parts));
+    }
+    let times = all.times(of)?;
     let mut quantile = PooledQuantile::new(metric, times)?;
     runs.iter().filter_map(|(_, run)| run.times(of)).for_each(|run| quantile.add(run));
     let cell = quantile.cell(rule.tail.unwrap_or(TAIL));
@@ -226,6 +218,19 @@ fn of_samples(metric: &Metric, parts: &[&RunPart], rule: Rule) -> Option<Cell> {
         least: is_unfinished.then(|| least_quantile(parts, of, times, q)).filter(|least| least.is_finite()),
         ..cell
     })
+}
+
+/// `pooled` is the time until visible by the reads of all runs together.
+fn visibility_cell(pooled: MetricValue, runs: &[&RunPart]) -> Cell {
+    let at_least = |least| Cell { least, ..Cell::gap(Gap::Never, Statistic::Pooled) };
+    let has_only_lower_bounds = runs.iter().all(|run| matches!(run.value, MetricValue::AtLeast(_)));
+    match pooled {
+        MetricValue::Never => at_least(None),
+        _ if has_only_lower_bounds => at_least(runs.iter().filter_map(|run| run.least()).reduce(f64::min)),
+        MetricValue::AtLeast(least) => at_least(Some(least)),
+        MetricValue::Number(ms) => Cell::new((ms, None), Statistic::Pooled),
+        _ => Cell::gap(Gap::TooFewSamples, Statistic::Pooled),
+    }
 }
 
 /// The interval of a pooled share of fresh reads, with each run as one independent part.

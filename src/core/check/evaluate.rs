@@ -362,6 +362,11 @@ fn over_seeds(seeds: &[SeedVerdict], over: Over, must_break: bool) -> (SeedVerdi
 fn known(value: MetricValue, query: &Query) -> Result<f64, String> {
     match value {
         MetricValue::Number(number) => Ok(number),
+        MetricValue::TooFewSamples if matches!(query.metric.row(), Metric::Visibility(_)) => Err(format!(
+            "too few samples: each run needs {} reads near that time after a write, or as many `write_then_read` and \
+             no other reads",
+            count(query.metric.samples_needed())
+        )),
         MetricValue::TooFewSamples => {
             let advice = query.narrow.advice_for_more_samples();
             Err(format!("too few samples: each run needs {}; {advice}", count(query.metric.samples_needed())))

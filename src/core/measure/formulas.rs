@@ -3,7 +3,6 @@
 use std::borrow::Cow;
 use std::cell::{Ref, RefCell};
 
-use super::freshness::Freshness;
 use super::judged::{Converged, Judged, JudgedTally, Recovery};
 use super::levels::ReplicaLevels;
 use super::load::Loads;
@@ -202,12 +201,7 @@ impl<'a> At<'a> {
                     () => ratio(fresh as f64, reads as f64),
                 }
             }
-            Metric::Visibility(_) => {
-                let own = visibility(setup, &tally.freshness, metric);
-                let hidden = metric.quantile().and_then(|q| self.last_seen_stale(q)).map(|ns| ns / 1e6);
-                let hidden = hidden.filter(|least| matches!(own.value, MetricValue::Number(ms) if ms > *least));
-                hidden.map_or(own, |least| MetricValue::AtLeast(least).into())
-            }
+            Metric::Visibility(_) => self.visibility(metric),
             Metric::WithinVersions(versions) => {
                 share_within(tally, &|own| Some(own.missed.count_from(u64::from(versions.0) + 1)))
             }
@@ -451,6 +445,25 @@ impl<'a> At<'a> {
         self.scope.step.is_none_or(|first| first == self.run().recorder.first_turns[step as usize])
     }
 
+    /// Without a stale read, reads show only that writes are visible by the time of the earliest. Overlapping quorums show more.
+    fn visibility(&self, metric: &Metric) -> Weighted {
+        let freshness = &self.tally.freshness;
+        if freshness.reads() == 0 {
+            return NOTHING;
+        }
+        if self.setup.is_surely_fresh(freshness) {
+            return number(0.0);
+        }
+        let chance = metric.quantile().expect("it is one");
+        if freshness.reads() >= metric.samples_needed()
+            && let Some(least) = self.last_seen_stale(chance)
+            && freshness.visibility(chance) > Some(least)
+        {
+            return MetricValue::AtLeast(least / 1e6).into();
+        }
+        freshness.time_until_visible(chance, metric.samples_needed()).into()
+    }
+
     /// For all clients together: the earliest time after which a group has no reads, although its latest ones were fresh with
     /// less than this probability. Later reads are of the other groups only, and would hide it.
     fn last_seen_stale(&self, chance: f64) -> Option<f64> {
@@ -692,17 +705,4 @@ pub(super) fn recovery(recovery: Recovery) -> MetricValue {
 
 fn longer(one: MetricValue, other: MetricValue) -> MetricValue {
     if one.number() >= other.number() { one } else { other }
-}
-
-/// Without a stale read, reads show only that writes are visible by the time of the earliest. Overlapping quorums show more.
-fn visibility(setup: &Setup, freshness: &Freshness, metric: &Metric) -> Weighted {
-    match freshness.reads() {
-        0 => NOTHING,
-        _ if setup.is_surely_fresh(freshness) => number(0.0),
-        reads if reads < metric.samples_needed() => TOO_FEW,
-        _ => match freshness.visibility(metric.quantile().expect("it is one")) {
-            Some(ns) => number(ns / 1e6),
-            None => freshness.latest_read().map_or(NEVER, |ns| MetricValue::AtLeast(ns / 1e6).into()),
-        },
-    }
 }

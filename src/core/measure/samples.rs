@@ -41,12 +41,6 @@ impl Samples {
         found.unwrap_or(f64::INFINITY)
     }
 
-    /// What a time until visible is at least, if no read came late enough to show it.
-    pub fn least_visibility(&self) -> Option<f64> {
-        let Samples::Freshness(freshness) = self else { return None };
-        Some(freshness.latest_read()? / 1e6)
-    }
-
     /// The samples of all these runs, each with its seed.
     pub fn pooled(runs: &[(u64, &Samples)]) -> Samples {
         let (mut all, mut failures, mut freshness) = (Buckets::default(), 0, None::<Box<Freshness>>);

@@ -42,7 +42,7 @@ impl Wanted {
             facts: self.queries.iter().filter_map(carried_by).collect(),
             properties: self.properties.clone(),
             marks: self.marks,
-            omits_notices: false,
+            ..Checks::default()
         })
     }
 }
@@ -109,7 +109,19 @@ impl Played {
         let (queries, properties) = (answers.keys().cloned().collect(), findings.keys().copied().collect());
         let checks = Wanted { queries, properties, marks: marks.is_some() }.today();
         let (answers, facts) = separated(answers.iter());
-        RunResult { setting, seed, end, checks, answers, facts, findings, marks, measured, broken_step }
+        RunResult {
+            freshness: Default::default(),
+            setting,
+            seed,
+            end,
+            checks,
+            answers,
+            facts,
+            findings,
+            marks,
+            measured,
+            broken_step,
+        }
     }
 
     pub(super) fn today(&self) -> RunResult {

@@ -249,7 +249,7 @@ impl Metric {
     pub fn cause_of_lower_bound(&self) -> Option<&'static str> {
         match self.row() {
             Metric::StaleAge(_) | Metric::StaleVersions(_) => Some(FORGOTTEN),
-            Metric::Visibility(_) => Some("no read came late enough to show more"),
+            Metric::Visibility(_) => Some("too few reads came late enough to show more"),
             _ => None,
         }
     }

@@ -59,11 +59,18 @@ fn names_width(figure: &Facets, axis: usize) -> f64 {
 
 fn y_ruler(figure: &Facets, top: f64, height: f64) -> Ruler {
     let is_log = figure.y.scale == Scale::Log;
-    let points = figure.panels().flat_map(Facet::dots).filter(|dot| dot.shelf.is_none()).map(|dot| &dot.point);
-    let values = points.flat_map(|point| {
+    let points = || figure.panels().flat_map(Facet::dots).filter(|dot| dot.shelf.is_none()).map(|dot| &dot.point);
+    // The interval of a harm from a few seeds may be many times as high as any point. Its bar then runs to the edge.
+    let has_only_bars = figure.panels().flat_map(|panel| &panel.lines).all(|line| line.stroke == super::Stroke::Joined);
+    let ceiling = if figure.shelves.is_empty() || !has_only_bars {
+        f64::INFINITY
+    } else {
+        points().map(|point| point.y).fold(0.0, f64::max) * if is_log { 4.0 } else { 1.5 }
+    };
+    let values = points().flat_map(|point| {
         let (low, high) = point.y_interval.unwrap_or((point.y, point.y));
         // The interval of a rare event spans decades and would squeeze all markers. It is cut off at the edge instead.
-        [point.y, if is_log { low.max(point.y / 4.0).min(point.y / 1.6) } else { low }, high]
+        [point.y, if is_log { low.max(point.y / 4.0).min(point.y / 1.6) } else { low }, high.min(ceiling)]
     });
     let least = figure.y.least.or((!is_log && !figure.shelves.is_empty()).then_some(0.0));
     let room = Room { before: if least == Some(0.0) { 0.0 } else { INSET }, after: INSET, zeros: 24.0 };

@@ -11,7 +11,7 @@ use crate::protocol::config::Quorum;
 use crate::scenario::build::run_config;
 use crate::scenario::files::Files;
 use crate::scenario::name_table::NameTable;
-use crate::scenario::spec::{Arrival, DistSpec, Spec};
+use crate::scenario::spec::{Action, Arrival, DistSpec, Spec};
 use crate::scenario::{Loaded, step_words};
 
 /// Random faults are counted in at most this many seeds, since each count configures a run.
@@ -49,6 +49,8 @@ record! {
         pub during: String [Sparse],
         /// Whether `during` has several faults, and so the time between them too.
         pub has_several_faults: bool [Sparse],
+        /// Whether the script has a fault that it does not end. Since format 14.
+        pub has_endless_fault: bool [Sparse],
     }
 }
 
@@ -64,7 +66,7 @@ impl Setup {
         }
         let [store, nodes, n, r, w, quorum, delays, load, duration] = shared;
         let worker = if loaded.assumes_one_worker { "1 storage worker (default)" } else { "" };
-        let duration = if load.is_empty() { duration.replace("for ", "") } else { duration };
+        let duration = if load.is_empty() { duration.split_once(' ').unwrap_or_default().1.into() } else { duration };
         let facts = [store, nodes, joined([n, r, w, quorum]), delays, worker.into(), joined([load, duration])];
         let mut steps = sentences(first);
         let others =
@@ -80,6 +82,7 @@ impl Setup {
             drawn: drawn(specs, seeds, &loaded.files).unwrap_or_default(),
             during: during.cloned().flatten().unwrap_or_default(),
             has_several_faults,
+            has_endless_fault: specs.iter().any(|spec| has_endless_fault(spec)),
         }
     }
 }
@@ -95,6 +98,15 @@ fn sentences(spec: &Spec) -> Vec<String> {
 fn has_several_faults(spec: &Spec) -> bool {
     let faults = || spec.script.iter().filter(|step| step.action.disturbs());
     is_random(spec) || faults().count() > 1 || faults().any(|step| step.repeat.is_some() || step.in_turn.is_some())
+}
+
+fn has_endless_fault(spec: &Spec) -> bool {
+    let has_restarts = spec.script.iter().any(|step| matches!(step.action, Action::Restart(_)));
+    let mut without_length = spec.script.iter().filter(|step| step.for_.is_none());
+    without_length.any(|step| match step.action {
+        Action::Crash(_) => !has_restarts,
+        _ => step.action.is_fault() && step.action.may_last(),
+    })
 }
 
 fn is_random(spec: &Spec) -> bool {
@@ -113,6 +125,7 @@ fn phrases(spec: &Spec) -> [String; 9] {
         (None, Quorum::Sloppy) => "sloppy",
     };
     let duration = spec.duration.filter(|_| !spec.clients.is_empty() && spec.after_recovery.is_none());
+    let preposition = if spec.clients.iter().all(|group| group.operations.0.is_some()) { "in" } else { "for" };
     [
         spec.expanded_store.map(|store| store.name()).unwrap_or_default(),
         counted(members, "node") + &regions,
@@ -122,7 +135,7 @@ fn phrases(spec: &Spec) -> [String; 9] {
         quorum.into(),
         if spec.clients.is_empty() { "" } else { delays(spec) }.into(),
         load(spec),
-        duration.map_or(String::new(), |duration| format!("for {}", length(duration))),
+        duration.map_or(String::new(), |duration| format!("{preposition} {}", length(duration))),
     ]
 }
 
@@ -133,33 +146,62 @@ fn delays(spec: &Spec) -> &'static str {
     let is_instant =
         [&storage.read, &storage.write].iter().all(|time| **time == DistSpec::Constant(Default::default()));
     match (has("cluster.storage"), has("network")) {
+        (_, true) if is_instant => "no disk latency, assumed network delays",
+        (_, false) if is_instant && assumed.iter().all(|path| path.starts_with("cluster.storage")) => "no disk latency",
+        (_, false) if is_instant => "no disk latency, assumed delays",
         (true, true) => "assumed disk and network delays",
         (true, false) => "assumed disk latency",
         (false, true) => "assumed network delays",
         (false, false) if !assumed.is_empty() => "assumed delays",
-        (false, false) if is_instant => "no disk latency",
         (false, false) => "",
     }
 }
 
 fn load(spec: &Spec) -> String {
-    let (mut rate, mut varies, mut closed, mut has_trace) = (0.0, false, 0, false);
+    let mut rate = 0.0;
+    let mut rate_varies = false;
+    let mut closed_clients = 0;
+    let mut limited_operations = 0u64;
+    let mut has_trace = false;
     for group in &spec.clients {
-        match &group.arrival {
-            Arrival::Open(open) => {
-                rate += open.rate.per_second();
-                varies |= !open.phases.is_empty() || group.start > spec.warmup || group.stop.is_some();
+        match (&group.arrival, group.operations.0) {
+            (Arrival::Trace(_), _) => has_trace = true,
+            // Such a group may stop long before the run does, so its rate says little.
+            (_, Some(each)) => {
+                limited_operations = limited_operations.saturating_add(each.saturating_mul(group.count.into()));
             }
-            Arrival::Closed(_) => closed += u64::from(group.count),
-            Arrival::Trace(_) => has_trace = true,
+            (Arrival::Open(open), None) => {
+                rate += open.rate.per_second();
+                rate_varies |= !open.phases.is_empty() || group.start > spec.warmup || group.stop.is_some();
+            }
+            (Arrival::Closed(_), None) => closed_clients += u64::from(group.count),
         }
     }
-    let parts = [
-        (rate > 0.0).then(|| if varies { "a varying load".into() } else { format!("{} ops/s", brief(rate)) }),
-        (closed > 0).then(|| counted(closed, "closed-loop client")),
-        has_trace.then(|| "a trace".into()),
-    ];
-    Vec::from_iter(parts.into_iter().flatten()).join(" and ")
+
+    let mut parts = Vec::new();
+    if limited_operations > 0 {
+        parts.push(format!("up to {}", counted(limited_operations, "operation")));
+    }
+    if rate > 0.0 {
+        parts.push(if rate_varies { "a varying load".into() } else { format!("{} ops/s", brief(rate)) });
+    }
+    if closed_clients > 0 {
+        parts.push(counted(closed_clients, "closed-loop client"));
+    }
+    if has_trace {
+        parts.push("a trace".into());
+    }
+    parts.join(" and ") + &fan_out(spec)
+}
+
+/// A rate counts a multi-get once, and the table counts each of its gets.
+fn fan_out(spec: &Spec) -> String {
+    let widths = || spec.clients.iter().map(|group| group.fan_out.unwrap_or(1));
+    match widths().max() {
+        None | Some(1) => String::new(),
+        Some(most) if widths().all(|keys| keys == most) => format!(" ({} per read)", counted(most, "key")),
+        Some(most) => format!(" (up to {} per read)", counted(most, "key")),
+    }
 }
 
 /// The kind of a step that was drawn, as [`NOUNS`] has it. `failures` names its steps by their cause.

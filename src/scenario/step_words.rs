@@ -1,6 +1,6 @@
 //! The faults and commands of a script as sentences. They name nodes as the file does, so that they hold for every seed.
 
-use super::spec::{Action, Crash, LinkFault, Select, Selector, Slow, Spec, Step, TurnBy, Wipe};
+use super::spec::{Action, ClientGroup, Crash, DistSpec, LinkFault, Select, Selector, Slow, Spec, Step, TurnBy, Wipe};
 use crate::kernel::time::{SimTime, Span};
 use crate::measure::wording::{brief, counted, instant, length, list, share};
 use crate::protocol::disk::{DiskFate, FailingAccess};
@@ -12,7 +12,7 @@ const NAMED_MAX: usize = 6;
 pub(crate) fn sentence(step: &Step, spec: &Spec) -> Option<String> {
     let has_restarts = spec.script.iter().any(|step| matches!(step.action, Action::Restart(_)));
     let (what, ending) = match &step.action {
-        Action::Crash(crash) => crash_words(crash, step.for_.is_none() && has_restarts),
+        Action::Crash(crash) => crash_words(crash, step.for_.is_none() && has_restarts, spec),
         Action::Wipe(wipe) => (wipe_words(wipe), " (the nodes stay up)".into()),
         Action::Cut(cut)
             if !spec.clients.is_empty() && cut.between.as_ref().is_some_and(|sides| are_only_nodes(sides)) =>
@@ -69,10 +69,12 @@ fn doing(selector: &Selector, [one, several]: [&str; 2]) -> String {
     format!("{} {}", who(selector), if is_one { one } else { several })
 }
 
-fn crash_words(crash: &Crash, is_an_event: bool) -> (String, String) {
+fn crash_words(crash: &Crash, is_an_event: bool, spec: &Spec) -> (String, String) {
+    // A node without power refuses no request, so real clients would wait for it.
+    let is_known = spec.clients.iter().any(ClientGroup::knows_failures_at_once);
     let how = [
         crash.announced.then_some("clean shutdown"),
-        crash.silent.then_some("power failure"),
+        crash.silent.then_some(if is_known { "power failure, which clients know at once" } else { "power failure" }),
         (crash.disk == DiskFate::TailLost).then_some("unflushed writes lost"),
         (crash.disk == DiskFate::Lost).then_some("disk lost"),
     ];
@@ -156,10 +158,15 @@ fn action_words(action: &Action) -> Option<String> {
 /// `lasts` says that a step without `for` goes on to the end.
 fn time_words(step: &Step, lasts: bool) -> String {
     let at = |time: Span| if time == Span::ZERO { "0 s".into() } else { instant(SimTime(time.0)) };
+    let delay = match &step.plus {
+        None | Some(DistSpec::Constant(Span::ZERO)) => String::new(),
+        Some(DistSpec::Constant(delay)) => format!("from {} ", length(*delay)),
+        Some(_) => "from a random time ".into(),
+    };
     let start = match (step.at, &step.after) {
         (Some(from), _) => format!("from {}", at(from)),
-        (None, Some(other)) if step.awaits_recovery => format!("after the recovery from `{other}`"),
-        (None, other) => format!("after `{}`", other.as_deref().unwrap_or_default()),
+        (None, Some(other)) if step.awaits_recovery => format!("{delay}after the recovery from `{other}`"),
+        (None, other) => format!("{delay}after `{}`", other.as_deref().unwrap_or_default()),
     };
     let each = step.for_.map_or(String::new(), |span| format!("for {} ", length(span)));
     match (&step.in_turn, &step.repeat, step.at, step.for_) {
@@ -175,6 +182,7 @@ fn time_words(step: &Step, lasts: bool) -> String {
         },
         (_, _, Some(_), None) if lasts => format!("{start} on"),
         (_, _, Some(from), None) => format!("at {}", at(from)),
+        (_, _, None, None) if !lasts => start.trim_start_matches("from ").into(),
         (_, _, None, _) => format!("{each}{start}"),
     }
 }

@@ -7,6 +7,10 @@ use crate::scenario::spec::{DriverKind, FailuresKnown};
 use crate::workload::config::ContextRule;
 
 impl ClientGroup {
+    pub(crate) fn knows_failures_at_once(&self) -> bool {
+        self.failures_known == FailuresKnown::AtOnce
+    }
+
     /// The share of each kind of operation.
     pub(crate) fn shares(&self) -> Mix {
         const ANY: Mix = Mix { get: 1.0, update: 1.0, remove: 1.0, put: 1.0, delete: 1.0, write_then_read: 0.0 };

@@ -24,7 +24,7 @@ use crate::campaign::advice::evidence::{ALL, pooled_in};
 use crate::campaign::advice::latency::{Latency, STATS};
 use crate::campaign::advice::precision::LatencyEstimate;
 use crate::campaign::harms::HarmKind;
-use crate::campaign::statistics::cell::{Cell, Gap, Statistic};
+use crate::campaign::statistics::cell::{Cell, Gap, Statistic, Unfinished};
 use crate::campaign::statistics::latencies::Percentile;
 use crate::check::expectation::{Narrow, Query};
 use crate::encoding::{keyed, record};
@@ -94,6 +94,10 @@ record! {
         pub too_few: bool [Sparse],
         /// Whether none of the events happened that it describes.
         pub no_event: bool [Sparse],
+        /// With `never`: how long the time had lasted when the runs ended. This and the next field exist since format 14.
+        pub lasted_ms: Option<f64> [Sparse],
+        /// Whether nothing was at work any more that could end it.
+        pub needs_repair: bool [Sparse],
     }
 }
 
@@ -161,6 +165,8 @@ impl StoredCell {
                 .filter(|runs| *runs > 0 && (cell.value.is_ok() || is(Gap::Never))),
             too_few: is(Gap::TooFewSamples),
             no_event: is(Gap::NoEvent),
+            lasted_ms: cell.unfinished.map(|time| time.lasted_ms),
+            needs_repair: cell.unfinished.is_some_and(|time| time.needs_repair),
         }
     }
 
@@ -181,6 +187,7 @@ impl StoredCell {
             includes_failed: self.includes_failed,
             runs_without: self.runs_without.unwrap_or(0),
             least: self.at_least,
+            unfinished: self.lasted_ms.map(|lasted_ms| Unfinished { lasted_ms, needs_repair: self.needs_repair }),
             runs_unfinished: self.runs_unfinished.unwrap_or(0),
             ..Cell::gap(gap, statistic)
         }

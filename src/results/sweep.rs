@@ -389,14 +389,17 @@ fn add_caveat(SummaryOfSweep { answer, settings, .. }: &mut SummaryOfSweep) {
 }
 
 fn add_other_harms(settings: &mut [SettingOfSweep], aggregate: &Aggregate) -> io::Result<()> {
-    let mut sums: BTreeMap<Metric, Vec<f64>> = BTreeMap::new();
-    aggregate.of_metrics(&Vec::from_iter(metrics_of_other_harms()), |metric, numbers| {
-        sums.insert(metric.clone(), numbers.into_iter().map(|by_seed| by_seed.into_iter().flatten().sum()).collect());
-    })?;
-    for (at, setting) in settings.iter_mut().enumerate() {
+    let mut columns: BTreeMap<Metric, Numbers> = BTreeMap::new();
+    aggregate.of_metrics(&metrics_of_other_harms(), |metric, numbers| _ = columns.insert(metric.clone(), numbers))?;
+    let seeds = aggregate.seeds().len();
+    for (index, setting) in settings.iter_mut().enumerate() {
         for kind in CheckHarmKind::others() {
-            let total = kind.total(&|metric| sums.get(metric)?.get(at).copied()).unwrap_or(0.0) as u64;
-            setting.other_harms.0.extend((total > 0).then(|| (kind.key().into(), total)));
+            let in_run = |seed: usize| kind.total(&|metric| *columns.get(metric)?.get(index)?.get(seed)?);
+            let counts = Vec::from_iter((0..seeds).filter_map(in_run).filter(|count| *count > 0.0));
+            if !counts.is_empty() {
+                setting.other_harms.0.push((kind.key().into(), counts.iter().sum::<f64>() as u64));
+                setting.runs_with_other_harms.0.push((kind.key().into(), counts.len()));
+            }
         }
     }
     Ok(())
@@ -406,8 +409,13 @@ fn do_quorums_vary(settings: &[SettingOfSweep]) -> bool {
     settings.windows(2).any(|two| (two[0].r, two[0].w, &two[0].levels) != (two[1].r, two[1].w, &two[1].levels))
 }
 
-fn metrics_of_other_harms() -> impl Iterator<Item = Metric> {
-    CheckHarmKind::others().flat_map(|kind| [kind.declaration().metric.clone()].into_iter().chain(kind.overlap()))
+fn metrics_of_other_harms() -> Vec<Metric> {
+    let mut metrics = vec![Metric::ResurrectedItems];
+    for kind in CheckHarmKind::others() {
+        metrics.push(kind.declaration().metric.clone());
+        metrics.extend(kind.overlap());
+    }
+    metrics
 }
 
 /// The totals of failures, losses and rarer harms over all runs of all settings.
@@ -452,6 +460,7 @@ fn setting(setting: &Setting, of: &Replication) -> SettingOfSweep {
         guarantees: guarantees(&setting.spec),
         name: String::new(),
         runs: 0,
+        runs_with_other_harms: Named::default(),
         other_harms: Named::default(),
         faults: Vec::new(),
         has_other_faults: false,

@@ -42,7 +42,12 @@ impl Caveats {
         let losses = passed
             .find_map(|one| uncounted_losses(&Metric::from_path(one.subject.as_ref()?.metric.as_ref()?)?, &total));
         let is_left_out = |notice: &Notice| notice.kind == NoticeKind::Skipped && !run.left_out.is_empty();
-        let weighed = Caveats::from_notices(run.typed_notices().into_iter().filter(|notice| !is_left_out(notice)));
+        let has_questions = !run.expect.is_empty() || !run.columns.is_empty();
+        let (aside, others): (Vec<Notice>, Vec<Notice>) = (run.typed_notices().into_iter())
+            .filter(|notice| !is_left_out(notice))
+            .partition(|notice| is_said_by_a_count(notice, has_questions));
+        let mut weighed = Caveats::from_notices(others.into_iter());
+        weighed.informing.extend(aside);
         Caveats { left_out: sentences(&run.left_out), assumed, warnings: Vec::from_iter(losses), ..weighed }
     }
 
@@ -59,9 +64,10 @@ impl Caveats {
             NoticeKind::Unrecovered if sweep.has_cases() => true,
             _ => warnings.contains(&notice.text) || of_seeds.contains(&notice.text),
         };
+        let has_questions = !sweep.expect.is_empty() || sweep.columns.iter().any(|column| column.asked);
         let (aside, others): (Vec<Notice>, Vec<Notice>) = (sweep.typed_notices().into_iter())
             .filter(|notice| !is_said(notice))
-            .partition(|notice| is_beside_the_cases(sweep, notice));
+            .partition(|notice| is_beside_the_cases(sweep, notice) || is_said_by_a_count(notice, has_questions));
         let mut weighed = Caveats::from_notices(others.into_iter());
         weighed.informing.extend(aside);
         let assumed = assumption_notices(&sweep.assumed_delays(), sweep.assumes_one_worker);
@@ -99,6 +105,11 @@ impl Caveats {
     pub fn affecting_answer(&self) -> impl Iterator<Item = &String> {
         [&self.left_out, &self.voiding, &self.warnings, &self.weakening].into_iter().flatten()
     }
+}
+
+/// The count of a harm says "at least" by itself. An expectation or a number that was asked for does not.
+fn is_said_by_a_count(notice: &Notice, has_questions: bool) -> bool {
+    notice.kind == NoticeKind::ForgottenSessions && !has_questions
 }
 
 fn assumption_notices(delays: &[String], has_one_worker: bool) -> Vec<String> {

@@ -1,7 +1,7 @@
 //! The words for a cell, which are the same in every view. A view only says how it writes a number.
 
 use crate::campaign::harms::total::unseen;
-use crate::measure::wording::{counted, share};
+use crate::measure::wording::{UNFINISHED, counted, share};
 use crate::results::numbers::{Cell, Gap, Zero};
 
 pub(super) const NO_DATA: &str = "–";
@@ -26,7 +26,11 @@ pub(super) fn text(cell: &Cell, number: &dyn Fn(f64) -> String) -> String {
     match (cell.value, cell.zero()) {
         (_, Some(zero)) => ZERO_LABELS[shelf(zero)].into(),
         (Ok(value), None) => number(value),
-        (Err(Gap::Never), _) => cell.least.map_or("never".into(), |least| format!("≥ {}", number(least))),
+        (Err(Gap::Never), _) => match (cell.least, cell.unfinished) {
+            (Some(least), _) => format!("≥ {}", number(least)),
+            (None, Some(time)) => time.words(),
+            (None, None) => UNFINISHED.into(),
+        },
         (Err(Gap::Failures), _) => format!("{} fail", share(cell.failed)),
         (Err(Gap::NoEvent), _) => "none".into(),
         (Err(Gap::Off), _) => "off".into(),

@@ -65,7 +65,7 @@ fn latency_name(op: MetricOp, stat: Stat) -> String {
 /// A number with as many digits as a reader needs.
 fn digits(value: f64, unit: Unit) -> String {
     let places = match (unit, value.abs()) {
-        _ if !value.is_finite() => return if value.is_nan() { "–".into() } else { "never".into() },
+        _ if !value.is_finite() => return if value.is_nan() { "–".into() } else { "∞".into() },
         (Unit::Fraction, _) => 5,
         (_, size) if size < 10.0 => 3,
         (_, size) if size < 100.0 => 2,

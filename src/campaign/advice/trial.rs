@@ -205,7 +205,7 @@ impl<'a> Trial<'a> {
         let has_seen_none =
             *high == Some(bound) || high.is_none() && analysis.scatter.is_some_and(|(_, most)| most < CLOSE * bound);
         match fit {
-            Fit::Fails if value == f64::INFINITY => Some(format!("{name}: never reached in some runs")),
+            Fit::Fails if value == f64::INFINITY => Some(format!("{name}: not over when some runs ended")),
             Fit::Fails if value == bound => Some(format!("{name} is exactly {limit}")),
             Fit::Fails => Some(format!("{name} {} is {side} {limit}", shown(value))),
             _ if is_open && has_seen_none && requirement.percentile().is_some() && value < CLOSE * bound => {

@@ -17,6 +17,7 @@ use crate::campaign::runs::notices::recovery;
 use crate::campaign::runs::region_timeline::RegionTimeline;
 use crate::campaign::runs::result::{RunResult, RunSummary};
 use crate::campaign::runs::series::{RunSeries, resolved};
+use crate::campaign::runs::unfinished::{UnfinishedTime, unfinished_times};
 use crate::campaign::statistics::latencies::{Percentile, Pool, Population};
 use crate::check::expectation::{Narrow, Query};
 use crate::cluster::config::{Action, RunConfig, WindowSpan};
@@ -35,6 +36,8 @@ pub struct Row {
     pub unavailability: Option<f64>,
     /// A fault that had not recovered when the load ended.
     pub unrecovered: Option<String>,
+    /// The times that had not ended with the run. Since journal format 16.
+    pub unfinished_times: Vec<UnfinishedTime>,
     /// The timeline of each region, if regions were measured.
     pub course: Option<Box<RegionTimeline>>,
     /// Each group of clients, if there are several. Journals before format 10 lack them.
@@ -278,6 +281,7 @@ impl Record {
                 windows,
                 unavailability: unavailability(config, measured),
                 unrecovered: recovery::fault_outlasting_load(config, measured),
+                unfinished_times: unfinished_times(config, result, measured),
                 course: RegionTimeline::from_run(config, result).map(Box::new),
                 groups,
                 ..row

@@ -5,6 +5,7 @@ use dynamo_sim_data::packed_run::{pack_samples, unpack_samples};
 use super::{Distributions, Row};
 use crate::campaign::harms::HarmKind;
 use crate::campaign::harms::total::Harm;
+use crate::campaign::runs::unfinished;
 use crate::campaign::statistics::cell::{Cell, Gap, Statistic};
 use crate::campaign::statistics::estimate::{Events, TAIL};
 use crate::campaign::statistics::latencies::{Percentile, Population};
@@ -155,6 +156,7 @@ impl RunPart {
         let mut run = RunPart {
             weight: weight_from_counts(row, query).or_else(|| row.weight(metric, narrow)),
             absence: row.absence(query).filter(|_| value.and_then(MetricValue::number).is_none_or(|it| it == 0.0)),
+            unfinished: unfinished::find(&row.unfinished_times, query),
             failures,
             samples,
             ..RunPart::new(seed, value.unwrap_or(MetricValue::NothingToMeasure))

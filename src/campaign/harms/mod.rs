@@ -43,7 +43,7 @@ pub(crate) struct Declaration {
     /// Whether the harm is a special case of another harm, so that reports omit it when its count is zero.
     pub is_special_case: bool,
     /// The subject and the predicate of the sentence that reports the harm.
-    sentence: (&'static str, &'static str),
+    pub sentence: (&'static str, &'static str),
 }
 
 /// The things that a harm affects, which form the denominator of its share.
@@ -116,10 +116,10 @@ harms! {
         is_permanent: false, needs_settle: false, is_special_case: false,
         sentence: ("read-your-writes violation", "occurred"),
     }
-    /// Deleted keys and removed items that have reappeared.
+    /// Deleted keys and removed items that are back in the cluster, and not only in a stale read.
     ReturningDeletes {
         key: "returning_deletes", words: "deletes that return", noun: ["undone delete", "undone deletes"],
-        metric: Metric::ResurrectedItems, related: None, among: Among::StoredData,
+        metric: Metric::ResurrectedLasting, related: Some(Metric::ResurrectedItems), among: Among::StoredData,
         // `no_resurrected_deletes` is about whole keys, and says nothing of the items of a set.
         ruled_out_by: None, risk: "deleted data can come back",
         is_permanent: true, needs_settle: false, is_special_case: false,
@@ -181,7 +181,12 @@ impl CheckHarmKind {
 
     /// The value of this harm's metric, minus the events that another harm already counts.
     pub(crate) fn total(self, number: &dyn Fn(&Metric) -> Option<f64>) -> Option<f64> {
-        Some(number(&self.declaration().metric)? - self.overlap().and_then(|metric| number(&metric)).unwrap_or(0.0))
+        let mut events = number(&self.declaration().metric);
+        if self == Self::ReturningDeletes {
+            // Results before format 14 do not tell which returns lasted.
+            events = events.or_else(|| number(&Metric::ResurrectedItems));
+        }
+        Some(events? - self.overlap().and_then(|metric| number(&metric)).unwrap_or(0.0))
     }
 
     /// The name of this kind in JSON.

@@ -14,3 +14,4 @@ pub mod series;
 pub(crate) mod simulate;
 pub(crate) mod status;
 pub(crate) mod summaries;
+pub(crate) mod unfinished;

@@ -3,6 +3,7 @@
 
 use crate::measure::Metric;
 use crate::measure::metrics::{Distribution, HintCount};
+use crate::measure::wording::duration;
 
 /// A smaller share of failures is not mentioned beside a latency.
 pub(crate) const FAILED_MIN: f64 = 0.01;
@@ -41,6 +42,20 @@ pub(crate) enum Zero {
     Unseen { runs: usize },
 }
 
+/// What is known of a time that had not ended with its runs. Only views use it: for a verdict the time is infinite.
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub(crate) struct Unfinished {
+    pub lasted_ms: f64,
+    /// Whether a longer `settle` would not have ended it either.
+    pub needs_repair: bool,
+}
+
+impl Unfinished {
+    pub fn words(self) -> String {
+        if self.needs_repair { "not without a repair".into() } else { format!("> {}", duration(self.lasted_ms)) }
+    }
+}
+
 /// A number of one setting.
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub(crate) struct Cell {
@@ -64,6 +79,7 @@ pub(crate) struct Cell {
     pub least: Option<f64>,
     /// The runs in which a time had not ended, unless that is so in all.
     pub runs_unfinished: usize,
+    pub unfinished: Option<Unfinished>,
 }
 
 impl Cell {
@@ -85,6 +101,7 @@ impl Cell {
             runs_without: 0,
             least: None,
             runs_unfinished: 0,
+            unfinished: None,
         }
     }
 

@@ -1,7 +1,7 @@
 //! Reduces the runs of a setting to one value, by the kind of the metric. Tables, figures, reports, bounds and rankings
 //! have no other rule.
 
-use super::cell::{Cell, Gap, Statistic, failures_reach};
+use super::cell::{Cell, Gap, Statistic, Unfinished, failures_reach};
 use super::estimate::{Events, TAIL, exact, independent, mean, pooled};
 use super::medians::median_interval;
 use super::quantile::PooledQuantile;
@@ -25,6 +25,7 @@ pub(crate) struct RunPart {
     pub samples: Option<Samples>,
     /// Whether the mechanism that the metric measures was off, or had no event.
     pub absence: Option<Gap>,
+    pub unfinished: Option<Unfinished>,
 }
 
 #[derive(Clone, Copy, Default, Debug)]
@@ -39,7 +40,16 @@ pub(crate) struct Rule {
 
 impl RunPart {
     pub fn new(seed: u64, value: MetricValue) -> RunPart {
-        RunPart { seed, value, floor: None, weight: None, failures: None, samples: None, absence: None }
+        RunPart {
+            seed,
+            value,
+            floor: None,
+            weight: None,
+            failures: None,
+            samples: None,
+            absence: None,
+            unfinished: None,
+        }
     }
 
     /// Its value, or what that is at least.
@@ -138,8 +148,29 @@ fn of_values(metric: &Metric, runs: &[RunPart], statistic: Statistic, rule: Rule
         range: range(&values),
         runs_without: if statistic == Statistic::Pooled { 0 } else { runs.len() - values.len() },
         least: least.filter(|least| least.is_finite()),
+        unfinished: if own.0.is_infinite() { unfinished_median(runs) } else { None },
         ..Cell::new(own, statistic)
     }
+}
+
+/// The median of a time, with each unfinished one counted until the end of its run. `None` if such a run does not say how
+/// long that was.
+fn unfinished_median(runs: &[RunPart]) -> Option<Unfinished> {
+    let mut times = Vec::new();
+    let mut needs_repair = true;
+    for run in runs {
+        match run.value.or_infinite() {
+            Some(f64::INFINITY) => {
+                let unfinished = run.unfinished?;
+                times.push(unfinished.lasted_ms);
+                needs_repair &= unfinished.needs_repair;
+            }
+            Some(ms) => times.push(ms),
+            None => {}
+        }
+    }
+    let lasted_ms = median_interval(&times)?.median;
+    runs.iter().any(|run| run.unfinished.is_some()).then_some(Unfinished { lasted_ms, needs_repair })
 }
 
 /// The sum of the numerators over the sum of the denominators; `None` if a run lacks its weight.

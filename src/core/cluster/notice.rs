@@ -75,6 +75,8 @@ pub enum NoticeKind {
     IdleField,
     /// A resource was saturated for a time, but no client noticed.
     Unnoticed,
+    /// The violations of session guarantees are lower bounds.
+    ForgottenSessions,
 }
 
 /// What a notice does to the answer, which decides where it stands.
@@ -95,7 +97,7 @@ impl NoticeKind {
         use NoticeKind::*;
         match self {
             Untested | IneffectiveFaults => Weight::Voids,
-            Unrecovered | Saturated | RoughRecovery | Gap | IdleField | Other => Weight::Weakens,
+            Unrecovered | Saturated | RoughRecovery | Gap | IdleField | ForgottenSessions | Other => Weight::Weakens,
             Skipped | PartialQuorum | OfOtherSettings | Remark | DerivedDefault | FewIneffectiveFaults
             | Unguaranteed | Assumption | Unnoticed => Weight::Informs,
         }

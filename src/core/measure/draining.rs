@@ -170,4 +170,9 @@ impl Draining {
             None => MetricValue::NothingToMeasure,
         }
     }
+
+    /// The earliest recovery of an owner whose hints still wait.
+    pub fn waiting_since(&self) -> Option<SimTime> {
+        self.backlogs.values().filter_map(|backlog| backlog.since).min()
+    }
 }

@@ -395,6 +395,7 @@ impl<'a> At<'a> {
             Metric::MaskedWrites => self.judged(|judged| when(judged.acked > 0, count(judged.masked))),
             Metric::MaskedKeys => self.judged(|judged| when(judged.acked > 0, count(judged.masked_keys))),
             Metric::ResurrectedItems => self.judged(|judged| count(judged.resurrected)),
+            Metric::ResurrectedLasting => self.judged(|judged| count(judged.resurrected_lasting)),
             Metric::RecoveryTime => self.judged(|judged| {
                 let all = judged.recoveries.iter().filter(|one| self.covers(one.step));
                 all.map(|one| recovery(*one)).reduce(longer).map_or(NOTHING, Weighted::from)

@@ -96,7 +96,9 @@ pub struct Judged {
     pub lost_items: Option<u64>,
     /// Deleted items that returned.
     pub resurrected: u64,
-    /// The items among `resurrected` that one sibling lacked and another still had (Dynamo §4.4).
+    /// Those that the cluster as a whole had again, and not only some stale replicas.
+    pub(crate) resurrected_lasting: u64,
+    /// The lasting ones that one sibling lacked and another still had (Dynamo §4.4).
     pub resurrected_by_union: u64,
     /// Keys with a read that was not regular.
     pub irregular_keys: u64,
@@ -106,6 +108,8 @@ pub struct Judged {
     pub recoveries: Vec<Recovery>,
     /// When all live replicas were equal.
     pub converged: Converged,
+    /// The last write or change, from which that time counts.
+    pub(crate) quiet_since: SimTime,
     /// The maximum number of keys whose live replicas differ.
     pub divergent_max: u64,
     /// The mean number over the time of the window `all`.
@@ -114,6 +118,8 @@ pub struct Judged {
     pub divergent_end: u64,
     /// Whether the run ended while writes or repairs could still arrive.
     pub may_still_converge: bool,
+    /// Whether it ended with work in queues.
+    pub has_backlog: bool,
     /// The number at the end of each bucket of the timeline, and at the end.
     pub divergent_by_bucket: Vec<u64>,
     /// Replicas that held an acknowledged write or something newer at its ack.

@@ -32,6 +32,7 @@ mod slots;
 pub mod tally;
 pub(crate) mod timeline;
 pub(crate) mod trials;
+mod unfinished;
 pub(crate) mod window;
 pub mod wording;
 

@@ -121,6 +121,9 @@ pub fn beside(value: f64, limit: f64, unit: Unit) -> String {
     with_digits(value, unit, (DIGITS..9).find(differs).unwrap_or(DIGITS))
 }
 
+/// Stands for a time that had not ended with its run. A longer run may see its end, so it is not "never".
+pub const UNFINISHED: &str = "unfinished";
+
 fn with_digits(value: f64, unit: Unit, digits: usize) -> String {
     let number = |value: f64| {
         let whole_digits = format!("{:.0}", value.abs()).len();
@@ -128,7 +131,8 @@ fn with_digits(value: f64, unit: Unit, digits: usize) -> String {
         apart(&(significant(value, digits.max(whole_digits)) + 0.0).to_string())
     };
     match unit {
-        _ if value == f64::INFINITY => "never".into(),
+        Unit::Ms | Unit::Count if value == f64::INFINITY => UNFINISHED.into(),
+        _ if value == f64::INFINITY => "∞".into(),
         // Near 100 % the digits that matter are those of the remainder.
         Unit::Fraction if value > 0.99 && value < 1.0 => {
             format!("{}%", significant(100.0 - significant(100.0 * (1.0 - value), digits - 1), 12))

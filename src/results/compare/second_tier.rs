@@ -237,7 +237,7 @@ fn unit(metric: &Metric) -> &'static str {
 }
 
 fn size(Candidate { shift, cells, .. }: &Candidate, verdict: ChangeVerdict) -> Option<String> {
-    let open = if shift.metric.cause_of_lower_bound().is_some() { "only a lower bound" } else { "never ended" };
+    let open = if shift.metric.cause_of_lower_bound().is_some() { "only a lower bound" } else { "unfinished" };
     match (shift.never_ended, shift.means) {
         ([0, new @ (1..)], _) => Some(format!("{open} in {}", counted(new, "run"))),
         ([old @ (1..), 0], _) => Some(format!("{open} in {}", counted(old, "old run"))),

@@ -26,6 +26,20 @@ use crate::scenario::spec::{Arrival, ClientGroup};
 
 /// The first result format in which `resurrected.items` also counts deleted keys that returned but were never read.
 const UNREAD_RETURNS_SINCE: u64 = 9;
+/// The first one with `resurrected.lasting`.
+const LASTING_RETURNS_SINCE: u64 = 14;
+
+/// How results of these formats differ in their count of deletes that return, if they do.
+fn difference_in_returns(old_format: u64, new_format: u64) -> Option<&'static str> {
+    let lies_between = |format: u64| (old_format < format) != (new_format < format);
+    if lies_between(UNREAD_RETURNS_SINCE) {
+        Some("before version 0.8, a delete that returned was counted only if a client read it")
+    } else if lies_between(LASTING_RETURNS_SINCE) {
+        Some("before version 0.13, a removed item in a stale read counted as a delete that returned")
+    } else {
+        None
+    }
+}
 
 pub(super) const RECOUNTED: &str = "the two builds count them differently, so run the baseline again";
 
@@ -252,8 +266,10 @@ impl<'a> Comparison<'a> {
         let (settle, notes, mut recounted) = (self.conditions.settle, &mut self.notes, Vec::new());
         self.rows.retain(|Measurement { subject, row, worst, has_same_events, .. }| {
             let is_zero = row.old.unwrap_or(0.0) == 0.0 && worst.is_none();
-            let is_recounted = *subject == Subject::Harm(CheckHarmKind::ReturningDeletes)
-                && (old_format < UNREAD_RETURNS_SINCE) != (new_format < UNREAD_RETURNS_SINCE);
+            let difference = match subject {
+                Subject::Harm(CheckHarmKind::ReturningDeletes) => difference_in_returns(old_format, new_format),
+                _ => None,
+            };
             let why = match *subject {
                 _ if row.lost_guarantee.is_some() => return true,
                 Subject::Harm(kind) if is_zero && !kind.is_headline() => return false,
@@ -263,14 +279,13 @@ impl<'a> Comparison<'a> {
                 _ if row.old.is_none() && lacks_by_format => "the old results are of an earlier format, and lack it",
                 _ if row.old == row.new => return true,
                 Subject::Harm(_) | Subject::Unrepaired | Subject::CopiesBack
-                    if only_builds_differ && (*has_same_events || is_recounted) =>
+                    if only_builds_differ && (*has_same_events || difference.is_some()) =>
                 {
                     recounted.push(*subject);
                     RECOUNTED
                 }
                 _ => {
-                    let note = "before version 0.8, a delete that returned was counted only if a client read it";
-                    notes.extend(is_recounted.then(|| note.into()));
+                    notes.extend(difference.map(String::from));
                     return true;
                 }
             };

@@ -198,6 +198,7 @@ impl Codec {
             put("series", json!([bucket_ns, until_ns, faults.encode(), Json::from_iter(values)]));
         }
         put("unrecovered", json!(row.unrecovered));
+        put("unfinished_times", row.unfinished_times.encode());
         put("course", row.course.as_ref().map_or(Json::Null, |timeline| timeline.encode()));
         Json::Object(line).to_string()
     }
@@ -230,7 +231,7 @@ impl Codec {
         let findings = json["findings"].as_array().map_or(&[][..], Vec::as_slice);
         let findings = findings.iter().map(|json| self.finding(json, layout.schema.format)).collect::<Option<_>>()?;
         let (answers, facts) = match layout.schema.format {
-            Format::Fourteen | Format::Fifteen => {
+            Format::Fourteen | Format::Fifteen | Format::Sixteen => {
                 (layout.answers(&self.checks.queries, answers, &row)?, layout.facts(&self.checks, json)?)
             }
             _ => formats_to_13::answers_and_facts(layout, &self.checks, answers, &row)?,
@@ -292,6 +293,9 @@ pub(super) fn row_of(json: &Json, layout: &Layout) -> Option<StoredRow> {
     };
     let mut stored = StoredRow::new(columns?, windows.iter().map(window).collect::<Option<_>>()?, unavailability);
     stored.row.unrecovered = json["unrecovered"].as_str().map(String::from);
+    if !json["unfinished_times"].is_null() {
+        stored.row.unfinished_times = Encoded::decode(&json["unfinished_times"]).ok()?;
+    }
     if !json["groups"].is_null() {
         stored.row.groups = Encoded::decode(&json["groups"]).ok()?;
     }
@@ -300,7 +304,7 @@ pub(super) fn row_of(json: &Json, layout: &Layout) -> Option<StoredRow> {
         if layout.schema.format == Format::Nine {
             timeline.notice_kinds = kinds_from_legacy_text(&timeline.notices);
         }
-        if !matches!(layout.schema.format, Format::Fourteen | Format::Fifteen) {
+        if !matches!(layout.schema.format, Format::Fourteen | Format::Fifteen | Format::Sixteen) {
             timeline.ineffective_faults = ineffective_faults_from_legacy_text(&timeline.notices);
         }
         stored.row.course = Some(Box::new(timeline));

@@ -41,6 +41,8 @@ pub(super) enum Format {
     Fourteen = 14,
     /// Histograms hold times beyond 4,000 s.
     Fifteen = 15,
+    /// Lines also say how long the times had lasted that had not ended.
+    Sixteen = 16,
 }
 
 /// The names of the values in the lines of a journal, in the order in which they are stored.
@@ -61,7 +63,7 @@ impl Schema {
     /// The schema that this build writes. Names the answers, facts and findings if `checks` is given.
     pub fn current(checks: Option<&Checks>) -> Schema {
         Schema {
-            format: Format::Fifteen,
+            format: Format::Sixteen,
             columns: Metric::all().iter().map(Metric::column).collect(),
             window_columns: window_vocabulary().iter().map(Metric::column).collect(),
             answers: checks.map(|checks| checks.queries.iter().map(query_name).collect()),
@@ -179,7 +181,7 @@ impl Head {
                 }
                 (schema, SECOND_RELEASE)
             }
-            format @ 6..=15 => {
+            format @ 6..=16 => {
                 let schema = named(
                     json,
                     [
@@ -193,6 +195,7 @@ impl Head {
                         Format::Thirteen,
                         Format::Fourteen,
                         Format::Fifteen,
+                        Format::Sixteen,
                     ][format as usize - 6],
                 );
                 schema.zip(json["build"].as_str()).ok_or(Cause::NoJournal)?

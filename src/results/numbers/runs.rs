@@ -142,6 +142,7 @@ fn of_summary(run: &SummaryOfRun, columns: &BTreeMap<String, Metric>) -> Row {
             .map(|(window, (name, all))| (Part { window, clients: Some(name.clone()) }, values(all)))
             .collect(),
         asked: of_nodes.collect(),
+        unfinished_times: run.unfinished_times.clone(),
         ..Row::default()
     }
 }

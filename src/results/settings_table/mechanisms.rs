@@ -36,9 +36,7 @@ pub(in crate::results) fn mechanisms(
                 let uncounted = column.cells.iter_mut().filter(|cell| cell.value.is_none());
                 uncounted.for_each(|cell| *cell = StoredCell::from_value(Some(1.0)));
             }
-            // A time that never ends may only lack `settle`, which is no answer to a question about something else.
-            let is_of_an_axis = of_axes.contains(&query.metric);
-            let has_news = |cell: &StoredCell| cell.value > Some(0.0) || is_of_an_axis && cell.never;
+            let has_news = |cell: &StoredCell| cell.value > Some(0.0) || cell.never || cell.runs_unfinished.is_some();
             // A faster detector seems better in every way, unless its false alarms stand beside it.
             let is_needed = Some(query) == ranked || query.metric == Metric::DetectionFalseShare;
             (is_needed || column.cells.iter().any(has_news)).then_some(Column { asked: false, ..column })

@@ -26,7 +26,7 @@ struct Family {
 /// What clients and operators notice comes before what it costs. Harms and latencies have their columns in any case.
 const FAMILIES: &[Family] = &[
     Family { metrics: "shadowed.fraction", fields: "skew clocks timestamps" },
-    Family { metrics: "resurrected.items lost.items", fields: "deletes data merge" },
+    Family { metrics: "resurrected.lasting lost.items", fields: "deletes data merge" },
     Family { metrics: "ops.throughput", fields: "rate arrival count factor" },
     Family { metrics: "detection.latency.mean", fields: "detector membership" },
     Family { metrics: "detection.false_share", fields: "detector" },

@@ -76,6 +76,10 @@ impl ExpectationWords {
             measured: judgement.value.map_or(String::new(), |value| measured(value, &bounds, *within, judgement.unit)),
             target: target(&bounds, *within, judgement.unit) + &over_seeds(expectation.over),
         };
+        let is_latency = query.metric.distribution().is_some_and(|samples| samples.operations().is_some());
+        if is_latency && judgement.value == Some(f64::INFINITY) {
+            words.measured = "failures".into();
+        }
         if let Some(versus) = versus {
             let setting = |number: u32| campaign.loaded.settings.get(number as usize);
             let settings = [setting(judgement.setting)?, setting(versus.settings[index]?)?];

@@ -32,6 +32,7 @@ use crate::campaign::harms::total::Harm;
 use crate::campaign::harms::{CheckHarmKind, LOST_IS_NOT_STALE};
 use crate::campaign::runs::notices::kind::NoticeKinds;
 use crate::campaign::runs::series::FaultSpan;
+use crate::campaign::runs::unfinished::UnfinishedTime;
 use crate::campaign::verdicts::ruling::Decision;
 use crate::check::{Property, Verdict};
 use crate::cluster::notice::HasNotices;
@@ -111,6 +112,8 @@ record! {
         pub(crate) setup: Option<Setup> [Sparse],
         /// What the clients saw, by phase and by group. Since format 13.
         pub(crate) outcomes: Vec<Outcome> [Sparse],
+        /// The times that had not ended with the run. Since format 14.
+        pub(crate) unfinished_times: Vec<UnfinishedTime> [Sparse],
     }
 }
 
@@ -320,6 +323,8 @@ record! {
         pub runs: usize [Later],
         /// The totals of the harms that `harms` does not have, by kind. Zeros are left out. Since format 8.
         pub other_harms: Named<u64> [Sparse],
+        /// How many runs had each of them. Since format 14.
+        pub(crate) runs_with_other_harms: Named<usize> [Sparse],
         /// With series: the faults that all its runs have at the same time. Since format 10.
         pub faults: Vec<FaultSpan> [Sparse],
         /// Whether its runs have further faults, which differ between them.

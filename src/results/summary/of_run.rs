@@ -14,10 +14,12 @@ use crate::campaign::runs::names::{group_names, step_name};
 use crate::campaign::runs::notices::recovery::is_cut_short;
 use crate::campaign::runs::result::RunResult;
 use crate::campaign::runs::series::FaultSpan;
+use crate::campaign::runs::unfinished::{self, unfinished_times};
 use crate::campaign::verdicts::expect;
 use crate::campaign::verdicts::expect::Inspection;
 use crate::campaign::verdicts::untested::Tested;
 use crate::campaign::{Campaign, Status};
+use crate::check::expectation::Subject;
 use crate::check::{Finding, Judgement, Verdict};
 use crate::cluster::config::{Action, Fault, RunConfig, ScriptedKind};
 use crate::cluster::notice::HasNotices;
@@ -115,9 +117,10 @@ pub(crate) fn of_campaign(
     let about =
         RunDescription { scenario: &loaded.name, setting: &values, status: "", judgements, properties, notices };
     let tested = Tested { expectations, of_setting: &|_| run.opportunities() };
+    let measured = of_run(&about, config, run);
     let with_subject = |one: &Judgement| ExpectationOfRun {
         subject: expectations.get(one.expectation as usize).map(ExpectationSubject::from_expectation),
-        words: ExpectationWords::from_judgement(one, campaign),
+        words: expectation_words(one, campaign, &measured),
         decision: Some(tested.decision(one)),
         ..expectation(one)
     };
@@ -137,7 +140,7 @@ pub(crate) fn of_campaign(
         assumed_delays: assumed_delays(&setting.spec),
         assumes_one_worker: loaded.assumes_one_worker,
         setup: Some(Setup::new(loaded, &[&setting.spec], &[run.seed])),
-        ..of_run(&about, config, run)
+        ..measured
     };
     // One run of a sweep answers only a part of what the sweep was asked.
     if let [_] = loaded.settings[..] {
@@ -149,6 +152,17 @@ pub(crate) fn of_campaign(
     summary.add_notices([loaded.typed(notices), run.end.typed_notices(), of_bounds].concat());
     summary.withdraw_violated_guarantees();
     summary
+}
+
+/// A single run can say how long a time had lasted that had not ended.
+fn expectation_words(judgement: &Judgement, campaign: &Campaign, run: &SummaryOfRun) -> Option<ExpectationWords> {
+    let mut words = ExpectationWords::from_judgement(judgement, campaign)?;
+    if let Subject::Metric { query, versus: None, .. } = &campaign.expectations[judgement.expectation as usize].subject
+        && let Some(time) = unfinished::find(&run.unfinished_times, query)
+    {
+        words.measured = time.words();
+    }
+    Some(words)
 }
 
 pub(in crate::results) fn origins(spec: &Spec) -> Named<String> {
@@ -211,6 +225,7 @@ pub(crate) fn of_run(about: &RunDescription<'_>, config: &RunConfig, run: &RunRe
         has_show: false,
         setup: None,
         outcomes: crate::results::outcomes::of_run(config, measured),
+        unfinished_times: unfinished_times(config, run, measured),
         script: super::script::of_run(config, &run.end),
         shaded: if config.series.is_empty() && measured.end().moves.is_empty() {
             Vec::new()

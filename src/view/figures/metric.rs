@@ -91,9 +91,8 @@ fn rows(settings: &Settings, column: &str, is_explained: fn(&Setting, &Cell) -> 
     let marks = all.iter().filter(|(one, own)| is_explained(one, own)).map(|(one, own)| (settings.label(one), *own));
     let mut notes = sliced::notes::of_marks(&number, &Vec::from_iter(marks));
     if points.iter().any(|point| point.x_interval.is_some_and(|(_, high)| high.is_infinite())) {
-        notes.push(
-            "An interval that reaches the edge is unbounded: some runs never got there, or they are too few.".into(),
-        );
+        notes
+            .push("An interval that reaches the edge is unbounded: some runs ended first, or they are too few.".into());
     }
     notes.extend(zero_note(&Vec::from_iter(&settings.list), kind_of(column).as_slice()));
     Some(Figure {

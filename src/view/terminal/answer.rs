@@ -107,7 +107,7 @@ fn chosen(out: &mut String, answer: &Answer, choice: &SettingFit, width: usize) 
 
 /// The value of a bound that is met, with its interval.
 fn measured(bound: &Bound, fit: &BoundFit) -> String {
-    let Some((column, limit)) = bound.metric.as_deref().zip(bound.limit) else { return "never violated".into() };
+    let Some((column, limit)) = bound.metric.as_deref().zip(bound.limit) else { return "not violated".into() };
     let unit = Metric::from_column(column).map_or(Unit::Ratio, |metric| metric.unit());
     let shown = |value: f64| beside(value, limit, unit);
     match (fit.value, fit.low.zip(fit.high)) {

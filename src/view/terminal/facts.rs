@@ -214,21 +214,48 @@ fn recovery(run: &SummaryOfRun) -> Option<String> {
         let others = counts(&[(hints.expired, "expired"), (hints.lost, "lost"), (hints.dropped, "dropped")]);
         [vec![format!("{} stored", counted(hints.stored, "hint"))], others].concat().join(", ")
     });
-    let in_sync = slowest(|one| one.recovery_ms.filter(|ms| ms.number() != Some(0.0)))
-        .filter(|_| !is_asked(run, "recovery.time"))
-        .map(|one| {
-            let end = match (&run.faults[..], &one.nodes[..]) {
-                ([_], [node]) if ["crash", "pause"].contains(&&one.kind[..]) => format!("{node} came back"),
-                ([_], _) => "the fault".into(),
-                _ => "a fault, at worst".into(),
-            };
-            match one.recovery_ms.and_then(Value::number) {
-                Some(ms) => format!("replicas in sync {} after {end}", duration(ms)),
-                None => restored(one).trim_start_matches(", ").into(),
-            }
-        });
+    let mut in_sync = None;
+    if !is_asked(run, "recovery.time") {
+        in_sync = slowest(|one| one.recovery_ms.filter(|ms| ms.number() != Some(0.0))).map(|one| sync_words(run, one));
+    }
     let trusted = slowest(|one| one.recovered_ms).map(|one| recovered(one).trim_start_matches(", ").into());
     [hints, trusted, in_sync].into_iter().flatten().reduce(|all, next| format!("{all}; {next}"))
+}
+
+/// How long the replicas took to get the copies that the slowest fault had left them without.
+fn sync_words(run: &SummaryOfRun, slowest: &FaultOutcome) -> String {
+    let ended = run.faults.iter().filter(|fault| fault.to_ms.is_some()).count();
+    let end = match (ended, stopped_node(slowest)) {
+        (1, Some(node)) => format!("{node} came back"),
+        (1, None) => "the fault".into(),
+        _ => "a fault, at worst".into(),
+    };
+    let Some(ms) = slowest.recovery_ms.and_then(Value::number) else { return missing_copies(run, slowest, &end) };
+    let Some(ongoing) = run.faults.iter().find(|fault| fault.to_ms.is_none()) else {
+        return format!("replicas in sync {} after {end}", duration(ms));
+    };
+    let rest = match stopped_node(ongoing) {
+        Some(node) => format!("{node} had not come back"),
+        None => "another fault was not over".into(),
+    };
+    format!("copies restored {} after {end}; {YELLOW}{rest} when the run ended{RESET}", duration(ms))
+}
+
+/// The only node that a fault has crashed or paused.
+fn stopped_node(fault: &FaultOutcome) -> Option<&str> {
+    match (&fault.kind[..], &fault.nodes[..]) {
+        ("crash" | "pause", [node]) => Some(node),
+        _ => None,
+    }
+}
+
+/// For a fault whose copies were not all back when the run ended. `end` names the end of the fault.
+fn missing_copies(run: &SummaryOfRun, fault: &FaultOutcome, end: &str) -> String {
+    if !fault.cut_short {
+        return format!("{RED}replicas not in sync without a repair{RESET}");
+    }
+    let lasted = duration(run.virtual_ms - fault.to_ms.unwrap_or(run.virtual_ms));
+    format!("{YELLOW}copies still missing when the run ended{RESET}, {lasted} after {end}")
 }
 
 /// What a fault did, to whom, and how long its effects lasted.
@@ -251,7 +278,7 @@ fn fault(run: &SummaryOfRun, fault: &FaultOutcome) -> String {
     let whom = if fault.nodes.is_empty() { String::new() } else { format!("{}, ", fault.nodes.join(", ")) };
     let (from, to) = (duration(fault.from_ms), fault.to_ms.map_or("the end".into(), duration));
     let when = if fault.to_ms == Some(fault.from_ms) { format!("at {from}") } else { format!("{from} to {to}") };
-    format!("{whom}{when}, {effect}{}{}{}", failed_during(fault), recovered(fault), restored(fault))
+    format!("{whom}{when}, {effect}{}{}{}", failed_during(fault), recovered(fault), restored(run, fault))
 }
 
 /// Describes the operations that failed during a fault, including those that began before it or in the warm-up.
@@ -278,14 +305,11 @@ fn recovered(fault: &FaultOutcome) -> String {
 }
 
 /// Describes `recovery.time`, the time during which copies were missing.
-fn restored(fault: &FaultOutcome) -> String {
+fn restored(run: &SummaryOfRun, fault: &FaultOutcome) -> String {
     match fault.recovery_ms.map(Value::number) {
         None => String::new(),
         Some(Some(0.0)) => ", no copies missing when it ended".into(),
         Some(Some(ms)) => format!(", replicas in sync after {}", duration(ms)),
-        Some(None) if fault.cut_short => {
-            format!(", {YELLOW}copies still missing when the run ended{RESET} (raise `settle` to see if they return)")
-        }
-        Some(None) => format!(", {RED}some copies stay missing{RESET}"),
+        Some(None) => format!(", {}", missing_copies(run, fault, "it")),
     }
 }

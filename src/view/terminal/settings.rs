@@ -161,12 +161,10 @@ fn notes(sweep: &SummaryOfSweep, sheet: &Sheet, own: &[&Column], headings: &Head
         sheet.columns.iter().filter(|column| own.iter().all(|it| it.query().as_ref() != column.queries.first()));
     let has_never = has_never.flat_map(|column| &column.cells).any(|cell| cell == legend::GUARANTEED_CELL)
         || cells.iter().any(|cell| cell.zero() == Some(Zero::Guaranteed));
-    let has_endless = cells.iter().any(|cell| cell.value == Err(Gap::Never) && cell.least.is_none());
     let all = [
         (has(Gap::NoData), if sweep.is_sampled { "– no data, or not measured in a sample" } else { "– no data" }),
         (has(Gap::TooFewSamples), "too few: needs more samples"),
-        (has_never && !has_endless, legend::NEVER),
-        (has_never && has_endless, "never: the configuration rules a harm out, or a time did not end"),
+        (has_never, legend::NEVER),
     ];
     let words = all.into_iter().filter(|(applies, _)| *applies).map(|(_, words)| words.to_string());
     headings.note(own).into_iter().chain(words).collect()

@@ -11,7 +11,7 @@ pub(crate) fn topic(notice: &Notice) -> String {
     }
 }
 
-const KEYS: [(NoticeKind, &str); 16] = [
+const KEYS: [(NoticeKind, &str); 17] = [
     (NoticeKind::Unrecovered, "unrecovered"),
     (NoticeKind::Saturated, "saturated"),
     (NoticeKind::IneffectiveFaults, "ineffective_faults"),
@@ -28,6 +28,7 @@ const KEYS: [(NoticeKind, &str); 16] = [
     (NoticeKind::Assumption, "assumption"),
     (NoticeKind::IdleField, "idle_field"),
     (NoticeKind::Unnoticed, "unnoticed"),
+    (NoticeKind::ForgottenSessions, "forgotten_sessions"),
 ];
 
 /// The notices of each kind. A kind that only a later version knows is read as [`NoticeKind::Other`].

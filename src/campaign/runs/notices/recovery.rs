@@ -3,8 +3,9 @@
 use crate::campaign::runs::names::{is_unnamed, step_name};
 use crate::cluster::config::RunConfig;
 use crate::cluster::outcome::FaultResult;
-use crate::kernel::time::SimTime;
-use crate::measure::{Measured, MetricValue, Scope};
+use crate::kernel::time::{SimTime, Span};
+use crate::measure::judged::SETTLE_MIN;
+use crate::measure::{Measured, Metric, MetricValue, Scope};
 use crate::protocol::config::Flush;
 
 /// The name of a fault or membership change from which the cluster had not recovered when the load ended: it was still
@@ -41,7 +42,7 @@ pub(crate) fn fault_outlasting_load(config: &RunConfig, measured: &Measured) -> 
 /// The notice for a fault that outlasted the load.
 pub(crate) fn notice(fault: &str) -> String {
     let fault = if is_unnamed(fault) { "a fault".into() } else { format!("`{fault}`") };
-    format!("the load ends before the cluster has recovered from {fault}; raise `duration` to see the rest")
+    format!("the load ends before the cluster has recovered from {fault}")
 }
 
 /// Whether the run ended with copies still missing after a fault, while a mechanism that may restore them was still
@@ -51,7 +52,18 @@ pub(crate) fn is_cut_short(config: &RunConfig, measured: &Measured, fault: &Faul
     let Some(over) = fault.to.filter(|_| measured.recovery_from(fault) == Some(MetricValue::Never)) else {
         return false;
     };
-    let awaits_flush = matches!(storage.flush, Flush::Every(period) if end.ended_at.since(over) <= period);
     let is_moving = end.moves.iter().any(|change| change.to.is_none() && !end.failed_joins.contains(&change.step));
-    over >= end.ended_at || end.hints_pending > 0 || config.has_anti_entropy() || awaits_flush || is_moving
+    let has_active_fault = end.faults.iter().any(|other| other.to.is_none());
+    let is_repairing = end.hints_pending > 0 || config.has_anti_entropy() || is_moving;
+
+    // A write may still be on its way, become a hint when it times out, or wait for the next flush.
+    let mut delay = SETTLE_MIN + config.longest_hint_delay();
+    let mut last_copy_at = over;
+    if let Flush::Every(period) = storage.flush {
+        let draining = measured.value(&Metric::HintsDrainTime, &Scope::default()).number().unwrap_or(0.0);
+        delay = delay + period;
+        last_copy_at = (over + Span((draining * 1e6) as u64)).max(end.load_ended_at.unwrap_or(over));
+    }
+    let has_queues = measured.judged().is_some_and(|judged| judged.has_backlog);
+    is_repairing || has_active_fault || has_queues || end.ended_at < last_copy_at + delay
 }

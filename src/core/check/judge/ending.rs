@@ -31,6 +31,7 @@ impl Judge<'_> {
         // Of a key that nobody wrote there is nothing to say but whether its replicas are equal.
         self.replicas.take_stock(nodes, &self.truth.keys);
         self.found.backlog = ending.backlog.or(self.were_clients_late().then_some(Queue::Clients));
+        self.numbers.has_backlog = self.found.backlog.is_some();
         self.numbers.may_still_converge = self.may_still_converge(ending);
         self.found.backlog = self.found.backlog.or(self.are_all_hints_new(nodes).then_some(Queue::Hints));
         self.check_operations(ending);
@@ -44,6 +45,7 @@ impl Judge<'_> {
             self.check_newest_survives(nodes, up, placement);
         }
         self.check_for_lost_writes(up);
+        self.sessions.items.count_lasting_at_the_end(&|key| self.replicas.reconciled(key, self.scheme));
         self.count_copies_at_the_end();
         self.end_vulnerable();
         self.measure_convergence(self.conditions.last_change);
@@ -237,7 +239,10 @@ impl Judge<'_> {
                 truth.replaced.has(*event) && !(version.is_tombstone() && truth.is_deleted(*event))
             };
             if let Some((old, event)) = writes.find(has_returned) {
-                self.numbers.resurrected += u64::from(self.has_returned_unread(key, held));
+                if self.has_returned_unread(key, held) {
+                    self.numbers.resurrected += 1;
+                    self.numbers.resurrected_lasting += 1;
+                }
                 let (property, by) = match truth.is_deleted(event) {
                     true => (Property::NoResurrectedDeletes, "delete"),
                     false => (Property::NoResurrectedSiblings, "write"),

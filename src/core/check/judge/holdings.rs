@@ -11,8 +11,9 @@ use crate::kernel::ids::{KeyId, NodeId, SegmentId};
 use crate::kernel::per_key::PerKey;
 use crate::ring::{Directory, Placement, Ring};
 use crate::store::{InitialValues, Share};
+use crate::version::siblings::reconcile;
 use crate::version::siblings::same_versions;
-use crate::version::{Siblings, Version};
+use crate::version::{Scheme, Siblings, Version};
 
 /// The nodes, to ask what is durable; `None` while all that they hold is.
 #[derive(Clone, Copy)]
@@ -280,6 +281,11 @@ impl Replicas {
     /// All versions of a key that any of these nodes holds, hints included.
     pub fn anywhere(&self, key: KeyId, of: impl Fn(NodeId) -> bool) -> impl Iterator<Item = &Version> {
         self.holders(key).chain(self.hints(key)).filter(move |(node, _)| of(*node)).flat_map(|(_, held)| held)
+    }
+
+    /// The siblings that would remain if all copies and hints of a key met.
+    pub fn reconciled(&self, key: KeyId, scheme: Scheme) -> Siblings {
+        reconcile(scheme, self.anywhere(key, |_| true).map(std::slice::from_ref))
     }
 
     /// All versions of a key that any node holds. A node in the middle of a step may have changed more than it has said so

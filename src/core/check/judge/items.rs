@@ -1,5 +1,6 @@
 //! Items that were removed from sets, and whether they return.
 
+use std::cell::LazyCell;
 use std::collections::BTreeSet;
 
 use smallvec::SmallVec;
@@ -27,7 +28,9 @@ pub(super) struct Items {
     removed: [Removed; 2],
     /// Of keys of which items were removed.
     last_reads: Map<KeyId, LastRead>,
-    /// The returns in which the read also had a sibling without the item.
+    /// The returned items that the cluster as a whole had again, and not only some stale replicas.
+    pub lasting: u64,
+    /// Those of them whose read also had a sibling without the item.
     pub returned_by_union: u64,
 }
 
@@ -40,17 +43,39 @@ struct LastRead {
     suspects: SmallVec<[u32; 4]>,
 }
 
-/// When the removal of each item was acknowledged.
+/// The acknowledged removals.
 #[derive(Default)]
 struct Removed {
-    keys: Map<KeyId, Map<u32, SimTime>>,
+    keys: Map<KeyId, Map<u32, Removal>>,
     count: usize,
+    /// The items that only stale reads have shown so far.
+    shown_stale: Vec<(KeyId, u32)>,
+}
+
+#[derive(Clone, Copy)]
+struct Removal {
+    acked_at: SimTime,
+    /// Whether a read has returned the item since.
+    is_counted: bool,
 }
 
 impl Removed {
-    fn add(&mut self, key: KeyId, item: u32, at: SimTime) {
+    fn add(&mut self, key: KeyId, item: u32, acked_at: SimTime) {
         let items = self.keys.entry(key).or_default();
-        self.count += usize::from(items.insert(item, at).is_none());
+        self.count += usize::from(items.insert(item, Removal { acked_at, is_counted: false }).is_none());
+    }
+
+    fn get(&self, key: KeyId, item: u32) -> Option<Removal> {
+        self.keys.get(&key)?.get(&item).copied()
+    }
+
+    /// Keeps the removal, since a write that is made from the stale read may yet undo it.
+    fn note_stale_read(&mut self, key: KeyId, item: u32) {
+        let Some(removal) = self.keys.get_mut(&key).and_then(|items| items.get_mut(&item)) else { return };
+        if !removal.is_counted {
+            removal.is_counted = true;
+            self.shown_stale.push((key, item));
+        }
     }
 
     fn forget(&mut self, key: KeyId, item: u32) {
@@ -129,17 +154,43 @@ impl Items {
     }
 
     /// How many items a read returns that had been removed before it was sent. Each return counts once.
+    /// `reconciled` gives the siblings that would remain if all copies of the key met.
     #[inline]
-    pub fn returned(&mut self, key: KeyId, sent_at: SimTime, read: &Siblings) -> u64 {
+    pub fn returned(
+        &mut self,
+        key: KeyId,
+        sent_at: SimTime,
+        read: &Siblings,
+        reconciled: &dyn Fn() -> Siblings,
+    ) -> u64 {
         if self.removed.iter().all(|removed| removed.keys.get(&key).is_none()) {
             self.last_reads.remove(&key);
             return 0;
         }
-        self.count_returns(key, sent_at, read)
+        self.count_returns(key, sent_at, read, reconciled)
+    }
+
+    /// Counts the items that only stale reads have shown, and that the cluster has again when the run ends.
+    pub fn count_lasting_at_the_end(&mut self, reconciled: &dyn Fn(KeyId) -> Siblings) {
+        for generation in 0..self.removed.len() {
+            for (key, item) in std::mem::take(&mut self.removed[generation].shown_stale) {
+                let is_open = self.removed[generation].get(key, item).is_some_and(|removal| removal.is_counted);
+                if is_open && union_has(&reconciled(key), item) {
+                    self.lasting += 1;
+                    self.removed.iter_mut().for_each(|removed| removed.forget(key, item));
+                }
+            }
+        }
     }
 
     #[inline(never)]
-    fn count_returns(&mut self, key: KeyId, sent_at: SimTime, read: &Siblings) -> u64 {
+    fn count_returns(
+        &mut self,
+        key: KeyId,
+        sent_at: SimTime,
+        read: &Siblings,
+        reconciled: &dyn Fn() -> Siblings,
+    ) -> u64 {
         let LastRead { values, suspects } = self.last_reads.entry(key).or_default();
         let mut has_changed = values.len() != read.len();
         for new in read.iter().map(Version::value).filter(|new| !values.iter().any(|old| old.is_same_set(new))) {
@@ -157,22 +208,29 @@ impl Items {
             suspects.dedup();
         }
         let mut returned = 0;
+        let in_cluster = LazyCell::new(reconciled);
         suspects.retain(|&mut item| {
             if !values.iter().any(|value| value.has_item(item)) {
                 return false;
             }
-            let times = self.removed.each_ref().map(|removed| removed.keys.get(&key)?.get(&item).copied());
-            let is_due = times.map(|at| at.is_some_and(|at| at <= sent_at));
-            if is_due.contains(&true) && union_has(read, item) {
-                returned += 1;
-                self.returned_by_union += u64::from(read.iter().any(|sibling| !sibling.value().has_item(item)));
-                self.removed
-                    .iter_mut()
-                    .zip(is_due)
-                    .filter(|(_, is_due)| *is_due)
-                    .for_each(|(removed, _)| removed.forget(key, item));
+            let removals = self.removed.each_ref().map(|removed| removed.get(key, item));
+            let due = removals.map(|removal| removal.filter(|removal| removal.acked_at <= sent_at));
+            if due.iter().any(Option::is_some) && union_has(read, item) {
+                returned += u64::from(due.iter().flatten().any(|removal| !removal.is_counted));
+                let lasts = union_has(&in_cluster, item);
+                if lasts {
+                    self.lasting += 1;
+                    self.returned_by_union += u64::from(read.iter().any(|sibling| !sibling.value().has_item(item)));
+                }
+                for (removed, due) in self.removed.iter_mut().zip(due) {
+                    match due {
+                        Some(_) if lasts => removed.forget(key, item),
+                        Some(_) => removed.note_stale_read(key, item),
+                        None => {}
+                    }
+                }
             }
-            times != [None; 2]
+            removals.iter().any(Option::is_some)
         });
         returned
     }
@@ -187,6 +245,27 @@ mod tests {
     const KEY: KeyId = KeyId(3);
     const FIRST: OpId = OpId(1);
     const SECOND: OpId = OpId(2);
+
+    impl Items {
+        fn read_everywhere(&mut self, key: KeyId, sent_at: SimTime, read: &Siblings) -> u64 {
+            self.returned(key, sent_at, read, &|| read.clone())
+        }
+    }
+
+    #[test]
+    fn an_item_that_a_stale_read_shows_lasts_only_if_the_cluster_gets_it_back() {
+        let (full, less) = (Siblings::one(set(1, &[1, 2, 3])), set(2, &[]));
+        let mut items = Items::default();
+        items.made(KEY, Some(FIRST), &less, &full);
+        let removals = items.ended(FIRST);
+        items.acked(SimTime(50), KEY, removals);
+        assert_eq!(items.returned(KEY, SimTime(60), &full, &|| Siblings::one(less.clone())), 3);
+        assert_eq!(items.lasting, 0);
+        assert_eq!(items.read_everywhere(KEY, SimTime(70), &Siblings::one(set(3, &[1]))), 0, "it was counted");
+        assert_eq!(items.lasting, 1);
+        items.count_lasting_at_the_end(&|_| Siblings::one(set(4, &[1, 2])));
+        assert_eq!(items.lasting, 2);
+    }
 
     fn set(number: u64, items: &[u32]) -> Version {
         let write = Write {
@@ -206,14 +285,14 @@ mod tests {
         let (full, less) = (Siblings::one(set(1, &[1, 2])), set(2, &[1]));
         let mut items = Items::default();
         items.made(KEY, Some(FIRST), &less, &full);
-        assert_eq!(items.returned(KEY, SimTime(90), &full), 0, "nobody has acknowledged the removal");
+        assert_eq!(items.read_everywhere(KEY, SimTime(90), &full), 0, "nobody has acknowledged the removal");
         let removals = items.ended(FIRST);
         items.acked(SimTime(50), KEY, removals);
-        assert_eq!(items.returned(KEY, SimTime(49), &full), 0, "the read was sent before");
-        assert_eq!(items.returned(KEY, SimTime(50), &Siblings::one(less)), 0, "it is not there");
-        assert_eq!(items.returned(KeyId(4), SimTime(50), &full), 0, "another key's");
-        assert_eq!(items.returned(KEY, SimTime(50), &full), 1);
-        assert_eq!(items.returned(KEY, SimTime(60), &full), 0, "one return counts once");
+        assert_eq!(items.read_everywhere(KEY, SimTime(49), &full), 0, "the read was sent before");
+        assert_eq!(items.read_everywhere(KEY, SimTime(50), &Siblings::one(less)), 0, "it is not there");
+        assert_eq!(items.read_everywhere(KeyId(4), SimTime(50), &full), 0, "another key's");
+        assert_eq!(items.read_everywhere(KEY, SimTime(50), &full), 1);
+        assert_eq!(items.read_everywhere(KEY, SimTime(60), &full), 0, "one return counts once");
     }
 
     #[test]
@@ -227,12 +306,12 @@ mod tests {
         let two_of_them = Siblings::one(two.clone());
         let mut items = Items::default();
         remove(&mut items, 50, &full, &two);
-        assert_eq!(items.returned(KEY, SimTime(60), &two_of_them), 0);
+        assert_eq!(items.read_everywhere(KEY, SimTime(60), &two_of_them), 0);
         remove(&mut items, 70, &two_of_them, &last);
-        assert_eq!(items.returned(KEY, SimTime(65), &two_of_them), 0, "the read was sent before");
-        assert_eq!(items.returned(KEY, SimTime(80), &two_of_them), 1);
-        assert_eq!(items.returned(KEY, SimTime(80), &full), 1, "the first one, too");
-        assert_eq!(items.returned(KEY, SimTime(90), &full), 0);
+        assert_eq!(items.read_everywhere(KEY, SimTime(65), &two_of_them), 0, "the read was sent before");
+        assert_eq!(items.read_everywhere(KEY, SimTime(80), &two_of_them), 1);
+        assert_eq!(items.read_everywhere(KEY, SimTime(80), &full), 1, "the first one, too");
+        assert_eq!(items.read_everywhere(KEY, SimTime(90), &full), 0);
     }
 
     #[test]
@@ -257,8 +336,8 @@ mod tests {
         let removals = items.ended(FIRST);
         items.acked(SimTime(50), KEY, removals);
         let both = reconcile(Scheme::Dotted, [&[more.clone()][..], &[less][..]]);
-        assert_eq!(items.returned(KEY, SimTime(60), &both), 0, "one of the two says that it is removed");
-        assert_eq!(items.returned(KEY, SimTime(60), &Siblings::one(more)), 1, "alone the other shows it");
+        assert_eq!(items.read_everywhere(KEY, SimTime(60), &both), 0, "one of the two says that it is removed");
+        assert_eq!(items.read_everywhere(KEY, SimTime(60), &Siblings::one(more)), 1, "alone the other shows it");
     }
 
     #[test]
@@ -269,7 +348,7 @@ mod tests {
         let removals = items.ended(FIRST);
         items.acked(SimTime(50), KEY, removals);
         items.made(KEY, Some(SECOND), &set(3, &[1, 2]), &Siblings::one(less));
-        assert_eq!(items.returned(KEY, SimTime(60), &full), 0);
+        assert_eq!(items.read_everywhere(KEY, SimTime(60), &full), 0);
     }
 
     #[test]
@@ -279,8 +358,8 @@ mod tests {
         items.made(KEY, Some(FIRST), &less, &full);
         let removals = items.ended(FIRST);
         items.acked(SimTime(50), KEY, removals);
-        assert_eq!(items.returned(KEY, SimTime(60), &Siblings::one(less)), 0);
+        assert_eq!(items.read_everywhere(KEY, SimTime(60), &Siblings::one(less)), 0);
         items.made(KEY, Some(SECOND), &stale, &full);
-        assert_eq!(items.returned(KEY, SimTime(70), &Siblings::one(stale)), 1);
+        assert_eq!(items.read_everywhere(KEY, SimTime(70), &Siblings::one(stale)), 1);
     }
 }

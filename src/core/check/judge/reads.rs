@@ -62,7 +62,8 @@ impl Judge<'_> {
         if let Some(missing) = read_missing {
             self.has_missed(ended, Property::MonotonicReads, "a version that it had read before", &missing);
         }
-        self.numbers.resurrected += self.sessions.items.returned(key, ended.sent_at, read);
+        let reconciled = || self.replicas.reconciled(key, self.scheme);
+        self.numbers.resurrected += self.sessions.items.returned(key, ended.sent_at, read, &reconciled);
         self.deletes_return(ended, read);
     }
 
@@ -115,6 +116,7 @@ impl Judge<'_> {
         if let Some(place) = returned {
             self.truth.key_mut(key).deletes_mut()[place].undone = true;
             self.numbers.resurrected += 1;
+            self.numbers.resurrected_lasting += 1;
             let (name, key) = (self.session_name(ended.op.session()), self.key_name(key));
             self.violated(Property::NoResurrectedDeletes, &[key], || {
                 format!("{name} read {key}, which had been deleted")

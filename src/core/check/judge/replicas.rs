@@ -566,6 +566,7 @@ impl Judge<'_> {
         use crate::measure::judged::Converged;
         self.numbers.divergent_end = self.divergence.keys;
         self.numbers.divergent_by_bucket.push(self.numbers.divergent_end);
+        self.numbers.quiet_since = quiet_since;
         self.numbers.converged = match self.divergence.is_beyond_tolerance {
             _ if self.numbers.acked == 0 => Converged::Nothing,
             false => Converged::After(Span(self.divergence.converged_at.0.saturating_sub(quiet_since.0))),

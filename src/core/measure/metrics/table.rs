@@ -433,4 +433,7 @@ metrics! {
     /// Acknowledged writes that only a replaced node holds, which the cluster has banned.
     LostByBan = "lost.banned" as "lost writes: banned node",
         Count, Count, WholeRun, Run, HigherIsWorse, Sampled, Always, Judge;
+    /// Deleted items that the cluster as a whole has again, and not only some stale replicas.
+    ResurrectedLasting = "resurrected.lasting" as "deleted items that came back to stay",
+        Count, Count, WholeRun, Run, HigherIsWorse, Sampled, Always, Judge;
 }

@@ -28,7 +28,8 @@ pub(in crate::view::figures) fn of_marks(number: &Plotted, marks: &[(String, Cel
             }
             Err(Gap::NoData | Gap::TooFewSamples) => add(&format!("Too little data for {name}"), ""),
             Err(Gap::Never) => {
-                add(&open_ended(number.metric()), &one.least.map_or(String::new(), |_| text(one, shown)))
+                let has_bound = one.least.is_some() || one.unfinished.is_some();
+                add(&open_ended(number.metric()), &if has_bound { text(one, shown) } else { String::new() })
             }
             Err(Gap::Failures) => add(&format!("No {name}, because failures reach it"), &fail),
             Ok(_) if one.failed < FAILED_MIN => {}

@@ -1,0 +1,70 @@
+//! The times that had not ended with a run, and what it still knows of them.
+
+use std::collections::BTreeSet;
+
+use super::names::scope;
+use super::notices::recovery::is_cut_short;
+use super::result::RunResult;
+use super::series::resolved;
+use crate::campaign::statistics::cell::Unfinished;
+use crate::check::expectation::{Narrow, Query};
+use crate::cluster::config::RunConfig;
+use crate::encoding::record;
+use crate::measure::{Measured, Metric};
+
+const TIMES: [Metric; 6] = [
+    Metric::RecoveryTime,
+    Metric::RecoveredAfter,
+    Metric::ConvergenceTime,
+    Metric::MovementTime,
+    Metric::HintsDrainTime,
+    Metric::GossipConvergenceTime,
+];
+
+record! {
+    /// A time that had not ended with its run.
+    #[derive(Clone, PartialEq, Debug)]
+    #[non_exhaustive]
+    pub struct UnfinishedTime {
+        pub(crate) metric: String,
+        pub(crate) step: Option<String> [Sparse],
+        pub(crate) lasted_ms: f64,
+        /// Whether nothing was at work any more that could bring the missing copies back.
+        pub(crate) needs_repair: bool [Sparse],
+    }
+}
+
+/// Those of the whole run, and those of the steps that it was asked about.
+pub(crate) fn unfinished_times(config: &RunConfig, run: &RunResult, measured: &Measured) -> Vec<UnfinishedTime> {
+    let mut steps = BTreeSet::from([None]);
+    steps.extend(run.answers.keys().map(|query| query.narrow.step.clone()));
+    for (query, _) in resolved(config, &config.numbers) {
+        steps.insert(query.narrow.step);
+    }
+
+    let mut times = Vec::new();
+    for step in steps {
+        let Some(scope) = scope(config, &Narrow { step: step.clone(), ..Narrow::default() }) else { continue };
+        for metric in TIMES {
+            let Some(lasted) = measured.lasted(&metric, &scope) else { continue };
+            let needs_repair = metric == Metric::RecoveryTime
+                && !run.end.faults.iter().any(|fault| is_cut_short(config, measured, fault));
+            times.push(UnfinishedTime {
+                metric: metric.to_string(),
+                step: step.clone(),
+                lasted_ms: lasted.as_ms(),
+                needs_repair,
+            });
+        }
+    }
+    times
+}
+
+pub(crate) fn find(times: &[UnfinishedTime], query: &Query) -> Option<Unfinished> {
+    if !TIMES.contains(&query.metric) {
+        return None;
+    }
+    let metric = query.metric.to_string();
+    let time = times.iter().find(|time| time.metric == metric && time.step == query.narrow.step)?;
+    Some(Unfinished { lasted_ms: time.lasted_ms, needs_repair: time.needs_repair })
+}

@@ -1,0 +1,35 @@
+//! How long the times had lasted that the end of a run has cut off.
+
+use super::{Measured, Metric, MetricValue, Scope};
+use crate::kernel::time::{SimTime, Span};
+
+impl Measured {
+    /// How long a time had lasted that had not ended with the run. `None` for any other number, and for a time that had not
+    /// begun, such as that of the hints for a node that is still down.
+    pub fn lasted(&self, metric: &Metric, scope: &Scope) -> Option<Span> {
+        let start = self.start_of_unfinished(metric, scope)?;
+        let is_unfinished = self.value(metric, scope) == MetricValue::Never;
+        is_unfinished.then(|| self.end.ended_at.since(start))
+    }
+
+    fn start_of_unfinished(&self, metric: &Metric, scope: &Scope) -> Option<SimTime> {
+        let covers = |step: u32| scope.step.is_none_or(|first| first == self.recorder.first_turns[step as usize]);
+        match metric {
+            Metric::RecoveryTime => {
+                let open = self.judged()?.recoveries.iter().filter(|recovery| recovery.took.is_none());
+                open.filter(|recovery| covers(recovery.step)).map(|recovery| recovery.from).min()
+            }
+            Metric::RecoveredAfter => {
+                let open = self.end.recoveries.iter().filter(|recovery| recovery.to.is_none());
+                open.filter(|recovery| covers(recovery.step)).map(|recovery| recovery.from).min()
+            }
+            Metric::MovementTime => {
+                self.end.moves.iter().filter(|change| change.to.is_none()).map(|change| change.from).min()
+            }
+            Metric::GossipConvergenceTime => self.end.moves.iter().map(|change| change.from).max(),
+            Metric::ConvergenceTime => Some(self.judged()?.quiet_since),
+            Metric::HintsDrainTime => self.recorder.draining.waiting_since(),
+            _ => None,
+        }
+    }
+}

@@ -64,6 +64,10 @@ record! {
         /// The real operations that a simulated one stands for. Failures and reads are counted as simulated.
         pub sample: u64,
         pub failed: u64,
+        /// The failures of all regions together. This and the next field exist since format 14.
+        pub failed_in_all_regions: u64 [Later],
+        /// The regions with clients.
+        pub regions: usize [Later],
         /// The share of operations that failed while the outage lasted.
         pub failed_fraction: f64 [Rounded],
         pub outage_s: f64,
@@ -170,6 +174,11 @@ impl CaseRow {
         self.stale_remote as f64 / self.stale_total.max(1) as f64
     }
 
+    /// The failed operations of all clients. Earlier formats have only those of the worst region.
+    pub(crate) fn failures(&self) -> u64 {
+        self.failed_in_all_regions.max(self.failed)
+    }
+
     fn from_runs(setting: &Setting, label: &str, aggregate: &Aggregate) -> io::Result<CaseRow> {
         let spec = &setting.spec;
         let number = spec.script.iter().position(|step| step.action.disturbs());
@@ -218,6 +227,9 @@ impl CaseRow {
         self.recovered_is_rough |=
             timeline.typed_notices().iter().any(|notice| notice.kind == NoticeKind::RoughRecovery);
         let (outage, seconds) = (timeline.outage(), |ns: u64| ns as f64 / 1e9);
+        let failed = timeline.regions.iter().flat_map(|region| &region.failed).sum();
+        self.failed_in_all_regions = self.failed_in_all_regions.max(failed);
+        self.regions = self.regions.max(timeline.regions.len());
         if outage.failed > self.failed {
             (self.failed, self.failed_fraction) = (outage.failed, outage.share);
             self.outage_s = seconds(outage.buckets.saturating_mul(timeline.bucket));
@@ -269,7 +281,7 @@ impl CaseRow {
             let stale = [row.stale_during, row.stale_in_recovery].map(|stale| stale.map(|stale| stale.fraction()));
             let [stale, p99] =
                 [stale, [row.read_p99_ms, row.write_p99_ms]].map(|two| two.into_iter().flatten().fold(0.0, f64::max));
-            (row.failed.saturating_mul(row.sample), stale, p99)
+            (row.failures().saturating_mul(row.sample), stale, p99)
         };
         harms(self).partial_cmp(&harms(other)).unwrap_or(Ordering::Equal)
     }

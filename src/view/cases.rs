@@ -11,7 +11,7 @@ use crate::results::summary::SummaryOfSweep;
 use crate::scenario::text::printable;
 use crate::view::numbers::bytes;
 
-/// Below this number, failures and stale reads are shown as a count, since their share would be mostly noise.
+/// The share of fewer failures or stale reads than this is mostly noise.
 const EVENTS_FEW: u64 = 100;
 
 /// Which cases are shown.
@@ -65,9 +65,10 @@ impl CaseSheet {
         let losses = sentences::losses(&tables, &super::harm_words::loss_causes(|metric| sweep.total(metric)));
         let more = shown.split_off(shown.len().min(most)).len();
         let noun = if sweep.axes.iter().any(|axis| axis.cases && axis.name == "drill") { "drill" } else { "case" };
+        let counts_failures = shown.iter().all(|one| one.row.failures() < EVENTS_FEW);
         Some(CaseSheet {
             assumptions: sentences::assumptions(&tables.first()?.assumptions),
-            rows: shown.iter().map(|one| (one.row.setting, cells(one, selection))).collect(),
+            rows: shown.iter().map(|one| (one.row.setting, cells(one, selection, counts_failures))).collect(),
             more,
             losses,
             findings: sentences::findings(&shown),
@@ -76,7 +77,7 @@ impl CaseSheet {
     }
 }
 
-fn cells(NamedRow { name, row }: &NamedRow<'_>, selection: Selection) -> [String; 8] {
+fn cells(NamedRow { name, row }: &NamedRow<'_>, selection: Selection, counts_failures: bool) -> [String; 8] {
     let each = if row.in_turn { " each" } else { "" };
     let length = row.lasts_s.map_or(String::new(), |seconds| time(seconds) + each);
     let mut target = format!("{} {length}", row.target).trim().to_string();
@@ -91,15 +92,16 @@ fn cells(NamedRow { name, row }: &NamedRow<'_>, selection: Selection) -> [String
     let [read, write] = [row.read_p99_ms, row.write_p99_ms].map(|p99| p99.map_or("–".into(), two_digits));
     let [during, in_recovery] =
         [row.stale_during, row.stale_in_recovery].map(|reads| stale_reads_text(reads, row.sample));
-    [name.clone(), target, failures_text(row), during, in_recovery, read, write, recovery_text(row)]
+    [name.clone(), target, failures_text(row, counts_failures), during, in_recovery, read, write, recovery_text(row)]
 }
 
-fn failures_text(row: &CaseRow) -> String {
-    match (row.failed, row.sample) {
+/// A column has counts or shares, and never both.
+fn failures_text(row: &CaseRow, is_a_count: bool) -> String {
+    match (row.failures(), row.sample) {
         (0, 1) => "0".into(),
         (0, _) => "none seen".into(),
-        (1..EVENTS_FEW, 1) => counted(row.failed, "op"),
-        (1..EVENTS_FEW, _) => format!("{} seen", row.failed),
+        (failed, 1) if is_a_count => counted(failed, "op"),
+        (failed, _) if is_a_count => format!("{failed} seen"),
         _ => format!("{} for {}", rough_percent(row.failed_fraction), time(row.outage_s)),
     }
 }
@@ -110,12 +112,7 @@ fn stale_reads_text(reads: Option<StaleReads>, sample: u64) -> String {
         (0, 1) => "0".into(),
         // The rule of three: with no event in n trials, the 95 % upper bound of the rate is 3/n.
         (0, _) => format!("<{}", rough_percent(significant(3.0 / reads.reads as f64, 1))),
-        (1..EVENTS_FEW, 1) => counted(reads.stale, "read"),
-        // A count of stale reads in a sample is meaningless without the number of reads.
-        (1..EVENTS_FEW, _) => match significant(reads.reads as f64, 2) {
-            thousands @ 1e4.. => format!("{} of {}k", reads.stale, thousands / 1e3),
-            few => format!("{} of {}", reads.stale, two_digits(few)),
-        },
+        (1..EVENTS_FEW, _) => format!("≈{}%", significant(100.0 * reads.fraction(), 1)),
         _ => rough_percent(reads.fraction()),
     }
 }

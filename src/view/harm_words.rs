@@ -1,9 +1,11 @@
 //! Wording about harms that screens, pages and figures share: the causes of lost writes, and the worst settings.
 
+use crate::campaign::harms::CheckHarmKind;
 use crate::campaign::harms::total::Harm;
 use crate::measure::Metric;
 use crate::measure::metrics::LossCause;
-use crate::measure::wording::share;
+use crate::measure::wording::{brief, count, counted, share, significant};
+use crate::results::summary::SettingOfSweep;
 
 /// The phrase that follows "lost", such as ` with an expired hint`, with the most frequent cause first. `of`
 /// returns the count of a metric.
@@ -36,4 +38,62 @@ pub(super) fn lost_to(cause: LossCause) -> &'static str {
 pub(super) fn worst<'a>(all: impl Iterator<Item = &'a Harm> + Clone) -> Vec<&'a Harm> {
     let most = share(all.clone().map(|harm| harm.fraction).fold(0.0, f64::max));
     all.filter(|harm| harm.total > 0 && share(harm.fraction) == most).collect()
+}
+
+/// A count divided by its runs. The sum would grow with the seeds.
+pub(super) fn per_run(total: f64, runs: usize) -> String {
+    let mean = total / runs.max(1) as f64;
+    brief(if mean < 100.0 { significant(mean, 3) } else { mean.round() })
+}
+
+/// `1.5 removed items per run`, or for a single run `3 removed items`.
+pub(super) fn counted_per_run(total: u64, runs: usize, noun: &str) -> String {
+    if runs <= 1 {
+        return counted(total, noun);
+    }
+    let plural = if total == runs as u64 { "" } else { "s" };
+    format!("{} {noun}{plural} per run", per_run(total as f64, runs))
+}
+
+/// `1.5 removed items per run came back, in 2 of 4 runs`.
+pub(super) fn per_run_sentence(setting: &SettingOfSweep, kind: CheckHarmKind, total: u64) -> String {
+    let (subject, predicate) = kind.declaration().sentence;
+    let sentence = format!("{} {predicate}", counted_per_run(total, setting.runs, subject));
+    match SomeRuns::of_harm(setting, kind) {
+        Some(runs) => format!("{sentence}, {}", runs.words()),
+        None => sentence,
+    }
+}
+
+/// The runs that had a harm, where others had none. A share of all operations would hide that.
+#[derive(Clone, Copy)]
+pub(super) struct SomeRuns {
+    harmed: usize,
+    all: usize,
+}
+
+impl SomeRuns {
+    /// `None` if all runs had the harm, or none is known to.
+    pub fn new(harmed: usize, all: usize) -> Option<SomeRuns> {
+        (1..all).contains(&harmed).then_some(SomeRuns { harmed, all })
+    }
+
+    /// For one of the rarer harms.
+    pub fn of_harm(setting: &SettingOfSweep, kind: CheckHarmKind) -> Option<SomeRuns> {
+        SomeRuns::new(*setting.runs_with_other_harms.get(kind.key())?, setting.runs)
+    }
+
+    /// `in 6 of 12 runs`.
+    pub fn words(self) -> String {
+        format!("in {} of {}", count(self.harmed as u64), counted(self.all, "run"))
+    }
+
+    /// `(6/12)`, which follows the number in a cell.
+    pub fn mark(self) -> String {
+        format!("({}/{})", self.harmed, self.all)
+    }
+
+    pub fn legend(self) -> String {
+        format!("{}: {}", self.mark(), self.words())
+    }
 }

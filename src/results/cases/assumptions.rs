@@ -9,8 +9,9 @@ use crate::campaign::aggregate::Aggregate;
 use crate::encoding::record;
 use crate::measure::Metric;
 use crate::measure::wording::{count, counted};
+use crate::protocol::disk::DiskFate;
 use crate::scenario::Setting;
-use crate::scenario::spec::{Arrival, ClientGroup, KeyChoice};
+use crate::scenario::spec::{Action, Arrival, ClientGroup, KeyChoice};
 
 record! {
     /// The assumptions about workload and resources that the results of the cases depend on.
@@ -25,6 +26,10 @@ record! {
         pub closed_clients: bool,
         /// Whether data moves without costing disk time.
         pub free_streams: bool,
+        /// Whether some clients know at once which nodes a fault keeps them from. This and the next field exist since format 14.
+        pub failures_known_at_once: bool [Sparse],
+        /// Whether a crash takes the writes that its nodes have not flushed.
+        pub loses_unflushed_writes: bool [Sparse],
     }
 }
 
@@ -38,13 +43,18 @@ impl CaseAssumptions {
         let shares = fault_free.map(|fault_free| {
             greatest(aggregate, fault_free.number, [Metric::CpuUtilization, Metric::StorageUtilization])
         });
-        let mut steps = cases.iter().flat_map(|case| &case.spec.script);
-        let changes_membership = steps.any(|step| step.action.disturbs() && !step.action.is_fault());
+        let actions = || cases.iter().flat_map(|case| &case.spec.script).map(|step| &step.action);
+        let changes_membership = actions().any(|action| action.disturbs() && !action.is_fault());
+        let loses_nodes =
+            actions().any(|action| matches!(action, Action::Crash(_) | Action::Pause(_) | Action::Cut(_)));
+        let loses_tail = |action: &Action| matches!(action, Action::Crash(crash) if crash.disk == DiskFate::TailLost);
         Ok(CaseAssumptions {
             keys,
             utilization: shares.transpose()?.map(|shares| shares.into_iter().flatten().fold(0.0, f64::max)),
             closed_clients: spec.clients.iter().any(|group| matches!(group.arrival, Arrival::Closed(_))),
             free_streams: changes_membership && spec.cluster.storage.throughput.0.is_none(),
+            failures_known_at_once: loses_nodes && spec.clients.iter().any(ClientGroup::knows_failures_at_once),
+            loses_unflushed_writes: actions().any(loses_tail),
         })
     }
 }

@@ -1,7 +1,7 @@
 //! The sentences below the table of cases: the repairs still needed, the legend, and the assumptions.
 
 use super::{NamedRow, rough_percent, time, two_digits};
-use crate::measure::wording::{count, list};
+use crate::measure::wording::{count, list, share};
 use crate::results::cases::{CaseAssumptions, CaseRow, CaseTable};
 use crate::scenario::text::printable;
 
@@ -31,9 +31,12 @@ pub(super) fn losses(tables: &[&CaseTable], causes: &str) -> Option<String> {
 
 pub(super) fn findings(rows: &[NamedRow<'_>]) -> Vec<String> {
     let differing = rows.iter().filter(|one| one.row.divergent_keys > 0);
+    // Hints that are still under way need no repair.
+    let is_recovering = differing.clone().any(|one| one.row.not_recovered || one.row.still_moving);
+    let subject = if is_recovering { "Keys that differ at the end" } else { "Keys that differ until a repair" };
     let differing: Vec<String> =
         differing.map(|one| format!("{} in {}", amount(one.row.divergent_keys, one.row), one.name)).collect();
-    let differing = list_sentence("Keys that differ until a repair", &differing);
+    let differing = list_sentence(subject, &differing);
     rows.iter().filter_map(repair).chain(differing).chain(remote_writes(rows)).collect()
 }
 
@@ -55,6 +58,9 @@ fn remote_writes(rows: &[NamedRow<'_>]) -> Option<String> {
     let shares: Vec<(&str, f64)> = stale.map(|one| (&one.name[..], one.row.remote_fraction())).collect();
     match shares.iter().map(|(_, share)| *share).reduce(f64::min)? {
         1.0 => Some(format!("All stale reads {WHAT}")),
+        only if shares.len() == 1 && only > 0.0 => {
+            Some(format!("In {}, {} of the stale reads {WHAT}", shares[0].0, share(only)))
+        }
         least @ NEARLY_ALL.. => {
             Some(format!("In each row, at least {}% of the stale reads {WHAT}", (100.0 * least).floor()))
         }
@@ -90,7 +96,9 @@ pub(super) fn legend(rows: &[NamedRow<'_>], noun: &str) -> String {
             format!(" {which} simulate a sample: {OF_A_SAMPLE}.")
         }
     };
-    format!("Each cell is the worst region {seeds}. P99 is of answered operations, in the worst phase.{sampled}")
+    format!(
+        "Shares and times are of the worst region {seeds}. P99 is of answered operations, in the worst phase.{sampled}"
+    )
 }
 
 pub(super) fn assumptions(assumed: &CaseAssumptions) -> String {
@@ -101,6 +109,12 @@ pub(super) fn assumptions(assumed: &CaseAssumptions) -> String {
         Some(share) => format!("busiest node {} in use (decides P99)", rough_percent(share)),
         None => "the file's service times (decide P99)".into(),
     });
+    if assumed.failures_known_at_once {
+        parts.push("clients know at once which nodes they cannot reach (`failures_known`, decides failures)".into());
+    }
+    if assumed.loses_unflushed_writes {
+        parts.push("a crash loses unflushed writes (decides differing keys)".into());
+    }
     if assumed.closed_clients {
         parts.push("closed clients send nothing while they wait, which hides stalls".into());
     }

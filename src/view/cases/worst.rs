@@ -6,6 +6,7 @@ use crate::measure::wording::{capitalized, counted, share};
 use crate::results::cases::{CaseRow, CaseTable, StaleReads};
 use crate::results::summary::SummaryOfSweep;
 use crate::scenario::text::printable;
+use crate::view::harm_words::per_run_sentence;
 use crate::view::place::place_words;
 
 /// The drill without a fault.
@@ -19,7 +20,7 @@ pub(crate) fn headline(sweep: &SummaryOfSweep) -> Option<String> {
     let damage = kinds.filter_map(|kind| {
         let totals = sweep.settings.iter().filter_map(|one| Some((one, *one.other_harms.get(kind.key())?)));
         let (worst, total) = totals.max_by_key(|(_, total)| *total)?;
-        Some(format!("In {} with {}, {}.", counted(worst.runs, "run"), worst.name, kind.sentence(total)))
+        Some(format!("With {}, {}.", worst.name, per_run_sentence(worst, kind, total)))
     });
     worst(sweep).into_iter().chain(worst_group(sweep)).chain(damage).reduce(|all, next| format!("{all} {next}"))
 }
@@ -50,7 +51,7 @@ fn worst(sweep: &SummaryOfSweep) -> Option<String> {
         1 => Some("1 acknowledged write is lost".into()),
         lost => Some(format!("{} acknowledged writes are lost", sentences::amount(lost, row))),
     };
-    let effects = [Some(failures(row)), lost, stalest(row).map(stale), slowdown(table, row)];
+    let effects = [Some(failures(row)), lost, stalest(row).map(|reads| stale(reads, row)), slowdown(table, row)];
     let effects = match Vec::from_iter(effects.into_iter().flatten()).split_last()? {
         (only, []) => only.clone(),
         (last, others) => format!("{}, and {last}", others.join(", ")),
@@ -61,9 +62,9 @@ fn worst(sweep: &SummaryOfSweep) -> Option<String> {
     let most_stale =
         shown.filter(|one| one.2.stale >= EVENTS_FEW).max_by(|a, b| a.2.fraction().total_cmp(&b.2.fraction()));
     let most_stale = most_stale.filter(|(.., reads)| stalest(row).is_none_or(|own| own.fraction() < reads.fraction()));
-    let most_stale = most_stale.map(|(table, row, reads)| format!(" In {}, {}.", name(table, row), stale(reads)));
+    let most_stale = most_stale.map(|(table, row, reads)| format!(" In {}, {}.", name(table, row), stale(reads, row)));
     // A single lost write outranks an outage, so the worst outage is reported as well.
-    let failed = |row: &CaseRow| row.failed.saturating_mul(row.sample);
+    let failed = |row: &CaseRow| row.failures().saturating_mul(row.sample);
     let outage = faults().max_by_key(|(_, row)| failed(row)).filter(|(_, most_stale)| failed(most_stale) > failed(row));
     let outage = outage.map(|(table, row)| format!(" Greatest outage: {}. {}.", name(table, row), failures(row)));
     // Deleted data that returns is permanent damage, so the risk is reported even if no run showed it.
@@ -74,14 +75,22 @@ fn worst(sweep: &SummaryOfSweep) -> Option<String> {
 }
 
 fn failures(row: &CaseRow) -> String {
-    match (row.failed, row.sample) {
-        (0, 1) => "No operation fails".into(),
+    match (row.failures(), row.sample) {
+        (0, 1) => "No failure is seen".into(),
         (0, _) => "No failure is seen in a sample".into(),
         (1, 1) => "1 operation fails".into(),
-        (2..EVENTS_FEW, 1) => format!("{} operations fail", row.failed),
-        (1..EVENTS_FEW, _) => format!("A sample has {}", counted(row.failed, "failure")),
-        _ => format!("Up to {} of operations fail for {}", rough_percent(row.failed_fraction), time(row.outage_s)),
+        (failed @ 2..EVENTS_FEW, 1) => format!("{failed} operations fail"),
+        (failed @ 1..EVENTS_FEW, _) => format!("A sample has {}", counted(failed, "failure")),
+        _ => {
+            let share = rough_percent(row.failed_fraction);
+            format!("Up to {share} of {}operations fail for {}", whose(row), time(row.outage_s))
+        }
     }
+}
+
+/// A share is that of the worst region.
+fn whose(row: &CaseRow) -> &'static str {
+    if row.regions > 1 { "a region's " } else { "" }
 }
 
 /// The reads of the phase with the greatest share of stale ones.
@@ -90,10 +99,10 @@ fn stalest(row: &CaseRow) -> Option<StaleReads> {
     phases.filter(|reads| reads.stale > 0).max_by(|a, b| a.fraction().total_cmp(&b.fraction()))
 }
 
-fn stale(reads: StaleReads) -> String {
+fn stale(reads: StaleReads, row: &CaseRow) -> String {
     match reads.stale {
         ..EVENTS_FEW => "some reads are stale".into(),
-        _ => format!("{} of reads are stale", rough_percent(reads.fraction())),
+        _ => format!("{} of {}reads are stale", rough_percent(reads.fraction()), whose(row)),
     }
 }
 

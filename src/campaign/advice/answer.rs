@@ -272,7 +272,7 @@ fn statement(
     match (meeting, undecided) {
         (0, 0) => format!("No setting meets {bounds}"),
         (0, _) if seeds < SEEDS_MIN => {
-            format!("No verdict from {}, {SEEDS_MIN} are needed{so_far}", counted(seeds, "seed"))
+            format!("No recommendation from {}, {SEEDS_MIN} are needed{so_far}", counted(seeds, "seed"))
         }
         (0, _) => {
             format!("Undecided: {} of {all} may meet {bounds}{so_far}", count(undecided as u64))

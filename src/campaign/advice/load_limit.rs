@@ -100,7 +100,7 @@ fn limit(steps: &[Step<'_>], at: usize, bound: &Bound) -> Option<LoadLimit> {
         (None, Some(beyond)) => format!("is violated from {}", label(beyond)),
     };
     let doubt = match labels(&below[within.map_or(0, |within| within + 1)..], Fit::Undecided) {
-        _ if is_guess => " so far; more seeds are needed for a verdict".into(),
+        _ if is_guess => " in the runs so far".into(),
         open if open.is_empty() => open,
         open => format!("; undecided at {open}"),
     };
@@ -153,7 +153,7 @@ mod tests {
             (&[broken, broken], "b is violated even at the lowest load, 1/s"),
             (&[open, broken], "b is violated from 2/s; undecided at 1/s"),
             (&[broken, met, broken], "b is met only at 2/s"),
-            (&[(Undecided, 19.0), open], "b breaks between 1/s and 2/s so far; more seeds are needed for a verdict"),
+            (&[(Undecided, 19.0), open], "b breaks between 1/s and 2/s in the runs so far"),
         ] {
             assert_eq!(sentence(verdicts).as_deref(), Some(text));
         }

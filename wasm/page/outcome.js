@@ -3,13 +3,16 @@
 /** Of more failing runs, the others get no button. */
 const FAILING_MAX = 10;
 
+/** Whoever only wants numbers has done nothing wrong, so this has no colour. */
+const MEASURED = "measured, without expectations";
+
 const seedWords = ([first, last]) => (first === last ? `seed ${first}` : `seeds ${first} to ${last}`);
 
 /** The exit status 0 does not say that anything was tested. */
 function statusWords({ status, expect, steps = [], has_step_expectations: hasSteps }) {
   if (status !== "held") return status === "broken" ? "violated" : status;
   if (expect.some(({ decision }) => decision === "not_tested")) return "a property was not tested";
-  return expect.length > 0 || hasSteps || steps.some(({ held }) => typeof held === "boolean") ? "passed" : "no expectations, so nothing was tested";
+  return expect.length > 0 || hasSteps || steps.some(({ held }) => typeof held === "boolean") ? "passed" : MEASURED;
 }
 
 export function ofRun({ summary: json, seeds, digest, seconds, page }) {
@@ -43,4 +46,4 @@ export function ofCheck({ status, failing, markdown, seconds, digest, drawsFault
 export const checkWords = (drawsFaults) => (drawsFaults ? "with random faults" : "as written");
 
 /** The colour of a verdict. */
-export const kindOf = ([status]) => ({ passed: "good", violated: "bad" })[status] ?? "open";
+export const kindOf = ([status]) => ({ passed: "good", violated: "bad", [MEASURED]: "" })[status] ?? "open";

@@ -218,7 +218,7 @@ const tests = {
     await page.setInputFiles("#files", Array(2).fill({ name: "delays.csv", mimeType: "text/csv", buffer: files["delays.csv"] }));
     await state(/Two files are called delays.csv/);
     await page.setInputFiles("#files", join(folder, "delays.csv"));
-    await state(/^no expectations, so nothing was tested · seeds 1 to 2 /);
+    await state(/^measured, without expectations · seeds 1 to 2 /);
     await picture("opened");
     program("run", "grid.json", "-o", "grid");
     const title = await page.frameLocator("#results iframe").locator("#figure-trade-off h3").textContent();
@@ -378,7 +378,7 @@ const tests = {
     const archive = readFileSync(new URL("../../tests/released/1b82a3f.tar.gz", import.meta.url));
     const link = spawnSync("tar", ["-xzOf", "-", "1b82a3f/playground-link.txt"], { input: archive, encoding: "utf8" }).stdout;
     const { state, close } = await open(link.trim());
-    assert.match(await state(/the link/), /^no expectations, so nothing was tested · seed 2 · digest/);
+    assert.match(await state(/the link/), /^measured, without expectations · seed 2 · digest/);
     await close();
   },
 

@@ -4,12 +4,13 @@ use super::Numbers;
 use crate::campaign::runs::result::RunResult;
 use crate::check::expectation::Query;
 use crate::kernel::math;
+use crate::kernel::rng::derive;
 use crate::measure::Metric;
 use crate::measure::freshness::Freshness;
 use crate::measure::models::wars::Estimate;
 
-/// The runs are dealt into at most this many groups, of which the jackknife leaves out one at a time.
-const JACKKNIFE_GROUPS: usize = 10;
+/// How many random halves of the runs give an error.
+const HALVES: u64 = 20;
 
 /// The value of each query, with its standard error if there are several runs.
 pub(super) fn estimates(runs: &[&RunResult], queries: &[Query]) -> Numbers {
@@ -29,21 +30,23 @@ fn mean(values: &[f64]) -> Estimate {
     Estimate { value: mean, error: math::sqrt(squares / (count - 1.0) / count) }
 }
 
-/// A time until visible by the reads of all runs together. Its error is that of the jackknife.
+/// A time until visible by the reads of all runs together. Random halves of the runs scatter round it about as far
+/// as it does round the truth. A jackknife would often give no error at all, since the time moves in steps.
 fn pooled_visibility(runs: &[&RunResult], query: &Query) -> Option<Estimate> {
     let Metric::Visibility(_) = query.metric else { return None };
     let chance = query.metric.quantile()?;
     let pooled = pooled_freshness(runs.iter().copied(), query)?;
     let value = pooled.time_until_visible(chance, query.metric.samples_needed()).number()?;
 
-    let groups = runs.len().min(JACKKNIFE_GROUPS);
-    let mut partial_values = Vec::new();
-    for left_out in 0..groups {
-        let others = runs.iter().enumerate().filter(|(index, _)| index % groups != left_out);
-        let ns = pooled_freshness(others.map(|(_, run)| *run), query)?.visibility(chance)?;
-        partial_values.push(ns / 1e6);
+    let mut squares = Vec::new();
+    for half in 0..HALVES {
+        let chosen = runs.iter().copied().filter(|run| derive(run.seed, half) >> 63 == 0);
+        if let Some(ns) = pooled_freshness(chosen, query)?.visibility(chance) {
+            let distance = ns / 1e6 - value;
+            squares.push(distance * distance);
+        }
     }
-    Some(Estimate { value, error: (groups - 1) as f64 * mean(&partial_values).error })
+    Some(Estimate { value, error: math::sqrt(mean(&squares).value) })
 }
 
 fn pooled_freshness<'a>(runs: impl Iterator<Item = &'a RunResult>, query: &Query) -> Option<Freshness> {

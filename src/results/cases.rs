@@ -95,6 +95,8 @@ record! {
         pub waited_s: Option<f64>,
         /// The keys whose replicas still differ at the end.
         pub divergent_keys: u64,
+        /// Whether hints or anti-entropy may still have mended them. Since format 14.
+        pub may_converge: bool [Sparse],
         pub lost_writes: u64,
         /// The writes for a node that got no hint, because its hint window had passed.
         pub unhinted_writes: u64,
@@ -197,6 +199,8 @@ impl CaseRow {
         for run in aggregate.runs_of(setting.number) {
             let numbers = aggregate.row(run)?;
             (row.seeds, row.sample) = (row.seeds + 1, row.sample.max(numbers.sample()));
+            row.may_converge |=
+                numbers.number(&Metric::DivergentKeysEnd) > numbers.number(&Metric::DivergentKeysLasting);
             numbers.course.iter().for_each(|timeline| row.add(timeline));
         }
         let metrics = [

@@ -31,8 +31,8 @@ pub(super) fn losses(tables: &[&CaseTable], causes: &str) -> Option<String> {
 
 pub(super) fn findings(rows: &[NamedRow<'_>]) -> Vec<String> {
     let differing = rows.iter().filter(|one| one.row.divergent_keys > 0);
-    // Hints that are still under way need no repair.
-    let is_recovering = differing.clone().any(|one| one.row.not_recovered || one.row.still_moving);
+    let is_recovering =
+        differing.clone().any(|one| one.row.may_converge || one.row.not_recovered || one.row.still_moving);
     let subject = if is_recovering { "Keys that differ at the end" } else { "Keys that differ until a repair" };
     let differing: Vec<String> =
         differing.map(|one| format!("{} in {}", amount(one.row.divergent_keys, one.row), one.name)).collect();
@@ -96,9 +96,7 @@ pub(super) fn legend(rows: &[NamedRow<'_>], noun: &str) -> String {
             format!(" {which} simulate a sample: {OF_A_SAMPLE}.")
         }
     };
-    format!(
-        "Shares and times are of the worst region {seeds}. P99 is of answered operations, in the worst phase.{sampled}"
-    )
+    format!("Shares and times: the worst region {seeds}. P99: answered operations, in the worst phase.{sampled}")
 }
 
 pub(super) fn assumptions(assumed: &CaseAssumptions) -> String {

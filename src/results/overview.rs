@@ -3,9 +3,11 @@
 
 #![allow(missing_docs, reason = "a field whose name says it has no comment")]
 
+use super::outcomes::{self, ALL_CLIENTS, Outcome, Window};
 use super::summary::of_run::metrics;
 use super::summary::{Value, with_six_decimals};
-use crate::cluster::config::{RunConfig, WindowSpan};
+use crate::campaign::runs::names::scope;
+use crate::cluster::config::RunConfig;
 use crate::encoding::{Named, record};
 use crate::kernel::ids::{GroupId, NodeId};
 use crate::measure::metrics::{MetricOp, OpClass, Stat, Unit};
@@ -122,18 +124,27 @@ record! {
 }
 
 impl RunOverview {
-    pub(super) fn from_run(config: &RunConfig, measured: &Measured) -> RunOverview {
-        let (phases, all) = (phases(config, measured), Scope::default());
-        let windows = || std::iter::once(0).chain(phases.iter().copied());
-        let ops = OpClass::ALL.iter().copied().filter(|op| *op != MetricOp::Ops.into());
-        let ops = ops.filter(|op| measured.tally(0, None).started_and_ok(op.index())[0] > 0);
+    pub(super) fn from_run(config: &RunConfig, measured: &Measured, table: &[Outcome]) -> RunOverview {
+        let all = Scope::default();
+        let phases = outcomes::windows(table);
+        let mut operations = Vec::new();
+        for &class in OpClass::ALL {
+            for outcome in table.iter().filter(|outcome| outcome.is_of_all_clients()) {
+                if outcome.window == Window::Whole || phases.contains(&outcome.window) {
+                    operations.extend(rows(config, measured, outcome, class));
+                }
+            }
+        }
         let busiest = |(node, share): (NodeId, f64)| BusiestNode {
             node: config.node_names[node.index()].clone(),
             utilization: with_six_decimals(share),
         };
         let busiest_cpu = measured.busiest_cpu(&all).map(busiest);
         let in_groups: u64 = config.groups.iter().map(|group| u64::from(group.sessions)).sum();
-        let faulty = phases.iter().copied().find(|window| config.windows[*window as usize].span == WindowSpan::During);
+        let mut faulty = None;
+        if phases.contains(&Window::During) {
+            faulty = scope(config, &Window::During.narrow(ALL_CLIENTS)).map(|scope| scope.window);
+        }
         let groups = config.groups.iter().zip(0..).filter(|_| config.groups.len() > 1);
         let groups = Vec::from_iter(groups.map(|(group, id)| (&group.name, GroupId(id))));
         let regions =
@@ -144,8 +155,8 @@ impl RunOverview {
             sessions: in_groups + config.scripted.len() as u64,
             events: measured.end().events,
             sample: measured.sample(),
-            operations: ops.flat_map(|op| windows().flat_map(move |at| rows(config, measured, op, at))).collect(),
-            during: if phases.is_empty() { String::new() } else { during(config, measured) },
+            operations,
+            during: if phases == [Window::Whole] { String::new() } else { during(config, measured) },
             clients_during: main_metrics(measured, &groups, faulty),
             regions: main_metrics(measured, &regions, Some(0)),
             regions_during: main_metrics(measured, &regions, faulty),
@@ -158,20 +169,6 @@ impl RunOverview {
             busiest_cpu,
         }
     }
-}
-
-/// The windows before, during and after the faults that have operations. None if there is nothing to compare: all
-/// operations are in one of them, or none has enough for a percentile.
-fn phases(config: &RunConfig, measured: &Measured) -> Vec<u32> {
-    let is_phase = |window: &u32| {
-        matches!(config.windows[*window as usize].span, WindowSpan::Before | WindowSpan::During | WindowSpan::After)
-    };
-    let of = |metric: Metric, window: u32| measured.value(&metric, &Scope { window, ..Scope::default() });
-    let has_operations = |window: &u32| of(Metric::Count(MetricOp::Ops), *window).number().is_some_and(|ops| ops > 0.0);
-    let phases: Vec<u32> = (0..config.windows.len() as u32).filter(is_phase).filter(has_operations).collect();
-    let has_median =
-        |window: &u32| of(Metric::Latency(MetricOp::Ops, Stat::P50), *window) != MetricValue::TooFewSamples;
-    if phases.len() > 1 && phases.iter().any(has_median) { phases } else { Vec::new() }
 }
 
 fn main_metrics(measured: &Measured, clients: &[(&String, GroupId)], window: Option<u32>) -> Named<Named<Value>> {
@@ -201,15 +198,15 @@ fn during(config: &RunConfig, measured: &Measured) -> String {
 
 /// The row for one kind of operation in a window, followed by a row of its successes if failures change the latencies.
 /// Empty without operations.
-fn rows(config: &RunConfig, measured: &Measured, op: OpClass, window: u32) -> Vec<OperationRow> {
-    let [begun, ok] = measured.tally(window, None).started_and_ok(op.index());
-    if begun == 0 {
-        return Vec::new();
-    }
-    let scope = Scope { window, ..Scope::default() };
+fn rows(config: &RunConfig, measured: &Measured, outcome: &Outcome, op: OpClass) -> Vec<OperationRow> {
+    let narrow = outcome.window.narrow(ALL_CLIENTS);
+    let (Some(operations), Some(scope)) = (outcome.of(op), scope(config, &narrow)) else { return Vec::new() };
+    let begun = operations.count;
+    let ok = begun - operations.failed;
+    // Only these rows count a failure with the time that it took.
     let all = STATS.map(|stat| measured.value(&op.latency(stat), &scope));
     let of_successes =
-        op.single().map_or(all, |op| STATS.map(|stat| measured.value(&Metric::LatencyOk(op, stat), &scope)));
+        STATS.map(|stat| operations.of_successes(stat).value.map_or(MetricValue::TooFewSamples, MetricValue::Number));
     let row = |count: u64, ok_only, latencies: [MetricValue; 4]| {
         let number = |latency: &MetricValue| match latency {
             MetricValue::AtLeast(least) => Value::of(Some(*least), Unit::Ms),
@@ -217,9 +214,9 @@ fn rows(config: &RunConfig, measured: &Measured, op: OpClass, window: u32) -> Ve
         };
         OperationRow {
             op: op.word().into(),
-            phase: if window == 0 { String::new() } else { config.windows[window as usize].name.clone() },
+            phase: narrow.window.clone().unwrap_or_default(),
             ok_only,
-            count: count * measured.sample(),
+            count,
             success: ok as f64 / count as f64,
             latencies_ms: latencies.iter().filter(|_| measured.has_full_load()).map(number).collect(),
             lower_bounds: (0..latencies.len()).filter(|at| matches!(latencies[*at], MetricValue::AtLeast(_))).collect(),

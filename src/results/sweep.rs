@@ -8,6 +8,7 @@ use serde_json::{Map, json};
 
 use super::notices::SettingNotices;
 use super::numbers::write::{TidyTable, add_faults};
+use super::outcomes::evidence::{Counted, seeds_for_p999};
 use super::setup::Setup;
 use super::summary::expectation_words::{ExpectationWords, SeedValue};
 use super::summary::script;
@@ -171,7 +172,9 @@ impl Sweep<'_> {
             advice.sampling == Sampling::Choice || self.campaign.rank_by.is_some() || loaded.has_required_bounds();
         let seeds: Vec<u64> = aggregate.seeds().into_iter().collect();
         let has_curves = !loaded.base.has_cases() && do_quorums_vary(&settings);
-        let phases = if has_curves { phases::of_sweep(aggregate, settings.len())? } else { Vec::new() };
+        let table = outcomes::sources::sweep_table(aggregate, &advice.pooled, has_curves)?;
+        let seeds_for_p999 =
+            outcomes::SIDES.map(|class| seeds_for_p999(&table, class, Counted::All, &|setting| runs[setting]));
         let mut summary = SummaryOfSweep {
             format: 1,
             scenario: loaded.name.clone(),
@@ -179,7 +182,8 @@ impl Sweep<'_> {
             status: self.results.verdict(),
             level: Some(with_six_decimals(level(seeds.len()))),
             setup: Some(Setup::new(loaded, &Vec::from_iter(loaded.settings.iter().map(|one| &one.spec)), &seeds)),
-            outcomes: outcomes::of_sweep(aggregate, &advice.pooled)?,
+            phases: phases::phases(&table),
+            outcomes: outcomes::sources::as_stored(table),
             mechanisms: settings_table::mechanisms(loaded, aggregate, ranked)?,
             seeds,
             axes: loaded.base.sweep.axes.iter().map(axis).collect(),
@@ -202,6 +206,7 @@ impl Sweep<'_> {
             harms: advice.harms.clone(),
             answer: advice.answer.clone(),
             is_answer_hidden: !is_choice_wanted && advice.answer.as_ref().is_some_and(Answer::has_too_few_seeds),
+            chooses_its_seeds: advice.sampling == Sampling::Choice || advice.precision.is_some(),
             precision: advice.precision.clone(),
             columns: settings_table::columns(loaded, self.results, ranked)?,
             violating_runs: violating_runs(kept),
@@ -209,8 +214,7 @@ impl Sweep<'_> {
             styles: loaded.shown.styles.clone(),
             has_show: loaded.shown.is_declared(),
             tail_latencies: settings_table::tail_latencies(&self.campaign.loaded, self.results)?,
-            seeds_for_p999: phases::seeds_for_p999(&phases, advice, &runs).filter(|_| has_curves),
-            phases,
+            seeds_for_p999: if has_curves { seeds_for_p999.into_iter().flatten().max() } else { None },
             assumes_one_worker: loaded.assumes_one_worker,
             is_sampled: aggregate.metrics().contains(&Metric::RunSample),
             cases: cases::tables(loaded, &advice.contenders, aggregate)?,

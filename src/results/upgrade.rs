@@ -121,6 +121,9 @@ pub(super) fn sweep(sweep: &mut SweepFiles) {
     if sweep.origin.format() < 11 {
         withdraw_violated_guarantees(sweep);
     }
+    if sweep.origin.format() < 14 {
+        sweep.values.chooses_its_seeds = sweep.origin.is_choice() || sweep.values.precision.is_some();
+    }
     if sweep.values.setup.is_none() {
         let setup = with_scenario(&sweep.scenario, &sweep.origin, |_, loaded| {
             let loaded = loaded.filter(|loaded| loaded.settings.len() == sweep.values.settings.len())?;
@@ -130,6 +133,22 @@ pub(super) fn sweep(sweep: &mut SweepFiles) {
         // Without them a screen still has the harms of whole runs, and the stored latencies.
         let outcomes = Numbers::new(Files::Sweep(sweep)).outcomes().unwrap_or_default();
         (sweep.values.outcomes, sweep.values.setup) = (outcomes, setup);
+    } else if sweep.origin.format() < 14 && !sweep.values.phases.is_empty() {
+        add_intervals(sweep);
+    }
+}
+
+/// Format 13 has no intervals for `during` and `after`, which its figures now show. Without its runs they have no bars.
+fn add_intervals(sweep: &mut SweepFiles) {
+    let Ok(table) = Numbers::new(Files::Sweep(sweep)).outcomes() else { return };
+    for stored in &mut sweep.values.outcomes {
+        let recount = super::outcomes::find(&table, stored.setting, stored.window, &stored.clients);
+        let Some(recount) = recount.filter(|recount| recount.count == stored.count) else { continue };
+        stored.harms.clone_from(&recount.harms);
+        for (stored, recount) in stored.operations.iter_mut().zip(&recount.operations) {
+            stored.intervals_ms.clone_from(&recount.intervals_ms);
+            stored.max_ms = recount.max_ms;
+        }
     }
 }
 

@@ -3,24 +3,54 @@
 //! A plain `P99` covers successful operations, pooled over all runs. Every other variant says so in its label.
 
 use super::numbers::percentile_from_digits;
-use crate::measure::metrics::Stat;
+use crate::measure::metrics::{OpClass, Stat};
+use crate::results::outcomes::evidence::Counted;
+use crate::results::outcomes::{Outcome, evidence};
 use crate::results::settings_table::{Average, Column};
+use crate::results::summary::SummaryOfSweep;
 use crate::results::tables::POOLED;
 
 pub(super) const WITH_FAILURES: &str = "with failures";
 pub(super) const WRITE_FAILS_WITH_READ: &str = "the write of an update fails if its read does";
 
-/// A name such as `P99.9`.
+/// Nobody runs more seeds than this for one percentile.
+const SEEDS_MAX: u64 = 1_000;
+
+/// A name such as `P99.9`, or `max`.
 pub(super) fn name_of(stat: Stat) -> String {
-    format!("P{}", percentile_from_digits(stat.word().trim_start_matches('p')))
+    match stat.word().strip_prefix('p') {
+        Some(digits) => format!("P{}", percentile_from_digits(digits)),
+        None => stat.word().into(),
+    }
 }
 
-/// Says what P99.9 would take, given which percentile reads have. Nobody runs very many seeds for it.
-pub(super) fn seeds_for_p999(seeds: u64, of_reads: &str) -> String {
-    let of = if of_reads.starts_with("P99.9") { " of writes" } else { "" };
-    match seeds {
-        ..=1_000 => format!("P99.9{of} needs --seeds {seeds}"),
-        _ => format!("P99.9{of} needs a longer `duration`, for 10,000 samples"),
+/// Says what the P99.9 of some operations would take in each window of a table, if any lacks it.
+pub(super) fn p999_hint(
+    sweep: &SummaryOfSweep,
+    table: &[Outcome],
+    classes: &[OpClass],
+    counted: Counted,
+) -> Option<String> {
+    let runs = |setting: usize| sweep.settings.get(setting).map_or(1, |setting| setting.runs);
+    let mut lacking = Vec::new();
+    let mut seeds = 0;
+    for &class in classes {
+        if let Some(needed) = evidence::seeds_for_p999(table, class, counted, &runs) {
+            lacking.push(class);
+            seeds = seeds.max(needed);
+        }
+    }
+    let subject = match lacking[..] {
+        [] => return None,
+        [class] => format!("{} P99.9", class.word()),
+        _ => "P99.9".into(),
+    };
+    // Random faults give each seed other phases.
+    let is_random = sweep.setup.as_ref().is_some_and(|setup| !setup.drawn.is_empty());
+    if seeds > SEEDS_MAX || is_random || sweep.chooses_its_seeds {
+        Some(format!("{subject} needs 10,000 samples"))
+    } else {
+        Some(format!("{subject} needs --seeds {seeds}"))
     }
 }
 

@@ -15,7 +15,7 @@ use crate::measure::metrics::{HintCount, MetricOp};
 use crate::measure::{Metric, MetricValue};
 use crate::results::error::{Cause, StoredError};
 use crate::results::journal::{FINISHED, finished};
-use crate::results::outcomes::{Outcome, Sums};
+use crate::results::outcomes::{Outcome, sources};
 use crate::results::reader::SweepFiles;
 use crate::results::summary::{SummaryOfRun, Value};
 
@@ -23,11 +23,13 @@ use crate::results::summary::{SummaryOfRun, Value};
 type Visitor<'a> = dyn FnMut(usize, u64, &Row, &Distributions) + 'a;
 
 impl Numbers<'_> {
-    /// What the clients saw, for results from before format 13, which do not store it.
+    /// What the clients saw, for results of a format that does not store all of it.
     pub(in crate::results) fn outcomes(&self) -> Result<Vec<Outcome>, StoredError> {
-        let mut sums = Sums::default();
-        self.each_run(&mut |setting, _, row, latencies| sums.add_row(setting, row, latencies))?;
-        Ok(sums.finish())
+        let has_curves = matches!(self.files, Files::Sweep(sweep) if !sweep.values.phases.is_empty());
+        let table = sources::table_of_runs(has_curves, |visit| {
+            self.each_run(&mut |setting, _, row, latencies| visit(setting, row, latencies))
+        })?;
+        Ok(sources::as_stored(table))
     }
 
     pub(super) fn each_run(&self, visit: &mut Visitor<'_>) -> Result<(), StoredError> {

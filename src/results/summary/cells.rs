@@ -14,6 +14,11 @@ impl SettingOfSweep {
         harm.cell(self.rules_out(harm.kind.in_catalogue()))
     }
 
+    /// Tells the share of a harm what its zero means.
+    pub(crate) fn with_zero_of(&self, kind: HarmKind, share: Cell) -> Cell {
+        Cell { if_zero: Some(self.zero(self.rules_out(kind.in_catalogue()))), ..share }
+    }
+
     fn zero(&self, is_ruled_out: bool) -> Zero {
         if is_ruled_out { Zero::Guaranteed } else { Zero::Unseen { runs: self.runs } }
     }
@@ -40,9 +45,7 @@ impl SummaryOfSweep {
         let kind = HarmKind::ALL.into_iter().find(|kind| kind.key() == column.of);
         match (self.settings.get(setting), metric, kind) {
             (Some(own), Some(metric), _) => own.with_zero(&metric, cell),
-            (Some(own), None, Some(kind)) => {
-                Cell { if_zero: Some(own.zero(own.rules_out(kind.in_catalogue()))), ..cell }
-            }
+            (Some(own), None, Some(kind)) => own.with_zero_of(kind, cell),
             _ => cell,
         }
     }

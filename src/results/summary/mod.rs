@@ -243,6 +243,8 @@ record! {
         /// Whether views leave the answer out, because nobody asked for a choice and the seeds are too few for one.
         /// Since format 10.
         pub(crate) is_answer_hidden: bool [Sparse],
+        /// Whether the program has decided how many seeds to run, for a choice or a precision. Since format 14.
+        pub(crate) chooses_its_seeds: bool [Sparse],
         /// If a precision was asked for.
         pub precision: Option<Precision> [Sparse],
         /// The table of `--details`, with the columns that tell the settings apart first.

@@ -29,6 +29,7 @@ use crate::kernel::ids::{GroupId, NodeId};
 use crate::measure::metrics::{Narrowing, Unit};
 use crate::measure::{Measured, Metric, Scope};
 use crate::protocol::disk::DiskFate;
+use crate::results::outcomes::sources;
 use crate::results::overview::RunOverview;
 use crate::results::settings_table::asked;
 use crate::results::summary::expectation_kind::ExpectationSubject;
@@ -193,6 +194,7 @@ pub(crate) fn of_run(about: &RunDescription<'_>, config: &RunConfig, run: &RunRe
     });
     let own = || about.judgements.iter().filter(|judgement| judgement.setting == run.setting);
     let recoveries = if config.awaits_recovery() { &measured.end().recoveries[..] } else { &[] };
+    let table = sources::run_table(config, measured);
     SummaryOfRun {
         format: 1,
         scenario: about.scenario.into(),
@@ -218,13 +220,13 @@ pub(crate) fn of_run(about: &RunDescription<'_>, config: &RunConfig, run: &RunRe
         origins: Named::default(),
         assumed_delays: Vec::new(),
         assumes_one_worker: false,
-        overview: Some(RunOverview::from_run(config, measured)),
+        overview: Some(RunOverview::from_run(config, measured, &table)),
         columns: Vec::new(),
         figures: Vec::new(),
         styles: Vec::new(),
         has_show: false,
         setup: None,
-        outcomes: crate::results::outcomes::of_run(config, measured),
+        outcomes: sources::as_stored(table),
         unfinished_times: unfinished_times(config, run, measured),
         script: super::script::of_run(config, &run.end),
         shaded: if config.series.is_empty() && measured.end().moves.is_empty() {

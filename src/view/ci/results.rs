@@ -61,8 +61,8 @@ impl Report<'_> {
         }
         sweep.filter(|_| !self.is_choice).and_then(cases::headline).iter().for_each(|worst| page.paragraph(worst));
         let (ran, seen) = match self.summary {
-            Summary::Run(run) => (setup::of_run(run), seen_in_run(run, WIDTH)),
-            Summary::Sweep(sweep) => (setup::of_sweep(sweep), seen_in_sweep(sweep, self.is_choice, WIDTH)),
+            Summary::Run(run) => (setup::run_lines(run), seen_in_run(run, WIDTH)),
+            Summary::Sweep(sweep) => (setup::sweep_lines(sweep), seen_in_sweep(sweep, self.is_choice, WIDTH)),
         };
         page.paragraph(&ran.join("; "));
         let selection = if self.is_choice { Selection::WorstOfTheAnswer } else { Selection::Worst };

@@ -1,4 +1,4 @@
-//! The rows of the figures that show the trade-off without a fault and from it on.
+//! The rows of the figures that show the trade-off before, during and after a fault. They are the windows of the screen.
 
 use std::collections::BTreeMap;
 
@@ -8,15 +8,16 @@ use super::settings::{Setting, Settings};
 use crate::campaign::harms::HarmKind;
 use crate::measure::metrics::Stat;
 use crate::results::numbers::Cell;
-use crate::results::phases::{self, Phase, PhaseKind, SIDES};
-use crate::view::percentile::{WRITE_FAILS_WITH_READ, name_of, seeds_for_p999};
+use crate::results::outcomes::evidence::Counted;
+use crate::results::outcomes::{self, ALL_CLIENTS, Outcome, SIDES, Window, evidence};
+use crate::view::percentile::{WRITE_FAILS_WITH_READ, name_of, p999_hint};
 
 /// Some settings in one phase: a row of a figure.
 pub struct Stage<'a> {
     pub title: String,
     pub settings: Vec<&'a Setting<'a>>,
-    all: &'a [Phase],
-    is_from_fault: bool,
+    table: &'a [Outcome],
+    window: Window,
     /// Of reads, then of writes.
     stats: [Option<Stat>; 2],
 }
@@ -33,42 +34,47 @@ pub struct Stages<'a> {
 
 /// A file for each combination of the axes other than N, R, W and the fault. None if the results have no phases.
 pub fn files<'a>(settings: &'a Settings<'a>, figure: &str) -> Vec<Stages<'a>> {
-    let all = &settings.files.values.phases[..];
-    if all.is_empty() || settings.files.window.is_some() {
+    if settings.files.values.phases.is_empty() || settings.files.window.is_some() {
         return Vec::new();
     }
     let axis = fault_axis(settings);
     let groups = levels::groups_across(settings, axis.unwrap_or(""));
-    let file = |(group, name, note): (&Group<'a>, String, Option<String>)| {
-        let mut rows = rows(all, group, axis);
-        let drawn = Vec::from_iter(rows.iter().flat_map(|row| row.settings.iter().filter_map(|one| row.phase(one))));
-        let asked = settings.request.percentile.and_then(|word| Stat::ALL.iter().copied().find(|it| it.word() == word));
-        let stats = SIDES.map(|op| asked.or(phases::common_percentile(drawn.iter().copied(), op)));
-        rows.iter_mut().for_each(|row| row.stats = stats);
-        let of_reads = rows.first()?.stats[0].filter(|_| asked.is_none()).map(name_of).unwrap_or_default();
-        let is_short = asked.is_none_or(|stat| stat == Stat::P999);
-        let seeds = settings
-            .files
-            .values
-            .seeds_for_p999
-            .filter(|_| is_short)
-            .map(|seeds| seeds_for_p999(seeds, &of_reads) + ".");
-        let with = if group.label.is_empty() { String::new() } else { format!(", {}", group.label) };
-        let mut notes =
-            vec!["All numbers are pooled over the seeds. A failed request counts as slower than any other.".into()];
-        notes.extend(
-            drawn.iter().any(|one| one.fails_writes_with_reads()).then(|| capital(WRITE_FAILS_WITH_READ) + "."),
-        );
-        notes.extend(seeds.into_iter().chain(note));
-        rows.iter().any(|row| row.is_from_fault).then(|| Stages {
-            name,
-            with,
-            settings: group.settings.clone(),
-            rows,
-            notes,
-        })
-    };
-    levels::files(figure, &groups).into_iter().filter_map(file).collect()
+    let mut files = Vec::new();
+    for (group, name, note) in levels::files(figure, &groups) {
+        let mut file = file(settings, group, axis, name);
+        file.notes.extend(note);
+        if file.rows.iter().any(|row| row.window != Window::Before) {
+            files.push(file);
+        }
+    }
+    files
+}
+
+fn file<'a>(settings: &'a Settings<'a>, group: &Group<'a>, fault_axis: Option<&str>, name: String) -> Stages<'a> {
+    let sweep = &settings.files.values;
+    let mut rows = rows(&sweep.outcomes, group, fault_axis);
+    let drawn = Vec::from_iter(rows.iter().flat_map(Stage::outcomes));
+    let asked = Stat::ALL.iter().copied().find(|stat| Some(stat.word()) == settings.request.percentile);
+    let stats = SIDES.map(|class| asked.or(evidence::common_percentile(&drawn, class)));
+    for row in &mut rows {
+        row.stats = stats;
+    }
+
+    let mut notes =
+        vec!["All numbers are pooled over the seeds. A failed request counts as slower than any other.".into()];
+    if drawn.iter().any(|outcome| fails_writes_with_reads(outcome)) {
+        notes.push(capital(WRITE_FAILS_WITH_READ) + ".");
+    }
+    if matches!(asked, None | Some(Stat::P999)) {
+        notes.extend(p999_hint(sweep, &sweep.outcomes, &SIDES, Counted::All).map(|hint| capital(&hint) + "."));
+    }
+    let with = if group.label.is_empty() { String::new() } else { format!(", {}", group.label) };
+    Stages { name, with, settings: group.settings.clone(), rows, notes }
+}
+
+/// Whether writes fail in the tail although their own level may not be the cause.
+fn fails_writes_with_reads(outcome: &Outcome) -> bool {
+    outcome.has_updates && SIDES.into_iter().all(|class| outcome.tail(class, Stat::P999).failures().is_some())
 }
 
 /// The axis that decides whether a setting has a fault.
@@ -76,7 +82,7 @@ fn fault_axis<'a>(settings: &'a Settings<'a>) -> Option<&'a str> {
     let decides = |axis: &&String| {
         let mut by_value = BTreeMap::new();
         let is_consistent = settings.list.iter().all(|one| {
-            let own = is_healthy(&settings.files.values.phases, one);
+            let own = is_healthy(&settings.files.values.outcomes, one);
             *by_value.entry(one.value(axis)).or_insert(own) == own
         });
         is_consistent && [true, false].iter().all(|kind| by_value.values().any(|own| own == kind))
@@ -84,33 +90,45 @@ fn fault_axis<'a>(settings: &'a Settings<'a>) -> Option<&'a str> {
     settings.axes.iter().find(decides).map(String::as_str)
 }
 
-fn is_healthy(all: &[Phase], setting: &Setting) -> bool {
-    phases::find(all, setting.number, false).is_some_and(|phase| phase.kind == PhaseKind::Healthy)
+fn is_healthy(table: &[Outcome], setting: &Setting) -> bool {
+    let outcomes = outcomes::of_setting(table, setting.number);
+    !outcomes.iter().any(|outcome| matches!(outcome.window, Window::During | Window::After))
 }
 
-fn rows<'a>(all: &'a [Phase], group: &Group<'a>, fault_axis: Option<&str>) -> Vec<Stage<'a>> {
-    let stage = |title, settings, is_from_fault| Stage { title, settings, all, is_from_fault, stats: [None; 2] };
-    let mut rows = match fault_axis {
-        None => vec![
-            stage("Before the fault".into(), group.settings.clone(), false),
-            stage("From the fault on".into(), group.settings.clone(), true),
-        ],
-        Some(axis) => {
-            let of_value = |value: &String| {
-                let own = Vec::from_iter(group.settings.iter().copied().filter(|one| one.value(axis) == value));
-                let (label, has_fault) = (capital(&value_label(axis, value)), !is_healthy(all, own[0]));
-                stage(if has_fault { format!("{label}, from the fault on") } else { label }, own, has_fault)
-            };
-            super::common::distinct(group.settings.iter().map(|one| one.value(axis))).iter().map(of_value).collect()
-        }
+fn rows<'a>(table: &'a [Outcome], group: &Group<'a>, fault_axis: Option<&str>) -> Vec<Stage<'a>> {
+    let mut rows = Vec::new();
+    let mut add = |title: String, settings: &[&'a Setting<'a>], window| {
+        rows.push(Stage { title: capital(&title), settings: settings.to_vec(), table, window, stats: [None; 2] });
     };
-    rows.retain(|row| row.settings.iter().any(|one| row.phase(one).is_some()));
+    if let Some(axis) = fault_axis {
+        for value in super::common::distinct(group.settings.iter().map(|setting| setting.value(axis))) {
+            let settings =
+                Vec::from_iter(group.settings.iter().copied().filter(|setting| setting.value(axis) == value));
+            let label = value_label(axis, &value);
+            if is_healthy(table, settings[0]) {
+                add(label, &settings, Window::Before);
+                continue;
+            }
+            for window in [Window::During, Window::After] {
+                add(format!("{label}, {} the fault", window.key()), &settings, window);
+            }
+        }
+    } else {
+        for window in Window::PHASES {
+            add(format!("{} the fault", window.key()), &group.settings, window);
+        }
+    }
+    rows.retain(|row| !row.outcomes().is_empty());
     rows
 }
 
 impl<'a> Stage<'a> {
-    fn phase(&self, setting: &Setting) -> Option<&'a Phase> {
-        phases::find(self.all, setting.number, self.is_from_fault)
+    fn outcome(&self, setting: &Setting) -> Option<&'a Outcome> {
+        outcomes::find(self.table, setting.number, self.window, ALL_CLIENTS)
+    }
+
+    fn outcomes(&self) -> Vec<&'a Outcome> {
+        self.settings.iter().filter_map(|setting| self.outcome(setting)).collect()
     }
 
     /// The name of the percentile of reads or of writes, such as `P99.9`.
@@ -122,10 +140,10 @@ impl<'a> Stage<'a> {
 impl Measures for Stage<'_> {
     fn tail(&self, setting: &Setting, side: Parameter) -> Option<Cell> {
         let side = usize::from(side == Parameter::W);
-        Some(self.phase(setting)?.cell(SIDES[side], self.stats[side]?))
+        Some(self.outcome(setting)?.tail(SIDES[side], self.stats[side]?))
     }
 
     fn harm(&self, setting: &Setting, kind: HarmKind) -> Option<Cell> {
-        Some(setting.stored.harm_cell(self.phase(setting)?.harm(kind)?))
+        Some(setting.stored.with_zero_of(kind, self.outcome(setting)?.harm(kind)))
     }
 }

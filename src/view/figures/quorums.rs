@@ -36,7 +36,7 @@ pub fn grids(settings: &Settings) -> Vec<Grids> {
     with_shared_shades(levels::files("quorums", &groups).into_iter().filter_map(figure_of).collect())
 }
 
-/// The grids without a fault and from it on.
+/// The grids before, during and after a fault.
 pub fn under_faults(settings: &Settings, name: &str) -> Vec<Grids> {
     let figure_of = |file: Stages| {
         let mut sections = Vec::new();

@@ -58,7 +58,7 @@ fn has_stale_reads(group: &Group) -> bool {
     group.settings.iter().filter_map(|setting| setting.harm(StaleReads)).any(|harm| harm.total > 0)
 }
 
-/// The curves without a fault and from it on, as rows on shared axes.
+/// The curves before, during and after a fault, as rows on shared axes.
 pub fn under_faults(settings: &Settings, name: &str) -> Vec<Facets> {
     let figure_of = |file: Stages| {
         let mut sides = vec![Parameter::R, Parameter::W];

@@ -1,81 +1,131 @@
 //! The groups and regions of clients that get rows of their own.
 
-use super::measure::Measure;
-use super::{Contents, OPERATIONS_MIN};
+use super::Contents;
 use crate::check::query::REGION;
 use crate::measure::metrics::Stat;
 use crate::measure::wording::counted;
-use crate::results::outcomes::{CLASSES, Outcome, of_setting};
+use crate::results::outcomes::{ALL_CLIENTS, CLASSES, OPERATIONS_MIN, Outcome, Window, of_setting};
 use crate::results::overview::exceeds;
 
 /// Of more groups than this, only those that fared badly get rows.
 const GROUPS_MAX: usize = 6;
 
-/// The clients that get rows.
-pub(super) struct Listed<'a> {
-    /// Each name with the windows in which it has numbers.
-    pub clients: Vec<(&'a str, Vec<&'static str>)>,
-    /// Says which groups have none.
-    pub note: Option<String>,
-}
-
 /// The file names its groups, so each has a row. Nobody has named the clients of a region, which have rows where they differ.
-pub(super) fn listed<'a>(all: &'a [Outcome], windows: &[&'static str], contents: Contents) -> Listed<'a> {
-    let mut names: Vec<&str> = Vec::new();
-    for one in all.iter().filter(|one| !one.clients.is_empty()) {
-        names.extend((!names.contains(&&one.clients[..])).then_some(&one.clients[..]));
+pub(super) struct ClientRows<'a> {
+    groups: Vec<&'a str>,
+    windows_of_groups: Vec<Window>,
+    regions: Vec<&'a str>,
+    windows_of_regions: Vec<Window>,
+    unlisted_groups: usize,
+}
+
+impl<'a> ClientRows<'a> {
+    pub fn new(table: &'a [Outcome], windows: &[Window], contents: Contents) -> ClientRows<'a> {
+        let mut groups = Vec::new();
+        let mut regions = Vec::new();
+        for outcome in table.iter().filter(|outcome| !outcome.is_of_all_clients()) {
+            let names = if outcome.clients.starts_with(REGION) { &mut regions } else { &mut groups };
+            if !names.contains(&outcome.clients.as_str()) {
+                names.push(outcome.clients.as_str());
+            }
+        }
+
+        let group_count = groups.len();
+        if group_count > GROUPS_MAX && contents != Contents::All {
+            groups.retain(|group| outcomes_of(table, group).any(|outcome| has_fared_badly(table, outcome)));
+        }
+        let mut windows_of_groups = windows.to_vec();
+        if contents == Contents::Harms {
+            windows_of_groups.retain(|window| do_clients_differ(table, &groups, *window, contents));
+        }
+
+        let mut windows_of_regions = windows.to_vec();
+        if contents != Contents::All {
+            windows_of_regions.retain(|window| do_clients_differ(table, &regions, *window, contents));
+        }
+        regions.retain(|region| !outcomes_of(table, region).all(|outcome| repeats_a_group(table, outcome, &groups)));
+
+        ClientRows {
+            unlisted_groups: group_count - groups.len(),
+            groups,
+            windows_of_groups,
+            regions,
+            windows_of_regions,
+        }
     }
-    let (regions, mut groups): (Vec<&str>, Vec<&str>) = names.into_iter().partition(|name| name.starts_with(REGION));
-    let of = |name: &'a str| all.iter().filter(move |one| one.clients == name);
-    let peers = |one: &'a Outcome| of_setting(all, one.setting).iter().filter(move |other| other.window == one.window);
-    let where_they_differ = |names: &[&'a str]| {
-        let is_worse = |one: &'a Outcome| {
-            let mut others = peers(one).filter(|other| names.contains(&&other.clients[..]));
-            others.any(|other| has_more_harm(one, other) || contents == Contents::Usual && is_slower(one, other))
-        };
-        let differ =
-            |window: &&str| names.iter().flat_map(|name| of(name)).any(|one| one.window == *window && is_worse(one));
-        Vec::from_iter(windows.iter().copied().filter(|window| contents == Contents::All || differ(window)))
-    };
-    let count = groups.len();
-    if count > GROUPS_MAX && contents != Contents::All {
-        let fared_badly =
-            |one: &Outcome| one.is_harmed() || of_setting(all, one.setting).iter().any(|other| is_slower(one, other));
-        groups.retain(|name| of(name).any(fared_badly));
+
+    /// The clients that have a row in any of these windows, all clients first.
+    pub fn names(&self, windows: &[Window]) -> Vec<&'a str> {
+        let mut names = vec![ALL_CLIENTS];
+        if windows.iter().any(|window| self.windows_of_groups.contains(window)) {
+            names.extend(&self.groups);
+        }
+        if windows.iter().any(|window| self.windows_of_regions.contains(window)) {
+            names.extend(&self.regions);
+        }
+        names
     }
-    let of_groups = if contents == Contents::Harms { where_they_differ(&groups) } else { windows.to_vec() };
-    let is_a_group = |region: &'a Outcome| {
-        let counts = |one: &Outcome| (one.count, one.failed, one.stale);
-        peers(region).any(|one| groups.contains(&&one.clients[..]) && counts(one) == counts(region))
-    };
-    let (of_regions, regions) = (where_they_differ(&regions), regions.iter().filter(|name| !of(name).all(is_a_group)));
-    let clients =
-        groups.iter().map(|name| (*name, of_groups.clone())).chain(regions.map(|name| (*name, of_regions.clone())));
-    Listed {
-        clients: clients.filter(|(_, windows)| !windows.is_empty()).collect(),
-        note: (groups.len() < count).then(|| format!("{} saw no harm", counted(count - groups.len(), "further group"))),
+
+    /// Says which groups have no row.
+    pub fn note(&self) -> Option<String> {
+        (self.unlisted_groups > 0).then(|| format!("{} saw no harm", counted(self.unlisted_groups, "further group")))
     }
 }
 
-impl<'a> Listed<'a> {
-    /// The names in a window, after the empty one of all clients.
-    pub fn in_window(&self, window: &str) -> Vec<&'a str> {
-        let own = self.clients.iter().filter(|(_, windows)| windows.contains(&window));
-        [""].into_iter().chain(own.map(|(name, _)| *name)).collect()
+fn outcomes_of<'a>(table: &'a [Outcome], clients: &str) -> impl Iterator<Item = &'a Outcome> {
+    table.iter().filter(move |outcome| outcome.clients == clients)
+}
+
+/// The outcomes of some clients in the setting and the window of another.
+fn peers<'a>(table: &'a [Outcome], outcome: &Outcome, names: &[&str]) -> impl Iterator<Item = &'a Outcome> {
+    let in_setting = of_setting(table, outcome.setting).iter();
+    in_setting.filter(move |peer| peer.window == outcome.window && names.contains(&peer.clients.as_str()))
+}
+
+fn has_fared_badly(table: &[Outcome], outcome: &Outcome) -> bool {
+    outcome.is_harmed() || of_setting(table, outcome.setting).iter().any(|other| is_slower(outcome, other))
+}
+
+fn do_clients_differ(table: &[Outcome], names: &[&str], window: Window, contents: Contents) -> bool {
+    for outcome in table.iter().filter(|outcome| outcome.window == window && names.contains(&outcome.clients.as_str()))
+    {
+        for peer in peers(table, outcome, names) {
+            if has_more_harm(outcome, peer) || contents != Contents::Harms && is_slower(outcome, peer) {
+                return true;
+            }
+        }
     }
+    false
 }
 
-fn has_more_harm(one: &Outcome, other: &Outcome) -> bool {
-    let shares = |of: &Outcome| {
-        [(of.failed, of.count), (of.stale, of.reads)]
-            .map(|(part, all)| (all >= OPERATIONS_MIN).then(|| (part as f64 / all as f64, all as f64)))
-    };
-    shares(one).into_iter().zip(shares(other)).any(|(own, other)| own.zip(other).is_some_and(|(a, b)| exceeds(a, b)))
+/// Whether the clients of a region are those of one group.
+fn repeats_a_group(table: &[Outcome], region: &Outcome, groups: &[&str]) -> bool {
+    let counts = |outcome: &Outcome| [outcome.count, outcome.failed, outcome.stale];
+    peers(table, region, groups).any(|group| counts(group) == counts(region))
 }
 
-/// Whether P50 or P99 of some operation is at least twice that of the other outcome.
-fn is_slower(one: &Outcome, other: &Outcome) -> bool {
-    let each = CLASSES.into_iter().flat_map(|class| [Stat::P50, Stat::P99].map(|stat| Measure::Latency(class, stat)));
-    each.filter_map(|measure| measure.value(one).zip(measure.value(other)))
-        .any(|(own, other)| own >= 2.0 * other && own > 0.0)
+fn has_more_harm(outcome: &Outcome, other: &Outcome) -> bool {
+    is_greater_share([outcome.failed, outcome.count], [other.failed, other.count])
+        || is_greater_share([outcome.stale, outcome.reads], [other.stale, other.reads])
+}
+
+/// Each share is a number of events and one of operations.
+fn is_greater_share(share: [u64; 2], other: [u64; 2]) -> bool {
+    let with_weight = |[events, operations]: [u64; 2]| (events as f64 / operations as f64, operations as f64);
+    share[1].min(other[1]) >= OPERATIONS_MIN && exceeds(with_weight(share), with_weight(other))
+}
+
+/// Whether P50 or P99 of some operation is known to be at least twice that of the other outcome.
+fn is_slower(outcome: &Outcome, other: &Outcome) -> bool {
+    for class in CLASSES {
+        for stat in [Stat::P50, Stat::P99] {
+            if let (Ok(ms), Ok(other_ms)) = (outcome.latency(class, stat).value, other.latency(class, stat).value)
+                && ms > 0.0
+                && ms >= 2.0 * other_ms
+            {
+                return true;
+            }
+        }
+    }
+    false
 }

@@ -1,188 +1,159 @@
-//! The sentences below a table of what the clients saw: the harms that have no column, those that did not occur, and the
-//! legend.
+//! The sentences below a table of what the clients saw: the harms that have no column, and those that were not seen.
 
-use super::measure::Measure;
-use super::{SheetColumn, windows};
+use super::run_harms::{self, headline_harm, is_lower_bound};
+use super::worst_step;
 use crate::campaign::harms::{CheckHarmKind, HarmKind, LOST_IS_NOT_STALE};
+use crate::campaign::runs::notices::kind::HasNotices;
 use crate::measure::Metric;
-use crate::measure::metrics::{FailureReason, LossCause, MetricOp, OpClass, Stat};
-use crate::measure::wording::{brief, capitalized, count, counted, list, share};
-use crate::results::outcomes::{Outcome, PHASES, find, of_setting};
-use crate::results::summary::{SummaryOfRun, SummaryOfSweep};
-use crate::view::cell::NO_DATA;
-use crate::view::figures::overlaps;
-use crate::view::harm_words::{loss_causes, lost_to};
-use crate::view::percentile::{WRITE_FAILS_WITH_READ, seeds_for_p999};
+use crate::measure::metrics::{FailureReason, LossCause, MetricOp};
+use crate::measure::wording::{counted, share};
+use crate::results::outcomes::{Outcome, of_setting};
+use crate::results::summary::{SettingOfSweep, SummaryOfRun, SummaryOfSweep};
+use crate::view::harm_words::{SomeRuns, counted_per_run, loss_causes, lost_to, per_run, per_run_sentence};
 
-/// The most settings that a sentence names.
-const NAMED_MAX: usize = 3;
-/// If their names have more letters, it names only the worst.
-const NAMES_LETTERS_MAX: usize = 75;
+/// The harms that a table of outcomes has.
+const TABLED: [CheckHarmKind; 2] = [CheckHarmKind::StaleReads, CheckHarmKind::FailedOperations];
 
-/// `has_table` says that a table has the failures and the stale reads.
-pub(super) fn of_run(run: &SummaryOfRun, has_table: bool) -> Vec<String> {
-    let of = |metric: &Metric| run.metric(metric);
-    let is_transcribed = !run.script.is_empty() && of(&Metric::Count(MetricOp::Ops)) <= Some(run.script.len() as f64);
-    let mut all = Vec::from_iter(
-        run.harm(CheckHarmKind::LostWrites).map(|lost| lost_writes(lost, of(&Metric::LostFraction), "", &of)),
-    );
-    all.extend(CheckHarmKind::others().filter_map(|kind| Some(kind.sentence_with_keys(run.harm(kind)?, &of) + ".")));
-    if !is_transcribed {
-        all.extend(worst_step_of_run(run));
-        all.extend(failure_reasons(
-            &of,
-            if run.faults.iter().any(|one| one.in_warmup) { " after the warm-up" } else { "" },
-        ));
-        let stale = run.harm(CheckHarmKind::StaleReads).filter(|_| !has_table);
-        all.extend(stale.map(|stale| CheckHarmKind::StaleReads.counted(stale) + "."));
-    }
-    // A sentence that nothing went wrong would seem to contradict a counterexample.
-    if is_transcribed && (!run.expect.is_empty() || run.steps.iter().any(|step| step.held.is_some())) {
-        return all;
-    }
-    let measured = |kind: HarmKind| match kind {
-        HarmKind::LostWrites => of(&Metric::LostWrites).is_some(),
-        HarmKind::StaleReads => of(&Metric::StaleFraction).is_some(),
-        HarmKind::FailedOperations => of(&Metric::Count(MetricOp::Ops)) > Some(0.0),
-    };
-    // Metrics exclude the operations that began in the warm-up, but a fault counts them.
-    let failed_early =
-        run.faults.iter().any(|one| one.failures_begun_before > 0 || one.in_warmup && one.failures > Some(0));
-    let has = |kind: CheckHarmKind| run.harm(kind).is_some() || kind == CheckHarmKind::FailedOperations && failed_early;
-    if failed_early && run.harm(CheckHarmKind::FailedOperations).is_none() {
-        all.push("Only operations of the warm-up failed.".into());
-    }
-    all.extend(absent(
-        &run.outcomes,
-        &measured,
-        &has,
-        if of(&Metric::RunSample).is_some() { " seen in a sample" } else { "" },
-    ));
-    all
+#[derive(Default)]
+pub(in crate::view) struct Findings {
+    pub harms: Vec<String>,
+    /// `No failures or lost writes.`
+    pub unseen: Option<String>,
 }
 
-pub(super) fn of_one_setting(sweep: &SummaryOfSweep, number: usize, has_table: bool) -> Vec<String> {
-    let Some(setting) = sweep.settings.get(number) else { return Vec::new() };
-    let harm = |kind: HarmKind| sweep.harms.iter().find(|harm| (harm.setting, harm.kind) == (number, kind));
-    let seen = |kind: HarmKind| harm(kind).filter(|harm| harm.total > 0);
-    let runs = |with: usize| format!(" in {} of {}", count(with as u64), counted(setting.runs, "run"));
+/// The metrics of some runs, added up.
+struct Totals<'a> {
+    runs: usize,
+    sum: &'a dyn Fn(&Metric) -> Option<f64>,
+}
+
+/// Which harms some runs have measured, and which they had.
+struct Evidence<'a> {
+    table: &'a [Outcome],
+    measured: Vec<HarmKind>,
+    occurred: Vec<CheckHarmKind>,
+}
+
+/// `has_table` says that a table has the failures and the stale reads.
+pub(super) fn in_run(run: &SummaryOfRun, has_table: bool) -> Findings {
+    let totals = Totals { runs: 1, sum: &|metric| run.metric(metric) };
+    let mut harms = Vec::new();
+    if let Some(lost) = run.harm(CheckHarmKind::LostWrites) {
+        harms.push(totals.lost_writes(lost, run.metric(&Metric::LostFraction).unwrap_or(0.0), None));
+    }
+    for kind in CheckHarmKind::others() {
+        if let Some(events) = run.harm(kind) {
+            let sentence = kind.sentence_with_keys(events, totals.sum);
+            harms.push(count_sentence(&sentence, is_lower_bound(kind, &run.typed_notices())));
+        }
+    }
+
+    let operations = run.metric(&Metric::Count(MetricOp::Ops)).unwrap_or(0.0);
+    let is_transcribed = !run.script.is_empty() && operations <= run.script.len() as f64;
+    if !is_transcribed {
+        let has_early_fault = run.faults.iter().any(|fault| fault.in_warmup);
+        harms.extend(worst_step::in_run(run));
+        harms.extend(totals.failure_reasons(if has_early_fault { " after the warm-up" } else { "" }));
+        if !has_table && let Some(stale) = run.harm(CheckHarmKind::StaleReads) {
+            harms.push(CheckHarmKind::StaleReads.counted(stale) + ".");
+        }
+    } else if !run.expect.is_empty() || run.steps.iter().any(|step| step.held.is_some()) {
+        // A sentence that nothing went wrong would seem to contradict a counterexample.
+        return Findings { harms, unseen: None };
+    }
+
+    let is_measured = |kind: HarmKind| match kind {
+        HarmKind::LostWrites => run.metric(&Metric::LostWrites).is_some(),
+        HarmKind::StaleReads => run.metric(&Metric::StaleFraction).is_some(),
+        HarmKind::FailedOperations => operations > 0.0,
+    };
+    let mut evidence = Evidence::new(&run.outcomes, is_measured, |kind| run.harm(kind).is_some());
+    // Metrics exclude the operations that began in the warm-up, but a fault counts them.
+    let failed_early =
+        run.faults.iter().any(|fault| fault.failures_begun_before > 0 || fault.in_warmup && fault.failures > Some(0));
+    if failed_early && run.harm(CheckHarmKind::FailedOperations).is_none() {
+        harms.push("Only operations of the warm-up failed.".into());
+        evidence.occurred.push(CheckHarmKind::FailedOperations);
+    }
+    let is_sampled = run.metric(&Metric::RunSample).is_some();
+    Findings { harms, unseen: evidence.unseen_harms(if is_sampled { " seen in a sample" } else { "" }) }
+}
+
+pub(super) fn in_setting(sweep: &SummaryOfSweep, setting: &SettingOfSweep, has_table: bool) -> Findings {
     // The totals by cause are those of all settings.
     let is_alone = sweep.settings.len() == 1;
-    let total = |metric: &Metric| sweep.total(metric).filter(|_| is_alone);
-    let mut all = Vec::from_iter(
-        seen(HarmKind::LostWrites)
-            .map(|lost| lost_writes(lost.total, Some(lost.fraction), &runs(lost.runs_with), &total)),
+    let totals = Totals { runs: setting.runs, sum: &|metric| if is_alone { sweep.total(metric) } else { None } };
+    let seen = |kind| headline_harm(sweep, setting.setting, kind).filter(|harm| harm.total > 0);
+
+    let mut harms = Vec::new();
+    if let Some(lost) = seen(CheckHarmKind::LostWrites) {
+        harms.push(totals.lost_writes(lost.total, lost.fraction, SomeRuns::new(lost.runs_with, setting.runs)));
+        if !is_alone {
+            harms.extend(causes_of_losses(sweep));
+        }
+    }
+    for (kind, events) in setting.other_damage() {
+        let sentence = match setting.runs {
+            1 => kind.sentence_with_keys(events, totals.sum),
+            _ => per_run_sentence(setting, kind, events),
+        };
+        harms.push(count_sentence(&sentence, is_lower_bound(kind, &sweep.typed(&setting.notices))));
+    }
+    harms.extend(worst_step::in_sweep(sweep, Some(setting.setting)));
+    harms.extend(totals.failure_reasons(if setting.runs > 1 { " per run" } else { "" }));
+    if !has_table {
+        for harm in TABLED.into_iter().filter_map(seen) {
+            let events = counted_per_run(harm.total, setting.runs, harm.kind.in_catalogue().declaration().noun[0]);
+            let runs = in_some_runs(SomeRuns::new(harm.runs_with, setting.runs));
+            harms.push(format!("{events} ({}){runs}.", share(harm.fraction)));
+        }
+    }
+
+    let evidence = Evidence::new(
+        of_setting(&sweep.outcomes, setting.setting),
+        |kind| headline_harm(sweep, setting.setting, kind.in_catalogue()).is_some(),
+        |kind| seen(kind).is_some() || setting.other_harms.get(kind.key()).is_some(),
     );
-    all.extend(seen(HarmKind::LostWrites).filter(|_| !is_alone).and_then(|_| causes_of_losses(sweep)));
-    let others = setting.other_damage().map(|(kind, sum)| kind.sentence_with_keys(sum, &total));
-    all.extend(others.map(|sentence| format!("In {}, {sentence}.", counted(setting.runs, "run"))));
-    all.extend(worst_step_of_sweep(sweep, Some(number)));
-    all.extend(failure_reasons(&total, ""));
-    let untabled =
-        [HarmKind::StaleReads, HarmKind::FailedOperations].into_iter().filter(|_| !has_table).filter_map(seen);
-    all.extend(
-        untabled.map(|harm| {
-            format!("{} ({}){}.", harm.kind.counted(harm.total), share(harm.fraction), runs(harm.runs_with))
-        }),
-    );
-    let has = |kind: CheckHarmKind| {
-        HarmKind::ALL.into_iter().filter_map(seen).any(|harm| harm.kind.in_catalogue() == kind)
-            || setting.other_harms.get(kind.key()).is_some()
-    };
-    let outcomes = of_setting(&sweep.outcomes, number);
-    all.extend(absent(outcomes, &|kind| harm(kind).is_some(), &has, seen_words(sweep)));
-    all
+    Findings { harms, unseen: evidence.unseen_harms(seen_words(sweep)) }
 }
 
 /// The findings below a table with a column for each harm that occurred. Without `has_outcomes`, failures and stale reads
 /// have none.
-pub(super) fn of_table(sweep: &SummaryOfSweep, has_outcomes: bool) -> Vec<String> {
-    let mut all = Vec::from_iter(causes_of_losses(sweep));
+pub(super) fn below_table(sweep: &SummaryOfSweep, has_outcomes: bool) -> Findings {
+    let mut harms = Vec::from_iter(causes_of_losses(sweep));
     if sweep.is_script() && (sweep.has_step_expectations || !sweep.expect.is_empty()) {
-        return all;
+        return Findings { harms, unseen: None };
     }
-    all.extend(worst_step_of_sweep(sweep, None));
-    let untabled = [CheckHarmKind::StaleReads, CheckHarmKind::FailedOperations]
-        .into_iter()
-        .filter(|_| !has_outcomes && !sweep.is_script());
-    all.extend(untabled.filter_map(|kind| by_name(sweep, kind)));
-    let has = |kind: CheckHarmKind| {
-        sweep.harms.iter().any(|harm| harm.kind.in_catalogue() == kind && harm.total > 0)
-            || sweep.settings.iter().any(|one| one.other_harms.get(kind.key()).is_some())
-    };
-    all.extend(absent(
-        &sweep.outcomes,
-        &|kind| sweep.harms.iter().any(|harm| harm.kind == kind),
-        &has,
-        seen_words(sweep),
-    ));
-    all
+    harms.extend(worst_step::in_sweep(sweep, None));
+    if !has_outcomes && !sweep.is_script() {
+        harms.extend(TABLED.into_iter().filter_map(|kind| run_harms::sentence(sweep, kind)));
+    }
+    let is_measured = |kind| sweep.harms.iter().any(|harm| harm.kind == kind);
+    let evidence = Evidence::new(&sweep.outcomes, is_measured, |kind| run_harms::occurs(sweep, kind));
+    Findings { harms, unseen: evidence.unseen_harms(seen_words(sweep)) }
 }
 
-/// The findings below grids, which have no room for the rarer harms.
+/// The findings below grids, which have no room for the rarer harms, nor for the time until the replicas are in sync.
 #[cfg(feature = "cli")]
-pub(in crate::view) fn of_grid(sweep: &SummaryOfSweep, has_all_settings: bool) -> Vec<String> {
-    CheckHarmKind::others().filter_map(|kind| by_name(sweep, kind)).chain(of_table(sweep, has_all_settings)).collect()
+pub(in crate::view) fn below_grids(sweep: &SummaryOfSweep, has_all_settings: bool) -> Findings {
+    let mut findings = below_table(sweep, has_all_settings);
+    findings.harms.splice(..0, CheckHarmKind::others().filter_map(|kind| run_harms::sentence(sweep, kind)));
+    for column in sweep.mechanisms.iter().filter(|column| column.of == Metric::RecoveryTime.to_string()) {
+        let unfinished = column.cells.iter().filter(|cell| cell.never || cell.runs_unfinished.is_some()).count();
+        if unfinished > 0 {
+            let settings = counted(column.cells.len(), "setting");
+            findings.harms.push(format!("In {unfinished} of {settings}, runs ended before the replicas were in sync."));
+        }
+    }
+    findings
 }
 
-/// `Stale reads in all runs: 12 with R=1, 3 with R=2.`, the greatest total first; `None` if no setting had the harm.
-pub(super) fn by_name(sweep: &SummaryOfSweep, kind: CheckHarmKind) -> Option<String> {
-    let common =
-        sweep.harms.iter().filter(|harm| harm.kind.in_catalogue() == kind).map(|harm| (harm.setting, harm.total));
-    let others = sweep.settings.iter().filter_map(|one| Some((one.setting, *one.other_harms.get(kind.key())?)));
-    let mut totals = Vec::from_iter(common.chain(others).filter(|(_, total)| *total > 0));
-    totals.sort_by_key(|(_, total)| std::cmp::Reverse(*total));
-    let each =
-        Vec::from_iter(totals.iter().map(|(at, total)| format!("{} with {}", count(*total), sweep.name_of(*at))));
-    let runs = if sweep.settings.get(totals.first()?.0)?.runs > 1 { " in all runs" } else { "" };
-    let named =
-        if each.iter().take(NAMED_MAX).map(String::len).sum::<usize>() > NAMES_LETTERS_MAX { 1 } else { NAMED_MAX };
-    Some(format!(
-        "{}{runs}: {}.",
-        capitalized(kind.declaration().noun[1]),
-        list(each.iter().map(String::as_str), named)
-    ))
+fn count_sentence(sentence: &str, is_lower_bound: bool) -> String {
+    if is_lower_bound { format!("At least {sentence}.") } else { format!("{sentence}.") }
 }
 
-/// `during` blends several faults with the calm between them, so the outage of the worst one is said.
-fn worst_step_of_run(run: &SummaryOfRun) -> Option<String> {
-    let failed =
-        |window: &str| Some(1.0 - run.windows.get(window)?.get(&Metric::Success(MetricOp::Ops).column())?.number()?);
-    let named = run.faults.iter().filter(|_| run.setup.as_ref().is_some_and(|setup| setup.has_several_faults));
-    let (most, step) =
-        named.filter_map(|one| Some((failed(&one.step)?, &one.step))).max_by(|a, b| a.0.total_cmp(&b.0))?;
-    is_blended(most, failed(PHASES[1])?).then(|| format!("During `{step}`, {} of operations failed.", share(most)))
-}
-
-/// Likewise for one setting of a sweep, or else for the worst.
-fn worst_step_of_sweep(sweep: &SummaryOfSweep, only: Option<usize>) -> Option<String> {
-    sweep.setup.as_ref().filter(|setup| setup.has_several_faults)?;
-    let mut columns = sweep.columns.iter().filter(|column| column.of == HarmKind::FailedOperations.key());
-    let (step, column) = columns.find_map(|column| Some((column.apart.as_ref()?.step.as_ref()?, column)))?;
-    let cells = column.cells.iter().enumerate().filter(|(at, _)| only.is_none_or(|only| only == *at));
-    let (at, most) = cells.filter_map(|(at, cell)| Some((at, cell.value?))).max_by(|a, b| a.1.total_cmp(&b.1))?;
-    let during = find(&sweep.outcomes, at, PHASES[1], "")?;
-    let with = if only.is_none() { format!(" with {}", sweep.name_of(at)) } else { String::new() };
-    is_blended(most, during.failed as f64 / during.count as f64)
-        .then(|| format!("During `{step}`, {} of operations failed{with}.", share(most)))
-}
-
-fn is_blended(of_a_step: f64, of_all: f64) -> bool {
-    of_a_step > f64::max(0.05, 1.25 * of_all)
-}
-
-/// Says why reads were stale where their replicas overlap with those of the writes, which nobody who varies R or W expects.
-pub(in crate::view) fn despite_overlap(sweep: &SummaryOfSweep) -> Option<String> {
-    sweep.settings.windows(2).find(|two| (two[0].r, two[0].w) != (two[1].r, two[1].w))?;
-    let stale = sweep.harms.iter().filter(|harm| harm.kind == HarmKind::StaleReads && harm.total > 0);
-    let mut overlapping = stale.filter_map(|harm| sweep.settings.get(harm.setting)).filter(|one| overlaps(one));
-    let property = HarmKind::StaleReads.in_catalogue().declaration().ruled_out_by?.name();
-    let lacking =
-        overlapping.find_map(|one| one.guarantees.iter().find(|it| it.property == property && !it.guaranteed))?;
-    // The runs do not tell which of the reasons was at work.
-    let reasons =
-        lacking.reasons.iter().map(|reason| reason.text.clone()).reduce(|all, next| format!("{all}, and {next}"));
-    Some(format!("R+W>N is no guarantee here: {}", reasons.unwrap_or_else(|| lacking.because.clone())))
+fn in_some_runs(runs: Option<SomeRuns>) -> String {
+    runs.map_or(String::new(), |runs| format!(", {}", runs.words()))
 }
 
 fn seen_words(sweep: &SummaryOfSweep) -> &'static str {
@@ -194,124 +165,99 @@ fn causes_of_losses(sweep: &SummaryOfSweep) -> Option<String> {
     (!causes.is_empty()).then(|| format!("Writes were lost{causes}."))
 }
 
-/// `168 acknowledged writes (20.7%) were lost with a disk.` Several causes get their counts.
-fn lost_writes(total: u64, fraction: Option<f64>, runs: &str, of: &dyn Fn(&Metric) -> Option<f64>) -> String {
-    // A file may have rounded a small share down to 0.
-    let part = fraction.filter(|fraction| *fraction > 0.0).map_or(String::new(), |it| format!(" ({})", share(it)));
-    let causes =
-        LossCause::EACH.into_iter().filter_map(|cause| Some((of(&cause.metric()).filter(|it| *it > 0.0)?, cause)));
-    let causes = match &Vec::from_iter(causes)[..] {
-        [] => runs.into(),
-        [(_, cause)] => format!("{}{runs}", lost_to(*cause)),
-        all => {
-            let each = Vec::from_iter(all.iter().map(|(lost, cause)| format!("{}{}", brief(*lost), lost_to(*cause))));
-            format!("{runs}: {}", each.join(", "))
+impl Totals<'_> {
+    /// A count per run; `None` for 0.
+    fn count(&self, metric: &Metric) -> Option<String> {
+        let sum = (self.sum)(metric)?;
+        (sum > 0.0).then(|| per_run(sum, self.runs))
+    }
+
+    /// `168 acknowledged writes (20.7%) were lost with a disk.` Several causes get their counts.
+    fn lost_writes(&self, lost: u64, fraction: f64, some_runs: Option<SomeRuns>) -> String {
+        let mut sentence = counted_per_run(lost, self.runs, "acknowledged write");
+        // A file may have rounded a small share down to 0.
+        if fraction > 0.0 {
+            sentence += &format!(" ({})", share(fraction));
         }
-    };
-    format!("{}{part} {} lost{causes}.", counted(total, "acknowledged write"), if total == 1 { "was" } else { "were" })
-}
+        sentence += if lost == self.runs as u64 { " was lost" } else { " were lost" };
 
-/// `Failures: 12 timeout, 3 unavailable; 2 failed writes took effect.`
-fn failure_reasons(of: &dyn Fn(&Metric) -> Option<f64>, when: &str) -> Option<String> {
-    let reasons = FailureReason::ALL.iter().map(|reason| (Metric::Failures(MetricOp::Ops, *reason), reason.word()));
-    let reasons = reasons.chain([(Metric::Unfinished(MetricOp::Ops), "never finished")]);
-    let some = |metric: &Metric| of(metric).filter(|count| *count > 0.0);
-    let each = Vec::from_iter(
-        reasons.filter_map(|(metric, word)| Some(format!("{} {}", brief(some(&metric)?), word.replace('_', " ")))),
-    );
-    let applied =
-        some(&Metric::PhantomWrites).map(|writes| format!("; {} took effect", counted(writes, "failed write")));
-    each.first().map(|_| format!("Failures{when}: {}{}.", each.join(", "), applied.unwrap_or_default()))
-}
-
-/// `No lost writes, failures or stale reads.` A harm that was not `measured` is not named.
-fn absent(
-    outcomes: &[Outcome],
-    measured: &dyn Fn(HarmKind) -> bool,
-    has: &dyn Fn(CheckHarmKind) -> bool,
-    ending: &str,
-) -> Option<String> {
-    // The window of a fault in the warm-up has operations that the totals lack.
-    let occurred = |kind: HarmKind| {
-        has(kind.in_catalogue())
-            || match kind {
-                HarmKind::LostWrites => CheckHarmKind::COVERED_LOSSES.into_iter().any(has),
-                HarmKind::StaleReads => outcomes.iter().any(|one| one.stale > 0),
-                HarmKind::FailedOperations => outcomes.iter().any(|one| one.failed > 0),
+        let mut causes = Vec::new();
+        for cause in LossCause::EACH {
+            if let Some(count) = self.count(&cause.metric()) {
+                causes.push((count, lost_to(cause)));
             }
-    };
-    let kinds = [HarmKind::FailedOperations, HarmKind::StaleReads, HarmKind::LostWrites];
-    let kinds = Vec::from_iter(kinds.into_iter().filter(|kind| measured(*kind) && !occurred(*kind)));
-    let seems_contradicted =
-        kinds.contains(&HarmKind::StaleReads) && has(CheckHarmKind::LostWrites) && has(CheckHarmKind::OwnWritesMissed);
-    let why = if seems_contradicted { format!(" ({LOST_IS_NOT_STALE})") } else { String::new() };
-    let words = Vec::from_iter(
-        kinds.iter().map(|kind| if *kind == HarmKind::FailedOperations { "failures" } else { kind.words() }),
-    );
-    Some(match words.split_last()? {
-        (only, []) => format!("No {only}{ending}{why}."),
-        (last, others) => format!("No {} or {last}{ending}{why}.", others.join(", ")),
-    })
+        }
+        let runs = in_some_runs(some_runs);
+        match &causes[..] {
+            [] => format!("{sentence}{runs}."),
+            [(_, cause)] => format!("{sentence}{cause}{runs}."),
+            _ => {
+                let phrases = Vec::from_iter(causes.iter().map(|(count, cause)| format!("{count}{cause}")));
+                format!("{sentence}{runs}: {}.", phrases.join(", "))
+            }
+        }
+    }
+
+    /// `Failures: 12 timeout, 3 unavailable; 2 failed writes took effect.` The `qualifier` follows the first word.
+    fn failure_reasons(&self, qualifier: &str) -> Option<String> {
+        let mut phrases = Vec::new();
+        for reason in FailureReason::ALL {
+            if let Some(count) = self.count(&Metric::Failures(MetricOp::Ops, *reason)) {
+                phrases.push(format!("{count} {}", reason.word().replace('_', " ")));
+            }
+        }
+        if let Some(count) = self.count(&Metric::Unfinished(MetricOp::Ops)) {
+            phrases.push(format!("{count} unfinished"));
+        }
+        if phrases.is_empty() {
+            return None;
+        }
+        let mut sentence = format!("Failures{qualifier}: {}", phrases.join(", "));
+        if let Some(writes) = (self.sum)(&Metric::PhantomWrites).filter(|writes| *writes > 0.0) {
+            sentence += &format!("; {} took effect", counted(writes, "failed write"));
+        }
+        Some(sentence + ".")
+    }
 }
 
-/// How to read the columns of these measures.
-pub(super) fn legend(columns: &[SheetColumn], measures: &[Measure], outcomes: &[&Outcome]) -> Vec<String> {
-    let has_latencies = measures.iter().any(|measure| matches!(measure, Measure::Latency(..)));
-    let has_failures = outcomes.iter().any(|one| one.failed > 0);
-    let has_gaps = has_latencies && columns.iter().any(|column| column.cells.iter().any(|cell| cell == NO_DATA));
-    let mostly_fail = outcomes.iter().flat_map(|one| &one.operations).any(|one| one.failed_share() > 0.5);
-    let all = [
-        (has_latencies, if has_failures { "latencies in ms, of successes" } else { "latencies in ms" }),
-        (has_gaps, if mostly_fail { "– too few samples or successes" } else { "– too few samples" }),
-    ];
-    let all = all.into_iter().filter(|(applies, _)| *applies).map(|(_, words)| words.into());
-    all.chain(failing_updates(outcomes.iter().copied())).collect()
-}
+impl<'a> Evidence<'a> {
+    fn new(
+        table: &'a [Outcome],
+        is_measured: impl Fn(HarmKind) -> bool,
+        has_occurred: impl Fn(CheckHarmKind) -> bool,
+    ) -> Evidence<'a> {
+        let mut measured = vec![HarmKind::FailedOperations, HarmKind::StaleReads, HarmKind::LostWrites];
+        measured.retain(|kind| is_measured(*kind));
+        let occurred = CheckHarmKind::ALL.into_iter().filter(|kind| has_occurred(*kind)).collect();
+        Evidence { table, measured, occurred }
+    }
 
-/// Explains puts that fail although no operation fails but by its get.
-pub(in crate::view) fn failing_updates<'a>(all: impl IntoIterator<Item = &'a Outcome>) -> Option<String> {
-    let fails_by_its_gets = |one: &Outcome| {
-        let (gets, puts) = (one.of(MetricOp::Get.into())?, one.of(MetricOp::Put.into())?);
-        Some(one.has_updates && puts.failed_share() >= 0.01 && one.failed <= gets.failed)
-    };
-    all.into_iter().any(|one| fails_by_its_gets(one) == Some(true)).then(|| WRITE_FAILS_WITH_READ.into())
-}
+    fn has_seen(&self, kind: HarmKind) -> bool {
+        if self.occurred.contains(&kind.in_catalogue()) {
+            return true;
+        }
+        match kind {
+            HarmKind::LostWrites => CheckHarmKind::COVERED_LOSSES.iter().any(|loss| self.occurred.contains(loss)),
+            // The window of a fault in the warm-up has operations that the totals lack.
+            HarmKind::StaleReads => self.table.iter().any(|outcome| outcome.stale > 0),
+            HarmKind::FailedOperations => self.table.iter().any(|outcome| outcome.failed > 0),
+        }
+    }
 
-pub(super) fn sample_note(sample: u64) -> String {
-    format!("1 in {} keys and operations is simulated: counts are multiplied, and latency is unknown", count(sample))
-}
+    /// `No failures, stale reads or lost writes.` A harm that was not measured is not named.
+    fn unseen_harms(&self, ending: &str) -> Option<String> {
+        let mut unseen = self.measured.clone();
+        unseen.retain(|kind| !self.has_seen(*kind));
+        let seems_contradicted = unseen.contains(&HarmKind::StaleReads)
+            && self.occurred.contains(&CheckHarmKind::LostWrites)
+            && self.occurred.contains(&CheckHarmKind::OwnWritesMissed);
+        let reason = if seems_contradicted { format!(" ({LOST_IS_NOT_STALE})") } else { String::new() };
 
-pub(super) fn seeds_note(sweep: &SummaryOfSweep, runs: usize) -> Option<String> {
-    let sampled = if sweep.is_sampled { "; a sample has no latencies" } else { "" };
-    (runs > 1).then(|| format!("{} combined{sampled}", counted(runs, "seed")))
-}
-
-/// How many times as many operations of a kind P99.9 takes, if some setting has it in no phase.
-fn short_of_p999(all: &[Outcome], op: MetricOp) -> Option<f64> {
-    let (windows, needed) = (windows(all), Metric::LatencyOk(op, Stat::P999).samples_needed());
-    let most_of = |setting: &[Outcome]| {
-        let own = setting.iter().filter(|one| one.clients.is_empty() && windows.contains(&&one.window[..]));
-        let own = own.filter_map(|one| one.of(OpClass::from(op))).filter(|one| !one.latencies_ms.is_empty());
-        own.map(|one| one.count).max()
-    };
-    let least = all.chunk_by(|a, b| a.setting == b.setting).filter_map(most_of).min()?;
-    (least < needed).then(|| needed as f64 / least as f64)
-}
-
-/// How much longer a run must be for the P99.9 of its gets.
-pub(super) fn longer_for_p999(all: &[Outcome]) -> Option<String> {
-    let factor = short_of_p999(all, MetricOp::Get)?.ceil() as u64;
-    Some(format!(
-        "P99.9 needs {}",
-        if windows(all).len() == 1 { format!("{} × `duration`", count(factor)) } else { "10,000 gets".into() }
-    ))
-}
-
-/// The seeds that the P99.9 of gets takes, and with `of_puts_too` that of puts.
-pub(in crate::view) fn p999_hint(all: &[Outcome], runs: usize, of_puts_too: bool) -> Option<String> {
-    // Other seeds have a few operations more or less.
-    const MARGIN: f64 = 1.05;
-    let [gets, puts] = [short_of_p999(all, MetricOp::Get), short_of_p999(all, MetricOp::Put).filter(|_| of_puts_too)];
-    let seeds = (MARGIN * gets.into_iter().chain(puts).reduce(f64::max)? * runs as f64).ceil() as u64;
-    Some(seeds_for_p999(seeds, if gets.is_none() { "P99.9" } else { "" }))
+        let noun = |kind: HarmKind| if kind == HarmKind::FailedOperations { "failures" } else { kind.words() };
+        let nouns = Vec::from_iter(unseen.into_iter().map(noun));
+        Some(match nouns.split_last()? {
+            (only, []) => format!("No {only}{ending}{reason}."),
+            (last, others) => format!("No {} or {last}{ending}{reason}.", others.join(", ")),
+        })
+    }
 }

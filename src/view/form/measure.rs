@@ -1,131 +1,200 @@
 //! The numbers of an outcome that a table can have, each with its heading and its cell.
 
 use super::SheetColumn;
-use crate::campaign::harms::CheckHarmKind;
-use crate::check::expectation::{Narrow, Query};
+use crate::campaign::harms::HarmKind;
+use crate::check::expectation::Query;
 use crate::measure::Metric;
 use crate::measure::metrics::{MetricOp, OpClass, Stat};
 use crate::measure::wording::{brief, count, share, significant};
 use crate::results::numbers::{Cell, Statistic};
-use crate::results::outcomes::{CLASSES, Outcome, PERCENTILES, WHOLE};
+use crate::results::outcomes::{CLASSES, Outcome, PERCENTILES, Window, evidence};
 use crate::results::summary::SettingOfSweep;
 use crate::view::cell::{NO_DATA, in_brackets, text};
+use crate::view::harm_words::{SomeRuns, per_run};
 use crate::view::percentile::name_of;
 
-/// A smaller share of the operations of a single run is given as a count.
+/// If all shares of failures in a single run are smaller, they are given as counts.
 const SHARE_MIN: f64 = 0.001;
 
-/// The outcome of a row, if its clients had operations, and its setting, unless it is of a single run. `None` leaves it blank.
-type Row<'a> = Option<(Option<&'a Outcome>, Option<&'a SettingOfSweep>)>;
+/// What a row of a table has in one window.
+#[derive(Clone, Copy)]
+pub(super) enum Row<'a> {
+    /// Its clients are not listed in this window.
+    Blank,
+    NoOperations,
+    OfRun(&'a Outcome),
+    OfSetting(&'a Outcome, &'a SettingOfSweep),
+}
 
 #[derive(Clone, Copy, PartialEq)]
-pub(super) enum Measure {
+pub(in crate::view) enum Measure {
     Count,
+    FailedOperations,
     Failed(OpClass),
     Stale,
     Latency(OpClass, Stat),
 }
 
-/// Whether a latency is within a tenth of what it was before the fault.
-pub(in crate::view) fn is_as_before(ms: f64, before: f64) -> bool {
-    (ms - before).abs() <= 0.1 * before
+impl<'a> Row<'a> {
+    pub fn outcome(&self) -> Option<&'a Outcome> {
+        match *self {
+            Row::OfRun(outcome) | Row::OfSetting(outcome, _) => Some(outcome),
+            Row::Blank | Row::NoOperations => None,
+        }
+    }
+
+    fn runs(&self) -> usize {
+        if let Row::OfSetting(_, setting) = self { setting.runs } else { 1 }
+    }
+}
+
+/// The harms that occur in these outcomes. If one kind of operation fails, the zeros of the others are news too.
+pub(super) fn harms(outcomes: &[&Outcome]) -> Vec<Measure> {
+    let mut harms = Vec::new();
+    if outcomes.iter().any(|outcome| outcome.failed > 0 && outcome.operations.is_empty()) {
+        // Early formats count the operations of a group only as a whole.
+        harms.push(Measure::FailedOperations);
+    } else if outcomes.iter().any(|outcome| outcome.failed > 0) {
+        harms.extend(classes(outcomes).into_iter().map(Measure::Failed));
+    }
+    if outcomes.iter().any(|outcome| outcome.stale > 0) {
+        harms.push(Measure::Stale);
+    }
+    harms
+}
+
+/// The kinds of operation that these outcomes have.
+pub(super) fn classes(outcomes: &[&Outcome]) -> Vec<OpClass> {
+    CLASSES.into_iter().filter(|class| outcomes.iter().any(|outcome| outcome.of(*class).is_some())).collect()
+}
+
+/// The percentiles of a kind of operation that any of the `shown` outcomes has the samples for, and the maximum if one of
+/// the `compared` outcomes needs it.
+pub(super) fn latencies(table: &[Outcome], shown: &[&Outcome], compared: &[&Outcome], class: OpClass) -> Vec<Measure> {
+    let mut stats = PERCENTILES.to_vec();
+    if compared.iter().any(|outcome| evidence::needs_maximum(table, outcome, class)) {
+        stats.push(Stat::Max);
+    }
+    stats.retain(|stat| shown.iter().any(|outcome| outcome.latency(class, *stat).value.is_ok()));
+    stats.into_iter().map(|stat| Measure::Latency(class, stat)).collect()
+}
+
+pub(super) fn class_word(class: OpClass) -> String {
+    class.word().replace('_', "-")
+}
+
+fn milliseconds(ms: f64) -> String {
+    brief(if ms < 1.0 { significant(ms, 3) } else { ms })
+}
+
+/// Whether the rows are those of a single run with very few failures.
+fn counts_failures(rows: &[Row<'_>]) -> bool {
+    rows.iter().all(|row| match row {
+        Row::OfRun(outcome) => {
+            (outcome.failed as f64) < SHARE_MIN * outcome.count as f64
+                && outcome.operations.iter().all(|operations| operations.failed_share() < SHARE_MIN)
+        }
+        Row::OfSetting(..) => false,
+        Row::Blank | Row::NoOperations => true,
+    })
 }
 
 impl Measure {
-    /// The harms that occur in these outcomes. If one kind of operation fails, the zeros of the others are news too.
-    pub fn harms(all: &[&Outcome]) -> Vec<Measure> {
-        let has_failures = all.iter().any(|one| one.failed > 0);
-        let classes =
-            CLASSES.into_iter().filter(|class| has_failures && all.iter().any(|one| one.of(*class).is_some()));
-        let mut harms = Vec::from_iter(classes.map(Measure::Failed));
-        // Early formats count the operations of a group only as a whole.
-        if all.iter().any(|one| one.failed > 0 && one.operations.is_empty()) {
-            harms = vec![Measure::Failed(MetricOp::Ops.into())];
-        }
-        harms.extend(all.iter().any(|one| one.stale > 0).then_some(Measure::Stale));
-        harms
-    }
-
-    /// The percentiles for which any of these outcomes has the samples.
-    pub fn latencies(all: &[&Outcome]) -> Vec<Measure> {
-        let each = CLASSES.into_iter().flat_map(|class| PERCENTILES.map(|stat| Measure::Latency(class, stat)));
-        each.filter(|measure| all.iter().any(|one| measure.value(one).is_some())).collect()
-    }
-
-    pub fn value(self, outcome: &Outcome) -> Option<f64> {
+    pub fn cell(self, outcome: &Outcome) -> Cell {
         match self {
-            Measure::Count => Some(outcome.count as f64),
-            Measure::Failed(class) => failures(outcome, class).map(|(failed, count)| failed as f64 / count as f64),
-            Measure::Stale => (outcome.reads > 0).then(|| outcome.stale as f64 / outcome.reads as f64),
-            Measure::Latency(class, stat) => latency(outcome, class, stat)?.value.ok(),
+            Measure::Count => Cell::new((outcome.count as f64, None), Statistic::Pooled),
+            Measure::FailedOperations => outcome.harm(HarmKind::FailedOperations),
+            Measure::Failed(class) => outcome.failures(class),
+            Measure::Stale => outcome.harm(HarmKind::StaleReads),
+            Measure::Latency(class, stat) => outcome.latency(class, stat),
         }
     }
 
-    /// `setting` is `None` for a single run.
-    fn cell(self, outcome: &Outcome, setting: Option<&SettingOfSweep>) -> Option<String> {
-        let value = self.value(outcome)?;
-        Some(match (self, setting) {
-            (Measure::Count, _) => count(outcome.count),
-            (Measure::Failed(class), None) if value < SHARE_MIN => count(failures(outcome, class)?.0),
-            (Measure::Stale, Some(setting)) => {
-                let metric = &CheckHarmKind::StaleReads.declaration().metric;
-                text(&setting.with_zero(metric, Cell::new((value, None), Statistic::Pooled)), &share)
-            }
-            (Measure::Failed(_) | Measure::Stale, _) if value == 0.0 => "0".into(),
-            (Measure::Failed(_) | Measure::Stale, _) => share(value),
-            (Measure::Latency(class, stat), _) => {
-                let number = |ms: f64| brief(if ms < 1.0 { significant(ms, 3) } else { ms });
-                number(value) + &in_brackets(&latency(outcome, class, stat)?, &number)
-            }
-        })
+    /// The cell in a sweep, whose setting knows whether it rules stale reads out.
+    pub fn cell_in(self, outcome: &Outcome, setting: &SettingOfSweep) -> Cell {
+        let cell = self.cell(outcome);
+        if self == Measure::Stale { setting.with_zero_of(HarmKind::StaleReads, cell) } else { cell }
     }
 
-    pub fn column(self, phase: &str, rows: &[Row<'_>]) -> SheetColumn {
-        let word = |class: OpClass| class.word().replace('_', "-");
-        let (subject, name) = match self {
-            Measure::Count => (String::new(), "ops".into()),
-            Measure::Failed(OpClass::Single(MetricOp::Ops)) => ("failed".into(), "ops".into()),
-            Measure::Failed(class) => ("failed".into(), word(class) + "s"),
-            Measure::Stale => (String::new(), "stale reads".into()),
-            Measure::Latency(class, stat) => (word(class), name_of(stat)),
+    pub fn some_runs(self, outcome: &Outcome, runs: usize) -> Option<SomeRuns> {
+        let harmed = match self {
+            Measure::FailedOperations => outcome.runs_with_failures,
+            Measure::Failed(class) => outcome.of(class)?.runs_with_failures,
+            Measure::Stale => outcome.runs_with_stale_reads,
+            Measure::Count | Measure::Latency(..) => return None,
         };
-        let cells =
-            rows.iter().map(|row| row.map_or(Some(String::new()), |(outcome, setting)| self.cell(outcome?, setting)));
-        let mut queries = Vec::new();
-        for query in rows.iter().filter_map(|row| row.as_ref()?.0).flat_map(|one| self.queries(one, rows)) {
-            queries.extend((!queries.contains(&query)).then_some(query));
-        }
-        let cells = cells.map(|cell| cell.unwrap_or_else(|| NO_DATA.into())).collect();
-        SheetColumn { phase: phase.into(), subject, name: vec![name], cells, queries }
+        SomeRuns::new(harmed as usize, runs)
     }
 
-    fn queries(self, outcome: &Outcome, rows: &[Row<'_>]) -> Vec<Query> {
-        let metrics = match self {
+    pub(super) fn column(self, phase: &str, rows: &[Row<'_>]) -> SheetColumn {
+        let (subject, name) = match self {
+            Measure::Count if rows.iter().any(|row| row.runs() > 1) => (String::new(), "ops per run".into()),
+            Measure::Count => (String::new(), "ops".into()),
+            Measure::FailedOperations => ("failed".into(), "ops".into()),
+            Measure::Failed(class) => ("failed".into(), class_word(class) + "s"),
+            Measure::Stale => (String::new(), "stale reads".into()),
+            Measure::Latency(class, stat) => (class_word(class), name_of(stat)),
+        };
+        let mut column = SheetColumn { phase: phase.into(), subject, name: vec![name], ..SheetColumn::default() };
+        let has_counts = counts_failures(rows);
+        for row in rows {
+            self.push_cell(&mut column, row, has_counts);
+        }
+        column.queries = self.queries(rows);
+        column
+    }
+
+    fn push_cell(self, column: &mut SheetColumn, row: &Row<'_>, counts_failures: bool) {
+        let (outcome, cell) = match *row {
+            Row::Blank => return column.cells.push(String::new()),
+            Row::NoOperations => return column.cells.push(NO_DATA.into()),
+            Row::OfRun(outcome) => (outcome, self.cell(outcome)),
+            Row::OfSetting(outcome, setting) => (outcome, self.cell_in(outcome, setting)),
+        };
+        match (self, cell.value) {
+            // The legend gives the reason.
+            (_, Err(_)) => column.cells.push(NO_DATA.into()),
+            (Measure::Count, Ok(operations)) => column.cells.push(per_run(operations, row.runs())),
+            (Measure::Latency(..), Ok(ms)) => column.cells.push(milliseconds(ms) + &in_brackets(&cell, &milliseconds)),
+            (_, Ok(0.0)) => column.cells.push(text(&cell, &brief)),
+            (Measure::Failed(class), Ok(_)) if counts_failures => {
+                column.push_harm(count(outcome.of(class).map_or(0, |operations| operations.failed)), None);
+            }
+            (Measure::FailedOperations | Measure::Failed(_) | Measure::Stale, Ok(fraction)) => {
+                column.push_harm(share(fraction), self.some_runs(outcome, row.runs()));
+            }
+        }
+    }
+
+    fn queries(self, rows: &[Row<'_>]) -> Vec<Query> {
+        let outcomes = Vec::from_iter(rows.iter().filter_map(Row::outcome));
+        let mut queries = Vec::new();
+        for outcome in &outcomes {
+            for metric in self.metrics(outcome.window, &outcomes) {
+                let query = Query { metric, narrow: outcome.window.narrow(&outcome.clients) };
+                if !queries.contains(&query) {
+                    queries.push(query);
+                }
+            }
+        }
+        queries
+    }
+
+    /// The metrics whose values the cells of a window are.
+    fn metrics(self, window: Window, outcomes: &[&Outcome]) -> Vec<Metric> {
+        match self {
             Measure::Count => vec![Metric::Count(MetricOp::Ops)],
+            Measure::FailedOperations => vec![Metric::Success(MetricOp::Ops)],
             Measure::Failed(class) => vec![class.success()],
             Measure::Stale => vec![Metric::StaleFraction, Metric::StaleReads],
             Measure::Latency(class, stat) => {
-                let mut alike =
-                    rows.iter().filter_map(|row| row.as_ref()?.0).filter(|one| one.window == outcome.window);
-                let has_failures = alike.any(|one| one.of(class).is_some_and(|it| it.failed > 0));
-                let of_all = (!has_failures).then(|| class.latency(stat));
-                class.single().map(|op| Metric::LatencyOk(op, stat)).into_iter().chain(of_all).collect()
+                let mut metrics = Vec::from_iter(class.single().map(|op| Metric::LatencyOk(op, stat)));
+                let in_window = outcomes.iter().filter(|outcome| outcome.window == window);
+                if in_window.filter_map(|outcome| outcome.of(class)).all(|operations| operations.failed == 0) {
+                    metrics.push(class.latency(stat));
+                }
+                metrics
             }
-        };
-        let window = (outcome.window != WHOLE).then(|| outcome.window.clone());
-        let narrow =
-            Narrow { window, client: Some(outcome.clients.clone()).filter(|it| !it.is_empty()), ..Narrow::default() };
-        metrics.into_iter().map(|metric| Query { metric, narrow: narrow.clone() }).collect()
+        }
     }
-}
-
-/// The failed operations of a kind, and all of that kind.
-fn failures(outcome: &Outcome, class: OpClass) -> Option<(u64, u64)> {
-    let of_all = (class == MetricOp::Ops.into()).then_some((outcome.failed, outcome.count));
-    of_all.or_else(|| outcome.of(class).map(|own| (own.failed, own.count)))
-}
-
-/// `None` where most operations fail, since the few others say little.
-fn latency(outcome: &Outcome, class: OpClass, stat: Stat) -> Option<Cell> {
-    outcome.of(class).filter(|own| own.failed_share() <= 0.5).map(|own| own.latency(stat))
 }

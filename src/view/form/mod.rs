@@ -1,25 +1,22 @@
 //! The form with which every screen and report begins: what ran, and what the clients saw.
 //!
-//! No rule here asks what varies. A number is left out only if it is zero everywhere, or as it was before the fault.
+//! It lays out the table of outcomes. A number is left out only if it is zero everywhere, or known to be as before the fault.
 
+pub(super) mod by_phase;
+pub(super) mod by_setting;
 mod clients;
-mod findings;
-mod measure;
-pub(super) mod phases;
-pub(super) mod settings;
+pub(super) mod findings;
+pub(super) mod labels;
+pub(super) mod legend;
+pub(super) mod measure;
+mod run_harms;
+pub(super) mod selection;
 pub(super) mod setup;
-
-#[cfg(feature = "cli")]
-pub(super) use findings::{despite_overlap, failing_updates, of_grid as findings_of_grid, p999_hint};
-#[cfg(feature = "cli")]
-pub(super) use measure::is_as_before;
+mod worst_step;
 
 use crate::check::expectation::Query;
-use crate::results::outcomes::{Outcome, PHASES, WHOLE};
-use crate::results::setup::Setup;
-
-/// Fewer operations, such as those of a script, have no percentile and no share worth showing.
-const OPERATIONS_MIN: u64 = 20;
+use crate::view::harm_words::SomeRuns;
+use findings::Findings;
 
 /// How much a sheet has.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -40,8 +37,7 @@ pub(super) struct Sheet {
     pub columns: Vec<SheetColumn>,
     /// The rarer harms: each as a column, and as a sentence for a view that has no room for that.
     pub rarer: Vec<(SheetColumn, String)>,
-    /// Sentences about the harms that have no column, those that did not occur last.
-    pub findings: Vec<String>,
+    pub findings: Findings,
     /// Phrases that say how to read the table.
     pub legend: Vec<String>,
 }
@@ -49,7 +45,6 @@ pub(super) struct Sheet {
 pub(super) struct SheetRow {
     pub labels: Vec<String>,
     /// The setting, if the row is about all its clients.
-    #[cfg_attr(not(feature = "cli"), expect(dead_code, reason = "a page adds no columns"))]
     pub setting: Option<usize>,
 }
 
@@ -62,27 +57,31 @@ pub(super) struct SheetColumn {
     /// The rest of the heading, line by line.
     pub name: Vec<String>,
     pub cells: Vec<String>,
+    /// The rows in which it shows a harm.
+    pub harmed_rows: Vec<usize>,
+    /// The first of its harms that only some runs had, by which the legend explains all.
+    pub some_runs: Option<SomeRuns>,
     /// The names under which a user may ask for its numbers.
-    #[cfg_attr(not(feature = "cli"), expect(dead_code, reason = "a page repeats numbers further down"))]
     pub queries: Vec<Query>,
 }
 
-/// The windows that a table tells apart: the phases, if at least two have operations, and otherwise whole runs.
-pub(super) fn windows(all: &[Outcome]) -> Vec<&'static str> {
-    let phases = Vec::from_iter(PHASES.into_iter().filter(|phase| all.iter().any(|one| one.window == *phase)));
-    let has_enough = all.iter().any(|one| one.window != WHOLE && one.count >= OPERATIONS_MIN);
-    if phases.len() > 1 && has_enough { phases } else { vec![WHOLE] }
-}
-
-pub(super) fn window_label<'a>(window: &'a str, setup: Option<&'a Setup>) -> &'a str {
-    match setup.map(|setup| &setup.during[..]) {
-        _ if window == WHOLE => "whole run",
-        Some(name) if window == PHASES[1] && !name.is_empty() => name,
-        _ => window,
+impl Sheet {
+    /// The legend for the columns that it has now.
+    pub fn full_legend(&self) -> Vec<String> {
+        let mut legend = self.legend.clone();
+        legend.extend(self.columns.iter().find_map(|column| column.some_runs).map(SomeRuns::legend));
+        legend
     }
 }
 
-/// Says what `during` is, if its name does not.
-pub(super) fn during_note(windows: &[&str], setup: Option<&Setup>) -> Option<String> {
-    (windows.contains(&PHASES[1]) && setup?.has_several_faults).then(|| "during: first fault to end of last".into())
+impl SheetColumn {
+    /// Adds the cell of a harm that has occurred.
+    fn push_harm(&mut self, number: String, some_runs: Option<SomeRuns>) {
+        self.harmed_rows.push(self.cells.len());
+        self.some_runs = self.some_runs.or(some_runs);
+        self.cells.push(match some_runs {
+            Some(runs) => format!("{number} {}", runs.mark()),
+            None => number,
+        });
+    }
 }

@@ -10,15 +10,17 @@ use crate::scenario::sweep::written_name;
 const LETTERS_MAX: usize = 170;
 
 /// The cluster, the load and the seed, and then a line for the faults.
-pub(in crate::view) fn of_run(run: &SummaryOfRun) -> Vec<String> {
+pub(in crate::view) fn run_lines(run: &SummaryOfRun) -> Vec<String> {
     let size = with_values(&run.setting, format!("seed {}", run.seed));
     lines(run.setup.as_ref(), size, !run.script.is_empty())
 }
 
-pub(in crate::view) fn of_sweep(sweep: &SummaryOfSweep) -> Vec<String> {
-    let runs = || sweep.settings.iter().map(|setting| setting.runs);
-    let most = runs().max().unwrap_or(0);
-    let seeds = format!("{}{}", if runs().any(|runs| runs < most) { "up to " } else { "" }, counted(most, "seed"));
+pub(in crate::view) fn sweep_lines(sweep: &SummaryOfSweep) -> Vec<String> {
+    let most_runs = sweep.settings.iter().map(|setting| setting.runs).max().unwrap_or(0);
+    let mut seeds = counted(most_runs, "seed");
+    if sweep.settings.iter().any(|setting| setting.runs < most_runs) {
+        seeds.insert_str(0, "up to ");
+    }
     let size = match sweep.settings.len() {
         settings @ 2.. if !sweep.has_cases() => format!("{} × {seeds}", counted(settings, "setting")),
         1 => with_values(&sweep.settings[0].values, seeds),
@@ -29,20 +31,38 @@ pub(in crate::view) fn of_sweep(sweep: &SummaryOfSweep) -> Vec<String> {
 
 /// The line has N, R and W already.
 fn with_values(setting: &Named<String>, seeds: String) -> String {
-    let others = setting.0.iter().filter(|(axis, _)| !["n", "r", "w"].contains(&&axis[..]));
-    Vec::from_iter(others.map(|(axis, value)| format!("{}={value}", written_name(axis))).chain([seeds])).join(", ")
+    let mut phrases = Vec::new();
+    for (axis, value) in &setting.0 {
+        if !["n", "r", "w"].contains(&axis.as_str()) {
+            phrases.push(format!("{}={value}", written_name(axis)));
+        }
+    }
+    phrases.push(seeds);
+    phrases.join(", ")
 }
 
 /// The transcript of a short script has its faults already.
 fn lines(setup: Option<&Setup>, size: String, has_transcript: bool) -> Vec<String> {
     let Some(setup) = setup else { return vec![size] };
-    let mut steps = if has_transcript { Vec::new() } else { setup.steps.clone() };
-    let told =
-        (2..=steps.len()).take_while(|count| steps[..*count].join("; ").len() <= LETTERS_MAX).last().unwrap_or(1);
-    if steps.len() > told + 1 {
-        let more = steps.split_off(told).len();
-        steps.push(format!("and {}", counted(more, "more step")));
+    let mut facts = setup.facts.clone();
+    facts.push(size);
+    let mut lines = vec![facts.join(", ")];
+    if !has_transcript && !setup.steps.is_empty() {
+        lines.push(steps_line(&setup.steps));
     }
-    let all = [[&setup.facts[..], &[size]].concat().join(", "), steps.join("; "), setup.drawn.clone()];
-    all.into_iter().filter(|line| !line.is_empty()).collect()
+    if !setup.drawn.is_empty() {
+        lines.push(setup.drawn.clone());
+    }
+    lines
+}
+
+fn steps_line(steps: &[String]) -> String {
+    let mut named = 1;
+    while named < steps.len() && steps[..=named].join("; ").len() <= LETTERS_MAX {
+        named += 1;
+    }
+    match steps.len() - named {
+        0 | 1 => steps.join("; "),
+        more => format!("{}; and {}", steps[..named].join("; "), counted(more, "more step")),
+    }
 }

@@ -32,8 +32,8 @@ fn of_run(run: &RunFiles) -> Json {
         "title": format!("run of seed {}", run.values.seed),
         "about": run.values.about,
         "notices": notices(Caveats::of_run(&run.values)),
-        "ran": form::setup::of_run(&run.values),
-        "seen": sheet(form::phases::of_run(&run.values, Contents::Usual)),
+        "ran": form::setup::run_lines(&run.values),
+        "seen": sheet(form::by_phase::run_sheet(&run.values, Contents::Usual)),
         "one_worker": run.values.assumes_one_worker.then_some(ONE_WORKER),
         "assumed_delays": assumed_delays(&run.values.assumed_delays, usize::MAX),
         "has_step_expectations": run.values.steps.iter().any(|step| step.held.is_some()),
@@ -59,7 +59,7 @@ fn of_sweep(sweep: &SweepFiles) -> Result<Json, StoredError> {
         "title": "sweep",
         "about": sweep.values.about,
         "headline": crate::view::cases::headline(&shown).filter(|_| shown.answer.is_none()),
-        "ran": form::setup::of_sweep(&shown),
+        "ran": form::setup::sweep_lines(&shown),
         "seen": seen_in_sweep(&shown, sweep.origin.is_choice()).map(sheet),
         "one_worker": sweep.values.assumes_one_worker.then_some(ONE_WORKER),
         "has_step_expectations": sweep.values.has_step_expectations,
@@ -84,22 +84,29 @@ fn of_sweep(sweep: &SweepFiles) -> Result<Json, StoredError> {
 fn seen_in_sweep(sweep: &SummaryOfSweep, is_choice: bool) -> Option<Sheet> {
     let first = sweep.answer.iter().flat_map(|answer| &answer.settings).next().map_or(0, |one| one.setting);
     (!sweep.has_cases()).then(|| match sweep.settings.len() {
-        1 => form::phases::of_one_setting(sweep, 0, Contents::Usual),
+        1 => form::by_phase::setting_sheet(sweep, 0, Contents::Usual),
         _ if is_choice => Sheet {
             labels: vec![sweep.name_of(first).into()],
-            ..form::phases::of_one_setting(sweep, first, Contents::Usual)
+            ..form::by_phase::setting_sheet(sweep, first, Contents::Usual)
         },
-        _ => form::settings::of_sweep(sweep, Contents::Usual),
+        _ => form::by_setting::sweep_sheet(sweep, Contents::Usual),
     })
 }
 
-fn sheet(Sheet { labels, rows, columns, rarer, findings, legend }: Sheet) -> Json {
-    let columns = columns.into_iter().chain(rarer.into_iter().map(|(column, _)| column)).map(|column| {
+fn sheet(mut sheet: Sheet) -> Json {
+    sheet.columns.extend(sheet.rarer.drain(..).map(|(column, _)| column));
+    let columns = sheet.columns.iter().map(|column| {
         let name = format!("{} {}", column.subject, column.name.join(" "));
-        json!({ "phase": column.phase, "name": name.trim(), "cells": column.cells })
+        json!({ "phase": column.phase, "name": name.trim(), "cells": column.cells, "harmed": column.harmed_rows })
     });
-    let (rows, columns) = (Vec::from_iter(rows.into_iter().map(|row| row.labels)), Vec::from_iter(columns));
-    json!({ "labels": labels, "rows": rows, "columns": columns, "findings": findings.join(" "), "legend": legend.join("; ") })
+    json!({
+        "labels": sheet.labels,
+        "rows": Vec::from_iter(sheet.rows.iter().map(|row| &row.labels)),
+        "columns": Vec::from_iter(columns),
+        "findings": sheet.findings.harms.join(" "),
+        "unseen": sheet.findings.unseen,
+        "legend": sheet.full_legend().join("; "),
+    })
 }
 
 fn notices(Caveats { left_out, voiding, warnings, weakening, informing, .. }: Caveats) -> Json {

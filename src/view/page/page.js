@@ -69,7 +69,7 @@ function header(sweep) {
 }
 
 /** What the clients saw, as the terminal has it. With many columns each phase gets a table, so that none is out of sight. */
-function seen({ labels, rows, columns, findings, legend }) {
+function seen({ labels, rows, columns, findings, unseen, legend }) {
   const phases = [];
   for (const column of columns) {
     if (phases.length && phases[phases.length - 1][0].phase === column.phase) phases[phases.length - 1].push(column);
@@ -81,13 +81,13 @@ function seen({ labels, rows, columns, findings, legend }) {
     const head = el("thead", {},
       own.some(({ phase }) => phase) && el("tr", {}, labels.map(() => el("td", {})), some.map((all) => above(all, all.length))),
       el("tr", {}, labels.map((text) => el(text ? "th" : "td", { scope: text && "col" }, text)), own.map(({ name }) => el("th", { scope: "col", class: "number" }, name))));
-    const row = (names, at) => own.some(({ cells }) => cells[at]) && el("tr", {}, names.map((text) => el("th", { scope: "row" }, text)), own.map(({ cells }) => el("td", { class: "number" }, cells[at])));
+    const row = (names, at) => own.some(({ cells }) => cells[at]) && el("tr", {}, names.map((text) => el("th", { scope: "row" }, text)), own.map(({ cells, harmed }) => el("td", { class: harmed.includes(at) ? "number harm" : "number" }, cells[at])));
     return scroller(`What the clients saw${some.length < phases.length ? `: ${own[0].phase || "whole runs"}` : ""}`, el("table", {}, head, el("tbody", {}, rows.map(row))));
   };
   return el("div", { id: "seen" },
     columns.length > 0 && el("div", { class: "tables" }, columns.length > 12 ? phases.map((one) => table([one])) : table(phases)),
     columns.length > 0 && legend && el("p", { class: "hint" }, legend),
-    findings && el("p", { id: "findings" }, withCode(findings)));
+    (findings || unseen) && el("p", { id: "findings" }, findings && el("span", { class: "harm" }, withCode(findings)), findings && unseen && " ", unseen));
 }
 
 function tileOf(label, value, form, note, metric) {

@@ -7,22 +7,22 @@ use super::{align, columns, table};
 use crate::campaign::harms::HarmKind;
 use crate::check::query::REGION;
 use crate::encoding::Named;
-use crate::measure::Metric;
-use crate::measure::metrics::{MetricOp, Stat};
+use crate::measure::metrics::{OpClass, Stat};
 use crate::measure::wording::share;
-use crate::results::numbers::{Cell, Statistic};
-use crate::results::outcomes::{self, OperationOutcome, Outcome, PERCENTILES, PHASES, WHOLE};
+use crate::results::numbers::Cell;
+use crate::results::outcomes::evidence::Counted;
+use crate::results::outcomes::{self, ALL_CLIENTS, OperationOutcome, Outcome, SIDES, Window, evidence, windows};
 use crate::results::summary::{AxisOfSweep, SettingOfSweep, SkippedSetting, SummaryOfSweep};
 use crate::scenario::sweep::written_name;
-use crate::view::cell::{NO_DATA, legend, text};
-use crate::view::form::settings::{SETTINGS_ON_A_SCREEN, left_out, verdict_sign};
-use crate::view::form::{
-    despite_overlap, during_note, failing_updates, is_as_before, p999_hint, window_label, windows,
-};
+use crate::view::cell::legend::NEVER;
+use crate::view::cell::{NO_DATA, text};
+use crate::view::form::labels::{Quorum, verdict_sign, window_label};
+use crate::view::form::legend;
+use crate::view::form::measure::Measure;
+use crate::view::form::selection::SETTINGS_ON_A_SCREEN;
+use crate::view::harm_words::SomeRuns;
 use crate::view::numbers::{failed_range, range};
-use crate::view::percentile::name_of;
-
-const SIDES: [MetricOp; 2] = [MetricOp::Get, MetricOp::Put];
+use crate::view::percentile::{name_of, p999_hint};
 
 /// The largest number of panels. With more combinations of the other axes, a table is easier to read.
 const PANELS_MAX: usize = 6;
@@ -36,12 +36,14 @@ pub(super) struct Grids<'a> {
     panels: Vec<Vec<&'a SettingOfSweep>>,
     /// Whether there is no room for two grids side by side.
     is_narrow: bool,
+    /// Whether a cell has room to say how many runs had its harm.
+    counts_runs: bool,
 }
 
-/// Finds the axis whose label equals `property` in every setting.
-fn axis_of(sweep: &SummaryOfSweep, property: fn(&SettingOfSweep) -> String) -> Option<&AxisOfSweep> {
+/// Finds the axis whose label is N, R or W in every setting.
+fn axis_of(sweep: &SummaryOfSweep, quorum: Quorum) -> Option<&AxisOfSweep> {
     let is_it = |axis: &AxisOfSweep, setting: &SettingOfSweep| {
-        setting.values.get(&axis.name).is_some_and(|label| label.eq_ignore_ascii_case(&property(setting)))
+        setting.values.get(&axis.name).is_some_and(|label| label.eq_ignore_ascii_case(&quorum.value(setting)))
     };
     sweep.axes.iter().find(|axis| sweep.settings.iter().all(|setting| is_it(axis, setting)))
 }
@@ -50,8 +52,8 @@ impl<'a> Grids<'a> {
     /// Returns `None` unless R and W each take every value from 1 to N or a table would be long, and the grids fit into
     /// `width` columns. A grid has no room for groups of clients, deletes or multi-gets.
     pub fn from_sweep(sweep: &'a SummaryOfSweep, width: usize) -> Option<Grids<'a>> {
-        let r = axis_of(sweep, |one| one.levels.as_ref().map_or(one.r.to_string(), |levels| levels.r.clone()))?;
-        let w = axis_of(sweep, |one| one.levels.as_ref().map_or(one.w.to_string(), |levels| levels.w.clone()))?;
+        let r = axis_of(sweep, Quorum::R)?;
+        let w = axis_of(sweep, Quorum::W)?;
         let is_flat = r.name == w.name || r.values.len().min(w.values.len()) < 2;
         let is_long = sweep.settings.len() > SETTINGS_ON_A_SCREEN && !sweep.harms.is_empty();
         let is_a_side = |own: &OperationOutcome| SIDES.iter().any(|op| op.word() == own.op);
@@ -59,8 +61,10 @@ impl<'a> Grids<'a> {
             !one.clients.is_empty() && !one.clients.starts_with(REGION) || !one.operations.iter().all(is_a_side)
         };
         let needs_a_table = sweep.outcomes.iter().any(needs_rows);
-        let has_latencies =
-            sweep.outcomes.iter().flat_map(|one| &one.operations).any(|one| one.latency(Stat::P50).value.is_ok());
+        let has_latencies = sweep
+            .outcomes
+            .iter()
+            .any(|outcome| SIDES.iter().any(|class| outcome.latency(*class, Stat::P50).value.is_ok()));
         let takes_all = |side: fn(&SettingOfSweep) -> u8| {
             let has = |n: u8, value: u8| sweep.settings.iter().any(|one| one.n == n && side(one) == value);
             sweep.settings.iter().all(|one| (1..=one.n).all(|value| has(one.n, value)))
@@ -69,9 +73,11 @@ impl<'a> Grids<'a> {
         if is_flat || sweep.has_cases() || needs_a_table || sweep.outcomes.is_empty() || !is_long && !is_square() {
             return None;
         }
-        let (empty, n) =
-            (|| Grids { sweep, r, w, panels: Vec::new(), is_narrow: false }, axis_of(sweep, |one| one.n.to_string()));
-        let grids = empty().with(|_| true).or_else(|| {
+        let (empty, n) = (
+            || Grids { sweep, r, w, panels: Vec::new(), is_narrow: false, counts_runs: true },
+            axis_of(sweep, Quorum::N),
+        );
+        let mut grids = empty().with(|_| true).or_else(|| {
             // A grid for each N says more than a few rows of a very long table.
             let (n, first) =
                 (n.filter(|n| n.values.len() > 1 && is_long && sweep.answer.is_none())?, &sweep.settings[0]);
@@ -80,7 +86,9 @@ impl<'a> Grids<'a> {
             })
         })?;
         let fits = |grids: &Grids<'_>| grids.text().lines().all(|line| columns(line) <= width);
-        Some(Grids { is_narrow: !fits(&grids), ..grids }).filter(fits)
+        grids.is_narrow = !fits(&grids);
+        grids.counts_runs = fits(&grids);
+        Some(grids).filter(fits)
     }
 
     /// Keeps only the settings that `is_shown` accepts. Returns `None` if they need too many panels.
@@ -102,7 +110,7 @@ impl<'a> Grids<'a> {
 
     /// Whether an axis varies something other than N, R and W.
     pub fn has_other_axes(&self) -> bool {
-        let n = axis_of(self.sweep, |one| one.n.to_string());
+        let n = axis_of(self.sweep, Quorum::N);
         self.other_axes().any(|axis| n.is_none_or(|n| n.name != axis))
     }
 
@@ -132,34 +140,51 @@ impl<'a> Grids<'a> {
 
     /// The phrases that explain the grids.
     pub fn legend(&self) -> Vec<String> {
-        let (sweep, all) = (self.sweep, || self.sweep.outcomes.iter().filter(|one| one.clients.is_empty()));
-        let runs = sweep.settings.iter().map(|one| one.runs).min().unwrap_or(1);
-        let is_left_out = |window: &&str| self.panels.iter().any(|panel| self.repeats_before(panel, window));
-        let missing = windows(&sweep.outcomes).into_iter().filter(is_left_out);
-        let missing = Vec::from_iter(missing.map(|window| window_label(window, sweep.setup.as_ref())));
+        let sweep = self.sweep;
+        let outcomes = Vec::from_iter(sweep.outcomes.iter().filter(|outcome| outcome.is_of_all_clients()));
+        let mut phrases = Vec::new();
+        if self.has_short_titles() {
+            phrases.push(self.title(self.panels[0][0]));
+        }
+        if sweep.settings.iter().all(|setting| setting.runs > 1) {
+            phrases.push("all seeds combined".into());
+        }
+        if let Some(runs) = self.first_harm_of_some_runs() {
+            phrases.push(if self.counts_runs { runs.legend() } else { "*: only in some runs".into() });
+        }
+        if !self.are_complete() {
+            phrases.push("other settings with --details".into());
+        }
+        if self.is_calm_after() {
+            phrases.push(legend::CALM.into());
+        }
+        phrases.extend(legend::during_note(&windows(&sweep.outcomes), sweep.setup.as_ref()));
+        if outcomes.iter().any(|outcome| outcome.failed > 0) {
+            phrases.push("in a percentile, failures count as slowest".into());
+        }
+        phrases.extend(legend::missing_maximum(&sweep.outcomes, &outcomes));
+        phrases.extend(legend::failing_updates(&outcomes));
+        phrases.extend(p999_hint(sweep, &sweep.outcomes, &SIDES, Counted::All));
+
         let mut kinds = self.panels.iter().flat_map(|panel| self.rows_of(panel).concat()).map(|block| block.kind);
-        let has_never =
-            kinds.any(|kind| sweep.harms.iter().any(|harm| harm.kind == kind && is_guaranteed(harm, sweep)));
-        let signs = if sweep.answer.is_some() {
-            "✓ within bounds, ✗ not, ? undecided"
-        } else {
-            "✓ passed, ✗ violated, ? inconclusive"
-        };
-        let parts = [
-            self.has_short_titles().then(|| self.title(self.panels[0][0])),
-            (runs > 1).then(|| "all seeds combined".into()),
-            (!self.are_complete()).then(|| "other settings with --details".into()),
-            left_out(&missing, false),
-            during_note(&windows(&sweep.outcomes), sweep.setup.as_ref()),
-            all().any(|one| one.failed > 0).then(|| "failures count as slowest".into()),
-            failing_updates(all()),
-            p999_hint(&sweep.outcomes, runs, true),
-            has_never.then(|| legend::NEVER.into()),
-            caveat(sweep),
-            despite_overlap(sweep),
-            sweep.settings.iter().any(|one| verdict_sign(sweep, one.setting).is_some()).then(|| signs.into()),
-        ];
-        parts.into_iter().flatten().collect()
+        if kinds.any(|kind| sweep.harms.iter().any(|harm| harm.kind == kind && is_guaranteed(harm, sweep))) {
+            phrases.push(NEVER.into());
+        }
+        phrases.extend(caveat(sweep));
+        phrases.extend(legend::despite_overlap(sweep));
+        if sweep.answer.is_some() {
+            phrases.push("✓ within bounds, ✗ not, ? undecided".into());
+        } else if verdict_sign(sweep, 0).is_some() {
+            phrases.push("✓ passed, ✗ violated, ? inconclusive".into());
+        }
+        phrases
+    }
+
+    fn first_harm_of_some_runs(&self) -> Option<SomeRuns> {
+        self.panels.iter().find_map(|panel| {
+            let mut blocks = self.rows_of(panel).into_iter().flatten();
+            blocks.find_map(|block| panel.iter().find_map(|setting| self.harm(setting.setting, block)?.some_runs))
+        })
     }
 
     /// Whether the legend names the only panel, to leave room for its cells.
@@ -167,37 +192,28 @@ impl<'a> Grids<'a> {
         self.is_narrow && self.panels.len() == 1
     }
 
-    fn outcome(&self, setting: usize, window: &str) -> Option<&'a Outcome> {
-        outcomes::find(&self.sweep.outcomes, setting, window, "")
+    fn outcome(&self, setting: usize, window: Window) -> Option<&'a Outcome> {
+        outcomes::find(&self.sweep.outcomes, setting, window, ALL_CLIENTS)
     }
 
     /// The windows of a panel. One without a fault has only whole runs.
-    fn windows_of(&self, panel: &[&'a SettingOfSweep]) -> Vec<&'static str> {
+    fn windows_of(&self, panel: &[&'a SettingOfSweep]) -> Vec<Window> {
         let mut own = windows(&self.sweep.outcomes);
-        own.retain(|window| panel.iter().any(|one| self.outcome(one.setting, window).is_some()));
-        if own.len() > 1 { own } else { vec![WHOLE] }
+        own.retain(|window| panel.iter().any(|one| self.outcome(one.setting, *window).is_some()));
+        if own.len() > 1 { own } else { vec![Window::Whole] }
     }
 
-    /// Whether a later phase has no harm, and the latencies of the time before.
-    fn repeats_before(&self, panel: &[&'a SettingOfSweep], window: &str) -> bool {
-        let is_alike = |one: &&SettingOfSweep| {
-            let (Some(own), Some(before)) = (self.outcome(one.setting, window), self.outcome(one.setting, PHASES[0]))
-            else {
-                return false;
-            };
-            let ms = |of: &Outcome, op: MetricOp, stat| of.of(op.into())?.latency(stat).value.ok();
-            let mut each =
-                SIDES.into_iter().flat_map(|op| PERCENTILES.map(|stat| (ms(own, op, stat), ms(before, op, stat))));
-            !own.is_harmed()
-                && each.all(|(own, before)| own.is_none_or(|own| before.is_some_and(|it| is_as_before(own, it))))
-        };
-        PHASES[1..].contains(&window) && panel.iter().all(is_alike)
+    /// Whether the time after the fault is known to be as before in every setting, and so needs no grids.
+    fn is_calm_after(&self) -> bool {
+        let table = &self.sweep.outcomes;
+        let after = || table.iter().filter(|outcome| outcome.window == Window::After && outcome.is_of_all_clients());
+        after().count() > 0 && after().all(|outcome| evidence::is_calm(table, outcome))
     }
 
     /// The grids of a panel, row by row: in each window the stale reads and any failures, and at last any lost writes.
     fn rows_of(&self, panel: &[&'a SettingOfSweep]) -> Vec<Vec<Block>> {
         let occurs = |block: Block| {
-            panel.iter().any(|one| self.harm(one.setting, block).is_some_and(|it| it.size() > Some(0.0)))
+            panel.iter().any(|one| self.harm(one.setting, block).is_some_and(|harm| harm.share.size() > Some(0.0)))
         };
         let has_reads = self.sweep.outcomes.iter().any(|one| one.reads > 0);
         let of_window = |window| {
@@ -206,15 +222,16 @@ impl<'a> Grids<'a> {
                 has_reads.then_some(stale).into_iter().chain((!has_reads || occurs(failed)).then_some(failed)),
             )
         };
-        let lost = Block { kind: HarmKind::LostWrites, window: WHOLE };
-        let shown = self.windows_of(panel).into_iter().filter(|window| !self.repeats_before(panel, window));
+        let lost = Block { kind: HarmKind::LostWrites, window: Window::Whole };
+        let shown =
+            self.windows_of(panel).into_iter().filter(|window| *window != Window::After || !self.is_calm_after());
         shown.map(of_window).chain(occurs(lost).then(|| vec![lost])).collect()
     }
 
     fn panel(&self, panel: &[&'a SettingOfSweep]) -> String {
         let (all, mut rows) = (self.rows_of(panel), Vec::<Vec<String>>::new());
         // The verdicts are of whole runs, so they do not stand in the grid before the fault.
-        let with_verdicts = all.iter().position(|own| own[0].window != PHASES[0]).unwrap_or(0);
+        let with_verdicts = all.iter().position(|own| own[0].window != Window::Before).unwrap_or(0);
         for (at, beside) in all.iter().enumerate() {
             let mut own = self.block(panel, beside[0], beside[0].kind != HarmKind::LostWrites, at == with_verdicts);
             for more in beside[1..].iter().map(|block| self.block(panel, *block, false, false)) {
@@ -249,13 +266,15 @@ impl<'a> Grids<'a> {
             SIDES.map(|op| if has_margins { self.margins(panel, op, block.window) } else { Vec::new() });
         let is_first = has_margins || block.kind == HarmKind::LostWrites || self.is_narrow;
         let (separator, subject) = match block.window {
-            WHOLE => (":", block.kind.words()),
+            Window::Whole => (":", block.kind.words()),
             window => (",", window_label(window, self.sweep.setup.as_ref())),
         };
         let mut header =
             vec![if self.has_short_titles() { subject.into() } else { format!("{title}{separator} {subject}") }];
         header.extend(by_w.iter().map(|(w, _)| format!("W={w}")));
-        if let Some(adjective) = block.kind.words().split(' ').next().filter(|_| block.window != WHOLE || !is_first) {
+        if let Some(adjective) =
+            block.kind.words().split(' ').next().filter(|_| block.window != Window::Whole || !is_first)
+        {
             header[1].insert_str(0, &format!("{adjective}: "));
         }
         header.extend(reads.iter().map(|margin| margin.name.clone()));
@@ -275,52 +294,67 @@ impl<'a> Grids<'a> {
     }
 
     fn title(&self, setting: &SettingOfSweep) -> String {
-        let n = axis_of(self.sweep, |one| one.n.to_string());
+        let n = axis_of(self.sweep, Quorum::N);
         let others = self.other_axes().filter(|axis| n.is_none_or(|n| n.name != *axis));
         let values = others.filter_map(|axis| Some(format!(" {}={}", written_name(axis), setting.values.get(axis)?)));
         setting.n_label() + &values.collect::<String>()
     }
 
     /// The latencies of gets or puts in a window: the highest percentile that all windows have the samples for, so that they can
-    /// be compared, and a higher one if this window has that.
-    fn margins(&self, panel: &[&'a SettingOfSweep], op: MetricOp, window: &str) -> Vec<Margin> {
-        let highest = |window: &str| {
-            let counts = panel.iter().filter_map(|one| self.outcome(one.setting, window)?.of(op.into()));
-            let least = counts.filter(|own| !own.latencies_ms.is_empty()).map(|own| own.count).min()?;
-            PERCENTILES.iter().rposition(|stat| Metric::Latency(op, *stat).samples_needed() <= least)
-        };
-        let common = self.windows_of(panel).into_iter().filter_map(highest).min();
-        let mut places = Vec::from_iter(highest(window).into_iter().flat_map(|own| [common.unwrap_or(own), own]));
-        places.dedup();
-        let margin = |stat: Stat| {
-            let cell = |at| Some(self.outcome(at, window)?.of(op.into())?.with_failures(op.into(), stat));
-            Margin {
-                name: format!("{} {}", op.word(), name_of(stat)),
-                cells: (0..self.sweep.settings.len()).map(cell).collect(),
+    /// be compared, a higher one if this window has that, and the maximum if a fault has too few samples for P99.
+    fn margins(&self, panel: &[&'a SettingOfSweep], class: OpClass, window: Window) -> Vec<Margin> {
+        let in_window =
+            |window| Vec::from_iter(panel.iter().filter_map(|setting| self.outcome(setting.setting, window)));
+        let shown = in_window(window);
+        let of_all_windows = Vec::from_iter(self.windows_of(panel).into_iter().flat_map(in_window));
+
+        let mut stats = Vec::new();
+        if let Some(highest) = evidence::common_percentile(&shown, class) {
+            stats.extend(evidence::common_percentile(&of_all_windows, class).filter(|common| *common != highest));
+            stats.push(highest);
+        }
+        let compared = if window == Window::Before { &of_all_windows } else { &shown };
+        if compared.iter().any(|outcome| evidence::needs_maximum(&self.sweep.outcomes, outcome, class)) {
+            stats.push(Stat::Max);
+        }
+
+        let mut margins = Vec::new();
+        for stat in stats {
+            let mut cells = vec![None; self.sweep.settings.len()];
+            for outcome in &shown {
+                let cell = if stat == Stat::Max { outcome.latency(class, stat) } else { outcome.tail(class, stat) };
+                cells[outcome.setting] = Some(cell);
             }
-        };
-        places.into_iter().map(|at| margin(PERCENTILES[at])).collect()
+            margins.push(Margin { name: format!("{} {}", class.word(), name_of(stat)), cells });
+        }
+        margins
     }
 
-    fn harm(&self, setting: usize, Block { kind, window }: Block) -> Option<Cell> {
-        let own = &self.sweep.settings[setting];
-        let of =
-            |part: u64, all: u64| (all > 0).then(|| Cell::new((part as f64 / all as f64, None), Statistic::Pooled));
-        match (kind, self.outcome(setting, window)) {
-            (HarmKind::LostWrites, _) => self
-                .sweep
-                .harms
-                .iter()
-                .find(|it| (it.setting, it.kind) == (setting, kind))
-                .map(|harm| own.harm_cell(harm)),
-            (HarmKind::StaleReads, seen) => Some(own.with_zero(&Metric::StaleFraction, of(seen?.stale, seen?.reads)?)),
-            (HarmKind::FailedOperations, seen) => of(seen?.failed, seen?.count),
-        }
+    fn harm(&self, number: usize, Block { kind, window }: Block) -> Option<GridHarm> {
+        let setting = &self.sweep.settings[number];
+        let measure = match kind {
+            HarmKind::StaleReads => Measure::Stale,
+            HarmKind::FailedOperations => Measure::FailedOperations,
+            HarmKind::LostWrites => {
+                let lost = self.sweep.harms.iter().find(|harm| harm.setting == number && harm.kind == kind)?;
+                let some_runs = SomeRuns::new(lost.runs_with, setting.runs);
+                return Some(GridHarm { share: setting.harm_cell(lost), some_runs });
+            }
+        };
+        let outcome = self.outcome(number, window)?;
+        Some(GridHarm { share: measure.cell_in(outcome, setting), some_runs: measure.some_runs(outcome, setting.runs) })
     }
 
     fn cell(&self, setting: usize, block: Block, with_verdict: bool) -> String {
         let number = |value: f64| if value == 0.0 { "0".into() } else { share(value) };
-        let text = self.harm(setting, block).map_or(NO_DATA.into(), |cell| text(&cell, &number));
+        let text = match self.harm(setting, block) {
+            None => NO_DATA.into(),
+            Some(GridHarm { share, some_runs: None }) => text(&share, &number),
+            Some(GridHarm { share, some_runs: Some(runs) }) if self.counts_runs => {
+                format!("{} {}", text(&share, &number), runs.mark())
+            }
+            Some(GridHarm { share, .. }) => text(&share, &number) + "*",
+        };
         match verdict_sign(self.sweep, setting) {
             Some(sign) if with_verdict => format!("{text} {sign}"),
             _ => text,
@@ -328,11 +362,17 @@ impl<'a> Grids<'a> {
     }
 }
 
+/// The harm of one setting in one grid.
+struct GridHarm {
+    share: Cell,
+    some_runs: Option<SomeRuns>,
+}
+
 /// One grid of a panel.
 #[derive(Clone, Copy)]
 struct Block {
     kind: HarmKind,
-    window: &'static str,
+    window: Window,
 }
 
 /// One percentile of gets or of puts.

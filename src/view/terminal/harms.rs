@@ -96,7 +96,7 @@ fn causes(sweep: &SummaryOfSweep) -> Vec<String> {
     let reasons = [("failed", failures(total)), ("lost writes", lost_writes(total))].into_iter();
     let reasons = reasons.filter(|(_, reasons)| reasons != "0");
     let unfinished = total(Metric::Unfinished(MetricOp::Ops));
-    let unfinished = unfinished.map(|all| format!("{} never finished, over {runs}.", counted(all, "operation")));
+    let unfinished = unfinished.map(|all| format!("{} unfinished, over {runs}.", counted(all, "operation")));
     let others = CheckHarmKind::others().filter_map(|kind| {
         // Earlier formats have only the sum over all settings.
         let sum = kind.total(&|metric| sweep.total(metric)).filter(|sum| *sum > 0.0)? as u64;

@@ -5,9 +5,9 @@ use crate::campaign::harms::HarmKind;
 use crate::check::expectation::Query;
 use crate::measure::metrics::{Kind, Unit};
 use crate::measure::wording::counted;
+use crate::results::outcomes::windows;
 use crate::results::settings_table::{Average, Column};
 use crate::results::summary::SummaryOfSweep;
-use crate::view::form::windows;
 use crate::view::percentile::{Percentile, WITH_FAILURES};
 use crate::view::place::{narrow_words, place_words};
 

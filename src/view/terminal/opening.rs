@@ -21,7 +21,7 @@ pub(super) fn of_run(out: &mut String, run: &SummaryOfRun, width: usize) {
     let only = only_property_of_run(run).map(|name| not_violated(name, 1));
     let ruling =
         with_omissions(only.or_else(|| verdict(run.status, &verdicts, untested)), run.status, &verdicts, &run.left_out);
-    let ran = setup::of_run(run);
+    let ran = setup::run_lines(run);
     let printed = first_line(out, &run.scenario, ruling, &ran, width);
     what_ran(out, &run.about, &ran, printed, width);
 }
@@ -51,7 +51,7 @@ pub(super) fn of_sweep(out: &mut String, sweep: &SummaryOfSweep, lead: &str, wid
     {
         ruling.iter_mut().for_each(|(_, text)| *text += " in at least one setting");
     }
-    let (ruling, ran) = (with_omissions(ruling, sweep.status, &verdicts, &sweep.left_out), setup::of_sweep(sweep));
+    let (ruling, ran) = (with_omissions(ruling, sweep.status, &verdicts, &sweep.left_out), setup::sweep_lines(sweep));
     let printed = first_line(out, &sweep.scenario, ruling, &ran, width);
     out.push_str(lead);
     what_ran(out, about(sweep), &ran, printed, width);

@@ -36,7 +36,10 @@ pub(super) fn operations(out: &mut String, run: &SummaryOfRun, overview: &RunOve
             lines.iter().flatten().any(|cell| cell == "–"),
             "– too few samples: p50 needs 20, p99 1,000, p99.9 10,000".into(),
         ),
-        (rows.iter().any(|row| !row.lower_bounds.is_empty()), "≥ a lower bound: some operations never finished".into()),
+        (
+            rows.iter().any(|row| !row.lower_bounds.is_empty()),
+            "≥ a lower bound: some operations had not finished".into(),
+        ),
     ];
     for (_, note) in notes.iter().filter(|(applies, _)| *applies) {
         paragraph(out, "  ", 2, note, width, DIM);

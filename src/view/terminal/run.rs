@@ -33,7 +33,7 @@ pub fn run(run: &SummaryOfRun, verbosity: Verbosity, width: usize) -> String {
         let text = r#"There are no operations. For a load, add "clients": [ { "rate": "100/s" } ]."#;
         paragraph(&mut out, "  ", 2, text, width, "");
     }
-    let seen = form::phases::of_run(run, if is_detailed { Contents::All } else { Contents::Usual });
+    let seen = form::by_phase::run_sheet(run, if is_detailed { Contents::All } else { Contents::Usual });
     script::lines(&mut out, &Vec::from_iter(&run.script), width);
     out.push('\n');
     sheet::write(&mut out, &seen, width);
@@ -58,7 +58,7 @@ pub fn run(run: &SummaryOfRun, verbosity: Verbosity, width: usize) -> String {
 /// What the clients of a run saw, without styles, for a report.
 pub(in crate::view) fn seen_in_run(run: &SummaryOfRun, width: usize) -> String {
     let mut out = String::new();
-    sheet::write(&mut out, &form::phases::of_run(run, Contents::Usual), width);
+    sheet::write(&mut out, &form::by_phase::run_sheet(run, Contents::Usual), width);
     super::unstyled(&out)
 }
 

@@ -2,20 +2,22 @@
 
 use super::headings::Headings;
 use super::{align, columns, paragraph, sheet, table as plain_table};
-use crate::campaign::harms::HarmKind;
 use crate::check::expectation::Query;
 use crate::measure::Metric;
 use crate::measure::metrics::Unit;
 use crate::measure::wording::{beside, brief, counted, duration, quantity, share, significant};
 use crate::results::numbers::{Cell, Gap, Zero};
-use crate::results::phases::{self, PhaseKind};
 use crate::results::settings_table::{Average, Column};
 use crate::results::summary::SummaryOfSweep;
 use crate::scenario::sweep::written_name;
 use crate::view::cell::{NO_DATA, in_brackets, legend, text};
-use crate::view::form::settings::{SETTINGS_ON_A_SCREEN, numbered, of_sweep};
+use crate::view::form::by_setting::sweep_sheet;
+use crate::view::form::labels::numbered_sheet;
+use crate::view::form::selection::SETTINGS_ON_A_SCREEN;
 use crate::view::form::{Contents, Sheet, SheetColumn};
-use crate::view::percentile::{Percentile, WITH_FAILURES, name_of};
+use crate::view::percentile::Percentile;
+
+const ENDLESS_FAULT: &str = "the time until in sync leaves out a fault that does not end";
 
 /// Whether `show` names the numbers of the table.
 pub(super) fn has_own_table(sweep: &SummaryOfSweep) -> bool {
@@ -47,14 +49,14 @@ pub(super) fn table(out: &mut String, sweep: &SummaryOfSweep, contents: Contents
     let own = Vec::from_iter(
         named(sweep).into_iter().filter(|one| contents != Contents::All && (one.asked || !sweep.is_script())),
     );
-    write(out, sweep, of_sweep(sweep, contents), &own, width)
+    write(out, sweep, sweep_sheet(sweep, contents), &own, width)
 }
 
 /// Writes the columns that were asked for, below a grid or another table of what the clients saw.
 pub(super) fn only_asked(out: &mut String, sweep: &SummaryOfSweep, has_mechanisms: bool, width: usize) -> Vec<Query> {
     let is_wanted = |column: &&Column| column.asked || has_mechanisms && sweep.mechanisms.contains(column);
     let own = Vec::from_iter(named(sweep).into_iter().filter(is_wanted));
-    let Sheet { labels, mut rows, legend, .. } = of_sweep(sweep, Contents::Harms);
+    let Sheet { labels, mut rows, legend, .. } = sweep_sheet(sweep, Contents::Harms);
     rows.retain(|row| row.setting.is_some());
     let legend = Vec::from_iter(legend.into_iter().next_back().filter(|_| rows.len() < sweep.settings.len()));
     if own.is_empty() {
@@ -70,37 +72,12 @@ pub(super) fn details(out: &mut String, sweep: &SummaryOfSweep, width: usize) {
     for column in &sweep.mechanisms {
         all.extend(all.iter().all(|known| known.query() != column.query()).then_some(column));
     }
-    let (mut sheet, headings) = (numbered(sweep), Headings::new(sweep, &all, false));
-    sheet.columns = all
-        .iter()
-        .map(|column| sheet_column(sweep, &sheet, column, &headings))
-        .chain(from_the_fault_on(sweep))
-        .collect();
+    let (mut sheet, headings) = (numbered_sheet(sweep), Headings::new(sweep, &all, false));
+    sheet.columns = all.iter().map(|column| sheet_column(sweep, &sheet, column, &headings)).collect();
     sheet.legend = notes(sweep, &sheet, &all, &headings);
     sheet.legend.extend(all.is_empty().then(|| "summary.csv has the numbers of each setting".into()));
     sheet::write(out, &sheet, width);
     settle_notes(out, &all, width);
-}
-
-/// The numbers of the figures `fault-trade-off` and `fault-quorums`.
-fn from_the_fault_on(sweep: &SummaryOfSweep) -> Vec<SheetColumn> {
-    let column = |name: Vec<String>, cell: &dyn Fn(&phases::Phase) -> Option<String>| {
-        let cells = (0..sweep.settings.len()).map(|at| phases::find(&sweep.phases, at, true).and_then(cell));
-        let cells = cells.map(|cell| cell.unwrap_or_else(|| NO_DATA.into())).collect();
-        SheetColumn { phase: "from the fault on".into(), name, cells, ..SheetColumn::default() }
-    };
-    let kinds = [HarmKind::StaleReads, HarmKind::FailedOperations].into_iter();
-    let harms = kinds.filter(|_| sweep.phases.iter().any(|one| one.kind == PhaseKind::FromFault)).map(|kind| {
-        let cell =
-            |one: &phases::Phase| Some(text(&sweep.settings.get(one.setting)?.harm_cell(one.harm(kind)?), &share));
-        column(kind.words().split(' ').map(String::from).collect(), &cell)
-    });
-    let latencies = phases::SIDES.into_iter().filter_map(|op| {
-        let stat = phases::common_percentile(sweep.phases.iter(), op)?;
-        let name = vec![format!("{} {} ms", op.word(), name_of(stat)), WITH_FAILURES.into()];
-        Some(column(name, &|one| Some(text(&one.cell(op, stat), &brief))))
-    });
-    harms.chain(latencies).collect()
 }
 
 /// Adds columns to a sheet, in the place of any that has the same numbers, and writes it.
@@ -131,7 +108,7 @@ fn write(out: &mut String, sweep: &SummaryOfSweep, mut sheet: Sheet, own: &[&Col
     }
     let tables = [sheet::table(&sheet, width)].into_iter().chain(grids.into_iter().flatten());
     out.push_str(&Vec::from_iter(tables.filter(|table| !table.is_empty())).join("\n"));
-    sheet::notes(out, &sheet.legend, &sheet.findings, width);
+    sheet::notes(out, &sheet.full_legend(), &sheet.findings, width);
     settle_notes(out, own, width);
     sheet.columns.into_iter().flat_map(|column| column.queries).chain(queries).collect()
 }
@@ -149,7 +126,7 @@ fn add_rarer_harms(sheet: &mut Sheet, mut place: usize, width: usize) {
             place += 1;
         }
     }
-    sheet.findings.splice(..0, sentences);
+    sheet.findings.harms.splice(..0, sentences);
 }
 
 /// How the runs were aggregated, and the texts in the cells that do not explain themselves.
@@ -165,9 +142,16 @@ fn notes(sweep: &SummaryOfSweep, sheet: &Sheet, own: &[&Column], headings: &Head
         (has(Gap::NoData), if sweep.is_sampled { "– no data, or not measured in a sample" } else { "– no data" }),
         (has(Gap::TooFewSamples), "too few: needs more samples"),
         (has_never, legend::NEVER),
+        (omits_a_fault(sweep, own), ENDLESS_FAULT),
     ];
     let words = all.into_iter().filter(|(applies, _)| *applies).map(|(_, words)| words.to_string());
     headings.note(own).into_iter().chain(words).collect()
+}
+
+/// Whether a time until the replicas are in sync would be taken for the state in which the runs end.
+fn omits_a_fault(sweep: &SummaryOfSweep, columns: &[&Column]) -> bool {
+    sweep.setup.as_ref().is_some_and(|setup| setup.has_endless_fault)
+        && columns.iter().any(|column| column.of == Metric::RecoveryTime.to_string())
 }
 
 fn sheet_column(sweep: &SummaryOfSweep, sheet: &Sheet, column: &Column, headings: &Headings<'_>) -> SheetColumn {
@@ -234,6 +218,9 @@ pub(super) fn lines_of_sweep(out: &mut String, sweep: &SummaryOfSweep, shown: &[
         (label.unwrap_or_else(|| name(column)), value + &remark)
     };
     super::facts::write(out, &Vec::from_iter(own.iter().map(line)), width);
+    if omits_a_fault(sweep, &own) {
+        paragraph(out, "  ", 2, ENDLESS_FAULT, width, super::DIM);
+    }
     settle_notes(out, &own, width);
     own.iter().filter_map(|column| column.query()).collect()
 }

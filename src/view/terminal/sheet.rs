@@ -3,6 +3,7 @@
 use std::fmt::Write;
 
 use super::{DIM, RESET, columns, padding, paragraph};
+use crate::view::form::findings::Findings;
 use crate::view::form::{Sheet, SheetColumn};
 
 /// The blanks before a column, and before the first of a new subject or phase.
@@ -13,12 +14,13 @@ const LABEL_MAX: usize = 24;
 /// Writes the table, and below it the legend and the findings.
 pub(super) fn write(out: &mut String, sheet: &Sheet, width: usize) {
     out.push_str(&table(sheet, width));
-    notes(out, &sheet.legend, &sheet.findings, width);
+    notes(out, &sheet.full_legend(), &sheet.findings, width);
 }
 
 /// Writes a legend, and findings. They share a line if they fit.
-pub(super) fn notes(out: &mut String, legend: &[String], findings: &[String], width: usize) {
-    let (legend, findings) = (legend.join("; "), findings.join(" "));
+pub(super) fn notes(out: &mut String, legend: &[String], findings: &Findings, width: usize) {
+    let legend = legend.join("; ");
+    let findings = [&findings.harms[..], findings.unseen.as_slice()].concat().join(" ");
     if !legend.is_empty() && !findings.is_empty() && columns(&legend) + columns(&findings) + 4 <= width {
         let _ = writeln!(out, "  {DIM}{legend}.{RESET} {findings}");
         return;

@@ -66,7 +66,7 @@ fn first_lines(out: &mut String, sweep: &SummaryOfSweep, is_choice: bool, width:
     if sweep.status == Status::Failed || lead.is_empty() || has_verdict && !is_choice {
         return opening::of_sweep(out, sweep, &lead, width);
     }
-    let mut ran = form::setup::of_sweep(sweep);
+    let mut ran = form::setup::sweep_lines(sweep);
     ran[0].insert_str(0, &format!("{}: ", sweep.scenario));
     out.push_str(&lead);
     opening::what_ran(out, if is_choice { "" } else { opening::about(sweep) }, &ran, 0, width);
@@ -88,7 +88,7 @@ fn numbers(
     };
     if let Some(grids) = grids {
         out.push_str(&grids.text());
-        sheet::notes(out, &grids.legend(), &form::findings_of_grid(sweep, grids.are_complete()), width);
+        sheet::notes(out, &grids.legend(), &form::findings::below_grids(sweep, grids.are_complete()), width);
         out.push('\n');
     }
     let first = sweep.answer.iter().flat_map(|answer| &answer.settings).next().map_or(0, |one| one.setting);
@@ -98,14 +98,14 @@ fn numbers(
             settings::only_asked(out, sweep, grids.is_some_and(|it| it.has_other_axes() && it.are_complete()), width)
         }
         Verbosity::Answer if is_choice => {
-            let mut own = form::phases::of_one_setting(sweep, first, Contents::Usual);
+            let mut own = form::by_phase::setting_sheet(sweep, first, Contents::Usual);
             own.labels.iter_mut().for_each(|heading| *heading = sweep.name_of(first).into());
             sheet::write(out, &own, width);
             out.push('\n');
             settings::only_asked(out, sweep, false, width)
         }
         _ if sweep.settings.len() == 1 => {
-            let own = form::phases::of_one_setting(sweep, 0, contents);
+            let own = form::by_phase::setting_sheet(sweep, 0, contents);
             sheet::write(out, &own, width);
             let shown = Vec::from_iter(own.columns.into_iter().flat_map(|one| one.queries));
             // What `--show` asks for gets its line, also if the table has it.

@@ -1,0 +1,171 @@
+//! Makes the table of outcomes from a run, from a sweep, or from the stored runs of an earlier format.
+
+use std::collections::BTreeMap;
+use std::io;
+
+use super::sums::{OPERATIONS, Run, Sums, UPDATES, metric_of_successes, stored_ends};
+use super::{ALL_CLIENTS, CLASSES, GETS, Outcome, PERCENTILES, PUTS, Window};
+use crate::campaign::advice::latency::Latency;
+use crate::campaign::aggregate::parts::stored_clients;
+use crate::campaign::aggregate::{Aggregate, Distributions, Row};
+use crate::campaign::runs::names::scope;
+use crate::campaign::statistics::latencies::Percentile;
+use crate::check::expectation::{Narrow, Query};
+use crate::cluster::config::RunConfig;
+use crate::measure::metrics::{MetricOp, OpClass};
+use crate::measure::{Measured, Metric};
+
+/// The details of a run also have its updates.
+const CLASSES_OF_A_RUN: [OpClass; 5] = [GETS, PUTS, UPDATES, OpClass::Single(MetricOp::Delete), OpClass::MultiGet];
+
+/// Receives the setting, the numbers and the latencies of a run.
+type Visitor<'a> = dyn FnMut(usize, &Row, &Distributions) + 'a;
+
+/// The table as the key `outcomes` has it: without the rows that only other keys present, which would count operations twice.
+pub(in crate::results) fn as_stored(mut table: Vec<Outcome>) -> Vec<Outcome> {
+    let has_phases = table.iter().any(|outcome| matches!(outcome.window, Window::During | Window::After));
+    table.retain(|outcome| match outcome.window {
+        Window::Whole => true,
+        Window::Before | Window::During | Window::After => has_phases,
+        Window::FromFault => false,
+    });
+    for outcome in &mut table {
+        outcome.operations.retain(|operations| operations.op != UPDATES.word());
+    }
+    table
+}
+
+pub(in crate::results) fn run_table(config: &RunConfig, measured: &Measured) -> Vec<Outcome> {
+    let open_scope = |narrow: &Narrow| scope(config, narrow).filter(|scope| measured.was_open(scope.window));
+    let mut sums = Sums::new(&CLASSES_OF_A_RUN, false);
+    sums.add(&Run {
+        clients: stored_clients(config).into_iter().map(|(name, _)| name).collect(),
+        has_phases: open_scope(&Window::During.narrow(ALL_CLIENTS)).is_some(),
+        latencies: &Distributions::default(),
+        number: &|metric, narrow| measured.value(metric, &open_scope(narrow)?).number(),
+    });
+    sums.outcomes(0, &[])
+}
+
+/// `pooled` has the percentiles of each setting with the range of their seeds. `has_curves` says that R or W varies.
+///
+/// # Errors
+/// The numbers of the runs cannot be read.
+pub(in crate::results) fn sweep_table(
+    aggregate: &Aggregate,
+    pooled: &[Vec<Latency>],
+    has_curves: bool,
+) -> io::Result<Vec<Outcome>> {
+    let has_curves = has_curves && aggregate.metrics().contains(&Metric::FaultsHits);
+    let mut table = Vec::new();
+    if has_only_whole_runs(aggregate, pooled.len())? {
+        table = table_of_whole_runs(aggregate)?;
+    } else {
+        // The histograms of all settings together may not fit into memory.
+        for setting in 0..pooled.len() {
+            table.extend(table_of_runs(has_curves, |visit| {
+                for run in aggregate.runs_of(setting as u32) {
+                    visit(setting, &*aggregate.whole_row(run)?, &*aggregate.latencies(run)?);
+                }
+                io::Result::Ok(())
+            })?);
+        }
+    }
+    for outcome in table.iter_mut().filter(|outcome| outcome.is_of_all_clients()) {
+        add_distant_seeds(outcome, &pooled[outcome.setting]);
+    }
+    Ok(table)
+}
+
+/// With `has_curves`, `each_run` is called twice, for the intervals that figures need.
+///
+/// # Errors
+/// Those of `each_run`.
+pub(in crate::results) fn table_of_runs<E>(
+    has_curves: bool,
+    each_run: impl Fn(&mut Visitor<'_>) -> Result<(), E>,
+) -> Result<Vec<Outcome>, E> {
+    let mut settings: BTreeMap<usize, Sums> = BTreeMap::new();
+    each_run(&mut |setting, row, latencies| {
+        let sums = settings.entry(setting).or_insert_with(|| Sums::new(&CLASSES, has_curves));
+        with_run(row, latencies, |run| sums.add(run));
+    })?;
+
+    let mut intervals = BTreeMap::new();
+    if has_curves {
+        intervals.extend(settings.iter().map(|(setting, sums)| (*setting, sums.intervals())));
+        each_run(&mut |setting, row, latencies| {
+            let of_setting = intervals.entry(setting).or_default();
+            with_run(row, latencies, |run| of_setting.iter_mut().for_each(|intervals| intervals.add(run)));
+        })?;
+    }
+
+    let mut table = Vec::new();
+    for (setting, sums) in &settings {
+        table.extend(sums.outcomes(*setting, intervals.entry(*setting).or_default()));
+    }
+    Ok(table)
+}
+
+fn with_run(row: &Row, latencies: &Distributions, take: impl FnOnce(&Run<'_>)) {
+    let mut clients: Vec<String> = Vec::new();
+    for name in row.parts.iter().filter_map(|(part, _)| part.clients.as_ref()) {
+        if !clients.contains(name) {
+            clients.push(name.clone());
+        }
+    }
+    let has_phases = row.windows.iter().any(|(name, _)| name == Window::During.key());
+    take(&Run { clients, has_phases, latencies, number: &|metric, narrow| row.value(metric, narrow)?.number() });
+}
+
+/// Whether there are several seeds, and neither phases nor groups.
+fn has_only_whole_runs(aggregate: &Aggregate, settings: usize) -> io::Result<bool> {
+    for first_run in (0..settings as u32).filter_map(|setting| aggregate.runs_of(setting).next()) {
+        if !aggregate.whole_row(first_run)?.parts.is_empty() {
+            return Ok(false);
+        }
+    }
+    Ok(aggregate.window_metrics().is_empty() && aggregate.seeds().len() > 1)
+}
+
+/// Takes what the aggregate has at hand. To read each run again would cost a tenth of a sweep of short runs.
+fn table_of_whole_runs(aggregate: &Aggregate) -> io::Result<Vec<Outcome>> {
+    let mut metrics = vec![Metric::StaleFraction];
+    for class in [OPERATIONS, UPDATES].into_iter().chain(CLASSES) {
+        metrics.extend([class.count(), class.success()]);
+    }
+    let mut columns = BTreeMap::new();
+    aggregate.of_metrics(&metrics, |metric, numbers| _ = columns.insert(metric.clone(), numbers))?;
+
+    let no_latencies = Distributions::default();
+    let mut table = Vec::new();
+    for (setting, seeds) in columns[&OPERATIONS.count()].iter().enumerate() {
+        let mut sums = Sums::new(&CLASSES, false);
+        for seed in 0..seeds.len() {
+            let number = |metric: &Metric, _: &Narrow| columns.get(metric)?[setting][seed];
+            let run = Run { clients: Vec::new(), has_phases: false, latencies: &no_latencies, number: &number };
+            sums.add_to_row(Window::Whole, ALL_CLIENTS, &run);
+        }
+        sums.add_pooled_latencies(aggregate.distributions(setting as u32).unwrap_or(&no_latencies));
+        table.extend(sums.outcomes(setting, &[]));
+    }
+    Ok(table)
+}
+
+/// Notes the range of the seeds where a pooled percentile would hide some of them.
+fn add_distant_seeds(outcome: &mut Outcome, pooled: &[Latency]) {
+    let narrow = outcome.window.narrow(ALL_CLIENTS);
+    for class in CLASSES {
+        let Some(operations) = outcome.operations.iter_mut().find(|operations| operations.op == class.word()) else {
+            continue;
+        };
+        let ranges = PERCENTILES.map(|stat| {
+            let query = Query { metric: metric_of_successes(class, stat), narrow: narrow.clone() };
+            let wanted = Percentile::from_query(&query)?;
+            pooled.iter().find(|latency| latency.percentile == wanted && latency.cell.are_seeds_apart)?.cell.range
+        });
+        if ranges.iter().any(Option::is_some) {
+            operations.seeds_ms = ranges.map(stored_ends).to_vec();
+        }
+    }
+}

@@ -1,0 +1,345 @@
+//! Adds up the runs of one setting, by window, clients and operation.
+
+use super::{ALL_CLIENTS, GETS, OperationOutcome, Outcome, PERCENTILES, SIDES, Window};
+use crate::campaign::aggregate::Distributions;
+use crate::campaign::harms::HarmKind;
+use crate::campaign::harms::total::Harm;
+use crate::campaign::statistics::estimate::{Events, TAIL};
+use crate::campaign::statistics::latencies::{Percentile, Pool, Times};
+use crate::campaign::statistics::quantile::PooledQuantile;
+use crate::check::expectation::{Narrow, Query};
+use crate::measure::Metric;
+use crate::measure::metrics::{MetricOp, OpClass, Stat};
+use crate::measure::number::plain;
+
+pub(super) const OPERATIONS: OpClass = OpClass::Single(MetricOp::Ops);
+pub(super) const UPDATES: OpClass = OpClass::Single(MetricOp::Update);
+
+/// What the table needs of a run.
+pub(super) struct Run<'a> {
+    /// The groups and regions that have numbers of their own.
+    pub clients: Vec<String>,
+    pub has_phases: bool,
+    pub latencies: &'a Distributions,
+    pub number: &'a dyn Fn(&Metric, &Narrow) -> Option<f64>,
+}
+
+/// The runs of one setting so far.
+pub(super) struct Sums {
+    classes: &'static [OpClass],
+    /// Whether figures compare the phases, and so need intervals.
+    has_curves: bool,
+    /// The real operations that a simulated one stands for.
+    sample: u64,
+    rows: Vec<RowSum>,
+}
+
+struct RowSum {
+    window: Window,
+    clients: String,
+    /// By run.
+    failures: Vec<Events>,
+    stale_reads: Vec<Events>,
+    has_updates: bool,
+    classes: Vec<ClassSum>,
+}
+
+struct ClassSum {
+    class: OpClass,
+    /// By run.
+    failures: Vec<Events>,
+    pool: Pool,
+    /// The runs that `pool` has. Those of earlier formats lack some histograms.
+    pooled_runs: usize,
+    /// The percentiles and the maximum of the first run, which do if there is no other.
+    first_percentiles: [Option<f64>; PERCENTILES.len()],
+    first_max: Option<f64>,
+}
+
+/// The intervals of the percentiles of one row's gets or puts. They need the estimates, and so a second look at each run.
+pub(super) struct Intervals<'a> {
+    window: Window,
+    class: OpClass,
+    percentiles: [PooledQuantile<'a>; PERCENTILES.len()],
+}
+
+impl Run<'_> {
+    /// The parts of this run that count in a row of the table. A run that random faults have spared counts as `before`.
+    fn parts(&self, window: Window, clients: &str) -> Vec<Narrow> {
+        // A change of the members has phases too.
+        let has_fault = || (self.number)(&Metric::FaultsHits, &Narrow::default()).is_some();
+        let windows: &[Window] = match (window, self.has_phases) {
+            (Window::Whole, _) | (Window::Before, false) => &[Window::Whole],
+            (Window::Before | Window::During | Window::After, true) => &[window],
+            (Window::FromFault, true) if has_fault() => &[Window::During, Window::After],
+            (Window::During | Window::After | Window::FromFault, _) => &[],
+        };
+        windows.iter().map(|window| window.narrow(clients)).collect()
+    }
+
+    fn failures(&self, class: OpClass, parts: &[Narrow]) -> Option<Events> {
+        sum_of(parts, |part| {
+            let count = (self.number)(&class.count(), part)?;
+            Some(events(1.0 - (self.number)(&class.success(), part)?, count))
+        })
+    }
+
+    fn stale_reads(&self, parts: &[Narrow]) -> Option<Events> {
+        sum_of(parts, |part| {
+            let answered = (self.number)(&GETS.count(), part)? * (self.number)(&GETS.success(), part)?;
+            Some(events((self.number)(&Metric::StaleFraction, part)?, answered))
+        })
+    }
+}
+
+fn events(share: f64, operations: f64) -> Events {
+    Events { count: (share * operations).round() as u64, operations: operations.round() as u64 }
+}
+
+/// `None` if no part had such operations.
+fn sum_of(parts: &[Narrow], in_part: impl Fn(&Narrow) -> Option<Events>) -> Option<Events> {
+    let sum = Events::sum(&Vec::from_iter(parts.iter().filter_map(in_part)));
+    (sum.operations > 0).then_some(sum)
+}
+
+fn runs_with_any(runs: &[Events]) -> u64 {
+    runs.iter().filter(|run| run.count > 0).count() as u64
+}
+
+/// Returns whether there were any latencies to add.
+fn add_latencies(pool: &mut Pool, latencies: &Distributions, class: OpClass, parts: &[Narrow]) -> bool {
+    if latencies.latency.is_empty() {
+        return false;
+    }
+    let mut has_any = false;
+    for part in parts {
+        let median = Percentile::from_query(&Query { metric: class.latency(Stat::P50), narrow: part.clone() });
+        if let Some(times) = median.and_then(|median| latencies.times(&median)) {
+            pool.ok.add(times.ok);
+            pool.failed += times.failed;
+            has_any = true;
+        }
+    }
+    has_any
+}
+
+/// Multi-gets have only a metric that includes failures.
+pub(super) fn metric_of_successes(class: OpClass, stat: Stat) -> Metric {
+    class.single().map_or(class.latency(stat), |op| Metric::LatencyOk(op, stat))
+}
+
+/// With the six decimals of files, which have null for infinity.
+fn as_stored(ms: f64) -> Option<f64> {
+    if ms.is_finite() { plain(ms).parse().ok() } else { None }
+}
+
+pub(super) fn stored_ends(ends: Option<(f64, f64)>) -> Vec<Option<f64>> {
+    ends.map_or(Vec::new(), |(low, high)| vec![as_stored(low), as_stored(high)])
+}
+
+impl Sums {
+    pub fn new(classes: &'static [OpClass], has_curves: bool) -> Sums {
+        Sums { classes, has_curves, sample: 1, rows: Vec::new() }
+    }
+
+    pub fn add(&mut self, run: &Run<'_>) {
+        for window in [Window::Whole].into_iter().chain(Window::PHASES) {
+            self.add_to_row(window, ALL_CLIENTS, run);
+            for clients in &run.clients {
+                self.add_to_row(window, clients, run);
+            }
+        }
+        if self.has_curves {
+            self.add_to_row(Window::FromFault, ALL_CLIENTS, run);
+            self.sample = (run.number)(&Metric::RunSample, &Narrow::default()).unwrap_or(1.0) as u64;
+        }
+    }
+
+    pub fn add_to_row(&mut self, window: Window, clients: &str, run: &Run<'_>) {
+        let parts = run.parts(window, clients);
+        if parts.is_empty() {
+            return;
+        }
+        let known = self.rows.iter().position(|row| row.window == window && row.clients == clients);
+        let index = known.unwrap_or(self.rows.len());
+        if known.is_none() {
+            self.rows.push(RowSum::new(window, clients, self.classes));
+        }
+        self.rows[index].add(run, &parts);
+    }
+
+    /// For runs that were added without their latencies: those of all of them together.
+    pub fn add_pooled_latencies(&mut self, latencies: &Distributions) {
+        for row in &mut self.rows {
+            for sum in &mut row.classes {
+                if add_latencies(&mut sum.pool, latencies, sum.class, &[row.window.narrow(&row.clients)]) {
+                    sum.pooled_runs = sum.failures.len();
+                }
+            }
+        }
+    }
+
+    /// Intervals that have seen no run yet.
+    pub fn intervals(&self) -> Vec<Intervals<'_>> {
+        let mut intervals = Vec::new();
+        for row in self.rows.iter().filter(|row| row.clients == ALL_CLIENTS) {
+            for sum in row.classes.iter().filter(|sum| SIDES.contains(&sum.class) && sum.is_pooled()) {
+                let percentiles = PERCENTILES.map(|stat| sum.quantile(stat, sum.pool.failed));
+                intervals.push(Intervals { window: row.window, class: sum.class, percentiles });
+            }
+        }
+        intervals
+    }
+
+    pub fn outcomes(&self, setting: usize, intervals: &[Intervals<'_>]) -> Vec<Outcome> {
+        let mut outcomes = Vec::new();
+        for row in self.rows.iter().filter(|row| !row.failures.is_empty()) {
+            let mut outcome = row.outcome(setting);
+            if self.has_curves && outcome.is_of_all_clients() {
+                outcome.harms.extend(Harm::of_runs(setting, HarmKind::StaleReads, &row.stale_reads, self.sample));
+                outcome.harms.extend(Harm::of_runs(setting, HarmKind::FailedOperations, &row.failures, self.sample));
+                for of_class in intervals.iter().filter(|intervals| intervals.window == row.window) {
+                    of_class.store_in(&mut outcome);
+                }
+            }
+            outcomes.push(outcome);
+        }
+        outcomes
+    }
+}
+
+impl Intervals<'_> {
+    pub fn add(&mut self, run: &Run<'_>) {
+        let mut pool = Pool::default();
+        add_latencies(&mut pool, run.latencies, self.class, &run.parts(self.window, ALL_CLIENTS));
+        for percentile in &mut self.percentiles {
+            percentile.add(Times { ok: &pool.ok, failed: pool.failed });
+        }
+    }
+
+    fn store_in(&self, outcome: &mut Outcome) {
+        for operations in outcome.operations.iter_mut().filter(|operations| operations.op == self.class.word()) {
+            for (percentile, stat) in self.percentiles.iter().zip(PERCENTILES) {
+                let cell = percentile.of_latency(&self.class.latency(stat), TAIL);
+                operations.intervals_ms.push(stored_ends(cell.interval));
+            }
+        }
+    }
+}
+
+impl RowSum {
+    fn new(window: Window, clients: &str, classes: &[OpClass]) -> RowSum {
+        let classes = classes.iter().copied().map(ClassSum::new).collect();
+        RowSum {
+            window,
+            clients: clients.into(),
+            failures: Vec::new(),
+            stale_reads: Vec::new(),
+            has_updates: false,
+            classes,
+        }
+    }
+
+    fn add(&mut self, run: &Run<'_>, parts: &[Narrow]) {
+        let Some(failures) = run.failures(OPERATIONS, parts) else { return };
+        self.failures.push(failures);
+        self.stale_reads.extend(run.stale_reads(parts));
+        self.has_updates |= run.failures(UPDATES, parts).is_some();
+        for sum in &mut self.classes {
+            sum.add(run, parts);
+        }
+    }
+
+    fn outcome(&self, setting: usize) -> Outcome {
+        let failures = Events::sum(&self.failures);
+        let stale_reads = Events::sum(&self.stale_reads);
+        Outcome {
+            setting,
+            window: self.window,
+            clients: self.clients.clone(),
+            count: failures.operations,
+            failed: failures.count,
+            reads: stale_reads.operations,
+            stale: stale_reads.count,
+            has_updates: self.has_updates,
+            operations: self.classes.iter().filter(|sum| !sum.failures.is_empty()).map(ClassSum::outcome).collect(),
+            runs_with_failures: runs_with_any(&self.failures),
+            runs_with_stale_reads: runs_with_any(&self.stale_reads),
+            harms: Vec::new(),
+        }
+    }
+}
+
+impl ClassSum {
+    fn new(class: OpClass) -> ClassSum {
+        let first_percentiles = [None; PERCENTILES.len()];
+        ClassSum {
+            class,
+            failures: Vec::new(),
+            pool: Pool::default(),
+            pooled_runs: 0,
+            first_percentiles,
+            first_max: None,
+        }
+    }
+
+    fn add(&mut self, run: &Run<'_>, parts: &[Narrow]) {
+        let Some(failures) = run.failures(self.class, parts) else { return };
+        let has_metric_of_successes = self.class.single().is_some() || failures.count == 0;
+        if let ([], [part]) = (&self.failures[..], parts)
+            && has_metric_of_successes
+        {
+            let stored = |stat| as_stored((run.number)(&metric_of_successes(self.class, stat), part)?);
+            self.first_percentiles = PERCENTILES.map(stored);
+            self.first_max = stored(Stat::Max);
+        }
+        self.failures.push(failures);
+        if add_latencies(&mut self.pool, run.latencies, self.class, parts) {
+            self.pooled_runs += 1;
+        }
+    }
+
+    fn is_pooled(&self) -> bool {
+        self.pooled_runs > 0 && self.pooled_runs == self.failures.len()
+    }
+
+    /// `failed` operations rank after all successes.
+    fn quantile(&self, stat: Stat, failed: u64) -> PooledQuantile<'_> {
+        PooledQuantile::new(&self.class.latency(stat), Times { ok: &self.pool.ok, failed }).expect("it is a quantile")
+    }
+
+    fn pooled_ms(&self, stat: Stat, failed: u64) -> Option<f64> {
+        if self.pool.ok.count == 0 {
+            return None;
+        }
+        as_stored(self.quantile(stat, failed).of_latency(&self.class.latency(stat), TAIL).value.ok()?)
+    }
+
+    fn outcome(&self) -> OperationOutcome {
+        let failures = Events::sum(&self.failures);
+        let mut outcome = OperationOutcome {
+            op: self.class.word().into(),
+            count: failures.operations,
+            failed: failures.count,
+            latencies_ms: Vec::new(),
+            with_failures_ms: Vec::new(),
+            seeds_ms: Vec::new(),
+            max_ms: None,
+            runs_with_failures: runs_with_any(&self.failures),
+            intervals_ms: Vec::new(),
+        };
+        if self.is_pooled() {
+            outcome.latencies_ms = PERCENTILES.map(|stat| self.pooled_ms(stat, 0)).to_vec();
+            outcome.max_ms = self.pooled_ms(Stat::Max, 0);
+            if self.pool.failed > 0 {
+                outcome.with_failures_ms = PERCENTILES.map(|stat| self.pooled_ms(stat, self.pool.failed)).to_vec();
+            }
+        } else if self.failures.len() == 1
+            && self.first_percentiles.iter().chain([&self.first_max]).any(Option::is_some)
+        {
+            outcome.latencies_ms = self.first_percentiles.to_vec();
+            outcome.max_ms = self.first_max;
+        }
+        outcome
+    }
+}

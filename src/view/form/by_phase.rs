@@ -1,0 +1,88 @@
+//! What the clients of one run or one setting saw: a row for each phase, and below it one for each group.
+
+use super::clients::ClientRows;
+use super::labels::window_label;
+use super::measure::{self, Measure, Row};
+use super::{Contents, Sheet, SheetRow, findings, legend};
+use crate::results::outcomes::{OPERATIONS_MIN, Outcome, Window, of_setting, windows};
+use crate::results::setup::Setup;
+use crate::results::summary::{SettingOfSweep, SummaryOfRun, SummaryOfSweep};
+
+pub(in crate::view) fn run_sheet(run: &SummaryOfRun, contents: Contents) -> Sheet {
+    let mut sheet = phase_rows(&run.outcomes, None, run.setup.as_ref(), contents);
+    let has_table = !sheet.columns.is_empty();
+    if has_table {
+        sheet.legend.extend(legend::sample_note(run));
+        sheet.legend.extend(legend::p999_in_run(&run.outcomes));
+        if sheet.rows.len() > 1 && run.faults.iter().any(|fault| fault.in_warmup) {
+            sheet.legend.push("the fault's time includes the warm-up".into());
+        }
+    }
+    sheet.findings = findings::in_run(run, has_table);
+    sheet
+}
+
+pub(in crate::view) fn setting_sheet(sweep: &SummaryOfSweep, number: usize, contents: Contents) -> Sheet {
+    let Some(setting) = sweep.settings.get(number) else { return Sheet::default() };
+    let table = of_setting(&sweep.outcomes, number);
+    let mut sheet = phase_rows(table, Some(setting), sweep.setup.as_ref(), contents);
+    let has_table = !sheet.columns.is_empty();
+    if has_table {
+        if contents != Contents::Harms {
+            sheet.legend.extend(legend::missing_latencies(sweep));
+            sheet.legend.extend(legend::p999_of_gets(sweep, table));
+        }
+        sheet.legend.extend(legend::seeds_note(sweep, setting.runs));
+    }
+    sheet.findings = findings::in_setting(sweep, setting, has_table);
+    sheet
+}
+
+/// `setting` is `None` for a single run.
+fn phase_rows(table: &[Outcome], setting: Option<&SettingOfSweep>, setup: Option<&Setup>, contents: Contents) -> Sheet {
+    let runs = setting.map_or(1, |setting| setting.runs as u64);
+    if table.iter().all(|outcome| outcome.count < OPERATIONS_MIN * runs) {
+        return Sheet::default();
+    }
+    let mut windows = windows(table);
+    if contents == Contents::All && windows != [Window::Whole] {
+        windows.insert(0, Window::Whole);
+    }
+    let clients = ClientRows::new(table, &windows, contents);
+    let mut shown = Vec::new();
+    for window in &windows {
+        for name in clients.names(&[*window]) {
+            shown.extend(table.iter().find(|outcome| outcome.window == *window && outcome.clients == name));
+        }
+    }
+
+    let mut measures = measure::harms(&shown);
+    if contents != Contents::Harms {
+        for class in measure::classes(&shown) {
+            measures.extend(measure::latencies(table, &shown, &shown, class));
+        }
+    } else if measures.is_empty() {
+        return Sheet::default();
+    }
+    measures.insert(0, Measure::Count);
+
+    let mut sheet = Sheet { labels: vec![String::new()], ..Sheet::default() };
+    let mut rows = Vec::new();
+    for outcome in &shown {
+        rows.push(setting.map_or(Row::OfRun(outcome), |setting| Row::OfSetting(outcome, setting)));
+        sheet.rows.push(SheetRow { labels: vec![row_label(outcome, setup)], setting: None });
+    }
+    sheet.columns = measures.iter().map(|measure| measure.column("", &rows)).collect();
+    sheet.legend = legend::cell_notes(table, &sheet.columns, &measures, &shown);
+    sheet.legend.extend(legend::during_note(&windows, setup));
+    sheet.legend.extend(clients.note());
+    sheet
+}
+
+fn row_label(outcome: &Outcome, setup: Option<&Setup>) -> String {
+    if outcome.is_of_all_clients() {
+        window_label(outcome.window, setup).into()
+    } else {
+        format!("  {}", outcome.clients)
+    }
+}

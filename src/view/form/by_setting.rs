@@ -1,0 +1,136 @@
+//! What the clients of several settings saw: a row for each setting and group, and the phases side by side.
+
+use super::clients::ClientRows;
+use super::labels::{RowKey, labelled_sheet, window_label};
+use super::measure::{self, Measure, Row};
+use super::selection::shown_settings;
+use super::{Contents, Sheet, findings, legend, run_harms};
+use crate::measure::metrics::OpClass;
+use crate::measure::wording::counted;
+use crate::results::outcomes::{ALL_CLIENTS, OPERATIONS_MIN, Outcome, Window, evidence, find, windows};
+use crate::results::summary::SummaryOfSweep;
+
+/// The rows and windows of a sweep's table.
+struct Layout<'a> {
+    sweep: &'a SummaryOfSweep,
+    contents: Contents,
+    windows: Vec<Window>,
+    clients: ClientRows<'a>,
+    keys: Vec<RowKey<'a>>,
+}
+
+pub(in crate::view) fn sweep_sheet(sweep: &SummaryOfSweep, contents: Contents) -> Sheet {
+    let settings = shown_settings(sweep, contents);
+    let layout = Layout::new(sweep, &settings, contents);
+    let mut sheet = labelled_sheet(sweep, &layout.keys, contents == Contents::All);
+
+    let has_load = !sweep.is_script() && sweep.outcomes.iter().any(|outcome| outcome.count >= OPERATIONS_MIN);
+    if has_load {
+        layout.add_windows(&mut sheet);
+    }
+    let has_outcomes = !sheet.columns.is_empty();
+
+    sheet.legend.extend(legend::despite_overlap(sweep));
+    if has_outcomes {
+        sheet.legend.extend(legend::during_note(&layout.windows, sweep.setup.as_ref()));
+    }
+    sheet.legend.extend(layout.clients.note());
+    if has_load && contents != Contents::Harms {
+        sheet.legend.extend(legend::missing_latencies(sweep));
+        sheet.legend.extend(legend::p999_of_gets(sweep, &sweep.outcomes));
+    }
+    let unlisted = sweep.settings.len() - settings.len();
+    if unlisted > 0 {
+        sheet.legend.push(format!("{} with --details", counted(unlisted, "more setting")));
+    }
+
+    sheet.findings = findings::below_table(sweep, has_outcomes);
+    run_harms::add_columns(&mut sheet, sweep, contents);
+    sheet
+}
+
+impl<'a> Layout<'a> {
+    fn new(sweep: &'a SummaryOfSweep, settings: &[usize], contents: Contents) -> Layout<'a> {
+        let windows = windows(&sweep.outcomes);
+        let clients = ClientRows::new(&sweep.outcomes, &windows, contents);
+        let mut keys = Vec::new();
+        for &setting in settings {
+            for name in clients.names(&windows) {
+                if name == ALL_CLIENTS || find(&sweep.outcomes, setting, Window::Whole, name).is_some() {
+                    keys.push(RowKey { setting, clients: name });
+                }
+            }
+        }
+        Layout { sweep, contents, windows, clients, keys }
+    }
+
+    fn rows(&self, window: Window) -> Vec<Row<'a>> {
+        let listed = self.clients.names(&[window]);
+        let row = |key: &RowKey<'_>| match find(&self.sweep.outcomes, key.setting, window, key.clients) {
+            _ if !listed.contains(&key.clients) => Row::Blank,
+            Some(outcome) => Row::OfSetting(outcome, &self.sweep.settings[key.setting]),
+            None => Row::NoOperations,
+        };
+        self.keys.iter().map(row).collect()
+    }
+
+    fn outcomes(&self, window: Window) -> Vec<&'a Outcome> {
+        self.rows(window).iter().filter_map(Row::outcome).collect()
+    }
+
+    /// Adds the columns of each window, and the legend for them.
+    fn add_windows(&self, sheet: &mut Sheet) {
+        let shown = Vec::from_iter(self.windows.iter().flat_map(|window| self.outcomes(*window)));
+        let mut all_measures = Vec::new();
+        let mut left_out = None;
+        for &window in &self.windows {
+            let unchanged = self.unchanged_classes(window);
+            let measures = self.measures(window, &unchanged, &shown);
+            if !unchanged.is_empty() {
+                left_out = Some(if measures.is_empty() { legend::CALM.into() } else { legend::as_before(&unchanged) });
+            }
+            let phase = if window == Window::Whole { "" } else { window_label(window, self.sweep.setup.as_ref()) };
+            let rows = self.rows(window);
+            sheet.columns.extend(measures.iter().map(|measure| measure.column(phase, &rows)));
+            all_measures.extend(measures);
+        }
+        sheet.legend = legend::cell_notes(&self.sweep.outcomes, &sheet.columns, &all_measures, &shown);
+        sheet.legend.extend(left_out);
+    }
+
+    /// The operations whose latencies may be left out, since all settings are known to have those of `before`.
+    fn unchanged_classes(&self, window: Window) -> Vec<OpClass> {
+        if window != Window::After || self.contents != Contents::Usual {
+            return Vec::new();
+        }
+        let table = &self.sweep.outcomes;
+        let listed = self.clients.names(&[window]);
+        let is_listed = |outcome: &&Outcome| outcome.window == window && listed.contains(&outcome.clients.as_str());
+        let outcomes = Vec::from_iter(table.iter().filter(is_listed));
+        let mut classes = measure::classes(&outcomes);
+        classes
+            .retain(|class| outcomes.iter().all(|outcome| evidence::are_latencies_as_before(table, outcome, *class)));
+        classes
+    }
+
+    /// `shown` are the outcomes of all windows.
+    fn measures(&self, window: Window, unchanged: &[OpClass], shown: &[&Outcome]) -> Vec<Measure> {
+        let outcomes = self.outcomes(window);
+        let mut measures = measure::harms(&outcomes);
+        if self.contents == Contents::Harms {
+            return measures;
+        }
+        // `before` has each maximum that a later window has, to compare it with.
+        let compared = if window == Window::Before { shown } else { &outcomes };
+        for class in measure::classes(&outcomes) {
+            if !unchanged.contains(&class) {
+                measures.extend(measure::latencies(&self.sweep.outcomes, &outcomes, compared, class));
+            }
+        }
+        // Without latencies, a phase still has its place.
+        if measures.is_empty() && unchanged.is_empty() && matches!(window, Window::During | Window::After) {
+            measures.push(Measure::FailedOperations);
+        }
+        measures
+    }
+}

@@ -1,0 +1,185 @@
+//! What the rows and the windows of a table are called.
+
+use super::{Sheet, SheetRow};
+use crate::campaign::advice::answer::Fit;
+use crate::campaign::statistics::estimate::SEEDS_MIN;
+use crate::check::Verdict;
+use crate::results::outcomes::{ALL_CLIENTS, Window};
+use crate::results::setup::Setup;
+use crate::results::summary::{SettingOfSweep, SummaryOfSweep};
+use crate::scenario::sweep::written_name;
+
+/// Whom a row of a sweep's table is about.
+#[derive(Clone, Copy)]
+pub(super) struct RowKey<'a> {
+    pub setting: usize,
+    pub clients: &'a str,
+}
+
+/// A column that tells the settings apart.
+enum Label<'a> {
+    Verdict,
+    Number,
+    Axis(&'a str),
+    Quorums(Vec<Quorum>),
+    Seeds,
+}
+
+#[derive(Clone, Copy)]
+pub(in crate::view) enum Quorum {
+    N,
+    R,
+    W,
+}
+
+pub(in crate::view) fn window_label(window: Window, setup: Option<&Setup>) -> &str {
+    match (window, setup) {
+        (Window::Whole, _) => "whole run",
+        (Window::During, Some(setup)) if !setup.during.is_empty() => &setup.during,
+        _ => window.key(),
+    }
+}
+
+/// The sign of a setting's verdict, if the sweep has an answer or has not passed.
+pub(in crate::view) fn verdict_sign(sweep: &SummaryOfSweep, setting: usize) -> Option<&'static str> {
+    if let Some(answer) = &sweep.answer {
+        let judged = answer.settings.iter().find(|judged| judged.setting == setting)?;
+        return Some(match judged.fit {
+            Fit::Meets => "✓",
+            Fit::Fails => "✗",
+            Fit::Undecided if judged.seeds >= SEEDS_MIN => "?",
+            // So few seeds decide no bound, but the first lines of the screen go by their runs.
+            Fit::Undecided => match verdict_of_runs(sweep, setting) {
+                Some(Verdict::Broken) => "✗",
+                Some(Verdict::Held) if !answer.load_limits.is_empty() => "✓",
+                Some(Verdict::Held | Verdict::NotJudged) | None => "?",
+            },
+        });
+    }
+    if sweep.violated_steps.is_empty() && sweep.expect.iter().all(|expectation| expectation.held == Verdict::Held) {
+        return None;
+    }
+    Some(match verdict_of_runs(sweep, setting) {
+        Some(Verdict::Broken) => "✗",
+        Some(Verdict::NotJudged) => "?",
+        Some(Verdict::Held) => "✓",
+        None if sweep.has_step_expectations => "✓",
+        None => " ",
+    })
+}
+
+fn verdict_of_runs(sweep: &SummaryOfSweep, setting: usize) -> Option<Verdict> {
+    if sweep.violated_steps.iter().any(|step| step.setting as usize == setting) {
+        return Some(Verdict::Broken);
+    }
+    sweep.expect.iter().filter(|expectation| expectation.setting == setting).map(|expectation| expectation.held).max()
+}
+
+/// A sheet with a numbered row for each setting, and no columns yet.
+#[cfg(feature = "cli")]
+pub(in crate::view) fn numbered_sheet(sweep: &SummaryOfSweep) -> Sheet {
+    let keys = (0..sweep.settings.len()).map(|setting| RowKey { setting, clients: ALL_CLIENTS });
+    labelled_sheet(sweep, &Vec::from_iter(keys), true)
+}
+
+/// A sheet with these rows, and no columns yet.
+pub(super) fn labelled_sheet(sweep: &SummaryOfSweep, keys: &[RowKey<'_>], has_numbers: bool) -> Sheet {
+    let labels = labels(sweep, has_numbers);
+    let has_clients = keys.iter().any(|key| key.clients != ALL_CLIENTS);
+    let mut sheet = Sheet { labels: labels.iter().map(Label::heading).collect(), ..Sheet::default() };
+    if has_clients {
+        sheet.labels.push("clients".into());
+    }
+    for key in keys {
+        let mut row = SheetRow { labels: vec![String::new(); labels.len()], setting: None };
+        if key.clients == ALL_CLIENTS {
+            row.labels = labels.iter().map(|label| label.text(sweep, &sweep.settings[key.setting])).collect();
+            row.setting = Some(key.setting);
+        }
+        if has_clients {
+            row.labels.push(if key.clients == ALL_CLIENTS { "all" } else { key.clients }.into());
+        }
+        sheet.rows.push(row);
+    }
+    sheet
+}
+
+fn labels(sweep: &SummaryOfSweep, has_numbers: bool) -> Vec<Label<'_>> {
+    let mut labels = Vec::new();
+    if sweep.settings.iter().any(|setting| verdict_sign(sweep, setting.setting).is_some()) {
+        labels.push(Label::Verdict);
+    }
+    if has_numbers && !sweep.axes.is_empty() {
+        labels.push(Label::Number);
+    }
+    labels.extend(sweep.axes.iter().map(|axis| Label::Axis(&axis.name)));
+
+    // A store or a named point may bring quorums that its name does not tell.
+    let mut quorums = vec![Quorum::N, Quorum::R, Quorum::W];
+    quorums.retain(|quorum| quorum.varies(sweep) && !quorum.is_on_an_axis(sweep));
+    if !quorums.is_empty() {
+        labels.push(Label::Quorums(quorums));
+    }
+    if sweep.settings.windows(2).any(|pair| pair[0].runs != pair[1].runs) {
+        labels.push(Label::Seeds);
+    }
+    labels
+}
+
+impl Label<'_> {
+    fn heading(&self) -> String {
+        match self {
+            Label::Verdict => String::new(),
+            Label::Number => "#".into(),
+            Label::Axis(name) => written_name(name).into(),
+            Label::Quorums(quorums) => Vec::from_iter(quorums.iter().map(|quorum| quorum.letter())).join("/"),
+            Label::Seeds => "seeds".into(),
+        }
+    }
+
+    fn text(&self, sweep: &SummaryOfSweep, setting: &SettingOfSweep) -> String {
+        match self {
+            Label::Verdict => verdict_sign(sweep, setting.setting).unwrap_or_default().into(),
+            Label::Number => setting.setting.to_string(),
+            Label::Axis(name) => setting.values.get(name).cloned().unwrap_or_default(),
+            Label::Quorums(quorums) => Vec::from_iter(quorums.iter().map(|quorum| quorum.value(setting))).join("/"),
+            Label::Seeds => setting.runs.to_string(),
+        }
+    }
+}
+
+impl Quorum {
+    fn letter(self) -> &'static str {
+        match self {
+            Quorum::N => "N",
+            Quorum::R => "R",
+            Quorum::W => "W",
+        }
+    }
+
+    /// A number, or a consistency level as it is written.
+    pub fn value(self, setting: &SettingOfSweep) -> String {
+        match (self, &setting.levels) {
+            (Quorum::N, _) => setting.n.to_string(),
+            (Quorum::R, Some(levels)) => levels.r.clone(),
+            (Quorum::R, None) => setting.r.to_string(),
+            (Quorum::W, Some(levels)) => levels.w.clone(),
+            (Quorum::W, None) => setting.w.to_string(),
+        }
+    }
+
+    fn varies(self, sweep: &SummaryOfSweep) -> bool {
+        sweep.settings.windows(2).any(|pair| self.value(&pair[0]) != self.value(&pair[1]))
+    }
+
+    /// Whether an axis has its name, or has its value in each of its labels.
+    fn is_on_an_axis(self, sweep: &SummaryOfSweep) -> bool {
+        let is_in_label = |axis: &str, setting: &SettingOfSweep| {
+            setting.values.get(axis).is_some_and(|label| label.to_lowercase().contains(&self.value(setting)))
+        };
+        sweep.axes.iter().any(|axis| {
+            axis.name.eq_ignore_ascii_case(self.letter())
+                || sweep.settings.iter().all(|setting| is_in_label(&axis.name, setting))
+        })
+    }
+}

@@ -1,0 +1,133 @@
+//! The harms that are counted only for whole runs, such as lost writes: as columns, and as sentences that name the settings.
+
+use super::{Contents, Sheet, SheetColumn};
+use crate::campaign::harms::total::Harm;
+use crate::campaign::harms::{Among, CheckHarmKind};
+use crate::campaign::runs::notices::kind::{HasNotices, Notice, NoticeKind};
+use crate::check::expectation::{Narrow, Query};
+use crate::measure::wording::{capitalized, list, share};
+use crate::results::numbers::{Cell, Statistic};
+use crate::results::summary::{SettingOfSweep, SummaryOfSweep};
+use crate::view::cell::{NO_DATA, text};
+use crate::view::harm_words::{SomeRuns, per_run};
+
+/// The most settings that a sentence names.
+const NAMED_MAX: usize = 3;
+/// If their names have more letters, it names only the worst.
+const NAMES_LETTERS_MAX: usize = 75;
+
+/// One harm in all runs of a setting.
+struct Total<'a> {
+    setting: &'a SettingOfSweep,
+    events: u64,
+    some_runs: Option<SomeRuns>,
+    is_lower_bound: bool,
+}
+
+/// Whether the judge has forgotten what it would need to count all of a harm.
+pub(super) fn is_lower_bound(kind: CheckHarmKind, notices: &[Notice]) -> bool {
+    kind == CheckHarmKind::OwnWritesMissed && notices.iter().any(|notice| notice.kind == NoticeKind::ForgottenSessions)
+}
+
+/// The lost writes, the stale reads or the failures of a setting, if they were measured.
+pub(super) fn headline_harm(sweep: &SummaryOfSweep, setting: usize, kind: CheckHarmKind) -> Option<&Harm> {
+    if !kind.is_headline() {
+        return None;
+    }
+    sweep.harms.iter().find(|harm| harm.setting == setting && harm.kind.in_catalogue() == kind)
+}
+
+pub(super) fn occurs(sweep: &SummaryOfSweep, kind: CheckHarmKind) -> bool {
+    sweep.harms.iter().any(|harm| harm.kind.in_catalogue() == kind && harm.total > 0)
+        || sweep.settings.iter().any(|setting| setting.other_harms.get(kind.key()).is_some())
+}
+
+impl<'a> Total<'a> {
+    fn new(sweep: &SummaryOfSweep, setting: &'a SettingOfSweep, kind: CheckHarmKind) -> Total<'a> {
+        let (events, some_runs) = match headline_harm(sweep, setting.setting, kind) {
+            Some(harm) => (harm.total, SomeRuns::new(harm.runs_with, setting.runs)),
+            None => (setting.other_harms.get(kind.key()).copied().unwrap_or(0), SomeRuns::of_harm(setting, kind)),
+        };
+        Total { setting, events, some_runs, is_lower_bound: is_lower_bound(kind, &sweep.typed(&setting.notices)) }
+    }
+
+    fn mean(&self) -> f64 {
+        self.events as f64 / self.setting.runs.max(1) as f64
+    }
+
+    fn per_run(&self) -> String {
+        let qualifier = if self.is_lower_bound { "at least " } else { "" };
+        format!("{qualifier}{}", per_run(self.events as f64, self.setting.runs))
+    }
+
+    fn with_setting(&self) -> String {
+        let runs = self.some_runs.map_or(String::new(), |runs| format!(" ({})", runs.words()));
+        format!("{} with {}{runs}", self.per_run(), self.setting.name)
+    }
+}
+
+/// Lost writes always get their column. The others get one where a view has the room.
+pub(super) fn add_columns(sheet: &mut Sheet, sweep: &SummaryOfSweep, contents: Contents) {
+    let kinds = [CheckHarmKind::LostWrites].into_iter().chain(CheckHarmKind::others());
+    for kind in kinds.filter(|kind| occurs(sweep, *kind)) {
+        let column = column(sheet, sweep, kind);
+        let is_main = matches!(kind, CheckHarmKind::LostWrites | CheckHarmKind::ShadowedWrites) && !sweep.is_script();
+        if is_main || contents == Contents::All {
+            sheet.columns.push(column);
+        } else if let Some(sentence) = sentence(sweep, kind) {
+            sheet.rarer.push((column, sentence));
+        }
+    }
+}
+
+fn per_run_words(sweep: &SummaryOfSweep) -> &'static str {
+    if sweep.settings.iter().any(|setting| setting.runs > 1) { " per run" } else { "" }
+}
+
+/// A share of the acknowledged writes, or a count per run.
+fn column(sheet: &Sheet, sweep: &SummaryOfSweep, kind: CheckHarmKind) -> SheetColumn {
+    let declared = kind.declaration();
+    let is_share = declared.among == Among::AcknowledgedWrites;
+    let (adjective, noun) = declared.noun[1].rsplit_once(' ').unwrap_or_default();
+    let unit = if is_share { "" } else { per_run_words(sweep) };
+    let mut column = SheetColumn { name: vec![adjective.into(), format!("{noun}{unit}")], ..SheetColumn::default() };
+    for metric in [&declared.metric].into_iter().chain(&declared.related) {
+        column.queries.push(Query { metric: metric.clone(), narrow: Narrow::default() });
+    }
+
+    for row in &sheet.rows {
+        let Some(number) = row.setting else {
+            column.cells.push(String::new());
+            continue;
+        };
+        let total = Total::new(sweep, &sweep.settings[number], kind);
+        match headline_harm(sweep, number, CheckHarmKind::LostWrites) {
+            None if is_share => column.cells.push(NO_DATA.into()),
+            _ if total.events == 0 => {
+                let zero = total.setting.with_zero(&declared.metric, Cell::new((0.0, None), Statistic::Pooled));
+                column.cells.push(text(&zero, &share));
+            }
+            Some(writes) if is_share => {
+                let fraction = total.events as f64 / writes.operations.max(total.events) as f64;
+                column.push_harm(share(fraction), total.some_runs);
+            }
+            _ => column.push_harm(total.per_run(), total.some_runs),
+        }
+    }
+    column
+}
+
+/// `Stale reads per run: 12 with R=1, 3 with R=2.`, the most first; `None` if no setting had the harm.
+pub(super) fn sentence(sweep: &SummaryOfSweep, kind: CheckHarmKind) -> Option<String> {
+    if !occurs(sweep, kind) {
+        return None;
+    }
+    let mut totals = Vec::from_iter(sweep.settings.iter().map(|setting| Total::new(sweep, setting, kind)));
+    totals.retain(|total| total.events > 0);
+    totals.sort_by(|a, b| b.mean().total_cmp(&a.mean()));
+
+    let phrases = Vec::from_iter(totals.iter().map(Total::with_setting));
+    let letters: usize = phrases.iter().take(NAMED_MAX).map(String::len).sum();
+    let named = list(phrases.iter().map(String::as_str), if letters > NAMES_LETTERS_MAX { 1 } else { NAMED_MAX });
+    Some(format!("{}{}: {named}.", capitalized(kind.declaration().noun[1]), per_run_words(sweep)))
+}

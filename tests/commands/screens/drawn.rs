@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use rayon::prelude::*;
 use serde_json::{Value as Json, json};
 
-use super::table::{Entry, entries};
+use super::table::{Entry, entries, window as phase};
 use crate::common::{Dice, Folder, folder, printed, search_size};
 
 fn scenario(dice: &mut Dice) -> Json {
@@ -74,12 +74,6 @@ fn needed(own: &BTreeMap<String, Vec<f64>>, healthy: &BTreeMap<String, Vec<f64>>
 }
 
 fn has(screen: &[Entry], [setting, window, group]: &[String; 3], (heading, least, most): &(String, f64, f64)) -> bool {
-    let phase = |label: &str| match label {
-        "" | "whole run" => "all",
-        "before" => "before",
-        "after" => "after",
-        _ => "during",
-    };
     screen.iter().filter(|one| one.heading == *heading).any(|one| {
         let is_of_a_group = ["a", "b", "c"].contains(&&one.row[0][..]);
         let is_there = match setting.is_empty() {

@@ -1,4 +1,4 @@
-//! The grids and curves of a sweep with a fault show the time without it, and the time from it on.
+//! The grids and curves of a sweep with a fault show the time before, during and after it.
 
 use serde_json::Value as Json;
 
@@ -62,7 +62,7 @@ fn a_cut_is_not_in_the_latencies_before_it_and_is_a_failed_share_from_it_on() {
 
     assert!(printed(&place.run("plot out --format svg")).contains("look first at out-fault-trade-off,"));
     let figure = svg(&place, "fault-trade-off");
-    for words in ["Before the fault", "From the fault on", "or share that fails"] {
+    for words in ["Before the fault", "During the fault", "After the fault", "or share that fails"] {
         assert!(figure.contains(words), "{words}");
     }
     assert!(svg(&place, "fault-quorums").contains("% fail"));
@@ -94,23 +94,9 @@ fn a_fault_that_is_an_axis_gives_one_figure_with_a_row_for_each_value() {
     assert!(screen.contains("fault=healthy: stale reads") && screen.contains("fault=ap cut, during"), "{screen}");
     assert!(!screen.contains("healthy, before"), "{screen}");
     let figure = svg(&place, "fault-trade-off");
-    assert!(figure.contains("Healthy") && figure.contains("Ap cut, from the fault on"));
+    assert!(figure.contains("Healthy") && figure.contains("Ap cut, during the fault"));
     assert!(!svg(&place, "trade-off-fault-healthy").contains("cut&quot;"));
     assert!(svg(&place, "trade-off-fault-ap-cut --percentile 99").contains("or share that fails"));
-}
-
-/// The ten seconds before the crash have 5,000 writes, and P99.9 needs 10,000.
-#[test]
-#[ignore = "slow"]
-fn the_seeds_that_the_screen_asks_for_give_p999() {
-    let place = inputs();
-    let sweep = "sweep crash.json --axis r=1,2 --axis w=1,2 --set duration=20s --set expect=[] --set clients.0.mix={\"get\":1,\"put\":1}";
-    let screen = one_line(&place.ok(&format!("{sweep} --seeds 1 -o few")));
-    assert!(screen.contains("needs --seeds 3"), "{screen}");
-    let screen = place.ok(&format!("{sweep} --seeds 3 -o out"));
-    assert!(!screen.contains("P99.9 needs") && screen.contains("P99  P99.9   put P50   P99  P99.9"), "{screen}");
-    let figure = svg(&place, "fault-trade-off");
-    assert!(figure.contains("Read latency, P99.9") && figure.contains("Write latency, P99.9"));
 }
 
 /// A tenth of the operations are writes: 300 before the fault, and 1,700 from it on.

@@ -198,11 +198,21 @@ const OLD_PHRASES: [&str; 11] = [
 /// The examples that take a few seconds, of which there are 64.
 #[test]
 #[ignore = "slow"]
-fn the_screens_of_the_examples_are_short_and_plain() {
+fn the_screens_of_the_examples_are_short_and_plain_and_agree_with_their_files() {
     let listing = folder(&[]).ok("example --all");
     let names = listing.lines().filter_map(|line| Some(line.split_once("  ")?.0)).filter(|name| !name.contains(' '));
     let names = Vec::from_iter(names.filter(|name| !SLOW.split_whitespace().any(|slow| slow == *name)));
-    let screens = names.par_iter().map(|name| folder(&[]).ok(&format!("run {name} -j 1"))).collect::<Vec<_>>();
+    let run = |name: &&str| {
+        let place = folder(&[]);
+        let screen = place.ok(&format!("run {name} -j 1 -o out"));
+        let compared =
+            if place.join("out/summary.json").exists() { super::agreement::compare(&place, &screen) } else { [0; 2] };
+        (screen, compared)
+    };
+    let (screens, compared): (Vec<String>, Vec<[usize; 2]>) = names.par_iter().map(run).unzip();
+    let totals = [0, 1].map(|kind| compared.iter().map(|counts| counts[kind]).sum::<usize>());
+    println!("{} examples, numbers compared in tables and in figures: {totals:?}", names.len());
+    assert!(totals[0] > 200 && totals[1] > 100, "{totals:?}");
     let mut lengths = Vec::from_iter(screens.iter().map(|screen| screen.lines().count()));
     lengths.sort_unstable();
     assert!(lengths.len() > 60 && lengths[lengths.len() / 2] <= 16, "{lengths:?}");

@@ -1,8 +1,11 @@
 //! The screens of runs, sweeps and drills begin with their answer, and are short.
 
+mod agreement;
 mod causes;
+mod claims;
 mod counts;
 mod drawn;
+mod evidence;
 mod faults;
 mod form;
 mod headlines;

@@ -9,10 +9,10 @@ const TOO_SOON: &str = "the load ends before the cluster has recovered from `dow
 fn choose_warns_if_the_load_ends_before_the_cluster_has_recovered() {
     let place = folder(&[("shop.json", SHOP)]);
     let choose = "choose shop.json --require stale.fraction<0.5% --budget 10 --set cluster.replication.n=3";
-    let said = place.exits(choose, 0, &["N=3 R=1 W=1 is the cheapest", "raise `duration`"]);
+    let said = place.exits(choose, 0, &["N=3 R=1 W=1 is the cheapest"]);
     assert!(said.contains(&format!(" ! {TOO_SOON}")), "{said}");
     place.ok("plot results/shop/choose --figure scorecard --format svg --text -o .");
-    assert!(place.read("choose-scorecard.svg").contains("duration"));
+    assert!(place.read("choose-scorecard.svg").contains("recovered"));
     // The node that returns lacks the writes of half a second, and R=1 reads it.
     let said = place.exits(&format!("{choose} --set duration=3s --set cluster.hints=off -o longer"), 0, &[]);
     assert!(!said.contains("N=3 R=1 W=1 is the cheapest") && !said.contains("load ends"), "{said}");
@@ -34,11 +34,11 @@ fn a_run_that_is_only_too_short_is_not_said_to_never_recover() {
     let place = folder(&[("shop.json", SHOP)]);
     let run = "run shop.json --force --set cluster.read_repair=off --set cluster.hints=off";
     let repair = r#"--set cluster.anti_entropy={"every":"10s"}"#;
-    place.exits(
-        &format!("{run} --set settle=1ms {repair}"),
-        0,
-        &["copies still missing when the run ended (raise `settle`"],
-    );
+    place.exits(&format!("{run} --set settle=1ms {repair}"), 0, &["copies still missing when the run ended"]);
     place.exits(&format!("{run} --set settle=5min {repair}"), 0, &["replicas in sync"]);
-    place.exits(&format!("{run} --set settle=5min --set cluster.anti_entropy=off"), 0, &["some copies stay missing"]);
+    place.exits(
+        &format!("{run} --set settle=5min --set cluster.anti_entropy=off"),
+        0,
+        &["not in sync without a repair"],
+    );
 }

@@ -1,5 +1,7 @@
 //! Reads the tables of a screen as a person would: a cell belongs to the heading that ends where it ends.
 
+use serde_json::Value as Json;
+
 /// A cell with what stands to its left and above it.
 #[derive(Debug)]
 pub struct Entry {
@@ -31,7 +33,8 @@ fn pieces(line: &str) -> Vec<(usize, usize, String)> {
 }
 
 fn is_heading(text: &str) -> bool {
-    ["ops", "stale reads"].contains(&text) || ["failed ", "get P", "put P"].iter().any(|start| text.starts_with(start))
+    ["ops", "ops per run", "stale reads", "get max", "put max"].contains(&text)
+        || ["failed ", "get P", "put P"].iter().any(|start| text.starts_with(start))
 }
 
 pub fn entries(screen: &str) -> Vec<Entry> {
@@ -43,7 +46,7 @@ pub fn entries(screen: &str) -> Vec<Entry> {
         };
         let (mut headings, mut subject) = (Vec::new(), "");
         for (_, end, text) in lines[header].iter().skip_while(|(.., text)| !is_heading(text)) {
-            let is_short = text.starts_with('P') || ["puts", "deletes"].contains(&&text[..]);
+            let is_short = text.starts_with('P') || ["puts", "deletes", "max"].contains(&&text[..]);
             subject = if is_short { subject } else { text.split(' ').next().unwrap() };
             headings.push((*end, if is_short { format!("{subject} {text}") } else { text.clone() }));
         }
@@ -76,4 +79,24 @@ pub fn entries(screen: &str) -> Vec<Entry> {
 pub fn cell(screen: &str, row: &str, phase: &str, heading: &str) -> Entry {
     let is_it = |one: &Entry| one.row[1] == row && one.phase == phase && one.heading == heading;
     entries(screen).into_iter().find(is_it).unwrap_or_else(|| panic!("no {heading} of {row} {phase}:\n{screen}"))
+}
+
+/// The window that the label of a row or of some columns stands for.
+pub fn window(label: &str) -> &'static str {
+    match label {
+        "" | "whole run" => "all",
+        "before" => "before",
+        "after" => "after",
+        _ => "during",
+    }
+}
+
+/// What a summary has stored for a row; null if it had no operations.
+pub fn outcome<'a>(summary: &'a Json, setting: usize, window: &str, clients: &str) -> &'a Json {
+    let is_it = |outcome: &&Json| {
+        outcome["setting"] == setting
+            && outcome["window"] == window
+            && outcome["clients"].as_str().unwrap_or("") == clients
+    };
+    summary["outcomes"].as_array().into_iter().flatten().find(is_it).unwrap_or(&Json::Null)
 }

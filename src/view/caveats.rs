@@ -5,7 +5,7 @@ use super::{ONE_WORKER, assumed_delays};
 use crate::campaign::harms::total::few_seeds;
 use crate::campaign::harms::uncounted_losses;
 use crate::campaign::runs::notices::kind::{HasNotices, Notice, NoticeKind, Weight};
-use crate::campaign::runs::notices::load::{is_about_busy_disks, is_about_offered_load};
+use crate::campaign::runs::notices::load::{is_about_busy_disks, is_about_offered_load, saturated_resource};
 use crate::check::Verdict;
 use crate::measure::Metric;
 use crate::results::summary::{SummaryOfRun, SummaryOfSweep};
@@ -79,10 +79,12 @@ impl Caveats {
         let mut caveats = Caveats::default();
         // One load explains busy disks. Of several loads, the notice about the disks is the summary.
         let loads = others.iter().filter(|notice| is_about_offered_load(&notice.text)).count();
-        let has_summary =
-            others.iter().any(|notice| is_about_busy_disks(notice) && notice.kind == NoticeKind::Saturated);
+        let summary = others.iter().find(|notice| is_about_busy_disks(notice) && notice.kind == NoticeKind::Saturated);
+        let has_summary = summary.is_some();
+        let is_summary_mild = summary.is_some_and(|summary| saturated_resource(&summary.text).is_none());
         let is_repeated = |notice: &Notice| match loads {
             1 => is_about_busy_disks(notice),
+            _ if is_summary_mild && saturated_resource(&notice.text).is_some() => false,
             _ => {
                 has_summary
                     && (is_about_offered_load(&notice.text)

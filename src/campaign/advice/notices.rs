@@ -1,5 +1,6 @@
 //! Notices about all runs of a sweep: overload, and changes of membership that did not complete.
 
+use std::collections::BTreeSet;
 use std::io;
 
 use crate::campaign::advice::Advice;
@@ -7,7 +8,9 @@ use crate::campaign::advice::answer::{Fit, SettingFit};
 use crate::campaign::advice::cases::candidates;
 use crate::campaign::aggregate::Aggregate;
 use crate::campaign::runs::notices::kind::{Notice, NoticeKind};
-use crate::campaign::runs::notices::load::{RESOURCES, STRAINED, saturation, whole_percent};
+use crate::campaign::runs::notices::load::{
+    RESOURCES, SATURATED, STRAINED, saturated_resource, saturation, whole_percent,
+};
 use crate::measure::Metric;
 use crate::scenario::sweep::describe;
 use crate::scenario::{Loaded, Setting};
@@ -24,7 +27,9 @@ pub(crate) fn of_settings(loaded: &Loaded, aggregate: &Aggregate, advice: &mut A
         .of_metrics(&RESOURCES.map(|(metric, _)| metric), |_, all| shares.push(all.iter().map(greatest).collect()))?;
     warn_of_busy_choice(advice, &shares);
     let kind = if advice.chosen().is_empty() { NoticeKind::Saturated } else { NoticeKind::OfOtherSettings };
-    let notice = |(shares, (_, what)): (Vec<f64>, (Metric, &str))| {
+    let is_any_strained = shares.iter().flatten().any(|share| *share >= STRAINED);
+    let saturated = if is_any_strained { saturated_resources(aggregate)? } else { BTreeSet::new() };
+    let notice = |(shares, (_, what)): (Vec<f64>, (Metric, &'static str))| {
         let strained: Vec<(f64, &Setting)> =
             shares.into_iter().zip(&loaded.settings).filter(|(share, _)| *share >= STRAINED).collect();
         let (share, worst) = strained.iter().max_by(|a, b| a.0.total_cmp(&b.0))?;
@@ -32,7 +37,13 @@ pub(crate) fn of_settings(loaded: &Loaded, aggregate: &Aggregate, advice: &mut A
             if worst.values.is_empty() { String::new() } else { format!(" with {}", describe(&worst.values)) };
         let others = if strained.len() > 1 { format!(" and {} more", strained.len() - 1) } else { String::new() };
         let up_to = if strained.len() > 1 { "up to " } else { "" };
-        let (busy, meaning) = (whole_percent(*share), saturation(what, *share));
+        let busy = whole_percent(*share);
+        let has_saturated_window = strained.iter().any(|(_, setting)| saturated.contains(&(setting.number, what)));
+        let meaning = if *share < SATURATED && has_saturated_window {
+            format!("{} in the worst window", saturation(what, SATURATED))
+        } else {
+            saturation(what, *share)
+        };
         Some(format!("the busiest {what} was in use {up_to}{busy} of the time{setting}{others}: {meaning}"))
     };
     let mut notices =
@@ -42,6 +53,20 @@ pub(crate) fn of_settings(loaded: &Loaded, aggregate: &Aggregate, advice: &mut A
         if loaded.base.has_cases() || aggregate.has_notices { None } else { incomplete_changes(aggregate)? };
     notices.extend(incomplete.map(|text| Notice::new(NoticeKind::Untested, text)));
     Ok(notices)
+}
+
+/// Each setting with each resource that one of its runs found saturated. Only a run knows which of its windows were long
+/// enough to count.
+fn saturated_resources(aggregate: &Aggregate) -> io::Result<BTreeSet<(u32, &'static str)>> {
+    let mut saturated = BTreeSet::new();
+    aggregate.visit(|run, row| {
+        for notice in row.course.iter().flat_map(|timeline| &timeline.notices) {
+            if let Some(resource) = saturated_resource(notice) {
+                saturated.insert((run.setting, resource));
+            }
+        }
+    })?;
+    Ok(saturated)
 }
 
 /// Warns in the answer if a recommended setting is close to saturation. `shares` has the utilization by resource, then

@@ -4,13 +4,9 @@ use super::evidence::Sample;
 use crate::campaign::aggregate::Row;
 use crate::campaign::runs::backlog::Backlog;
 use crate::campaign::runs::facts::Facts;
-use crate::campaign::runs::notices::load::{RESOURCES, STRAINED, whole_percent};
+use crate::campaign::runs::notices::load::{RESOURCES, SATURATED, STRAINED, whole_percent};
 use crate::campaign::runs::result::RunSummary;
 use crate::campaign::statistics::estimate::{SEEDS_MIN, mean, mean_and_error};
-
-/// The utilization from which a resource counts as saturated. An M/M/1 queue at this load takes about 1,500 service
-/// times to reach its steady state: 1/(1 − √ρ)².
-const SATURATED: f64 = 0.95;
 
 /// The chance that queues which have settled are said to grow.
 const FALSE_GROWTH: f64 = 0.001;

@@ -77,13 +77,13 @@ fn a_disk_that_is_saturated_only_during_a_fault_is_named() {
 
 #[test]
 #[ignore = "slow"]
-fn a_collapse_below_capacity_is_attributed_to_the_peer_timeout() {
+fn a_collapse_below_capacity_is_attributed_to_stand_ins() {
     let collapsed = run_file("load/collapse-below-capacity", &["duration=30s", "measure.judge=false"]);
-    collapsed.must_say("added to the load: raise `cluster.coordination.peer_timeout`");
+    collapsed.must_say("added to the load");
     let cured = run_file(
         "load/collapse-below-capacity",
         &["duration=30s", "measure.judge=false", "cluster.replication.quorum=strict"],
     );
-    assert!(!cured.says("peer_timeout"), "{}", cured.screen);
+    assert!(!cured.says("added to the load"), "{}", cured.screen);
     assert!(collapsed.metric("ops.success") < 0.5 && cured.metric("ops.success") > 0.99);
 }

@@ -17,6 +17,10 @@ use crate::workload::config::{Arrival, GroupConfig, OperationKind};
 /// The utilization from which a disk or a link makes requests wait long.
 pub(crate) const STRAINED: f64 = 0.8;
 
+/// The utilization from which a resource counts as saturated. An M/M/1 queue at this load takes about 1,500 service
+/// times to reach its steady state: 1/(1 − √ρ)².
+pub(crate) const SATURATED: f64 = 0.95;
+
 /// The resources that can be overloaded, each with the metric for the utilization of its busiest instance.
 pub(crate) const RESOURCES: [(Metric, &str); 4] = [
     (Metric::StorageUtilization, "disk"),
@@ -28,15 +32,16 @@ pub(crate) const RESOURCES: [(Metric, &str); 4] = [
 /// How the notice about the offered load begins, after the words that say when.
 const OFFERED_LOAD: &str = "the load alone takes";
 
-/// What a utilization of at least [`STRAINED`] means for a resource of [`RESOURCES`], and what helps.
+/// What a utilization of at least [`STRAINED`] means for a resource of [`RESOURCES`]. It names no remedy, as that depends
+/// on the cause: more nodes do nothing for a hot key, and more workers nothing for a disk's throughput.
 pub(crate) fn saturation(resource: &str, share: f64) -> String {
-    let remedy = match resource {
-        "disk" => "add storage workers",
-        "coordinator" => "raise `cluster.coordination.admission.limit`",
-        "link" => "add bandwidth",
-        _ => "add nodes",
-    };
-    format!("the {resource} is {}saturated; {remedy} or lower the load", if share < 0.95 { "nearly " } else { "" })
+    format!("the {resource} is {}saturated", if share < SATURATED { "nearly " } else { "" })
+}
+
+/// The resource that a notice calls saturated, and not only nearly so.
+pub(crate) fn saturated_resource(notice: &str) -> Option<&'static str> {
+    let mut resources = RESOURCES.into_iter().map(|(_, resource)| resource);
+    resources.find(|resource| notice.contains(&saturation(resource, SATURATED)))
 }
 
 pub(crate) fn is_about_offered_load(notice: &str) -> bool {
@@ -82,31 +87,49 @@ pub(crate) fn after(config: &RunConfig, measured: &Measured) -> Vec<Notice> {
         .collect()
 }
 
-/// A notice if a resource was too busy over the whole run, or else in its worst window.
+/// The busiest instance of a resource in a window, and the share of the time in which it was in use.
+struct Strain {
+    window: u32,
+    instance: String,
+    share: f64,
+}
+
+/// A notice if a resource was too busy over the whole run, or in its worst window if that says more.
 fn strained(
     config: &RunConfig,
     measured: &Measured,
     resource: &str,
     busiest: impl Fn(&Scope) -> Option<(String, f64)>,
 ) -> Option<Notice> {
-    let of = |window| busiest(&Scope { window, ..Scope::default() }).filter(|(_, share)| *share >= STRAINED);
-    let (window, (what, share)) = of(0).map(|found| (0, found)).or_else(|| {
-        let windows = config.windows.iter().zip(0..).filter(|(window, _)| window.span != WindowSpan::Settle);
-        let lasting = windows.filter(|(_, number)| measured.length_of(*number) >= BRIEF);
-        lasting.filter_map(|(_, number)| Some((number, of(number)?))).max_by(|one, other| one.1.1.total_cmp(&other.1.1))
-    })?;
+    let strain_in = |window| {
+        let (instance, share) = busiest(&Scope { window, ..Scope::default() })?;
+        (share >= STRAINED).then_some(Strain { window, instance, share })
+    };
+    let windows = config.windows.iter().zip(0..).filter(|(window, _)| window.span != WindowSpan::Settle);
+    let lasting = windows.filter(|(_, number)| measured.length_of(*number) >= BRIEF);
+    let worst = lasting.filter_map(|(_, number)| strain_in(number)).max_by(|a, b| a.share.total_cmp(&b.share));
+    let overall = strain_in(0);
+    let is_strained_overall = overall.is_some();
+    let Strain { window, instance, share } = match (overall, worst) {
+        (Some(overall), Some(worst)) if overall.share < SATURATED && worst.share >= SATURATED => worst,
+        (Some(overall), _) => overall,
+        (None, worst) => worst?,
+    };
+
     let name = &config.windows[window as usize].name;
     let when = match window {
         0 => String::new(),
-        _ if is_unnamed(name) => " during a fault".into(),
+        _ if is_unnamed(name) || name == "during" => " during a fault".into(),
         _ => format!(" in window {name}"),
     };
-    let (kind, meaning) = match window {
-        0 => (NoticeKind::Saturated, saturation(resource, share)),
-        _ if is_unnoticed(config, measured, window) => (NoticeKind::Unnoticed, "clients were not slower then".into()),
-        _ => (NoticeKind::Other, saturation(resource, share)),
+    let (kind, meaning) = if is_strained_overall {
+        (NoticeKind::Saturated, saturation(resource, share))
+    } else if is_unnoticed(config, measured, window) {
+        (NoticeKind::Unnoticed, "clients were not slower then".into())
+    } else {
+        (NoticeKind::Other, saturation(resource, share))
     };
-    Some(Notice::new(kind, format!("{what} was in use {} of the time{when}: {meaning}", whole_percent(share))))
+    Some(Notice::new(kind, format!("{instance} was in use {} of the time{when}: {meaning}", whole_percent(share))))
 }
 
 /// Whether the clients of a window fared as before the faults, as when only a transfer waits for a disk.
@@ -120,11 +143,11 @@ fn is_unnoticed(config: &RunConfig, measured: &Measured, window: u32) -> bool {
 }
 
 /// A notice if requests hit their coordinator's admission limit, or would hit it at the full load that a sample stands
-/// for.
+/// for. A higher limit is no sure remedy, since the limit may be what protects the disks.
 fn full_coordinators(config: &RunConfig, measured: &Measured) -> Option<String> {
     let limit = config.node.coordination.admission.limit?;
     let cause =
-        format!("a coordinator takes {} at a time; raise `cluster.coordination.admission.limit`", count(limit.into()));
+        format!("a coordinator takes {} at a time (`cluster.coordination.admission.limit`)", count(limit.into()));
     if !measured.has_full_load() {
         let windows = (0..).take(config.windows.len()).filter(|window| measured.length_of(*window) >= BRIEF);
         let mut shares =
@@ -161,6 +184,7 @@ fn idle_groups(config: &RunConfig, measured: &Measured) -> impl Iterator<Item = 
 }
 
 /// Replicas that are only busy miss the peer timeout, and the stand-ins that are asked for them add to the load.
+/// A longer timeout is no sure remedy: requests then wait for a slow replica until they fail.
 fn stand_in_load(config: &RunConfig, measured: &Measured) -> Option<String> {
     let all = Scope::default();
     let stats = measured.stats(&all);
@@ -169,10 +193,7 @@ fn stand_in_load(config: &RunConfig, measured: &Measured) -> Option<String> {
     config.node.coordination.peer_timeout.filter(|_| is_strained && share >= 0.01)?;
     let is_sloppy = config.node.profiles.iter().any(|profile| profile.quorum == Quorum::Sloppy);
     let asked = if is_sloppy { "stand-ins" } else { "further nodes" };
-    Some(format!(
-        "busy replicas were late, so {:.0} {asked} per 100 requests added to the load: raise `cluster.coordination.peer_timeout`",
-        100.0 * share
-    ))
+    Some(format!("busy replicas were late, so {:.0} {asked} per 100 requests added to the load", 100.0 * share))
 }
 
 /// Coordinated omission: a closed session sends nothing while it waits, so a stall has too few samples to show in a percentile.
@@ -279,14 +300,18 @@ pub(crate) fn overload(config: &RunConfig) -> Option<String> {
     let calls_stand_ins = config.node.coordination.peer_timeout.is_some()
         && config.node.profiles.iter().any(|profile| profile.quorum == Quorum::Sloppy)
         && phase.up.len() > usize::from(config.node.n);
+    // The workers of a disk share its throughput.
+    let more_workers = match storage.throughput {
+        Some(_) => String::new(),
+        None => format!(" or raise {}", pool.field(storage)),
+    };
     Some(format!(
-        "{}{OFFERED_LOAD} {} of {} ({offered:.0} of {:.0} ops/s){}: lower it, add nodes or raise {}",
+        "{}{OFFERED_LOAD} {} of {} ({offered:.0} of {:.0} ops/s){}: lower it{more_workers}",
         when(config, phase),
         whole_percent(share),
         pool.name(),
         offered / share,
         if calls_stand_ins { ", and hinted writes add to it" } else { "" },
-        pool.field(storage),
     ))
 }
 

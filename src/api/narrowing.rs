@@ -116,19 +116,36 @@ impl Scenario {
 /// The values of `A,B,C`, with or without brackets around them. Each is JSON, or else a text.
 fn axis_values(text: &str) -> Result<Vec<Json>, &'static str> {
     let text = text.trim();
-    let values = text.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')).unwrap_or(text).split(',');
+    let list = text.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')).unwrap_or(text);
+    let values = split_outside_braces(list).into_iter();
     let is_thousands = |part: &str| part.starts_with('0') && part.bytes().take_while(u8::is_ascii_digit).count() == 3;
     if values.clone().skip(1).any(is_thousands) {
         return Err("commas separate the values here, so write 1000 for 1,000");
     }
     let is_range = |text: &str| text.contains("..") && text.starts_with(char::is_numeric);
     let value = |text: &str| {
+        if let Ok(object @ Json::Object(_)) = serde_json::from_str(text) {
+            return Ok(object);
+        }
         let is_scalar = !text.is_empty() && text != "null" && !text.contains(['{', '[']) && !is_range(text);
-        let needs =
-            "needs numbers or words between commas, like r=1,2,3; the file's `sweep.axes` takes objects and lists too";
+        let needs = "needs numbers, words or JSON objects between commas, like r=1,2,3; the file's `sweep.axes` takes lists too";
         is_scalar.then(|| serde_json::from_str(text).unwrap_or_else(|_| text.into())).ok_or(needs)
     };
     values.map(str::trim).map(value).collect()
+}
+
+/// The parts between those commas that belong to no object.
+fn split_outside_braces(list: &str) -> Vec<&str> {
+    let mut depth = 0;
+    let parts = list.split(|character| {
+        match character {
+            '{' => depth += 1,
+            '}' => depth -= 1,
+            _ => {}
+        }
+        character == ',' && depth <= 0
+    });
+    parts.collect()
 }
 
 fn meets(setting: &Setting, condition: &Json, axes: &[Axis]) -> bool {

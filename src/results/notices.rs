@@ -8,8 +8,11 @@ use crate::campaign::Campaign;
 use crate::campaign::aggregate::Aggregate;
 use crate::campaign::runs::notices::ineffective_faults;
 use crate::campaign::runs::notices::kind::{HasNotices, Notice, NoticeKind, Weight, topic};
+use crate::campaign::runs::notices::load::saturated_resource;
 use crate::kernel::sort;
 use crate::measure::wording::{count, counted, list};
+use crate::scenario::spec::Spec;
+use crate::scenario::sweep::axis_paths;
 
 /// The maximum number of listed notices that concern only some settings.
 const LISTED_MAX: usize = 8;
@@ -26,6 +29,8 @@ pub(super) struct SettingNotices {
     chosen: Vec<usize>,
     /// Whether each fault without an effect had one in another setting.
     idle_only_in_controls: bool,
+    /// The paths that the axes set.
+    swept_paths: Vec<String>,
     groups: Vec<Group>,
     /// The index in `groups` for each key.
     group_indices: BTreeMap<GroupKey, usize>,
@@ -33,7 +38,7 @@ pub(super) struct SettingNotices {
 
 /// Notices that say the same, perhaps with other numbers.
 struct Group {
-    /// The first notice, or the first of a chosen setting.
+    /// The first notice, or the first of a chosen setting. "Saturated" goes before "nearly saturated".
     notice: Notice,
     is_of_chosen: bool,
     settings: Vec<usize>,
@@ -52,6 +57,19 @@ fn group_keys(notices: &[Notice]) -> Vec<GroupKey> {
     (0..topics.len()).map(|at| (topics[at].clone(), earlier(at))).collect()
 }
 
+fn swept_paths(base: &Spec) -> Vec<String> {
+    let mut paths = Vec::from_iter(axis_paths(base).into_iter().map(|(_, path)| path));
+    for point in base.sweep.axes.iter().flat_map(|axis| axis.points.iter().flatten()) {
+        paths.extend(point.set.iter().map(|(path, _)| path.to_string()));
+    }
+    paths
+}
+
+/// Whether a path is `outer`, or leads into it.
+fn is_within(path: &str, outer: &str) -> bool {
+    path.strip_prefix(outer).is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
+}
+
 impl SettingNotices {
     /// # Errors
     /// The numbers of the runs cannot be read.
@@ -61,6 +79,7 @@ impl SettingNotices {
             own: vec![Vec::new(); settings],
             chosen,
             idle_only_in_controls: false,
+            swept_paths: swept_paths(&campaign.loaded.base),
             groups: Vec::new(),
             group_indices: BTreeMap::new(),
         };
@@ -115,10 +134,20 @@ impl SettingNotices {
         if !group.is_of_chosen && self.chosen.contains(&setting) {
             (group.notice, group.is_of_chosen) = (notice.clone(), true);
         }
+        let is_worse = saturated_resource(&notice.text).is_some() && saturated_resource(&group.notice.text).is_none();
+        if is_worse && group.is_of_chosen == self.chosen.contains(&setting) {
+            group.notice = notice.clone();
+        }
         if group.settings.last() != Some(&setting) {
             group.settings.push(setting);
             self.own[setting].push(notice.clone());
         }
+    }
+
+    /// Whether an axis sets the field whose path begins the notice.
+    fn is_about_swept_field(&self, notice: &Notice) -> bool {
+        let Some((field, _)) = notice.text.split_once(": ") else { return false };
+        self.swept_paths.iter().any(|path| is_within(path, field) || is_within(field, path))
     }
 
     /// Gives a summary and its settings their notices. Notices in `general` that concern only some settings are qualified with
@@ -135,6 +164,8 @@ impl SettingNotices {
             NoticeKind::IneffectiveFaults if self.idle_only_in_controls && !group.is_of_chosen => {
                 NoticeKind::OfOtherSettings
             }
+            // Without the warning, equal rows would say that the mechanism makes no difference.
+            NoticeKind::IdleField if self.is_about_swept_field(&group.notice) => NoticeKind::IdleField,
             NoticeKind::IdleField if !is_common(&group) && !group.is_of_chosen => NoticeKind::OfOtherSettings,
             kind if self.chosen.is_empty() || group.is_of_chosen || kind.weight() != Weight::Weakens => kind,
             _ => NoticeKind::OfOtherSettings,

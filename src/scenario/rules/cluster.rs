@@ -212,8 +212,8 @@ fn hints(rules: &mut Rules<'_>) {
     if !has_stand_ins && are_given {
         rules.notice(
             "cluster.hints",
-            "has no effect: a strict quorum has no stand-ins, so no hints are stored; `cluster.replication.stand_in_acks` \
-             \"ignore\" stores hints that do not count towards W",
+            "has no effect: a strict quorum has no stand-ins, so no hints are stored; the value \
+             {\"holder\":\"coordinator\"} lets coordinators store them",
         );
     } else if has_stand_ins
         && (are_given || are_needed)
@@ -223,8 +223,7 @@ fn hints(rules: &mut Rules<'_>) {
         rules.notice(
             "cluster.hints",
             format!(
-                "no hints are stored: with N = {holders} every node is a replica of every key, so none can be a stand-in; \
-                 raise `cluster.nodes` above N"
+                "no hints are stored: with N = {holders} every node is a replica of every key, so none can be a stand-in"
             ),
         );
     }

@@ -5,11 +5,13 @@ use std::mem::discriminant;
 
 use super::kind::NoticeKind;
 use crate::campaign::runs::names::{step_name, step_words};
-use crate::cluster::config::{RunConfig, When, WindowSpan};
+use crate::cluster::config::{Action, Fault, RunConfig, When, WindowSpan};
 use crate::cluster::notice::Notice;
 use crate::cluster::outcome::{FaultResult, RunEnd};
 use crate::measure::wording::{count, counted, list};
+use crate::protocol::config::StampClock;
 use crate::scenario::Setting;
+use crate::version::Scheme;
 
 const NAMED_MAX: usize = 5;
 
@@ -61,9 +63,32 @@ pub(crate) fn notice(config: &RunConfig, end: &RunEnd) -> Option<Notice> {
     };
     let mut names = Vec::from_iter(idle().filter_map(words));
     names.dedup();
-    (!names.is_empty()).then(|| {
-        Notice::new(kind, format!("faults that had no effect: {}", list(names.iter().map(String::as_str), NAMED_MAX)))
-    })
+    if names.is_empty() {
+        return None;
+    }
+    let mut text = format!("faults that had no effect: {}", list(names.iter().map(String::as_str), NAMED_MAX));
+    if let Some(reason) = idle().find_map(|fault| reason_for_idle_skew(config, fault)) {
+        text += &format!("; {reason}");
+    }
+    Some(Notice::new(kind, text))
+}
+
+/// Says which clocks order the writes, if the fault skews only others.
+fn reason_for_idle_skew(config: &RunConfig, fault: &FaultResult) -> Option<&'static str> {
+    let Action::Fault(Fault::Skew { nodes, clients, .. }) = &config.steps[fault.step as usize].action else {
+        return None;
+    };
+    let versioning = &config.node.versioning;
+    if versioning.scheme != Scheme::LastWriteWins {
+        return Some("no timestamps order the writes here");
+    }
+    match versioning.stamp {
+        StampClock::Client => clients.is_empty().then_some("clients give the timestamps here, not nodes"),
+        StampClock::Node | StampClock::Wall => {
+            nodes.is_empty().then_some("nodes give the timestamps here, not clients")
+        }
+        StampClock::Lamport => Some("the timestamps are counters here"),
+    }
 }
 
 /// Whether each fault that is `idle` in one setting had an effect in all runs of another. The first setting is then a

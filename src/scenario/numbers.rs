@@ -198,9 +198,11 @@ impl Seeds {
     }
 }
 
-/// The seeds that a text spells: a count, or `first..last`.
+/// The seeds that a text spells: a count, `first..last` or `first-last`.
 pub fn parse_seeds(text: &str) -> Result<Seeds, String> {
-    let Some((first, last)) = text.split_once("..") else {
+    // The hyphens of `-3` and `10e-1` are signs.
+    let hyphenated = text.split_once('-').filter(|(first, _)| parse_seed(first).is_ok());
+    let Some((first, last)) = text.split_once("..").or(hyphenated) else {
         return match parse_seed(text)? {
             0 => Err("at least one seed is needed (got 0)".into()),
             count => Ok(Seeds::Count(count)),

@@ -27,6 +27,7 @@ const ACTIONS: [(&str, &str); 6] = [
 /// The path that a short one stands for. Any other path is returned as it is.
 pub(crate) fn long_path(path: &str) -> String {
     let is = |step: &str, name: &str| step.eq_ignore_ascii_case(name);
+    let path = without_brackets(path);
     match Vec::from_iter(path.split('.'))[..] {
         ["n" | "r" | "w" | "N" | "R" | "W"] => format!("cluster.replication.{}", path.to_lowercase()),
         ["n" | "N", region] | ["cluster", "replication", "n", region] if is_region(region) => {
@@ -35,7 +36,17 @@ pub(crate) fn long_path(path: &str) -> String {
         [list, group, field] if is(list, "clients") && is(field, "rate") => {
             format!("clients.{group}.arrival.open.rate")
         }
-        _ => path.into(),
+        _ => path.clone(),
+    }
+}
+
+/// Spells `clients[0].rate` as `clients.0.rate`. The name of a key may have brackets of its own.
+fn without_brackets(path: &str) -> String {
+    let are_paired = path.matches('[').count() == path.matches(']').count();
+    if are_paired && !path.to_lowercase().starts_with("keys.") {
+        path.replace('[', ".").replace(']', "")
+    } else {
+        path.into()
     }
 }
 

@@ -1,7 +1,7 @@
 //! Brings a tree to the spelling of the schema before it is decoded, so that no other code needs to know of variants.
 //!
 //! Fields and fixed words may have any letter case, and `false` and `true` stand for `"off"` and `"on"`. Names that users
-//! choose keep their case. Short forms become long ones.
+//! choose keep their case. Short forms become long ones. `"off"` and `"never"` stand for each other.
 
 use serde_json::Value as Json;
 
@@ -89,7 +89,13 @@ impl Shapes<'_> {
 
     fn word(&self, text: &str) -> Option<Value> {
         let text = quantity::ascii(text);
-        let word = self.allowed_words().find(|word| word.eq_ignore_ascii_case(&text))?;
+        let allowed = |text: &str| self.allowed_words().find(|word| word.eq_ignore_ascii_case(text));
+        let word = match allowed(&text) {
+            Some(word) => word,
+            None if text.eq_ignore_ascii_case("off") => allowed("never")?,
+            None if text.eq_ignore_ascii_case("never") => allowed("off")?,
+            None => return None,
+        };
         (!self.takes_names()).then(|| Value::Text(word.into()))
     }
 

@@ -171,6 +171,15 @@ impl NameTable {
         self.nodes.iter().position(|node| node.name == name)
     }
 
+    /// `region` or `rack`, if one has this name.
+    pub(super) fn place_prefix(&self, name: &str) -> Option<&'static str> {
+        if self.regions.iter().any(|region| region == name) {
+            Some("region")
+        } else {
+            self.racks.iter().any(|(rack, _)| rack == name).then_some("rack")
+        }
+    }
+
     /// The number of a scripted client.
     pub(super) fn scripted_number(&self, name: &str) -> Option<usize> {
         self.scripted.binary_search_by(|known| known.as_str().cmp(name)).ok()

@@ -87,6 +87,15 @@ impl Mend {
         let Some((name, above)) = self.to.split_last() else { return format!("write `{}`", fragment(&self.value)) };
         if matches!(origin, Origin::Command(_) | Origin::Point { .. }) {
             let (mut path, mut value) = (self.to.join("."), &self.value);
+            // A whole list would replace the groups that are there.
+            if let Value::List(groups) = &value.value
+                && let [group] = &groups[..]
+                && self.to == ["clients"]
+                && tree.get("clients").is_some_and(|present| child(present, "0").is_some())
+            {
+                path += ".0";
+                value = group;
+            }
             while let Value::Map(entries) = &value.value
                 && let [only] = &entries[..]
                 && self.from != self.to

@@ -19,6 +19,7 @@ use serde_json::Value as Json;
 use super::decode::Decode;
 use super::errors::{Errors, Mistake, MistakeKind, SHOWN_AT_MOST};
 use super::json::{Node, Origin, Value};
+use super::name_table::NameTable;
 use super::shapes::Shapes;
 use super::spec::Spec;
 use super::store_words::not_modelled;
@@ -179,6 +180,9 @@ impl Mender<'_> {
 
     /// Moves a field to the first place that its name may mean and its value fits.
     fn relocate(&self, mistake: &Mistake, value: &Node) -> Option<Trial> {
+        if self.about_repeated_field(mistake).is_some() {
+            return None;
+        }
         let (name, above) = mistake.steps.split_last()?;
         let (name, value) = reshape::with_unit_of_name(name, value);
         let mut places = places::meant(&self.root, above, &name);
@@ -219,6 +223,9 @@ impl Mender<'_> {
     fn try_mend(&self, mistake: &Mistake, mend: Mend) -> Option<Trial> {
         self.work.set(self.work.get() + self.tree.value_count() + WORK_OF_DEFAULTS);
         (self.work.get() <= WORK_MAX).then_some(())?;
+        if self.has_unknown_location(&mend) {
+            return None;
+        }
         let (old, depth) = (node_at(&self.tree, &mend.from)?, mend.to.len());
         let mend = mend.nested(&self.tree, &self.root);
         let mut tree = mend.applied_to(&self.tree, self.schema)?;
@@ -243,6 +250,54 @@ impl Mender<'_> {
         let new = Vec::from_iter(mistakes.iter().filter(|one| !is_known(one)));
         let has_inner_mistakes = !new.is_empty();
         new.into_iter().all(is_inner).then_some(Trial { mend, tree, mistakes, has_inner_mistakes, example_of: None })
+    }
+
+    /// The names in the cluster, if that section decodes.
+    fn cluster_names(&self) -> Option<NameTable> {
+        let mut tree = self.tree.clone();
+        let Value::Map(sections) = &mut tree.value else { return None };
+        sections.retain(|section| ["version", "store", "cluster", "network"].contains(&section.name.as_str()));
+        let spec = Spec::decode(&version::with_defaults(&tree), &mut Errors::default())?;
+        Some(NameTable::of(&spec))
+    }
+
+    /// Whether a mend puts clients in a region or a rack that the cluster lacks. The decoder takes any name.
+    fn has_unknown_location(&self, mend: &Mend) -> bool {
+        let is_location = mend.to.last().is_some_and(|field| field == "location");
+        let Some((prefix, name)) = mend.value.as_text().and_then(|text| text.split_once(':')) else { return false };
+        is_location && self.cluster_names().is_some_and(|names| names.place_prefix(name) != Some(prefix))
+    }
+
+    /// Whoever locates clients at a node most likely wants them on its side of a cut.
+    fn about_node_as_location(&self, mistake: &Mistake) -> Option<String> {
+        let (field, group) = mistake.steps.split_last()?;
+        let location = node_at(&self.tree, &mistake.steps)?.as_text()?;
+        if field != "location" || self.cluster_names()?.node(location).is_none() {
+            return None;
+        }
+        let name = node_at(&self.tree, group)?.get("name")?.as_text()?;
+        Some(format!("{}; for a side of a cut, list `client:{name}` there instead", mistake.problem.message))
+    }
+
+    /// The message for an unknown field of a file whose likeliest place, in another object, already has a value. A less
+    /// likely place would take it, but with another meaning.
+    fn about_repeated_field(&self, mistake: &Mistake) -> Option<String> {
+        let is_override = matches!(mistake.problem.origin, Origin::Command(_) | Origin::Point { .. });
+        if mistake.kind != MistakeKind::UnknownField || is_override {
+            return None;
+        }
+        let (name, above) = mistake.steps.split_last()?;
+        let place = places::meant(&self.root, above, name).into_iter().next()?;
+        let is_in_same_object = place.split_last().is_some_and(|(_, object)| object == above);
+        if is_in_same_object {
+            return None;
+        }
+        let written = node_at(&self.tree, &mistake.steps)?;
+        let present = node_at(&self.tree, &place).filter(|node| !examples::is_example(node))?;
+        let are_plain = [written, present].iter().all(|node| matches!(node.value, Value::Number(_) | Value::Text(_)));
+        are_plain.then(|| {
+            format!("unknown field; did you mean `{}`? That is already {}", place.join("."), present.to_json())
+        })
     }
 
     /// Whether a field is missing from an object that has an unknown one, which was probably meant as that field.
@@ -299,6 +354,9 @@ impl Mender<'_> {
         let (message, shapes) = (&mistake.problem.message, self.root.at(&mistake.steps));
         if let Some(advice) = self.idiom(mistake) {
             return format!("{}; {advice}", message.split("; ").next().unwrap_or_default());
+        }
+        if let Some(message) = self.about_repeated_field(mistake).or_else(|| self.about_node_as_location(mistake)) {
+            return message;
         }
         let example = match (&mistake.kind, mistake.steps.split_last()) {
             (MistakeKind::MissingField(name), _) => {

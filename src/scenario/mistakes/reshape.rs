@@ -34,7 +34,9 @@ pub(super) fn variants(node: &Node, shapes: &Shapes<'_>) -> Vec<Node> {
             all.extend(words_meant(text, shapes.allowed_words()).map(|word| here(Value::Text(word.into()))));
             let is_location =
                 shapes.with("pattern").any(|pattern| pattern.as_str().is_some_and(|it| it.starts_with("^(region")));
-            all.extend(is_location.then(|| here(Value::Text(format!("region:{text}")))));
+            if is_location {
+                all.extend(["region", "rack"].map(|prefix| here(Value::Text(format!("{prefix}:{text}")))));
+            }
             let form = shapes.field_name(text).filter(|_| shapes.is_choice());
             all.extend(form.map(|form| examples::of(&shapes.field(form), form).under(form)));
         }

@@ -142,9 +142,10 @@ impl Rules<'_> {
         let name_table = self.name_table;
         match part {
             Select::All | Select::Replicas(_) => {}
-            Select::Node(name) => {
-                self.node(path, name);
-            }
+            Select::Node(name) => match missing_prefix(name_table, name, clients_too) {
+                Some(prefix) => self.fail(path, format!("unknown node \"{name}\"; did you mean `{prefix}:{name}`?")),
+                None => self.known(path, name),
+            },
             Select::Rack(name) if !name_table.racks.iter().any(|(rack, _)| *rack == name.0) => {
                 let hint = suggestion(name, name_table.racks.iter().map(|(rack, _)| rack.as_str()));
                 self.fail(path, format!("unknown rack \"{name}\"{hint}"));
@@ -174,6 +175,18 @@ impl Rules<'_> {
                 }
             }
         }
+    }
+}
+
+/// The prefix with which a selector takes a name that no node has.
+fn missing_prefix(names: &NameTable, name: &str, clients_too: bool) -> Option<&'static str> {
+    if names.node(name).is_some() {
+        return None;
+    }
+    let is_client = names.groups.iter().chain(&names.scripted).any(|client| client == name);
+    match names.place_prefix(name) {
+        None if clients_too && is_client => Some("client"),
+        prefix => prefix,
     }
 }
 

@@ -283,10 +283,9 @@ impl Scenario {
 fn kept_quorums(loaded: &Loaded) -> Vec<String> {
     let kept = own_quorums(&loaded.base).into_iter().zip(["n", "r", "w"]).filter(|((groups, _), _)| !groups.is_empty());
     let notice = |((groups, _), field): ((Vec<&str>, bool), &str)| {
-        let (first, all) = (groups[0], list(groups.iter().copied(), 4));
-        format!(
-            "clients {all} keep their own `{field}` in every candidate; `--set clients.{first}.{field}=null` lets it vary"
-        )
+        let names = list(groups.iter().copied(), 4);
+        let options = Vec::from_iter(groups.iter().map(|group| format!("--set clients.{group}.{field}=null")));
+        format!("clients {names} keep their own `{field}` in every candidate; `{}` lets it vary", options.join(" "))
     };
     kept.map(notice).collect()
 }

@@ -329,8 +329,7 @@ fn remedy(remedy: &Remedy) -> String {
     match remedy {
         Remedy::MoreSeeds => "none was drawn; try more --seeds".into(),
         Remedy::WithoutAsIs => "leave out --as-is".into(),
-        Remedy::Options(options) => (*options).into(),
-        Remedy::Set(options) => options.clone(),
+        Remedy::Options(options) => options.clone(),
         Remedy::Times(from, to) => format!("--set chaos.from={from} --set chaos.to={to}"),
         Remedy::Drill(name) => format!("the drill {name} of `dynamo-sim drill`"),
         Remedy::NoEffect(FaultKind::Skew) => "no effect, since no skewed clock decided anything".into(),

@@ -6,6 +6,7 @@ use crate::cluster::config::Fault;
 use crate::kernel::time::Span;
 use crate::protocol::disk::DiskFate;
 use crate::scenario::decode::Decode;
+use crate::scenario::spec::Chaos;
 
 /// A kind of fault that a check may try.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -99,7 +100,7 @@ pub(crate) enum Remedy {
     MoreSeeds,
     WithoutAsIs,
     /// Options of the command line.
-    Options(&'static str),
+    Options(String),
     /// A step for the script.
     Step(String),
     /// The user must write steps in the script. Random faults are unavailable, for example because the scenario has no
@@ -107,8 +108,6 @@ pub(crate) enum Remedy {
     OwnSteps,
     /// Values of `chaos.from` and `chaos.to`.
     Times(String, String),
-    /// Options with values that depend on the scenario.
-    Set(String),
     /// The drill of this name exercises the fault.
     Drill(&'static str),
     /// The fault occurred, but could have no effect.
@@ -121,29 +120,43 @@ impl Swarm<'_> {
     /// What would add a kind of fault that no run had.
     pub(crate) fn remedy(&self, kind: FaultKind) -> Remedy {
         let is_default = matches!(kind, Crash | PowerFailure | Pause | Slow | Cut | Link);
-        match kind {
-            Cut | Link if self.members < 2 => Remedy::MoreNodes,
-            Crash | PowerFailure | Pause | LostDisk if self.chaos.as_ref().is_some_and(|it| it.down_at_once == 0) => {
-                Remedy::Options("--set chaos.down_at_once=1")
-            }
-            _ if self.may_draw(kind) => Remedy::MoreSeeds,
-            _ if self.chaos.is_none() && (!self.has_clients || self.chaos_for == Span::ZERO) => Remedy::OwnSteps,
-            _ if is_default && self.chaos.is_none() && self.is_faultless => Remedy::WithoutAsIs,
-            PowerFailure if !self.draws_disks() => Remedy::Options(r#"--set 'chaos.crash={"disk":{"tail_lost":1}}'"#),
-            _ if is_default && self.chaos.as_ref().is_none_or(|chaos| chaos.present.0 == 0.0) => {
-                Remedy::Options("--set chaos.present=0.5")
-            }
-            PowerFailure => Remedy::Options(r#"--set 'chaos.crash={"disk":{"tail_lost":1}}'"#),
-            Crash => Remedy::Options("--set chaos.crash=on"),
-            Pause => Remedy::Options("--set chaos.pause=on"),
-            Slow => Remedy::Options("--set chaos.slow=on"),
-            Cut => Remedy::Options("--set chaos.cut=on"),
-            Link => Remedy::Options("--set chaos.link=on"),
-            LostDisk => Remedy::Options("--set chaos.wipe=on"),
-            Skew => Remedy::Options("--set chaos.skew=on"),
-            MembershipChange => Remedy::Options("--set cluster.spares=1 --set chaos.join=on --set chaos.leave=on"),
-            DiskError => self.step(r#""disk_error": { "nodes": "all", "on": "both", "chance": 0.1 }"#),
+        if matches!(kind, Cut | Link) && self.members < 2 {
+            return Remedy::MoreNodes;
         }
+        let switch = match kind {
+            PowerFailure => r#"--set 'chaos.crash={"disk":{"tail_lost":1}}'"#,
+            Crash => "--set chaos.crash=on",
+            Pause => "--set chaos.pause=on",
+            Slow => "--set chaos.slow=on",
+            Cut => "--set chaos.cut=on",
+            Link => "--set chaos.link=on",
+            LostDisk => "--set chaos.wipe=on",
+            Skew => "--set chaos.skew=on",
+            MembershipChange if self.has_spares => "--set chaos.join=on --set chaos.leave=on",
+            MembershipChange => "--set cluster.spares=1 --set chaos.join=on --set chaos.leave=on",
+            DiskError => return self.step(r#""disk_error": { "nodes": "all", "on": "both", "chance": 0.1 }"#),
+        };
+        let Some(chaos) = &self.chaos else {
+            return match kind {
+                _ if !self.has_clients || self.chaos_for == Span::ZERO => Remedy::OwnSteps,
+                _ if is_default && self.is_faultless => Remedy::WithoutAsIs,
+                PowerFailure if !self.draws_disks() => Remedy::Options(switch.into()),
+                _ if is_default => Remedy::Options("--set chaos.present=0.5".into()),
+                _ => Remedy::Options(switch.into()),
+            };
+        };
+
+        let mut options = Vec::new();
+        if chaos.down_at_once == 0 && matches!(kind, Crash | PowerFailure | Pause | LostDisk) {
+            options.push("--set chaos.down_at_once=1");
+        }
+        if chaos.present.0 == 0.0 {
+            options.push("--set chaos.present=0.5");
+        }
+        if !self.is_switched_on(chaos, kind) {
+            options.push(switch);
+        }
+        if options.is_empty() { Remedy::MoreSeeds } else { Remedy::Options(options.join(" ")) }
     }
 
     /// What would take all nodes down together. Random faults overlap only by chance.
@@ -158,7 +171,7 @@ impl Swarm<'_> {
         let longer = (self.chaos_from.as_secs() as u64 + 3 * seconds, is_short);
         let duration = if let (end, true) = longer { format!(" --set duration={end}s") } else { String::new() };
         match self.chaos {
-            Some(_) => Remedy::Set(format!("--set chaos.cut.for={seconds}s{duration}")),
+            Some(_) => Remedy::Options(format!("--set chaos.cut.for={seconds}s{duration}")),
             None => Remedy::OwnSteps,
         }
     }
@@ -180,8 +193,7 @@ impl Swarm<'_> {
         Remedy::Step(format!(r#"{{ "at": {at}, "for": {lasts}, {action} }}"#))
     }
 
-    fn may_draw(&self, kind: FaultKind) -> bool {
-        let Some(chaos) = self.chaos.as_ref().filter(|chaos| chaos.present.0 > 0.0) else { return false };
+    fn is_switched_on(&self, chaos: &Chaos, kind: FaultKind) -> bool {
         let disk = chaos.crash.as_on().map(|crash| if self.draws_disks() { &CRASHES } else { &crash.disk });
         match kind {
             Crash => disk.is_some_and(|disk| disk.kept > 0.0),

@@ -55,11 +55,14 @@ pub(super) fn add_notice(settings: &[Setting], cx: &mut Errors) {
     let derived = settings.iter().filter(|setting| setting.spec.derives_peer_timeout);
     let timeouts = derived.filter_map(|setting| setting.spec.cluster.coordination.peer_timeout.0);
     match timeouts.clone().min().zip(timeouts.max()) {
-        Some((least, most)) if least < most => cx.notice(format!(
-            "{PATH}: its default differs between the settings, from {least} to {most}; set it to compare them at one value"
-        )),
+        Some((least, most)) if least < most => {
+            cx.notice(format!("{PATH}: its default differs between the settings, from {least} to {most}"))
+        }
         Some((_, only)) if only != SHORTEST => {
-            cx.notice_of_kind(NoticeKind::DerivedDefault, &format!("{PATH} is {only}, to suit the delays between nodes"));
+            cx.notice_of_kind(
+                NoticeKind::DerivedDefault,
+                &format!("{PATH} is {only}, to suit the delays between nodes"),
+            );
         }
         _ => {}
     }

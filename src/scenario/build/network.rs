@@ -119,7 +119,7 @@ impl Builder<'_> {
         if let Some((trip, ..)) = longest.filter(|trip| trip.0 >= FAR_NS && self.forwards_writes_needlessly()) {
             notices.push(format!(
                 "cluster.coordination.write_coordinator: \"any_of_list\" may forward a write to another region (up to {}), \
-                 although W needs none; use \"contacted\"",
+                 although W needs none; \"contacted\" does not, but more reads may be stale",
                 time(trip)
             ));
         }

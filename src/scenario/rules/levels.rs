@@ -274,7 +274,7 @@ fn early_fault(rules: &mut Rules<'_>) {
     if let Some(number) = spec.script.iter().position(is_early).filter(|_| hedges) {
         let why = format!(
             "is before coordinators first compute the delay of speculative retry, at {every}, so reads wait longer than in a \
-             cluster that has been running: let the load warm up first"
+             cluster that has been running"
         );
         rules.notice(&format!("{}.at", rules.steps[number]), why);
     }

@@ -137,7 +137,7 @@ fn a_fault_before_the_speculative_retry_threshold_is_first_computed_gets_a_warm_
             "cluster": { "nodes": 3, "reads": { "hedge": { "warm": is_warm } } },
             "clients": [{ "name": "app", "arrival": { "open": { "rate": "1/s" } }, "mix": { "get": 1 } }],
             "script": [{ "at": at, "crash": { "nodes": "n1" } }] });
-        open(&scenario).run().unwrap().notices().iter().any(|notice| notice.contains("warm up"))
+        open(&scenario).run().unwrap().notices().iter().any(|notice| notice.contains("first compute"))
     };
     assert!(warns("cassandra-4.1", false, "4s") && !warns("cassandra-4.1", false, "5s"));
     assert!(!warns("cassandra-4.1", true, "4s") && !warns("scylladb-6", false, "0s"));

@@ -36,6 +36,11 @@ fn overlapping_updates(config: &RunConfig, measured: &Measured) -> Option<String
 
 /// An operator drains each node of a rolling restart, so its clients notice nothing.
 fn killed_in_turn(config: &RunConfig, measured: &Measured) -> Option<String> {
+    // An operation that needs every replica fails without a drained node too, and draining keeps it away for longer.
+    let mut profiles = config.groups.iter().map(|group| &config.node.profiles[usize::from(group.profile.0)]);
+    if profiles.any(|profile| profile.r.max(profile.w) >= profile.n) {
+        return None;
+    }
     let kills = measured.end().faults.iter().find(|fault| {
         let step = &config.steps[fault.step as usize];
         let is_kill = matches!(step.action, Action::Fault(Fault::Crash { announced: false, silent: false, .. }));

@@ -1,0 +1,51 @@
+//! What `check` advises.
+
+use serde_json::Value as Json;
+
+use super::{CRASH, between, project};
+
+const CHECK: &str = "check x.json --set clients.app.rate=20/s";
+const MORE_SEEDS: &str = "none was drawn; try more --seeds";
+
+/// The advice for each kind of fault that a check has not tried.
+fn untried(options: &str) -> Json {
+    let report: Json = serde_json::from_str(&project().ok(&format!("{CHECK} --format json {options}"))).unwrap();
+    report["faults"]["not_tried"].clone()
+}
+
+#[test]
+fn after_the_advice_for_an_untried_fault_only_chance_can_keep_it_away() {
+    for cause in [
+        &format!("--set {CRASH}"),
+        r#"--set chaos={"present":0,"down_at_once":0,"faults":["link"]}"#,
+        r#"--set cluster.spares=2 --set chaos.present=1 --set script=[{"at":"1s","crash":"n7"}]"#,
+    ] {
+        for (fault, advice) in untried(&format!("--seeds 1 {cause}")).as_object().unwrap() {
+            let advice = advice.as_str().unwrap();
+            let remedy = match advice.strip_prefix(r#"in "script": "#) {
+                Some(step) => format!("--set script=[{}]", step.replace(' ', "")),
+                None if advice.starts_with("--set") => advice.replace('\'', ""),
+                None => continue,
+            };
+            if let Some(next) = untried(&format!("--seeds 1 {cause} {remedy}"))[fault].as_str() {
+                assert!(next == MORE_SEEDS || next.starts_with("no effect"), "{cause} {remedy}: {next}");
+            }
+        }
+    }
+}
+
+#[test]
+fn the_usual_faults_come_without_as_is_and_with_more_seeds() {
+    assert_eq!(untried("--seeds 1 --as-is")["pause"], "leave out --as-is");
+    assert_eq!(untried("--seeds 1")["pause"], MORE_SEEDS);
+    assert_eq!(untried("--seeds 15")["pause"], Json::Null);
+}
+
+#[test]
+fn a_search_that_runs_out_of_stories_decides_with_fewer_faults_or_a_larger_budget() {
+    let folder = project();
+    let search = r#"check x.json --exhaustive --set expect=["no_lost_acknowledged_writes"]"#;
+    let said = folder.exits(&format!("{search} --budget 5"), 3, &[]);
+    folder.ok(&format!("{search} --budget 5 {}", between(&said, "or take ", ".")));
+    folder.exits(&format!("{search} --faults 0 --budget 1"), 3, &["raise --budget"]);
+}

@@ -1,0 +1,51 @@
+//! Advice works: whoever does what a message says is rid of the complaint, and meets no new error or harm.
+
+mod checks;
+mod hints;
+mod next_steps;
+mod saturation;
+mod settings;
+mod warnings;
+
+use crate::common::{Folder, Invocation, folder};
+
+const SCENARIO: &str = r#"{ "version": 2, "duration": "2s", "settle": "1s",
+  "cluster": { "nodes": 5, "versioning": "dotted" },
+  "clients": [{ "name": "app", "count": 5, "rate": "200/s", "keys": 50, "mix": { "get": 1, "put": 1 } }] }"#;
+
+const CRASH: &str = r#"script=[{"at":"500ms","for":"1s","crash":"n2"}]"#;
+const STRICT: &str = "cluster.replication.quorum=strict";
+const REGIONS: &str = r#"cluster.regions=["us","eu"] cluster.nodes=6 network.between_regions=40ms"#;
+
+fn project() -> Folder {
+    folder(&[("x.json", SCENARIO)])
+}
+
+/// Runs a command beside the scenario. Blanks separate the overrides.
+fn invoke(command: &str, overrides: &str) -> Invocation {
+    Invocation::of(command, SCENARIO, &Vec::from_iter(overrides.split_whitespace()))
+}
+
+fn run(overrides: &str) -> Invocation {
+    invoke("run x.json --out out", overrides)
+}
+
+/// The text from the first `start` to the next `end`, or to its own end.
+#[track_caller]
+fn between<'a>(text: &'a str, start: &str, end: &str) -> &'a str {
+    let Some((_, rest)) = text.split_once(start) else { panic!("no {start:?} in: {text}") };
+    rest.split(end).next().unwrap()
+}
+
+/// Asserts that the second run lacks the complaint of the first, and does no more harm.
+#[track_caller]
+fn assert_cured(complaint: &str, before: &Invocation, after: &Invocation) {
+    before.must_say(complaint);
+    after.must_pass().must_not_say(complaint);
+    assert!(after.metric("ops.success") >= before.metric("ops.success"), "{}", after.screen);
+    for harm in ["stale.reads", "lost.writes"] {
+        // A run without writes has no count of lost ones.
+        let count = |run: &Invocation| run.summary()["metrics"][harm].as_f64().unwrap_or(0.0);
+        assert!(count(after) <= count(before), "{harm}: {}", after.screen);
+    }
+}

@@ -1,0 +1,166 @@
+//! The warnings of runs and sweeps.
+
+use super::{CRASH, REGIONS, SCENARIO, STRICT, assert_cured, between, invoke, project, run};
+
+const DISKS: &str = "cluster.storage.read=8ms cluster.storage.write=8ms";
+const HOT_KEY: &str = "clients.app.keys=1";
+
+/// The overrides that bring a message, its advice, and the overrides that follow it.
+const CASES: [(&str, &str, &str); 13] = [
+    (DISKS, "lower it", "clients.app.rate=50/s"),
+    (DISKS, "raise `cluster.storage.workers`", "cluster.storage.workers=4"),
+    ("cluster.storage.throughput=100kB/s", "lower it", "clients.app.rate=15/s"),
+    ("cluster.reads.hedge=5ms", r#"set `ask` to "needed""#, "cluster.reads.ask=needed"),
+    ("cluster.reads.order=random", r#"set `ask` to "needed""#, "cluster.reads.ask=needed"),
+    (r#"clients.app.mix={"get":0.9}"#, "give the others a weight", "clients.app.mix.put=0.1"),
+    (
+        r#"script=[{"at":"1s","slow":{"nodes":"n1","storage":2}}]"#,
+        "`cluster.storage.read` and `write` set it",
+        "cluster.storage.read=1ms cluster.storage.write=1ms",
+    ),
+    (
+        r#"cluster.versioning=vector_clock clients.app.keys=1 clients.app.mix={"update":1}"#,
+        "`cluster.versioning=dotted` has none",
+        "cluster.versioning=dotted",
+    ),
+    (r#"sample=10 expect=["get.latency.p50<20ms"]"#, "`--set sample=null`", "sample=null"),
+    (r#"expect=[{"metric":"stale.fraction","below":5}]"#, r#"did you mean "5%""#, "expect.0.below=5%"),
+    (r#"duration=50ms expect=["get.latency.p50<20ms"]"#, "raise `duration`", "duration=1s"),
+    (
+        r#"windows={"w":{"from":"0s","to":"50ms"}} expect=[{"metric":"get.latency.p50","window":"w","below":"20ms"}]"#,
+        "make the window `w` longer",
+        "windows.w.to=1s",
+    ),
+    (
+        r#"script=[{"at":"50ms","for":"50ms","pause":"n1"}]
+           expect=[{"metric":"get.latency.p50","window":"before","below":"20ms"}]"#,
+        "let the first fault begin later",
+        "script.0.at=1s",
+    ),
+];
+
+#[test]
+fn following_a_warning_ends_it_without_new_harm() {
+    for (cause, advice, remedy) in CASES {
+        for variant in ["", HOT_KEY] {
+            let cause = format!("{cause} {variant}");
+            let after = run(&format!("{cause} {remedy}"));
+            assert_cured(advice, &run(&cause), &after);
+            after.must_not_say(" ! ");
+        }
+    }
+}
+
+#[test]
+fn a_remedy_that_may_fail_or_do_harm_is_not_advised() {
+    let cold_hedge = r#"cluster.reads={"ask":"needed","hedge":{"percentile":0.99,"of":"reads","warm":false}}"#;
+    let rolling_kill = r#"script=[{"at":"100ms","for":"300ms","crash":"all","in_turn":{}}]"#;
+    for (cause, fact, remedy) in [
+        ("cluster.storage.throughput=100kB/s", "the load alone takes", "workers"),
+        ("cluster.coordination.admission.limit=1", "waited for admission", "raise"),
+        (&format!("{DISKS} {HOT_KEY}"), "the load alone takes", "add nodes"),
+        (&format!("cluster.cpu=6ms {HOT_KEY}"), "the CPU is saturated", "add nodes"),
+        (&format!("{CRASH} cluster.nodes=3"), "no hints are stored", "cluster.nodes"),
+        (&format!("{CRASH} {cold_hedge}"), "before coordinators first compute", "warm up"),
+        (&format!("{rolling_kill} {STRICT} w=3"), "Failures: ", "announced"),
+    ] {
+        run(cause).must_say(fact).must_not_say(remedy);
+    }
+    invoke("run x.json --axis network.within_region=1ms,60ms", "").must_say("default differs").must_not_say("set it");
+}
+
+#[test]
+fn a_sweep_over_idle_hints_warns_and_names_a_value_that_stores_some() {
+    for nodes in [5, 3] {
+        let cause = format!("{CRASH} {STRICT} cluster.nodes={nodes}");
+        let sweep = |value: &str| invoke(&format!("run x.json --axis cluster.hints=off,{value}"), &cause);
+        let idle = sweep("on");
+        let value = between(&idle.must_say("! cluster.hints: has no effect").screen, "the value ", " ");
+        sweep(value).must_pass().must_not_say("no effect").must_not_say("changes no run");
+
+        let after = run(&format!("{cause} cluster.hints={value}"));
+        assert_cured("no hints", &run(&format!("{cause} cluster.hints=on")), &after);
+        assert!(after.metric("hints.created") > 0.0);
+    }
+}
+
+#[test]
+fn an_idle_field_is_a_warning_only_in_a_sweep_that_sets_it() {
+    let warning = "! cluster.reads.hedge: has no effect";
+    let points = r#"[{"label":"a","set":{}},{"label":"b","set":{"cluster.reads":{"hedge":"5ms"}}}]"#;
+    invoke("run x.json --axis cluster.reads.hedge=never,5ms", "").must_say(warning);
+    run(&format!(r#"sweep.axes=[{{"name":"reads","points":{points}}}]"#)).must_say(warning);
+    invoke("run x.json --axis cluster.reads.ask=all,needed", "cluster.reads.hedge=5ms")
+        .must_pass()
+        .must_not_say(warning);
+}
+
+#[test]
+fn a_skew_without_effect_says_whose_clocks_count() {
+    let skew = |versioning: &str, target: &str| {
+        let step = format!(r#"{{"at":"0s","skew":{{"nodes":"{target}","by":"50ms"}}}}"#);
+        invoke("sweep x.json --seeds 2", &format!("duration=500ms cluster.versioning={versioning} script=[{step}]"))
+    };
+    for (clock, idle, effective) in [("client", "n1", "client:app"), ("node", "client:app", "n1")] {
+        let versioning = format!(r#"{{"last_write_wins":{{"clock":"{clock}"}}}}"#);
+        skew(&versioning, idle).must_say(&format!("{clock}s give the timestamps"));
+        skew(&versioning, effective).must_pass().must_not_say("faults that had no effect");
+    }
+    skew("dotted", "n1").must_say("no timestamps order the writes");
+}
+
+#[test]
+fn a_nearer_coordinator_is_advised_with_its_price() {
+    let before = run(&format!("{REGIONS} w=1"));
+    let value = between(&before.must_say("more reads may be stale").screen, "W needs none; ", " ");
+    let after = run(&format!("{REGIONS} w=1 cluster.coordination.write_coordinator={value}"));
+    after.must_pass().must_not_say("may forward");
+    assert!(after.metric("put.latency.mean_ms") < before.metric("put.latency.mean_ms"));
+    assert_eq!((after.metric("ops.success"), after.metric("lost.writes")), (1.0, 0.0));
+}
+
+#[test]
+fn the_level_of_a_group_is_set_in_the_place_of_the_clusters() {
+    let before = run("clients.app.r=2 r=3");
+    let path = between(&before.screen, "keeps it; set ", " ");
+    assert_cured("keeps it", &before, &run(&format!("{path}=3")));
+}
+
+#[test]
+fn choose_frees_the_levels_of_all_groups_at_once() {
+    let groups = r#"duration=200ms clients=[{"name":"a","rate":"50/s","r":2},{"name":"b","rate":"50/s","r":2}]"#;
+    let choose = "choose x.json --require get.latency.p50<20ms --budget 5";
+    let before = invoke(choose, groups);
+    let overrides = between(&before.screen, "candidate; `", "`").replace("--set", "");
+    invoke(choose, &format!("{groups} {overrides}")).must_say("R=1").must_not_say("keep their own");
+}
+
+#[test]
+fn a_file_gets_its_own_values_back_from_the_sweep_of_its_base() {
+    let folder = project();
+    let sweep = r#"{ "sweep": { "seeds": "1..2", "axes": { "r": [1, 2] } },"#;
+    folder.write("base.json", SCENARIO.replacen('{', sweep, 1));
+    for (field, start, end, result) in [
+        (r#""seed": 50"#, "`sweep.seeds`; ", " runs this", "1 seed"),
+        (r#""cluster": { "replication": { "r": 3 } }"#, "every run; ", " removes", "1 setting"),
+    ] {
+        folder.write("x.json", format!(r#"{{ "extends": "base.json", {field} }}"#));
+        let said = folder.exits("validate x.json", 0, &["no effect"]);
+        folder.write("x.json", format!(r#"{{ "extends": "base.json", {field}, {} }}"#, between(&said, start, end)));
+        assert!(!folder.exits("validate x.json", 0, &[result]).contains("no effect"));
+    }
+}
+
+#[test]
+fn choose_decides_with_more_seeds() {
+    let choose = "choose x.json --axis r=1,2 --require get.latency.p90<20ms";
+    invoke(&format!("{choose} --budget 5"), "duration=100ms").must_say("add seeds");
+    invoke(&format!("{choose} --budget 40"), "duration=100ms").must_pass();
+}
+
+#[test]
+fn the_advised_clients_make_a_load() {
+    let idle = run("clients=null");
+    let clients = between(&idle.screen, r#"add "clients": "#, ".").replace(' ', "");
+    assert_eq!(run(&format!("clients={clients}")).must_not_say("no operations").metric("ops.success"), 1.0);
+}

@@ -1,7 +1,7 @@
 //! Notices about defaults that cause a harm which the author of a scenario is unlikely to have meant.
 
 use crate::cluster::config::{Action, Fault, RunConfig};
-use crate::measure::metrics::{LossCause, MetricOp};
+use crate::measure::metrics::{FailureReason, LossCause, MetricOp};
 use crate::measure::{Measured, Metric, Scope};
 use crate::workload::config::OperationKind;
 
@@ -14,13 +14,19 @@ pub(super) fn causes(config: &RunConfig, measured: &Measured) -> impl Iterator<I
 fn unrecovered_losses(config: &RunConfig, measured: &Measured) -> Option<String> {
     let network = &config.network;
     let is_lossy = network.loss > 0.0 || network.links.iter().any(|link| link.loss > Some(0.0));
-    let has_failures =
-        || measured.value(&Metric::Success(MetricOp::Ops), &Scope::default()).number().is_some_and(|share| share < 1.0);
-    (is_lossy && !network.recovers_losses() && has_failures()).then(|| {
+    (is_lossy && !network.recovers_losses() && times_out_without_fault(measured)).then(|| {
         "nothing resends lost messages, so operations time out; \
          --set 'network.connections={\"recovers_losses\":true}' does, like TCP"
             .into()
     })
+}
+
+/// Whether operations timed out, and some failed while no fault was there to explain it.
+fn times_out_without_fault(measured: &Measured) -> bool {
+    let count = |metric| measured.value(&metric, &Scope::default()).number().unwrap_or(0.0);
+    let timeouts = count(Metric::Failures(MetricOp::Ops, FailureReason::Timeout));
+    let failures: f64 = FailureReason::ALL.iter().map(|reason| count(Metric::Failures(MetricOp::Ops, *reason))).sum();
+    timeouts > 0.0 && failures > count(Metric::FaultsFailures)
 }
 
 /// Whoever compares consistency levels expects plain writes, which last write wins does not lose.

@@ -19,8 +19,7 @@ pub(super) fn notices(loaded: &Loaded, aggregate: &Aggregate, settings: &[Settin
     // The axes of a model of failures change its risks, which no run measures.
     for (at, axis) in loaded.base.sweep.axes.iter().enumerate().filter(|_| loaded.base.failures.is_none()) {
         if is_idle(loaded, aggregate, settings, at)? {
-            let why = "check that the scenario uses what it sets";
-            all.push(format!("the axis {} changes no run, not even by one event: {why}", axis.name.0).into());
+            all.push(format!("the axis {} changes no run with the seeds that ran", axis.name.0).into());
         }
     }
     Ok(all)

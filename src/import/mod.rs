@@ -139,6 +139,7 @@ pub fn import(contents: &Contents, options: &ImportOptions) -> Result<Imported, 
     for (path, value) in &options.set {
         writer.take(path, value, "--set");
     }
+    writer.retract_overridden(&options.set);
     let mut measured_files = Vec::new();
     for table in contents.histograms.iter().filter(|table| table.subject == Subject::Requests) {
         let text = "whole requests are not service times; `dynamo-sim fit` compares the model with them";

@@ -58,7 +58,7 @@ pub(super) fn write(contents: &Contents, schema: &Schema<'_>, writer: &mut Write
     if let Some(table) = table {
         if columns.iter().any(|(_, column, _)| column.is_some()) {
             let text = "a power law from the last percentile to Max, so P99.9 is not measured";
-            writer.assume("storage tail", text, "--set cluster.storage.read=…");
+            writer.assume("storage tail", text, "--set cluster.storage.read=… --set cluster.storage.write=…");
         }
         if !table.others.is_empty() {
             writer.leave_out("other columns", listed(&table.others), &table.place);

@@ -65,6 +65,15 @@ impl Writer {
         self.tree["origins"].as_object_mut().and_then(|origins| origins.shift_remove(path)).is_some()
     }
 
+    /// Withdraws each assumption that names `--set` options, if all of them were given.
+    pub fn retract_overridden(&mut self, overrides: &[(String, String)]) {
+        let is_given = |option: &str| overrides.iter().any(|(path, _)| option.starts_with(&format!("{path}=")));
+        self.findings.assumed.retain(|finding| match finding.source.strip_prefix("--set ") {
+            Some(options) => !options.split(" --set ").all(is_given),
+            None => true,
+        });
+    }
+
     /// The value that the store's defaults give a field of the cluster.
     pub fn default(&self, path: &str) -> Json {
         self.store.defaults().pointer(&format!("/{}", path.replace('.', "/"))).cloned().unwrap_or_default()

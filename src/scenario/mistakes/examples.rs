@@ -40,6 +40,8 @@ pub(super) fn of_missing<'a>(object: &Shapes<'_>, name: &'a str) -> (&'a str, No
     match name {
         "arrival" => ("rate", text("100/s")),
         "get" => ("crash", text("n1")),
+        // The usual example of a delay is a millisecond, which would make any cluster look durable.
+        "replaced_after" | "back_after" => (name, text("4h")),
         _ => (name, of(&object.field(name), name)),
     }
 }

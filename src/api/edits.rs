@@ -74,7 +74,7 @@ impl FigureEdits {
         let labels = labels(&mut figures).concat();
         let lacking = labels.chars().find(|character| !character.is_ascii() && !has_glyph(*character));
         notices.extend(lacking.map(|character| {
-            format!("the built-in font has no {character:?}, so it is drawn as a box; SVG with --text uses the reader's fonts")
+            format!("the built-in font has no {character:?}, so it is drawn as a box, except in SVG with --text")
         }));
         Ok(notices)
     }

@@ -16,5 +16,5 @@ pub(super) fn notice(path: &str, typed: &str, understood: impl FnOnce() -> Node)
             (!value.contains(typed)).then(|| format!("one value, {}", value.trim_matches('"')))?
         }
     };
-    Some(format!("{path}: {typed} is read as {reading}; to try several values, use `sweep --axis`"))
+    Some(format!("{path}: {typed} is read as {reading}; to try several values, write each in full in `sweep --axis`"))
 }

@@ -172,8 +172,7 @@ impl Report {
 
     /// Makes the list of what was asked, once all settings were added. `expectations` are the user's own.
     pub fn finish(&mut self, loaded: &Loaded, expectations: &[Expectation]) {
-        let (because, classes) =
-            ("stories have no such fault, and `chaos` has no other; `check` tries it", &self.untried_classes);
+        let (because, classes) = ("stories have no such fault, and `chaos` has no other", &self.untried_classes);
         let removed =
             Vec::from_iter(classes.iter().map(|it| Omission::new(&format!("chaos.{it}"), because, Excuse::None)));
         let handling = |number: usize, setting: u32| self.handlings[&setting][number];

@@ -1,7 +1,6 @@
 //! What a fit has not achieved, and what its measurements leave open.
 
 use super::assumptions;
-use super::delay::Delay;
 use super::forecast::is_wide;
 use super::problem::Problem;
 use super::result::{ComparedSeries, Fitted, Forecast, percentile, spread_factor};
@@ -58,7 +57,7 @@ impl WarningKind {
     }
 }
 
-/// A reason not to trust a fitted model, with what to do about it.
+/// A reason not to trust a fitted model.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct Warning {
@@ -86,18 +85,14 @@ pub(super) fn all(
     let mut warnings = Vec::from_iter(unfinished(problem, found).into_iter().chain(mismatch(problem, found, fitted)));
     let failed = latencies.iter().map(|own| own.failures as f64 / own.requests.max(1) as f64).fold(0.0, f64::max);
     if failed > 0.01 {
-        let text = format!(
-            "{:.0}% of the simulated requests fail, and their latencies count. Check the load, the timeouts and the \
-             consistency level",
-            100.0 * failed
-        );
+        let text = format!("{:.0}% of the simulated requests fail, and their latencies count", 100.0 * failed);
         warnings.push(warning(WarningKind::Failures, text));
     }
     warnings.extend(measured_failures(problem));
     warnings.extend(problem.measured.iter().find(|series| series.has_synthetic_samples).map(|series| {
         let text = format!(
             "the percentiles of {} are too high, above all in the tail: wrk has added samples for the time that its slow \
-             requests took. Measure with wrk2, hey or vegeta",
+             requests took, which wrk2, hey and vegeta do not",
             series.source
         );
         warning(WarningKind::SyntheticSamples, text)
@@ -106,7 +101,7 @@ pub(super) fn all(
     warnings.extend(saturated.iter().map(|&(level, count)| {
         let text = format!(
             "at level {level} a node is over 95% busy in {count} of {} fits. Its queue may grow without end, so the true \
-             latencies may be far above the forecast. `sweep` the fitted scenario at that level",
+             latencies may be far above the forecast",
             found.fits.len()
         );
         Warning { kind: WarningKind::Saturated, text, level: Some(level) }
@@ -126,7 +121,7 @@ fn measured_failures(problem: &Problem<'_>) -> Option<Warning> {
     let shares = Vec::from_iter(shares).join(", ");
     let text = format!(
         "measured requests failed, or waited behind failed ones: up to {shares}. The percentiles that they may decide are \
-         left out, and the others may be off too. Measure at a load at which they succeed"
+         left out, and the others may be off too"
     );
     (!shares.is_empty()).then(|| warning(WarningKind::MeasuredFailures, text))
 }
@@ -158,14 +153,12 @@ fn mismatch(problem: &Problem<'_>, found: &SearchResult, fitted: &Fitted) -> Opt
     });
     let misses: Vec<String> = misses.collect();
     let advice = match (problem.free.is_empty(), problem.free.iter().any(|(delay, _)| delay.is_storage())) {
-        (true, _) => "Name the delays that may be adjusted: --free network,storage",
-        (false, false) => {
-            "Check the consistency level, or add storage to --free; it then also stands for the coordinator's own work"
-        }
-        (false, true) => "Check the consistency level, the routing, the load and the pauses, or free another delay",
+        (true, _) => ". Name the delays that may be adjusted: --free network,storage",
+        (false, false) => ". Storage in --free may close the gap; it then also stands for the coordinator's own work",
+        (false, true) => "",
     };
     (!misses.is_empty())
-        .then(|| warning(WarningKind::Mismatch, format!("the model misses {}. {advice}", misses.join(", "))))
+        .then(|| warning(WarningKind::Mismatch, format!("the model misses {}{advice}", misses.join(", "))))
 }
 
 fn pauses(problem: &Problem<'_>, fitted: &Fitted) -> Option<Warning> {
@@ -211,12 +204,7 @@ fn undetermined_delays(problem: &Problem<'_>, found: &SearchResult, fitted: &Fit
     }
     for number in (0..free.len()).filter(|delay| is_open(*delay) && !confounded.contains(delay)) {
         let (delay, finding) = (free[number].0, if matters(number) { "do not decide" } else { "hardly depend on" });
-        let advice = match delay {
-            Delay::Read | Delay::Write => "Measure it with `nodetool tablehistograms`",
-            Delay::Client => "Measure the same requests at the client and at the coordinator",
-            _ => "Measure it with `ping` (half of a round trip), or measure requests that must wait for it",
-        };
-        warnings.push(warning(WarningKind::Undetermined, format!("these measurements {finding} {delay}. {advice}")));
+        warnings.push(warning(WarningKind::Undetermined, format!("these measurements {finding} {delay}")));
     }
     warnings
 }

@@ -28,7 +28,7 @@ const NEVER_CATCHES_UP: &str = "some outages get no hints or outlast them, and n
                                 `cluster.anti_entropy.every`";
 const BUFFERED: &str =
     "a node that stops loses the writes in `cluster.storage.buffer`, so writes may be lost far more often";
-const TOO_MANY_WAYS: &str = "too many ways to lose a write; use fewer copies, racks or regions";
+const TOO_MANY_WAYS: &str = "too many ways to lose a write with so many copies, racks or regions";
 const PROMPT_REPAIRS: &str = "for lost writes, hints are taken to arrive as soon as a node is back, and a repair to follow \
                               each replacement; otherwise they are likelier";
 

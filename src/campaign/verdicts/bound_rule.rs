@@ -248,8 +248,7 @@ impl Runs for Clients<'_> {
         if let Some([reads, needed]) = self.lacking_reads(setting, seed) {
             let (needed, reads) = (counted(needed, "read"), count(reads));
             return format!(
-                "too few samples: the limit needs {needed} at that time after a write, and a run had {reads}; {}, \
-                 or read each write back with `write_then_read`",
+                "too few samples: the limit needs {needed} at that time after a write, and a run had {reads}; {}",
                 self.own.narrow.advice_for_more_samples()
             );
         }

@@ -30,7 +30,8 @@ const STILL_HIGH: f64 = 0.1;
 const MOST_ROWS: usize = 8;
 /// How to get curves from a scenario that has none.
 pub const ADVICE: &str = "curves need ten stale reads at five times after a write; clients with the mix `write_then_read` \
-                          and \"keys\": \"new\" measure every time";
+                          and \"keys\": \"new\" measure every time, but only without read repair, hints, retries \
+                          and disk latency";
 
 fn points<'a>(rows: impl Iterator<Item = Row<'a>>) -> Vec<Point> {
     let point = |row: Row<'_>| {

@@ -324,7 +324,7 @@ impl Requirement {
             Some(_) => "operations that never ended decide it".into(),
             None => {
                 let cause = self.query().and_then(|query| query.metric.cause_of_lower_bound());
-                cause.unwrap_or("not over when some runs ended; raise `settle`").into()
+                cause.unwrap_or("not over when some runs ended").into()
             }
         }
     }

@@ -276,6 +276,10 @@ fn an_interrupted_check_names_the_failing_seeds_so_far_and_those_that_are_left()
     let said = Vec::from_iter(host.said.get().unwrap().lines());
     assert!(said[0].starts_with("seed 1: no_lost_acknowledged_writes") && said[0].contains("--seed 1 "), "{said:?}");
     assert_eq!(said[3..], ["5 seeds so far, 5 failing; continue with --seeds 6..1000"]);
+
+    let host = Arc::new(StopsAfter { most: 5, ..StopsAfter::default() });
+    assert!(losing(&Arc::default()).seeds(6..=1000).host(host.clone()).check().is_err());
+    assert!(host.said.get().unwrap().starts_with("seed 6: "));
 }
 
 #[test]

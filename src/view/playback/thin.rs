@@ -93,6 +93,8 @@ mod tests {
         let stale = recording.finds.first().expect("a read is stale").at;
         let rest = select_messages(&recording, (stale, SimTime::MAX), Limits { whole: count, most: count });
         assert!(rest.messages.len() < count && rest.left_out.starts_with("Only messages sent between"), "{rest:?}");
+        let shorter = select_messages(&recording, (stale, SimTime::MAX), Limits { whole: count - 1, most: count });
+        assert_eq!(shorter.messages, rest.messages, "a shorter period is shown in full");
         let foreground = kept_of(count - 1, count);
         let is_background = |at: &usize| !is_of_clients(&recording.messages[*at]);
         let (background, lost): (Vec<usize>, Vec<usize>) =

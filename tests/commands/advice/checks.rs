@@ -3,6 +3,7 @@
 use serde_json::Value as Json;
 
 use super::{CRASH, between, project};
+use crate::common::printed;
 
 const CHECK: &str = "check x.json --set clients.app.rate=20/s";
 const MORE_SEEDS: &str = "none was drawn; try more --seeds";
@@ -48,4 +49,36 @@ fn a_search_that_runs_out_of_stories_decides_with_fewer_faults_or_a_larger_budge
     let said = folder.exits(&format!("{search} --budget 5"), 3, &[]);
     folder.ok(&format!("{search} --budget 5 {}", between(&said, "or take ", ".")));
     folder.exits(&format!("{search} --faults 0 --budget 1"), 3, &["raise --budget"]);
+}
+
+#[test]
+fn the_named_drill_takes_down_what_a_check_has_spared() {
+    for (domain, cluster) in [
+        ("rack", "--set cluster.racks=3"),
+        ("region", r#"--set cluster.regions=["us","eu"] --set network.between_regions=5ms"#),
+    ] {
+        let options = format!("--seeds 1 --set cluster.nodes=6 {cluster}");
+        let advice = untried(&options)[domain].to_string();
+        let drill = between(&advice, "the drill ", " ");
+        project().exits(&format!("drill x.json {drill} {options} --set clients.app.rate=5/s"), 0, &[drill]);
+    }
+}
+
+#[test]
+fn a_passed_check_goes_on_to_stories_and_a_failed_one_is_reduced() {
+    let folder = project();
+    let durable = format!(r#"{CHECK} --set expect=["no_lost_acknowledged_writes"]"#);
+    folder.exits(&format!("{durable} --seeds 1"), 0, &["--exhaustive tries"]);
+    folder.ok(&format!("{durable} --exhaustive --faults 0"));
+
+    let failed = folder.run(r#"check x.json --seeds 3 --set r=1 --set w=1 --set expect=["read_your_writes"]"#);
+    let reduce = between(&printed(&failed), "reduce  dynamo-sim ", "\n").replace('\'', "");
+    folder.exits(&format!("{reduce} --budget 5"), 0, &["read_your_writes"]);
+}
+
+#[test]
+fn more_seeds_find_the_cause_of_a_rare_harm() {
+    let check = format!("{CHECK} --details --set w=3 --set cluster.replication.quorum=strict");
+    project().exits(&format!("{check} --seeds 1"), 0, &["too rare for an experiment; try more --seeds"]);
+    assert!(!project().exits(&format!("{check} --seeds 20"), 0, &["Failed operations"]).contains("not known"));
 }

@@ -101,6 +101,10 @@ fn a_rule_between_fields_names_what_satisfies_it() {
         ("duration=null", r#"`"duration": "10s"`"#, "duration=10s"),
         (r#"script=[{"at":"1s","join":"n6"}]"#, r#"`"spares": 1`"#, "cluster.spares=1"),
         (r#"script=[{"at":"1s","get":{"key":"K"}}]"#, r#"`"client": "ann"`"#, "script.0.client=ann"),
+        ("failures.disk.afr=0.02", r#"`"replaced_after": "4h"`"#, "failures.disk.replaced_after=4h"),
+        (r#"expect=[{"metric":"stale.reads","node":"n1","equals":0}]"#, "not measured per node", "expect.0.node=null"),
+        ("clients.app.value_size=1kb", r#"write "1kB" or "1kbit""#, "clients.app.value_size=1kbit"),
+        ("clients.app.count=1,000", "write 1000 or", "clients.app.count=1000"),
     ] {
         assert_eq!(validate(cause).must_say(hint).status, 2);
         validate(&format!("{cause} {remedy}")).must_pass();
@@ -119,4 +123,63 @@ fn a_refused_command_works_with_the_option_that_it_names() {
         let said = folder.exits(&format!("{command} {wrong}"), 2, &[]);
         folder.ok(&format!("{command} {}", between(&said, start, end)));
     }
+}
+
+#[test]
+fn an_option_works_with_the_command_that_its_hint_names() {
+    let folder = project();
+    let sweep = "sweep x.json --seeds 2 --set duration=200ms";
+    folder.refused(&format!("{sweep} --shard 1/2 --show ops.success"), 2, "give it to `merge`");
+    folder.ok(&format!("{sweep} --shard 1/2 -o a"));
+    folder.ok(&format!("{sweep} --shard 2/2 -o b"));
+    folder.ok("merge x.json a b --set duration=200ms -o out --show ops.success");
+
+    folder.refused("report out --playback", 2, "trace --format html");
+    folder.ok("trace out --seed 1 --format html -o run.html");
+}
+
+#[test]
+fn a_file_is_taken_once_it_is_edited_as_advised() {
+    let sizes = r#"validate x.json --set clients.app.value_size={"samples":{"file":"data"}}"#;
+    let trips = r#"validate x.json --set cluster.regions=["us","eu"] --set cluster.nodes=6 --set network.round_trips={"file":"data"}"#;
+    let status_table = "Datacenter: dc1\n-- Address Load Tokens Owns Host ID Rack\n\
+        UN 198.51.100.1 1.2 GiB 8 ? 00000000-0000-4000-8000-00000000000a r1\n";
+    for (command, wrong, status, advice, right) in [
+        (
+            "validate data",
+            r#"{"version":2,"cluster":{"nodes":3},}"#,
+            2,
+            "take the comma out",
+            r#"{"version":2,"cluster":{"nodes":3}}"#,
+        ),
+        ("validate data", &format!("```json\n{SCENARIO}\n```"), 2, "remove the lines with ```", SCENARIO),
+        (sizes, "size_kb\n8\n16\n", 0, "for bits, write kbit", "size_kbit\n8\n16\n"),
+        (sizes, "size_kB,count\n8,2\n16,1\n", 2, "remove it", "size_kB\n8\n16\n"),
+        (trips, ",us,eu\nus,,0.08\neu,0.08,\n", 0, "write `s` in the corner", "s,us,eu\nus,,0.08\neu,0.08,\n"),
+        ("import data --copies 1", &format!("{status_table}UN 198.51.100.2 1.2\n"), 2, "is the row cut", status_table),
+        (
+            "history data",
+            "read nil",
+            2,
+            "EDN maps",
+            "{:process 0 :type :invoke :f :read :value nil}\n{:process 0 :type :ok :f :read :value nil}\n",
+        ),
+    ] {
+        let folder = project();
+        folder.write("data", wrong);
+        folder.exits(command, status, &[advice]);
+        folder.write("data", right);
+        assert!(!folder.exits(command, 0, &[]).contains(advice));
+    }
+}
+
+#[test]
+#[cfg(target_os = "linux")]
+#[ignore = "slow"]
+fn a_run_that_outgrows_its_memory_ends_with_a_higher_limit() {
+    let backlog = "cluster.storage.read=1s cluster.storage.write=1s clients.app.rate=20000/s";
+    let stopped = invoke("run x.json --max-memory 40MiB", backlog);
+    let command = between(&stopped.must_say("Raise --max-memory").screen, "`dynamo-sim ", "`");
+    invoke(&format!("{command} x.json"), backlog).must_say("most of it for");
+    invoke("run x.json --max-memory 1GiB", backlog).must_pass();
 }

@@ -1,10 +1,16 @@
 //! Advice works: whoever does what a message says is rid of the complaint, and meets no new error or harm.
 
 mod checks;
+mod figures;
+mod fits;
 mod hints;
+mod imports;
 mod next_steps;
+mod nines;
 mod saturation;
 mod settings;
+mod steps;
+mod undecided;
 mod warnings;
 
 use crate::common::{Folder, Invocation, folder};

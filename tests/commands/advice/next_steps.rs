@@ -1,6 +1,6 @@
 //! The commands that a screen ends with can be run as they are printed.
 
-use super::{between, project};
+use super::{between, invoke, project};
 use crate::common::printed;
 
 #[test]
@@ -27,4 +27,25 @@ fn a_trace_goes_on_to_its_next_find() {
     let first = folder.exits(trace, 0, &[]);
     let option = between(&first, "is shown; ", " shows the next");
     assert!(!folder.exits(&format!("{trace} {option}"), 0, &["failed"]).contains(option));
+}
+
+#[test]
+fn a_pointer_leads_to_what_the_screen_left_out() {
+    let folder = project();
+    assert!(!folder.exits("example", 0, &["example --all"]).contains("trace-replay"));
+    folder.exits("example --all", 0, &["trace-replay"]);
+
+    let check = "check x.json --seeds 1 --set r=1 --set w=1 --set clients.app.rate=20/s";
+    folder.exits(check, 0, &["--details has the lines"]);
+    let details = folder.exits(&format!("{check} --details"), 0, &[" assert ", "more, in `--format json`"]);
+    assert!(!details.contains("blocking_repair_waited"));
+    folder.exits(&format!("{check} --format json"), 0, &["blocking_repair_waited"]);
+}
+
+#[test]
+fn the_summary_has_the_notices_that_a_screen_has_no_room_for() {
+    let sweep = "sweep x.json -o out --seeds 1 --details --axis clients.0.name=a,b,c,d,e,f,g,h,i,j";
+    let swept = invoke(sweep, r#"duration=20ms clients.app.mix={"get":0.9}"#);
+    swept.must_say("see `settings` in summary.json").must_not_say("clients.j.mix");
+    assert!(swept.summary()["settings"][9].to_string().contains("clients.j.mix"));
 }

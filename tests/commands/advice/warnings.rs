@@ -164,3 +164,58 @@ fn the_advised_clients_make_a_load() {
     let clients = between(&idle.screen, r#"add "clients": "#, ".").replace(' ', "");
     assert_eq!(run(&format!("clients={clients}")).must_not_say("no operations").metric("ops.success"), 1.0);
 }
+
+#[test]
+fn lost_messages_are_not_blamed_for_the_failures_of_a_crash() {
+    let crash = format!("{CRASH} {STRICT} w=3");
+    let rare_loss = run(&format!("{crash} network.loss=0.000001"));
+    assert!(rare_loss.must_not_say("nothing resends").metric("ops.success") < 1.0);
+    run(&format!("{crash} duration=4s network.loss=0.02")).must_say("nothing resends");
+}
+
+#[test]
+fn values_with_commas_become_an_axis() {
+    run("network.within_region=1,5ms").must_say("write each in full in `sweep --axis`");
+    invoke("sweep x.json --seeds 1 --axis network.within_region=1ms,5ms", "").must_pass().must_say("2 settings");
+}
+
+#[test]
+fn a_point_takes_the_place_of_a_null_on_an_axis() {
+    let folder = project();
+    let validate = |axes: &str| {
+        folder.write("x.json", SCENARIO.replacen('{', &format!(r#"{{ "sweep": {{ "axes": {axes} }},"#), 1));
+        folder.exits("validate x.json", 0, &[])
+    };
+    let before = validate(r#"{ "chaos": [null, ["crash"]] }"#);
+    let without = between(&before, "`points`, with ", " x.json").replace("PATH", r#""chaos""#);
+    let with = r#"{ "label": "with", "set": { "chaos": ["crash"] } }"#;
+    let after = validate(&format!(r#"[{{ "name": "chaos", "points": [{without}, {with}] }}]"#));
+    assert!(after.contains("2 settings") && !after.contains("no value"), "{after}");
+}
+
+#[test]
+fn a_named_field_closes_the_gap_to_a_store() {
+    for (cause, advice, remedy) in [
+        (
+            r#"store=cassandra-4.1 cluster.spares=1 cluster.membership.seeds=["n1","n6"] script=[{"at":"1s","join":"n6"}]"#,
+            "unless `transfer.joins` is `empty`",
+            "cluster.transfer.joins=empty",
+        ),
+        (
+            r#"store=scylladb-6 script=[{"at":"1s","for":"50ms","disk_error":{"nodes":"n1","on":"read"}}]"#,
+            "only with `cluster.storage.stops_on_error`",
+            "cluster.storage.stops_on_error=true",
+        ),
+        (
+            r#"store=cassandra-4.1 r=2 w=2 clients.app.failures_known.by_effects.driver=python
+               cluster.coordination.admission={"limit":1,"queue":0}"#,
+            "only `retries` does",
+            "clients.app.retries=3",
+        ),
+        ("store=riak-3 duration=100ms clients.app.rate=7000/s", "unless you set `cluster.cpu`", "cluster.cpu=10us"),
+    ] {
+        let details = |remedy| invoke("run x.json --details", &format!("cluster.versioning=null {cause} {remedy}"));
+        details("").must_say(advice);
+        details(remedy).must_pass().must_not_say(advice);
+    }
+}

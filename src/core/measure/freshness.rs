@@ -2,7 +2,6 @@
 //! acknowledgement (Bailis et al., "Probabilistically Bounded Staleness", §2.2).
 
 use super::histogram::Histogram;
-use super::measured::MetricValue;
 use super::share;
 use crate::kernel::rng::derive;
 use crate::kernel::time::{SimTime, Span};
@@ -15,12 +14,6 @@ const PARTS: usize = 16;
 
 /// The share of fresh reads at a time rests on the reads that are nearest to it, until it has so many.
 pub const READS_AROUND: u64 = 1_000;
-
-/// A time until visible rests on the reads from then until twice as late, or until this many nanoseconds later.
-const NEAR_NS_MIN: f64 = 1e6;
-
-/// Fewer stale reads may be chance.
-const STALE_READS_MIN: u64 = 10;
 
 /// The independent units of a confidence band.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -281,32 +274,8 @@ impl Freshness {
         self.visibility_by_reads(chance)
     }
 
-    /// [`Freshness::visibility`] in milliseconds, if `needed` reads began near that time. With fewer, the estimate is only the
-    /// time of the last stale read that happened to be seen, which is too early.
-    pub fn time_until_visible(&self, chance: f64, needed: u64) -> MetricValue {
-        if self.reads() < needed {
-            return MetricValue::TooFewSamples;
-        }
-        let Some(ns) = self.visibility(chance) else {
-            return self.latest_read().map_or(MetricValue::Never, |ns| MetricValue::AtLeast(ns / 1e6));
-        };
-        let [_, near] = self.between(ns, ns + ns.max(NEAR_NS_MIN));
-        if self.pairs() > 0 || near >= needed {
-            return MetricValue::Number(ns / 1e6);
-        }
-
-        // Many late stale reads still violate a limit far below their time.
-        let half = ns / 2.0;
-        let [fresh, reads] = self.between(half, f64::INFINITY);
-        if reads - fresh >= STALE_READS_MIN && (fresh as f64) < chance * reads as f64 {
-            MetricValue::AtLeast(half / 1e6)
-        } else {
-            MetricValue::TooFewSamples
-        }
-    }
-
     /// Fresh reads and all reads in the cells from one time to another, in nanoseconds.
-    fn between(&self, from: f64, to: f64) -> [u64; 2] {
+    pub(super) fn between(&self, from: f64, to: f64) -> [u64; 2] {
         let wanted = Times::cell(from as u64)..=Times::cell(to as u64);
         let mut sum = [0; 2];
         for (_, [fresh, reads]) in self.cells().filter(|(cell, _)| wanted.contains(cell)) {

@@ -33,6 +33,7 @@ pub mod tally;
 pub(crate) mod timeline;
 pub(crate) mod trials;
 mod unfinished;
+mod visibility;
 pub(crate) mod window;
 pub mod wording;
 

@@ -363,8 +363,7 @@ fn known(value: MetricValue, query: &Query) -> Result<f64, String> {
     match value {
         MetricValue::Number(number) => Ok(number),
         MetricValue::TooFewSamples if matches!(query.metric.row(), Metric::Visibility(_)) => Err(format!(
-            "too few samples: each run needs {} reads near that time after a write, or as many `write_then_read` and \
-             no other reads",
+            "too few samples: each run needs {} reads near that time after a write",
             count(query.metric.samples_needed())
         )),
         MetricValue::TooFewSamples => {
@@ -383,7 +382,7 @@ fn known(value: MetricValue, query: &Query) -> Result<f64, String> {
             Err(format!("not measured: {FORGOTTEN}"))
         }
         MetricValue::NotJudged if matches!(query.metric, Metric::FreshAt(_)) => {
-            Err("not measured: a group with stale reads has none that late; ask for each group with `of`".into())
+            Err("not measured: a group with stale reads has none that late".into())
         }
         MetricValue::NotJudged => Err("not measured: the run was not checked".into()),
         MetricValue::NothingToMeasure => Err("no data".into()),

@@ -236,7 +236,7 @@ pub fn judge(property: Property, rings: &Rings<'_>, violations: Option<&Violatio
             Queue::Gossip => "gossip was still queued in the network at the end; raise `settle`",
             Queue::Hints => "a late write left a hint shortly before the end; raise `settle`",
             Queue::Cpu => "a node's CPU queue was not empty at the end; raise `settle`",
-            Queue::Network => "requests were still queued or in flight in the network at the end; raise `settle`",
+            Queue::Network => "requests were still queued or in flight in the network at the end",
         }),
         (Some((violations, example)), _) => Finding::Violated { violations, example: example.to_string() },
         (None, _) => Finding::Held,

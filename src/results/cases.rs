@@ -258,7 +258,10 @@ impl CaseRow {
                 "recovery" => &mut self.stale_in_recovery,
                 _ => continue,
             };
-            let own = (one.reads >= few).then_some(StaleReads { stale: one.stale, reads: one.reads });
+            // A busy region without stale reads must not hide those of a quiet one.
+            let is_shown = timeline.windows().any(|other| other.window == one.window && other.reads >= few);
+            let counts = one.reads >= few || (is_shown && one.stale > 0);
+            let own = counts.then_some(StaleReads { stale: one.stale, reads: one.reads });
             *worst = worst.iter().copied().chain(own).max_by(|a, b| a.fraction().total_cmp(&b.fraction()));
         }
     }

@@ -32,34 +32,76 @@ pub(crate) enum Phase {
     Recovery,
 }
 
+/// The buckets of one region, in the order of time.
+#[derive(Default)]
+struct RegionCounts {
+    starts: Vec<u64>,
+    failed: Vec<Count>,
+    stale: Vec<Count>,
+}
+
+#[derive(Clone, Copy)]
+struct Count {
+    events: f64,
+    trials: f64,
+}
+
+impl Count {
+    fn share(self) -> f64 {
+        self.events / self.trials.max(self.events)
+    }
+}
+
+/// The share in one bucket. A bucket with events and few trials is pooled with its neighbours.
+fn pooled_share(buckets: &[Count], at: usize) -> f64 {
+    let mut pool = buckets[at];
+    if pool.events == 0.0 {
+        return 0.0;
+    }
+    let mut earlier = buckets[..at].iter().rev();
+    let mut later = buckets[at + 1..].iter();
+    while pool.trials < OPERATIONS_FEW && earlier.len() + later.len() > 0 {
+        for neighbour in earlier.next().into_iter().chain(later.next()) {
+            pool.events += neighbour.events;
+            pool.trials += neighbour.trials;
+        }
+    }
+    pool.share()
+}
+
 /// The buckets of `timelines.csv` by setting, in the order of time.
 ///
 /// # Errors
 /// The name of a column in which a row has no number.
 pub(crate) fn worst_buckets(timelines: &Table) -> Result<BTreeMap<usize, Vec<WorstBucket>>, &'static str> {
     let mut all: BTreeMap<usize, BTreeMap<u64, WorstBucket>> = BTreeMap::new();
+    let mut regions: BTreeMap<(usize, String), RegionCounts> = BTreeMap::new();
     for row in timelines.rows() {
         let number = |column| row.number(column).filter(|number| number.is_finite()).ok_or(column);
         let (from_ms, to_ms) = (number("at_ms")?, number("to_ms")?);
         let phases = [("fault", Phase::Fault), ("recovery", Phase::Recovery)];
         let phase = phases.into_iter().find(|(word, _)| *word == row.text("phase")).map(|(_, phase)| phase);
-        let of_setting = all.entry(number("setting")? as usize).or_default();
-        let bucket = of_setting.entry((from_ms * 1e6) as u64).or_insert(WorstBucket {
-            from_ms,
-            to_ms,
-            phase,
-            ..WorstBucket::default()
-        });
-        let (failed, operations, reads) = (number("failed")?, number("operations")?, number("reads")?);
-        // Closed-loop clients start few operations while they wait for failures, so repeated failures count even then.
-        if operations >= OPERATIONS_FEW || failed > 1.0 {
-            bucket.failed = bucket.failed.max(failed / operations.max(failed));
-        }
-        if reads >= OPERATIONS_FEW {
-            bucket.stale = bucket.stale.max(number("stale")? / reads);
-        }
+        let setting = number("setting")? as usize;
+        let start = (from_ms * 1e6) as u64;
+        let empty = WorstBucket { from_ms, to_ms, phase, ..WorstBucket::default() };
+        let bucket = all.entry(setting).or_default().entry(start).or_insert(empty);
         bucket.read_p99_ms =
             bucket.read_p99_ms.into_iter().chain(number("get.latency_ok.p99_ms").ok()).reduce(f64::max);
+
+        let region = regions.entry((setting, row.text("region").into())).or_default();
+        region.starts.push(start);
+        region.failed.push(Count { events: number("failed")?, trials: number("operations")? });
+        region.stale.push(Count { events: number("stale")?, trials: number("reads")? });
+    }
+    for ((setting, _), region) in regions {
+        for (at, start) in region.starts.iter().enumerate() {
+            let bucket = all.entry(setting).or_default().entry(*start).or_default();
+            // Closed-loop clients start few operations while they wait for failures, so repeated failures stand alone.
+            let own = region.failed[at];
+            let failed = if own.events > 1.0 { own.share() } else { pooled_share(&region.failed, at) };
+            bucket.failed = bucket.failed.max(failed);
+            bucket.stale = bucket.stale.max(pooled_share(&region.stale, at));
+        }
     }
     Ok(all.into_iter().map(|(setting, worst_buckets)| (setting, worst_buckets.into_values().collect())).collect())
 }
@@ -115,4 +157,17 @@ fn bucket_rows(timeline: &RegionTimeline) -> impl Iterator<Item = Vec<String>> {
             [&first[..], &counts, &[milliseconds(region.read_p99.get(at).copied().flatten())]].concat()
         })
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_quiet_bucket_is_pooled_until_it_has_twenty_trials() {
+        let buckets = [1.0, 0.0, 2.0, 0.0, 0.0, 4.0].map(|events| Count { events, trials: 5.0 });
+        let shares = [0, 1, 2, 5].map(|at| pooled_share(&buckets, at));
+        assert_eq!(shares, [3.0 / 20.0, 0.0, 3.0 / 25.0, 6.0 / 20.0]);
+        assert_eq!(pooled_share(&buckets[..2], 0), 1.0 / 10.0);
+    }
 }

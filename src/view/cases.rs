@@ -112,7 +112,7 @@ fn stale_reads_text(reads: Option<StaleReads>, sample: u64) -> String {
         (0, 1) => "0".into(),
         // The rule of three: with no event in n trials, the 95 % upper bound of the rate is 3/n.
         (0, _) => format!("<{}", rough_percent(significant(3.0 / reads.reads as f64, 1))),
-        (1..EVENTS_FEW, _) => format!("≈{}%", significant(100.0 * reads.fraction(), 1)),
+        (1..EVENTS_FEW, _) => format!("≈{}", rough_percent(reads.fraction())),
         _ => rough_percent(reads.fraction()),
     }
 }

@@ -34,10 +34,17 @@ pub(super) fn findings(rows: &[NamedRow<'_>]) -> Vec<String> {
     let is_recovering =
         differing.clone().any(|one| one.row.may_converge || one.row.not_recovered || one.row.still_moving);
     let subject = if is_recovering { "Keys that differ at the end" } else { "Keys that differ until a repair" };
-    let differing: Vec<String> =
-        differing.map(|one| format!("{} in {}", amount(one.row.divergent_keys, one.row), one.name)).collect();
+    let differing: Vec<String> = differing
+        .map(|one| format!("{} in {}", amount(one.row.divergent_keys, one.row), unique_name(one, rows)))
+        .collect();
     let differing = list_sentence(subject, &differing);
     rows.iter().filter_map(repair).chain(differing).chain(remote_writes(rows)).collect()
+}
+
+/// The name of a row, with its target if other rows have the same name.
+fn unique_name(one: &NamedRow<'_>, rows: &[NamedRow<'_>]) -> String {
+    let namesakes = rows.iter().filter(|other| other.name == one.name).count();
+    if namesakes > 1 { format!("{} {}", one.name, printable(&one.row.target)) } else { one.name.clone() }
 }
 
 fn repair(NamedRow { name, row }: &NamedRow<'_>) -> Option<String> {

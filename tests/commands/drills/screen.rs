@@ -7,7 +7,8 @@ fn drill_prints_the_greatest_outage_and_the_consistency_levels_of_the_clients() 
     let place = copy_of(&["headlines"]);
     let screen = place.ok("drill worst.json region-down region-cut");
     assert!(
-        first_lines(2, &screen).contains("Greatest outage: region-down. Up to 100% of operations fail for 60 s"),
+        first_lines(2, &screen)
+            .contains("Greatest outage: region-down. Up to 100% of a region's operations fail for 60 s"),
         "{screen}"
     );
     place.exits("drill worst.json none=1s --set clients.app.r=quorum", 0, &["R=quorum W=1"]);

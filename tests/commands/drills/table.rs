@@ -38,13 +38,13 @@ fn a_drill_with_several_targets_has_the_row_of_the_worst() {
 /// Local quorums overlap within a region, so without faults a read can miss only a write of the other region. That is
 /// under way for 30 ms, and each region writes each of the 100 keys 0.25 times a second: 0.75 % of 500 reads or so.
 #[test]
-fn the_drill_table_counts_rare_stale_reads_and_attributes_them_to_cross_region_writes() {
+fn the_drill_table_marks_rare_stale_reads_and_attributes_them_to_cross_region_writes() {
     let mut scenario = cluster(&["east", "west"], 100, 100);
     let folder = with(&scenario);
-    let says = ["reads –", "All stale reads missed only writes from another region"];
+    let says = ["% –", "All stale reads missed only writes from another region"];
     folder.exits("drill x.json none=5s -j 1 -o out", 0, &says);
-    let stale = &folder.json("out/summary.json")["cases"][0]["rows"][0]["stale_during"]["stale"];
-    folder.exits("report out --text", 0, &[&format!("none 0 {stale} reads")]);
+    let stale = &folder.json("out/summary.json")["cases"][0]["rows"][0]["stale_during"]["fraction"];
+    folder.exits("report out --text", 0, &[&format!("none 0 ≈{:.1}", 100.0 * stale.as_f64().unwrap())]);
     // All clients in one region, at levels that do not overlap.
     scenario["clients"][0]["location"] = "region:east".into();
     scenario["clients"][0]["keys"]["uniform"]["count"] = 1.into();

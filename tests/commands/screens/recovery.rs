@@ -42,3 +42,15 @@ fn a_run_that_is_only_too_short_is_not_said_to_never_recover() {
         &["not in sync without a repair"],
     );
 }
+
+#[test]
+fn a_load_that_ends_just_after_a_fault_has_not_met_its_stale_copies() {
+    let scenario = r#"{ "version": 2, "duration": "2200ms", "clients": [{ "rate": "500/s", "keys": 200 }],
+      "cluster": { "nodes": 3, "hints": "off", "replication": { "r": 1, "w": 1, "quorum": "strict" } },
+      "script": [{ "name": "down", "at": "500ms", "for": "1500ms", "cut": { "between": ["n1", ["n2", "n3"]] } }] }"#;
+    let place = folder(&[("x.json", scenario)]);
+    let says = |set: &str| place.exits(&format!("run x.json --force {set}"), 0, &[]).contains(TOO_SOON);
+    assert!(says(""));
+    assert!(!says("--set duration=4s"), "the load goes on");
+    assert!(!says("--set r=2 --set w=2"), "no read is stale");
+}

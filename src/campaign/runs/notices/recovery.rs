@@ -9,7 +9,8 @@ use crate::measure::{Measured, Metric, MetricValue, Scope};
 use crate::protocol::config::Flush;
 
 /// The name of a fault or membership change from which the cluster had not recovered when the load ended: it was still
-/// active, or its hints or transfers were pending. Faults that are meant to be permanent are ignored.
+/// active, its hints or transfers were pending, or clients had hardly begun to read the stale copies that it left.
+/// Faults that are meant to be permanent are ignored.
 pub(crate) fn fault_outlasting_load(config: &RunConfig, measured: &Measured) -> Option<String> {
     let end = measured.end();
     let load_ends = end.load_ended_at.filter(|_| !config.groups.is_empty())?;
@@ -35,8 +36,35 @@ pub(crate) fn fault_outlasting_load(config: &RunConfig, measured: &Measured) -> 
         (last.to.is_some() && are_pending && !were_delivered && !was_whole).then_some(last.step)
     };
     let recovering = || end.recoveries.iter().find(|recovery| is_on(recovery.to)).map(|recovery| recovery.step);
-    let lagging = || if config.after_recovery.is_some() { recovering() } else { hinted() };
+    let lagging = || {
+        if config.after_recovery.is_some() {
+            recovering()
+        } else {
+            hinted().or_else(|| hardly_read_since(measured, load_ends))
+        }
+    };
     not_over.or_else(moving).or_else(lagging).map(|step| step_name(config, step))
+}
+
+/// A fault whose copies were still missing when the load ended, if reads can be stale and the load went on for less than
+/// half as long as the fault had lasted. Most of its stale reads are then still to come.
+fn hardly_read_since(measured: &Measured, load_ends: SimTime) -> Option<u32> {
+    let stale_share = measured.value(&Metric::StaleFraction, &Scope::default()).number()?;
+    if stale_share == 0.0 {
+        return None;
+    }
+    for fault in &measured.end().faults {
+        let Some(over) = fault.to.filter(|over| fault.hits > 0 && *over < load_ends) else { continue };
+        let load_since = load_ends.since(over).as_ms();
+        let lacks_copies = match measured.recovery_from(fault) {
+            Some(MetricValue::Number(took)) => took > load_since,
+            other => other == Some(MetricValue::Never),
+        };
+        if lacks_copies && 2.0 * load_since < over.since(fault.from).as_ms() {
+            return Some(fault.step);
+        }
+    }
+    None
 }
 
 /// The notice for a fault that outlasted the load.

@@ -9,9 +9,10 @@ use crate::measure::wording::{brief, count, counted, length};
 use crate::protocol::admin::Admin;
 use crate::protocol::config::Quorum;
 use crate::scenario::build::run_config;
+use crate::scenario::effects::Timeline;
 use crate::scenario::files::Files;
 use crate::scenario::name_table::NameTable;
-use crate::scenario::spec::{Action, Arrival, DistSpec, Spec};
+use crate::scenario::spec::{Arrival, DistSpec, Spec};
 use crate::scenario::{Loaded, step_words};
 
 /// Random faults are counted in at most this many seeds, since each count configures a run.
@@ -82,7 +83,7 @@ impl Setup {
             drawn: drawn(specs, seeds, &loaded.files).unwrap_or_default(),
             during: during.cloned().flatten().unwrap_or_default(),
             has_several_faults,
-            has_endless_fault: specs.iter().any(|spec| has_endless_fault(spec)),
+            has_endless_fault: specs.iter().any(|spec| Timeline::of(spec, &NameTable::of(spec)).has_endless_fault()),
         }
     }
 }
@@ -98,15 +99,6 @@ fn sentences(spec: &Spec) -> Vec<String> {
 fn has_several_faults(spec: &Spec) -> bool {
     let faults = || spec.script.iter().filter(|step| step.action.disturbs());
     is_random(spec) || faults().count() > 1 || faults().any(|step| step.repeat.is_some() || step.in_turn.is_some())
-}
-
-fn has_endless_fault(spec: &Spec) -> bool {
-    let has_restarts = spec.script.iter().any(|step| matches!(step.action, Action::Restart(_)));
-    let mut without_length = spec.script.iter().filter(|step| step.for_.is_none());
-    without_length.any(|step| match step.action {
-        Action::Crash(_) => !has_restarts,
-        _ => step.action.is_fault() && step.action.may_last(),
-    })
 }
 
 fn is_random(spec: &Spec) -> bool {

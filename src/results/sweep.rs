@@ -428,10 +428,14 @@ fn totals(aggregate: &Aggregate) -> io::Result<Named<Value>> {
     let mut metrics: Vec<Metric> = failures.chain(LossCause::EACH.map(LossCause::metric)).collect();
     metrics.extend([Metric::Unfinished(MetricOp::Ops), Metric::DivergentKeysEnd, Metric::MaskedKeys]);
     metrics.extend(metrics_of_other_harms());
-    let mut totals = Vec::new();
+    let mut totals: Vec<(String, Value)> = Vec::new();
     let add = |metric: &Metric, numbers: Numbers| {
-        let sum: f64 = numbers.into_iter().flatten().flatten().sum();
-        totals.extend((sum > 0.0).then(|| (metric.column(), Value::of(Some(sum), Unit::Count))));
+        let Some(sum) = numbers.into_iter().flatten().flatten().reduce(|sum, count| sum + count) else { return };
+        // Without this zero, all returns would count as lasting, as in earlier formats.
+        let has_returns = totals.iter().any(|(name, _)| *name == Metric::ResurrectedItems.column());
+        if sum > 0.0 || *metric == Metric::ResurrectedLasting && has_returns {
+            totals.push((metric.column(), Value::of(Some(sum), Unit::Count)));
+        }
     };
     aggregate.of_metrics(&metrics, add)?;
     Ok(Named(totals))

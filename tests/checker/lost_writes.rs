@@ -111,7 +111,11 @@ fn a_write_dropped_by_clock_skew_and_also_lost_is_counted_once_in_the_printed_su
     let counts =
         ["shadowed.writes", "shadowed.lost", "lost.writes", "masked.writes"].map(|name| metrics[name].as_u64());
     assert_eq!(counts, [3, 1, 1, 0].map(Some));
-    folder.exits("sweep s.json --seeds 3 -o sweep", 0, &["3 acknowledged writes", "6 shadowed writes had no effect"]);
+    folder.exits(
+        "sweep s.json --seeds 3 -o sweep",
+        0,
+        &["1 acknowledged write per run", "2 shadowed writes per run had no effect"],
+    );
 }
 
 #[test]

@@ -38,7 +38,7 @@ fn the_screen_begins_with_the_description_and_shows_measured_and_expected_values
     for text in [said, folder.read("figures/scorecard.svg")] {
         assert!(!text.contains("No verdict") && !text.contains("with failures"), "{text}");
     }
-    folder.exits("sweep a.json --require get.success>=99%", 0, &["No verdict from 2 seeds"]);
+    folder.exits("sweep a.json --require get.success>=99%", 0, &["No recommendation from 2 seeds"]);
 }
 
 #[test]

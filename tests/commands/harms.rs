@@ -132,11 +132,7 @@ fn run_and_sweep_print_the_number_of_keys_still_divergent_at_the_end() {
     let keys = agreed_counts(&place)["divergence"];
     assert!((240..=360).contains(&keys), "{keys}");
     place.exits("run a.json", 0, &[&format!("{keys} keys differed")]);
-    place.exits(
-        "sweep a.json --seeds 1..1",
-        0,
-        &[&format!("In 1 run, {keys} keys differed between replicas at the end.")],
-    );
+    place.exits("sweep a.json --seeds 1..1", 0, &[&format!("{keys} keys differed between replicas at the end.")]);
 }
 
 #[test]

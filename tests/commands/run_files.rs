@@ -146,6 +146,7 @@ fn the_manifest_names_every_file_by_its_hash() {
         "overview",
         "setup",
         "outcomes",
+        "unfinished_times",
     ];
     assert_eq!(fields, documented);
 }

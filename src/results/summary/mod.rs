@@ -262,7 +262,7 @@ record! {
         /// If an axis has cases: their table for each candidate.
         pub cases: Vec<CaseTable> [Sparse],
         /// The failures by reason, the losses by cause and the rarer harms in all runs together, by the name of their
-        /// metric. Zeros are left out.
+        /// metric. Zeros are left out, except `resurrected.lasting` beside `resurrected.items`.
         pub totals: Named<Value> [Sparse],
         /// Whether steps of the script have expectations of their own.
         pub has_step_expectations: bool [Sparse],

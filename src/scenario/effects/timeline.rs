@@ -55,6 +55,11 @@ impl StepTime {
     }
 }
 
+/// Nothing has to recover from a skew.
+fn must_end(step: &Step) -> bool {
+    step.action.may_last() && !matches!(step.action, Action::Skew(_))
+}
+
 /// The times of all steps of a script.
 pub(crate) struct Timeline<'a> {
     pub(super) spec: &'a Spec,
@@ -106,9 +111,14 @@ impl<'a> Timeline<'a> {
     /// faults that have an end.
     pub fn heals(&self) -> bool {
         let is_in_time = |end: StepTime| self.spec.duration.is_none_or(|duration| end.latest <= duration.0);
-        // Nothing has to recover from a skew.
-        let must_end = |step: &Step| step.action.may_last() && !matches!(step.action, Action::Skew(_));
         self.spec.script.iter().zip(&self.ends).all(|(step, end)| !must_end(step) || end.is_some_and(is_in_time))
+    }
+
+    /// Whether nothing ends some fault, or only after the run.
+    pub fn has_endless_fault(&self) -> bool {
+        let run_ends = self.spec.duration.map_or(UNKNOWN, |duration| duration.0.saturating_add(self.spec.settle.0));
+        let mut faults = self.spec.script.iter().zip(&self.ends).filter(|(step, _)| must_end(step));
+        faults.any(|(step, end)| step.action.is_fault() && end.is_none_or(|end| end.earliest > run_ends))
     }
 
     /// Whether the nodes of a crash may start again.

@@ -87,6 +87,7 @@ fn row(settings: &Settings, setting: &Setting, criteria: &[Criterion], at: usize
 
 fn notes(settings: &Settings, drawn: &[&Setting], criteria: &[Criterion]) -> Vec<String> {
     let times = || criteria.iter().filter(|criterion| criterion.is_latency);
+    let has_pooled_times = times().any(|criterion| criterion.source != Source::Medians);
     let times = match [true, false].map(|is| times().any(|criterion| (criterion.source == Source::Medians) == is)) {
         [true, true] => "Times without a bound are medians over the seeds. ",
         [true, false] => "Times are medians over the seeds. ",
@@ -97,10 +98,17 @@ fn notes(settings: &Settings, drawn: &[&Setting], criteria: &[Criterion]) -> Vec
     let lines = if has_bounds { "Vertical lines are bounds, thin lines" } else { "Thin lines are" };
     let is_open = criteria.iter().flat_map(|criterion| &criterion.cells).any(|cell| cell.verdict == Verdict::Undecided);
     let open = if is_open { " A ? marks a value that the seeds do not decide." } else { "" };
-    let mut notes = vec![settings.about(&match settings.seeds.1 {
-        0 | 1 => "One run per setting, so no intervals.".into(),
-        _ => format!("{times}Shares are pooled. {lines} confidence intervals.{open}"),
-    })];
+    let mut notes =
+        vec![
+            settings.about(&match settings.seeds.1 {
+                0 | 1 if has_pooled_times => {
+                    "One run per setting, so no intervals. Percentiles are of successful requests only unless marked."
+                        .into()
+                }
+                0 | 1 => "One run per setting, so no intervals.".into(),
+                _ => format!("{times}Shares are pooled. {lines} confidence intervals.{open}"),
+            }),
+        ];
     notes.extend(settings.warnings());
     if settings.answer.is_none() && drawn.iter().any(|setting| setting.dominated_by.is_some()) {
         notes.push("Pale: another setting Pareto-dominates it and has at least as many copies.".into());

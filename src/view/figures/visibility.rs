@@ -153,7 +153,7 @@ pub fn of_sweep(settings: &Settings) -> Option<Facets> {
     };
     let most = lines(&rows).filter_map(end).reduce(f64::max)?;
     let mut notes = vec![match is_sparse {
-        true => format!("These points rest on few reads: {ADVICE}."),
+        true => format!("Only single points: {ADVICE}."),
         false => "A line ends once it has dropped and fewer than ten reads are stale.".into(),
     }];
     let more = lines(&more).filter_map(|line| settings.numbered(line.dots[0].point.setting? as usize));

@@ -60,10 +60,10 @@ pub(in crate::view) fn missing_maximum(table: &[Outcome], shown: &[&Outcome]) ->
 
 /// Early formats have no histograms of the phases.
 pub(super) fn missing_latencies(sweep: &SummaryOfSweep) -> Option<String> {
-    let is_later = |outcome: &&Outcome| matches!(outcome.window, Window::During | Window::After);
-    let mut later = sweep.outcomes.iter().filter(|outcome| outcome.is_of_all_clients()).filter(is_later);
-    let lacks_any = later.any(|outcome| !outcome.operations.iter().any(OperationOutcome::has_latencies));
-    (lacks_any && !sweep.is_sampled).then(|| "these results lack the latencies of some phases".into())
+    let has_steps = sweep.setup.as_ref().is_some_and(|setup| !setup.steps.is_empty());
+    let mut outcomes = sweep.outcomes.iter().filter(|outcome| outcome.is_of_all_clients());
+    let lacks_any = outcomes.any(|outcome| !outcome.operations.iter().any(OperationOutcome::has_latencies));
+    (has_steps && lacks_any && !sweep.is_sampled).then(|| "these results lack the latencies of some phases".into())
 }
 
 /// Explains puts that fail although no operation fails but by its get.

@@ -201,7 +201,7 @@ fn a_sweep_with_bounds_begins_with_the_cheapest_setting_that_meets_them() {
 #[ignore = "slow"]
 fn a_sweep_with_too_few_seeds_gives_no_verdict_but_names_the_best_setting_so_far() {
     let answer = swept(&slo_in_short().seeds(2)).answer().expect("there are bounds");
-    assert_eq!(answer.statement, "No verdict from 2 seeds, 5 are needed; best so far: N=3 R=1 W=2");
+    assert_eq!(answer.statement, "No recommendation from 2 seeds, 5 are needed; best so far: N=3 R=1 W=2");
     assert_eq!(answer.with(Fit::Undecided).count(), 3);
 }
 

@@ -81,7 +81,7 @@ fn a_slower_join_is_worse_also_if_it_never_ends() {
     let command = format!(
         r#"{PLAIN} --set settle=20s --set cluster.spares=1 --set script=[{{"at":"1s","join":{{"node":"n7"}}}}]"#
     );
-    for (throttle, says) in [("10kB/s", "Worse: time to move data"), ("100B/s", "never ended in 8 runs")] {
+    for (throttle, says) in [("10kB/s", "Worse: time to move data"), ("100B/s", "unfinished in 8 runs")] {
         let change = format!("--set cluster.transfer.throttle={throttle} --set cluster.transfer.batch=2kB");
         compared_options(&command, ["", &change], 1, &[says]);
     }

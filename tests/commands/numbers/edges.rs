@@ -61,6 +61,10 @@ fn violations_that_the_judge_may_have_forgotten_have_a_warning() {
     let run = "run old-writes.json --set expect=[] --force --details";
     folder.exits(&format!("{run} --set clients.w.count=2000"), 0, &[warning]);
     assert!(!folder.ok(run).contains("lower bounds"));
+
+    let reading = r#"run old-writes.json --set expect=[] --force --set clients.w.count=2000 --set clients.w.stop=104s
+        --set clients.w.mix={"get":1,"put":9}"#;
+    folder.exits(reading, 0, &["At least ", "read-your-writes"]);
 }
 
 #[test]
@@ -89,7 +93,7 @@ fn a_node_that_keeps_deleted_keys_has_not_recovered() {
     let folder = copy_of(&["numbers"]);
     for deletes in [r#""remove""#, r#"{"tombstone":{"keep":"10s"}}"#] {
         let run = format!("run missed-deletes.json --set 'cluster.deletes={deletes}' --force");
-        says(&folder, &run, 1, &["recovery.time never"]);
+        says(&folder, &run, 1, &["recovery.time not without a repair"]);
         // With hints, the node learns of the deletes.
         says(
             &folder,
@@ -106,10 +110,10 @@ fn a_node_that_keeps_deleted_keys_has_not_recovered() {
 #[ignore = "slow"]
 fn reads_that_all_come_at_once_cannot_time_the_visibility_of_writes() {
     let folder = copy_of(&["numbers"]);
-    folder.exits("run read-back.json", 3, &["no read came late enough"]);
+    folder.exits("run read-back.json", 3, &["too few reads came late enough"]);
     let [pooled] = cells(&folder, "sweep read-back.json --seeds 2", ["visibility.p99"]);
     assert_eq!(pooled["at_least"].as_f64(), Some(0.0), "{pooled}");
-    let chosen = folder.exits("choose read-back.json --axis r=1 --budget 5", 3, &["no read came late enough"]);
+    let chosen = folder.exits("choose read-back.json --axis r=1 --budget 5", 3, &["too few reads came late enough"]);
     assert!(!chosen.contains("settle"), "{chosen}");
 }
 

@@ -15,7 +15,7 @@ fn gossip_and_hints_that_are_not_over_meet_no_bound_on_screens_or_in_files() {
     let folder = inputs();
     let quorums = "--set n=3 --set r=2 --set w=2";
     says(&folder, &format!("choose gossip-short.json {quorums} --require 'gossip.convergence.time<8.5s'"), 1, &[]);
-    says(&folder, "run drain-never.json -o out", 1, &["✗ hints.drain_time never"]);
+    says(&folder, "run drain-never.json -o out", 1, &["✗ hints.drain_time > 20 s"]);
     assert_eq!(folder.json("out/summary.json")["metrics"].get("hints.drain_time_ms"), Some(&Json::Null));
 }
 
@@ -47,7 +47,7 @@ fn results_of_an_earlier_format_do_not_show_pending_hints_as_drained() {
     summary["metrics"]["hints.drain_time_ms"] = json!(1050.0);
     crate::common::forge(&folder.join("out"), "summary.json", &summary.to_string());
     crate::common::reseal(&folder.join("out"), |manifest| manifest["format"] = json!(11));
-    says(&folder, "report out --text --show hints.drain_time", 0, &["hints.drain_time never"]);
+    says(&folder, "report out --text --show hints.drain_time", 0, &["hints.drain_time > 20 s"]);
 }
 
 #[test]
@@ -208,7 +208,7 @@ fn a_second_fault_does_not_end_a_recovery() {
     ];
     for (first, node) in faults.iter().flat_map(|first| [(first, "C"), (first, "D")]) {
         let for_good = with_a_waiting_hint(first, &[json!({ "at": "1010ms", "crash": node })]);
-        says(&for_good, "run s.json", 1, &["never"]);
+        says(&for_good, "run s.json", 1, &["> 2.01 s"]);
         for (kind, target) in [("crash", json!(node)), ("pause", json!(node)), ("cut", json!([["C"], ["D"]]))] {
             let second = json!({ "at": "2s", "for": "500ms", kind: target });
             let for_a_time = with_a_waiting_hint(first, &[second, send.clone()]);
@@ -305,7 +305,7 @@ fn comparisons_and_the_data_of_figures_say_what_is_not_over() {
         &folder,
         "compare old new",
         1,
-        &["ms (not over in 1 run) worse", "where both runs got there", "never ended in 8 runs"],
+        &["ms (not over in 1 run) worse", "where both runs got there", "unfinished in 8 runs"],
     );
     says(
         &folder,

@@ -174,7 +174,7 @@ fn plot_names_what_to_look_at_and_examples_show_their_claim() {
 
 /// A run in which nearly every metric has data.
 fn busy(figures: &[serde_json::Value]) -> String {
-    let group = |name: &str, mix| json!({ "name": name, "count": 4, "rate": "300/s", "keys": 20, "mix": mix, "retries": 1, "location": format!("region:{name}") });
+    let group = |name: &str, mix| json!({ "name": name, "count": 4, "rate": "300/s", "keys": 4, "mix": mix, "retries": 1, "location": format!("region:{name}") });
     json!({ "version": 2, "duration": "4s", "settle": "1s", "show": { "figures": figures },
         "cluster": { "nodes": 5, "spares": 1, "regions": ["a", "b"], "cpu": "10us", "replication": { "r": 1, "w": 1 },
             "anti_entropy": { "every": "1s" }, "storage": { "read": "200us", "write": "200us" } },

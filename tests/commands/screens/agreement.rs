@@ -135,7 +135,7 @@ fn compare_grids(screen: &str, summary: &Json) -> usize {
 }
 
 /// The window and the stored number that the label of a figure's point names, if the table has it.
-fn stored_for_label(summary: &Json, setting: usize, label: &str, panel: &str) -> Option<Option<f64>> {
+fn stored_for_label(summary: &Json, setting: usize, figure: &str, label: &str, panel: &str) -> Option<Option<f64>> {
     let place = format!("{panel} {label}").to_lowercase();
     let phases = [
         ("before", "before"),
@@ -148,10 +148,13 @@ fn stored_for_label(summary: &Json, setting: usize, label: &str, panel: &str) ->
     let label = label.rsplit(": ").next()?.to_lowercase();
     let (subject, rest) = label.split_once(", ").unwrap_or((&label, ""));
     let stat = rest.split(' ').next()?.to_uppercase();
+    let is_of_successes = figure == "scorecard" && !rest.contains("with failures");
     match subject {
         _ if own.is_null() || place.contains('"') || place.contains("median") => None,
         "stale reads" => stored(own, subject, true),
         "failed operations" => Some(failed(own)),
+        "read latency" if is_of_successes => stored(own, &format!("get {stat}"), true),
+        "write latency" if is_of_successes => stored(own, &format!("put {stat}"), true),
         "read latency" => Some(tail(own, "get", &stat)),
         "write latency" => Some(tail(own, "put", &stat)),
         _ => None,
@@ -173,7 +176,7 @@ fn compare_figures(place: &Folder, summary: &Json) -> usize {
                 let point = point.unwrap();
                 let setting = point["setting"].parse().unwrap();
                 for (axis, label) in [("x", "x_label"), ("y", "y_label")] {
-                    let Some(value) = stored_for_label(summary, setting, &point[label], &point["panel"]) else {
+                    let Some(value) = stored_for_label(summary, setting, figure, &point[label], &point["panel"]) else {
                         continue;
                     };
                     let [shown, value] = [point[axis].parse().ok(), value].map(|ms| ms.filter(|ms| ms.is_finite()));

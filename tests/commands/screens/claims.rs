@@ -84,9 +84,10 @@ fn only_a_removed_item_that_stays_has_come_back() {
 fn a_time_until_visible_needs_reads_near_it() {
     let place = inputs();
     let run = "run visibility.json --set expect=[\"visibility.p999<20ms\"]";
-    place.exits(run, 3, &["too few samples", "`write_then_read`"]);
-    let paired =
-        place.exits(&format!("{run} --set clients.0.mix={{\"write_then_read\":1}} --set clients.0.keys=new"), 1, &[]);
+    place.exits(run, 3, &["too few samples", "reads near that time"]);
+    let pairs = r#"--set clients.0.mix={"write_then_read":1} --set clients.0.keys=new
+        --set cluster.hints=off --set cluster.read_repair=off"#;
+    let paired = place.exits(&format!("{run} {pairs}"), 1, &[]);
     assert!((22.0..30.0).contains(&number_after(&paired, "✗ visibility.p999 ")), "{paired}");
 
     let pooled = place.ok("run visibility.json --seeds 40 --show visibility.p999");
@@ -150,6 +151,8 @@ fn a_drill_names_the_assumptions_that_decide_it() {
     let settled = place.ok("sweep out/scenario.json --set settle=20min");
     let [keys, later] = [killed, settled].map(|screen| number_after(&screen, "differ until a repair: "));
     assert_eq!(keys, later);
+    let repairing = r#"drill killed.json node-killed=5s --set cluster.anti_entropy={"every":"100h"} -o repairing"#;
+    place.exits(repairing, 0, &["Keys that differ at the end"]);
 }
 
 #[test]
@@ -192,7 +195,7 @@ fn the_advised_seeds_give_p999_in_every_phase() {
     let table = "sweep nrw.json --where n=3 --where w=1 --set clients.0.rate=1500/s --set clients.0.keys=1000 --set cluster.nodes=8";
     let seeds = number_after(&place.ok(&format!("{table} --seeds 1")), "P99.9 needs --seeds ");
     let screen = place.ok(&format!("{table} --seeds {seeds}"));
-    assert!(!screen.contains("needs") && cell(&screen, "3", "n2 down", "get P99.9").number().is_some(), "{screen}");
+    assert!(!screen.contains("needs") && cell(&screen, "3 3 1", "n2 down", "get P99.9").number().is_some(), "{screen}");
 
     let grid = "sweep grid.json --set n=2 --axis r=1,2 --axis w=1,2 --set duration=5s --set clients.0.rate=2000/s";
     let seeds = number_after(&place.ok(&format!("{grid} --seeds 1 -o few")), "P99.9 needs --seeds ");
@@ -230,9 +233,36 @@ fn a_report_has_one_window_for_table_and_figure_and_its_harms_stand_out() {
 fn a_column_of_failures_has_one_unit() {
     let place = inputs();
     let screen =
-        place.ok("run grid.json --set sweep=null --set r=3 --set duration=20s --set network.loss=0.00005 -o out");
+        place.ok("run grid.json --set sweep=null --set r=3 --set duration=20s --set network.loss=0.0001 -o out");
     let after: Json = outcome(&place.json("out/summary.json"), 0, "after", "").clone();
     assert!((1..10).contains(&after["failed"].as_u64().unwrap()), "{screen}");
     let mut failures = entries(&screen).into_iter().filter(|cell| cell.heading.starts_with("failed"));
     assert!(failures.all(|cell| cell.text == "0" || cell.text.ends_with('%')), "{screen}");
+}
+
+/// The busy region writes and the quiet one reads, so a cut makes only the quiet region's reads stale.
+#[test]
+fn a_drill_shows_the_stale_reads_of_a_quiet_region() {
+    let scenario = r#"{ "version": 2, "store": "cassandra-4.1", "duration": "10s", "network": { "between_regions": "40ms" },
+      "cluster": { "nodes": 6, "regions": ["us", "eu"],
+        "replication": { "n": { "per_region": 3 }, "r": "local_quorum", "w": "local_quorum" } },
+      "clients": [{ "name": "busy", "location": "region:us", "rate": "40/s", "keys": 5, "mix": { "get": 1, "put": 1 } },
+        { "name": "quiet", "location": "region:eu", "rate": "3/s", "keys": 5, "mix": { "get": 1 } }] }"#;
+    let place = folder(&[("x.json", scenario)]);
+    place.ok("drill x.json region-cut=10s -o out");
+    let summary = place.json("out/summary.json");
+    let cut = summary["cases"][0]["rows"].as_array().unwrap().last().unwrap();
+    assert!(cut["stale_during"]["fraction"].as_f64() > Some(0.8), "{cut}");
+
+    place.ok("plot out --figure drills -o figure.csv");
+    let figure = place.read("figure.csv");
+    let is_all_stale = |line: &str| line.contains("stale") && line.split(',').nth(7) == Some("1");
+    assert!(figure.lines().filter(|line| is_all_stale(line)).count() > 1, "{figure}");
+}
+
+#[test]
+fn the_scorecard_of_one_seed_says_that_its_latencies_leave_failures_out() {
+    let place = inputs();
+    place.ok("sweep pause.json --seeds 1 -o out");
+    place.exits("plot out --figure scorecard --no-title -o card.svg", 0, &["of successful requests only"]);
 }

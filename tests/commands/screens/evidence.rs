@@ -138,6 +138,7 @@ fn trial(seed: u64) -> Trial {
 
 #[test]
 #[ignore = "slow: a search"]
+#[expect(clippy::disallowed_macros, reason = "with --nocapture it shows how many claims were tried")]
 fn more_evidence_refutes_no_claim_of_a_drawn_screen() {
     let trials: Vec<Trial> = (0..search_size(15, 200)).into_par_iter().map(trial).collect();
     let refuted = Vec::from_iter(trials.iter().flat_map(|trial| trial.refuted.clone()));

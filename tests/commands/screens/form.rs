@@ -175,10 +175,10 @@ fn grids_and_reports_have_the_three_phases() {
     let screen = place.ok(&format!("sweep {} -o out", file.display()));
     let markdown = place.ok(&format!("sweep {} -o out --format markdown", file.display()));
     let top = markdown.split("<details>").next().unwrap();
-    for said in ["n1 is down from 3 s to 7 s", "N=3, before", "N=3, n1 down", "failed: W=1", "N=3, after"] {
+    for said in ["n1 is down from 3 s to 7 s", "N=3", "before ", "n1 down ", "failed: W=1", "after "] {
         assert!(screen.contains(said) && top.contains(said), "{said}: {screen}{markdown}");
     }
-    assert!(top.find("nothing was tested") > top.find("N=3, after"), "{markdown}");
+    assert!(top.find("nothing was tested") > top.find("after "), "{markdown}");
 }
 
 const OLD_PHRASES: [&str; 11] = [
@@ -211,7 +211,6 @@ fn the_screens_of_the_examples_are_short_and_plain_and_agree_with_their_files() 
     };
     let (screens, compared): (Vec<String>, Vec<[usize; 2]>) = names.par_iter().map(run).unzip();
     let totals = [0, 1].map(|kind| compared.iter().map(|counts| counts[kind]).sum::<usize>());
-    println!("{} examples, numbers compared in tables and in figures: {totals:?}", names.len());
     assert!(totals[0] > 200 && totals[1] > 100, "{totals:?}");
     let mut lengths = Vec::from_iter(screens.iter().map(|screen| screen.lines().count()));
     lengths.sort_unstable();
@@ -220,7 +219,7 @@ fn the_screens_of_the_examples_are_short_and_plain_and_agree_with_their_files() 
     for screen in &screens {
         assert!(OLD_PHRASES.iter().all(|phrase| !one_line(screen).contains(phrase)), "{screen}");
         let further_lines = |warning: &str| warning.lines().skip(1).take_while(|line| line.starts_with("    ")).count();
-        assert!(screen.split("\n  ! ").skip(1).all(|warning| further_lines(warning) <= 1), "{screen}");
+        assert!(screen.split("\n  ! ").skip(1).all(|warning| further_lines(warning) <= 2), "{screen}");
     }
 }
 

@@ -9,12 +9,12 @@ use crate::common::{SHOP, copy_of, folder, status, text};
 
 /// A read takes two messages of 1 ms at R=1, and otherwise four. At R=3 one of them always takes 80 ms more.
 #[test]
-fn the_window_in_which_settings_differ_is_shown() {
+fn the_window_of_a_fault_is_shown_whether_or_not_settings_differ() {
     let place = copy_of(&["headlines"]);
     let says = ["2 4 4 4 84", "3 4 4 84 84"];
     place.exits("sweep grey.json --seeds 1 -o out", 0, &says);
     assert!(scorecard(&place).contains(">84 ms<"));
-    assert!(!place.ok("sweep grey.json --seeds 1 --set script.grey.link.extra=1us").contains("during ─"));
+    assert!(place.ok("sweep grey.json --seeds 1 --set script.grey.link.extra=1us").contains("during ─"));
 }
 
 /// The few clients in the west wait 2 · 40 ms for a second replica, which those in the east have nearby.

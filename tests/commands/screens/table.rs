@@ -37,13 +37,19 @@ fn is_heading(text: &str) -> bool {
         || ["failed ", "get P", "put P"].iter().any(|start| text.starts_with(start))
 }
 
+fn is_value(text: &str) -> bool {
+    text.starts_with(|letter: char| letter.is_ascii_digit()) || ["–", "never", "none seen"].contains(&text)
+}
+
 pub fn entries(screen: &str) -> Vec<Entry> {
     let mut all = Vec::new();
     for block in screen.split("\n\n") {
         let lines = Vec::from_iter(block.lines().map(pieces));
-        let Some(header) = lines.iter().position(|line| line.iter().any(|(.., text)| is_heading(text))) else {
-            continue;
-        };
+        // A heading may take several lines. Values follow the last.
+        let header = lines.windows(2).position(|pair| {
+            pair[0].iter().any(|(.., text)| is_heading(text)) && pair[1].iter().any(|(.., text)| is_value(text))
+        });
+        let Some(header) = header else { continue };
         let (mut headings, mut subject) = (Vec::new(), "");
         for (_, end, text) in lines[header].iter().skip_while(|(.., text)| !is_heading(text)) {
             let is_short = text.starts_with('P') || ["puts", "deletes", "max"].contains(&&text[..]);

@@ -106,8 +106,7 @@ fn the_key_numbers_of_a_page_are_those_of_the_screen() {
 #[test]
 fn recovery_time_and_the_time_until_all_copies_are_back_are_reported_separately() {
     let folder = fixture("outage");
-    let said =
-        folder.exits("run x.json --set clients.app.arrival.open.rate=20/s -o out", 0, &["some copies stay missing"]);
+    let said = folder.exits("run x.json --set clients.app.arrival.open.rate=20/s -o out", 0, &["copies still missing"]);
     let summary = folder.json("out/summary.json");
     let (fault, recovered) = (&summary["faults"][0], &summary["metrics"]["recovered.after_ms"]);
     assert_eq!([&fault["recovered_ms"], &fault["recovery_ms"]], [recovered, &Json::Null]);

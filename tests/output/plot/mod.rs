@@ -213,7 +213,7 @@ fn a_setting_that_never_converged_gets_a_note_instead_of_a_point() {
     let notes = [
         "Not reached by the end of the run: 3/2/2.",
         "Too little data for convergence.time: 3/3/3.",
-        "An interval that reaches the edge is unbounded: some runs never got there, or they are too few.",
+        "An interval that reaches the edge is unbounded: some runs ended first, or they are too few.",
     ];
     assert_eq!(figure.notes, notes);
 }

@@ -127,7 +127,7 @@ fn named_levels_are_ordered_by_latency_and_their_overlap_is_no_guarantee() {
     assert_eq!(overlap, [false, false, false, false, true, true]);
     assert!(grids.legend.iter().any(|key| key.text.starts_with("Overlap is no guarantee here: ")));
     folder.ok("plot out --figure visibility --format svg -o figures");
-    assert!(folder.read("figures/visibility.svg").contains("These points rest on few reads"));
+    assert!(folder.read("figures/visibility.svg").contains("Only single points"));
 }
 
 #[test]

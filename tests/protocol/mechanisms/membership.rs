@@ -316,7 +316,7 @@ fn a_blocked_membership_change_says_what_it_waits_for() {
     let script = r#"script=[{"at": "1s", "crash": {"nodes": ["n2", "n3"]}},
         {"name": "first", "at": "10s", "leave": {"node": "n2"}}, {"name": "second", "at": "11s", "join": {"node": "n7"}}]"#;
     let stuck = run_file("membership/two-dead-nodes-removed", &[script, "cluster.spares=1"]);
-    stuck.must_exit(1).must_say("2 changes not complete").must_say("movement.time never expected ≤ 60 s");
+    stuck.must_exit(1).must_say("2 changes not complete").must_say("movement.time > 593 s expected ≤ 60 s");
     stuck.must_say("the leave of n2 (step first) was not complete when the run ended: it is waiting for n3 (down)");
     stuck.must_say(
         "the join of n7 (step second) was not complete when the run ended: it is queued behind the leave of n2",

@@ -47,7 +47,7 @@ fn agrees(cell: &Json, expected: &Json) -> bool {
     };
     match expected.as_str() {
         None => is_near("value", expected.as_f64().unwrap(), None),
-        Some("never") => *cell == json!({ "never": true }),
+        Some("never") => cell["never"] == true && cell["at_least"].is_null(),
         Some("off") => *cell == json!({ "off": true }),
         Some("too few") => *cell == json!({ "too_few": true }),
         Some("none") => *cell == json!({}) || *cell == json!({ "no_event": true }),

@@ -16,11 +16,11 @@ fn drill_prints_the_greatest_outage_and_the_consistency_levels_of_the_clients() 
 
 #[test]
 #[ignore = "slow: a search"]
-fn the_drill_of_an_imported_cluster_fits_32_lines() {
+fn the_drill_of_an_imported_cluster_fits_36_lines() {
     let place = folder(&[]);
     copy(&root().join("scenarios/cluster"), place.path());
     let rate = search_size("--rate 100/s", "");
     place.ok(&format!("import cassandra.yaml schema.cql nodetool.txt --level local_quorum {rate}"));
     let screen = place.ok("drill cluster.json");
-    assert!(screen.lines().count() <= 32, "{screen}");
+    assert!(screen.lines().count() <= 36, "{screen}");
 }

@@ -7,7 +7,8 @@ use crate::cluster::config::{Action, Fault, RunConfig, WindowSpan};
 use crate::kernel::ids::GroupId;
 use crate::kernel::math::{exp, sqrt};
 use crate::kernel::weights::Stratum;
-use crate::measure::metrics::{AntiEntropyCount, HintCount, MetricOp, Stat};
+pub use crate::measure::metrics::Quantity;
+use crate::measure::metrics::{HintCount, MetricOp, SamplingError, Stat};
 use crate::measure::{Measured, Metric, Scope};
 use crate::protocol::config::{Deliver, HintHolder, KeptHints};
 use crate::protocol::disk::DiskFate;
@@ -19,63 +20,6 @@ use crate::workload::config::{Arrival, ContextRule, GroupConfig, KeyChoice, Oper
 const TOLERANCE: f64 = 0.15;
 /// The error of one source's part of a transfer, in simulated keys. It arises because the last batch does not wait.
 const STREAM_ERROR_KEYS: f64 = 8.0;
-
-/// A group of metrics that share one estimate of their sampling error.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-#[non_exhaustive]
-pub enum Quantity {
-    /// The number of operations of some group.
-    Operations,
-    /// The failed operations of some group.
-    Failures,
-    /// `stale.reads` and its share.
-    StaleReads,
-    /// `lost.writes` and its share.
-    LostWrites,
-    /// The counts of hints.
-    Hints,
-    /// The time that hints take, as in `recovered.after`.
-    Recovery,
-    /// `divergent_keys.max` and `.end`.
-    DifferingKeys,
-    /// The keys that anti-entropy sends, and the time until all copies are restored.
-    Repair,
-    /// The size and the time of a change of the members.
-    Movement,
-}
-
-impl Quantity {
-    /// The group of a metric; `None` if its error follows from its own event count, or if sampling does not affect it.
-    fn from_metric(metric: &Metric) -> Option<Quantity> {
-        use Metric::*;
-        Some(match metric {
-            Rate(_) | Goodput(_) | Throughput(_) => Quantity::Operations,
-            Success(_) | MultiGetSuccess => Quantity::Failures,
-            Hints(_) | HintsHeldMax | HintsBytesMax | HintsReplaced | HintsPastWindow => Quantity::Hints,
-            RecoveredAfter | HintsDrainTime | HintsAgeMax => Quantity::Recovery,
-            DivergentKeysMax | DivergentKeysMean | DivergentKeysEnd | DivergentKeysLasting | CopiesBelowNEnd => {
-                Quantity::DifferingKeys
-            }
-            RecoveryTime | ConvergenceTime | AntiEntropy(AntiEntropyCount::Keys) => Quantity::Repair,
-            MovementKeys | MovementScanned | MovementDuplicates | MovementBytes | MovementTime => Quantity::Movement,
-            _ => return None,
-        })
-    }
-
-    fn words(self) -> &'static str {
-        match self {
-            Quantity::Operations => "operation counts",
-            Quantity::Failures => "failures",
-            Quantity::StaleReads => "stale reads",
-            Quantity::LostWrites => "lost writes",
-            Quantity::Hints => "hints",
-            Quantity::Recovery => "recovery time",
-            Quantity::DifferingKeys => "differing keys",
-            Quantity::Repair => "repairs",
-            Quantity::Movement => "data movement",
-        }
-    }
-}
 
 /// The numbers of a run that may be off by more than 15 % because it is a sample. A zero is never among them.
 pub fn rough_quantities(config: &RunConfig, measured: &Measured) -> Vec<Quantity> {
@@ -109,38 +53,27 @@ pub(crate) fn notice(config: &RunConfig, measured: &Measured) -> Option<Notice> 
 }
 
 pub(crate) fn is_rough(config: &RunConfig, measured: &Measured, metric: &Metric, scope: &Scope) -> bool {
-    use Metric::*;
     let metric = &metric.row();
-    if let Some(quantity) = Quantity::from_metric(metric) {
+    if let SamplingError::Shared(quantity) = metric.sampling_error() {
         let rough = rough_quantities(config, measured);
         // All copies are back only when the hints have arrived.
         return rough.contains(&quantity)
             || quantity == Quantity::Repair && rough.contains(&Quantity::Recovery)
             || SampledRun::new(config, measured).error_of_part(quantity, metric, scope) > TOLERANCE;
     }
-    let events = match *metric {
-        _ if measures_staleness(metric) => StaleReads,
-        LostFraction => LostWrites,
-        SessionPerMillion(guarantee) => SessionViolations(guarantee),
-        ReadRepairWritesPerRead => ReadRepairWrites,
+
+    let events = match metric.sampling_error() {
+        SamplingError::OfStaleReads => Metric::StaleReads,
+        SamplingError::Like(other) => other,
         _ => metric.clone(),
     };
-    let grows_with_writes_of_a_key = match events {
-        Siblings(_) | SiblingsShare(_) | SiblingsBytes(_) | ClockEntries(_) | ReadsMismatched => true,
-        Count(_) | MultiGetCount | Failures(..) | FaultsFailures | Unfinished(_) | MultiGetUnfinished => false,
-        _ => events.counts_sampled_events(),
-    };
-    let count = measured.value(&events, scope).number().filter(|_| events.counts_sampled_events());
-    grows_with_writes_of_a_key && has_starved_keys(config)
-        || count.is_some_and(|count| SampledRun::new(config, measured).error_of_events(count) > TOLERANCE)
-}
-
-/// Whether a metric describes the stale reads of a run.
-pub(crate) fn measures_staleness(metric: &Metric) -> bool {
-    use Metric::*;
-    let metric = metric.row();
-    matches!(metric, StaleReads | StaleFraction | StaleVersions(_) | StaleAge(_))
-        || matches!(metric, FreshAt(_) | Visibility(_) | WithinVersions(_) | WithinVersionsAt(..))
+    let grows_with_writes_of_a_key =
+        matches!(events.sampling_error(), SamplingError::OfKeys | SamplingError::OfStaleReads);
+    if grows_with_writes_of_a_key && has_starved_keys(config) {
+        return true;
+    }
+    let count = measured.value(&events, scope).number().unwrap_or(0.0);
+    events.counts_sampled_events() && SampledRun::new(config, measured).error_of_events(count) > TOLERANCE
 }
 
 struct SampledRun<'a> {

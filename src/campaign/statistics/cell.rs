@@ -2,7 +2,7 @@
 //! rankings judge them.
 
 use crate::measure::Metric;
-use crate::measure::metrics::{Distribution, HintCount};
+use crate::measure::metrics::Distribution;
 use crate::measure::wording::duration;
 
 /// A smaller share of failures is not mentioned beside a latency.
@@ -165,17 +165,6 @@ impl Cell {
     }
 }
 
-/// For a metric that describes events, and so has no value without any: the number that is then zero.
-pub(crate) fn events_of(metric: &Metric) -> Option<Metric> {
-    Some(match metric {
-        Metric::StaleAge(_) => Metric::StaleReads,
-        Metric::HintsAgeMax | Metric::HintsDrainTime => Metric::Hints(HintCount::Created),
-        Metric::DetectionMistake(_) | Metric::DetectionFalseShare => Metric::DetectionFalsePositive,
-        Metric::AdmissionWaitMean => Metric::AdmissionWaited,
-        _ => return None,
-    })
-}
-
 /// Why a run may have nothing to measure. `of_run` gives its numbers, and `of_part` those of the part in question.
 pub(crate) fn absence(
     metric: &Metric,
@@ -189,7 +178,7 @@ pub(crate) fn absence(
     {
         return Some(Gap::Off);
     }
-    let events = events_of(metric)?;
+    let events = metric.events()?;
     (of_part(&events) == Some(0.0) || of_run(&events) == Some(0.0) && metric.is_of_the_whole_run())
         .then_some(Gap::NoEvent)
 }

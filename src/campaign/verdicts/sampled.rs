@@ -5,10 +5,10 @@
 
 use crate::campaign::harms::ruled_out_by;
 use crate::campaign::runs::facts::Facts;
-use crate::campaign::runs::rough::measures_staleness;
 use crate::check::Property;
 use crate::check::expectation::{BoundKind, Query};
 use crate::kernel::time::Span;
+use crate::measure::metrics::SamplingError;
 use crate::measure::{Metric, MetricValue};
 use crate::scenario::Loaded;
 use crate::scenario::spec::{DistSpec, Spec};
@@ -136,7 +136,7 @@ pub(crate) fn doubts_affect_verdict(loaded: &Loaded) -> bool {
 }
 
 fn property_of(metric: &Metric) -> Option<Property> {
-    ruled_out_by(if measures_staleness(metric) { &Metric::StaleReads } else { metric })
+    ruled_out_by(if metric.sampling_error() == SamplingError::OfStaleReads { &Metric::StaleReads } else { metric })
 }
 
 fn counts_outcomes(metric: &Metric) -> bool {

@@ -37,8 +37,7 @@ pub(in crate::results) fn mechanisms(
                 uncounted.for_each(|cell| *cell = StoredCell::from_value(Some(1.0)));
             }
             let has_news = |cell: &StoredCell| cell.value > Some(0.0) || cell.never || cell.runs_unfinished.is_some();
-            // A faster detector seems better in every way, unless its false alarms stand beside it.
-            let is_needed = Some(query) == ranked || query.metric == Metric::DetectionFalseShare;
+            let is_needed = Some(query) == ranked || query.metric == varying::FALSE_ALARMS;
             (is_needed || column.cells.iter().any(has_news)).then_some(Column { asked: false, ..column })
         });
     Ok(columns.collect())

@@ -6,7 +6,7 @@ use super::{DISTINCT_RATIO, StoredCell, spread};
 use crate::campaign::aggregate::{Aggregate, Numbers};
 use crate::campaign::statistics::reduction::{Rule, RunPart, reduce};
 use crate::kernel::sort;
-use crate::measure::metrics::Unit;
+use crate::measure::metrics::{Family, Unit};
 use crate::measure::{Metric, MetricValue};
 use crate::scenario::Loaded;
 
@@ -15,40 +15,8 @@ const DISTINCT_RATIO_OF_AN_AXIS: f64 = 1.05;
 /// A count of 0 beside one of 1 is no great difference.
 const COUNT_FLOOR: f64 = 10.0;
 
-/// Metrics that tell the same story, of which one column is enough.
-struct Family {
-    /// The first of them that varies gets the column.
-    metrics: &'static str,
-    /// An axis sets the family's mechanism if its path has one of these words.
-    fields: &'static str,
-}
-
-/// What clients and operators notice comes before what it costs. Harms and latencies have their columns in any case.
-const FAMILIES: &[Family] = &[
-    Family { metrics: "shadowed.fraction", fields: "skew clocks timestamps" },
-    Family { metrics: "resurrected.lasting lost.items", fields: "deletes data merge" },
-    Family { metrics: "ops.throughput", fields: "rate arrival count factor" },
-    Family { metrics: "detection.latency.mean", fields: "detector membership" },
-    Family { metrics: "detection.false_share", fields: "detector" },
-    Family { metrics: "movement.time", fields: "transfer streaming join leave" },
-    Family { metrics: "movement.share movement.keys", fields: "ring nodes join leave" },
-    Family { metrics: "recovery.time divergent_keys.mean", fields: "anti_entropy hints read_repair repair" },
-    Family { metrics: "gossip.convergence.time", fields: "membership" },
-    Family { metrics: "load.max_over_mean ring.max_over_mean", fields: "ring keys zipf" },
-    Family { metrics: "siblings.mean siblings.max", fields: "versioning context" },
-    Family { metrics: "clock.entries.max clock.entries.mean", fields: "versioning" },
-    Family {
-        metrics: "hints.dropped hints.expired hints.past_window hints.drain_time hints.created",
-        fields: "hints quorum",
-    },
-    Family { metrics: "read_repair.writes", fields: "read_repair" },
-    Family { metrics: "anti_entropy.bytes anti_entropy.hashes", fields: "anti_entropy" },
-    Family { metrics: "gossip.messages gossip.bytes", fields: "membership" },
-    Family { metrics: "storage.utilization cpu.utilization", fields: "storage cpu rate nodes" },
-    Family { metrics: "ops.tries reads.hedged", fields: "retries retry hedge" },
-    Family { metrics: "routing.extra_hops", fields: "routing write_coordinator" },
-    Family { metrics: "bytes.across_regions messages.all", fields: "ask" },
-];
+/// A faster detector seems better in every way, unless this stands beside it.
+pub(super) const FALSE_ALARMS: Metric = Metric::DetectionFalseShare;
 
 /// A metric that differs between the settings, and more than between the seeds of one.
 pub(super) struct Varying {
@@ -65,29 +33,26 @@ pub(super) struct Varying {
 /// # Errors
 /// The numbers of the runs cannot be read.
 pub(super) fn metrics(loaded: &Loaded, aggregate: &Aggregate, takes_any: bool) -> io::Result<Vec<Varying>> {
-    let (measured, mut differences) = (aggregate.metrics(), Vec::new());
-    let measured = Vec::from_iter(FAMILIES.iter().flat_map(Family::each).filter(|metric| measured.contains(metric)));
-    aggregate.of_metrics(&measured, |metric, numbers| differences.push(Difference::of(metric, numbers)))?;
     let words = words_of_axes(loaded);
-    let find = |is_enough: &dyn Fn(&Difference, bool) -> bool| {
-        let of_family = |family: &Family| {
-            let is_of_an_axis = family.is_named_by(&words);
-            let varies =
-                |metric: &Metric| differences.iter().any(|own| own.metric == *metric && is_enough(own, is_of_an_axis));
-            family.each().find(varies).map(|metric| Varying { metric, is_of_an_axis, is_equal: false })
-        };
-        Vec::from_iter(FAMILIES.iter().filter_map(of_family))
-    };
-    let mut found = find(&Difference::is_telling);
+    let mut found = Vec::new();
+    let mut slight = Vec::new();
+    for FamilyDifferences { family, members } in differences_by_family(aggregate)? {
+        let is_of_an_axis = is_named_by(family, &words);
+        if let Some(member) = members.iter().find(|member| member.is_telling(is_of_an_axis)) {
+            found.push(Varying { metric: member.metric.clone(), is_of_an_axis, is_equal: false });
+        } else if let Some(member) = members.iter().find(|member| member.spread > 1.0) {
+            slight.push(Varying { metric: member.metric.clone(), is_of_an_axis, is_equal: false });
+        }
+    }
     if found.is_empty() && takes_any {
-        found = find(&|own, _| own.spread > 1.0);
+        found = slight;
     }
-    // A faster detector seems better in every way, unless its false alarms stand beside it.
-    let metric = Metric::DetectionFalseShare;
-    if words.contains(&"detector") && found.iter().all(|one| one.metric != metric) && measured.contains(&metric) {
-        found.push(Varying { metric, is_of_an_axis: true, is_equal: true });
+
+    let lacks_false_alarms = found.iter().all(|varying| varying.metric != FALSE_ALARMS);
+    if is_named_by(Family::FalseAlarms, &words) && lacks_false_alarms && aggregate.metrics().contains(&FALSE_ALARMS) {
+        found.push(Varying { metric: FALSE_ALARMS, is_of_an_axis: true, is_equal: true });
     }
-    sort::by_key(&mut found, |one| !one.is_of_an_axis);
+    sort::by_key(&mut found, |varying| !varying.is_of_an_axis);
     Ok(found)
 }
 
@@ -96,14 +61,35 @@ pub(super) fn metrics(loaded: &Loaded, aggregate: &Aggregate, takes_any: bool) -
 /// # Errors
 /// The numbers of the runs cannot be read.
 pub(super) fn of_axes(loaded: &Loaded, aggregate: &Aggregate) -> io::Result<Vec<Metric>> {
-    let (words, measured, mut varying) = (words_of_axes(loaded), aggregate.metrics(), Vec::new());
-    let families = || FAMILIES.iter().filter(|family| family.is_named_by(&words));
-    let candidates = Vec::from_iter(families().flat_map(Family::each).filter(|metric| measured.contains(metric)));
-    aggregate.of_metrics(&candidates, |metric, numbers| {
-        varying.extend(Difference::of(metric, numbers).is_telling(true).then(|| metric.clone()));
-    })?;
-    let first_of = |family: &Family, some: &[Metric]| family.each().find(|metric| some.contains(metric));
-    Ok(families().filter_map(|family| first_of(family, &varying).or_else(|| first_of(family, &candidates))).collect())
+    let words = words_of_axes(loaded);
+    let mut metrics = Vec::new();
+    for FamilyDifferences { family, members } in differences_by_family(aggregate)? {
+        if is_named_by(family, &words) {
+            let varying = members.iter().find(|member| member.is_telling(true));
+            metrics.push(varying.unwrap_or(&members[0]).metric.clone());
+        }
+    }
+    Ok(metrics)
+}
+
+struct FamilyDifferences {
+    family: Family,
+    /// Those that were measured, by rank.
+    members: Vec<Difference>,
+}
+
+fn differences_by_family(aggregate: &Aggregate) -> io::Result<Vec<FamilyDifferences>> {
+    let families = Family::among(&aggregate.metrics());
+    // One pass over the runs serves all families.
+    let metrics = Vec::from_iter(families.iter().flat_map(|(_, members)| members).cloned());
+    let mut differences = Vec::new();
+    aggregate.of_metrics(&metrics, |metric, numbers| differences.push(Difference::of(metric, numbers)))?;
+
+    let mut by_family = Vec::new();
+    for (family, members) in families {
+        by_family.push(FamilyDifferences { family, members: differences.drain(..members.len()).collect() });
+    }
+    Ok(by_family)
 }
 
 /// How a metric differs between the settings.
@@ -135,14 +121,8 @@ impl Difference {
     }
 }
 
-impl Family {
-    fn is_named_by(&self, words: &[&str]) -> bool {
-        self.fields.split_whitespace().any(|field| words.contains(&field))
-    }
-
-    fn each(&self) -> impl Iterator<Item = Metric> {
-        self.metrics.split_whitespace().map(|path| Metric::from_path(path).expect("it is a metric"))
-    }
+fn is_named_by(family: Family, words: &[&str]) -> bool {
+    family.fields().iter().any(|field| words.contains(field))
 }
 
 fn words_of_axes(loaded: &Loaded) -> Vec<&str> {

@@ -120,11 +120,10 @@ fn metric_of(column: &str) -> Option<Metric> {
 
 /// How a metric's values are formatted: as percentages or as plain numbers.
 fn metric_form(column: &str) -> Form {
-    let is_share = column.ends_with(".success")
-        || column.ends_with(".success_worst")
-        || column.ends_with(".fraction")
-        || column.ends_with("load.share")
-        || column.starts_with("fresh_at");
+    let is_share = match metric_of(column) {
+        Some(metric) => metric.unit() == Unit::Fraction,
+        None => column.ends_with(".fraction"),
+    };
     if is_share { Form::Percent } else { Form::Plain }
 }
 
@@ -150,11 +149,7 @@ pub fn metric_name(column: &str) -> (String, &'static str) {
     }
     let metric = metric_of(column);
     let unit = if metric.as_ref().is_some_and(|metric| metric.unit() == Unit::PerOp) { "per operation" } else { unit };
-    let words = match name.split('.').collect::<Vec<_>>()[..] {
-        ["ops", "success"] => "success rate of all operations".into(),
-        ["ops", rate @ ("throughput" | "goodput")] => format!("{rate} of successful operations"),
-        _ => metric.map_or(name.into(), |metric| metric.label()),
-    };
+    let words = metric.map_or(name.into(), |metric| metric.figure_label());
     // An unknown column, as a later version may write, keeps its raw name.
     (if words == name { words } else { capital(&words) }, unit)
 }

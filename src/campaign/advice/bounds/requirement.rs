@@ -4,7 +4,6 @@ use super::reading::Reading;
 use super::{Bound, sign};
 use crate::campaign::harms::guarantees_of_zero;
 use crate::campaign::nines::Risks;
-use crate::campaign::statistics::cell::events_of;
 use crate::campaign::statistics::latencies::Percentile;
 use crate::campaign::verdicts::bound_rule;
 use crate::campaign::verdicts::bound_rule::Part;
@@ -149,7 +148,7 @@ impl Requirement {
 
     pub(super) fn guarantees_of_zero(&self) -> Vec<Property> {
         self.query().map_or_else(Vec::new, |query| {
-            guarantees_of_zero(&events_of(&query.metric).unwrap_or_else(|| query.metric.clone()))
+            guarantees_of_zero(&query.metric.events().unwrap_or_else(|| query.metric.clone()))
         })
     }
 

@@ -2,27 +2,37 @@
 //!
 //! Expectations, `summary.json`, CSV columns and plots use these paths. How a metric is measured is not known here.
 
+mod catalogue;
 mod class;
 mod columns;
 mod direction;
 mod distribution;
+mod family;
 mod parts;
+mod sampling;
 mod slicing;
+mod topic;
 mod unit;
 
 use std::fmt;
 
+use catalogue::Subject;
+pub use catalogue::{Section, catalogue};
 pub use class::OpClass;
 use columns::{Breakdown, Period, Preference};
 pub use columns::{Edit, Kind, LevelStat};
 pub(super) use columns::{Feature, Presence, Scaling};
 pub use direction::Direction;
 pub use distribution::{Distribution, Quantile};
+pub use family::Family;
+use family::Rank;
 pub use parts::LossCause;
 pub use parts::{
     After, AntiEntropyCount, FailureReason, HintCount, LevelName, LevelSide, LoadKind, MessageClass, MetricOp,
     RiskKind, SessionGuarantee, Stat, Versions, VisibilityQuantile,
 };
+pub use sampling::{Quantity, SamplingError};
+pub use topic::Topic;
 pub use unit::Unit;
 
 use crate::protocol::coverage::CoveragePoint;
@@ -44,7 +54,8 @@ pub enum Narrowing {
 macro_rules! metrics {
     ($( $(#[doc = $doc:literal])+ $variant:ident $(($($part:ident: $ty:ty),+))? = $pattern:literal as $label:literal,
         $kind:expr, $unit:ident, $period:expr, $breakdown:ident, $preference:ident, $scaling:expr, $presence:expr,
-        $source:ident $(, moved by $($edit:ident)|+)?; )+) => {
+        $source:ident, $subject:expr, $error:expr $(, given $events:expr)? $(, compared as $rank:expr)?
+        $(, drawn if $is_drawn_so:expr => $figure_label:literal)? $(, moved by $($edit:ident)|+)?; )+) => {
         /// A metric: a path of the vocabulary.
         #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
         pub enum Metric {
@@ -140,6 +151,49 @@ macro_rules! metrics {
                 }
             }
 
+            /// How far off it may be in a sampled run.
+            #[doc(hidden)]
+            pub fn sampling_error(&self) -> SamplingError {
+                use SamplingError::*;
+                match self {
+                    $( Metric::$variant $(($($part),+))? => $error, )+
+                    Metric::Percentile(of, _) => of.p99().sampling_error(),
+                }
+            }
+
+            /// For a metric that describes events, and so has no value without any: the number that is then zero.
+            #[doc(hidden)]
+            pub fn events(&self) -> Option<Metric> {
+                match self {
+                    $( Metric::$variant { .. } => metrics!(@or_none $(Some($events))?), )+
+                    Metric::Percentile(of, _) => of.p99().events(),
+                }
+            }
+
+            pub(super) fn rank(&self) -> Option<Rank> {
+                use Family::*;
+                match self {
+                    $( Metric::$variant $(($($part),+))? => metrics!(@or_none $($rank)?), )+
+                    Metric::Percentile(..) => None,
+                }
+            }
+
+            /// Its label in figures, which stand without the table that would explain it.
+            #[doc(hidden)]
+            pub fn figure_label(&self) -> String {
+                let special: Option<&str> = match self {
+                    $( Metric::$variant $(($($part),+))? => metrics!(@or_none $($is_drawn_so.then_some($figure_label))?), )+
+                    Metric::Percentile(..) => None,
+                };
+                special.map_or_else(|| self.label(), String::from)
+            }
+
+            /// The subject of each of the [`Metric::rows`].
+            pub(super) fn subjects() -> Vec<Subject> {
+                use {Subject::*, Topic::*};
+                vec![$($subject),+]
+            }
+
             /// Whether it rightly changes with an edit of the scenario that no client or member notices.
             #[doc(hidden)]
             pub fn is_moved_by(&self, edit: Edit) -> bool {
@@ -173,6 +227,8 @@ macro_rules! metrics {
             }
         }
     };
+    (@or_none) => { None };
+    (@or_none $option:expr) => { $option };
     (@judged Recorder) => { false };
     (@judged Judge) => { true };
     (@parse $parts:ident, $variant:ident) => { { let _ = $parts; Some(Metric::$variant) } };

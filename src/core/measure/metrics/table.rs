@@ -1,439 +1,594 @@
 //! The table of metrics, in the order of results. A new metric goes to its end, so that existing columns keep their places.
 //!
 //! A row has the metric's meaning, path and label. Its second line has its [`Kind`], [`Unit`], [`Period`], [`Breakdown`],
-//! [`Preference`], [`Scaling`] and [`Presence`], and whether the recorder or the judge computes it. No column has a default.
-//! Last come the [`Edit`]s that move it, if there are any. Each row needs an exact case in `tests/data/metrics/`.
+//! [`Preference`], [`Scaling`] and [`Presence`], and whether the recorder or the judge computes it. Its third has its
+//! [`Subject`] and its [`SamplingError`]. None of these has a default. Then come the clauses that apply:
+//!
+//! | clause | for a metric |
+//! |---|---|
+//! | `given COUNT` | that describes events, and so has no value where that count is zero |
+//! | `compared as RANK` | that may get a column in a sweep: its rank in a [`Family`] |
+//! | `drawn if CASE => LABEL` | that has another label in figures |
+//! | `moved by EDITS` | that an [`Edit`] rightly moves |
+//!
+//! Each row needs an exact case in `tests/data/metrics/`.
 
 use super::*;
 
 metrics! {
     /// Operations started in the window.
     Count(op: MetricOp) = "{}.count" as "number of {op}s",
-        Count, Count, Windows, Client, MoreIsBetter, Sampled, WithOperations(*op), Recorder;
+        Count, Count, Windows, Client, MoreIsBetter, Sampled, WithOperations(*op), Recorder,
+        Operations, OfOperations;
     /// Operations started per second.
     Rate(op: MetricOp) = "{}.rate" as "arrival rate of {op}s",
-        Share, PerSecond, Windows, Client, MoreIsBetter, Sampled, WithOperations(*op), Recorder;
+        Share, PerSecond, Windows, Client, MoreIsBetter, Sampled, WithOperations(*op), Recorder,
+        Operations, Shared(Quantity::Operations);
     /// Share of started operations that succeeded.
     Success(op: MetricOp) = "{}.success" as "success rate of {op}s",
-        Share, Fraction, Windows, Client, LowerIsWorse, Same, WithOperations(*op), Recorder;
+        Share, Fraction, Windows, Client, LowerIsWorse, Same, WithOperations(*op), Recorder,
+        Operations, Shared(Quantity::Failures), drawn if *op == MetricOp::Ops => "success rate of all operations";
     /// Share of operations that succeeded in the worst session.
     SuccessWorst(op: MetricOp) = "{}.success_worst" as "success rate of {op}s in the worst session",
-        PerRun, Fraction, Windows, Client, LowerIsWorse, Unknown, WithOperations(*op), Recorder;
+        PerRun, Fraction, Windows, Client, LowerIsWorse, Unknown, WithOperations(*op), Recorder,
+        Operations, Unaffected;
     /// Operations that failed for this reason.
     Failures(op: MetricOp, reason: FailureReason) = "{}.failures.{}" as "failed {op}s: {reason}",
-        Count, Count, Windows, Client, HigherIsWorse, Sampled, WithOperations(*op), Recorder;
+        Count, Count, Windows, Client, HigherIsWorse, Sampled, WithOperations(*op), Recorder,
+        Operations, OfOperations;
     /// Operations that succeeded in the window, per second, without stale reads.
     Goodput(op: MetricOp) = "{}.goodput" as "goodput of {op}s",
-        Share, PerSecond, Windows, Client, LowerIsWorse, Sampled, WithOperations(*op), Recorder;
+        Share, PerSecond, Windows, Client, LowerIsWorse, Sampled, WithOperations(*op), Recorder,
+        Operations, Shared(Quantity::Operations), drawn if *op == MetricOp::Ops => "goodput of successful operations";
     /// From the intended start to the answer; a timeout counts as its length.
     Latency(op: MetricOp, stat: Stat) = "{}.latency.{}" as "{stat} latency of {op}s",
-        Distribution, Ms, Windows, Client, HigherIsWorse, Unknown, WithOperations(*op), Recorder;
+        Distribution, Ms, Windows, Client, HigherIsWorse, Unknown, WithOperations(*op), Recorder,
+        Operations, Unaffected;
     /// Latency from the moment the request was sent.
     LatencySent(op: MetricOp, stat: Stat) = "{}.latency_sent.{}" as "{stat} latency of {op}s from sending",
-        Distribution, Ms, Windows, Client, HigherIsWorse, Unknown, WithOperations(*op), Recorder;
+        Distribution, Ms, Windows, Client, HigherIsWorse, Unknown, WithOperations(*op), Recorder,
+        Operations, Unaffected;
     /// Reads that miss a version acknowledged before they began.
     StaleReads = "stale.reads" as "number of stale reads",
-        Count, Count, Windows, Client, HigherIsWorse, Sampled, Always, Recorder;
+        Count, Count, Windows, Client, HigherIsWorse, Sampled, Always, Recorder,
+        Consistency, OfStaleReads;
     /// Share of reads that are stale.
     StaleFraction = "stale.fraction" as "stale reads",
-        Share, Fraction, Windows, Client, HigherIsWorse, Same, Always, Recorder;
+        Share, Fraction, Windows, Client, HigherIsWorse, Same, Always, Recorder,
+        Consistency, OfStaleReads;
     /// Acknowledged versions newer than the newest returned.
     StaleVersions(stat: Stat) = "stale.versions.{}" as "{stat} versions behind",
-        Distribution, Count, Windows, Client, HigherIsWorse, Same, Always, Recorder;
+        Distribution, Count, Windows, Client, HigherIsWorse, Same, Always, Recorder,
+        Consistency, OfStaleReads;
     /// Age of the oldest acknowledged write that the read misses.
     StaleAge(stat: Stat) = "stale.age.{}" as "{stat} age of stale reads",
-        Distribution, Ms, Windows, Client, HigherIsWorse, Same, Always, Recorder;
+        Distribution, Ms, Windows, Client, HigherIsWorse, Same, Always, Recorder,
+        Consistency, OfStaleReads, given Metric::StaleReads;
     /// P(a read that begins T after the ack returns it or newer).
     FreshAt(after: After) = "fresh_at({})" as "reads that see a write after {after}",
-        Share, Fraction, Windows, Client, LowerIsWorse, Same, Always, Recorder;
+        Share, Fraction, Windows, Client, LowerIsWorse, Same, Always, Recorder,
+        Consistency, OfStaleReads;
     /// Smallest T with `fresh_at(T)` at least q.
     Visibility(quantile: VisibilityQuantile) = "visibility.{}" as "{quantile} time until visible",
-        Distribution, Ms, Windows, Client, HigherIsWorse, Same, Always, Recorder;
+        Distribution, Ms, Windows, Client, HigherIsWorse, Same, Always, Recorder,
+        Consistency, OfStaleReads;
     /// Share of reads that return a value at most K versions old.
     WithinVersions(versions: Versions) = "within_versions({})" as "reads at most {versions} versions old",
-        Share, Fraction, Windows, Client, LowerIsWorse, Same, Always, Recorder;
+        Share, Fraction, Windows, Client, LowerIsWorse, Same, Always, Recorder,
+        Consistency, OfStaleReads;
     /// Share of reads at most K versions old, counting only versions acknowledged at least T before the read.
     WithinVersionsAt(versions: Versions, after: After) = "within_versions({}@{})" as "reads at most {versions} versions old after {after}",
-        Share, Fraction, Windows, Client, LowerIsWorse, Same, Always, Recorder;
+        Share, Fraction, Windows, Client, LowerIsWorse, Same, Always, Recorder,
+        Consistency, OfStaleReads;
     /// Least widening of operations that makes the key's history atomic.
     AtomicityWidening(stat: Stat) = "atomicity.widening.{}" as "{stat} widening for atomicity",
-        Distribution, Ms, WholeRun, AllClients, HigherIsWorse, Unknown, Always, Judge;
+        Distribution, Ms, WholeRun, AllClients, HigherIsWorse, Unknown, Always, Judge,
+        Consistency, Unaffected;
     /// Keys whose history is not linearizable.
     LinearizableViolations = "linearizable.violations" as "keys that are not linearizable",
-        Count, Count, WholeRun, Run, HigherIsWorse, Weighted, Always, Judge;
+        Count, Count, WholeRun, Run, HigherIsWorse, Weighted, Always, Judge,
+        Consistency, OfKeys;
     /// Keys on which the checker gave up.
     LinearizableUndecided = "linearizable.undecided" as "keys with undecided linearizability",
-        Count, Count, WholeRun, Run, Descriptive, Weighted, Always, Judge;
+        Count, Count, WholeRun, Run, Descriptive, Weighted, Always, Judge,
+        Consistency, OfKeys;
     /// Keys whose history is not regular.
     RegularViolations = "regular.violations" as "keys that are not regular",
-        Count, Count, WholeRun, Run, HigherIsWorse, Weighted, Always, Judge;
+        Count, Count, WholeRun, Run, HigherIsWorse, Weighted, Always, Judge,
+        Consistency, OfKeys;
     /// Violations of a session guarantee.
     SessionViolations(guarantee: SessionGuarantee) = "session.{}.violations" as "{guarantee} violations",
-        Count, Count, Windows, Client, HigherIsWorse, Sampled, Always, Judge;
+        Count, Count, Windows, Client, HigherIsWorse, Sampled, Always, Judge,
+        Consistency, OfKeys;
     /// Violations per million opportunities.
     SessionPerMillion(guarantee: SessionGuarantee) = "session.{}.per_million" as "{guarantee} violations per million",
-        Share, Count, Windows, Client, HigherIsWorse, Same, Always, Judge;
+        Share, Count, Windows, Client, HigherIsWorse, Same, Always, Judge,
+        Consistency, Like(Metric::SessionViolations(*guarantee));
     /// Acknowledged writes that no node holds at the end, unless it is banned, nor a version that stands for them.
     LostWrites = "lost.writes" as "lost acknowledged writes",
-        Count, Count, WholeRun, Run, HigherIsWorse, Sampled, Always, Judge;
+        Count, Count, WholeRun, Run, HigherIsWorse, Sampled, Always, Judge,
+        Durability, OfKeys;
     /// Share of acknowledged writes that are lost.
     LostFraction = "lost.fraction" as "lost acknowledged writes",
-        Share, Fraction, WholeRun, Run, HigherIsWorse, Same, Always, Judge;
+        Share, Fraction, WholeRun, Run, HigherIsWorse, Same, Always, Judge,
+        Durability, Like(Metric::LostWrites);
     /// Lost writes with this cause.
     Lost(cause: LossCause) = "lost.{}" as "lost writes: {cause}",
-        Count, Count, WholeRun, Run, HigherIsWorse, Sampled, Always, Judge;
+        Count, Count, WholeRun, Run, HigherIsWorse, Sampled, Always, Judge,
+        Durability, OfKeys;
     /// Failed writes that took effect.
     PhantomWrites = "phantom.writes" as "failed writes that took effect",
-        Count, Count, Windows, Client, HigherIsWorse, Sampled, Always, Judge;
+        Count, Count, Windows, Client, HigherIsWorse, Sampled, Always, Judge,
+        Consistency, OfKeys;
     /// Deleted items that return.
     ResurrectedItems = "resurrected.items" as "deleted items that returned",
-        Count, Count, WholeRun, Run, HigherIsWorse, Sampled, Always, Judge;
+        Count, Count, WholeRun, Run, HigherIsWorse, Sampled, Always, Judge,
+        Consistency, OfKeys;
     /// Siblings per read.
     Siblings(stat: Stat) = "siblings.{}" as "{stat} siblings per read",
-        Distribution, Count, Windows, Client, HigherIsWorse, Same, Always, Recorder;
+        Distribution, Count, Windows, Client, HigherIsWorse, Same, Always, Recorder,
+        Of(Clocks), OfKeys, compared as Siblings.ranks(stat, &[(Stat::Mean, 1), (Stat::Max, 2)]);
     /// Reads with exactly K versions.
     SiblingsShare(versions: Versions) = "siblings.share({})" as "{versions}-version reads",
-        Share, Fraction, Windows, Client, Descriptive, Same, Always, Recorder;
+        Share, Fraction, Windows, Client, Descriptive, Same, Always, Recorder,
+        Of(Clocks), OfKeys;
     /// Bytes of the versions of a read.
     SiblingsBytes(stat: Stat) = "siblings.bytes.{}" as "{stat} size of the siblings of a read",
-        Distribution, Bytes, Windows, Client, Descriptive, Same, Always, Recorder;
+        Distribution, Bytes, Windows, Client, Descriptive, Same, Always, Recorder,
+        Of(Clocks), OfKeys;
     /// Returned versions that a sibling descends from.
     SiblingsFalse = "siblings.false" as "false siblings",
-        Count, Count, Windows, Client, HigherIsWorse, Sampled, Always, Judge;
+        Count, Count, Windows, Client, HigherIsWorse, Sampled, Always, Judge,
+        Of(Clocks), OfKeys;
     /// Concurrent versions that were dropped.
     SiblingsFalseDominance = "siblings.false_dominance" as "siblings wrongly dropped",
-        Count, Count, Windows, Client, HigherIsWorse, Sampled, Always, Judge;
+        Count, Count, Windows, Client, HigherIsWorse, Sampled, Always, Judge,
+        Of(Clocks), OfKeys;
     /// Clock entries per version written.
     ClockEntries(stat: Stat) = "clock.entries.{}" as "{stat} entries per clock",
-        Distribution, Count, Windows, Run, Descriptive, Same, Always, Recorder;
+        Distribution, Count, Windows, Run, Descriptive, Same, Always, Recorder,
+        Of(Clocks), OfKeys, compared as ClockSize.ranks(stat, &[(Stat::Max, 1), (Stat::Mean, 2)]);
     /// Clock entries evicted.
     ClockTruncated = "clock.truncated" as "truncated clock entries",
-        Count, Count, Windows, Node, Descriptive, Sampled, Always, Recorder;
+        Count, Count, Windows, Node, Descriptive, Sampled, Always, Recorder,
+        Of(Clocks), OfKeys;
     /// End of a fault until each write acknowledged before then has N durable copies.
     RecoveryTime = "recovery.time" as "time until replicas are in sync",
-        PerRun, Ms, WholeRun, Step, HigherIsWorse, Same, Always, Judge, moved by VoidFault | LateFault;
+        PerRun, Ms, WholeRun, Step, HigherIsWorse, Same, Always, Judge,
+        Durability, Shared(Quantity::Repair), compared as Recovery.rank(1), moved by VoidFault | LateFault;
     /// Last end of a fault with an effect, acknowledged write or change of a view until all live replicas are equal.
     ConvergenceTime = "convergence.time" as "time until all replicas agree",
-        PerRun, Ms, WholeRun, Run, HigherIsWorse, Same, Always, Judge, moved by LateFault;
+        PerRun, Ms, WholeRun, Run, HigherIsWorse, Same, Always, Judge,
+        Durability, Shared(Quantity::Repair), moved by LateFault;
     /// Maximum number of keys whose replicas differ.
     DivergentKeysMax = "divergent_keys.max" as "maximum divergent keys",
-        Level(Max), Count, WindowsOnRequest, Run, Descriptive, Weighted, Always, Judge;
+        Level(Max), Count, WindowsOnRequest, Run, Descriptive, Weighted, Always, Judge,
+        Durability, Shared(Quantity::DifferingKeys);
     /// Mean number of keys whose replicas differ.
     DivergentKeysMean = "divergent_keys.mean" as "mean divergent keys",
-        Level(Mean), Count, WindowsOnRequest, Run, Descriptive, Weighted, Always, Judge;
+        Level(Mean), Count, WindowsOnRequest, Run, Descriptive, Weighted, Always, Judge,
+        Durability, Shared(Quantity::DifferingKeys), compared as Recovery.rank(2);
     /// Keys whose replicas differ at the end.
     DivergentKeysEnd = "divergent_keys.end" as "divergent keys at the end",
-        Level(End), Count, WindowsOnRequest, Run, HigherIsWorse, Weighted, Always, Judge;
+        Level(End), Count, WindowsOnRequest, Run, HigherIsWorse, Weighted, Always, Judge,
+        Durability, Shared(Quantity::DifferingKeys);
     /// Replicas that hold an acknowledged write or something newer, at its ack.
     CopiesAtAck(stat: Stat) = "copies.at_ack.{}" as "{stat} copies at the ack",
-        Distribution, Count, WindowsOnRequest, Run, MoreIsBetter, Same, Always, Judge;
+        Distribution, Count, WindowsOnRequest, Run, MoreIsBetter, Same, Always, Judge,
+        Durability, Unaffected;
     /// The fewest replicas that held an acknowledged write or something newer, at any moment.
     CopiesMin = "copies.min" as "fewest copies",
-        PerRun, Count, WholeRun, Run, MoreIsBetter, Same, Always, Judge;
+        PerRun, Count, WholeRun, Run, MoreIsBetter, Same, Always, Judge,
+        Durability, Unaffected;
     /// The fewest replicas that hold an acknowledged write or something newer, at the end.
     CopiesEndMin = "copies.end_min" as "fewest copies at the end",
-        PerRun, Count, WholeRun, Run, MoreIsBetter, Same, Always, Judge;
+        PerRun, Count, WholeRun, Run, MoreIsBetter, Same, Always, Judge,
+        Durability, Unaffected;
     /// Share of acknowledged writes with fewer than W copies at some moment.
     CopiesBelowW = "copies.below_w" as "writes that fell below W copies",
-        Share, Fraction, WholeRun, Run, HigherIsWorse, Same, Always, Judge;
+        Share, Fraction, WholeRun, Run, HigherIsWorse, Same, Always, Judge,
+        Durability, Unaffected;
     /// Share of acknowledged writes with fewer than N copies at the end.
     CopiesBelowNEnd = "copies.below_n_end" as "writes below N copies at the end",
-        Share, Fraction, WholeRun, Run, HigherIsWorse, Same, Always, Judge;
+        Share, Fraction, WholeRun, Run, HigherIsWorse, Same, Always, Judge,
+        Durability, Shared(Quantity::DifferingKeys);
     /// From ack until N durable copies.
     Vulnerability(stat: Stat) = "vulnerability.{}" as "{stat} time until N copies",
-        Distribution, Ms, WindowsOnRequest, Run, HigherIsWorse, Unknown, Always, Judge;
+        Distribution, Ms, WindowsOnRequest, Run, HigherIsWorse, Unknown, Always, Judge,
+        Durability, Unaffected;
     /// Mean over maximum of the nodes.
     Efficiency(load: LoadKind) = "{}.efficiency" as "{load} balance: mean load / maximum load",
-        load.kind(), Fraction, load.period(), Node, MoreIsBetter, Same, Always, Recorder;
+        load.kind(), Fraction, load.period(), Node, MoreIsBetter, Same, Always, Recorder,
+        Of(Ring), Unaffected;
     /// Maximum over mean of the nodes.
     MaxOverMean(load: LoadKind) = "{}.max_over_mean" as "{load} imbalance: maximum load / mean load",
-        load.kind(), Ratio, load.period(), Node, Descriptive, Same, Always, Recorder;
+        load.kind(), Ratio, load.period(), Node, Descriptive, Same, Always, Recorder,
+        Of(Ring), Unaffected, compared as Balance.ranks(load, &[(LoadKind::Load, 1), (LoadKind::Ring, 2)]);
     /// Coefficient of variation over the nodes.
     LoadCv(load: LoadKind) = "{}.cv" as "{load} imbalance: coefficient of variation",
-        load.kind(), Ratio, load.period(), Node, Descriptive, Same, Always, Recorder;
+        load.kind(), Ratio, load.period(), Node, Descriptive, Same, Always, Recorder,
+        Of(Ring), Unaffected;
     /// Jain's index of fairness.
     LoadJain(load: LoadKind) = "{}.jain" as "{load} balance: Jain's index",
-        load.kind(), Ratio, load.period(), Node, MoreIsBetter, Same, Always, Recorder;
+        load.kind(), Ratio, load.period(), Node, MoreIsBetter, Same, Always, Recorder,
+        Of(Ring), Unaffected;
     /// One node's share of the total; needs `node`.
     LoadShare(load: LoadKind) = "{}.share" as "share of the {load} load",
-        load.kind(), Ratio, load.period(), Node, Descriptive, Same, ForNodes, Recorder;
+        load.kind(), Ratio, load.period(), Node, Descriptive, Same, ForNodes, Recorder,
+        Of(Ring), Unaffected;
     /// Share of nodes 15 % or more from the mean, averaged over `load_window`s.
     LoadImbalanced(load: LoadKind) = "{}.imbalanced" as "nodes out of {load} balance",
-        load.kind(), Fraction, load.period(), Node, Descriptive, Same, Always, Recorder;
+        load.kind(), Fraction, load.period(), Node, Descriptive, Same, Always, Recorder,
+        Of(Ring), Unaffected;
     /// Preference lists with fewer nodes than N, or fewer racks or regions than the placement asks for.
     SpreadViolations = "ring.spread_violations" as "preference lists in too few failure domains",
-        PerRun, Count, WholeRun, Run, Descriptive, Same, Always, Recorder;
+        PerRun, Count, WholeRun, Run, Descriptive, Same, Always, Recorder,
+        Of(Ring), Unaffected;
     /// Hints by their result.
     Hints(what: HintCount) = "hints.{}" as "hints {what}",
-        what.kind(), Count, Windows, Node, Descriptive, Weighted, With(Hints), Recorder;
+        what.kind(), Count, Windows, Node, Descriptive, Weighted, With(Hints), Recorder,
+        Of(Hints), Shared(Quantity::Hints),
+        compared as Hints.ranks(what, &[(HintCount::Dropped, 1), (HintCount::Expired, 2), (HintCount::Created, 5)]);
     /// Maximum number of hints held.
     HintsHeldMax = "hints.held_max" as "most hints held",
-        Level(Max), Count, WindowsOnRequest, Node, Descriptive, Weighted, With(Hints), Recorder;
+        Level(Max), Count, WindowsOnRequest, Node, Descriptive, Weighted, With(Hints), Recorder,
+        Of(Hints), Shared(Quantity::Hints);
     /// Maximum bytes of hints held.
     HintsBytesMax = "hints.bytes_max" as "maximum size of hints",
-        Level(Max), Bytes, WindowsOnRequest, Node, Descriptive, Weighted, With(Hints), Recorder;
+        Level(Max), Bytes, WindowsOnRequest, Node, Descriptive, Weighted, With(Hints), Recorder,
+        Of(Hints), Shared(Quantity::Hints);
     /// Age of the oldest hint.
     HintsAgeMax = "hints.age_max" as "age of the oldest hint",
-        PerRun, Ms, WholeRun, Node, Descriptive, Same, With(Hints), Recorder;
+        PerRun, Ms, WholeRun, Node, Descriptive, Same, With(Hints), Recorder,
+        Of(Hints), Shared(Quantity::Recovery), given Metric::Hints(HintCount::Created);
     /// The longest time from a node's recovery until no hint for it is left, be they delivered, expired or lost.
     HintsDrainTime = "hints.drain_time" as "time until no hint is left",
-        PerRun, Ms, WholeRun, AllNodes, Descriptive, Same, With(Hints), Recorder;
+        PerRun, Ms, WholeRun, AllNodes, Descriptive, Same, With(Hints), Recorder,
+        Of(Hints), Shared(Quantity::Recovery), given Metric::Hints(HintCount::Created),
+        compared as Hints.rank(4);
     /// Writes to stale replicas after reads.
     ReadRepairWrites = "read_repair.writes" as "read repairs",
-        Count, Count, Windows, Node, Descriptive, Sampled, With(ReadRepair), Recorder;
+        Count, Count, Windows, Node, Descriptive, Sampled, With(ReadRepair), Recorder,
+        Of(Quorum), OfKeys, compared as ReadRepair.rank(1);
     /// Read repair writes per read.
     ReadRepairWritesPerRead = "read_repair.writes_per_read" as "read repairs per read",
-        Share, Ratio, Windows, Run, Descriptive, Same, With(ReadRepair), Recorder;
+        Share, Ratio, Windows, Run, Descriptive, Same, With(ReadRepair), Recorder,
+        Of(Quorum), Like(Metric::ReadRepairWrites);
     /// What anti-entropy did.
     AntiEntropy(what: AntiEntropyCount) = "anti_entropy.{}" as "anti-entropy {what}",
-        Count, Count, Windows, Node, Descriptive, what.scaling(), With(AntiEntropy), Recorder;
+        Count, Count, Windows, Node, Descriptive, what.scaling(), With(AntiEntropy), Recorder,
+        Of(Merkle), what.sampling_error(), compared as AntiEntropy.ranks(what, &[(AntiEntropyCount::Hashes, 2)]);
     /// Bytes that anti-entropy sent.
     AntiEntropyBytes = "anti_entropy.bytes" as "anti-entropy traffic",
-        Count, Bytes, Windows, Run, Descriptive, Unknown, With(AntiEntropy), Recorder;
+        Count, Bytes, Windows, Run, Descriptive, Unknown, With(AntiEntropy), Recorder,
+        Of(Merkle), Unaffected, compared as AntiEntropy.rank(1);
     /// Bytes that anti-entropy would have sent with lists of all keys in the place of Merkle trees.
     AntiEntropyFullScan = "anti_entropy.full_scan_bytes" as "traffic of a full scan",
-        Count, Bytes, Windows, Run, Descriptive, Unknown, With(AntiEntropy), Recorder;
+        Count, Bytes, Windows, Run, Descriptive, Unknown, With(AntiEntropy), Recorder,
+        Of(Merkle), Unaffected;
     /// Share of keys sent that were equal.
     AntiEntropyWasted = "anti_entropy.wasted" as "keys sent needlessly",
-        Share, Fraction, Windows, Run, Descriptive, Same, With(AntiEntropy), Recorder;
+        Share, Fraction, Windows, Run, Descriptive, Same, With(AntiEntropy), Recorder,
+        Of(Merkle), Unaffected;
     /// Bytes sent over bytes that differed.
     AntiEntropyAmplification = "anti_entropy.amplification" as "anti-entropy amplification",
-        Share, Ratio, Windows, Run, Descriptive, Unknown, With(AntiEntropy), Recorder;
+        Share, Ratio, Windows, Run, Descriptive, Unknown, With(AntiEntropy), Recorder,
+        Of(Merkle), Unaffected;
     /// Replicas moved by joins and leaves.
     MovementKeys = "movement.keys" as "copies moved",
-        Count, Count, Windows, Node, Descriptive, Moved, With(Moves), Recorder;
+        Count, Count, Windows, Node, Descriptive, Moved, With(Moves), Recorder,
+        Of(Ring), Shared(Quantity::Movement), compared as MoveSize.rank(2);
     /// Keys read to find what moves.
     MovementScanned = "movement.scanned" as "keys scanned for a move",
-        Count, Count, Windows, Node, Descriptive, Moved, With(Moves), Recorder;
+        Count, Count, Windows, Node, Descriptive, Moved, With(Moves), Recorder,
+        Of(Ring), Shared(Quantity::Movement);
     /// Keys sent that the receiver already had.
     MovementDuplicates = "movement.duplicates" as "copies moved twice",
-        Count, Count, Windows, Node, Descriptive, Moved, With(Moves), Recorder;
+        Count, Count, Windows, Node, Descriptive, Moved, With(Moves), Recorder,
+        Of(Ring), Shared(Quantity::Movement);
     /// Nodes that received or gave up a range, each once.
     MovementNodesAffected = "movement.nodes_affected" as "nodes affected by moves",
-        PerRun, Count, WholeRun, Run, Descriptive, Same, With(Moves), Recorder;
+        PerRun, Count, WholeRun, Run, Descriptive, Same, With(Moves), Recorder,
+        Of(Ring), Unaffected;
     /// Share of all replicas that moved.
     MovementShare = "movement.share" as "share of copies moved",
-        PerRun, Fraction, WholeRun, Run, Descriptive, Same, Always, Recorder;
+        PerRun, Fraction, WholeRun, Run, Descriptive, Same, Always, Recorder,
+        Of(Ring), Unaffected, compared as MoveSize.rank(1);
     /// Replicas moved, divided by those that had to move.
     MovementRatio = "movement.ratio" as "copies moved / minimum",
-        PerRun, Ratio, WholeRun, Run, Descriptive, Same, Always, Recorder;
+        PerRun, Ratio, WholeRun, Run, Descriptive, Same, Always, Recorder,
+        Of(Ring), Unaffected;
     /// Bytes moved.
     MovementBytes = "movement.bytes" as "data moved",
-        Count, Bytes, Windows, Node, Descriptive, Moved, With(Moves), Recorder;
+        Count, Bytes, Windows, Node, Descriptive, Moved, With(Moves), Recorder,
+        Of(Ring), Shared(Quantity::Movement);
     /// Time until all copies are in place.
     MovementTime = "movement.time" as "time to move data",
-        PerRun, Ms, WholeRun, Run, HigherIsWorse, Same, Always, Recorder;
+        PerRun, Ms, WholeRun, Run, HigherIsWorse, Same, Always, Recorder,
+        Of(Ring), Shared(Quantity::Movement), compared as MoveTime.rank(1);
     /// Gossip messages.
     GossipMessages = "gossip.messages" as "gossip messages",
-        Count, Count, Windows, Run, Descriptive, Same, With(Gossip), Recorder;
+        Count, Count, Windows, Run, Descriptive, Same, With(Gossip), Recorder,
+        Of(Gossip), Unaffected, compared as GossipTraffic.rank(1);
     /// Bytes of gossip.
     GossipBytes = "gossip.bytes" as "gossip traffic",
-        Count, Bytes, Windows, Run, Descriptive, Same, With(Gossip), Recorder;
+        Count, Bytes, Windows, Run, Descriptive, Same, With(Gossip), Recorder,
+        Of(Gossip), Unaffected, compared as GossipTraffic.rank(2);
     /// Rounds from the last announced change until every running member knows all changes.
     GossipConvergenceRounds = "gossip.convergence.rounds" as "gossip rounds until every node knows",
-        PerRun, Count, WholeRun, Run, Descriptive, Same, Always, Recorder;
+        PerRun, Count, WholeRun, Run, Descriptive, Same, Always, Recorder,
+        Of(Gossip), Unaffected;
     /// Time from the last announced change until every running member knows all changes.
     GossipConvergenceTime = "gossip.convergence.time" as "time until every node knows",
-        PerRun, Ms, WholeRun, Run, Descriptive, Same, Always, Recorder;
+        PerRun, Ms, WholeRun, Run, Descriptive, Same, Always, Recorder,
+        Of(Gossip), Unaffected, compared as Dissemination.rank(1);
     /// Pairs of nodes with equal views, at the worst moment.
     GossipAgreementMin = "gossip.agreement.min" as "lowest agreement of views",
-        Level(Min), Fraction, WindowsOnRequest, Run, MoreIsBetter, Same, Always, Recorder;
+        Level(Min), Fraction, WindowsOnRequest, Run, MoreIsBetter, Same, Always, Recorder,
+        Of(Gossip), Unaffected;
     /// Pairs of nodes with equal views at the end.
     GossipAgreementEnd = "gossip.agreement.end" as "agreement of views at the end",
-        Level(End), Fraction, WindowsOnRequest, Run, MoreIsBetter, Same, Always, Recorder;
+        Level(End), Fraction, WindowsOnRequest, Run, MoreIsBetter, Same, Always, Recorder,
+        Of(Gossip), Unaffected;
     /// Groups of nodes with equal views at the end.
     GossipSplitRings = "gossip.split_rings" as "rings at the end",
-        Level(End), Count, WindowsOnRequest, Run, HigherIsWorse, Same, Always, Recorder;
+        Level(End), Count, WindowsOnRequest, Run, HigherIsWorse, Same, Always, Recorder,
+        Of(Gossip), Unaffected;
     /// Time from a crash or a pause until a member that has been running since suspects the node.
     DetectionLatency(stat: Stat) = "detection.latency.{}" as "{stat} time to detect a crash",
-        Distribution, Ms, WindowsOnRequest, AllNodes, Descriptive, Same, Always, Recorder, moved by LateFault;
+        Distribution, Ms, WindowsOnRequest, AllNodes, Descriptive, Same, Always, Recorder,
+        Of(Gossip), Unaffected, compared as Detection.ranks(stat, &[(Stat::Mean, 1)]), moved by LateFault;
     /// Length of false suspicions.
     DetectionMistake(stat: Stat) = "detection.mistake.{}" as "{stat} length of false suspicions",
-        Distribution, Ms, WindowsOnRequest, AllNodes, Descriptive, Same, Always, Recorder;
+        Distribution, Ms, WindowsOnRequest, AllNodes, Descriptive, Same, Always, Recorder,
+        Of(Gossip), Unaffected, given Metric::DetectionFalsePositive;
     /// Share of the time for which a running member suspects another, over all such pairs.
     DetectionFalsePositive = "detection.false_positive" as "time under false suspicion",
-        Level(Mean), Fraction, WindowsOnRequest, AllNodes, Descriptive, Same, Always, Recorder;
+        Level(Mean), Fraction, WindowsOnRequest, AllNodes, Descriptive, Same, Always, Recorder,
+        Of(Gossip), Unaffected;
     /// Share of suspicions that are false.
     DetectionFalseShare = "detection.false_share" as "suspicions that are false",
-        Share, Fraction, WindowsOnRequest, AllNodes, Descriptive, Same, Always, Recorder;
+        Share, Fraction, WindowsOnRequest, AllNodes, Descriptive, Same, Always, Recorder,
+        Of(Gossip), Unaffected, given Metric::DetectionFalsePositive, compared as FalseAlarms.rank(1);
     /// Share of pairs of running members that disagree on whether a third member is up.
     DetectionDisagreement = "detection.disagreement" as "disagreement on who is up",
-        Level(Mean), Fraction, WindowsOnRequest, AllNodes, Descriptive, Same, Always, Recorder;
+        Level(Mean), Fraction, WindowsOnRequest, AllNodes, Descriptive, Same, Always, Recorder,
+        Of(Gossip), Unaffected;
     /// Forwarded requests per operation.
     RoutingExtraHops = "routing.extra_hops" as "extra hops",
-        Share, PerOp, Windows, AllClients, Descriptive, Same, Always, Recorder;
+        Share, PerOp, Windows, AllClients, Descriptive, Same, Always, Recorder,
+        Of(Ring), Unaffected, compared as Routing.rank(1);
     /// Share of requests sent to a node that does not own the key.
     RoutingMisrouted = "routing.misrouted" as "misrouted requests",
-        Share, Fraction, Windows, AllClients, Descriptive, Same, Always, Recorder;
+        Share, Fraction, Windows, AllClients, Descriptive, Same, Always, Recorder,
+        Of(Ring), Unaffected;
     /// Refreshes of a stale ring.
     RoutingRedirects = "routing.redirects" as "refreshes of a stale ring",
-        Count, Count, OnlyWholeRun, AllClients, Descriptive, Same, Always, Recorder;
+        Count, Count, OnlyWholeRun, AllClients, Descriptive, Same, Always, Recorder,
+        Of(Ring), Unaffected;
     /// Messages of a class per client operation.
     Messages(class: MessageClass) = "messages.{}" as "{class} messages",
-        Share, PerOp, Windows, Run, Descriptive, Unknown, Always, Recorder;
+        Share, PerOp, Windows, Run, Descriptive, Unknown, Always, Recorder,
+        Resources, Unaffected, compared as Traffic.ranks(class, &[(MessageClass::All, 2)]);
     /// Bytes of a class per client operation.
     Bytes(class: MessageClass) = "bytes.{}" as "{class} bytes",
-        Share, PerOp, Windows, Run, Descriptive, Unknown, Always, Recorder;
+        Share, PerOp, Windows, Run, Descriptive, Unknown, Always, Recorder,
+        Resources, Unaffected;
     /// Time spent in the nodes' storage queues.
     QueueWait(stat: Stat) = "queue.wait.{}" as "{stat} wait for storage",
-        Distribution, Ms, Windows, Node, Descriptive, Unknown, Always, Recorder;
+        Distribution, Ms, Windows, Node, Descriptive, Unknown, Always, Recorder,
+        Resources, Unaffected;
     /// Maximum length of a storage queue.
     QueueLengthMax = "queue.length_max" as "longest storage queue",
-        Level(Max), Count, WindowsOnRequest, Node, Descriptive, Unknown, Always, Recorder;
+        Level(Max), Count, WindowsOnRequest, Node, Descriptive, Unknown, Always, Recorder,
+        Resources, Unaffected;
     /// Utilization of the storage of the busiest node: of its busiest workers, or of its throughput if that is higher.
     StorageUtilization = "storage.utilization" as "utilization of the busiest disk",
-        Level(Mean), Fraction, Windows, Node, Descriptive, Unknown, Always, Recorder;
+        Level(Mean), Fraction, Windows, Node, Descriptive, Unknown, Always, Recorder,
+        Resources, Unaffected, compared as Utilization.rank(1);
     /// Utilization of the busiest link that has a bandwidth.
     NetworkUtilization = "network.utilization" as "utilization of the busiest link",
-        Level(Mean), Fraction, Windows, Run, Descriptive, Unknown, Always, Recorder;
+        Level(Mean), Fraction, Windows, Run, Descriptive, Unknown, Always, Recorder,
+        Resources, Unaffected;
     /// Storage accesses by background tasks per second.
     BackgroundRate = "background.rate" as "background accesses",
-        Share, PerSecond, Windows, Node, Descriptive, Unknown, Always, Recorder;
+        Share, PerSecond, Windows, Node, Descriptive, Unknown, Always, Recorder,
+        Resources, Unaffected;
     /// Mean slices granted.
     BackgroundSlices = "background.slices" as "background slices",
-        Level(Mean), Count, Windows, Node, Descriptive, Unknown, Always, Recorder;
+        Level(Mean), Count, Windows, Node, Descriptive, Unknown, Always, Recorder,
+        Resources, Unaffected;
     /// How often faults took effect.
     FaultsHits = "faults.hits" as "effects of faults",
-        Count, Count, WholeRun, Step, Descriptive, Same, Always, Recorder, moved by VoidFault | Spares | LateFault;
+        Count, Count, WholeRun, Step, Descriptive, Same, Always, Recorder,
+        Simulation, Unaffected, moved by VoidFault | Spares | LateFault;
     /// Failed operations that were in progress during a fault.
     FaultsFailures = "faults.failures" as "failures in faults",
-        Count, Count, WholeRun, Step, HigherIsWorse, Sampled, Always, Recorder, moved by VoidFault | LateFault;
+        Count, Count, WholeRun, Step, HigherIsWorse, Sampled, Always, Recorder,
+        Simulation, OfOperations, moved by VoidFault | LateFault;
     /// Faults without effect.
     FaultsUnhit = "faults.unhit" as "faults without effect",
-        Count, Count, WholeRun, Run, Descriptive, Same, Always, Recorder, moved by VoidFault | Spares | LateFault;
+        Count, Count, WholeRun, Run, Descriptive, Same, Always, Recorder,
+        Simulation, Unaffected, moved by VoidFault | Spares | LateFault;
     /// How often a coverage point was reached.
     Marks(mark: CoveragePoint) = "marks.{}" as "coverage of {mark}",
-        Count, Count, WholeRun, Run, Descriptive, Same, Always, Recorder;
+        Count, Count, WholeRun, Run, Descriptive, Same, Always, Recorder,
+        Simulation, Unaffected;
     /// Events of the run.
     RunEvents = "run.events" as "simulated events",
-        Count, Count, WholeRun, Run, Descriptive, Same, Always, Recorder, moved by VoidFault | Spares | Settle | Inspection | LateFault;
+        Count, Count, WholeRun, Run, Descriptive, Same, Always, Recorder,
+        Simulation, Unaffected, moved by VoidFault | Spares | Settle | Inspection | LateFault;
     /// Operations without a response or a timeout when the run ended.
     Unfinished(op: MetricOp) = "{}.unfinished" as "unfinished {op}s",
-        Count, Count, Windows, Client, HigherIsWorse, Sampled, WithOperations(*op), Recorder;
+        Count, Count, Windows, Client, HigherIsWorse, Sampled, WithOperations(*op), Recorder,
+        Operations, OfOperations;
     /// Initial values that no node holds in the end, and that no write has replaced.
     LostInitialValues = "lost.initial_values" as "lost initial values",
-        Count, Count, WholeRun, Run, HigherIsWorse, Weighted, Always, Judge;
+        Count, Count, WholeRun, Run, HigherIsWorse, Weighted, Always, Judge,
+        Durability, OfKeys;
     /// Acknowledged writes that only crashed or paused nodes hold in the end.
     UnreachableWrites = "unreachable.writes" as "unreachable writes",
-        Count, Count, WholeRun, Run, HigherIsWorse, Sampled, Always, Judge;
+        Count, Count, WholeRun, Run, HigherIsWorse, Sampled, Always, Judge,
+        Durability, OfKeys;
     /// Hints that a newer write of the same key replaced before they were delivered.
     HintsReplaced = "hints.replaced" as "hints replaced",
-        Count, Count, Windows, Node, Descriptive, Weighted, With(Hints), Recorder;
+        Count, Count, Windows, Node, Descriptive, Weighted, With(Hints), Recorder,
+        Of(Hints), Shared(Quantity::Hints);
     /// From the intended start to the response, for successful operations only.
     LatencyOk(op: MetricOp, stat: Stat) = "{}.latency_ok.{}" as "{stat} latency of successful {op}s",
-        Distribution, Ms, Windows, Client, HigherIsWorse, Unknown, WithOperations(*op), Recorder;
+        Distribution, Ms, Windows, Client, HigherIsWorse, Unknown, WithOperations(*op), Recorder,
+        Operations, Unaffected;
     /// Acknowledged writes whose last copy a cleanup deleted.
     LostByCleanup = "lost.cleanup" as "lost writes: cleanup",
-        Count, Count, WholeRun, Run, HigherIsWorse, Sampled, Always, Judge;
+        Count, Count, WholeRun, Run, HigherIsWorse, Sampled, Always, Judge,
+        Durability, OfKeys;
     /// Writes that were acknowledged at the level `any` without a copy or a hint, and are lost.
     LostNeverStored = "lost.never_stored" as "lost writes: never stored",
-        Count, Count, WholeRun, Run, HigherIsWorse, Sampled, Always, Judge;
+        Count, Count, WholeRun, Run, HigherIsWorse, Sampled, Always, Judge,
+        Durability, OfKeys;
     /// Share of coordinated reads that asked one replica more than they needed: speculative retries.
     ReadsHedged = "reads.hedged" as "reads with a speculative retry",
-        Share, Fraction, Windows, Node, Descriptive, Unknown, Always, Recorder;
+        Share, Fraction, Windows, Node, Descriptive, Unknown, Always, Recorder,
+        Of(Quorum), Unaffected, compared as Resends.rank(2);
     /// Share of coordinated reads that needed a second round because digests differed.
     ReadsMismatched = "reads.digest_mismatches" as "reads with a digest mismatch",
-        Share, Fraction, Windows, Node, Descriptive, Same, Always, Recorder;
+        Share, Fraction, Windows, Node, Descriptive, Same, Always, Recorder,
+        Of(Quorum), OfKeys;
     /// Hints that were not made because their owner had been down for longer than the window.
     HintsPastWindow = "hints.past_window" as "hints past the window",
-        Count, Count, Windows, Node, Descriptive, Weighted, Always, Recorder;
+        Count, Count, Windows, Node, Descriptive, Weighted, Always, Recorder,
+        Of(Hints), Shared(Quantity::Hints), compared as Hints.rank(3);
     /// Tries per operation: one, plus its retries and hedges.
     Tries(op: MetricOp) = "{}.tries" as "tries per {op}",
-        Share, Ratio, Windows, Client, Descriptive, Same, WithResends(*op), Recorder;
+        Share, Ratio, Windows, Client, Descriptive, Same, WithResends(*op), Recorder,
+        Operations, Unaffected, compared as Resends.ranks(op, &[(MetricOp::Ops, 1)]);
     /// Gets that clients sent to a second node.
     HedgesSent = "hedges.sent" as "hedges sent",
-        Count, Count, Windows, Client, Descriptive, Unknown, With(Hedges), Recorder;
+        Count, Count, Windows, Client, Descriptive, Unknown, With(Hedges), Recorder,
+        Operations, Unaffected;
     /// Hedges whose response was the result of their get.
     HedgesWon = "hedges.won" as "hedges that won",
-        Count, Count, Windows, Client, Descriptive, Unknown, With(Hedges), Recorder;
+        Count, Count, Windows, Client, Descriptive, Unknown, With(Hedges), Recorder,
+        Operations, Unaffected;
     /// Retries and hedges that the budget denied.
     RetriesDenied = "retries.denied" as "retries denied",
-        Count, Count, Windows, Client, Descriptive, Unknown, With(RetryBudget), Recorder;
+        Count, Count, Windows, Client, Descriptive, Unknown, With(RetryBudget), Recorder,
+        Operations, Unaffected;
     /// Requests that a full storage queue refused.
     QueueRefused = "queue.refused" as "requests refused by a queue",
-        Count, Count, Windows, Node, Descriptive, Unknown, With(QueueLimit), Recorder;
+        Count, Count, Windows, Node, Descriptive, Unknown, With(QueueLimit), Recorder,
+        Resources, Unaffected;
     /// Requests that expired in a storage queue, or reached a replica after their deadline.
     QueueExpired = "queue.expired" as "requests expired in a queue",
-        Count, Count, Windows, Node, Descriptive, Unknown, With(Expiry), Recorder;
+        Count, Count, Windows, Node, Descriptive, Unknown, With(Expiry), Recorder,
+        Resources, Unaffected;
     /// Acknowledged writes that an overlapping put or delete has overwritten in the end. They are not lost.
     OverwrittenWrites = "overwritten.writes" as "overwritten writes",
-        Count, Count, WholeRun, Run, Descriptive, Sampled, With(Overwrites), Judge;
+        Count, Count, WholeRun, Run, Descriptive, Sampled, With(Overwrites), Judge,
+        Of(Clocks), OfKeys;
     /// Operations that succeeded in the window, per second, whenever they began.
     Throughput(op: MetricOp) = "{}.throughput" as "throughput of {op}s",
-        Share, PerSecond, Windows, Client, LowerIsWorse, Sampled, WithOperations(*op), Recorder;
+        Share, PerSecond, Windows, Client, LowerIsWorse, Sampled, WithOperations(*op), Recorder,
+        Operations, Shared(Quantity::Operations), compared as Throughput.ranks(op, &[(MetricOp::Ops, 1)]),
+        drawn if *op == MetricOp::Ops => "throughput of successful operations";
     /// Utilization of the CPU of the busiest node, where requests cost any.
     CpuUtilization = "cpu.utilization" as "utilization of the busiest CPU",
-        Level(Mean), Fraction, Windows, Node, Descriptive, Unknown, Always, Recorder;
+        Level(Mean), Fraction, Windows, Node, Descriptive, Unknown, Always, Recorder,
+        Resources, Unaffected, compared as Utilization.rank(2);
     /// Bytes between racks of one region per client operation, those of clients in a rack included.
     BytesAcrossRacks = "bytes.across_racks" as "bytes between racks",
-        Share, PerOp, Windows, Run, Descriptive, Unknown, With(Racks), Recorder, moved by Spares;
+        Share, PerOp, Windows, Run, Descriptive, Unknown, With(Racks), Recorder,
+        Resources, Unaffected, moved by Spares;
     /// Bytes between regions per client operation, those of clients in a region included.
     BytesAcrossRegions = "bytes.across_regions" as "bytes between regions",
-        Share, PerOp, Windows, Run, Descriptive, Unknown, With(Racks), Recorder, moved by Spares;
+        Share, PerOp, Windows, Run, Descriptive, Unknown, With(Racks), Recorder,
+        Resources, Unaffected, compared as Traffic.rank(1), moved by Spares;
     /// What `nines` computes from the failure rates. It belongs to a setting, and no run measures it.
     Nines(risk: RiskKind) = "{}" as "{risk}",
-        PerRun, Risk, WholeRun, Run, HigherIsWorse, Same, Always, Recorder;
+        PerRun, Risk, WholeRun, Run, HigherIsWorse, Same, Always, Recorder,
+        Durability, Unaffected;
     /// End of a fault or a change of the members until its nodes are trusted again and no hint for it is left.
     RecoveredAfter = "recovered.after" as "time until the cluster has recovered",
-        PerRun, Ms, WholeRun, Step, HigherIsWorse, Same, Always, Recorder, moved by VoidFault | LateFault;
+        PerRun, Ms, WholeRun, Step, HigherIsWorse, Same, Always, Recorder,
+        Durability, Shared(Quantity::Recovery), moved by VoidFault | LateFault;
     /// The real keys and operations that a simulated one stands for.
     RunSample = "run.sample" as "real operations per simulated one",
-        PerRun, Count, WholeRun, Run, Descriptive, Same, With(Sample), Recorder;
+        PerRun, Count, WholeRun, Run, Descriptive, Same, With(Sample), Recorder,
+        Simulation, Unaffected;
     /// Share of a level among the choices of policies for reads or for writes.
     LevelShare(side: LevelSide, level: LevelName) = "levels.{}.{}" as "{side} at level {level}",
-        Share, Fraction, Windows, Client, Descriptive, Same, WithLevel(*side, *level), Recorder;
+        Share, Fraction, Windows, Client, Descriptive, Same, WithLevel(*side, *level), Recorder,
+        Of(Quorum), Unaffected;
     /// Reads of several keys that were started in the window.
     MultiGetCount = "multi_get.count" as "number of multi-gets",
-        Count, Count, Windows, Client, MoreIsBetter, Sampled, With(MultiGets), Recorder;
+        Count, Count, Windows, Client, MoreIsBetter, Sampled, With(MultiGets), Recorder,
+        Operations, OfOperations;
     /// Share of started multi-gets whose gets all succeeded.
     MultiGetSuccess = "multi_get.success" as "success rate of multi-gets",
-        Share, Fraction, Windows, Client, LowerIsWorse, Same, With(MultiGets), Recorder;
+        Share, Fraction, Windows, Client, LowerIsWorse, Same, With(MultiGets), Recorder,
+        Operations, Shared(Quantity::Failures);
     /// From the intended start of a multi-get to the end of its last get.
     MultiGetLatency(stat: Stat) = "multi_get.latency.{}" as "{stat} latency of multi-gets",
-        Distribution, Ms, Windows, Client, HigherIsWorse, Unknown, With(MultiGets), Recorder;
+        Distribution, Ms, Windows, Client, HigherIsWorse, Unknown, With(MultiGets), Recorder,
+        Operations, Unaffected;
     /// Multi-gets with a get that had not ended when the run did.
     MultiGetUnfinished = "multi_get.unfinished" as "unfinished multi-gets",
-        Count, Count, Windows, Client, HigherIsWorse, Sampled, With(MultiGets), Recorder;
+        Count, Count, Windows, Client, HigherIsWorse, Sampled, With(MultiGets), Recorder,
+        Operations, OfOperations;
     /// Items of sets and updates of counters that a client's merge dropped, although no write had removed them.
     LostItems = "lost.items" as "items lost in merges",
-        Count, Count, WholeRun, Run, HigherIsWorse, Sampled, Always, Judge;
+        Count, Count, WholeRun, Run, HigherIsWorse, Sampled, Always, Judge,
+        Durability, OfKeys, compared as Items.rank(2);
     /// Keys whose replicas differ at the end. It has no value if some do, and it is too early to tell.
     DivergentKeysLasting = "divergent_keys.lasting" as "keys that stay divergent",
-        Count, Count, WholeRun, Run, HigherIsWorse, Weighted, Always, Judge;
+        Count, Count, WholeRun, Run, HigherIsWorse, Weighted, Always, Judge,
+        Durability, Shared(Quantity::DifferingKeys);
     /// Requests that had to wait for admission at a coordinator.
     AdmissionWaited = "admission.waited" as "requests that waited for admission",
-        Count, Count, Windows, Node, Descriptive, Unknown, With(Admission), Recorder;
+        Count, Count, Windows, Node, Descriptive, Unknown, With(Admission), Recorder,
+        Resources, Unaffected;
     /// The mean wait of those requests.
     AdmissionWaitMean = "admission.wait.mean" as "mean wait for admission",
-        Share, Ms, Windows, Node, Descriptive, Unknown, With(Admission), Recorder;
+        Share, Ms, Windows, Node, Descriptive, Unknown, With(Admission), Recorder,
+        Resources, Unaffected, given Metric::AdmissionWaited;
     /// Requests that a coordinator refused, because its queue was full or their time had run out in it.
     AdmissionRefused = "admission.refused" as "requests refused admission",
-        Count, Count, Windows, Node, Descriptive, Unknown, With(Admission), Recorder;
+        Count, Count, Windows, Node, Descriptive, Unknown, With(Admission), Recorder,
+        Resources, Unaffected;
     /// The mean share of its places that the busiest coordinator had in use.
     AdmissionUtilization = "admission.utilization" as "utilization of admission",
-        Level(Mean), Fraction, Windows, Node, Descriptive, Unknown, With(Admission), Recorder;
+        Level(Mean), Fraction, Windows, Node, Descriptive, Unknown, With(Admission), Recorder,
+        Resources, Unaffected;
     /// Acknowledged writes that lose to the timestamp of a write which was acknowledged before they began.
     ShadowedWrites = "shadowed.writes" as "shadowed writes",
-        Count, Count, Windows, Client, HigherIsWorse, Sampled, Always, Judge;
+        Count, Count, Windows, Client, HigherIsWorse, Sampled, Always, Judge,
+        Of(Clocks), OfKeys;
     /// Their share of the acknowledged writes.
     ShadowedFraction = "shadowed.fraction" as "share of shadowed writes",
-        Share, Fraction, Windows, Client, HigherIsWorse, Same, Always, Judge;
+        Share, Fraction, Windows, Client, HigherIsWorse, Same, Always, Judge,
+        Of(Clocks), Unaffected, compared as Shadowing.rank(1);
     /// Shadowed writes that no later write stands for, so that they are also among the lost writes.
     ShadowedLost = "shadowed.lost" as "shadowed writes among the lost ones",
-        Count, Count, WholeRun, Run, Descriptive, Sampled, With(Timestamps), Judge;
+        Count, Count, WholeRun, Run, Descriptive, Sampled, With(Timestamps), Judge,
+        Of(Clocks), OfKeys;
     /// Other acknowledged writes that no node held when a later write began, which stands for them in the end.
     MaskedWrites = "masked.writes" as "masked writes",
-        Count, Count, WholeRun, Run, HigherIsWorse, Sampled, Always, Judge;
+        Count, Count, WholeRun, Run, HigherIsWorse, Sampled, Always, Judge,
+        Durability, OfKeys;
     /// The share of the running members that know all announced changes.
     GossipInformed = "gossip.informed" as "nodes that know the last change",
-        Level(End), Fraction, WindowsOnRequest, Run, MoreIsBetter, Same, With(Moves), Recorder;
+        Level(End), Fraction, WindowsOnRequest, Run, MoreIsBetter, Same, With(Moves), Recorder,
+        Of(Gossip), Unaffected;
     /// The keys of the masked writes.
     MaskedKeys = "masked.keys" as "keys with masked writes",
-        Count, Count, WholeRun, Run, Descriptive, Sampled, Always, Judge;
+        Count, Count, WholeRun, Run, Descriptive, Sampled, Always, Judge,
+        Durability, OfKeys;
     /// Acknowledged writes that only a replaced node holds, which the cluster has banned.
     LostByBan = "lost.banned" as "lost writes: banned node",
-        Count, Count, WholeRun, Run, HigherIsWorse, Sampled, Always, Judge;
+        Count, Count, WholeRun, Run, HigherIsWorse, Sampled, Always, Judge,
+        Durability, OfKeys;
     /// Deleted items that the cluster as a whole has again, and not only some stale replicas.
     ResurrectedLasting = "resurrected.lasting" as "deleted items that came back to stay",
-        Count, Count, WholeRun, Run, HigherIsWorse, Sampled, Always, Judge;
+        Count, Count, WholeRun, Run, HigherIsWorse, Sampled, Always, Judge,
+        Consistency, OfKeys, compared as Items.rank(1);
 }

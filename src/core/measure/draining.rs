@@ -3,21 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use super::measured::MetricValue;
-use crate::cluster::config::{Action, Fault, RunConfig};
+use super::obstacle::Obstacle;
+use crate::cluster::config::RunConfig;
 use crate::cluster::inspector::Inspected;
 use crate::kernel::ids::NodeId;
 use crate::kernel::time::{SimTime, Span};
-use crate::network::CutSpec;
-use crate::network::config::EndpointSet;
-
-/// What can keep hints from a node that is running.
-#[derive(Clone, Debug)]
-enum Obstacle {
-    Cut(Vec<CutSpec>),
-    Link(CutSpec),
-    /// These nodes are slow, or their disks fail.
-    At(Vec<NodeId>),
-}
 
 #[derive(Clone, Copy, Debug)]
 enum Recovery {
@@ -53,17 +43,8 @@ pub struct Draining {
 
 impl Draining {
     pub fn new(config: &RunConfig) -> Draining {
-        let obstacle = |action: &Action| match action {
-            Action::Fault(Fault::Cut(cuts)) => Some(Obstacle::Cut(cuts.clone())),
-            Action::Fault(Fault::Link { ends, .. }) => Some(Obstacle::Link(ends.clone())),
-            Action::Fault(Fault::Slow { nodes, .. } | Fault::DiskError { nodes, .. }) => {
-                Some(Obstacle::At(nodes.clone()))
-            }
-            _ => None,
-        };
-        let steps = (0..).zip(&config.steps).filter(|_| config.node.hints.is_some());
         Draining {
-            obstacles: steps.filter_map(|(number, step)| Some((number, obstacle(&step.action)?))).collect(),
+            obstacles: if config.node.hints.is_some() { Obstacle::by_step(config) } else { BTreeMap::new() },
             active: Vec::new(),
             regions: config.network.nodes.iter().map(|place| place.region).collect(),
             down: BTreeSet::new(),
@@ -76,16 +57,8 @@ impl Draining {
 
     /// Whether the obstacle of a step affects the way between an owner and one of its holders.
     fn hinders(&self, step: u32, owner: NodeId) -> bool {
-        let is_in = |node: NodeId| move |set: &EndpointSet| set.has_node(node, self.regions[node.index()]);
-        let separates = |ends: &CutSpec| {
-            let mut holders = self.backlogs[&owner].holders.iter().copied();
-            holders.any(|holder| ends.affects(is_in(holder), is_in(owner)) || ends.affects(is_in(owner), is_in(holder)))
-        };
-        match &self.obstacles[&step] {
-            Obstacle::Cut(cuts) => cuts.iter().any(separates),
-            Obstacle::Link(ends) => separates(ends),
-            Obstacle::At(nodes) => nodes.contains(&owner),
-        }
+        let obstacle = &self.obstacles[&step];
+        self.backlogs[&owner].holders.iter().any(|holder| obstacle.hinders(*holder, owner, &self.regions))
     }
 
     fn is_out_of_reach(&self, owner: NodeId) -> bool {

@@ -20,6 +20,7 @@ pub(crate) mod measured;
 pub mod metrics;
 pub mod models;
 pub mod number;
+mod obstacle;
 mod outages;
 pub(crate) mod recorder;
 mod refusals;

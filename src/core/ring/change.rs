@@ -4,6 +4,9 @@
 //! steals its fair share from the nodes that have most, and a leaving node returns its partitions to the nodes that
 //! have least. So each node stays within one partition of its fair share. The new ring is a pure function of the
 //! layout, the old ring and the node.
+//!
+//! Where replicas are spread over racks, a node's load also depends on which partitions it owns. `fair_copies` says
+//! what each node should store, and `levelling` brings it close to that.
 
 use crate::kernel::ids::NodeId;
 use crate::kernel::mutant::{self, Mutant};
@@ -12,6 +15,7 @@ use crate::kernel::rng::{Purpose, Stream};
 use super::Ring;
 use super::claim;
 use super::layout::{Assignment, Layout, RingKind};
+use super::levelling::{Change, Levelling};
 use super::trial::Trial;
 
 /// The ids of the random streams for the initial assignment and for reassignments. They lie above all node ids, which
@@ -102,29 +106,31 @@ impl Layout {
         let mut stream = Stream::new(self.config.seed, Purpose::Placement, STEALS | u64::from(node.0));
         let fair = self.fair_shares(members, ring.owners.len());
         let mut held = partitions_of(&ring.owners, fair.len());
-        let mut left: Vec<u32> = held.iter().map(|list| list.len() as u32).collect();
-        // First decide how many partitions each node gives up. Each partition comes from a node that is furthest above
-        // its fair share.
-        let mut sources = Vec::new();
-        loop {
-            let excess = |n: NodeId| f64::from(left[n.index()]) - fair[n.index()];
-            // No node gives up its last partition, and a joining node receives one if possible.
-            let others = || members.iter().copied().filter(|&n| n != node && left[n.index()] > 1);
-            let Some(most) = others().map(excess).max_by(f64::total_cmp) else { break };
-            let (stolen, wanted) = (sources.len() as f64, fair[node.index()].max(1.0));
-            if stolen + 1.0 > wanted && (most < 1.0 || stolen >= wanted) {
-                break;
-            }
-            let source = one_of(&mut stream, others().filter(|&n| excess(n) == most));
-            left[source.index()] -= 1;
-            sources.push(source);
-        }
-        // Then decide which partitions move. The best cause no transfers between existing members, and put the new node
-        // into its fair share of the preference lists.
+        let sources = choose_sources(members, node, &held, &fair, &mut stream);
         for list in &mut held {
             stream.shuffle(list);
         }
-        let lists_per_partition = f64::from(self.config.replicas) * fair[node.index()] / sources.len().max(1) as f64;
+
+        let Some(fair_copies) = self.fair_copies(members) else {
+            let fair_lists = f64::from(self.config.replicas) * fair[node.index()];
+            return self.take_partitions(ring, node, &sources, held, fair_lists);
+        };
+        let fair_lists = fair_copies[node.index()] * ring.owners.len() as f64;
+        let owners = self.take_partitions(ring, node, &sources, held, fair_lists);
+        Levelling::new(self, ring, Change::Join(node), owners, &fair_copies).run(&mut stream)
+    }
+
+    /// Gives the joining `node` one partition for each entry of `sources`. The best cause no transfers between existing
+    /// members, and make the node a replica in `fair_lists` preference lists.
+    fn take_partitions(
+        &self,
+        ring: &Ring,
+        node: NodeId,
+        sources: &[NodeId],
+        mut held: Vec<Vec<u32>>,
+        fair_lists: f64,
+    ) -> Vec<NodeId> {
+        let lists_per_partition = fair_lists / sources.len().max(1) as f64;
         let mut trial = Trial::new(self, ring, None);
         let mut lists = 0.0;
         for (i, source) in sources.iter().enumerate() {
@@ -149,9 +155,24 @@ impl Layout {
         let mut stream = Stream::new(self.config.seed, Purpose::Placement, STEALS | u64::from(node.0));
         let fair = self.fair_shares(members, ring.owners.len());
         let held = partitions_of(&ring.owners, fair.len());
+        let mut new_owners = self.choose_new_owners(members, node, &held, &fair, &mut stream);
+        stream.shuffle(&mut new_owners);
+
+        let owners = self.hand_over(ring, node, &held[node.index()], new_owners);
+        let Some(fair_copies) = self.fair_copies(members) else { return owners };
+        Levelling::new(self, ring, Change::Leave(node), owners, &fair_copies).run(&mut stream)
+    }
+
+    /// Names a member for each partition of the leaving `node`: each time one that is furthest below its fair share.
+    fn choose_new_owners(
+        &self,
+        members: &[NodeId],
+        node: NodeId,
+        held: &[Vec<u32>],
+        fair: &[f64],
+        stream: &mut Stream,
+    ) -> Vec<NodeId> {
         let mut counts: Vec<u32> = held.iter().map(|list| list.len() as u32).collect();
-        // First decide how many partitions each remaining node receives. Each partition goes to a node that is furthest
-        // below its fair share.
         let mut new_owners = Vec::new();
         for _ in &held[node.index()] {
             // Nodes without a partition come first. They joined when there were too few partitions for all.
@@ -162,14 +183,17 @@ impl Layout {
             };
             let others = || members.iter().copied().filter(|&n| self.holds_data(n));
             let least = others().map(excess).min_by(f64::total_cmp).expect("a member that holds data remains");
-            let new_owner = one_of(&mut stream, others().filter(|&n| excess(n) == least));
+            let new_owner = one_of(stream, others().filter(|&n| excess(n) == least));
             counts[new_owner.index()] += 1;
             new_owners.push(new_owner);
         }
-        // Then match partitions to new owners, so that if possible only the leaving node's replicas must be restored.
-        stream.shuffle(&mut new_owners);
+        new_owners
+    }
+
+    /// Matches the leaving node's partitions to new owners, so that if possible only its own replicas must be restored.
+    fn hand_over(&self, ring: &Ring, node: NodeId, partitions: &[u32], mut new_owners: Vec<NodeId>) -> Vec<NodeId> {
         let mut trial = Trial::new(self, ring, Some(node));
-        for &partition in &held[node.index()] {
+        for &partition in partitions {
             let mut rank = |at: usize| trial.effect(partition, new_owners[at]).needless_replicas;
             let best = (0..new_owners.len().min(CANDIDATES))
                 .min_by_key(|&at| rank(at))
@@ -177,8 +201,8 @@ impl Layout {
             trial.give(partition, new_owners.swap_remove(best));
         }
         // The last partitions had few new owners to choose from, so swap owners wherever that saves transfers.
-        for &partition in &held[node.index()] {
-            for &other in &held[node.index()] {
+        for &partition in partitions {
+            for &other in partitions {
                 let needless_replicas = trial.needless_replicas_at(partition);
                 if needless_replicas == 0 {
                     break;
@@ -202,6 +226,33 @@ impl Layout {
         }
         fair
     }
+}
+
+/// Names a member for each partition that the joining `node` takes: each time the one furthest above its fair share.
+fn choose_sources(
+    members: &[NodeId],
+    node: NodeId,
+    held: &[Vec<u32>],
+    fair: &[f64],
+    stream: &mut Stream,
+) -> Vec<NodeId> {
+    let mut left: Vec<u32> = held.iter().map(|list| list.len() as u32).collect();
+    let mut sources = Vec::new();
+    loop {
+        let excess = |n: NodeId| f64::from(left[n.index()]) - fair[n.index()];
+        // No node gives up its last partition, and a joining node receives one if possible.
+        let others = || members.iter().copied().filter(|&n| n != node && left[n.index()] > 1);
+        let Some(most) = others().map(excess).max_by(f64::total_cmp) else { break };
+        let stolen = sources.len() as f64;
+        let wanted = fair[node.index()].max(1.0);
+        if stolen + 1.0 > wanted && (most < 1.0 || stolen >= wanted) {
+            break;
+        }
+        let source = one_of(stream, others().filter(|&n| excess(n) == most));
+        left[source.index()] -= 1;
+        sources.push(source);
+    }
+    sources
 }
 
 fn one_of(stream: &mut Stream, nodes: impl Iterator<Item = NodeId>) -> NodeId {
@@ -253,7 +304,7 @@ pub(super) fn assign(layout: &Layout, members: &[NodeId], assignment: Assignment
 }
 
 /// The partitions of each node, ascending.
-fn partitions_of(owners: &[NodeId], nodes: usize) -> Vec<Vec<u32>> {
+pub(super) fn partitions_of(owners: &[NodeId], nodes: usize) -> Vec<Vec<u32>> {
     let mut held = vec![Vec::new(); nodes];
     for (partition, owner) in owners.iter().enumerate() {
         held[owner.index()].push(partition as u32);
@@ -265,6 +316,7 @@ fn partitions_of(owners: &[NodeId], nodes: usize) -> Vec<Vec<u32>> {
 mod tests {
     use super::super::layout::tests::config;
     use super::super::layout::{Config, PartitionCount};
+    use super::super::{movement, shares_any};
     use super::*;
 
     fn striped(partitions: u32) -> RingKind {
@@ -328,7 +380,7 @@ mod tests {
         let ring = layout.initial_ring(&layout.config().initial_members);
         let joined = layout.after_join(&ring, NodeId(3));
         assert!(joined.is_member(NodeId(3)));
-        assert!(super::super::movement(&ring, &joined, 3).is_empty());
+        assert!(movement(&ring, &joined, 3).is_empty());
         assert_eq!(layout.after_leave(&joined, NodeId(3)), ring);
     }
 
@@ -343,5 +395,103 @@ mod tests {
         };
         assert_eq!(after(1), after(1));
         assert_ne!(after(1), after(2));
+    }
+
+    const RANDOM: &[Assignment] = &[Assignment::Random];
+    const BOTH: &[Assignment] = &[Assignment::Random, Assignment::Striped];
+
+    /// Clusters with three replicas and 192 partitions, under these assignments and a few seeds. Node i lies in
+    /// `racks[i]`, and the first `members` nodes are there from the start.
+    fn clusters(racks: &[u32], members: usize, assignments: &[Assignment]) -> Vec<Config> {
+        let mut clusters = Vec::new();
+        for &assignment in assignments {
+            let kind = RingKind::EqualPartitions { by: PartitionCount::Partitions(192), assignment };
+            let mut cluster = config(racks.len() as u32, kind);
+            cluster.initial_members.truncate(members);
+            for (node, &rack) in cluster.nodes.iter_mut().zip(racks) {
+                node.rack = rack;
+            }
+            clusters.extend((1..=3).map(|seed| Config { seed, ..cluster.clone() }));
+        }
+        clusters
+    }
+
+    /// The ring after all spares have joined, in the order of their ids.
+    fn grown(layout: &Layout) -> Ring {
+        let config = layout.config();
+        let mut ring = layout.initial_ring(&config.initial_members);
+        for spare in config.initial_members.len()..config.nodes.len() {
+            ring = layout.after_join(&ring, NodeId(spare as u32));
+        }
+        ring
+    }
+
+    /// Asserts that each holder stores the expected fraction of the keys, to within a tenth of that fraction.
+    #[track_caller]
+    fn assert_shares(layout: &Layout, ring: &Ring, expected: &[f64]) {
+        let shares = shares_any(layout, ring, 3);
+        assert_eq!(shares.len(), expected.len());
+        for (share, fair) in shares.iter().zip(expected) {
+            assert!((share / fair - 1.0).abs() <= 0.1, "{shares:.3?} where {expected:.3?} are fair");
+        }
+    }
+
+    #[test]
+    fn nodes_that_join_equal_racks_end_with_equal_shares() {
+        let by_turns = [0, 1, 2, 0, 1, 2];
+        let rack_by_rack = [0, 1, 2, 2, 2, 1, 1, 0, 0];
+        let two_racks = [0, 1, 0, 0, 1, 1];
+        let four_racks = [0, 1, 2, 3, 0, 1, 2, 3];
+        for racks in [&by_turns[..], &rack_by_rack, &two_racks, &four_racks] {
+            let expected = vec![3.0 / racks.len() as f64; racks.len()];
+            for layout in clusters(racks, 3, BOTH).into_iter().map(Layout::new) {
+                assert_shares(&layout, &grown(&layout), &expected);
+            }
+        }
+    }
+
+    #[test]
+    fn a_second_node_in_a_rack_takes_its_share_of_that_rack_and_nothing_else_moves() {
+        // On a striped ring the weak node's 27 partitions reach at most 9 × (3 + 2 + 1) = 54 of the 64 lists it is due.
+        for (capacity, assignments) in [(1.0, BOTH), (2.0, BOTH), (0.5, RANDOM)] {
+            let share = capacity / (1.0 + capacity);
+            for mut cluster in clusters(&[0, 1, 2, 0], 3, assignments) {
+                cluster.nodes[3].capacity = capacity;
+                let layout = Layout::new(cluster);
+                let before = layout.initial_ring(&layout.config().initial_members);
+                let after = layout.after_join(&before, NodeId(3));
+                assert_shares(&layout, &after, &[1.0 - share, 1.0, 1.0, share]);
+                assert!(movement(&before, &after, 3).iter().all(|moved| moved.gainers[..] == [NodeId(3)]));
+            }
+        }
+    }
+
+    #[test]
+    fn nodes_that_join_a_region_share_its_copies() {
+        for mut cluster in clusters(&[0, 1, 2, 3, 4, 5], 3, BOTH) {
+            for node in &mut cluster.nodes {
+                node.region = node.rack % 3;
+            }
+            let spread = Layout::new(cluster.clone());
+            assert_shares(&spread, &grown(&spread), &[0.5; 6]);
+
+            for node in &mut cluster.nodes {
+                node.region = node.rack % 2;
+            }
+            let regional = Layout::new(cluster).with_copies_per_region(&[2, 1]);
+            assert_shares(&regional, &grown(&regional), &[2.0 / 3.0, 1.0 / 3.0].repeat(3));
+        }
+    }
+
+    #[test]
+    fn the_rack_mates_of_a_leaving_node_share_its_copies() {
+        // On a striped ring all partitions of a node have the same neighbours, which leaves little to choose.
+        for layout in clusters(&[0, 0, 0, 1, 1, 1, 2, 2, 2], 9, RANDOM).into_iter().map(Layout::new) {
+            let mut ring = layout.initial_ring(&layout.config().initial_members);
+            for leaving in [0, 3, 6] {
+                ring = layout.after_leave(&ring, NodeId(leaving));
+            }
+            assert_shares(&layout, &ring, &[0.5; 6]);
+        }
     }
 }

@@ -10,7 +10,7 @@ use super::walk::Walk;
 
 /// How much the replicas picked so far use a node's failure domains: whether its region has a replica, the replicas in
 /// its rack, and the replicas in its region. The node with the smallest tuple is preferred.
-type Usage = (bool, u32, u32);
+pub(super) type Usage = (bool, u32, u32);
 
 /// Counts how many replicas of the current preference list lie in each rack and region.
 pub(super) struct FailureDomains<'a> {

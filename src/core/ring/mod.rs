@@ -22,10 +22,12 @@ mod claim;
 mod differences;
 mod directory;
 mod failure_domains;
+mod fair_copies;
 pub(crate) mod hash;
 #[cfg(test)]
 mod laws;
 mod layout;
+mod levelling;
 mod membership;
 mod movement;
 mod placement;

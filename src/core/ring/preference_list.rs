@@ -114,6 +114,11 @@ impl<'a> ListBuilder<'a> {
         std::mem::replace(&mut self.walk.circle[point], owner)
     }
 
+    /// Exchanges the owners of two points.
+    pub fn swap_owners(&mut self, a: usize, b: usize) {
+        self.walk.circle.swap(a, b);
+    }
+
     /// The number of points that were visited to build the last list.
     pub fn points_visited(&self) -> usize {
         self.walk.points_visited

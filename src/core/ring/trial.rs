@@ -54,9 +54,7 @@ impl<'a> Trial<'a> {
 
     /// Exchanges the owners of two partitions.
     pub(super) fn swap(&mut self, a: u32, b: u32) {
-        let owner = self.builder.circle()[a as usize];
-        let owner = self.builder.set_owner(b as usize, owner);
-        self.builder.set_owner(a as usize, owner);
+        self.builder.swap_owners(a as usize, b as usize);
     }
 
     /// The owner of each partition after all reassignments.

@@ -351,8 +351,10 @@ fn equal_partitions_move_no_copies_but_those_of_the_node_that_comes_or_goes() {
                 "seed {seed}: the new node alone gains"
             );
             let share = shares_any(&layout, &new, 3)[10];
+            // Each of three racks has one copy, and the new node is the fourth in its rack.
+            let fair = if racks == 3 { 1.0 / 4.0 } else { 3.0 / 11.0 };
             assert!(
-                (share - 3.0 / 11.0).abs() < 0.02,
+                (share - fair).abs() < 0.02,
                 "{racks} racks, seed {seed}: the new node holds its fair share, not {share}"
             );
             let left = layout.after_leave(&new, NodeId(3));

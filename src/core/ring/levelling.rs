@@ -4,6 +4,8 @@
 //! fair share of the data. This search swaps the owners of two partitions wherever that helps. Each node keeps its
 //! number of partitions, and only those of the joining or leaving node end with another owner than before the change.
 
+use std::cmp::Ordering;
+
 use crate::kernel::ids::{NodeId, SegmentId};
 use crate::kernel::rng::Stream;
 
@@ -19,13 +21,12 @@ const ROUNDS: usize = 32;
 /// The search ends once its walks have visited this many points. That bounds its time if there are very many
 /// partitions, or if walks are long because a rack is tiny.
 const POINTS_MAX: usize = 1 << 19;
-/// The cost of a needless transfer, in the unit of [`Levelling::imbalance`]. Moving one copy between two nodes gains
-/// twice the difference of their relative loads, so it pays if they are more than a tenth apart.
-const NEEDLESS_TRANSFER_COST: f64 = 0.2;
+/// A joining node can only take copies away. If it counted like the others, it would go short wherever they already do.
+const JOINING_NODE_WEIGHT: f64 = 4.0;
 /// Smaller gains are rounding errors.
 const GAIN_MIN: f64 = 1e-9;
 
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Change {
     Join(NodeId),
     Leave(NodeId),
@@ -118,17 +119,23 @@ impl<'a> Levelling<'a> {
         affected.sort_unstable();
         affected.dedup();
 
+        let needless_before = self.needless_transfers(&affected);
         self.builder.swap_owners(a, b);
         let mut gain = 0.0;
         let mut replaced = Vec::with_capacity(affected.len());
-        for partition in affected {
+        for &partition in &affected {
             let mut replicas = self.walk_from(partition);
             self.points_visited += replicas.reach;
             gain += self.exchange_replicas(partition, &mut replicas);
             replaced.push((partition, replicas));
         }
 
-        if gain < GAIN_MIN {
+        let is_better = match self.needless_transfers(&affected).cmp(&needless_before) {
+            Ordering::Less => gain > -GAIN_MIN,
+            Ordering::Equal => gain > GAIN_MIN,
+            Ordering::Greater => false,
+        };
+        if !is_better {
             self.builder.swap_owners(a, b);
             for (partition, mut replicas) in replaced {
                 self.exchange_replicas(partition, &mut replicas);
@@ -149,11 +156,10 @@ impl<'a> Levelling<'a> {
         Replicas { nodes: Owners::from_slice(&self.list_buffer), reach: self.builder.points_visited() }
     }
 
-    /// Gives a partition these `replicas`, and leaves its former ones in their place. Returns how far the cost falls.
+    /// Gives a partition these `replicas`, and leaves its former ones in their place. Returns how far the imbalance falls.
     fn exchange_replicas(&mut self, partition: usize, replicas: &mut Replicas) -> f64 {
-        let mut gain = self.transfer_cost(partition);
+        let mut gain = 0.0;
         std::mem::swap(&mut self.replicas[partition], replicas);
-        gain -= self.transfer_cost(partition);
 
         let old = &replicas.nodes;
         let new = &self.replicas[partition].nodes;
@@ -162,10 +168,10 @@ impl<'a> Levelling<'a> {
             self.copies[loser.index()] -= 1;
             gain -= self.imbalance(loser);
         }
-        for &gainer in new.iter().filter(|node| !old.contains(node)) {
-            gain += self.imbalance(gainer);
-            self.copies[gainer.index()] += 1;
-            gain -= self.imbalance(gainer);
+        for &receiver in new.iter().filter(|node| !old.contains(node)) {
+            gain += self.imbalance(receiver);
+            self.copies[receiver.index()] += 1;
+            gain -= self.imbalance(receiver);
         }
         gain
     }
@@ -174,17 +180,21 @@ impl<'a> Levelling<'a> {
     fn imbalance(&self, node: NodeId) -> f64 {
         let fair = self.fair_copies[node.index()] * self.replicas.len() as f64;
         let excess = f64::from(self.copies[node.index()]) - fair;
-        excess * excess / fair.max(1.0)
+        let weight = if self.change == Change::Join(node) { JOINING_NODE_WEIGHT } else { 1.0 };
+        weight * excess * excess / fair.max(1.0)
     }
 
-    /// The cost of the copies of a partition that move from one bystander to another.
-    fn transfer_cost(&self, partition: usize) -> f64 {
+    /// The copies of some partitions that move from one bystander to another. No swap may add to them.
+    fn needless_transfers(&self, partitions: &[usize]) -> usize {
+        partitions.iter().map(|&partition| self.needless_transfers_at(partition)).sum()
+    }
+
+    fn needless_transfers_at(&self, partition: usize) -> usize {
         let old = self.before.replicas_of(SegmentId(partition as u32), self.before.replicas());
         let new = &self.replicas[partition].nodes;
-        let needless = match self.change {
+        match self.change {
             Change::Join(joining) => new.iter().filter(|&&node| node != joining && !old.contains(&node)).count(),
             Change::Leave(leaving) => old.iter().filter(|&&node| node != leaving && !new.contains(&node)).count(),
-        };
-        NEEDLESS_TRANSFER_COST * needless as f64
+        }
     }
 }

@@ -12,6 +12,7 @@ mod line;
 mod messages;
 mod node_events;
 mod picked;
+mod quiet_work;
 mod recent;
 pub(crate) mod recording;
 mod steps;

@@ -37,8 +37,8 @@ impl Trace<'_> {
             NodeEvent::Coordinated { op, key, version, context } => {
                 self.on_coordinated(at, (*op, *key), version, context)
             }
-            NodeEvent::HintStored { owner, key, version, replaced } => {
-                self.on_hint_stored(at, (*owner, *key), version, *replaced);
+            NodeEvent::HintStored { owner, key, version, replaced, by_read_repair } => {
+                self.on_hint_stored(at, (*owner, *key), version, *replaced, *by_read_repair);
             }
             NodeEvent::HintDelivered { owner, key, redirected, .. } => {
                 let how = match redirected {
@@ -83,6 +83,7 @@ impl Trace<'_> {
             NodeEvent::DiskFailed => self.emit_node_line(at, LineTags::new(Kind::Faults, "disk_failed"), |_| {
                 ("has a disk error, for which it shuts down".into(), Vec::new())
             }),
+            NodeEvent::QuietWork(work) => self.on_quiet_work(at, *work),
             NodeEvent::ViewChanged => self.on_view(at, nodes),
             NodeEvent::ChangeInPlace { change } => self.on_change_in_place(at, *change),
             NodeEvent::RangeArrived { keys, bytes } => self.on_range_arrived(at, (*keys).into(), *bytes),
@@ -105,9 +106,13 @@ impl Trace<'_> {
         }
     }
 
-    /// A coordinator that is a replica answers itself without a message. The line of a write says that it is stored.
+    /// A coordinator that is a replica answers itself without a message. For a write that is a detail, since another
+    /// line says that it is stored.
     fn on_own_answer(&mut self, at: At, op: OpId, nodes: Inspector<'_>) {
-        let Some((key, node)) = self.tracker.key_of_read(op).zip(nodes.get(at.1)) else { return };
+        let Some((key, node)) = self.tracker.key_of_read(op).zip(nodes.get(at.1)) else {
+            let about = LineTags::new(Kind::Messages, "own_ack").detail(true).op(Some(op));
+            return self.emit_node_line(at, about, |_| ("counts its own copy".into(), Vec::new()));
+        };
         let (about, style) = (LineTags::new(Kind::Messages, "own_answer").key(key).op(Some(op)), self.style);
         self.emit_node_line(at, about, |names| {
             let hints = node.hints().iter_key(key).next().map_or("", |_| ", and its hints");
@@ -204,7 +209,14 @@ impl Trace<'_> {
         });
     }
 
-    fn on_hint_stored(&mut self, at: At, (owner, key): (NodeId, KeyId), version: &Version, replaced: u32) {
+    fn on_hint_stored(
+        &mut self,
+        at: At,
+        (owner, key): (NodeId, KeyId),
+        version: &Version,
+        replaced: u32,
+        by_read_repair: bool,
+    ) {
         let op = op_of(version);
         if let Some(op) = op {
             self.recent.stored(op, at.1);
@@ -215,12 +227,14 @@ impl Trace<'_> {
                 0 => String::new(),
                 replaced => format!(", replacing {}", counted(replaced, "older one")),
             };
+            let (source, how) = by(if by_read_repair { AppliedBy::ReadRepair } else { AppliedBy::Write });
             let fields = vec![
                 ("owner", json!(owner)),
                 ("version", json!(names.version_as_data(version))),
                 ("replaced", json!(replaced)),
+                ("by", json!(source)),
             ];
-            (format!("stores a hint for {owner}: {name} = {is}{older}"), fields)
+            (format!("stores a hint for {owner}: {name} = {is}{how}{older}"), fields)
         });
     }
 

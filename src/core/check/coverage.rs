@@ -131,6 +131,7 @@ impl<'a> Marker<'a> {
             | NodeEvent::Hedged { .. }
             | NodeEvent::Shed { .. }
             | NodeEvent::Admission { .. }
+            | NodeEvent::QuietWork(_)
             | NodeEvent::DigestsDiffer { .. }
             | NodeEvent::HintPastWindow { .. }
             | NodeEvent::HintsSent { .. }

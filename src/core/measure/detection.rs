@@ -131,6 +131,12 @@ impl Detection {
         self.is_measured = is_open;
     }
 
+    /// Whether a suspicion would be a new one, and among members.
+    pub(super) fn is_news(&self, node: NodeId, peer: NodeId) -> bool {
+        let are_members = self.nodes[node.index()].is_member && self.nodes[peer.index()].is_member;
+        are_members && node != peer && !self.held.contains_key(&(node, peer))
+    }
+
     pub fn suspects(&mut self, now: SimTime, node: NodeId, peer: NodeId) {
         if node == peer || self.held.contains_key(&(node, peer)) {
             return;

@@ -10,6 +10,7 @@ use super::measured::{Measured, MetricValue, Scope};
 use super::metrics::{AntiEntropyCount, HintCount, LoadKind, LossCause, MessageClass, Metric, MetricOp};
 use super::samples::Weighted;
 use super::setup::Setup;
+use super::suspicions::Condition;
 use super::tally::{DurationStats, KINDS, MULTI_GET, Tally};
 use super::window::{WindowTotals, imbalance};
 use crate::cluster::outcome::{Activity, MoveResult};
@@ -228,8 +229,13 @@ impl<'a> At<'a> {
             }
             Metric::LoadImbalanced(kind) => self.balance(kind, |loads| self.imbalanced(kind, loads)),
 
-            Metric::ClockTruncated => count(stats().clock_truncated),
+            Metric::ClockTruncated => {
+                count(stats().clock_truncated + self.within_clients(stats().client_clock_truncated))
+            }
             Metric::Hints(what) => count(hints(&stats(), what)),
+            Metric::HintsForWrites => count(stats().hints_created - stats().hints_by_read_repair),
+            Metric::HintsByReadRepair => count(stats().hints_by_read_repair),
+            Metric::StandInsFraction => stand_in_share(&stats()),
             Metric::HintsReplaced => count(stats().hints_replaced),
             Metric::HintsPastWindow => count(stats().hints_past_window),
             Metric::ReadsHedged => ratio(stats().hedged_reads as f64, stats().gets_coordinated as f64),
@@ -242,15 +248,15 @@ impl<'a> At<'a> {
                 when(age > 0.0, if is_over { number(age) } else { MetricValue::AtLeast(age).into() })
             }
             Metric::HintsDrainTime => run().recorder.draining.time().into(),
-            Metric::ReadRepairWrites => count(stats().repairs_sent),
-            Metric::ReadRepairWritesPerRead => when(
-                setup.has_read_repair,
-                per_operation(stats().repairs_sent, all.kinds[0].ok, all.crossings.moved[1]),
-            ),
+            Metric::ReadRepairWrites => count(self.read_repairs()),
+            Metric::ReadRepairWritesPerRead => {
+                when(setup.has_read_repair, per_operation(self.read_repairs(), all.kinds[0].ok, all.crossings.moved[1]))
+            }
             Metric::AntiEntropy(AntiEntropyCount::Rounds) => count(stats().exchanges),
             Metric::AntiEntropy(AntiEntropyCount::Hashes) => count(stats().hashes),
             Metric::AntiEntropy(AntiEntropyCount::Keys) => count(stats().exchange_keys),
             Metric::AntiEntropy(AntiEntropyCount::TreesRebuilt) => count(stats().trees_rebuilt),
+            Metric::AntiEntropySkipped => count(stats().rounds_skipped),
             Metric::AntiEntropyBytes => count(traffic(TrafficClass::AntiEntropy)[1]),
             // The keys that differ travel in any case.
             Metric::AntiEntropyFullScan => count(
@@ -304,8 +310,9 @@ impl<'a> At<'a> {
 
             Metric::SpreadViolations => count(run().members().at_the_end.spread_violations),
             Metric::MovementNodesAffected => number(moves(|m| m.nodes_affected)),
-            // Each change moves copies of its own; all of them together are measured by all copies once.
-            Metric::MovementShare => ratio(moved(), end().moves.iter().map(|m| m.copies).max().unwrap_or(0) as f64),
+            Metric::MovementShare => ratio(moved(), self.all_copies()),
+            Metric::MovementReassigned if end().moves.iter().any(|m| m.to.is_none()) => NOTHING,
+            Metric::MovementReassigned => ratio(moves(|m| m.had_to_move), self.all_copies()),
             Metric::MovementRatio => ratio(moved(), moves(|m| m.had_to_move)),
             Metric::MovementTime if end().moves.iter().any(|m| m.to.is_none()) => NEVER,
             Metric::MovementTime => {
@@ -340,6 +347,11 @@ impl<'a> At<'a> {
                 Weighted { weight: detection().suspicions[0] as f64, ..option(detection().false_share()) }
             }
             Metric::DetectionDisagreement => option(detection().disagreement()),
+            Metric::SuspicionsCrashed => count(run().recorder.suspicions.count(Condition::Crashed)),
+            Metric::SuspicionsPaused => count(run().recorder.suspicions.count(Condition::Paused)),
+            Metric::SuspicionsCutOff => count(run().recorder.suspicions.count(Condition::CutOff)),
+            Metric::SuspicionsDegraded => count(run().recorder.suspicions.count(Condition::Degraded)),
+            Metric::SuspicionsHealthy => count(run().recorder.suspicions.count(Condition::Healthy)),
             Metric::FaultsHits => {
                 let faults = end().faults.iter().filter(|fault| self.covers(fault.step));
                 option(faults.map(|fault| fault.hits).reduce(|sum, hits| sum + hits).map(|hits| hits as f64))
@@ -428,6 +440,21 @@ impl<'a> At<'a> {
             }),
             Metric::Vulnerability(_) => self.judged(|judged| of_times(self.vulnerability(judged), metric)),
         }
+    }
+
+    /// The work of coordinators within clients counts for the cluster, and for none of its nodes.
+    fn within_clients(&self, work: u64) -> u64 {
+        if self.scope.nodes.is_none() { work } else { 0 }
+    }
+
+    fn read_repairs(&self) -> u64 {
+        let stats = self.stats();
+        stats.repairs_sent + self.within_clients(stats.client_repairs_sent)
+    }
+
+    /// Each change of the members moves copies of its own; all of them together are measured by all copies once.
+    fn all_copies(&self) -> f64 {
+        self.run().end.moves.iter().map(|change| change.copies).max().unwrap_or(0) as f64
     }
 
     /// How long the groups in scope were active in the window. If they never were, it is the whole window, so that
@@ -606,6 +633,13 @@ fn share_within(tally: &Tally, beyond: &dyn Fn(&Tally) -> Option<u64>) -> Weight
     let is_known = tally.cut.as_deref().is_none_or(|cut| beyond(cut) == Some(cut.stale));
     let reads = tally.missed.count();
     beyond(tally).filter(|_| is_known).map_or(NOT_JUDGED, |beyond| ratio((reads - beyond) as f64, reads as f64))
+}
+
+fn stand_in_share(stats: &Stats) -> Weighted {
+    let requests = stats.gets_coordinated + stats.puts_coordinated + stats.client_requests;
+    // A request of the window before may have asked its stand-in in this one.
+    let sloppy = requests.min(stats.sloppy_requests + stats.client_sloppy_requests);
+    ratio(sloppy as f64, requests as f64)
 }
 
 fn per_class(window: &WindowTotals, class: MessageClass, what: usize) -> u64 {

@@ -30,6 +30,7 @@ pub mod series;
 mod setup;
 pub mod share;
 mod slots;
+mod suspicions;
 pub mod tally;
 pub(crate) mod timeline;
 pub(crate) mod trials;

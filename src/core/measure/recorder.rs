@@ -17,6 +17,7 @@ use super::refusals::{Refusal, Refusals};
 use super::regions::Regions;
 use super::series::SeriesRecorder;
 use super::slots::{Slot, Slots};
+use super::suspicions::Suspicions;
 use super::tally::{DurationStats, EndedOperation, KINDS, SuccessfulRead, Tally};
 use super::timeline::Timeline;
 use super::trials::{Decided, Trials};
@@ -60,6 +61,7 @@ pub struct Recorder {
     pub(super) timeline: Timeline,
     pub(super) detection: Detection,
     pub(super) draining: Draining,
+    pub(super) suspicions: Suspicions,
     pub(super) outages: Outages,
     /// By step: the one that stands for it in a [`Scope`].
     pub(super) first_turns: Vec<u32>,
@@ -95,6 +97,7 @@ impl Recorder {
             timeline: Timeline::default(),
             detection: Detection::new(nodes, &config.ring.initial_members),
             draining: Draining::new(config),
+            suspicions: Suspicions::new(config),
             outages: Outages::default(),
             first_turns: (0..config.steps.len() as u32).map(|step| config.first_turn(step)).collect(),
             refusals: Refusals::default(),
@@ -359,7 +362,12 @@ impl Recorder {
         }
         self.follow_trials(now, node, node_event);
         match node_event {
-            NodeEvent::Suspected { peer } => self.detection.suspects(now, node, *peer),
+            NodeEvent::Suspected { peer } => {
+                if self.detection.is_news(node, *peer) {
+                    self.suspicions.on_suspected(now, node, *peer, self.open & 1 == 1);
+                }
+                self.detection.suspects(now, node, *peer);
+            }
             NodeEvent::Trusted { peer } => self.detection.trusts(now, node, *peer),
             NodeEvent::HintStored { owner, version, .. } => {
                 self.draining.on_stored(now, node, *owner);
@@ -404,6 +412,7 @@ impl Recorder {
             | NodeEvent::Hedged { .. }
             | NodeEvent::Shed { .. }
             | NodeEvent::Admission { .. }
+            | NodeEvent::QuietWork(_)
             | NodeEvent::DigestsDiffer { .. }
             | NodeEvent::HintPastWindow { .. }
             | NodeEvent::WrittenOut { .. }
@@ -516,19 +525,23 @@ impl Observer for Recorder {
                 self.timeline.fault_begins(*step);
                 self.outages.begins(now, *step, self.first_turns[*step as usize]);
                 self.draining.on_fault_begins(*step);
+                self.suspicions.on_fault_begins(*step);
             }
             Observation::FaultEnds { step, had_effect } => {
                 self.timeline.fault_ends(*step);
                 self.outages.ends(now, *step);
                 self.draining.on_fault_ends(now, *step, *had_effect);
+                self.suspicions.on_fault_ends(now, *step);
             }
             Observation::Down { node, crashed, .. } => {
                 self.detection.down(now, *node, *crashed);
                 self.draining.on_down(*node);
+                self.suspicions.on_down(*node, *crashed);
             }
             Observation::Up { node, .. } => {
                 self.detection.up(now, *node);
                 self.draining.on_up(now, *node);
+                self.suspicions.on_up(now, *node);
             }
             Observation::MembersChanged(command) => {
                 for node in command.change().nodes() {

@@ -41,7 +41,7 @@ use crate::kernel::time::SimTime;
 use crate::node::Context;
 use crate::node::message::{HEADER_BYTES, KEY_BYTES};
 use crate::node::outputs::BackgroundTimer;
-use crate::protocol::node_event::NodeEvent;
+use crate::protocol::node_event::{NodeEvent, QuietWork};
 use crate::ring::Ring;
 
 use exchange::Exchange;
@@ -177,15 +177,18 @@ impl Exchanges {
         }
         self.build_trees(cx, number, branches.iter().map(|branch| branch.range));
         let mut differing = Vec::new();
+        let mut hashes = 0;
         for theirs in branches {
             // A range has no tree if `build_trees` has skipped it.
             if let Some(nodes) = self.exchanges[&number].differing(level, theirs) {
-                cx.stats.hashes += theirs.hashes.len() as u64;
+                hashes += theirs.hashes.len() as u64;
                 if !nodes.is_empty() {
                     differing.push((theirs.range, nodes));
                 }
             }
         }
+        cx.stats.hashes += hashes;
+        cx.out.record_quiet_work(QuietWork::HashesCompared { with: self.exchanges[&number].peer, hashes });
         self.descend(cx, number, (step + 1, level + 1), differing);
     }
 

@@ -27,6 +27,8 @@ pub enum NodeEvent {
         version: Version,
         /// The number of older hints for this owner and key that the new hint replaced.
         replaced: u32,
+        /// Whether read repair has brought the version, and not a write.
+        by_read_repair: bool,
     },
     /// A stand-in sends a batch of hints.
     HintsSent {
@@ -167,6 +169,22 @@ pub enum NodeEvent {
     Reached(CoveragePoint),
     /// A request has not found a free place at its coordinator at once.
     Admission { op: OpId, key: KeyId, step: AdmissionStep },
+    /// Work that metrics count, and that no message shows.
+    QuietWork(QuietWork),
+}
+
+/// A step of a mechanism that only a trace reports.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum QuietWork {
+    /// A coordinator asks a stand-in in the place of an owner.
+    StandInAsked { op: OpId, key: KeyId, stand_in: NodeId, owner: NodeId, is_write: bool },
+    /// A round of anti-entropy was due, and began no exchange.
+    RoundSkipped,
+    /// The node has compared one level of its Merkle trees with a peer's.
+    HashesCompared { with: NodeId, hashes: u64 },
+    /// Anti-entropy has brought a key whose versions the node had already.
+    KeyWasEqual { key: KeyId },
 }
 
 /// What happens to a request that a coordinator cannot admit at once.
@@ -231,7 +249,7 @@ pub struct Interest {
     pub marks: bool,
     /// Node events that show which replicas served each read.
     pub reads: bool,
-    /// Node events for the replies that replicas send and coordinators count.
+    /// Node events for the replies that replicas send and coordinators count, and for [`QuietWork`].
     pub answers: bool,
     /// Each merge of sibling sets that a client performs.
     pub merges: bool,

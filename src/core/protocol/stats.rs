@@ -187,12 +187,31 @@ stats! {
     hints_bytes_peak: Maximum,
     /// Bytes of the messages that compare Merkle trees, with their headers.
     tree_bytes: Sum,
+    /// Coordinated gets and puts that asked a stand-in.
+    sloppy_requests: Sum,
+    /// The part of `hints_created` that read repair brought.
+    hints_by_read_repair: Sum,
+    /// Rounds of anti-entropy that were due, and began no exchange.
+    rounds_skipped: Sum,
+    /// The work of all coordinators within clients. They are no nodes, so the totals of the first node carry it.
+    client_requests: Sum,
+    client_sloppy_requests: Sum,
+    client_repairs_sent: Sum,
+    client_clock_truncated: Sum,
 }
 
 impl Stats {
     /// Requests served: the load of Dynamo §6.2.
     pub fn load(&self) -> u64 {
         self.reads + self.writes
+    }
+
+    /// Adds the totals of a coordinator within a client.
+    pub(crate) fn add_client(&mut self, client: &Stats) {
+        self.client_requests += client.gets_coordinated + client.puts_coordinated;
+        self.client_sloppy_requests += client.sloppy_requests;
+        self.client_repairs_sent += client.repairs_sent;
+        self.client_clock_truncated += client.clock_truncated;
     }
 
     #[inline(always)]

@@ -11,7 +11,7 @@ use crate::network::{CutSpec, DropReason, EndpointSet};
 use crate::node::anti_entropy::ExchangeMessage;
 use crate::node::members::gossip::GossipMessage;
 use crate::node::message::{Message, ReadPart, RelayedWrite};
-use crate::node::transfer::TransferMessage;
+use crate::node::transfer::{LeftoverMessage, TransferMessage};
 use crate::protocol::admin::{Admin, Task};
 use crate::protocol::config::{GossipMode, StampClock};
 use crate::protocol::disk::{DiskFate, FailingAccess};
@@ -335,6 +335,9 @@ impl Names<'_> {
                 format!("sends {}{whole}", counted(keys.len(), "key"))
             }
             TransferMessage::Ack { .. } => "ack".into(),
+            TransferMessage::Leftover(LeftoverMessage::Give { keys, .. }) => {
+                format!("sends {}", counted(keys.len(), "leftover key"))
+            }
             TransferMessage::Leftover(_) => "handover of leftover keys".into(),
         }
     }

@@ -228,7 +228,7 @@ metrics! {
     Hints(what: HintCount) = "hints.{}" as "hints {what}",
         what.kind(), Count, Windows, Node, Descriptive, Weighted, With(Hints), Recorder,
         Of(Hints), Shared(Quantity::Hints),
-        compared as Hints.ranks(what, &[(HintCount::Dropped, 1), (HintCount::Expired, 2), (HintCount::Created, 5)]);
+        compared as Hints.ranks(what, &[(HintCount::Dropped, 1), (HintCount::Expired, 2)]);
     /// Maximum number of hints held.
     HintsHeldMax = "hints.held_max" as "most hints held",
         Level(Max), Count, WindowsOnRequest, Node, Descriptive, Weighted, With(Hints), Recorder,
@@ -274,28 +274,28 @@ metrics! {
     AntiEntropyAmplification = "anti_entropy.amplification" as "anti-entropy amplification",
         Share, Ratio, Windows, Run, Descriptive, Unknown, With(AntiEntropy), Recorder,
         Of(Merkle), Unaffected;
-    /// Replicas moved by joins and leaves.
-    MovementKeys = "movement.keys" as "copies moved",
+    /// Copies sent for joins and leaves, as often as they were sent.
+    MovementKeys = "movement.keys" as "copies sent",
         Count, Count, Windows, Node, Descriptive, Moved, With(Moves), Recorder,
-        Of(Ring), Shared(Quantity::Movement), compared as MoveSize.rank(2);
+        Of(Ring), Shared(Quantity::Movement), compared as MoveSize.rank(3);
     /// Keys read to find what moves.
     MovementScanned = "movement.scanned" as "keys scanned for a move",
         Count, Count, Windows, Node, Descriptive, Moved, With(Moves), Recorder,
         Of(Ring), Shared(Quantity::Movement);
     /// Keys sent that the receiver already had.
-    MovementDuplicates = "movement.duplicates" as "copies moved twice",
+    MovementDuplicates = "movement.duplicates" as "copies sent needlessly",
         Count, Count, Windows, Node, Descriptive, Moved, With(Moves), Recorder,
         Of(Ring), Shared(Quantity::Movement);
     /// Nodes that received or gave up a range, each once.
     MovementNodesAffected = "movement.nodes_affected" as "nodes affected by moves",
         PerRun, Count, WholeRun, Run, Descriptive, Same, With(Moves), Recorder,
         Of(Ring), Unaffected;
-    /// Share of all replicas that moved.
-    MovementShare = "movement.share" as "share of copies moved",
+    /// Copies sent, as a share of all copies.
+    MovementShare = "movement.share" as "copies sent / all copies",
         PerRun, Fraction, WholeRun, Run, Descriptive, Same, Always, Recorder,
-        Of(Ring), Unaffected, compared as MoveSize.rank(1);
-    /// Replicas moved, divided by those that had to move.
-    MovementRatio = "movement.ratio" as "copies moved / minimum",
+        Of(Ring), Unaffected, compared as MoveSize.rank(2);
+    /// Copies sent, divided by those that had to move.
+    MovementRatio = "movement.ratio" as "copies sent / copies moved",
         PerRun, Ratio, WholeRun, Run, Descriptive, Same, Always, Recorder,
         Of(Ring), Unaffected;
     /// Bytes moved.
@@ -346,10 +346,10 @@ metrics! {
     DetectionFalsePositive = "detection.false_positive" as "time under false suspicion",
         Level(Mean), Fraction, WindowsOnRequest, AllNodes, Descriptive, Same, Always, Recorder,
         Of(Gossip), Unaffected;
-    /// Share of suspicions that are false.
+    /// Share of suspicions whose node was running, also if it was cut off.
     DetectionFalseShare = "detection.false_share" as "suspicions that are false",
         Share, Fraction, WindowsOnRequest, AllNodes, Descriptive, Same, Always, Recorder,
-        Of(Gossip), Unaffected, given Metric::DetectionFalsePositive, compared as FalseAlarms.rank(1);
+        Of(Gossip), Unaffected, given Metric::DetectionFalsePositive;
     /// Share of pairs of running members that disagree on whether a third member is up.
     DetectionDisagreement = "detection.disagreement" as "disagreement on who is up",
         Level(Mean), Fraction, WindowsOnRequest, AllNodes, Descriptive, Same, Always, Recorder,
@@ -547,7 +547,7 @@ metrics! {
     AdmissionWaited = "admission.waited" as "requests that waited for admission",
         Count, Count, Windows, Node, Descriptive, Unknown, With(Admission), Recorder,
         Resources, Unaffected;
-    /// The mean wait of those requests.
+    /// The mean wait of the requests that had to wait for admission.
     AdmissionWaitMean = "admission.wait.mean" as "mean wait for admission",
         Share, Ms, Windows, Node, Descriptive, Unknown, With(Admission), Recorder,
         Resources, Unaffected, given Metric::AdmissionWaited;
@@ -563,7 +563,7 @@ metrics! {
     ShadowedWrites = "shadowed.writes" as "shadowed writes",
         Count, Count, Windows, Client, HigherIsWorse, Sampled, Always, Judge,
         Of(Clocks), OfKeys;
-    /// Their share of the acknowledged writes.
+    /// Share of the acknowledged writes that are shadowed.
     ShadowedFraction = "shadowed.fraction" as "share of shadowed writes",
         Share, Fraction, Windows, Client, HigherIsWorse, Same, Always, Judge,
         Of(Clocks), Unaffected, compared as Shadowing.rank(1);
@@ -571,7 +571,7 @@ metrics! {
     ShadowedLost = "shadowed.lost" as "shadowed writes among the lost ones",
         Count, Count, WholeRun, Run, Descriptive, Sampled, With(Timestamps), Judge,
         Of(Clocks), OfKeys;
-    /// Other acknowledged writes that no node held when a later write began, which stands for them in the end.
+    /// Acknowledged writes that no node held when a later write began, which stands for them in the end.
     MaskedWrites = "masked.writes" as "masked writes",
         Count, Count, WholeRun, Run, HigherIsWorse, Sampled, Always, Judge,
         Durability, OfKeys;
@@ -591,4 +591,44 @@ metrics! {
     ResurrectedLasting = "resurrected.lasting" as "deleted items that came back to stay",
         Count, Count, WholeRun, Run, HigherIsWorse, Sampled, Always, Judge,
         Consistency, OfKeys, compared as Items.rank(1);
+    /// Share of the coordinated gets and puts that asked a stand-in.
+    StandInsFraction = "stand_ins.fraction" as "requests with a stand-in",
+        Share, Fraction, Windows, Run, Descriptive, Same, Always, Recorder,
+        Of(Quorum), Unaffected, compared as StandIns.rank(1);
+    /// Hints stored for the writes of clients.
+    HintsForWrites = "hints.for_writes" as "hints for writes",
+        Count, Count, Windows, Node, Descriptive, Weighted, With(Hints), Recorder,
+        Of(Hints), Shared(Quantity::Hints), compared as Hints.rank(5);
+    /// Hints stored because read repair brought a stand-in up to date.
+    HintsByReadRepair = "hints.by_read_repair" as "hints by read repair",
+        Count, Count, Windows, Node, Descriptive, Weighted, With(Hints), Recorder,
+        Of(Hints), Shared(Quantity::Hints), compared as Hints.rank(6);
+    /// Rounds that began no exchange, because earlier ones went on or peers were suspected.
+    AntiEntropySkipped = "anti_entropy.skipped" as "anti-entropy rounds skipped",
+        Count, Count, Windows, Node, Descriptive, Same, With(AntiEntropy), Recorder,
+        Of(Merkle), Unaffected, compared as SkippedRounds.rank(1);
+    /// Share of all copies that got a new owner, however often each was sent.
+    MovementReassigned = "movement.reassigned" as "share of copies moved",
+        PerRun, Fraction, WholeRun, Run, Descriptive, Same, Always, Recorder,
+        Of(Ring), Unaffected, compared as MoveSize.rank(1);
+    /// Suspicions of a member that had crashed.
+    SuspicionsCrashed = "suspicions.crashed" as "suspicions of crashed nodes",
+        Count, Count, WholeRun, Run, Descriptive, Same, Always, Recorder,
+        Of(Gossip), Unaffected, moved by LateFault;
+    /// Suspicions of a member that was paused.
+    SuspicionsPaused = "suspicions.paused" as "suspicions of paused nodes",
+        Count, Count, WholeRun, Run, Descriptive, Same, Always, Recorder,
+        Of(Gossip), Unaffected, compared as PausesSuspected.rank(1), moved by LateFault;
+    /// Suspicions of a member that was cut off from the observer.
+    SuspicionsCutOff = "suspicions.cut_off" as "suspicions of cut-off nodes",
+        Count, Count, WholeRun, Run, Descriptive, Same, Always, Recorder,
+        Of(Gossip), Unaffected, compared as CutsSuspected.rank(1);
+    /// Suspicions of a member that was slow, had disk errors, or was behind a bad link.
+    SuspicionsDegraded = "suspicions.degraded" as "suspicions of degraded nodes",
+        Count, Count, WholeRun, Run, Descriptive, Same, Always, Recorder,
+        Of(Gossip), Unaffected, compared as SlownessSuspected.rank(1), moved by VoidFault;
+    /// Suspicions of a member that had no fault.
+    SuspicionsHealthy = "suspicions.healthy" as "suspicions of healthy nodes",
+        Count, Count, WholeRun, Run, Descriptive, Same, Always, Recorder,
+        Of(Gossip), Unaffected, compared as FalseAlarms.rank(1), moved by VoidFault;
 }

@@ -36,6 +36,7 @@ const RING: Declaration = Declaration {
         (Metric::MaxOverMean(LoadKind::Load), "Request imbalance"),
         (Metric::MaxOverMean(LoadKind::LoadPerCapacity), "Imbalance by capacity"),
         (Metric::MaxOverMean(LoadKind::Stored), "Key imbalance"),
+        (Metric::MovementReassigned, "Copies moved"),
         (Metric::MovementTime, "Time to move"),
     ],
 };
@@ -44,7 +45,7 @@ const QUORUM: Declaration = Declaration {
     names: &["quorum", "read_repair"],
     title: "Quorums and read repair",
     fields: &["quorum", "read_repair"],
-    numbers: &[(Metric::ReadRepairWrites, "Read repairs"), (Metric::ReadsMismatched, "Reads with a digest mismatch")],
+    numbers: &[(Metric::StandInsFraction, "Requests with a stand-in"), (Metric::ReadRepairWrites, "Read repairs")],
 };
 
 const CLOCKS: Declaration = Declaration {
@@ -67,7 +68,10 @@ const HINTS: Declaration = Declaration {
     title: "Hinted handoff",
     fields: &["hints"],
     numbers: &[
+        (Metric::HintsForWrites, "Stored for writes"),
+        (Metric::HintsByReadRepair, "Stored by read repair"),
         (Metric::Hints(HintCount::Delivered), "Hints delivered"),
+        (Metric::HintsReplaced, "Replaced by newer"),
         (Metric::Hints(HintCount::Expired), "Expired"),
         (Metric::Hints(HintCount::Lost), "Lost"),
         (Metric::Hints(HintCount::Dropped), "Not made: no room"),
@@ -82,6 +86,7 @@ const MERKLE: Declaration = Declaration {
     fields: &["anti_entropy", "repair"],
     numbers: &[
         (Metric::AntiEntropy(AntiEntropyCount::Rounds), "Exchanges"),
+        (Metric::AntiEntropySkipped, "Rounds skipped"),
         (Metric::AntiEntropy(AntiEntropyCount::Hashes), "Hashes compared"),
         (Metric::AntiEntropy(AntiEntropyCount::Keys), "Keys sent"),
         (Metric::AntiEntropyWasted, "Sent needlessly"),
@@ -95,6 +100,11 @@ const GOSSIP: Declaration = Declaration {
     numbers: &[
         (Metric::DetectionLatency(Stat::Mean), "Mean time to detect"),
         (Metric::GossipConvergenceTime, "Until all know a change"),
+        (Metric::SuspicionsCrashed, "Suspected while crashed"),
+        (Metric::SuspicionsPaused, "Suspected while paused"),
+        (Metric::SuspicionsCutOff, "Suspected while cut off"),
+        (Metric::SuspicionsDegraded, "Suspected while degraded"),
+        (Metric::SuspicionsHealthy, "Suspected while healthy"),
     ],
 };
 

@@ -8,7 +8,7 @@ use crate::kernel::mutant::{self, Mutant};
 use crate::kernel::time::Span;
 use crate::node::Context;
 use crate::node::message::Message;
-use crate::protocol::node_event::{AppliedBy, NodeEvent};
+use crate::protocol::node_event::{AppliedBy, NodeEvent, QuietWork};
 use crate::version::{self, Siblings};
 
 use super::Exchanges;
@@ -111,7 +111,10 @@ impl Exchanges {
     ) {
         let mut exchange = self.find(from, op).and_then(|number| self.get_mut(number));
         for (key, theirs) in items {
-            cx.stats.exchange_wasted += u64::from(theirs.same(cx.disk.table.get(key))) * cx.shared.keys.weights.of(key);
+            if theirs.same(cx.disk.table.get(key)) {
+                cx.stats.exchange_wasted += cx.shared.keys.weights.of(key);
+                cx.out.record_quiet_work(QuietWork::KeyWasEqual { key });
+            }
             let mut is_useful = false;
             for version in theirs.iter() {
                 is_useful |= cx.apply_by(key, version, AppliedBy::AntiEntropy);

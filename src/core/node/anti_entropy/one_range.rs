@@ -2,7 +2,7 @@
 
 use crate::node::Context;
 
-use super::{Exchanges, ownership};
+use super::{Exchanges, ownership, rounds};
 
 impl Exchanges {
     /// Compares one range with one other replica, going through all such pairs round robin. As in
@@ -21,12 +21,11 @@ impl Exchanges {
         });
         let turn = self.rounds as usize % pairs.clone().count().max(1);
         self.rounds += 1;
-        if let Some((range, peer)) = pairs.nth(turn).flatten()
-            && cx.trusts(peer)
-            && !self.has_begun_with(peer)
-            && !self.is_comparing(range)
-        {
+        let Some((range, peer)) = pairs.nth(turn).flatten() else { return };
+        if cx.trusts(peer) && !self.has_begun_with(peer) && !self.is_comparing(range) {
             self.compare(cx, peer, vec![range], false);
+        } else {
+            rounds::count_skipped_round(cx);
         }
     }
 }

@@ -6,6 +6,7 @@ use crate::kernel::time::Span;
 use crate::node::Context;
 use crate::node::outputs::BackgroundTimer;
 use crate::protocol::config::Pairs;
+use crate::protocol::node_event::QuietWork;
 
 use super::{Exchanges, Order, ownership};
 
@@ -29,7 +30,11 @@ impl Exchanges {
         if cx.shared.config.anti_entropy.is_some_and(|config| config.pairs == Pairs::OneRange) {
             self.compare_next_range(cx);
         } else {
+            let open_before = self.in_progress();
             self.run(cx, None);
+            if self.in_progress() == open_before && shares_a_range(cx) {
+                count_skipped_round(cx);
+            }
         }
         let period = cx.shared.config.anti_entropy.and_then(|config| config.every);
         cx.out.set_background_timer(period.expect("only periodic rounds have a timer"), BackgroundTimer::AntiEntropy);
@@ -88,4 +93,20 @@ impl Exchanges {
             }
         }
     }
+}
+
+/// Whether the node has anything to compare, which a spare or the only replica has not.
+fn shares_a_range(cx: &mut Context) -> bool {
+    if cx.shared.keys.is_empty() {
+        return false;
+    }
+    let placement = cx.placement();
+    let ring = &placement.ring;
+    let owned = ownership::owned(cx, &placement);
+    owned[cx.id.index()].iter().any(|&range| ring.replicas_of(range, ring.replicas()).len() > 1)
+}
+
+pub(super) fn count_skipped_round(cx: &mut Context) {
+    cx.stats.rounds_skipped += 1;
+    cx.out.record_quiet_work(QuietWork::RoundSkipped);
 }

@@ -55,7 +55,17 @@ impl Context<'_> {
                 let surplus = real_writes.saturating_sub(weight);
                 self.stats.hints_created += weight + surplus;
                 self.stats.hints_replaced += weight * u64::from(replaced) + surplus;
-                self.out.report(|| NodeEvent::HintStored { owner, key, version: version.clone(), replaced });
+                let by_read_repair = matches!(source, HintSource::ReadRepair);
+                if by_read_repair {
+                    self.stats.hints_by_read_repair += weight + surplus;
+                }
+                self.out.report(|| NodeEvent::HintStored {
+                    owner,
+                    key,
+                    version: version.clone(),
+                    replaced,
+                    by_read_repair,
+                });
             }
             Added::AlreadyThere => {}
             Added::Dropped => {

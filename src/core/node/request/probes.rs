@@ -7,9 +7,9 @@ use crate::node::Context;
 use crate::node::message::{Message, Put};
 use crate::node::outputs::RequestHeader;
 use crate::node::request::Requests;
-use crate::node::request::tally::{ReplyState, Request, Target};
+use crate::node::request::tally::{ReplyState, Request, Target, Work};
 use crate::protocol::coverage::CoveragePoint;
-use crate::protocol::node_event::NodeEvent;
+use crate::protocol::node_event::{NodeEvent, QuietWork};
 use crate::protocol::operation::{Outcome, RequestId};
 use crate::version::{self, Scheme, Siblings, Version};
 
@@ -98,4 +98,23 @@ pub(super) fn read_counted(cx: &mut Context, target: &Target, siblings: Option<&
     if target.owner.is_some() && siblings.is_some_and(|held| !held.is_empty()) {
         cx.out.reach(CoveragePoint::ReadByStandIn);
     }
+}
+
+/// Notes that the target at index `place` is being asked.
+#[inline(always)]
+pub(super) fn target_asked(cx: &mut Context, request: &mut Request, place: usize) {
+    if let Some(owner) = request.targets[place].owner {
+        stand_in_asked(cx, request, request.targets[place].node, owner);
+    }
+}
+
+#[cold]
+fn stand_in_asked(cx: &mut Context, request: &mut Request, stand_in: NodeId, owner: NodeId) {
+    if !request.is_sloppy {
+        request.is_sloppy = true;
+        cx.stats.sloppy_requests += 1;
+    }
+    let RequestHeader { op, key, .. } = request.header;
+    let is_write = matches!(request.work, Work::Put { .. });
+    cx.out.record_quiet_work(QuietWork::StandInAsked { op, key, stand_in, owner, is_write });
 }

@@ -10,9 +10,9 @@ use crate::kernel::rng::{Purpose, tag};
 use crate::node::Context;
 use crate::node::message::{Message, RelayedCopy, RelayedWrite};
 use crate::node::outputs::RequestHeader;
-use crate::node::request::Requests;
 use crate::node::request::put::is_durable;
 use crate::node::request::tally::Work;
+use crate::node::request::{Requests, probes};
 use crate::node::storage::queue::{Job, JobWork};
 use crate::protocol::config::RemoteWrites;
 use crate::protocol::coverage::CoveragePoint;
@@ -57,6 +57,9 @@ impl Requests {
             let relay =
                 RelayedWrite { coordinator: cx.id, request: id, key, version: version.clone(), copies, deadline };
             cx.out.send(Endpoint::node(to), op, attempt, Message::Relay(Box::new(relay)));
+        }
+        for place in remote {
+            probes::target_asked(cx, request, place);
         }
         self.send_copies(cx, id, direct.into_iter());
     }

@@ -1,0 +1,44 @@
+//! Lines about work that metrics count and no message shows. Only a trace of everything has them.
+
+use serde_json::json;
+
+use super::filter::{Kind, LineTags};
+use super::{At, Trace};
+use crate::protocol::node_event::QuietWork;
+
+impl Trace<'_> {
+    pub(super) fn on_quiet_work(&mut self, at: At, work: QuietWork) {
+        match work {
+            QuietWork::StandInAsked { op, key, stand_in, owner, is_write } => {
+                let about = LineTags::new(Kind::Messages, "stand_in_asked").key(key).op(Some(op)).node(stand_in);
+                self.emit_node_line(at, about.detail(true), |names| {
+                    let stand_in = names.node(stand_in);
+                    let owner = names.node(owner);
+                    let operation = if is_write { "put" } else { "get" };
+                    let fields =
+                        vec![("to", json!(stand_in)), ("owner", json!(owner)), ("operation", json!(operation))];
+                    (format!("asks {stand_in} in the place of {owner}"), fields)
+                });
+            }
+            QuietWork::RoundSkipped => {
+                let about = LineTags::new(Kind::Background, "round_skipped");
+                self.emit_node_line(at, about.detail(true), |_| ("anti-entropy: skips a round".into(), Vec::new()));
+            }
+            QuietWork::HashesCompared { with, hashes } => {
+                let about = LineTags::new(Kind::Background, "hashes_compared").node(with);
+                self.emit_node_line(at, about.detail(true), |names| {
+                    let peer = names.node(with);
+                    let fields = vec![("peer", json!(peer)), ("hashes", json!(hashes))];
+                    (format!("anti-entropy: compares {hashes} hashes with those of {peer}"), fields)
+                });
+            }
+            QuietWork::KeyWasEqual { key } => {
+                let about = LineTags::new(Kind::Background, "key_was_equal").key(key);
+                self.emit_node_line(at, about.detail(true), |names| {
+                    (format!("anti-entropy: had these versions of {} already", names.key(key)), Vec::new())
+                });
+            }
+            _ => unreachable!("{work:?} has no line"),
+        }
+    }
+}

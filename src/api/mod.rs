@@ -139,7 +139,8 @@ pub use predict::{Comparison, PredictOptions, PredictedSetting, Prediction};
 #[cfg(feature = "cli")]
 pub(crate) use program::field_meant;
 pub use program::{
-    BUILD, coverage_points, field_paths, figure_names, metric_paths, program, results_schema, schema, write_file,
+    BUILD, coverage_points, field_paths, figure_names, metric_paths, metrics_by_topic, program, results_schema, schema,
+    write_file,
 };
 #[cfg(debug_assertions)]
 pub use program::{SeededBug, plant_bug, seeded_bugs};

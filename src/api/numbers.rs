@@ -3,14 +3,14 @@
 use std::fmt::Display;
 
 use super::scenario::cannot_show;
-use super::{Error, Query, Results, SeriesPoint};
+use super::{Error, Results, SeriesPoint};
 use crate::measure::MetricValue;
 use crate::results::numbers::write::TidyTable;
 use crate::results::numbers::{Numbers, Unanswered};
 use crate::results::reader;
-use crate::results::settings_table::Column;
 use crate::results::summary::Summary;
 use crate::scenario::metrics::query;
+use crate::scenario::show::name::ShownName;
 
 /// A number in one run.
 #[derive(Clone, Copy, PartialEq, Debug)]
@@ -25,7 +25,7 @@ pub struct RunValue {
 }
 
 impl Results {
-    /// A number in each run that has data for it. The name is a [`Query`], such as `ops.success in cut of region:ap`.
+    /// A number in each run that has data for it. The name is a [`Query`](super::Query), such as `ops.success in cut of region:ap`.
     ///
     /// # Errors
     /// The name is wrong, or the number was not stored. The message then has the command that stores it.
@@ -67,18 +67,22 @@ impl Results {
     /// Adds numbers to the text and the report of these results, as [`Scenario::show`](super::Scenario::show) does before the runs.
     /// No file changes.
     pub fn show(mut self, names: impl IntoIterator<Item: Display>) -> Result<Results, Error> {
-        let queries =
-            names.into_iter().map(|name| name.to_string()).map(|name| query(&name).map_err(cannot_show(&name)));
-        let queries: Vec<Query> = queries.collect::<Result<_, _>>()?;
-        if queries.is_empty() {
+        let mut parsed = Vec::new();
+        for name in names {
+            let text = name.to_string();
+            parsed.push(ShownName::parse(&text).map_err(cannot_show(&text))?);
+        }
+        if parsed.is_empty() {
             return Ok(self);
         }
-        let slices = self.numbers()?.slices(&queries).map_err(|error| self.unanswered(error))?;
+        let asked = self.numbers()?.asked_columns(&parsed).map_err(|error| self.unanswered(error))?;
         let columns = match &mut self.summary {
             Summary::Run(run) => &mut run.columns,
             Summary::Sweep(sweep) => &mut sweep.columns,
         };
-        slices.iter().for_each(|slice| Column::of_slice(slice).join(columns));
+        for column in asked {
+            column.join(columns);
+        }
         match self.tables.get_mut().expect("the numbers were read from them") {
             reader::Results::Run(run) => run.values.columns.clone_from(columns),
             reader::Results::Sweep(sweep) => sweep.values.columns.clone_from(columns),

@@ -31,6 +31,13 @@ pub fn metric_paths() -> Vec<String> {
     Metric::all().iter().map(Metric::to_string).collect()
 }
 
+/// The headings of `list --metrics`, each with its names and a line about each.
+pub fn metrics_by_topic() -> Vec<(String, Vec<Listing>)> {
+    let listings = |entries: Vec<(String, String)>| entries.into_iter().map(|(name, about)| Listing { name, about });
+    let sections = crate::measure::metrics::catalogue().into_iter();
+    sections.map(|section| (section.heading, listings(section.entries).collect())).collect()
+}
+
 /// The names of the standard figures.
 pub fn figure_names() -> impl Iterator<Item = &'static str> {
     crate::view::figures::known()

@@ -8,6 +8,7 @@ use crate::results::journal;
 use crate::results::legacy_text::rankings_from_legacy_text;
 use crate::results::provenance::Build;
 use crate::results::summary::Summary;
+use crate::scenario::show::name::ShownName;
 use crate::scenario::text::printable;
 use crate::view::terminal::Reproduction;
 
@@ -74,7 +75,7 @@ impl Results {
             Summary::Run(run) => (&run.columns, None),
             Summary::Sweep(sweep) => (&sweep.columns, sweep.answer.as_ref()),
         };
-        scenario.shown.extend(columns.iter().filter(|it| it.asked).filter_map(|it| it.query()));
+        scenario.shown.extend(columns.iter().filter(|it| it.asked).filter_map(|it| it.query()).map(ShownName::Number));
         let mut names = answer.into_iter().flat_map(|answer| rankings_from_legacy_text(&answer.order));
         names.find_map(|name| scenario.clone().rank_by(name).ok()).unwrap_or(scenario)
     }

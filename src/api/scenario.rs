@@ -12,10 +12,10 @@ use super::choose::Goal;
 use super::stored_scenario::StoredRuns;
 use super::{Error, Host, Policies, Seeds, Source, Threads};
 use crate::campaign::Campaign;
-use crate::check::expectation::Query;
 use crate::results::command::{assignments, quoted};
 use crate::scenario::json::MAX_BYTES;
 use crate::scenario::short_forms::long_path;
+use crate::scenario::show::name::ShownName;
 use crate::scenario::source::{CachingSource, Disk};
 use crate::scenario::text::read_stream;
 use crate::scenario::{self, Draft, Loaded, memory_estimate, swarm};
@@ -40,7 +40,7 @@ pub struct Scenario {
     pub(super) points: Vec<(String, String)>,
     pub(super) goal: Goal,
     /// Further columns of the table of settings.
-    pub(super) shown: Vec<Query>,
+    pub(super) shown: Vec<ShownName>,
     pub(super) max_memory: u64,
     /// Where its file would be, if it was read from one.
     pub(super) file: Option<PathBuf>,
@@ -161,11 +161,12 @@ impl Scenario {
     }
 
     /// Adds a number to the screen, such as `anti_entropy.bytes` or `ops.success in cut of region:ap`. The runs store it.
+    /// A topic, such as `hints`, adds its numbers.
     ///
     /// # Errors
-    /// The text is no [`Query`].
+    /// The text is neither a [`Query`](crate::Query) nor a topic.
     pub fn show(mut self, metric: &str) -> Result<Scenario, Error> {
-        self.shown.push(scenario::metrics::query(metric).map_err(cannot_show(metric))?);
+        self.shown.push(ShownName::parse(metric).map_err(cannot_show(metric))?);
         Ok(self)
     }
 
@@ -291,9 +292,8 @@ impl Scenario {
         };
         if !self.shown.is_empty() {
             let parts = loaded.parts();
-            for query in &self.shown {
-                parts.check(query).map_err(cannot_show(&query.to_string()))?;
-                loaded.shown.add_column(query.clone(), &parts);
+            for name in &self.shown {
+                loaded.shown.add_columns(name, &parts).map_err(cannot_show(&name.to_string()))?;
             }
         }
         Ok((self.affordable(loaded)?, seeds))
@@ -313,7 +313,7 @@ impl Scenario {
         self.refuse_a_choice()?;
         let (loaded, seeds) = self.loaded()?;
         let mut campaign = Campaign::from_scenario(loaded, seeds).map_err(|reason| self.error(reason))?;
-        campaign.options.show = self.shown.iter().map(Query::to_string).collect();
+        campaign.options.show = self.shown.iter().map(ShownName::to_string).collect();
         campaign.options.left_out.clone_from(&self.left_out);
         Ok(campaign)
     }

@@ -7,12 +7,35 @@ use crate::results::command::{assignments, quoted, replay};
 use crate::results::summary::Summary;
 use crate::scenario::build::NO_FAILURES_WITHOUT_DURATION;
 
+/// The width of a screen in a pipe.
+const LINE_MAX: usize = 100;
+
 impl Results {
     /// The command to go on with. The details have one for each of the first violating runs, too.
     pub(crate) fn next_step(&self, policies: &Policies, has_details: bool) -> String {
         let repeats = self.repeats_of_violations().into_iter().map(|command| format!("Violated: {command}"));
         let all = repeats.chain([self.usual_next_step(policies)]);
-        Vec::from_iter(all.take(if has_details { usize::MAX } else { 1 })).join("\n")
+        let mut lines = Vec::from_iter(all.take(if has_details { usize::MAX } else { 1 }));
+        lines.extend(self.way_to_the_topics());
+        lines.join("\n")
+    }
+
+    /// The command that shows the mechanisms of a sweep with a load, unless it has been told what to show.
+    fn way_to_the_topics(&self) -> Option<String> {
+        let Summary::Sweep(sweep) = &self.summary else { return None };
+        let has_own_numbers = sweep.columns.iter().any(|column| column.asked);
+        if has_own_numbers || sweep.is_script() || sweep.has_cases() || self.manifest.is_choice() {
+            return None;
+        }
+        let (first, others) = sweep.topics.split_first()?;
+        let mut line = format!("More: dynamo-sim report {} --text --show {first}", self.argument());
+        if !others.is_empty() {
+            let alternatives = format!("(or {})", others.join(", "));
+            let fits = line.len() + alternatives.len() + 3 <= LINE_MAX;
+            line += if fits { "   " } else { "\n      " };
+            line += &alternatives;
+        }
+        Some(line)
     }
 
     /// The risks of a scenario that has nothing to run, because it is one for `nines`.

@@ -1,4 +1,4 @@
-//! `list`: the available scenarios, with one line about each.
+//! `list`: the available scenarios or metrics, with one line about each.
 
 use std::path::Path;
 
@@ -11,6 +11,18 @@ pub(super) fn list(directory: Option<&str>) -> Result<u8, Stop> {
         Some(directory) => print(&Scenario::list_with(directory, super::load::policies())?),
         None => print(&Scenario::list_examples()),
     }
+}
+
+/// Prints the metrics by topic.
+pub(super) fn metrics() -> Result<u8, Stop> {
+    let mut sections = Vec::new();
+    for (heading, listings) in crate::metrics_by_topic() {
+        let entries: String = lines(&listings).split_inclusive('\n').flat_map(|line| ["  ", line]).collect();
+        sections.push(format!("{heading}\n{entries}"));
+    }
+    sections
+        .push("`--show` and `plot --y` take a metric, or one of the first six headings for its main numbers.\n".into());
+    print_data(sections.join("\n").as_bytes())
 }
 
 /// Prints names, each with a line about it.

@@ -155,6 +155,9 @@ enum Command {
         /// List the coverage points (rare states that `check` counts) instead
         #[arg(long)]
         marks: bool,
+        /// List the metrics by topic instead
+        #[arg(long, conflicts_with_all = ["directory", "marks"])]
+        metrics: bool,
     },
     /// Write an HTML page about a run or a sweep
     #[command(arg = no_progress())]
@@ -480,7 +483,8 @@ fn dispatch(command: Command) -> Result<u8, Stop> {
         Command::Schema { results: false } => print_data(crate::schema().as_bytes()),
         Command::Schema { results: true } => print_data(crate::results_schema().as_bytes()),
         Command::List { marks: true, .. } => list::print(&crate::coverage_points()),
-        Command::List { directory, marks: false } => list::list(directory.as_deref()),
+        Command::List { metrics: true, .. } => list::metrics(),
+        Command::List { directory, .. } => list::list(directory.as_deref()),
         Command::Report(arguments) => report::report(&arguments),
         Command::History(arguments) => history::history(&arguments),
         Command::Completions { shell } => completions::print(shell, Arguments::command()),

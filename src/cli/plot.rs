@@ -19,7 +19,7 @@ pub(super) struct PlotArguments {
     /// Only these figures
     #[arg(long, value_name = "NAME", num_args = 1.., value_delimiter = ',', conflicts_with = "y")]
     figure: Vec<String>,
-    /// Draw a custom figure of this number, like 'ops.success in cut of region:ap', or the CDF of 'get.latency'; may be repeated …
+    /// Draw a custom figure of a topic like hints, of a number like 'ops.success in cut of region:ap', or the CDF of 'get.latency'; may be repeated …
     #[arg(long, value_name = "METRIC")]
     y: Vec<String>,
     /// … against this axis or number, or `time` [default: the axis with the most values]

@@ -104,12 +104,15 @@ record! {
     #[derive(Clone, PartialEq, Debug)]
     #[non_exhaustive]
     pub struct MovedCopies {
+        /// As often as they were sent.
         pub copies: u64,
         /// Those that moved while clients were measured.
         pub while_measured: u64,
         pub changes: usize,
         /// The changes that were not complete when the run ended.
         pub incomplete: usize,
+        /// The copies to which the complete changes gave a new owner. Since format 14.
+        pub reassigned: Option<u64> [Sparse],
     }
 }
 
@@ -290,6 +293,7 @@ fn moved(measured: &Measured) -> Option<MovedCopies> {
     (!end.moves.is_empty()).then(|| MovedCopies {
         copies: real(end.nodes.iter().map(|stats| stats.moved_keys).sum()),
         while_measured: real(measured.stats(&Scope::default()).moved_keys),
+        reassigned: Some(real(end.moves.iter().map(|change| change.had_to_move).sum())),
         changes: end.moves.len(),
         incomplete: end.moves.iter().filter(|change| change.to.is_none()).count(),
     })

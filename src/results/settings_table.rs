@@ -7,10 +7,13 @@
 mod apart;
 pub(super) mod asked;
 mod mechanisms;
+mod topics;
 mod varying;
 
 pub use apart::Place;
 pub(super) use mechanisms::mechanisms;
+pub(super) use topics::active_topics;
+pub(crate) use topics::hide_idle;
 
 use std::io;
 
@@ -56,7 +59,8 @@ record! {
         pub in_settle: Option<f64> [Sparse],
         /// If it is there because settings or groups are furthest apart in this place. Since format 9.
         pub apart: Option<Place> [Sparse],
-        /// Whether it is stored only for programs, because screens show another column in its place. Since format 9.
+        /// Whether it is stored only for programs, because screens show another column in its place, or it is an idle
+        /// number of a topic. Since format 9.
         pub is_hidden: bool [Sparse],
         /// Whether it is a metric that the settings change. The details begin with such columns, and they get figures. Since format 12.
         pub leads: bool [Sparse],
@@ -262,9 +266,10 @@ pub(super) fn columns(loaded: &Loaded, results: &Results, ranked: Option<&Query>
     for column in all.columns[essential..].iter_mut().filter(|_| loaded.shown.replaces_columns) {
         column.is_hidden = column.query().is_some();
     }
-    asked::of_sweep(loaded, &loaded.shown.columns, &results.folded)?
-        .into_iter()
-        .for_each(|column| column.join(&mut all.columns));
+    let asked = asked::of_sweep(loaded, &loaded.shown.columns, &results.folded)?;
+    for column in asked::without_idle(asked, &loaded.shown.columns_by_name) {
+        column.join(&mut all.columns);
+    }
     for column in all.hidden {
         if all.columns.iter().all(|known| (&known.of, &known.narrowed) != (&column.of, &column.narrowed)) {
             all.columns.push(column);

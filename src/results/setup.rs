@@ -12,7 +12,7 @@ use crate::scenario::build::run_config;
 use crate::scenario::effects::Timeline;
 use crate::scenario::files::Files;
 use crate::scenario::name_table::NameTable;
-use crate::scenario::spec::{Arrival, DistSpec, Spec};
+use crate::scenario::spec::{Arrival, DistSpec, Spec, Store};
 use crate::scenario::{Loaded, step_words};
 
 /// Random faults are counted in at most this many seeds, since each count configures a run.
@@ -56,6 +56,10 @@ record! {
 }
 
 impl Setup {
+    pub(crate) fn store(&self) -> Option<Store> {
+        Store::ALL.iter().copied().find(|store| self.facts.first() == Some(&store.name()))
+    }
+
     /// `specs` are those of the settings that ran.
     pub(in crate::results) fn new(loaded: &Loaded, specs: &[&Spec], seeds: &[u64]) -> Setup {
         let (mut all, Some(first)) = (specs.iter().map(|spec| phrases(spec)), specs.first()) else {

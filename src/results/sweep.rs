@@ -185,6 +185,7 @@ impl Sweep<'_> {
             phases: phases::phases(&table),
             outcomes: outcomes::sources::as_stored(table),
             mechanisms: settings_table::mechanisms(loaded, aggregate, ranked)?,
+            topics: settings_table::active_topics(loaded, aggregate)?,
             seeds,
             axes: loaded.base.sweep.axes.iter().map(axis).collect(),
             settings,

@@ -11,7 +11,7 @@ use super::synonyms::{nearest_by_words, synonyms};
 use crate::check::expectation::Query;
 use crate::check::query::QueryError;
 use crate::kernel::time::Span;
-use crate::measure::metrics::{Metric, RiskKind, Unit};
+use crate::measure::metrics::{Metric, RiskKind, Topic, Unit};
 use crate::measure::wording::list;
 use crate::protocol::coverage::CoveragePoint;
 
@@ -28,6 +28,10 @@ pub(crate) fn paths() -> Vec<String> {
 pub fn parse(path: &str) -> Result<Metric, String> {
     if let Some(metric) = Metric::from_path(path) {
         return Ok(metric);
+    }
+    if let Some(topic) = Topic::from_name(path) {
+        let numbers = Vec::from_iter(topic.metrics().iter().map(Metric::to_string));
+        return Err(format!("{path:?} is a topic, and one number is needed here: {}", numbers.join(", ")));
     }
     if let Some(name) = path.strip_prefix("marks.") {
         let hint = suggestion(name, CoveragePoint::ALL.iter().map(|mark| mark.name()));
@@ -52,13 +56,13 @@ pub fn parse(path: &str) -> Result<Metric, String> {
         .filter(|all| !all.is_empty())
         .min_by_key(Vec::len)
         .unwrap_or_default();
-    Err(match nearest_by_words(path, known()).or_else(|| nearest(path, known())) {
-        Some(near) => format!("unknown metric {path:?}; did you mean `{near}`?"),
-        None if !related.is_empty() => format!("unknown metric {path:?}; related: {}", list(related, 6)),
-        None => format!(
-            "unknown metric {path:?}; docs/reference/metrics.md lists all, such as get.latency.p99, ops.success, stale.fraction and lost.writes"
-        ),
-    })
+    let topics = Topic::ALL.iter().flat_map(|topic| topic.names()).copied();
+    let hint = match nearest_by_words(path, known()).or_else(|| nearest(path, known().chain(topics))) {
+        Some(near) => format!("did you mean `{near}`?"),
+        None if !related.is_empty() => format!("related: {};", list(related, 6)),
+        None => "the usual ones are get.latency.p99, ops.success, stale.fraction and lost.writes;".into(),
+    };
+    Err(format!("unknown metric {path:?}; {hint} `dynamo-sim list --metrics` has all"))
 }
 
 /// The metric that a path means if its statistic has another spelling. The nearest name would be another statistic.

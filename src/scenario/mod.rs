@@ -122,6 +122,17 @@ impl Loaded {
     pub(crate) fn has_required_bounds(&self) -> bool {
         self.overrides.replaces_expectations
     }
+
+    /// The fields of `cluster` that the file itself has, unlike those of its store and the defaults.
+    pub(crate) fn written_cluster_fields(&self) -> Vec<String> {
+        let Ok(Some(jsonc_parser::JsonValue::Object(mut file))) =
+            jsonc_parser::parse_to_value(&self.text, &Default::default())
+        else {
+            return Vec::new();
+        };
+        file.take_object("cluster").into_iter().flatten().map(|(field, _)| field.to_string()).collect()
+    }
+
     /// Whether any overrides were applied to the text.
     pub(crate) fn is_overridden(&self) -> bool {
         self.overrides != Overrides::default()

@@ -29,6 +29,7 @@ pub(crate) mod stories;
 pub(crate) mod table_files;
 #[cfg(feature = "cli")]
 pub(crate) mod terminal;
+mod topics;
 
 #[doc(hidden)]
 pub use crate::released::view::*;

@@ -47,3 +47,12 @@ pub(super) fn settle_note(column: &Column) -> Option<String> {
     query.narrow.window = Some("settle".into());
     Some(format!("{} ends with the load; `{query}` has {up_to}{amount} more", query.metric))
 }
+
+/// The labels of the numbers that a topic has asked for, and that are left out because they are zero.
+pub(super) fn hidden_zeros(columns: &[Column]) -> Vec<String> {
+    let zeros = columns.iter().filter(|column| column.asked && column.is_hidden && column.is_zero());
+    zeros
+        .filter_map(Column::query)
+        .map(|query| format!("{}{}", query.metric.label().replace(": ", " by "), query.narrow))
+        .collect()
+}

@@ -32,5 +32,6 @@ mod signals;
 mod stopped_suites;
 mod suites;
 mod sweep;
+mod topics;
 mod trace;
 mod untested_properties;

@@ -275,6 +275,7 @@ const GOLDEN: &str = "\
   failed       0
   lost writes  0
   stale reads  0
+  clocks       no read had siblings; at most 1 entry in a clock
 
   ✗ get.count    1  expected > 1
   ✓ lost.writes  0  expected 0

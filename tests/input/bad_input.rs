@@ -452,7 +452,7 @@ fn invalid_expectations_are_refused_with_their_location() {
     );
     says(
         expect(r#"{ "metric": "get.latency.maen", "at_most": "5ms" }"#),
-        "x.json:5:13: expect.0.metric: unknown metric \"get.latency.maen\"; did you mean `get.latency.mean`?",
+        "x.json:5:13: expect.0.metric: unknown metric \"get.latency.maen\"; did you mean `get.latency.mean`? `dynamo-sim list --metrics` has all",
     );
     says(
         expect(r#"{ "metric": "stale.reads", "equals": 0, "where": { "w": 4 } }"#),

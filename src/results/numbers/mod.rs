@@ -25,9 +25,11 @@ pub(crate) use crate::campaign::statistics::reduction::Rule;
 use crate::check::expectation::{Narrow, Query};
 use crate::measure::Metric;
 pub(crate) use crate::measure::samples::Samples;
+use crate::results::settings_table::{Column, asked};
 use crate::scenario::Draft;
 use crate::scenario::input_error::InputError;
 use crate::scenario::show::custom::POOLED;
+use crate::scenario::show::name::ShownName;
 use crate::scenario::show::parts::Parts;
 use crate::scenario::source::Memory;
 use crate::scenario::sweep::axis_paths;
@@ -169,24 +171,43 @@ impl<'a> Numbers<'a> {
     /// an error.
     pub fn slices(&self, queries: &[Query]) -> Result<Vec<Slice>, Unanswered> {
         queries.iter().try_for_each(|query| self.parts.check(query))?;
-        let (slices, manifest) = (self.gather(queries)?, self.manifest);
+        let slices = self.gather(queries)?;
+        self.check_measured(&slices)?;
+        Ok(slices)
+    }
+
+    /// The columns for `--show`. Of a topic, the results may lack all numbers but one.
+    pub fn asked_columns(&self, names: &[ShownName]) -> Result<Vec<Column>, Unanswered> {
+        let mut slices = Vec::new();
+        let mut named = Vec::new();
+        for name in names {
+            let mut gathered = self.gather(&name.queries(&self.parts)?)?;
+            if gathered.iter().any(|slice| self.was_measured(slice)) {
+                gathered.retain(|slice| self.was_measured(slice));
+            }
+            named.push(gathered.iter().map(|slice| slice.query.clone()).collect());
+            slices.extend(gathered);
+        }
+        self.check_measured(&slices)?;
+        Ok(asked::without_idle(slices.iter().map(Column::of_slice).collect(), &named))
+    }
+
+    fn was_measured(&self, slice: &Slice) -> bool {
+        let manifest = self.manifest;
         let is_current = manifest.format() >= 10
             && manifest.merged_by.is_none()
             && (matches!(self.files, Files::Run(_)) || self.store.has(FINISHED));
-        let was_measured = |slice: &Slice| {
-            // Shards, and the runs that a sweep takes over, may differ in what they were asked to record.
-            slice.is_in_some_runs && !slice.is_missing_in_some_runs
-                || self.parts.stores(&slice.query) && (is_current || slice.is_stored())
-                || manifest.recorded.contains(&slice.stored.to_string())
-        };
-        let Some(lacking) = slices.iter().find(|slice| !was_measured(slice)) else { return Ok(slices) };
-        let further = Vec::from_iter(
-            slices
-                .iter()
-                .filter(|one| !was_measured(one) || !self.parts.stores(&one.query))
-                .map(|one| one.query.clone()),
-        );
-        Err(self.not_stored_error(&format!("`{}`", lacking.query), &show_options(&further)).into())
+        // Shards, and the runs that a sweep takes over, may differ in what they were asked to record.
+        slice.is_in_some_runs && !slice.is_missing_in_some_runs
+            || self.parts.stores(&slice.query) && (is_current || slice.is_stored())
+            || manifest.recorded.contains(&slice.stored.to_string())
+    }
+
+    fn check_measured(&self, slices: &[Slice]) -> Result<(), InputError> {
+        let Some(lacking) = slices.iter().find(|slice| !self.was_measured(slice)) else { return Ok(()) };
+        let further = slices.iter().filter(|slice| !self.was_measured(slice) || !self.parts.stores(&slice.query));
+        let further = Vec::from_iter(further.map(|slice| slice.query.clone()));
+        Err(self.not_stored_error(&format!("`{}`", lacking.query), &show_options(&further)))
     }
 
     /// The samples behind each of these statistics, by setting.

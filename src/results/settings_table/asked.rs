@@ -2,7 +2,7 @@
 
 use std::io;
 
-use super::{Average, Column, StoredCell, column};
+use super::{Average, Column, StoredCell, column, hide_idle};
 use crate::campaign::aggregate::slice::Slice;
 use crate::campaign::aggregate::{Aggregate, Record};
 use crate::campaign::statistics::cell::{Cell, Statistic};
@@ -18,6 +18,15 @@ impl Column {
             in_settle: slice.in_settle(),
             ..Column::from_cells(&slice.query, &slice.cells(Rule::default()))
         }
+    }
+
+    /// One column with the cells of a number in several parts of a run.
+    pub(crate) fn of_parts(slices: &[Slice]) -> Column {
+        let mut column = Column::of_slice(&slices[0]);
+        for slice in &slices[1..] {
+            column.cells.extend(Column::of_slice(slice).cells);
+        }
+        column
     }
 
     pub(crate) fn from_cells(query: &Query, settings: &[Cell]) -> Column {
@@ -36,6 +45,7 @@ impl Column {
             Some(known) if known.limit.is_some() || known.average == Average::Precise => {
                 Column { asked: true, is_hidden: false, in_settle: self.in_settle, ..known }
             }
+            Some(known) if known.asked && self.is_hidden => known,
             _ => self,
         };
         all.push(column);
@@ -81,5 +91,20 @@ pub(super) fn note_settle(loaded: &Loaded, columns: &mut [Column], aggregate: &A
 pub(in crate::results) fn of_run(loaded: &Loaded, run: &Record) -> Vec<Column> {
     let mut slices = empty_slices(loaded, &loaded.shown.columns, 1);
     slices.iter_mut().for_each(|slice| slice.add(0, 0, &run.row, &run.distributions));
-    slices.iter().map(Column::of_slice).collect()
+    without_idle(slices.iter().map(Column::of_slice).collect(), &loaded.shown.columns_by_name)
+}
+
+/// Hides the idle columns that only a topic has asked for. `by_name` has the numbers of each name that was given.
+pub(in crate::results) fn without_idle(mut columns: Vec<Column>, by_name: &[Vec<Query>]) -> Vec<Column> {
+    let mut visible = Vec::new();
+    for queries in by_name {
+        let is_named = |column: &&Column| column.query().is_some_and(|query| queries.contains(&query));
+        let mut named = Vec::from_iter(columns.iter().filter(is_named).cloned());
+        hide_idle(&mut named);
+        visible.extend(named.iter().filter(|column| !column.is_hidden).map(Column::query));
+    }
+    for column in &mut columns {
+        column.is_hidden = !visible.contains(&column.query());
+    }
+    columns
 }

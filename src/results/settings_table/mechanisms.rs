@@ -36,9 +36,8 @@ pub(in crate::results) fn mechanisms(
                 let uncounted = column.cells.iter_mut().filter(|cell| cell.value.is_none());
                 uncounted.for_each(|cell| *cell = StoredCell::from_value(Some(1.0)));
             }
-            let has_news = |cell: &StoredCell| cell.value > Some(0.0) || cell.never || cell.runs_unfinished.is_some();
             let is_needed = Some(query) == ranked || query.metric == varying::FALSE_ALARMS;
-            (is_needed || column.cells.iter().any(has_news)).then_some(Column { asked: false, ..column })
+            (is_needed || column.has_news()).then_some(Column { asked: false, ..column })
         });
     Ok(columns.collect())
 }
@@ -46,6 +45,6 @@ pub(in crate::results) fn mechanisms(
 /// A fault names the recovery from it, and a change of the members the data that moves.
 fn of_steps(loaded: &Loaded, aggregate: &Aggregate) -> Vec<Metric> {
     let (measured, steps) = (aggregate.metrics(), || loaded.settings.iter().flat_map(|setting| &setting.spec.script));
-    let all = ["recovery.time", "movement.time", "movement.share"].into_iter().filter_map(Metric::from_path);
+    let all = [Metric::RecoveryTime, Metric::MovementTime, Metric::MovementReassigned].into_iter();
     all.filter(|metric| measured.contains(metric) && steps().any(|step| step.action.disturbs())).collect()
 }

@@ -16,7 +16,7 @@ const DISTINCT_RATIO_OF_AN_AXIS: f64 = 1.05;
 const COUNT_FLOOR: f64 = 10.0;
 
 /// A faster detector seems better in every way, unless this stands beside it.
-pub(super) const FALSE_ALARMS: Metric = Metric::DetectionFalseShare;
+pub(super) const FALSE_ALARMS: Metric = Metric::SuspicionsHealthy;
 
 /// A metric that differs between the settings, and more than between the seeds of one.
 pub(super) struct Varying {
@@ -93,15 +93,15 @@ fn differences_by_family(aggregate: &Aggregate) -> io::Result<Vec<FamilyDifferen
 }
 
 /// How a metric differs between the settings.
-struct Difference {
-    metric: Metric,
-    spread: f64,
+pub(super) struct Difference {
+    pub metric: Metric,
+    pub spread: f64,
     /// Whether some settings have it and others do not, as when a slow detector misses a short crash.
     is_partial: bool,
 }
 
 impl Difference {
-    fn of(metric: &Metric, mut numbers: Numbers) -> Difference {
+    pub fn of(metric: &Metric, mut numbers: Numbers) -> Difference {
         // Runs have no count of a mechanism that is off.
         if metric.is_additive() {
             numbers.iter_mut().flatten().for_each(|number| *number = number.or(Some(0.0)));
@@ -125,7 +125,7 @@ fn is_named_by(family: Family, words: &[&str]) -> bool {
     family.fields().iter().any(|field| words.contains(field))
 }
 
-fn words_of_axes(loaded: &Loaded) -> Vec<&str> {
+pub(super) fn words_of_axes(loaded: &Loaded) -> Vec<&str> {
     let paths = loaded.base.sweep.axes.iter().flat_map(|axis| {
         let of_points = axis.points.iter().flatten().flat_map(|point| point.set.iter()).map(|(path, _)| path);
         of_points.chain(axis.path.as_deref())

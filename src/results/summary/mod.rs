@@ -282,6 +282,8 @@ record! {
         pub(crate) outcomes: Vec<Outcome> [Sparse],
         /// The number that ranks the settings, and one for each mechanism that an axis or a step names. Since format 13.
         pub(crate) mechanisms: Vec<Column> [Sparse],
+        /// The topics that had work, the most relevant first. Since format 14.
+        pub(crate) topics: Vec<String> [Sparse],
     }
 }
 

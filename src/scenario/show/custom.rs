@@ -1,12 +1,15 @@
 //! Resolves the options `y`, `x`, `by` and `window` of a custom figure, for both `show` and `plot`.
 
+use std::ops::Range;
+
+use super::name::{names_in, successes};
 use super::options::{FigureOptions, Kind};
 use super::parts::Parts;
 use crate::check::expectation::Narrow;
 use crate::check::expectation::Query;
 use crate::check::query::QueryError;
 use crate::check::query::REGION;
-use crate::measure::metrics::{self, Distribution, Metric, MetricOp, OpClass};
+use crate::measure::metrics::{self, Distribution, Metric, MetricOp, OpClass, Topic};
 use crate::scenario::input_error::InputError;
 use crate::scenario::metrics::query;
 use crate::scenario::sweep::{axis_called, written_name};
@@ -66,6 +69,8 @@ pub(crate) type Split = Vec<(Dimension, String)>;
 #[derive(Clone, Debug)]
 pub(crate) struct CustomFigure {
     pub y: Vec<Plotted>,
+    /// For each topic that `y` named, the indices of its numbers.
+    pub topics: Vec<Range<usize>>,
     pub x: Abscissa,
     pub by: Option<Dimension>,
     pub kind: Kind,
@@ -212,6 +217,28 @@ impl CustomFigure {
         axes: &[(&str, usize)],
         parts: &Parts,
     ) -> Result<CustomFigure, OptionError> {
+        let with_y = |y: Vec<String>| CustomFigure::from_numbers(&FigureOptions { y, ..options.clone() }, axes, parts);
+        let mut y = Vec::new();
+        let mut topics = Vec::new();
+        for text in &options.y {
+            let Some((topic, narrow)) = topic_in(text) else {
+                y.push(text.clone());
+                continue;
+            };
+            // A topic stands for those of its numbers that go with the other options.
+            let attempts = names_in(topic, &narrow).into_iter().map(|name| with_y(vec![name.clone()]).map(|_| name));
+            let names = successes(attempts)?;
+            topics.push(y.len()..y.len() + names.len());
+            y.extend(names);
+        }
+        Ok(CustomFigure { topics, ..with_y(y)? })
+    }
+
+    fn from_numbers(
+        options: &FigureOptions,
+        axes: &[(&str, usize)],
+        parts: &Parts,
+    ) -> Result<CustomFigure, OptionError> {
         let (window, names) = (options.window.as_deref(), Vec::from_iter(axes.iter().map(|(name, _)| *name)));
         window.iter().try_for_each(|name| parts.check_window(name)).map_err(|error| ("window", error))?;
         let y = options.y.iter().map(|text| Plotted::parse(text, window, parts));
@@ -249,8 +276,15 @@ impl CustomFigure {
                 )
             }
         };
-        let mut figure =
-            CustomFigure { y, x, by: by.clone(), kind, baseline: options.baseline.clone(), splits: vec![Vec::new()] };
+        let mut figure = CustomFigure {
+            y,
+            topics: Vec::new(),
+            x,
+            by: by.clone(),
+            kind,
+            baseline: options.baseline.clone(),
+            splits: vec![Vec::new()],
+        };
         figure.check_kind()?;
         if let Abscissa::Dimension(dimension) = figure.x.clone() {
             figure.by.take_if(|by| *by == dimension);
@@ -347,6 +381,15 @@ impl CustomFigure {
     pub fn queries(&self) -> Vec<Query> {
         self.numbers().flat_map(|one| self.splits.iter().filter_map(|split| one.within(split))).collect()
     }
+}
+
+/// The topic that an entry of `y` names. There, `siblings` is the distribution.
+pub(crate) fn topic_in(text: &str) -> Option<(Topic, Narrow)> {
+    let (name, narrow) = Narrow::split(text).ok()?;
+    if Distribution::from_path(name).is_some() {
+        return None;
+    }
+    Some((Topic::from_name(name)?, narrow))
 }
 
 /// Whether a name is meant as the path of a field, and so as an axis.

@@ -2,12 +2,12 @@
 
 pub(crate) mod custom;
 pub(crate) mod layout;
+pub(crate) mod name;
 pub(crate) mod options;
 pub(crate) mod parts;
 
 use super::files::curves;
 use super::input_error::InputError;
-use super::metrics::query;
 use super::quantity::same_label;
 use super::source::Source;
 use super::spec::Spec;
@@ -18,6 +18,7 @@ use super::{Loaded, Setting};
 use crate::check::expectation::Query;
 use crate::measure::wording::count;
 use custom::{Abscissa, CustomFigure, OptionError, check_series};
+use name::{ShownName, successes};
 use options::{
     AxisChange, FORMATS, FigureOptions, Kind, StyleChange, TABLE_FORMATS, UNWINDOWED_FIGURES, WINDOWED_FIGURES,
     no_window_error, percentile,
@@ -34,6 +35,8 @@ const REFERENCE_MAX: usize = 1 << 20;
 pub(crate) struct Shown {
     /// The columns that were asked for, by the scenario and then by options.
     pub columns: Vec<Query>,
+    /// These columns for each name that has asked: one for a number, and several for a topic.
+    pub columns_by_name: Vec<Vec<Query>>,
     /// Whether these columns replace the automatically chosen ones.
     pub replaces_columns: bool,
     pub figures: Vec<FigureOptions>,
@@ -51,6 +54,12 @@ pub(super) type FieldProblem = (String, InputError);
 
 fn add(list: &mut Vec<Query>, query: Query) {
     list.extend((!list.contains(&query)).then_some(query));
+}
+
+/// Of a topic, only the numbers that can be recorded over time.
+fn series_named(text: &str, parts: &Parts) -> Result<Vec<Query>, InputError> {
+    let queries = ShownName::parse(text)?.queries(parts)?;
+    successes(queries.into_iter().map(|query| check_series(&query).map(|()| query)))
 }
 
 fn parts_of(settings: &[Setting]) -> Parts {
@@ -74,13 +83,12 @@ impl Shown {
             return (shown, wrong);
         }
         let parts = parts_of(settings);
-        let known = |text: &str| query(text).and_then(|query| parts.check(&query).map(|()| query));
         for (number, text) in base.series.iter().enumerate() {
-            let added = known(text).and_then(|query| shown.add_series(vec![query], &parts, settings));
+            let added = series_named(text, &parts).and_then(|queries| shown.add_series(queries, &parts, settings));
             wrong.extend(added.err().map(|error| (format!("series.{number}"), error)));
         }
         for (number, text) in base.show.iter().flat_map(|show| &show.metrics).enumerate() {
-            let added = known(text).map(|query| shown.add_column(query, &parts));
+            let added = ShownName::parse(text).and_then(|name| shown.add_columns(&name, &parts));
             wrong.extend(added.err().map(|error| (format!("show.metrics.{number}"), error)));
         }
         shown.replaces_columns = !shown.columns.is_empty();
@@ -110,9 +118,14 @@ impl Shown {
         (shown, wrong)
     }
 
-    pub fn add_column(&mut self, query: Query, parts: &Parts) {
-        self.store(&query, parts);
-        add(&mut self.columns, query);
+    pub fn add_columns(&mut self, name: &ShownName, parts: &Parts) -> Result<(), InputError> {
+        let queries = name.queries(parts)?;
+        for query in &queries {
+            self.store(query, parts);
+            add(&mut self.columns, query.clone());
+        }
+        self.columns_by_name.push(queries);
+        Ok(())
     }
 
     pub fn store(&mut self, query: &Query, parts: &Parts) {

@@ -1,4 +1,5 @@
-//! The columns of a scorecard: read latency, write latency, staleness, failures, and whatever else has a bound.
+//! The columns of a scorecard: read latency, write latency, staleness, failures, and whatever else has a bound or is on
+//! the screen.
 
 use super::common::{capital, metric_words, tail, window_words};
 use super::harms::{bar, share_text};
@@ -6,63 +7,64 @@ use super::settings::{Setting, Settings};
 use crate::campaign::advice::answer::{Bound, BoundFit, Fit};
 use crate::campaign::harms::HarmKind;
 use crate::results::numbers::{Cell, Zero};
-use crate::view::cell::{NO_DATA, ZERO_LABELS, shelf};
+use crate::view::cell::{NO_DATA, ZERO_LABELS, remarks, shelf};
 
 use crate::measure::Metric;
 use crate::measure::metrics::Unit;
-use crate::measure::wording::{beside, count, counted, limit, quantity};
+use crate::measure::wording::{beside, count, counted, duration, limit, quantity};
 use crate::plot::scorecard::{Cell as Bar, Column, Verdict};
-use crate::results::settings_table::Column as StoredColumn;
+use crate::results::settings_table::{Average, Column as StoredColumn};
+use crate::results::summary::SummaryOfSweep;
 use crate::results::tables::POOLED;
 use crate::view::percentile::Percentile;
-use crate::view::place::place_words;
+use crate::view::place::{narrow_words, place_words};
 
 /// A quantity by which settings are compared, whether or not it has a bound.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Topic {
+enum Concern {
     MultiGetLatency,
     ReadLatency,
     WriteLatency,
     Harm(HarmKind),
 }
 
-const TOPICS: [Topic; 6] = [
-    Topic::MultiGetLatency,
-    Topic::ReadLatency,
-    Topic::WriteLatency,
-    Topic::Harm(HarmKind::StaleReads),
-    Topic::Harm(HarmKind::FailedOperations),
-    Topic::Harm(HarmKind::LostWrites),
+const CONCERNS: [Concern; 6] = [
+    Concern::MultiGetLatency,
+    Concern::ReadLatency,
+    Concern::WriteLatency,
+    Concern::Harm(HarmKind::StaleReads),
+    Concern::Harm(HarmKind::FailedOperations),
+    Concern::Harm(HarmKind::LostWrites),
 ];
 
-impl Topic {
-    fn from_column(column: &str) -> Option<Topic> {
+impl Concern {
+    fn from_column(column: &str) -> Option<Concern> {
         match column.split('.').collect::<Vec<_>>()[..] {
-            ["multi_get", "latency", _] => Some(Topic::MultiGetLatency),
-            ["get", "latency", _] => Some(Topic::ReadLatency),
-            ["put" | "update", "latency", _] => Some(Topic::WriteLatency),
-            [_, "success"] => Some(Topic::Harm(HarmKind::FailedOperations)),
-            _ => super::harms::kind_of(column).map(Topic::Harm),
+            ["multi_get", "latency", _] => Some(Concern::MultiGetLatency),
+            ["get", "latency", _] => Some(Concern::ReadLatency),
+            ["put" | "update", "latency", _] => Some(Concern::WriteLatency),
+            [_, "success"] => Some(Concern::Harm(HarmKind::FailedOperations)),
+            _ => super::harms::kind_of(column).map(Concern::Harm),
         }
     }
 
     fn title(self) -> String {
         match self {
-            Topic::MultiGetLatency => "Multi-get latency".into(),
-            Topic::ReadLatency => "Read latency".into(),
-            Topic::WriteLatency => "Write latency".into(),
-            Topic::Harm(kind) => capital(kind.words()),
+            Concern::MultiGetLatency => "Multi-get latency".into(),
+            Concern::ReadLatency => "Read latency".into(),
+            Concern::WriteLatency => "Write latency".into(),
+            Concern::Harm(kind) => capital(kind.words()),
         }
     }
 
-    /// The remark on a setting that violates a bound on this topic.
+    /// The remark on a setting that violates a bound on this concern.
     fn complaint(self) -> &'static str {
         match self {
-            Topic::MultiGetLatency => "slow multi-gets",
-            Topic::ReadLatency => "slow reads",
-            Topic::WriteLatency => "slow writes",
-            Topic::Harm(HarmKind::FailedOperations) => "failures",
-            Topic::Harm(kind) => kind.words(),
+            Concern::MultiGetLatency => "slow multi-gets",
+            Concern::ReadLatency => "slow reads",
+            Concern::WriteLatency => "slow writes",
+            Concern::Harm(HarmKind::FailedOperations) => "failures",
+            Concern::Harm(kind) => kind.words(),
         }
     }
 }
@@ -73,6 +75,8 @@ pub enum Source {
     Medians,
     Pooled,
     Harm(HarmKind),
+    /// A mechanism, or a number that was asked for.
+    Named,
     /// The index of a bound in the answer.
     Bound(usize),
 }
@@ -91,46 +95,47 @@ pub struct Criterion {
 /// The scorecard's columns for the `drawn` settings. A bound that no run came near is uninformative and gets no column.
 pub fn all(settings: &Settings, drawn: &[&Setting]) -> Vec<Criterion> {
     let bounds = settings.answer.as_ref().map_or(&[][..], |answer| &answer.bounds);
-    let topic = |bound: &Bound| Topic::from_column(bound.metric.as_ref()?);
-    let bounded = |wanted: Option<Topic>| {
-        let on_topic = bounds.iter().enumerate().filter(move |(_, bound)| topic(bound) == wanted);
-        on_topic.filter_map(move |(at, bound)| bound_criterion(drawn, at, bound, wanted))
+    let concern = |bound: &Bound| Concern::from_column(bound.metric.as_ref()?);
+    let bounded = |wanted: Option<Concern>| {
+        let on_concern = bounds.iter().enumerate().filter(move |(_, bound)| concern(bound) == wanted);
+        on_concern.filter_map(move |(at, bound)| bound_criterion(drawn, at, bound, wanted))
     };
     // Extra columns are added only without bounds, since bounds say which metrics matter to the user.
     let columns = || settings.files.values.columns.iter().filter(|_| bounds.is_empty());
-    let apart = |topic: Topic| {
+    let apart = |concern: Concern| {
         columns().find_map(|column| {
             stored_column_criterion(
                 settings,
                 drawn,
                 column,
-                topic,
+                concern,
                 &place_words(column.apart.as_ref()?, "\"").join(" "),
             )
         })
     };
     // If the settings differ nowhere in particular, there is room for the reads that faults have slowed down.
-    let slowed = |topic: Topic| {
-        (matches!(topic, Topic::ReadLatency) && TOPICS.into_iter().all(|other| apart(other).is_none())).then_some(())?;
+    let slowed = |concern: Concern| {
+        (matches!(concern, Concern::ReadLatency) && CONCERNS.into_iter().all(|other| apart(other).is_none()))
+            .then_some(())?;
         let mut during = columns().filter(|one| one.narrowed == "in during" && !one.is_hidden && !one.asked);
-        during.find_map(|column| stored_column_criterion(settings, drawn, column, topic, &window_words("during")))
+        during.find_map(|column| stored_column_criterion(settings, drawn, column, concern, &window_words("during")))
     };
-    let place = |topic: Topic| apart(topic).or_else(|| slowed(topic));
-    // A narrow figure has no room for two extra columns, so each then replaces the default column of its topic.
-    let is_crowded = TOPICS.into_iter().filter_map(place).count() > 1;
+    let place = |concern: Concern| apart(concern).or_else(|| slowed(concern));
+    // A narrow figure has no room for two extra columns, so each then replaces the default column of its concern.
+    let is_crowded = CONCERNS.into_iter().filter_map(place).count() > 1;
     let mut criteria = Vec::new();
-    for topic in TOPICS {
+    for concern in CONCERNS {
         let before = criteria.len();
-        criteria.extend(bounded(Some(topic)));
+        criteria.extend(bounded(Some(concern)));
         if criteria.len() == before {
-            criteria.extend(match topic {
-                Topic::MultiGetLatency => latency_criterion(settings, drawn, "multi_get", topic),
-                Topic::ReadLatency => latency_criterion(settings, drawn, "get", topic),
-                Topic::WriteLatency => latency_criterion(settings, drawn, "put", topic),
-                Topic::Harm(kind) => harm_criterion(drawn, kind, settings.harm_window()),
+            criteria.extend(match concern {
+                Concern::MultiGetLatency => latency_criterion(settings, drawn, "multi_get", concern),
+                Concern::ReadLatency => latency_criterion(settings, drawn, "get", concern),
+                Concern::WriteLatency => latency_criterion(settings, drawn, "put", concern),
+                Concern::Harm(kind) => harm_criterion(drawn, kind, settings.harm_window()),
             });
         }
-        if let Some(place) = place(topic) {
+        if let Some(place) = place(concern) {
             if is_crowded {
                 criteria.truncate(before);
             }
@@ -138,7 +143,51 @@ pub fn all(settings: &Settings, drawn: &[&Setting]) -> Vec<Criterion> {
         }
     }
     criteria.extend(bounded(None));
+    if bounds.is_empty() {
+        let named = named_columns(&settings.files.values);
+        criteria.extend(named.into_iter().filter_map(|column| named_criterion(settings, drawn, column)));
+    }
     criteria
+}
+
+/// The columns that the screen has beside what the clients saw: those that were asked for, and the mechanisms.
+fn named_columns(sweep: &SummaryOfSweep) -> Vec<&StoredColumn> {
+    let mut columns = Vec::from_iter(sweep.columns.iter().filter(|column| column.asked && !column.is_hidden));
+    if !sweep.has_show || columns.is_empty() {
+        for column in &sweep.mechanisms {
+            if columns.iter().all(|known| known.query() != column.query()) {
+                columns.push(column);
+            }
+        }
+    }
+    columns.retain(|column| Concern::from_column(&column.of).is_none() && Percentile::in_table(column).is_none());
+    columns
+}
+
+fn named_criterion(settings: &Settings, drawn: &[&Setting], stored: &StoredColumn) -> Option<Criterion> {
+    let query = stored.query()?;
+    let unit = query.metric.unit();
+    let sweep = &settings.files.values;
+    let cells = Vec::from_iter(drawn.iter().map(|setting| metric_bar(&sweep.cell(stored, setting.number), unit)));
+
+    let label = query.metric.label();
+    let (title, explanation) = label.split_once(": ").unwrap_or((&label, ""));
+    let statistic = match stored.average {
+        _ if settings.seeds.1 < 2 => "",
+        Average::Median => "median of the runs",
+        Average::Mean => "per run",
+        Average::Verdict | Average::Precise | Average::Pooled => "in all runs",
+    };
+    let mut details = [vec![explanation.into()], narrow_words(&query.narrow), vec![statistic.into()]].concat();
+    details.retain(|line| !line.is_empty());
+    let column = Column { title: capital(title), details, bounds: Vec::new(), most: full_bar(&cells, None, unit) };
+    Some(Criterion { column, cells, source: Source::Named, is_latency: false, complaint: String::new() })
+}
+
+/// The bar of any metric, whose times may range from milliseconds to hours.
+pub(super) fn metric_bar(cell: &Cell, unit: Unit) -> Bar {
+    let number = |value: f64| if unit == Unit::Ms { duration(value) } else { quantity(value, unit) };
+    Bar { note: remarks(cell, &number).join("; "), ..bar(cell, &number) }
 }
 
 /// The name of the statistic in a latency column, such as `P99.9 with failures` or `mean`.
@@ -162,37 +211,37 @@ fn empty_cell() -> Bar {
     Bar { text: NO_DATA.into(), ..Bar::default() }
 }
 
-fn latency_criterion(settings: &Settings, drawn: &[&Setting], op: &str, topic: Topic) -> Option<Criterion> {
+fn latency_criterion(settings: &Settings, drawn: &[&Setting], op: &str, concern: Concern) -> Option<Criterion> {
     let window = settings.latency_window();
     let percentile = tail(settings, op, window, false)?;
     let metric = percentile.column();
     let cells = Vec::from_iter(drawn.iter().map(|one| bar(&one.column(&metric, window), &|ms| quantity(ms, Unit::Ms))));
     let details = vec![format!("{} {}", percentile.label(""), window_words(window))];
-    let column = Column { title: topic.title(), details, bounds: Vec::new(), most: full_bar(&cells, None, Unit::Ms) };
+    let column = Column { title: concern.title(), details, bounds: Vec::new(), most: full_bar(&cells, None, Unit::Ms) };
     let source = if percentile.is_median_of_runs { Source::Medians } else { Source::Pooled };
     Some(Criterion { column, cells, source, is_latency: true, complaint: String::new() })
 }
 
-/// Makes a criterion from a column of the terminal's table, if that column is about `topic`. `place` names its window or clients.
+/// Makes a criterion from a column of the terminal's table, if that column is about `concern`. `place` names its window or clients.
 fn stored_column_criterion(
     settings: &Settings,
     drawn: &[&Setting],
     stored: &StoredColumn,
-    topic: Topic,
+    concern: Concern,
     place: &str,
 ) -> Option<Criterion> {
-    let (detail, unit) = match (topic, Percentile::in_table(stored)) {
-        (Topic::ReadLatency, Some(one @ Percentile { op: "get", .. }))
-        | (Topic::WriteLatency, Some(one @ Percentile { op: "put", .. })) => {
+    let (detail, unit) = match (concern, Percentile::in_table(stored)) {
+        (Concern::ReadLatency, Some(one @ Percentile { op: "get", .. }))
+        | (Concern::WriteLatency, Some(one @ Percentile { op: "put", .. })) => {
             (format!("{} {place}", one.label("")), Unit::Ms)
         }
-        (Topic::Harm(kind), _) if kind.key() == stored.of => (place.into(), Unit::Fraction),
+        (Concern::Harm(kind), _) if kind.key() == stored.of => (place.into(), Unit::Fraction),
         _ => return None,
     };
     let number = |value: f64| if unit == Unit::Fraction { share_text(value) } else { quantity(value, unit) };
     let cells = Vec::from_iter(drawn.iter().map(|one| bar(&settings.files.values.cell(stored, one.number), &number)));
     let most = full_bar(&cells, None, unit);
-    let column = Column { title: topic.title(), details: vec![detail], bounds: Vec::new(), most };
+    let column = Column { title: concern.title(), details: vec![detail], bounds: Vec::new(), most };
     Some(Criterion { column, cells, source: Source::Pooled, is_latency: unit == Unit::Ms, complaint: String::new() })
 }
 
@@ -211,7 +260,7 @@ fn harm_criterion(drawn: &[&Setting], kind: HarmKind, window: &str) -> Option<Cr
         Some(Bar { note, ..bar(&setting.stored.harm_cell(harm), &share_text) })
     };
     let cells: Vec<Bar> = drawn.iter().map(|setting| cell(setting).unwrap_or_else(empty_cell)).collect();
-    let (title, details) = (Topic::Harm(kind).title(), vec![window_words(window)]);
+    let (title, details) = (Concern::Harm(kind).title(), vec![window_words(window)]);
     let column = Column { title, details, bounds: Vec::new(), most: full_bar(&cells, None, Unit::Fraction) };
     Some(Criterion { column, cells, source: Source::Harm(kind), is_latency: false, complaint: String::new() })
 }
@@ -273,22 +322,23 @@ impl Display {
     }
 }
 
-fn bound_criterion(drawn: &[&Setting], at: usize, bound: &Bound, topic: Option<Topic>) -> Option<Criterion> {
+fn bound_criterion(drawn: &[&Setting], at: usize, bound: &Bound, concern: Option<Concern>) -> Option<Criterion> {
     let fits = || drawn.iter().map(|setting| setting.fit.as_ref()?.bounds.get(at));
     let is_quiet = |fit: Option<&BoundFit>| fit.is_some_and(|fit| fit.fit != Fit::Fails && fit.value == Some(0.0));
-    if matches!(topic, None | Some(Topic::Harm(HarmKind::LostWrites))) && bound.is_upper && fits().all(is_quiet) {
+    if matches!(concern, None | Some(Concern::Harm(HarmKind::LostWrites))) && bound.is_upper && fits().all(is_quiet) {
         return None;
     }
     let metric = bound.metric.as_deref().unwrap_or_default();
     let known = Metric::from_column(metric);
     let unit = known.as_ref().map_or(Unit::Ratio, Metric::unit);
-    let display = Display { unit, is_inverted: topic == Some(Topic::Harm(HarmKind::FailedOperations)), limit: None };
+    let display =
+        Display { unit, is_inverted: concern == Some(Concern::Harm(HarmKind::FailedOperations)), limit: None };
     let display = Display { limit: bound.limit.map(|limit| display.value(limit)), ..display };
     let cell = |(setting, fit): (&&Setting, Option<&BoundFit>)| match (
         fit.map_or_else(empty_cell, |fit| display.cell(setting, fit, bound)),
-        topic,
+        concern,
     ) {
-        (cell @ Bar { value: Some(0.0), .. }, Some(Topic::Harm(kind))) => {
+        (cell @ Bar { value: Some(0.0), .. }, Some(Concern::Harm(kind))) => {
             let zero = setting.harm_cell(kind).and_then(|whole| whole.zero()).unwrap_or(Zero::Unseen { runs: 0 });
             Bar { text: ZERO_LABELS[shelf(zero)].into(), ..cell }
         }
@@ -303,27 +353,27 @@ fn bound_criterion(drawn: &[&Setting], at: usize, bound: &Bound, topic: Option<T
         (None, Some(scope)) => scope.clone(),
     };
     let op = metric.split('.').next().unwrap_or_default();
-    let (title, detail) = match topic {
-        Some(topic @ Topic::WriteLatency) if op != "put" => {
-            (topic.title(), format!("{} {scope}", statistic(metric, &format!(" of {op}s"))))
+    let (title, detail) = match concern {
+        Some(concern @ Concern::WriteLatency) if op != "put" => {
+            (concern.title(), format!("{} {scope}", statistic(metric, &format!(" of {op}s"))))
         }
-        Some(topic @ (Topic::MultiGetLatency | Topic::ReadLatency | Topic::WriteLatency)) => {
-            (topic.title(), format!("{} {scope}", statistic(metric, "")))
+        Some(concern @ (Concern::MultiGetLatency | Concern::ReadLatency | Concern::WriteLatency)) => {
+            (concern.title(), format!("{} {scope}", statistic(metric, "")))
         }
         Some(_) if display.is_inverted && op != "ops" => (format!("Failed {op}s"), scope),
-        Some(topic) if unit == Unit::Count => (topic.title(), format!("mean per run, {scope}")),
-        Some(topic) => (topic.title(), scope),
+        Some(concern) if unit == Unit::Count => (concern.title(), format!("mean per run, {scope}")),
+        Some(concern) => (concern.title(), scope),
         None if bound.metric.is_none() => (name.replace('_', " "), "violations".into()),
         None => (metric_words(&format!("{POOLED}{metric}")), scope),
     };
     let sign = bound.sign(display.is_inverted).unwrap_or_default();
     let said = display.limit.map(|value| format!("bound {sign}\u{a0}{}", limit(value, unit).replace(' ', "\u{a0}")));
     let column = Column {
-        title: if topic.is_none() && title.contains('.') { title } else { capital(&title) },
+        title: if concern.is_none() && title.contains('.') { title } else { capital(&title) },
         details: std::iter::once(detail).chain(said).collect(),
         bounds: display.limit.into_iter().collect(),
         most: if bound.limit.is_some() { full_bar(&cells, display.limit, unit) } else { Some(1.0) },
     };
-    let complaint = topic.map_or_else(|| format!("violates {name}"), |topic| topic.complaint().into());
+    let complaint = concern.map_or_else(|| format!("violates {name}"), |concern| concern.complaint().into());
     Some(Criterion { column, cells, source: Source::Bound(at), is_latency: unit == Unit::Ms, complaint })
 }

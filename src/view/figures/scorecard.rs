@@ -11,7 +11,7 @@ use crate::measure::wording::counted;
 use crate::plot::scorecard::{Row, Scorecard, Verdict};
 
 /// The largest number of rows that can be read at a glance.
-const ROWS_MAX: usize = 40;
+pub(super) const ROWS_MAX: usize = 40;
 
 pub fn scorecard(settings: &Settings) -> Option<Scorecard> {
     let drawn = drawn_settings(settings);

@@ -34,6 +34,7 @@ fn of_run(run: &RunFiles) -> Json {
         "notices": notices(Caveats::of_run(&run.values)),
         "ran": form::setup::run_lines(&run.values),
         "seen": sheet(form::by_phase::run_sheet(&run.values, Contents::Usual)),
+        "topics": crate::view::topics::lines(&run.values, Contents::Usual),
         "one_worker": run.values.assumes_one_worker.then_some(ONE_WORKER),
         "assumed_delays": assumed_delays(&run.values.assumed_delays, usize::MAX),
         "has_step_expectations": run.values.steps.iter().any(|step| step.held.is_some()),

@@ -33,7 +33,11 @@ pub(super) fn add(data: &mut Json, results: &Results) {
             &sweep.values.columns
         }
     };
-    data["asked"] = columns.iter().filter(|column| column.asked).map(|column| asked(column, numbers.files)).collect();
+    data["asked"] = columns
+        .iter()
+        .filter(|column| column.asked && (!column.is_hidden || column.is_zero()))
+        .map(|column| asked(column, numbers.files))
+        .collect();
 }
 
 /// A plain value is a list with the ends of its interval, since a large sweep has very many.

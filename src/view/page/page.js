@@ -59,6 +59,7 @@ function header(sweep) {
     !claimLeads && DATA.about && el("p", { class: "lead" }, DATA.about),
     el("div", { id: "ran" }, DATA.ran.map((text) => el("p", {}, withCode(text)))),
     DATA.seen && seen(DATA.seen),
+    DATA.topics?.length > 0 && el("dl", { id: "topics" }, DATA.topics.flatMap(([name, text]) => [el("dt", {}, name), el("dd", {}, text)])),
     DATA.notices.warnings.map((text) => el("p", { class: "warning" }, withCode(`Warning: ${text}.`))),
     DATA.assumed_delays && el("p", { class: "warning", id: "assumed-delays" }, `${DATA.assumed_delays}.`),
     DATA.one_worker && el("p", { class: "warning", id: "one-worker" }, DATA.one_worker),

@@ -1,23 +1,20 @@
 //! The facts of one run below its table of operations, a line each.
 
-use std::fmt::Write;
-
 use super::{RED, RESET, Verbosity, YELLOW, paragraph};
 use crate::campaign::harms::CheckHarmKind;
 use crate::check::expectation::Query;
 use crate::measure::Metric;
 use crate::measure::metrics::{FailureReason, LevelName, LevelSide, LossCause, MetricOp, Stat};
-use crate::measure::wording::{brief, count, counted, duration, percent};
-use crate::results::overview::{HintAccount, MovedCopies, RunOverview};
+use crate::measure::wording::{brief, capitalized, count, counted, duration, percent};
+use crate::results::overview::{BusiestNode, RunOverview};
 use crate::results::summary::{FaultOutcome, SummaryOfRun, Value};
+use crate::view::form::Contents;
+use crate::view::topics::{self, listed_counts};
 
 /// Pairs of a label and a text.
 type Facts = Vec<(String, String)>;
 
-/// From this mean number of siblings per read on, the short output has it.
-const MANY_SIBLINGS: f64 = 1.01;
-
-/// The short output has only what the clients did, and the mechanisms that the script names.
+/// The short output has only what the clients did, and the mechanisms that had work.
 pub(super) fn of_run(run: &SummaryOfRun, verbosity: Verbosity) -> Facts {
     let mut facts = if verbosity == Verbosity::Details { losses(run) } else { Facts::new() };
     for (name, side) in [("read levels", LevelSide::R), ("write levels", LevelSide::W)] {
@@ -27,17 +24,22 @@ pub(super) fn of_run(run: &SummaryOfRun, verbosity: Verbosity) -> Facts {
         let shares: Vec<String> = LevelName::ALL.iter().filter_map(share).collect();
         facts.extend((!shares.is_empty()).then(|| (name.into(), shares.join(", "))));
     }
-    run.overview.iter().for_each(|overview| mechanisms(&mut facts, run, overview, verbosity));
-    if let Some(share) = run.metric(&Metric::NetworkUtilization).filter(|_| verbosity == Verbosity::Details) {
+    if let Some(overview) = &run.overview {
+        facts.extend(further_requests(overview, verbosity));
+    }
+    if verbosity == Verbosity::Answer {
+        facts.extend(topics::lines(run, Contents::Usual));
+        return facts;
+    }
+
+    facts.extend(topics::lines(run, Contents::All));
+    if let Some(overview) = &run.overview {
+        facts.extend(busiest_nodes(overview));
+    }
+    if let Some(share) = run.metric(&Metric::NetworkUtilization) {
         facts.push(("busiest link".into(), format!("in use {} of the time", percent(share))));
     }
-    match verbosity {
-        Verbosity::Details => {
-            facts.extend(run.faults.iter().map(|one| (format!("fault {}", one.step), fault(run, one))))
-        }
-        Verbosity::Answer if run.script.is_empty() => facts.extend(recovery(run).map(|text| ("recovery".into(), text))),
-        Verbosity::Answer => {}
-    }
+    facts.extend(run.faults.iter().map(|outcome| (format!("fault {}", outcome.step), fault(run, outcome))));
     facts
 }
 
@@ -108,118 +110,52 @@ fn losses(run: &SummaryOfRun) -> Facts {
     facts
 }
 
-/// The counts that are not 0, each with its words.
-fn counts(all: &[(u64, &str)]) -> Vec<String> {
-    all.iter().filter(|(number, _)| *number > 0).map(|(number, what)| format!("{} {what}", count(*number))).collect()
+/// The requests that were sent in addition. The details also have those of coordinators, and those that were shed.
+fn further_requests(overview: &RunOverview, verbosity: Verbosity) -> Facts {
+    let requests = |kind: &str| overview.requests.get(kind).copied().unwrap_or(0);
+    let mut lines = vec![
+        ("retries", vec![(requests("retries"), "sent"), (requests("retries_denied"), "denied by the budget")]),
+        ("hedges", vec![(requests("hedges"), "sent by clients"), (requests("hedges_won"), "answered first")]),
+    ];
+    if verbosity == Verbosity::Details {
+        lines.push(("hedged reads", vec![(requests("hedged_reads"), "asked one more replica")]));
+        let refused = (requests("queue_refused"), "refused by a full queue");
+        lines.push(("shed", vec![refused, (requests("queue_expired"), "expired in a queue")]));
+    }
+    lines.into_iter().filter_map(|(name, counts)| Some((name.into(), listed_counts(&counts)?))).collect()
 }
 
-fn mechanisms(facts: &mut Facts, run: &SummaryOfRun, overview: &RunOverview, verbosity: Verbosity) {
-    let mut add = |name: &str, text: Option<String>| facts.extend(text.map(|text| (name.into(), text)));
-    let requests_of = |kind: &str| overview.requests.get(kind).copied().unwrap_or(0);
-    for (name, parts) in [
-        (
-            "retries",
-            counts(&[(requests_of("retries"), "sent"), (requests_of("retries_denied"), "denied by the budget")]),
-        ),
-        (
-            "hedges",
-            counts(&[(requests_of("hedges"), "sent by clients"), (requests_of("hedges_won"), "answered first")]),
-        ),
-        ("hedged reads", counts(&[(requests_of("hedged_reads"), "asked one more replica")])),
-        (
-            "shed",
-            counts(&[
-                (requests_of("queue_refused"), "refused by a full queue"),
-                (requests_of("queue_expired"), "expired in a queue"),
-            ]),
-        ),
-    ] {
-        let is_of_clients = ["retries", "hedges"].contains(&name);
-        add(name, (!parts.is_empty() && (is_of_clients || verbosity == Verbosity::Details)).then(|| parts.join(", ")));
+fn busiest_nodes(overview: &RunOverview) -> Facts {
+    let in_use =
+        |busiest: &BusiestNode| format!("{}, in use {} of the time", busiest.node, percent(busiest.utilization));
+    let mut facts = Facts::new();
+    if let Some(disk) = &overview.busiest_disk {
+        facts.push(("busiest disk".into(), in_use(disk)));
     }
-    let moved = overview.moved.as_ref().filter(|_| verbosity == Verbosity::Details || !is_asked(run, "movement."));
-    add("moved", moved.and_then(|moved| movement(moved, run.metric(&Metric::MovementTime))));
-    let is_shown = |mean: f64| {
-        verbosity == Verbosity::Details
-            || mean >= MANY_SIBLINGS && run.script.is_empty() && !run.has_show && !is_asked(run, "siblings.")
-    };
-    let siblings = overview.siblings.as_ref().filter(|siblings| is_shown(siblings.mean)).map(|siblings| {
-        let read = if siblings.some_not_found { "read that found its key" } else { "read" };
-        format!("{} per {read}, at most {}", brief(siblings.mean), count(siblings.max))
-    });
-    add("siblings", siblings);
-    if verbosity == Verbosity::Answer {
-        return;
+    if let Some(cpu) = &overview.busiest_cpu {
+        let assumption = format!("assuming {} of the whole node a request (`cluster.cpu`)", overview.cpu_per_request);
+        facts.push(("busiest CPU".into(), format!("{}, {assumption}", in_use(cpu))));
     }
-    add("hints", overview.hints.as_ref().map(hints));
-    add("read repairs", run.metric(&Metric::ReadRepairWrites).filter(|repairs| *repairs > 0.0).map(brief));
-    let [disk, cpu] = [&overview.busiest_disk, &overview.busiest_cpu]
-        .map(|one| one.as_ref().map(|one| format!("{}, in use {} of the time", one.node, percent(one.utilization))));
-    add("busiest disk", disk);
-    let each = &overview.cpu_per_request;
-    add("busiest CPU", cpu.map(|cpu| format!("{cpu}, assuming {each} of the whole node a request (`cluster.cpu`)")));
+    facts
 }
 
-fn hints(hints: &HintAccount) -> String {
-    let mut text = format!("{} stored", count(hints.stored));
-    if hints.from_warmup > 0 {
-        let _ = write!(text, " and {} left from the warm-up", count(hints.from_warmup));
+/// A sentence on how long the slowest recovery took.
+pub(super) fn recovery(run: &SummaryOfRun) -> Option<String> {
+    if !run.script.is_empty() {
+        return None;
     }
-    let mut parts = counts(&[
-        (hints.delivered, "delivered"),
-        (hints.replaced, "replaced by newer ones"),
-        (hints.expired, "expired"),
-        (hints.lost, "lost"),
-    ]);
-    match (hints.pending, hints.pending_at_end) {
-        (0, 0) => {}
-        (pending, left) if pending == left => parts.push(format!("{} pending", count(left))),
-        (pending, left) => {
-            parts.push(format!("{} pending when clients stopped ({} at the end)", count(pending), count(left)));
-        }
-    }
-    if !parts.is_empty() {
-        let _ = write!(text, ": {}", parts.join(", "));
-    }
-    if hints.dropped > 0 {
-        let _ = write!(text, "; {} more dropped because a hint store was full", count(hints.dropped));
-    }
-    text
-}
-
-/// Describes the data that membership changes moved. `slowest_ms` is the duration of the slowest change.
-fn movement(moved: &MovedCopies, slowest_ms: Option<f64>) -> Option<String> {
-    let mut text = format!("{} {}", count(moved.copies), if moved.copies == 1 { "copy" } else { "copies" });
-    if moved.while_measured < moved.copies {
-        let _ = write!(text, " ({} while clients were measured)", count(moved.while_measured));
-    }
-    if moved.incomplete > 0 {
-        return Some(format!("{text}; {RED}{} not complete{RESET}", counted(moved.incomplete, "change")));
-    }
-    let took = duration(slowest_ms.filter(|_| moved.copies > 0)?);
-    Some(match moved.changes {
-        1 => format!("{text} in {took}"),
-        changes => format!("{text}; the slowest of {changes} changes took {took}"),
-    })
-}
-
-/// The hints that the faults left, and how long the slowest recovery took.
-fn recovery(run: &SummaryOfRun) -> Option<String> {
     let slowest = |time: fn(&FaultOutcome) -> Option<Value>| {
         let timed = run.faults.iter().filter_map(|one| Some((time(one)?.number().unwrap_or(f64::INFINITY), one)));
         timed.max_by(|a, b| a.0.total_cmp(&b.0).then(b.1.cut_short.cmp(&a.1.cut_short))).map(|(_, one)| one)
     };
-    let hints = run.overview.as_ref().and_then(|overview| overview.hints.as_ref());
-    let hints = hints.filter(|_| !run.faults.is_empty() && !is_asked(run, "hints.")).map(|hints| {
-        let others = counts(&[(hints.expired, "expired"), (hints.lost, "lost"), (hints.dropped, "dropped")]);
-        [vec![format!("{} stored", counted(hints.stored, "hint"))], others].concat().join(", ")
-    });
     let mut in_sync = None;
     if !is_asked(run, "recovery.time") {
         in_sync = slowest(|one| one.recovery_ms.filter(|ms| ms.number() != Some(0.0))).map(|one| sync_words(run, one));
     }
     let trusted = slowest(|one| one.recovered_ms).map(|one| recovered(one).trim_start_matches(", ").into());
-    [hints, trusted, in_sync].into_iter().flatten().reduce(|all, next| format!("{all}; {next}"))
+    let clauses: String = [trusted, in_sync].into_iter().flatten().reduce(|text, next| format!("{text}; {next}"))?;
+    let color = [RED, YELLOW].into_iter().find(|color| clauses.starts_with(color)).unwrap_or_default();
+    Some(format!("{color}{}.", capitalized(&clauses[color.len()..])))
 }
 
 /// How long the replicas took to get the copies that the slowest fault had left them without.
@@ -232,7 +168,7 @@ fn sync_words(run: &SummaryOfRun, slowest: &FaultOutcome) -> String {
     };
     let Some(ms) = slowest.recovery_ms.and_then(Value::number) else { return missing_copies(run, slowest, &end) };
     let Some(ongoing) = run.faults.iter().find(|fault| fault.to_ms.is_none()) else {
-        return format!("replicas in sync {} after {end}", duration(ms));
+        return format!("replicas were in sync {} after {end}", duration(ms));
     };
     let rest = match stopped_node(ongoing) {
         Some(node) => format!("{node} had not come back"),

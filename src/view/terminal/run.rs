@@ -13,6 +13,7 @@ use crate::results::summary::SummaryOfRun;
 use crate::results::summary::expectation_kind::ExpectationKind;
 use crate::view::caveats::Caveats;
 use crate::view::form::{self, Contents};
+use crate::view::topics;
 
 /// The most steps of one outcome that a screen lists.
 const LISTED_MAX: usize = 10;
@@ -37,12 +38,17 @@ pub fn run(run: &SummaryOfRun, verbosity: Verbosity, width: usize) -> String {
     script::lines(&mut out, &Vec::from_iter(&run.script), width);
     out.push('\n');
     sheet::write(&mut out, &seen, width);
+    if !is_detailed && let Some(sentence) = facts::recovery(run) {
+        paragraph(&mut out, "  ", 2, &sentence, width, "");
+    }
     run.overview.iter().filter(|_| is_detailed).for_each(|overview| operations(&mut out, run, overview, width));
     let mut shown = Vec::from_iter(seen.columns.into_iter().flat_map(|column| column.queries));
     // What `--show` asks for gets its line, also if the table has it.
     let asked = settings::lines_of_run(&run.columns, if run.has_show && !is_detailed { &shown } else { &[] });
-    facts::write(&mut out, &[asked, facts::of_run(run, verbosity)].concat(), width);
+    facts::write(&mut out, &asked, width);
     settings::settle_notes(&mut out, &Vec::from_iter(&run.columns), width);
+    settings::zero_note(&mut out, &run.columns, width);
+    facts::write(&mut out, &facts::of_run(run, verbosity), width);
     out.push('\n');
     if is_detailed && run.expect.is_empty() && run.steps.iter().all(|step| step.held.is_none()) {
         let _ = writeln!(out, "  {DIM}{NOTHING_TESTED}{RESET}");
@@ -55,11 +61,12 @@ pub fn run(run: &SummaryOfRun, verbosity: Verbosity, width: usize) -> String {
     super::without_gaps(&out) + &format!("{DIM}digest {}{RESET}\n", run.digest)
 }
 
-/// What the clients of a run saw, without styles, for a report.
+/// What the clients of a run saw and its mechanisms did, without styles, for a report.
 pub(in crate::view) fn seen_in_run(run: &SummaryOfRun, width: usize) -> String {
     let mut out = String::new();
     sheet::write(&mut out, &form::by_phase::run_sheet(run, Contents::Usual), width);
-    super::unstyled(&out)
+    facts::write(&mut out, &topics::lines(run, Contents::Usual), width);
+    super::without_gaps(&super::unstyled(&out))
 }
 
 /// The heading of a replay whose digest is compared with a stored digest or with one that the user expects.

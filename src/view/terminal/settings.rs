@@ -4,7 +4,7 @@ use super::headings::Headings;
 use super::{align, columns, paragraph, sheet, table as plain_table};
 use crate::check::expectation::Query;
 use crate::measure::Metric;
-use crate::measure::metrics::Unit;
+use crate::measure::metrics::{Topic, Unit};
 use crate::measure::wording::{beside, brief, counted, duration, quantity, share, significant};
 use crate::results::numbers::{Cell, Gap, Zero};
 use crate::results::settings_table::{Average, Column};
@@ -166,9 +166,16 @@ fn sheet_column(sweep: &SummaryOfSweep, sheet: &Sheet, column: &Column, headings
 
 /// Whether each cell has its unit, because the times of a mechanism range from milliseconds to hours.
 fn has_units(sweep: &SummaryOfSweep, column: &Column) -> bool {
-    unit(column) == Unit::Ms
-        && Percentile::in_table(column).is_none()
-        && sweep.mechanisms.iter().any(|own| std::ptr::eq(own, column))
+    let is_of_a_mechanism = sweep.mechanisms.iter().any(|own| std::ptr::eq(own, column));
+    sweep.settings.len() > 1 && is_time_of_a_topic(column)
+        || is_of_a_mechanism && unit(column) == Unit::Ms && Percentile::in_table(column).is_none()
+}
+
+/// A time with a bound has the digits that the bound needs, in milliseconds.
+fn is_time_of_a_topic(column: &Column) -> bool {
+    let Some(metric) = Metric::from_path(&column.of) else { return false };
+    let is_of_a_topic = Topic::ALL.iter().any(|topic| topic.heading(&metric).is_some());
+    is_of_a_topic && metric.unit() == Unit::Ms && column.asked && column.limit.is_none()
 }
 
 /// A grid of one metric, with one axis across and the other axes in the rows; `None` if no such grid fits a screen.
@@ -228,7 +235,7 @@ pub(super) fn lines_of_sweep(out: &mut String, sweep: &SummaryOfSweep, shown: &[
 /// The numbers that were asked of a single run, each with its name.
 pub(super) fn lines_of_run(all: &[Column], shown: &[Query]) -> Vec<(String, String)> {
     all.iter()
-        .filter(|column| is_new(column, shown))
+        .filter(|column| !column.is_hidden && is_new(column, shown))
         .map(|column| (name(column), with_unit(column, &column.cell(0), false)))
         .collect()
 }
@@ -251,6 +258,14 @@ fn with_unit(column: &Column, cell: &Cell, is_a_duration: bool) -> String {
 pub(super) fn settle_notes(out: &mut String, all: &[&Column], width: usize) {
     let notes = all.iter().filter_map(|column| crate::view::place::settle_note(column));
     notes.for_each(|note| paragraph(out, "  ", 2, &note, width, super::DIM));
+}
+
+/// Names the numbers of topics that have no column because they are zero.
+pub(super) fn zero_note(out: &mut String, columns: &[Column], width: usize) {
+    let zeros = crate::view::place::hidden_zeros(columns);
+    if !zeros.is_empty() {
+        paragraph(out, "  ", 2, &format!("zero: {}", zeros.join(", ")), width, super::DIM);
+    }
 }
 
 /// The unit of a column. A column that names no metric holds the share of a harm.

@@ -113,6 +113,7 @@ fn numbers(
         }
         _ => settings::table(out, sweep, contents, width),
     };
+    settings::zero_note(out, &sweep.columns, width);
     if verbosity == Verbosity::Details {
         out.push('\n');
         settings::details(out, sweep, width);

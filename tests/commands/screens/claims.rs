@@ -210,7 +210,7 @@ fn the_advised_seeds_give_p999_in_every_phase() {
 #[test]
 fn no_longer_settle_is_advised_for_copies_that_may_not_return() {
     let screen =
-        inputs().exits("run grace.json", 1, &["copies still missing when the run ended, 75 s after n2 came back"]);
+        inputs().exits("run grace.json", 1, &["Copies still missing when the run ended, 75 s after n2 came back"]);
     assert!(!screen.contains("raise `"), "{screen}");
 }
 

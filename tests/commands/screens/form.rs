@@ -59,7 +59,7 @@ fn a_latency_that_all_settings_share_stays_in_the_table() {
     let [violation, reason] =
         ["✗ no_lost_acknowledged_writes", "can fail in this configuration"].map(|it| screen.find(it));
     assert!(violation.is_some() && violation < reason, "{screen}");
-    assert!(screen.matches("dynamo-sim ").count() == 1 && screen.ends_with("--setting 0 --seed 1\n"), "{screen}");
+    assert!(screen.matches("dynamo-sim ").count() == 2 && screen.contains("--setting 0 --seed 1\nMore: "), "{screen}");
 }
 
 #[test]
@@ -70,7 +70,7 @@ fn named_groups_have_rows_and_a_fault_has_its_hints() {
     let screen = place.ok("run long-outage.json --set clients.0.rate=50/s --set clients.0.keys=1000 -o out");
     let hints = place.json("out/summary.json")["metrics"]["hints.created"].as_u64().unwrap();
     assert!(screen.starts_with("✓ long-outage: convergence was not violated in 1 run\n"), "{screen}");
-    assert!(screen.replace(',', "").contains(&format!("{hints} hints stored; replicas in sync ")), "{screen}");
+    assert!(screen.replace(',', "").contains(&format!("{hints} stored for writes")), "{screen}");
 }
 
 #[test]

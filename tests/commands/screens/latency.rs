@@ -30,7 +30,8 @@ fn closed_loop_clients_get_a_warning_about_coordinated_omission() {
 /// The cells of the row of a phase below that of gets.
 fn phase_of_gets<'a>(run: &'a FileRun, phase: &str) -> Vec<&'a str> {
     let (_, gets) = run.details.split_once("max ms get ").expect("the table begins with gets");
-    gets.split(' ').skip_while(|word| *word != phase).skip(1).take(6).collect()
+    let table = gets.split(' ').take_while(|word| *word != "failed");
+    table.skip_while(|word| *word != phase).skip(1).take(6).collect()
 }
 
 #[test]
@@ -109,5 +110,5 @@ fn no_failure_comes_before_its_fault_and_a_recovery_waits_for_a_flush() {
     };
     assert!(success(",before,") == 1.0 && success(",during,") < 0.9);
     let flushed = r#"run shop.json --set cluster.storage.flush=10s --set settle=1min"#;
-    place.exits(flushed, 0, &["replicas in sync"]);
+    place.exits(flushed, 0, &["Replicas were in sync"]);
 }

@@ -14,6 +14,7 @@ mod recovery;
 mod table;
 mod varying;
 
+use super::topics::TOPICS;
 use crate::common::{Folder, copy, folder, one_line, root};
 
 fn inputs() -> Folder {
@@ -27,8 +28,29 @@ fn inputs() -> Folder {
 fn screen(place: &Folder, command: &str, answer: &str, lines: usize) -> String {
     let screen = place.ok(command);
     assert!(one_line(&screen).contains(answer), "{screen}");
-    assert!(screen.lines().count() <= lines && screen.lines().all(|line| line.chars().count() <= 100), "{screen}");
+    assert!(
+        lines_beside_topics(&screen) <= lines && screen.lines().all(|line| line.chars().count() <= 100),
+        "{screen}"
+    );
     screen
+}
+
+/// The length of a screen without the lines of its mechanisms, of which each may wrap twice.
+fn lines_beside_topics(screen: &str) -> usize {
+    let is_topic = |line: &str| TOPICS.iter().any(|topic| line.starts_with(&format!("  {topic}  ")));
+    let mut count = 0;
+    let mut wraps_left = 0;
+    for line in screen.lines() {
+        if is_topic(line) || line.starts_with("More: ") {
+            wraps_left = 2;
+        } else if wraps_left > 0 && line.starts_with("      ") {
+            wraps_left -= 1;
+        } else {
+            wraps_left = 0;
+            count += 1;
+        }
+    }
+    count
 }
 
 /// The cells of each row that begins with a label.

@@ -87,7 +87,7 @@ fn the_key_numbers_of_a_page_are_those_of_the_screen() {
     for (screen, says) in [
         (&details, format!("stale reads {} (", tile(0, "stale.reads"))),
         (&details, format!("lost writes {} ", tile(0, "lost.writes"))),
-        (&details, format!("read repairs {} ", tile(0, "read_repair.writes"))),
+        (&details, format!("{} read repairs ", tile(0, "read_repair.writes"))),
         (&sweep, format!("W=1 {} 2 of 2 ", tile(1, "stale.reads"))),
         (&sweep, format!("W=3 {} 2 of 2 ", tile(1, "failed"))),
         (&choice, format!("stale reads total in runs share 95 % interval #0 N=3 R=1 W=1 {} ", tile(2, "stale.reads"))),
@@ -111,10 +111,10 @@ fn recovery_time_and_the_time_until_all_copies_are_back_are_reported_separately(
     let (fault, recovered) = (&summary["faults"][0], &summary["metrics"]["recovered.after_ms"]);
     assert_eq!([&fault["recovered_ms"], &fault["recovery_ms"]], [recovered, &Json::Null]);
     let took = dynamo_sim::measure::wording::duration(recovered.as_f64().expect("it has recovered"));
-    assert!(said.contains(&format!("recovered after {took}")), "{said}");
+    assert!(said.contains(&format!("Recovered after {took}")), "{said}");
     // Where nothing waits for the recovery, the other time does not take its name.
     folder.write("x.json", SMALL);
-    assert!(!folder.exits(COMMANDS[0].1, 0, &["replicas in sync"]).contains("recovered"));
+    assert!(!folder.exits(COMMANDS[0].1, 0, &["Replicas were in sync"]).to_lowercase().contains("recovered"));
 }
 
 #[test]

@@ -8,6 +8,7 @@ pub(super) mod notes;
 mod outages;
 mod over_time;
 mod panels;
+mod topics;
 mod values;
 mod zeros;
 
@@ -115,8 +116,9 @@ fn drawing(
     let axes = values.iter().take(1).flat_map(|own| own.iter().enumerate());
     let axes = Vec::from_iter(axes.map(|(at, (name, _))| (name.as_str(), count(at))));
     let (options, left_out) = with_columns_of_the_screen(options, numbers, &axes)?;
-    let figure = CustomFigure::from_options(&options, &axes, &numbers.parts)
+    let mut figure = CustomFigure::from_options(&options, &axes, &numbers.parts)
         .map_err(|(option, error)| error.field(format!("--{option}")))?;
+    let topic_columns = topics::drop_idle(&mut figure, numbers)?;
     // A line that `where` has left alone keeps its name, and so its style.
     let is_named = |axis: &Dimension| figure.by.as_ref() == Some(axis) || figure.x == Abscissa::Dimension(axis.clone());
     let mut subjects = Vec::new();
@@ -130,6 +132,12 @@ fn drawing(
             split,
             values: [&own[..], split].concat(),
         }));
+    }
+    if let (Some(topic), Some(settings)) = (topics::sole_topic(&options, &figure), settings) {
+        return Ok((
+            Drawing::Scorecard(topics::card(topic, settings, &figure, &subjects, &topic_columns)?),
+            Vec::new(),
+        ));
     }
     let (mut drawing, mut warnings) = match figure.kind {
         Kind::Heatmap | Kind::Table => of_cells(numbers, settings, &figure, &subjects)?,
@@ -166,7 +174,7 @@ fn with_columns_of_the_screen(
         Files::Sweep(sweep) => (&sweep.values.columns, sweep.values.has_show),
     };
     let has_own_table = has_show && columns.iter().any(|column| column.asked);
-    let shown = columns.iter().filter(|column| if has_own_table { column.asked } else { !column.is_hidden });
+    let shown = columns.iter().filter(|column| !column.is_hidden && (column.asked || !has_own_table));
     let names = shown.map(|one| {
         one.query().map_or_else(|| format!("harms.{}.fraction {}", one.of, one.narrowed), |it| it.to_string())
     });

@@ -1,0 +1,73 @@
+//! An entry in a list of numbers: one number, or a topic that stands for several.
+
+use std::fmt;
+
+use super::parts::Parts;
+use crate::check::expectation::{Narrow, Query};
+use crate::measure::metrics::Topic;
+use crate::scenario::input_error::InputError;
+use crate::scenario::metrics::query;
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) enum ShownName {
+    Number(Query),
+    Topic(Topic, Narrow),
+}
+
+impl ShownName {
+    pub fn parse(text: &str) -> Result<ShownName, InputError> {
+        if let Ok((name, narrow)) = Narrow::split(text)
+            && let Some(topic) = Topic::from_name(name)
+        {
+            return Ok(ShownName::Topic(topic, narrow));
+        }
+        query(text).map(ShownName::Number)
+    }
+
+    /// Its numbers. A topic leaves out those that these runs cannot have, and fails only if none is left.
+    pub fn queries(&self, parts: &Parts) -> Result<Vec<Query>, InputError> {
+        let names = match self {
+            ShownName::Number(number) => {
+                parts.check(number)?;
+                return Ok(vec![number.clone()]);
+            }
+            ShownName::Topic(topic, narrow) => names_in(*topic, narrow),
+        };
+        let attempts = names.iter().map(|name| {
+            let number = query(name)?;
+            parts.check(&number)?;
+            Ok(number)
+        });
+        successes(attempts)
+    }
+}
+
+/// The names of a topic's numbers in a part of a run, whether or not runs measure them there.
+pub(crate) fn names_in(topic: Topic, narrow: &Narrow) -> Vec<String> {
+    topic.metrics().iter().map(|metric| format!("{metric}{narrow}")).collect()
+}
+
+/// The attempts that succeeded or, if none did, the first error.
+pub(crate) fn successes<T, E>(attempts: impl IntoIterator<Item = Result<T, E>>) -> Result<Vec<T>, E> {
+    let mut values = Vec::new();
+    let mut first_error = None;
+    for attempt in attempts {
+        match attempt {
+            Ok(value) => values.push(value),
+            Err(error) => first_error = first_error.or(Some(error)),
+        }
+    }
+    match first_error {
+        Some(error) if values.is_empty() => Err(error),
+        _ => Ok(values),
+    }
+}
+
+impl fmt::Display for ShownName {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            ShownName::Number(number) => number.fmt(f),
+            ShownName::Topic(topic, narrow) => write!(f, "{}{narrow}", topic.name()),
+        }
+    }
+}

@@ -1,0 +1,168 @@
+//! Figures of a topic: the numbers that its name stands for, and a table of bars that has them all.
+
+use super::Subject;
+use super::values::Values;
+use crate::check::expectation::Narrow;
+use crate::measure::Metric;
+use crate::measure::metrics::{Kind as MetricKind, Topic};
+use crate::measure::wording::{brief, counted};
+use crate::plot::scorecard::{Cell as Bar, Column, Row, Scorecard};
+use crate::results::numbers::{Cell, Numbers, Statistic, Unanswered};
+use crate::results::settings_table::{Column as StoredColumn, hide_idle};
+use crate::scenario::show::custom::{Abscissa, CustomFigure, topic_in};
+use crate::scenario::show::name::successes;
+use crate::scenario::show::options::{FigureOptions, Kind};
+use crate::view::figures::common::{file_name, listed};
+use crate::view::figures::criteria::metric_bar;
+use crate::view::figures::scorecard::ROWS_MAX;
+use crate::view::figures::settings::Settings;
+use crate::view::place::{hidden_zeros, narrow_words};
+
+/// Keeps those numbers of each topic that the results have, and that are news. Returns the columns of all that they have.
+pub(super) fn drop_idle(figure: &mut CustomFigure, numbers: &Numbers) -> Result<Vec<StoredColumn>, Unanswered> {
+    let mut columns = Vec::new();
+    let mut idle = Vec::new();
+    for range in figure.topics.clone() {
+        let mut attempts = Vec::new();
+        for index in range.clone() {
+            let queries = Vec::from_iter(figure.splits.iter().filter_map(|split| figure.y[index].within(split)));
+            if figure.x == Abscissa::Time
+                && let Err(error) = numbers.series(&queries)
+            {
+                attempts.push(Err(error));
+                continue;
+            }
+            attempts.push(numbers.slices(&queries).map(|slices| (index, StoredColumn::of_parts(&slices))));
+        }
+        let (indices, mut stored): (Vec<usize>, Vec<StoredColumn>) = successes(attempts)?.into_iter().unzip();
+        hide_idle(&mut stored);
+
+        let shown = indices.into_iter().zip(&stored).filter(|(_, column)| !column.is_hidden);
+        let shown = Vec::from_iter(shown.map(|(index, _)| index));
+        idle.extend(range.filter(|index| !shown.contains(index)));
+        columns.extend(stored);
+    }
+    for index in idle.into_iter().rev() {
+        figure.y.remove(index);
+    }
+    Ok(columns)
+}
+
+/// The topic, if the options name one and leave the form of its figure open.
+pub(super) fn sole_topic(options: &FigureOptions, figure: &CustomFigure) -> Option<Topic> {
+    let [y] = &options.y[..] else { return None };
+    let has_form =
+        options.x.is_some() || options.by.is_some() || figure.kind != Kind::Marks || !figure.baseline.is_empty();
+    if has_form { None } else { topic_in(y).map(|(topic, _)| topic) }
+}
+
+/// A row for each setting and a column for each number, since the numbers have no common unit or scale.
+pub(super) fn card(
+    topic: Topic,
+    settings: &Settings,
+    figure: &CustomFigure,
+    subjects: &[Subject],
+    stored: &[StoredColumn],
+) -> Result<Scorecard, Unanswered> {
+    let values = Values::new(&settings.numbers, figure, subjects, Some(settings))?;
+    let has_seeds = settings.seeds.1 > 1;
+    let mut rows = Vec::new();
+    for setting in settings.list.iter().take(ROWS_MAX) {
+        rows.push(Row { labels: settings.parts(setting), setting: Some(setting.number as u64), ..Row::default() });
+    }
+
+    let mut columns = Vec::new();
+    for (number, cells) in figure.y.iter().zip(&values.absolute) {
+        let metric = number.metric().expect("a topic has only metrics");
+        let bars: Vec<Bar> = cells.iter().take(ROWS_MAX).map(|cell| metric_bar(cell, metric.unit())).collect();
+        columns.push(Column {
+            title: topic.heading(metric).expect("it is of the topic").into(),
+            details: details(metric, cells, has_seeds),
+            bounds: Vec::new(),
+            most: full_bar(&bars),
+        });
+        for (row, bar) in rows.iter_mut().zip(bars) {
+            row.cells.push(bar);
+        }
+    }
+
+    let narrow = &figure.y[0].narrow;
+    Ok(Scorecard {
+        name: file_name(&format!("{}{narrow}", topic.name())),
+        title: title(topic, narrow, settings),
+        about: settings.files.values.about.clone(),
+        keys: settings.keys(),
+        columns,
+        rows,
+        notes: notes(settings, stored, has_seeds),
+    })
+}
+
+/// It has room for the intervals, unless they would leave the bars less than half.
+fn full_bar(bars: &[Bar]) -> Option<f64> {
+    let greatest = bars.iter().filter_map(|bar| bar.value).filter(|value| value.is_finite()).reduce(f64::max)?;
+    let furthest = bars.iter().filter_map(|bar| bar.interval).map(|(_, high)| high).fold(greatest, f64::max);
+    Some(1.05 * furthest.min(2.0 * greatest))
+}
+
+/// An axis that is called by the last word of its path, such as `every`, gets the rest of the path too.
+fn axis_words(settings: &Settings) -> String {
+    let title = settings.axis_title();
+    let mut paths = settings.numbers.parts.axis_paths.iter().map(|(_, path)| path);
+    match paths.find(|path| path.ends_with(&format!(".{title}"))) {
+        Some(path) => path.trim_start_matches("cluster.").into(),
+        None => title,
+    }
+}
+
+fn title(topic: Topic, narrow: &Narrow, settings: &Settings) -> String {
+    let mut words = vec![topic.title().to_string()];
+    words.extend(narrow_words(narrow));
+    if settings.list.len() > 1 {
+        words.push(format!("by {}", axis_words(settings)));
+    }
+    words.join(" ")
+}
+
+fn details(metric: &Metric, cells: &[Cell], has_seeds: bool) -> Vec<String> {
+    let mut lines = Vec::new();
+    if metric.is_of_balance() {
+        lines.push("highest node / mean".into());
+    }
+    if has_seeds {
+        let statistic = match cells.iter().map(|cell| cell.statistic).max() {
+            Some(Statistic::Mean) if metric.kind() == MetricKind::Count => "per run",
+            Some(Statistic::Mean) => "mean of the runs",
+            Some(Statistic::Pooled) => "in all runs",
+            Some(Statistic::Median) | None => "median of the runs",
+        };
+        lines.push(statistic.into());
+    }
+    lines
+}
+
+fn notes(settings: &Settings, stored: &[StoredColumn], has_seeds: bool) -> Vec<String> {
+    let lines = "Thin lines are the range of the seeds around a mean, and otherwise confidence intervals.";
+    let mut notes = vec![settings.about(if has_seeds { lines } else { "" })];
+    notes.extend(settings.warnings());
+    let zeros = hidden_zeros(stored);
+    if !zeros.is_empty() {
+        notes.push(format!("Zero, so not drawn: {}.", listed(&zeros)));
+    }
+    for column in stored {
+        if let (Some(query), Some(later)) = (column.query(), column.in_settle) {
+            notes.push(format!(
+                "After the load, and not counted: up to {} more {}.",
+                brief(later),
+                query.metric.label()
+            ));
+        }
+    }
+    if settings.list.len() > ROWS_MAX {
+        notes.push(format!(
+            "Not drawn: {}; --where chooses them.",
+            counted(settings.list.len() - ROWS_MAX, "more setting")
+        ));
+    }
+    notes
+}

@@ -1,0 +1,123 @@
+//! A line for each mechanism that had work in a run. A clause whose numbers the results lack is left out.
+
+mod clocks;
+mod gossip;
+mod hints;
+mod merkle;
+mod quorum;
+mod ring;
+
+use crate::measure::Metric;
+use crate::measure::metrics::{MetricOp, Topic};
+use crate::measure::wording::count;
+use crate::results::outcomes::OPERATIONS_MIN;
+use crate::results::summary::{SummaryOfRun, Value};
+use crate::scenario::spec::Store;
+use crate::view::form::Contents;
+
+/// The name and the text of each line.
+pub(super) fn lines(summary: &SummaryOfRun, contents: Contents) -> Vec<(String, String)> {
+    let run = RunNumbers { summary, terms: Terms::for_run(summary) };
+    // The steps of a short script say what happened to its keys.
+    let is_transcribed = !summary.script.is_empty() && !run.has_load() && contents != Contents::All;
+
+    let mut lines = Vec::new();
+    for &topic in Topic::ALL {
+        let clauses = match topic {
+            Topic::Ring => ring::clauses(&run),
+            _ if is_transcribed => continue,
+            Topic::Quorum => quorum::clauses(&run),
+            Topic::Clocks => clocks::clauses(&run),
+            Topic::Hints => hints::clauses(&run),
+            Topic::Merkle => merkle::clauses(&run),
+            Topic::Gossip => gossip::clauses(&run),
+            _ => unreachable!("{topic:?} has no line"),
+        };
+        if !clauses.is_empty() {
+            lines.push((topic.name().into(), clauses.join("; ")));
+        }
+    }
+    lines
+}
+
+/// What a store's own manual calls things.
+struct Terms {
+    stand_ins: &'static str,
+    delivered: &'static str,
+    exchange: &'static str,
+    sent: &'static str,
+}
+
+impl Terms {
+    fn for_run(run: &SummaryOfRun) -> Terms {
+        let dynamo = Terms { stand_ins: "stand-ins", delivered: "delivered", exchange: "exchange", sent: "sent" };
+        match run.setup.as_ref().and_then(|setup| setup.store()) {
+            None => dynamo,
+            Some(Store::Riak3) => {
+                Terms { stand_ins: "fallback vnodes", delivered: "handed off", exchange: "AAE exchange", ..dynamo }
+            }
+            Some(Store::Cassandra41 | Store::Cassandra50 | Store::ScyllaDb6) => {
+                Terms { delivered: "replayed", exchange: "repair exchange", sent: "streamed", ..dynamo }
+            }
+        }
+    }
+}
+
+struct RunNumbers<'a> {
+    summary: &'a SummaryOfRun,
+    terms: Terms,
+}
+
+enum Time {
+    NotMeasured,
+    Unfinished,
+    Ms(f64),
+}
+
+impl RunNumbers<'_> {
+    fn number(&self, metric: Metric) -> Option<f64> {
+        self.summary.metric(&metric)
+    }
+
+    /// A count that the run lacks is zero.
+    fn count(&self, metric: Metric) -> u64 {
+        self.number(metric).unwrap_or(0.0) as u64
+    }
+
+    /// What [`RunNumbers::count`] leaves out, since it ends with the load.
+    fn count_in_settle(&self, metric: Metric) -> u64 {
+        let value = self.summary.windows.get("settle").and_then(|settle| settle.get(&metric.column()));
+        value.copied().and_then(Value::number).unwrap_or(0.0) as u64
+    }
+
+    fn count_to_the_end(&self, metric: Metric) -> u64 {
+        self.count(metric.clone()) + self.count_in_settle(metric)
+    }
+
+    fn time(&self, metric: Metric) -> Time {
+        match self.summary.metrics.get(&metric.column()) {
+            None => Time::NotMeasured,
+            Some(value) => value.number().map_or(Time::Unfinished, Time::Ms),
+        }
+    }
+
+    fn has_load(&self) -> bool {
+        self.count(Metric::Count(MetricOp::Ops)) >= OPERATIONS_MIN
+    }
+}
+
+/// The counts that are not zero, each with its words; `None` if all are.
+pub(super) fn listed_counts(counts: &[(u64, &str)]) -> Option<String> {
+    let mut phrases = Vec::new();
+    for &(number, words) in counts {
+        if number > 0 {
+            phrases.push(format!("{} {words}", count(number)));
+        }
+    }
+    (!phrases.is_empty()).then(|| phrases.join(", "))
+}
+
+/// `1 copy`, `2 copies`.
+fn counted_as(number: u64, singular: &str, plural: &str) -> String {
+    format!("{} {}", count(number), if number == 1 { singular } else { plural })
+}

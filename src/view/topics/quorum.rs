@@ -1,0 +1,19 @@
+//! How often stand-ins were asked, and replicas repaired by reads.
+
+use super::RunNumbers;
+use crate::measure::Metric;
+use crate::measure::wording::{counted, share};
+
+pub(super) fn clauses(run: &RunNumbers) -> Vec<String> {
+    let mut clauses = Vec::new();
+    if let Some(fraction) = run.number(Metric::StandInsFraction)
+        && fraction > 0.0
+    {
+        clauses.push(format!("{} took part in {} of all requests", run.terms.stand_ins, share(fraction)));
+    }
+    let repairs = run.count(Metric::ReadRepairWrites);
+    if repairs > 0 {
+        clauses.push(counted(repairs, "read repair"));
+    }
+    clauses
+}

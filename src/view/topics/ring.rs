@@ -1,0 +1,58 @@
+//! How evenly requests and keys are spread, and what changes of the members moved.
+
+use std::cmp::Ordering;
+
+use super::{RunNumbers, counted_as};
+use crate::measure::Metric;
+use crate::measure::metrics::LoadKind;
+use crate::measure::wording::{brief, count, counted, duration, share};
+
+pub(super) fn clauses(run: &RunNumbers) -> Vec<String> {
+    let mut clauses = Vec::new();
+    // The few keys and requests of a sample are spread less evenly than the real ones.
+    if run.has_load() && run.number(Metric::RunSample).is_none() && run.summary.nodes.0.len() > 1 {
+        clauses.extend(balance(run));
+    }
+    clauses.extend(movement(run));
+    clauses
+}
+
+fn balance(run: &RunNumbers) -> Option<String> {
+    let imbalance = |kind| run.number(Metric::MaxOverMean(kind)).map(brief);
+    let requests = imbalance(LoadKind::Load)?;
+    let mut text = format!("the busiest node served {requests} times the mean load");
+    if let Some(by_capacity) = imbalance(LoadKind::LoadPerCapacity)
+        && by_capacity != requests
+    {
+        text += &format!(" ({by_capacity} by capacity)");
+    }
+    if let Some(keys) = imbalance(LoadKind::Stored) {
+        text += &format!("; the fullest has {keys} times the mean keys");
+    }
+    Some(text)
+}
+
+fn movement(run: &RunNumbers) -> Option<String> {
+    let moved = run.summary.overview.as_ref()?.moved.as_ref()?;
+    let sent = format!("{} {}", counted_as(moved.copies, "copy was", "copies were"), run.terms.sent);
+    if moved.incomplete > 0 {
+        return Some(format!("{} not complete when the run ended; {sent}", counted(moved.incomplete, "change")));
+    }
+
+    let took = duration(run.number(Metric::MovementTime)?);
+    let time = match moved.changes {
+        1 => format!("in {took}"),
+        changes => format!("in {changes} changes of up to {took}"),
+    };
+    let (Some(fraction), Some(reassigned)) = (run.number(Metric::MovementReassigned), moved.reassigned) else {
+        return (moved.copies > 0).then(|| format!("{sent} {time}"));
+    };
+    // Fewer are sent if some keys were never written, and those have no copies to count.
+    let number = if reassigned <= moved.copies { format!(" ({})", count(reassigned)) } else { String::new() };
+    let text = format!("{} of the copies{number} moved {time}", share(fraction));
+    Some(match moved.copies.cmp(&reassigned) {
+        Ordering::Equal => text,
+        Ordering::Less => format!("{text}; {sent}"),
+        Ordering::Greater => format!("{text}; with repeats, {sent} ({})", share(run.number(Metric::MovementShare)?)),
+    })
+}

@@ -1,0 +1,291 @@
+//! Each number in the lines of the mechanisms equals a recount from the run's trace.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use dynamo_sim::measure::wording::{brief, count, duration, share};
+use serde_json::Value as Json;
+
+use super::{inputs, line};
+
+/// Of `everything.json`.
+const LOAD_ENDS_MS: f64 = 130_000.0;
+const JOIN_MS: f64 = 115_000.0;
+const CUT_MS: std::ops::Range<f64> = 20_000.0..35_000.0;
+const NODES: f64 = 6.0;
+const COPIES: f64 = 24.0 * 3.0;
+
+struct Trace(Vec<Json>);
+
+fn at(event: &Json) -> f64 {
+    event["at_ms"].as_f64().unwrap()
+}
+
+fn field<'a>(event: &'a Json, name: &str) -> &'a str {
+    event[name].as_str().unwrap_or_default()
+}
+
+fn keys(message: &Json) -> Vec<&str> {
+    let several = message["keys"].as_array().into_iter().flatten();
+    several.chain([&message["key"]]).filter_map(Json::as_str).collect()
+}
+
+fn imbalance<'a>(nodes: impl Iterator<Item = &'a str>) -> String {
+    let mut counts: BTreeMap<&str, f64> = BTreeMap::new();
+    nodes.for_each(|node| *counts.entry(node).or_default() += 1.0);
+    brief(counts.values().copied().fold(0.0, f64::max) * NODES / counts.values().sum::<f64>())
+}
+
+/// Lines leave out a count of zero.
+fn positive<const N: usize>(counts: [usize; N]) -> Vec<String> {
+    counts.into_iter().filter(|number| *number > 0).map(|number| count(number as u64)).collect()
+}
+
+impl Trace {
+    fn events(&self, name: &'static str) -> impl Iterator<Item = &Json> {
+        self.0.iter().filter(move |event| event["event"] == name)
+    }
+
+    fn under_load(&self, name: &'static str) -> impl Iterator<Item = &Json> {
+        self.events(name).filter(|event| at(event) < LOAD_ENDS_MS)
+    }
+
+    fn sent(&self, words: &'static str) -> impl Iterator<Item = &Json> {
+        self.events("sent").filter(move |message| field(message, "text").starts_with(words))
+    }
+
+    /// The node of each read and write that a replica has served. A coordinator serves itself without a message.
+    fn served(&self) -> Vec<&str> {
+        let answers =
+            self.under_load("sent").filter(|message| ["read_response", "write_ack"].contains(&field(message, "leg")));
+        let answers = answers.filter(|message| !field(message, "text").starts_with("connection"));
+        let mut nodes = Vec::from_iter(answers.map(|message| field(message, "from")));
+        nodes.extend(self.under_load("own_answer").chain(self.under_load("own_ack")).map(|event| field(event, "node")));
+        nodes
+    }
+
+    fn ring(&self) -> Vec<String> {
+        let mut held = BTreeSet::new();
+        for event in &self.0 {
+            let copy = (field(event, "node"), field(event, "key"));
+            match field(event, "event") {
+                "applied" => held.insert(copy),
+                "removed" => held.remove(&copy),
+                _ => false,
+            };
+        }
+        let mut sent = Vec::new();
+        for batch in self.sent("transfer: sends") {
+            sent.extend(keys(batch).into_iter().map(|key| (field(batch, "to"), key)));
+        }
+        let moved = BTreeSet::from_iter(sent.iter().filter(|(node, _)| *node == "n6")).len();
+        let mut numbers = vec![
+            imbalance(self.served().into_iter()),
+            imbalance(held.iter().map(|(node, _)| *node)),
+            share(moved as f64 / COPIES),
+            moved.to_string(),
+            duration(at(self.events("change_in_place").next().unwrap()) - JOIN_MS),
+        ];
+        if sent.len() != moved {
+            numbers.extend([sent.len().to_string(), share(sent.len() as f64 / COPIES)]);
+        }
+        numbers
+    }
+
+    fn quorum(&self) -> Vec<String> {
+        let request = |event: &Json, node: &str, kind: &str| format!("{} {} {kind}", event["op"], event[node]);
+        let asked = self.under_load("stand_in_asked");
+        let sloppy = BTreeSet::from_iter(asked.map(|event| request(event, "node", field(event, "operation"))));
+        let reads = self.under_load("sent").filter(|message| message["leg"] == "read_request");
+        let mut requests = BTreeSet::from_iter(reads.map(|message| request(message, "from", "get")));
+        requests.extend(self.under_load("own_answer").map(|event| request(event, "node", "get")));
+        requests.extend(self.under_load("coordinated").map(|event| request(event, "node", "put")));
+        for write in self.sent("write request").filter(|write| field(write, "text").contains("as a hint")) {
+            assert!(sloppy.contains(&request(write, "from", "put")), "{write}");
+        }
+
+        // A coordinator's repair of itself has a line for each sibling.
+        let own = self.under_load("repair_sent").filter(|repair| repair["to"] == repair["node"]);
+        let own = BTreeSet::from_iter(own.map(|repair| format!("{} {} {}", at(repair), repair["node"], repair["key"])));
+        let remote = self.under_load("repair_sent").filter(|repair| repair["to"] != repair["node"]).count();
+        let mut numbers = positive([own.len() + remote]);
+        if !sloppy.is_empty() {
+            numbers.insert(0, share(sloppy.len() as f64 / requests.len() as f64));
+        }
+        numbers
+    }
+
+    fn vector_clocks(&self) -> Vec<String> {
+        let gets = self.events("finished").filter(|operation| operation["operation"] == "get");
+        let siblings = gets.filter_map(|get| get["versions"].as_array().map(Vec::len));
+        let siblings = Vec::from_iter(siblings.filter(|siblings| *siblings > 0));
+        let mean = siblings.iter().sum::<usize>() as f64 / siblings.len() as f64;
+        let entries = self.events("coordinated").map(|put| {
+            let words = field(put, "version").split([' ', '{']);
+            BTreeSet::from_iter(words.filter_map(|word| Some(word.split_once(':')?.0))).len()
+        });
+        vec![brief(mean), siblings.iter().max().unwrap().to_string(), entries.max().unwrap().to_string()]
+    }
+
+    fn hints(&self) -> Vec<String> {
+        let stored = |by: &str| self.events("hint_stored").filter(|hint| hint["by"] == by).count();
+        let replaced: u64 = self.events("hint_stored").map(|hint| hint["replaced"].as_u64().unwrap()).sum();
+        let delivered = self.events("hint_delivered").count();
+        let expired = self.events("hint_dropped").filter(|hint| hint["why"] == "expired").count();
+        let lost = self.events("hint_stored").count() - delivered - replaced as usize - expired;
+        let mut numbers =
+            positive([stored("write"), stored("read_repair"), delivered, replaced as usize, expired, lost]);
+        numbers.push(duration(self.drain_ms()));
+        numbers
+    }
+
+    /// The longest time from the end of an owner's fault until no hint for it was left.
+    fn drain_ms(&self) -> f64 {
+        let mut held: BTreeMap<&str, i64> = BTreeMap::new();
+        let mut back_at = BTreeMap::new();
+        let mut longest: f64 = 0.0;
+        for event in &self.0 {
+            let owner = field(event, "owner");
+            match field(event, "event") {
+                "hint_stored" => *held.entry(owner).or_default() += 1 - event["replaced"].as_i64().unwrap(),
+                "hint_delivered" | "hint_dropped" => *held.entry(owner).or_default() -= 1,
+                "fault_ends" if at(event) == CUT_MS.end => back_at.extend(held.keys().map(|owner| (*owner, at(event)))),
+                "up" => _ = back_at.entry(field(event, "node")).or_insert(at(event)),
+                _ => continue,
+            }
+            if held.get(owner) == Some(&0)
+                && let Some(back) = back_at.remove(owner)
+            {
+                longest = longest.max(at(event) - back);
+            }
+        }
+        longest
+    }
+
+    fn merkle(&self) -> Vec<String> {
+        let exchanges = self.sent("anti-entropy: roots").filter(|roots| at(roots) < LOAD_ENDS_MS).count();
+        let hashes: u64 = self.under_load("hashes_compared").map(|level| level["hashes"].as_u64().unwrap()).sum();
+        let sent_keys = |is_late: bool| -> usize {
+            let batches = self.sent("anti-entropy: sends").filter(|batch| (at(batch) >= LOAD_ENDS_MS) == is_late);
+            batches.map(|batch| keys(batch).len()).sum()
+        };
+        let mut numbers = positive([exchanges, hashes as usize, sent_keys(false)]);
+        numbers.push(share(self.under_load("key_was_equal").count() as f64 / sent_keys(false) as f64));
+        numbers.extend(positive([self.under_load("round_skipped").count(), sent_keys(true)]));
+        numbers
+    }
+
+    fn gossip(&self) -> Vec<String> {
+        let mut conditions = [0; 4];
+        let mut detections = Vec::new();
+        let mut longest_mistake: f64 = 0.0;
+        for suspicion in self.events("suspected") {
+            let (node, peer) = (field(suspicion, "node"), field(suspicion, "peer"));
+            let has_just_started =
+                self.events("up").any(|up| up["node"] == "n4" && node == "n4" && at(up) == at(suspicion));
+            if has_just_started || [node, peer].contains(&"n6") && at(suspicion) < JOIN_MS {
+                continue;
+            }
+            let [down, up] =
+                ["down", "up"].map(|name| self.events(name).find(|event| event["node"] == peer).map_or(0.0, at));
+            let mut wrong_since = at(suspicion);
+            if (down..up).contains(&at(suspicion)) {
+                conditions[usize::from(peer == "n3")] += 1;
+                detections.push(at(suspicion) - down);
+                wrong_since = up;
+            } else if CUT_MS.contains(&at(suspicion)) && (node < "n3") != (peer < "n3") {
+                conditions[2] += 1;
+            } else if at(suspicion) < LOAD_ENDS_MS {
+                conditions[3] += 1;
+            }
+            let mut ends =
+                self.events("trusted").filter(|trust| trust["node"] == node && trust["peer"] == peer).map(at);
+            longest_mistake = longest_mistake.max(ends.find(|end| *end >= at(suspicion)).unwrap() - wrong_since);
+        }
+        let news = self.events("view_changed").filter(|view| field(view, "text").contains("n6 joins"));
+        let mean = detections.iter().sum::<f64>() / detections.len() as f64;
+        let mut numbers = vec![duration(mean), duration(detections.into_iter().fold(0.0, f64::max))];
+        numbers.extend(positive(conditions));
+        numbers.extend([duration(longest_mistake), duration(at(news.last().unwrap()) - JOIN_MS)]);
+        numbers
+    }
+
+    /// Under timestamps, an acknowledged update is lost unless the key's final value descends from it through reads.
+    fn lost_updates(&self) -> Vec<String> {
+        let value = |version: &Json| version.as_str().unwrap_or_default().split(' ').next().unwrap().to_string();
+        let puts = || self.events("finished").filter(|operation| operation["operation"] == "put");
+        let mut written = BTreeMap::new();
+        for put in self.events("coordinated") {
+            written.insert(field(put, "op"), value(&put["version"]));
+        }
+        let mut parents = BTreeMap::new();
+        let mut last_read = String::new();
+        for event in &self.0 {
+            match (field(event, "event"), field(event, "operation")) {
+                ("finished", "get") => last_read = value(&event["versions"][0]),
+                ("started", "put") => {
+                    parents.extend(written.get(field(event, "op")).map(|value| (value, last_read.clone())))
+                }
+                _ => {}
+            }
+        }
+        let finals =
+            BTreeMap::from_iter(self.events("applied").map(|copy| (field(copy, "key"), value(&copy["version"]))));
+        let ancestors = finals.values().flat_map(|last| std::iter::successors(Some(last), |value| parents.get(value)));
+        let kept = BTreeSet::from_iter(ancestors);
+        positive([puts().filter(|put| put["outcome"] == "ok" && !kept.contains(&written[field(put, "op")])).count()])
+    }
+}
+
+/// All numbers of a text, each with its unit of time.
+fn numbers(text: &str) -> Vec<String> {
+    let mut numbers: Vec<String> = Vec::new();
+    for word in text.split(' ').map(|word| word.trim_matches(['(', ')', ',', ';'])) {
+        if word.starts_with(|first: char| first.is_ascii_digit()) {
+            numbers.push(word.into());
+        } else if ["ms", "s"].contains(&word) {
+            *numbers.last_mut().unwrap() += &format!(" {word}");
+        }
+    }
+    numbers
+}
+
+/// Returns the screen.
+fn assert_recounted(store: &str, has_vector_clocks: bool) -> String {
+    let place = inputs();
+    let screen = place.ok(&format!("run everything.json --set store={store} -o out"));
+    let trace = place.ok("trace out --all --format json");
+    let trace = Trace(trace.lines().map(|line| serde_json::from_str(line).unwrap()).collect());
+    let recounts = [
+        ("ring", trace.ring()),
+        ("quorum", trace.quorum()),
+        ("clocks", if has_vector_clocks { trace.vector_clocks() } else { trace.lost_updates() }),
+        ("hints", trace.hints()),
+        ("merkle", trace.merkle()),
+        ("gossip", trace.gossip()),
+    ];
+    let wrong =
+        recounts.iter().filter(|(topic, recount)| recount.is_empty() || numbers(&line(&screen, topic)) != *recount);
+    assert_eq!(Vec::from_iter(wrong), Vec::<&(&str, Vec<String>)>::new(), "{screen}");
+    screen
+}
+
+#[test]
+#[ignore = "slow"]
+fn the_lines_without_a_store_equal_the_trace() {
+    assert!(line(&assert_recounted("null", true), "quorum").contains("stand-ins"));
+}
+
+#[test]
+#[ignore = "slow"]
+fn the_lines_of_riak_equal_the_trace_and_speak_of_fallbacks() {
+    assert!(line(&assert_recounted("riak-3", true), "quorum").contains("fallback vnodes"));
+}
+
+#[test]
+#[ignore = "slow"]
+fn the_lines_of_cassandra_and_scylladb_equal_the_trace_and_have_no_stand_ins() {
+    for store in ["cassandra-4.1", "cassandra-5.0", "scylladb-6"] {
+        let screen = assert_recounted(store, false);
+        assert!(!screen.contains("stand-in") && !screen.contains("siblings"), "{screen}");
+    }
+}

@@ -1,0 +1,75 @@
+//! A sweep leads to the numbers of its mechanisms, and draws them.
+
+use super::{TOPICS, inputs};
+use crate::common::{Folder, one_line};
+
+/// Runs the command that a sweep's screen names for its mechanisms.
+fn advised_screen(place: &Folder, sweep: &str) -> String {
+    let screen = place.ok(sweep);
+    let (_, more) = screen.split_once("More: dynamo-sim ").unwrap_or_else(|| panic!("{screen}"));
+    place.ok(more.split("(or").next().unwrap())
+}
+
+/// The values of a number in the table of a topic, by setting.
+fn values(place: &Folder, topic: &str, column: &str) -> Vec<f64> {
+    place.ok(&format!("plot out --y {topic} --kind table -o table.csv"));
+    let table = place.read("table.csv");
+    let mut rows = table.lines().map(|row| Vec::from_iter(row.split(',')));
+    let index = rows.next().unwrap().iter().position(|name| *name == column).unwrap_or_else(|| panic!("{table}"));
+    rows.map(|row| row[index].parse().unwrap()).collect()
+}
+
+#[test]
+fn a_sweep_over_writers_leads_to_their_siblings() {
+    let place = inputs();
+    let screen = advised_screen(&place, "sweep writers.json -o out");
+    assert!(screen.contains("maximum siblings"), "{screen}");
+    assert_eq!(values(&place, "clocks", "siblings.max"), [2.0, 5.0, 9.0]);
+}
+
+/// With heartbeats each second, φ reaches 8 after 8 × ln 10 = 18.4 s of silence.
+#[test]
+fn a_sweep_with_a_detector_leads_to_the_time_of_detection() {
+    let place = inputs();
+    let screen = advised_screen(&place, "sweep detection.json --axis cluster.nodes=8,32 -o out");
+    assert!(screen.contains("time to detect"), "{screen}");
+    for ms in values(&place, "gossip", "detection.latency.mean_ms") {
+        assert!((ms - 18_400.0).abs() < 1_100.0, "{screen}");
+    }
+}
+
+/// Five nodes suspect the crashed one. At φ = 4, which takes 9.2 s, a pause of 10 s is suspected too.
+#[test]
+fn suspicions_are_told_by_what_the_node_was_doing() {
+    let place = inputs();
+    let screen = place.ok("sweep phi.json -o out");
+    assert!(screen.contains("paused nodes") && !screen.contains("false"), "{screen}");
+    assert_eq!(values(&place, "gossip", "suspicions.crashed"), [5.0; 3]);
+    assert_eq!(values(&place, "gossip", "suspicions.paused"), [27.0 / 3.0, 0.0, 0.0]);
+}
+
+#[test]
+fn the_scorecard_has_the_mechanisms_of_the_screen() {
+    let place = inputs();
+    let screen = place.ok("sweep vnodes.json --set duration=1s --seeds 2 -o out");
+    place.ok("plot out --figure scorecard --text -o card.svg");
+    let card = place.read("card.svg");
+    assert!(card.contains("imbalance"), "{card}");
+    for tokens in ["1 ", "4 ", "16 ", "256 "] {
+        let row = screen.lines().find(|row| row.trim_start().starts_with(tokens)).unwrap();
+        let imbalance = row.split_whitespace().last().unwrap();
+        assert!(card.contains(&format!(">{imbalance}<")), "{imbalance} in {card}");
+    }
+}
+
+#[test]
+fn each_topic_is_one_figure() {
+    let place = inputs();
+    place.ok("sweep tour.json --set clients.0.rate=50/s --set clients.0.keys=50 --axis w=1,2 --seeds 2 -o out");
+    for (topic, word) in TOPICS.into_iter().zip(["imbalance", "stand-in", "siblings", "delivered", "Hashes", "cut"]) {
+        let files = place.ok(&format!("plot out --y {topic} --format svg --text -o figures"));
+        assert_eq!(one_line(&files), format!("figures/{topic}.svg"));
+        assert!(place.read(&format!("figures/{topic}.svg")).contains(word), "{topic}");
+    }
+    place.ok("plot out --y quorum --x w -o curves.svg");
+}

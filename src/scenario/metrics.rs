@@ -57,12 +57,28 @@ pub fn parse(path: &str) -> Result<Metric, String> {
         .min_by_key(Vec::len)
         .unwrap_or_default();
     let topics = Topic::ALL.iter().flat_map(|topic| topic.names()).copied();
-    let hint = match nearest_by_words(path, known()).or_else(|| nearest(path, known().chain(topics))) {
+    let mut hint = match nearest_by_words(path, known()).or_else(|| nearest(path, known().chain(topics))) {
         Some(near) => format!("did you mean `{near}`?"),
         None if !related.is_empty() => format!("related: {};", list(related, 6)),
         None => "the usual ones are get.latency.p99, ops.success, stale.fraction and lost.writes;".into(),
     };
+    if let Some(topic) = mentioned_topic(path) {
+        hint += &format!(" `--show` also takes the topic `{}`;", topic.name());
+    }
     Err(format!("unknown metric {path:?}; {hint} `dynamo-sim list --metrics` has all"))
+}
+
+/// The topic of a mechanism's name in other words, such as `hinted_handoff` or `Gossip`.
+fn mentioned_topic(text: &str) -> Option<Topic> {
+    if text.contains('.') {
+        return None;
+    }
+    let text = text.to_lowercase();
+    let words = Vec::from_iter(text.split(['_', '-', ' ']));
+    Topic::ALL.iter().copied().find(|topic| {
+        let stem = topic.name().trim_end_matches('s');
+        words.iter().any(|word| word.starts_with(stem))
+    })
 }
 
 /// The metric that a path means if its statistic has another spelling. The nearest name would be another statistic.

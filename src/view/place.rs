@@ -51,8 +51,11 @@ pub(super) fn settle_note(column: &Column) -> Option<String> {
 /// The labels of the numbers that a topic has asked for, and that are left out because they are zero.
 pub(super) fn hidden_zeros(columns: &[Column]) -> Vec<String> {
     let zeros = columns.iter().filter(|column| column.asked && column.is_hidden && column.is_zero());
-    zeros
-        .filter_map(Column::query)
-        .map(|query| format!("{}{}", query.metric.label().replace(": ", " by "), query.narrow))
-        .collect()
+    let mut labels = Vec::new();
+    for query in zeros.filter_map(Column::query) {
+        let mut words = vec![query.metric.label().replace(": ", " by ")];
+        words.extend(narrow_words(&query.narrow));
+        labels.push(words.join(" "));
+    }
+    labels
 }

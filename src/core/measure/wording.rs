@@ -127,8 +127,10 @@ pub const UNFINISHED: &str = "unfinished";
 fn with_digits(value: f64, unit: Unit, digits: usize) -> String {
     let number = |value: f64| {
         let whole_digits = format!("{:.0}", value.abs()).len();
+        // Like `brief`, and unlike `significant`, this rounds half of a count up.
+        let rounded = if whole_digits >= digits { value.round() } else { significant(value, digits) };
         // Adding 0 takes the sign from -0, which is the sum of no numbers.
-        apart(&(significant(value, digits.max(whole_digits)) + 0.0).to_string())
+        apart(&(rounded + 0.0).to_string())
     };
     match unit {
         Unit::Ms | Unit::Count if value == f64::INFINITY => UNFINISHED.into(),

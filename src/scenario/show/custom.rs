@@ -218,6 +218,7 @@ impl CustomFigure {
         parts: &Parts,
     ) -> Result<CustomFigure, OptionError> {
         let with_y = |y: Vec<String>| CustomFigure::from_numbers(&FigureOptions { y, ..options.clone() }, axes, parts);
+        let is_split_by_node = [options.x.as_deref(), options.by.as_deref()].contains(&Some("node"));
         let mut y = Vec::new();
         let mut topics = Vec::new();
         for text in &options.y {
@@ -226,7 +227,8 @@ impl CustomFigure {
                 continue;
             };
             // A topic stands for those of its numbers that go with the other options.
-            let attempts = names_in(topic, &narrow).into_iter().map(|name| with_y(vec![name.clone()]).map(|_| name));
+            let candidates = names_in(topic, &narrow, is_split_by_node);
+            let attempts = candidates.into_iter().map(|name| with_y(vec![name.clone()]).map(|_| name));
             let names = successes(attempts)?;
             topics.push(y.len()..y.len() + names.len());
             y.extend(names);

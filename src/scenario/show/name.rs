@@ -4,7 +4,7 @@ use std::fmt;
 
 use super::parts::Parts;
 use crate::check::expectation::{Narrow, Query};
-use crate::measure::metrics::Topic;
+use crate::measure::metrics::{Metric, Topic};
 use crate::scenario::input_error::InputError;
 use crate::scenario::metrics::query;
 
@@ -31,7 +31,7 @@ impl ShownName {
                 parts.check(number)?;
                 return Ok(vec![number.clone()]);
             }
-            ShownName::Topic(topic, narrow) => names_in(*topic, narrow),
+            ShownName::Topic(topic, narrow) => names_in(*topic, narrow, false),
         };
         let attempts = names.iter().map(|name| {
             let number = query(name)?;
@@ -43,8 +43,18 @@ impl ShownName {
 }
 
 /// The names of a topic's numbers in a part of a run, whether or not runs measure them there.
-pub(crate) fn names_in(topic: Topic, narrow: &Narrow) -> Vec<String> {
-    topic.metrics().iter().map(|metric| format!("{metric}{narrow}")).collect()
+pub(crate) fn names_in(topic: Topic, narrow: &Narrow, is_split_by_node: bool) -> Vec<String> {
+    let is_about_one_node = is_split_by_node || narrow.nodes.as_ref().is_some_and(|nodes| nodes.len() == 1);
+    let mut names = Vec::new();
+    for metric in topic.metrics() {
+        let metric = match metric {
+            // One node is always in balance with itself.
+            Metric::MaxOverMean(load) if is_about_one_node => Metric::LoadShare(load),
+            other => other,
+        };
+        names.push(format!("{metric}{narrow}"));
+    }
+    names
 }
 
 /// The attempts that succeeded or, if none did, the first error.

@@ -174,7 +174,7 @@ function takeAway(sweep, chooser) {
 function stillMissing() {
   const keys = summary.metrics["divergent_keys.end"];
   if (keys > 0) return `, but ${plain(keys)} ${keys === 1 ? "key still differs" : "keys still differ"} at the end`;
-  return summary.metrics["recovery.time_ms"] === null ? ", but copies are still missing at the end" : "";
+  return summary.metrics["recovery.time_ms"] === null ? ", but not all copies are on disk at the end" : "";
 }
 
 function keyNumbers() {
@@ -260,7 +260,7 @@ function verdicts(sweep) {
       el("tr", {}, el("th", { scope: "row" }, one.step), el("td", {}, one.kind), el("td", { class: "number" }, seconds(one.from_ms)), el("td", { class: "number" }, isNumber(one.to_ms) ? seconds(one.to_ms) : "the end"),
         el("td", { class: "number" }, shown(one.hits, "plain"), one.hits === 0 ? " (no effect)" : ""), el("td", { class: "number" }, shown(one.failures, "plain")),
         isAwaited && el("td", { class: "number" }, one.recovered_ms === null ? "not yet when the run ended" : shown(one.recovered_ms, "ms")),
-        el("td", { class: "number" }, one.cut_short ? "copies still missing when the run ended" : one.recovery_ms === null ? "not without a repair" : shown(one.recovery_ms, "ms"))))),
+        el("td", { class: "number" }, one.cut_short ? "not all copies on disk when the run ended" : one.recovery_ms === null ? "needs repair or requests" : shown(one.recovery_ms, "ms"))))),
     (sweep ? summary.settings : [summary]).map(({ name, script = [] }) => block(name ? `Script with ${name}` : "Script", ["", "at", "step", "result"], script.map((line) =>
       el("tr", {}, el("td", {}, line.held === undefined ? "" : mark(line.held)), el("td", { class: "number" }, shown(line.at_ms, "ms")), el("td", {}, line.action), el("td", {}, line.result || ""))))),
     (!summary.script || steps.some((step) => step.held === false)) && block("Scripted operations", ["", ...columns.map((name) => (name === "broken" ? "violated" : name))], steps.map((step) =>

@@ -150,12 +150,20 @@ pub(super) fn recovery(run: &SummaryOfRun) -> Option<String> {
     };
     let mut in_sync = None;
     if !is_asked(run, "recovery.time") {
-        in_sync = slowest(|one| one.recovery_ms.filter(|ms| ms.number() != Some(0.0))).map(|one| sync_words(run, one));
+        in_sync = slowest(time_to_sync).map(|fault| sync_words(run, fault));
     }
     let trusted = slowest(|one| one.recovered_ms).map(|one| recovered(one).trim_start_matches(", ").into());
     let clauses: String = [trusted, in_sync].into_iter().flatten().reduce(|text, next| format!("{text}; {next}"))?;
     let color = [RED, YELLOW].into_iter().find(|color| clauses.starts_with(color)).unwrap_or_default();
     Some(format!("{color}{}.", capitalized(&clauses[color.len()..])))
+}
+
+/// `None` if the fault left no replica behind.
+fn time_to_sync(fault: &FaultOutcome) -> Option<Value> {
+    if fault.hits == 0 {
+        return None;
+    }
+    fault.recovery_ms.filter(|ms| ms.number() != Some(0.0))
 }
 
 /// How long the replicas took to get the copies that the slowest fault had left them without.
@@ -185,12 +193,24 @@ fn stopped_node(fault: &FaultOutcome) -> Option<&str> {
     }
 }
 
+/// Replicas also agree if a write or a delete is gone from all, or if those that differ have crashed.
+fn do_replicas_agree_unharmed(run: &SummaryOfRun) -> bool {
+    let count = |metric| run.metric(&metric).unwrap_or(0.0);
+    run.metric(&Metric::DivergentKeysEnd) == Some(0.0)
+        && run.faults.iter().all(|fault| fault.to_ms.is_some())
+        && count(Metric::ResurrectedItems) == 0.0
+        && count(Metric::LostWrites) == count(Metric::Lost(LossCause::LastWriteWins))
+}
+
 /// For a fault whose copies were not all back when the run ended. `end` names the end of the fault.
 fn missing_copies(run: &SummaryOfRun, fault: &FaultOutcome, end: &str) -> String {
     if !fault.cut_short {
-        return format!("{RED}replicas not in sync without a repair{RESET}");
+        return format!("{RED}replicas not in sync without a repair or more requests{RESET}");
     }
     let lasted = duration(run.virtual_ms - fault.to_ms.unwrap_or(run.virtual_ms));
+    if do_replicas_agree_unharmed(run) {
+        return format!("replicas agree, but not all copies were on disk when the run ended, {lasted} after {end}");
+    }
     format!("{YELLOW}copies still missing when the run ended{RESET}, {lasted} after {end}")
 }
 

@@ -82,7 +82,7 @@ fn mistakes(run: &RunNumbers) -> Option<String> {
 fn dissemination(run: &RunNumbers) -> Option<String> {
     match run.time(Metric::GossipConvergenceTime) {
         Time::NotMeasured => None,
-        Time::Unfinished => Some("the run ended before all nodes knew the new members".into()),
-        Time::Ms(ms) => Some(format!("all nodes knew the new members after {}", duration(ms))),
+        Time::Unfinished => Some("the run ended before all running nodes knew of the change".into()),
+        Time::Ms(ms) => Some(format!("all running nodes knew of the change after {}", duration(ms))),
     }
 }

@@ -32,8 +32,8 @@ fn under_load(run: &RunNumbers) -> Option<String> {
         text += &format!(" compared {} and", counted_as(hashes, "hash", "hashes"));
     }
     text += &format!(" {} {}", run.terms.sent, counted(keys, "key"));
-    if let Some(needless) = run.number(Metric::AntiEntropyWasted) {
-        text += &format!(" ({} needlessly)", share(needless));
+    if let Some(equal) = run.number(Metric::AntiEntropyWasted) {
+        text += &format!(" ({} were equal already)", share(equal));
     }
     Some(text)
 }

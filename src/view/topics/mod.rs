@@ -11,7 +11,7 @@ use crate::measure::Metric;
 use crate::measure::metrics::{MetricOp, Topic};
 use crate::measure::wording::count;
 use crate::results::outcomes::OPERATIONS_MIN;
-use crate::results::summary::{SummaryOfRun, Value};
+use crate::results::summary::SummaryOfRun;
 use crate::scenario::spec::Store;
 use crate::view::form::Contents;
 
@@ -79,6 +79,13 @@ impl RunNumbers<'_> {
         self.summary.metric(&metric)
     }
 
+    fn number_in(&self, window: &str, metric: Metric) -> Option<f64> {
+        if window == "all" {
+            return self.number(metric);
+        }
+        self.summary.windows.get(window)?.get(&metric.column())?.number()
+    }
+
     /// A count that the run lacks is zero.
     fn count(&self, metric: Metric) -> u64 {
         self.number(metric).unwrap_or(0.0) as u64
@@ -86,8 +93,7 @@ impl RunNumbers<'_> {
 
     /// What [`RunNumbers::count`] leaves out, since it ends with the load.
     fn count_in_settle(&self, metric: Metric) -> u64 {
-        let value = self.summary.windows.get("settle").and_then(|settle| settle.get(&metric.column()));
-        value.copied().and_then(Value::number).unwrap_or(0.0) as u64
+        self.number_in("settle", metric).unwrap_or(0.0) as u64
     }
 
     fn count_to_the_end(&self, metric: Metric) -> u64 {

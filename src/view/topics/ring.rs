@@ -4,32 +4,51 @@ use std::cmp::Ordering;
 
 use super::{RunNumbers, counted_as};
 use crate::measure::Metric;
-use crate::measure::metrics::LoadKind;
+use crate::measure::metrics::{LoadKind, MetricOp};
 use crate::measure::wording::{brief, count, counted, duration, share};
+use crate::results::outcomes::OPERATIONS_MIN;
 
 pub(super) fn clauses(run: &RunNumbers) -> Vec<String> {
     let mut clauses = Vec::new();
     // The few keys and requests of a sample are spread less evenly than the real ones.
     if run.has_load() && run.number(Metric::RunSample).is_none() && run.summary.nodes.0.len() > 1 {
-        clauses.extend(balance(run));
+        clauses.extend(request_balance(run));
+        clauses.extend(key_balance(run));
     }
     clauses.extend(movement(run));
     clauses
 }
 
-fn balance(run: &RunNumbers) -> Option<String> {
-    let imbalance = |kind| run.number(Metric::MaxOverMean(kind)).map(brief);
+fn has_changes(run: &RunNumbers) -> bool {
+    run.summary.overview.as_ref().is_some_and(|overview| overview.moved.is_some())
+}
+
+fn request_balance(run: &RunNumbers) -> Option<String> {
+    // A node that is a member for only a part of the run would lower the mean.
+    let (window, when) = if has_changes(run) { ("before", "at first ") } else { ("all", "") };
+    if run.number_in(window, Metric::Count(MetricOp::Ops))? < OPERATIONS_MIN as f64 {
+        return None;
+    }
+    let imbalance = |kind| run.number_in(window, Metric::MaxOverMean(kind)).map(brief);
     let requests = imbalance(LoadKind::Load)?;
-    let mut text = format!("the busiest node served {requests} times the mean load");
+    let mut text = format!("{when}the busiest node served {requests} times the mean load");
     if let Some(by_capacity) = imbalance(LoadKind::LoadPerCapacity)
         && by_capacity != requests
     {
         text += &format!(" ({by_capacity} by capacity)");
     }
-    if let Some(keys) = imbalance(LoadKind::Stored) {
-        text += &format!("; the fullest has {keys} times the mean keys");
-    }
     Some(text)
+}
+
+fn key_balance(run: &RunNumbers) -> Option<String> {
+    let imbalance = |kind| run.number(Metric::MaxOverMean(kind)).map(brief);
+    let keys = imbalance(LoadKind::Stored)?;
+    if !has_changes(run) {
+        return Some(format!("the fullest has {keys} times the mean keys"));
+    }
+    // Former owners may still hold their copies.
+    let ownership = imbalance(LoadKind::Ring)?;
+    Some(format!("the fullest node ends with {keys} times the mean keys ({ownership} by ownership)"))
 }
 
 fn movement(run: &RunNumbers) -> Option<String> {

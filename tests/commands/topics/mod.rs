@@ -1,5 +1,6 @@
 //! The six mechanisms on screens, in reports and in figures.
 
+mod edges;
 mod lines;
 mod names;
 mod recount;

@@ -11,7 +11,6 @@ use super::{inputs, line};
 const LOAD_ENDS_MS: f64 = 130_000.0;
 const JOIN_MS: f64 = 115_000.0;
 const CUT_MS: std::ops::Range<f64> = 20_000.0..35_000.0;
-const NODES: f64 = 6.0;
 const COPIES: f64 = 24.0 * 3.0;
 
 struct Trace(Vec<Json>);
@@ -32,7 +31,7 @@ fn keys(message: &Json) -> Vec<&str> {
 fn imbalance<'a>(nodes: impl Iterator<Item = &'a str>) -> String {
     let mut counts: BTreeMap<&str, f64> = BTreeMap::new();
     nodes.for_each(|node| *counts.entry(node).or_default() += 1.0);
-    brief(counts.values().copied().fold(0.0, f64::max) * NODES / counts.values().sum::<f64>())
+    brief(counts.values().copied().fold(0.0, f64::max) * counts.len() as f64 / counts.values().sum::<f64>())
 }
 
 /// Lines leave out a count of zero.
@@ -53,13 +52,14 @@ impl Trace {
         self.events("sent").filter(move |message| field(message, "text").starts_with(words))
     }
 
-    /// The node of each read and write that a replica has served. A coordinator serves itself without a message.
+    /// The node of each read and write that a replica has served before the first fault. A coordinator serves itself without a message.
     fn served(&self) -> Vec<&str> {
-        let answers =
-            self.under_load("sent").filter(|message| ["read_response", "write_ack"].contains(&field(message, "leg")));
+        let first_fault = self.0.iter().find(|event| field(event, "event").starts_with("fault")).map(at).unwrap();
+        let early = |name| self.events(name).filter(move |event| at(event) < first_fault);
+        let answers = early("sent").filter(|message| ["read_response", "write_ack"].contains(&field(message, "leg")));
         let answers = answers.filter(|message| !field(message, "text").starts_with("connection"));
         let mut nodes = Vec::from_iter(answers.map(|message| field(message, "from")));
-        nodes.extend(self.under_load("own_answer").chain(self.under_load("own_ack")).map(|event| field(event, "node")));
+        nodes.extend(early("own_answer").chain(early("own_ack")).map(|event| field(event, "node")));
         nodes
     }
 
@@ -236,12 +236,14 @@ impl Trace {
     }
 }
 
-/// All numbers of a text, each with its unit of time.
+/// All numbers of a text, each with its unit of time. The exception is ownership, since a trace has no tokens.
 fn numbers(text: &str) -> Vec<String> {
     let mut numbers: Vec<String> = Vec::new();
     for word in text.split(' ').map(|word| word.trim_matches(['(', ')', ',', ';'])) {
         if word.starts_with(|first: char| first.is_ascii_digit()) {
             numbers.push(word.into());
+        } else if word == "ownership" {
+            numbers.pop();
         } else if ["ms", "s"].contains(&word) {
             *numbers.last_mut().unwrap() += &format!(" {word}");
         }

@@ -267,7 +267,7 @@ metrics! {
         Count, Bytes, Windows, Run, Descriptive, Unknown, With(AntiEntropy), Recorder,
         Of(Merkle), Unaffected;
     /// Share of keys sent that were equal.
-    AntiEntropyWasted = "anti_entropy.wasted" as "keys sent needlessly",
+    AntiEntropyWasted = "anti_entropy.wasted" as "keys sent although equal",
         Share, Fraction, Windows, Run, Descriptive, Same, With(AntiEntropy), Recorder,
         Of(Merkle), Unaffected;
     /// Bytes sent over bytes that differed.

@@ -74,6 +74,7 @@ const HINTS: Declaration = Declaration {
         (Metric::HintsReplaced, "Replaced by newer"),
         (Metric::Hints(HintCount::Expired), "Expired"),
         (Metric::Hints(HintCount::Lost), "Lost"),
+        (Metric::Hints(HintCount::Pending), "Still waiting"),
         (Metric::Hints(HintCount::Dropped), "Not made: no room"),
         (Metric::HintsPastWindow, "Not made: past window"),
         (Metric::HintsDrainTime, "Time until none is left"),
@@ -89,7 +90,7 @@ const MERKLE: Declaration = Declaration {
         (Metric::AntiEntropySkipped, "Rounds skipped"),
         (Metric::AntiEntropy(AntiEntropyCount::Hashes), "Hashes compared"),
         (Metric::AntiEntropy(AntiEntropyCount::Keys), "Keys sent"),
-        (Metric::AntiEntropyWasted, "Sent needlessly"),
+        (Metric::AntiEntropyWasted, "Sent although equal"),
     ],
 };
 

@@ -76,7 +76,7 @@ pub(super) fn card(
         let metric = number.metric().expect("a topic has only metrics");
         let bars: Vec<Bar> = cells.iter().take(ROWS_MAX).map(|cell| metric_bar(cell, metric.unit())).collect();
         columns.push(Column {
-            title: topic.heading(metric).expect("it is of the topic").into(),
+            title: topic.heading(metric).map_or_else(|| metric.label(), String::from),
             details: details(metric, cells, has_seeds),
             bounds: Vec::new(),
             most: full_bar(&bars),
@@ -126,7 +126,7 @@ fn title(topic: Topic, narrow: &Narrow, settings: &Settings) -> String {
 
 fn details(metric: &Metric, cells: &[Cell], has_seeds: bool) -> Vec<String> {
     let mut lines = Vec::new();
-    if metric.is_of_balance() {
+    if matches!(metric, Metric::MaxOverMean(_)) {
         lines.push("highest node / mean".into());
     }
     if has_seeds {
@@ -142,7 +142,8 @@ fn details(metric: &Metric, cells: &[Cell], has_seeds: bool) -> Vec<String> {
 }
 
 fn notes(settings: &Settings, stored: &[StoredColumn], has_seeds: bool) -> Vec<String> {
-    let lines = "Thin lines are the range of the seeds around a mean, and otherwise confidence intervals.";
+    let lines =
+        "Thin lines: the range of the seeds for \"per run\" and \"mean of the runs\", else confidence intervals.";
     let mut notes = vec![settings.about(if has_seeds { lines } else { "" })];
     notes.extend(settings.warnings());
     let zeros = hidden_zeros(stored);

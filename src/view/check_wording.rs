@@ -90,6 +90,7 @@ pub(super) fn ruling_line(ruling: &Ruling) -> String {
 
 pub(super) fn inconclusive(seeds: &Seeds) -> Option<String> {
     let (what, (_, because)) = seeds.unjudged.first_key_value()?;
+    let because = format!("{because} (first in seed {})", seeds.first_unjudged_seeds[what]);
     Some(match seeds.unjudged.len() {
         1 => format!("inconclusive: {what}: {because}"),
         many => format!("inconclusive: {many} expectations, including {what}: {because}"),

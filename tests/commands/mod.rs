@@ -14,6 +14,7 @@ mod examples;
 mod first_steps;
 mod fit;
 mod folders;
+mod gates;
 mod green;
 mod harms;
 mod import;

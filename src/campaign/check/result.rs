@@ -7,12 +7,13 @@ use std::sync::Arc;
 use super::survey::Survey;
 use crate::campaign::nines::is_about_nines;
 use crate::campaign::plan::Campaign;
-use crate::campaign::runs::facts::{Fact, FactValue, Facts};
+use crate::campaign::runs::facts::{Fact, FactValue, Facts, JudgedRun};
 use crate::campaign::runs::names::step_name;
 use crate::campaign::runs::result::{Checks, RunResult, RunSummary};
 use crate::campaign::runs::summaries::RunSummaries;
 use crate::campaign::verdicts::doubts::unconfirmed_properties;
 use crate::campaign::verdicts::expect::asserted_in;
+use crate::campaign::verdicts::uneventful::is_left_out;
 use crate::check::expectation::{Expectation, Over, Query, Subject};
 use crate::check::opportunities::Opportunities;
 use crate::check::{Finding, Property, Verdict, evaluate};
@@ -29,7 +30,7 @@ use crate::scenario::spec::Spec;
 use crate::scenario::sweep::describe;
 
 /// The reason given when liveness properties cannot be judged.
-const NO_CORE: &str = "too few nodes are running at the end for a read and a write";
+const NO_CORE: &str = "too few nodes are running at the end for a read and a write; give their faults a `for`";
 
 /// The reason given when a property is violated only because the run has ended too early.
 const UNSETTLED: &str = "the cluster had not settled at the end; raise `settle`";
@@ -67,6 +68,8 @@ pub struct SeedResult {
     pub(super) number: u32,
     pub(super) properties: Vec<(Property, bool, Finding)>,
     pub(super) unjudged: Vec<(String, String)>,
+    /// The bounds in which it has no say, since it had no fault.
+    pub(super) left_out: Vec<String>,
     pub(super) marks: Option<Coverage>,
     /// The run's values for the expectations that are judged over several seeds.
     pub(super) answers: BTreeMap<Query, MetricValue>,
@@ -126,6 +129,7 @@ pub(super) fn judge_seed(
             number: run.setting,
             properties: Vec::new(),
             unjudged: Vec::new(),
+            left_out: Vec::new(),
             marks: run.marks.clone(),
             answers: BTreeMap::new(),
             facts: BTreeMap::new(),
@@ -137,6 +141,11 @@ pub(super) fn judge_seed(
         seen.judge_properties(&setting.spec, config, (run, is_unsettled), expectations);
         seen.unjudged.extend(unconfirmed_properties(loaded, expectations.iter().filter(is_per_run), run));
         for judgement in judgements.iter().filter(|judgement| judgement.setting == run.setting) {
+            let expectation = &of_metrics[judgement.expectation as usize];
+            if is_left_out(loaded, expectation, &JudgedRun { runs: &kept, setting: run.setting, seed: 0 }) {
+                seen.left_out.push(judgement.text.clone());
+                continue;
+            }
             match judgement.verdict {
                 Verdict::Held => {}
                 Verdict::NotJudged => seen.unjudged.push((judgement.text.clone(), judgement.because.clone())),
@@ -179,6 +188,7 @@ impl SeedResult {
             number,
             properties: Vec::new(),
             unjudged: Vec::new(),
+            left_out: Vec::new(),
             marks: None,
             answers: BTreeMap::new(),
             facts: BTreeMap::new(),
@@ -284,7 +294,7 @@ pub(super) fn has_quorum_at_end(config: &RunConfig, end: &RunEnd) -> bool {
 }
 
 super::wire::wire! { SeedResult {
-    seed, setting, digest, events, lasted, broken, has_failed, is_audited, number, properties, unjudged, marks, answers, facts,
-    findings, opportunities, survey
+    seed, setting, digest, events, lasted, broken, has_failed, is_audited, number, properties, unjudged, left_out, marks, answers,
+    facts, findings, opportunities, survey
 } }
 super::wire::wire!(Violation { what, example, violations });

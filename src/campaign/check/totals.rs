@@ -10,6 +10,7 @@ use super::survey::Survey;
 use crate::campaign::runs::facts::{Fact, FactValue, RunsWithFacts};
 use crate::campaign::runs::status::Status;
 use crate::campaign::verdicts::ruling::{Decision, Ruling};
+use crate::campaign::verdicts::uneventful::NO_FAULT;
 use crate::campaign::verdicts::untested;
 use crate::campaign::verdicts::untested::Tested;
 use crate::check::expectation::{Expectation, Query};
@@ -60,6 +61,10 @@ pub struct Seeds {
     lasted_ms: f64,
     /// For each inconclusive property or expectation: the number of runs, and the reason given by the first run.
     pub(crate) unjudged: BTreeMap<String, (u64, String)>,
+    /// The first seed in which each of these is inconclusive.
+    pub(crate) first_unjudged_seeds: BTreeMap<String, u64>,
+    /// By setting and bound: the runs that have no say, since they had no fault.
+    left_out: BTreeMap<(u32, String), u32>,
     /// Runs that reached a coverage point, and how often it was reached.
     pub(crate) marks: BTreeMap<CoveragePoint, (u64, u64)>,
     hasher: xxhash_rust::xxh3::Xxh3Default,
@@ -123,7 +128,11 @@ impl Seeds {
                 *column += 1;
             }
             for (what, because) in run.unjudged {
+                self.first_unjudged_seeds.entry(what.clone()).or_insert(seed);
                 self.unjudged.entry(what).or_insert((0, because)).0 += 1;
+            }
+            for bound in run.left_out {
+                *self.left_out.entry((run.number, bound)).or_default() += 1;
             }
             if let Some(marks) = &run.marks {
                 // The first run gives each coverage point its row.
@@ -211,6 +220,7 @@ impl Seeds {
         }
         let is_reported = |ruling: &Ruling| ruling.decision != Decision::Violated && !ruling.because.is_empty();
         rulings.extend(rule(&named, of_named).into_iter().filter(is_reported));
+        rulings.extend(self.bounds_without_a_run());
         let missing: Vec<CoveragePoint> =
             self.marks.iter().filter(|(_, (runs, _))| *runs == 0).map(|(mark, _)| *mark).collect();
         let any = |decision: Decision| rulings.iter().any(|ruling| ruling.decision == decision);
@@ -226,6 +236,21 @@ impl Seeds {
         let checklist = self.checklist(campaign, &expectations[..own_expectations]);
         let status = checklist.status(status);
         Outcome { status: status.exit_code(), verdict: status, rulings, missing, coverage_needed, checklist }
+    }
+
+    fn bounds_without_a_run(&self) -> Vec<Ruling> {
+        let mut rulings = Vec::new();
+        for (&(setting, ref bound), &runs) in &self.left_out {
+            if runs >= Runs::seeds(self, setting) {
+                rulings.push(Ruling {
+                    decision: Decision::Inconclusive,
+                    text: bound.clone(),
+                    setting,
+                    because: NO_FAULT.into(),
+                });
+            }
+        }
+        rulings
     }
 
     fn checklist(&self, campaign: &Campaign, expectations: &[Expectation]) -> Checklist {

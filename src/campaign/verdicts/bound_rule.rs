@@ -8,6 +8,7 @@
 //!
 //! The metrics of a run do not tell that, so each run keeps some further [facts](crate::campaign::runs::facts).
 
+use super::uneventful::{self, DecidingRuns};
 use super::{doubts, excused, under_way, untested};
 use crate::campaign::runs::facts::{Fact, Facts, JudgedRun, RunsWithFacts};
 use crate::campaign::runs::names::REGION;
@@ -104,6 +105,7 @@ pub(crate) fn checks(loaded: &Loaded, expectations: &[Expectation]) -> Checks {
     checks.facts.extend(expectations.iter().any(excused::is_all).then_some(Fact::LateWrite));
     checks.facts.extend(expectations.iter().any(untested::names_a_property).then_some(Fact::Opportunities));
     for expectation in expectations {
+        checks.facts.extend(uneventful::facts(expectation));
         let parts = parts(loaded, expectation);
         let during = under_way::with_those_under_way(loaded, expectation);
         let queries = bounded(expectation).into_iter().chain(parts.iter().map(|part| &part.query)).chain(&during);
@@ -130,22 +132,40 @@ pub(crate) fn apply(
         if excused::is_all(expectation) {
             replace(judgements, number, excused::judge_all(expectation, runs));
         }
-        let Some(whole) = bounded(expectation) else { continue };
-        let of_all = Clients { runs, expectation, whole, own: whole }.judge();
-        let mut worst = of_all.clone();
-        for part in parts(loaded, expectation).iter().filter(|part| part.is_binding) {
-            let clients = Clients { runs, expectation, whole, own: &part.query };
-            let judged = worst.iter_mut().zip(clients.judge()).zip(&of_all);
-            let differing = judged.filter(|((_, own), all)| own != *all && !clients.are_absent(own.setting));
-            for ((worst, own), _) in differing.filter(|((worst, own), _)| is_no_better(own, worst, &whole.metric)) {
-                let because =
-                    if own.because.is_empty() { String::new() } else { format!("{}: {}", part.words, own.because) };
-                *worst = Judgement { because, ..own };
-            }
+        let deciding = DecidingRuns::new(loaded, expectation, runs);
+        let mut revised = match bounded(expectation) {
+            Some(whole) => judge_worst_clients(loaded, expectation, whole, &deciding),
+            None if deciding.are_all_runs() => continue,
+            None => check::evaluate(std::slice::from_ref(expectation), &deciding),
+        };
+        for judgement in &mut revised {
+            deciding.restate(judgement);
         }
-        replace(judgements, number, worst);
+        replace(judgements, number, revised);
     }
     doubts::qualify(loaded, expectations, runs, judgements);
+}
+
+/// In each setting, the worst of the judgements for all clients and for those of each region.
+fn judge_worst_clients(
+    loaded: &Loaded,
+    expectation: &Expectation,
+    whole: &Query,
+    runs: &dyn RunsWithFacts,
+) -> Vec<Judgement> {
+    let of_all = Clients { runs, expectation, whole, own: whole }.judge();
+    let mut worst = of_all.clone();
+    for part in parts(loaded, expectation).iter().filter(|part| part.is_binding) {
+        let clients = Clients { runs, expectation, whole, own: &part.query };
+        let judged = worst.iter_mut().zip(clients.judge()).zip(&of_all);
+        let differing = judged.filter(|((_, own), all)| own != *all && !clients.are_absent(own.setting));
+        for ((worst, own), _) in differing.filter(|((worst, own), _)| is_no_better(own, worst, &whole.metric)) {
+            let because =
+                if own.because.is_empty() { String::new() } else { format!("{}: {}", part.words, own.because) };
+            *worst = Judgement { because, ..own };
+        }
+    }
+    worst
 }
 
 /// The lowest and the highest value of a seed, as an expectation has judged them for all clients.

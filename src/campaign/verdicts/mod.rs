@@ -8,4 +8,5 @@ pub mod expect;
 pub(crate) mod ruling;
 pub mod sampled;
 pub(crate) mod under_way;
+pub(crate) mod uneventful;
 pub(crate) mod untested;

@@ -99,8 +99,9 @@ fn cases(seeds: &Seeds, expectations: &[Expectation], outcome: &Outcome, replay:
         (0..expectation.settings.len()).for_each(|place| _ = cases.entry(expectation.text(place)).or_default());
     }
     for (what, (runs, because)) in &seeds.unjudged {
+        let seed = seeds.first_unjudged_seeds[what];
         cases.entry(what.clone()).or_default().open =
-            Some(format!("inconclusive in {}: {because}", counted(*runs, "run")));
+            Some(format!("inconclusive in {}: {because} (first in seed {seed})", counted(*runs, "run")));
     }
     for failure in &seeds.failures {
         let setting = if failure.setting.is_empty() { String::new() } else { format!(" ({})", failure.setting) };

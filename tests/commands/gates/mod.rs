@@ -1,0 +1,9 @@
+//! In CI, a healthy project is green and a broken one is red.
+
+mod uneventful;
+
+use crate::common::{Folder, copy_of};
+
+fn inputs() -> Folder {
+    copy_of(&["gates"])
+}

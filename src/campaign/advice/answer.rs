@@ -90,6 +90,18 @@ impl Answer {
         }
     }
 
+    /// Whether a setting meets the bounds that come from one expectation.
+    pub(crate) fn is_met(&self, expectation: usize, setting: usize) -> bool {
+        let Some(judged) = self.settings.iter().find(|judged| judged.setting == setting) else { return false };
+        let mut fits = Vec::new();
+        for (bound, verdict) in self.bounds.iter().zip(&judged.bounds) {
+            if bound.expectation == expectation {
+                fits.push(verdict.fit);
+            }
+        }
+        !fits.is_empty() && fits.iter().all(|fit| *fit == Fit::Meets)
+    }
+
     /// Whether the answer only says that there are too few seeds for a verdict.
     pub(crate) fn has_too_few_seeds(&self) -> bool {
         self.status() == Status::Inconclusive
@@ -104,7 +116,7 @@ impl Answer {
 }
 
 /// Judges and ranks all settings, using all their runs.
-pub(super) fn answer(
+pub(in crate::campaign) fn answer(
     trial: &Trial<'_>,
     contenders: &[Contender],
     evidence: &Evidence,

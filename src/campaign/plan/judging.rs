@@ -2,9 +2,13 @@
 //!
 //! If a shrunk scenario no longer fails, the verdict warns that the cause may be other random draws rather than a fix.
 
+use crate::campaign::advice::answer::answer;
+use crate::campaign::advice::axes::Contender;
+use crate::campaign::advice::evidence::Evidence;
 use crate::campaign::advice::sampling::Sampling;
 use crate::campaign::verdicts::checklist::{Checklist, Command, Handling, handling_of};
 use crate::check::expectation::Subject;
+use std::cell::LazyCell;
 use std::collections::BTreeSet;
 
 use super::Campaign;
@@ -33,6 +37,30 @@ impl Campaign {
             }
         }
         judgements
+    }
+
+    /// Passes a bound of `--require` that the runs of a setting meet together, if single runs only lack samples.
+    pub(super) fn pass_by_pooled_runs(
+        &self,
+        judgements: &mut [Judgement],
+        kept: &RunSummaries,
+        contenders: &[Contender],
+        evidence: &Evidence,
+    ) {
+        if !self.loaded.has_required_bounds() || self.loaded.base.has_cases() {
+            return;
+        }
+        let answer = LazyCell::new(|| answer(&self.trial(), contenders, evidence, None));
+        for judgement in judgements {
+            let number = judgement.expectation as usize;
+            if judgement.verdict == Verdict::NotJudged
+                && bound_rule::lacks_only_samples(&self.expectations[number], judgement.setting, kept)
+                && answer.is_met(number, judgement.setting as usize)
+            {
+                judgement.verdict = Verdict::Held;
+                judgement.because = "met by all runs together; single runs have too few samples".into();
+            }
+        }
     }
 
     /// The list of what was asked of the runs that have these judgements.

@@ -245,12 +245,13 @@ impl Campaign {
     /// Rows stored outside memory cannot be read.
     pub(crate) fn conclude(&self, aggregate: Aggregate) -> Result<Results, String> {
         let mut kept = aggregate.for_verdicts(&self.checks);
-        let judgements = self.evaluate(&kept);
+        let mut judgements = self.evaluate(&kept);
         self.mark_violating(&mut kept, &judgements);
         let evidence = self.evidence_in(&aggregate).map_err(|error| error.to_string())?;
         let unrecovered = advice::evidence::warnings(&evidence);
         let contenders = Contender::all(&self.loaded, self.seeds.0)?;
         let frontier = Frontier::ranked(&contenders, &evidence, self.rank_by.as_ref());
+        self.pass_by_pooled_runs(&mut judgements, &kept, &contenders, &evidence);
         let mut advice = Advice::new(contenders, evidence, self.questions(), self.sampling, &self.trial());
         let of_samples = doubts::notices(&self.loaded, &self.expectations, &judgements);
         let mut notices = Vec::from_iter(of_samples.into_iter().map(|text| Notice::new(NoticeKind::Untested, text)));

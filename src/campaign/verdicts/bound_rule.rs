@@ -168,6 +168,15 @@ fn judge_worst_clients(
     worst
 }
 
+/// Whether some runs of a setting have too few samples for a bound, and all others have a value.
+pub(crate) fn lacks_only_samples(expectation: &Expectation, setting: u32, runs: &dyn RunsWithFacts) -> bool {
+    let Some(whole) = bounded(expectation) else { return false };
+    let clients = Clients { runs, expectation, whole, own: whole };
+    let values = Vec::from_iter((0..runs.seeds(setting)).map(|seed| clients.value(setting, seed, whole)));
+    values.contains(&MetricValue::TooFewSamples)
+        && values.iter().all(|value| matches!(value, MetricValue::Number(_) | MetricValue::TooFewSamples))
+}
+
 /// The lowest and the highest value of a seed, as an expectation has judged them for all clients.
 pub(crate) fn range_of_seeds(expectation: &Expectation, setting: u32, runs: &dyn RunsWithFacts) -> Option<[f64; 2]> {
     let clients = bounded(expectation).map(|whole| Clients { runs, expectation, whole, own: whole });

@@ -1,5 +1,6 @@
 //! In CI, a healthy project is green and a broken one is red.
 
+mod required;
 mod uneventful;
 
 use crate::common::{Folder, copy_of};

@@ -1,0 +1,23 @@
+//! A bound of `--require` asks about all runs together.
+
+use super::inputs;
+
+/// A run has about 225 gets, and a P99 needs 1,000.
+const SWEEP: &str = "sweep plain.json --axis r=2,3 --seeds 20";
+
+#[test]
+fn a_required_percentile_passes_if_the_runs_together_meet_it() {
+    let place = inputs();
+    assert!(place.ok(&format!("{SWEEP} --require get.latency.p99<100ms -o out")).contains("✓ plain"));
+    place.ok("replay out");
+    place.ok("sweep plain.json --seeds 20 --require get.latency.p99<100ms -o one");
+    place.exits(&format!("{SWEEP} --require get.latency.p999<100ms -o rare"), 3, &["too few samples"]);
+    place.exits(&format!("{SWEEP} --require get.latency.p99<1ms -o tight"), 3, &["✗"]);
+}
+
+#[test]
+fn an_expectation_of_a_file_is_still_judged_in_each_run() {
+    let place = inputs();
+    place.write("own.json", r#"{ "extends": "plain.json", "expect": ["get.latency.p99 < 100ms"] }"#);
+    place.exits(&SWEEP.replace("plain", "own"), 3, &["each run needs 1,000 gets"]);
+}

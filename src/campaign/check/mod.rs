@@ -203,7 +203,7 @@ impl<'a> Check<'a> {
             surveys.push(outcome.as_mut().ok().and_then(|run| Survey::take(setting, guaranteed, &config, run)));
             runs.push((config, outcome));
         }
-        let results = judge_seed(campaign, checks, seed, runs, &surveys).into_iter().zip(surveys);
+        let results = judge_seed(campaign, checks, seed, runs).into_iter().zip(surveys);
         Ok(results.map(|(result, survey)| SeedResult { survey, is_audited, ..result }).collect())
     }
 

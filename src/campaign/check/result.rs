@@ -1,6 +1,5 @@
 //! The verdict on one run of a check, and the summary that is kept of the run.
 
-use crate::check::assumptions::Guarantee;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -14,6 +13,7 @@ use crate::campaign::runs::summaries::RunSummaries;
 use crate::campaign::verdicts::doubts::unconfirmed_properties;
 use crate::campaign::verdicts::expect::asserted_in;
 use crate::campaign::verdicts::uneventful::is_left_out;
+use crate::campaign::verdicts::unsettled::{UNSETTLED, lacks_time};
 use crate::check::expectation::{Expectation, Over, Query, Subject};
 use crate::check::opportunities::Opportunities;
 use crate::check::{Finding, Property, Verdict, evaluate};
@@ -31,9 +31,6 @@ use crate::scenario::sweep::describe;
 
 /// The reason given when liveness properties cannot be judged.
 const NO_CORE: &str = "too few nodes are running at the end for a read and a write; give their faults a `for`";
-
-/// The reason given when a property is violated only because the run has ended too early.
-const UNSETTLED: &str = "the cluster had not settled at the end; raise `settle`";
 
 /// A violated property or expectation, or a script step with an unexpected result.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -94,7 +91,6 @@ pub(super) fn judge_seed(
     checks: &Arc<Checks>,
     seed: u64,
     runs: Vec<(RunConfig, Result<RunResult, String>)>,
-    surveys: &[Option<Survey>],
 ) -> Vec<SeedResult> {
     let Campaign { loaded, expectations, .. } = campaign;
     let kept = |((_, run), setting): (&(RunConfig, Result<RunResult, String>), &Setting)| match run {
@@ -111,8 +107,8 @@ pub(super) fn judge_seed(
         .collect();
     let mut judgements = evaluate(&of_metrics, &kept);
     crate::campaign::verdicts::bound_rule::apply(loaded, &of_metrics, &kept, &mut judgements);
-    let all = runs.iter().zip(&loaded.settings).zip(surveys);
-    all.map(|(((config, run), setting), survey)| {
+    let all = runs.iter().zip(&loaded.settings);
+    all.map(|((config, run), setting)| {
         let run = match run {
             Ok(run) => run,
             Err(why) => return SeedResult::failed(seed, setting.number, describe(&setting.values), why.clone()),
@@ -137,8 +133,7 @@ pub(super) fn judge_seed(
             opportunities: run.opportunities(),
             survey: None,
         };
-        let is_unsettled = survey.as_ref().is_some_and(|survey| survey.unsettled_runs() > 0);
-        seen.judge_properties(&setting.spec, config, (run, is_unsettled), expectations);
+        seen.judge_properties(&setting.spec, config, run, expectations);
         seen.unjudged.extend(unconfirmed_properties(loaded, expectations.iter().filter(is_per_run), run));
         for judgement in judgements.iter().filter(|judgement| judgement.setting == run.setting) {
             let expectation = &of_metrics[judgement.expectation as usize];
@@ -198,19 +193,7 @@ impl SeedResult {
         }
     }
 
-    /// With the run comes whether it ended with replicas that differ, and may still be repaired.
-    fn judge_properties(
-        &mut self,
-        spec: &Spec,
-        config: &RunConfig,
-        (run, is_unsettled): (&RunResult, bool),
-        expectations: &[Expectation],
-    ) {
-        let lacks_time = |property: Property| {
-            let is_of_replicas = matches!(property, Property::Convergence | Property::NewestWriteWins);
-            spec.threats().lacks_only_time(property)
-                || is_of_replicas && is_unsettled && spec.guarantee(property) != Guarantee::Guaranteed
-        };
+    fn judge_properties(&mut self, spec: &Spec, config: &RunConfig, run: &RunResult, expectations: &[Expectation]) {
         let asserted = asserted_in(run, expectations.iter().filter(|expectation| !is_over_seeds(expectation)));
         let has_core = has_quorum_at_end(config, &run.end);
         if !has_core {
@@ -220,7 +203,9 @@ impl SeedResult {
             let is_asserted = asserted.contains(&property) && applies_to_run(property, config);
             let finding = match finding {
                 _ if !has_core && is_liveness(property) => Finding::NotJudged(NO_CORE),
-                Finding::Violated { .. } if is_asserted && lacks_time(property) => Finding::NotJudged(UNSETTLED),
+                Finding::Violated { .. } if is_asserted && lacks_time(spec, property, run) => {
+                    Finding::NotJudged(UNSETTLED)
+                }
                 other => other.clone(),
             };
             match &finding {

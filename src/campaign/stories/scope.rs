@@ -14,7 +14,6 @@ use crate::check::Property;
 use crate::cluster::config::RunConfig;
 use crate::cluster::precomputed::Precomputed;
 use crate::kernel::time::Span;
-use crate::measure::judged::SETTLE_FOR_REPAIRS;
 use crate::protocol::config::{Deletes, Fanout, NotFound, Quorum, RemoteWrites, WriteCoordinator};
 use crate::protocol::level;
 use crate::scenario::build::{config_like, config_or_error};
@@ -227,11 +226,6 @@ fn under_random_faults(spec: &Spec, draft: &Draft<'_>, of_a_base: &[(String, Str
     if let (Mechanism::On(crash), false) = (&mut spec.chaos.get_or_insert_with(defaults).crash, says_disks) {
         crash.disk = CRASHES;
     }
-    for times in [1, 3, 6] {
-        spec.settle = spec.settle.max(SETTLE_FOR_REPAIRS * times);
-        if !spec.threats().lacks_only_time(Property::Convergence) {
-            break;
-        }
-    }
+    spec.settle = spec.settle_for_repairs();
     Ok(spec)
 }

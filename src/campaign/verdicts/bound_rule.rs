@@ -9,7 +9,7 @@
 //! The metrics of a run do not tell that, so each run keeps some further [facts](crate::campaign::runs::facts).
 
 use super::uneventful::{self, DecidingRuns};
-use super::{doubts, excused, under_way, untested};
+use super::{doubts, excused, under_way, unsettled, untested};
 use crate::campaign::runs::facts::{Fact, Facts, JudgedRun, RunsWithFacts};
 use crate::campaign::runs::names::REGION;
 use crate::campaign::runs::result::Checks;
@@ -106,6 +106,7 @@ pub(crate) fn checks(loaded: &Loaded, expectations: &[Expectation]) -> Checks {
     checks.facts.extend(expectations.iter().any(untested::names_a_property).then_some(Fact::Opportunities));
     for expectation in expectations {
         checks.facts.extend(uneventful::facts(expectation));
+        checks.facts.extend(unsettled::fact(expectation));
         let parts = parts(loaded, expectation);
         let during = under_way::with_those_under_way(loaded, expectation);
         let queries = bounded(expectation).into_iter().chain(parts.iter().map(|part| &part.query)).chain(&during);
@@ -131,6 +132,9 @@ pub(crate) fn apply(
     for (expectation, number) in expectations.iter().zip(0..) {
         if excused::is_all(expectation) {
             replace(judgements, number, excused::judge_all(expectation, runs));
+        }
+        if let Some(revised) = unsettled::judge(loaded, expectation, runs) {
+            replace(judgements, number, revised);
         }
         let deciding = DecidingRuns::new(loaded, expectation, runs);
         let mut revised = match bounded(expectation) {

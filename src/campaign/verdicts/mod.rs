@@ -9,4 +9,5 @@ pub(crate) mod ruling;
 pub mod sampled;
 pub(crate) mod under_way;
 pub(crate) mod uneventful;
+pub(crate) mod unsettled;
 pub(crate) mod untested;

@@ -1,7 +1,10 @@
 //! Whether the `settle` time suffices for the properties that must hold eventually.
 
 use super::Facts;
+use crate::check::Property;
+use crate::check::assumptions::Threat;
 use crate::kernel::time::Span;
+use crate::measure::judged::SETTLE_FOR_REPAIRS;
 use crate::network::Leg;
 use crate::node::EXCHANGE_TIMEOUT;
 use crate::protocol::config::{KeptFrom, Pairs};
@@ -10,6 +13,21 @@ use crate::scenario::spec::*;
 /// The rounds of anti-entropy, per six peers, after which one of three replicas has met another in all but one in
 /// millions of runs. There are two other replicas, and either side of a pair can start the exchange.
 const ROUNDS: u64 = 20;
+
+impl Spec {
+    /// The shortest usual cool-down, and at least its own, in which anti-entropy reaches every range. If none is long
+    /// enough, it is the shortest of all.
+    pub(crate) fn settle_for_repairs(&self) -> Span {
+        let mut spec = self.clone();
+        for times in [1, 3, 6, 12, 24, 48] {
+            spec.settle = self.settle.max(SETTLE_FOR_REPAIRS * times);
+            if !spec.threats().has(Threat::FewRepairRounds) && !spec.threats().lacks_only_time(Property::Convergence) {
+                return spec.settle;
+            }
+        }
+        self.settle.max(SETTLE_FOR_REPAIRS)
+    }
+}
 
 impl Facts<'_> {
     /// Whether too few rounds of anti-entropy follow the last fault for replicas to meet. Peers are chosen at random,

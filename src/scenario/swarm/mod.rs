@@ -15,6 +15,8 @@ mod variety;
 use std::borrow::Cow;
 
 use super::short_forms::long_path;
+use crate::check::Property;
+use crate::check::assumptions::Threat;
 use crate::kernel::time::Span;
 use crate::scenario::decode::{Decode, defaults};
 use crate::scenario::errors::Errors;
@@ -119,6 +121,11 @@ impl<'a> Swarm<'a> {
         let settle_replaced = lacks_settle && draft.says("settle");
         if lacks_settle {
             draft.set("settle", &SETTLE.encode_node(), "added")?;
+            if base.expect.iter().any(needs_repairs) {
+                let settings = draft.understand()?.settings;
+                let settle = settings.iter().map(|setting| setting.spec.settle_for_repairs()).fold(SETTLE, Span::max);
+                draft.set("settle", &settle.encode_node(), "added")?;
+            }
             if !draft.says("measure.until_settled") {
                 draft.set("measure.until_settled", &true.encode_node(), "added")?;
             }
@@ -306,6 +313,12 @@ impl<'a> Swarm<'a> {
 /// instead of drawing one.
 const PACE: [&str; 7] = ["duration", "warmup", "script", "windows", "clients.users.arrival", "chaos.from", "chaos.to"];
 
+/// Whether an expectation names a property that anti-entropy must have time for.
+fn needs_repairs(expectation: &Expectation) -> bool {
+    let Some(property) = expectation.property.as_deref().and_then(Property::from_name) else { return false };
+    property.threats().any(|threat| threat == Threat::FewRepairRounds)
+}
+
 /// Whether an axis sets a path that begins with `start`.
 fn sweeps(base: &Spec, start: &str) -> bool {
     base.sweep.axes.iter().any(|axis| {
@@ -323,7 +336,6 @@ fn is_faultless(base: &Spec) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::check::Property;
     use crate::scenario::containers::Mechanism;
 
     const FILE: &str = r#"{ "version": 1, "duration": "10s", "cluster": { "nodes": 5 },

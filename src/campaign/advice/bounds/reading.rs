@@ -12,6 +12,7 @@ use crate::campaign::statistics::estimate::Events;
 use crate::campaign::statistics::reduction::RunPart;
 use crate::campaign::verdicts::bound_rule;
 use crate::campaign::verdicts::sampled::Basis;
+use crate::campaign::verdicts::unsettled::may_be_mended;
 use crate::check::Finding;
 use crate::check::expectation::{BoundKind, Query};
 use crate::measure::metrics::{Kind, MetricOp};
@@ -189,6 +190,7 @@ impl Requirement {
                 let findings: Vec<&Finding> = findings.map(|(_, finding)| finding).collect();
                 match () {
                     () if asserted.is_empty() && !is_all => Reading::Impossible,
+                    () if !is_all && asserted.iter().any(|property| may_be_mended(*property, run)) => Reading::Unknown,
                     () if findings.iter().any(|one| matches!(one, Finding::Violated { .. })) => Reading::Value(1.0),
                     () if findings.iter().any(|one| **one != Finding::Held) => Reading::Unknown,
                     () if in_doubt.get(run.setting as usize) == Some(&true) => {

@@ -93,7 +93,18 @@ impl Judge<'_> {
     fn may_still_converge(&self, ending: &Ending<'_>) -> bool {
         let has_rounds = self.config.node.anti_entropy.is_some_and(|repair| repair.every.is_some());
         let repairs = has_rounds || ending.nodes.iter().any(|node| !node.hints().owners().is_empty());
-        self.found.backlog.is_some() || self.config.settle < if repairs { SETTLE_FOR_REPAIRS } else { SETTLE_MIN }
+        self.may_write_be_under_way(ending) || repairs && self.config.settle < SETTLE_FOR_REPAIRS
+    }
+
+    fn may_write_be_under_way(&self, ending: &Ending<'_>) -> bool {
+        if self.numbers.has_backlog {
+            return true;
+        }
+        // A cool-down that is so short is not examined for a backlog.
+        self.config.settle < SETTLE_MIN
+            && (ending.under_way > 0
+                || ending.nodes.iter().any(|node| node.requests_open() > 0)
+                || self.conditions.has_faults())
     }
 
     fn check_operations(&mut self, ending: &Ending<'_>) {
@@ -225,13 +236,19 @@ impl Judge<'_> {
             let owners = placement.ring.replicas_of(nodes.keys.segment(key), n);
             let mut live = owners.iter().filter(|owner| up[owner.index()]);
             let Some(first) = live.next() else { continue };
-            let held = nodes.of(*first).versions(key);
+            let mut held = nodes.of(*first).versions(key);
             if let Some(other) = live.find(|other| !same_versions(held, nodes.of(**other).versions(key))) {
                 let is_first = self.found.of(Property::Convergence).is_none();
                 let why = is_first.then(|| self.why_different(key, [*first, *other], nodes));
                 let involved = [self.key_name(key), self.node_name(*first), self.node_name(*other)];
                 self.violated(Property::Convergence, &involved, || why.unwrap_or_default());
-                continue;
+                // The next read or repair would spread a deleted value against which no tombstone is left.
+                let mut copies =
+                    owners.iter().filter(|owner| up[owner.index()]).map(|owner| nodes.of(*owner).versions(key));
+                match copies.find(|copy| self.has_returned_unread(key, copy)) {
+                    Some(copy) if !self.may_write_be_under_way(ending) => held = copy,
+                    _ => continue,
+                }
             }
             let Some(truth) = self.truth.key(key) else { continue };
             let mut writes = held.iter().filter_map(|version| Some((version, truth.find(version)?.event)));

@@ -164,6 +164,8 @@ record! {
         pub also_changed: Vec<Change>,
         /// What was not compared, and why.
         pub notes: Vec<String>,
+        /// The notes about guarantees that the new side may lack, without their settings.
+        pub(crate) warnings: Vec<String> [Sparse],
         /// The settings and directories that have no verdict.
         pub(crate) left_out: Vec<Omission> [Sparse],
     }
@@ -258,6 +260,7 @@ impl Changes {
         let seeds = || compared.iter().map(|setting_pair| setting_pair.seeds);
         let seeds = seeds().min().zip(seeds().max()).ok_or_else(|| no_common_setting_error(&names, &settings))?;
         rule::judge(compared.iter_mut().flat_map(|setting_pair| &mut setting_pair.rows).collect(), tolerance);
+        let warnings = BTreeSet::from_iter(compared.iter().flat_map(|comparison| comparison.warnings.clone()));
         let (mut rows, mut notes, common) = (Vec::new(), Notes::new(), compared.len());
         let tests = [0, 1].map(|client_visible| {
             compared.iter().map(|setting_pair| setting_pair.second_tier.tests[client_visible]).sum()
@@ -306,7 +309,18 @@ impl Changes {
         let drills = "harms count from the fault on, for as long as both drills ran; latencies are of the fault unless they name a window";
         notes.extend(sides[1].has_cases().then(|| drills.into()));
         let [old, new] = names;
-        Ok(Changes { old, new, edits: edits::edits(sides), seeds, tolerance, rows, also_changed, notes, left_out })
+        Ok(Changes {
+            old,
+            new,
+            edits: edits::edits(sides),
+            seeds,
+            tolerance,
+            rows,
+            also_changed,
+            notes,
+            warnings: Vec::from_iter(warnings),
+            left_out,
+        })
     }
 }
 

@@ -27,6 +27,8 @@ const OUTLIER_FACTOR: f64 = 3.0;
 /// For a transient harm, an outlier must also exceed this share, or the count below. Small amounts vary with the seed.
 const OUTLIER_SHARE_MIN: f64 = 0.01;
 const OUTLIER_COUNT_MIN: f64 = 10.0;
+/// Under faults, a few new failures pass if no more than one in this many runs has any.
+const RUNS_PER_UNLUCKY_RUN: usize = 20;
 /// An operation counts as far slower if it takes this multiple of the old percentile.
 pub(super) const FAR_SLOWER: f64 = 2.0;
 /// A percentile is compared only if at least this many operations lie beyond it.
@@ -44,6 +46,8 @@ pub(super) struct Pairs<'a> {
     are_drills: bool,
     /// Whether the sides differ in nothing but their seeds.
     pub is_unchanged: bool,
+    /// Whether the scenarios of both sides have faults.
+    pub have_faults: bool,
     /// The windows and groups of each side, where its scenario is known.
     pub parts: [Parts; 2],
 }
@@ -61,6 +65,7 @@ impl<'a> Pairs<'a> {
             pairs: split(old, new).zip(split(new, old)).map(Into::into).collect(),
             are_drills,
             is_unchanged: false,
+            have_faults: false,
             parts: Default::default(),
         }
     }
@@ -122,21 +127,9 @@ impl<'a> Pairs<'a> {
         // A share of a whole drill would seem to contradict the shares from its fault on.
         let is_count = kind.declaration().among == Among::StoredData || self.are_drills && !kind.is_headline();
         let stored = |run: &StoredRun| run.harms.get(&kind).copied();
-        let events_of = |run: &StoredRun| {
-            stored(run).map(|events| if is_count { Events { operations: 1, ..events } } else { events })
-        };
-        let of_pair = |pair: &[&StoredRun; 2]| match pair.map(events_of) {
-            [Some(old), Some(new)] if self.are_drills => over_the_same_time(kind, *pair).unwrap_or_else(|| {
-                // Use the same denominator on both sides, so that the longer run does not dilute its harms.
-                [old, new].map(|own| Events { operations: old.operations.midpoint(new.operations), ..own })
-            }),
-            both => both.map(Option::unwrap_or_default),
-        };
-        let (unit, floor, shown): (_, _, fn(f64) -> String) = match is_count {
-            true => ("count", OUTLIER_COUNT_MIN, brief),
-            false => ("fraction", OUTLIER_SHARE_MIN, share),
-        };
-        let events: Vec<[Events; 2]> = self.pairs.iter().map(of_pair).collect();
+        let events_of = |run: &StoredRun| harm_events(run, &[kind], is_count);
+        let (unit, shown): (_, fn(f64) -> String) = if is_count { ("count", brief) } else { ("fraction", share) };
+        let events = self.paired_events(&[kind], is_count);
         let is_early =
             kind.declaration().needs_settle && self.all.into_iter().flatten().any(|run| run.may_still_converge);
         let measure = if is_early { "keys that differ at the end" } else { kind.words() };
@@ -144,24 +137,69 @@ impl<'a> Pairs<'a> {
         let [(worst_old, _), (worst, (seed, noun))] = self.worst_runs(&events, &events_of);
         found.worst =
             (worst > 0.0).then(|| (seed, format!("{noun} {seed}: {}, worst old {}", shown(worst), shown(worst_old))));
-        // With the same seed on both sides, a harm that is new comes from the change. With others it may be chance.
-        let is_new_for_its_seed =
-            |(pair, events): (&[&StoredRun; 2], &[Events; 2])| pair[0].seed == pair[1].seed && events[1].count > 0;
-        let is_new = worst_old == 0.0 && self.pairs.iter().zip(&events).any(is_new_for_its_seed);
-        let is_permanent = kind.declaration().is_permanent;
-        let limit = (OUTLIER_FACTOR * worst_old).max(if is_new || is_permanent { 0.0 } else { floor });
-        // For a permanent harm, even one unpaired run counts as an outlier, unless the sides differ only in their
-        // seeds.
-        found.has_outlier = events.iter().any(|[_, new]| new.fraction() > limit)
-            || worst > limit
-                && (is_permanent && !self.is_unchanged
-                    || self.exceed_chance(|run| events_of(run).is_some_and(|it| it.fraction() > limit)));
+        found.has_outlier = self.has_harmed_outlier(kind, is_count);
+        found.has_other_seeds =
+            self.all[0].len() < self.all[1].len() || self.pairs.iter().any(|[old, new]| old.seed != new.seed);
         // A shorter drill must not look better merely because it had fewer operations to harm.
         let [old, new] = self.all.map(|runs| Events::sum(&Vec::from_iter(runs.iter().filter_map(stored))).fraction());
         found.family = Family::from_metric(&kind.declaration().metric);
         found.has_only_higher_share = !is_count && !has_event_count_risen(events.iter().copied());
         found.is_only_shorter = self.are_drills && new >= old;
         Some(found)
+    }
+
+    /// The events of some harms together, in each pair.
+    fn paired_events(&self, kinds: &[CheckHarmKind], is_count: bool) -> Vec<[Events; 2]> {
+        let of_pair = |pair: &[&StoredRun; 2]| match pair.map(|run| harm_events(run, kinds, is_count)) {
+            [Some(old), Some(new)] if self.are_drills => over_the_same_time(kinds[0], *pair).unwrap_or_else(|| {
+                // Use the same denominator on both sides, so that the longer run does not dilute its harms.
+                [old, new].map(|events| Events { operations: old.operations.midpoint(new.operations), ..events })
+            }),
+            both => both.map(Option::unwrap_or_default),
+        };
+        self.pairs.iter().map(of_pair).collect()
+    }
+
+    /// Whether a new run has a harm that no old run has, or far more of it.
+    fn has_harmed_outlier(&self, kind: CheckHarmKind, is_count: bool) -> bool {
+        // Chance decides whether a later write masks a lost one, so the two are one harm here.
+        let losses = [CheckHarmKind::LostWrites, CheckHarmKind::MaskedWrites];
+        let kinds = if losses.contains(&kind) { &losses[..] } else { &[kind] };
+        let events_of = |run: &StoredRun| harm_events(run, kinds, is_count);
+        let events = self.paired_events(kinds, is_count);
+        let [(worst_old, _), (worst_new, _)] = self.worst_runs(&events, &events_of);
+        let is_harmed = |run: &StoredRun| run.harms.get(&kind).is_some_and(|events| events.count > 0);
+
+        // With the same seed on both sides, a harm that is new comes from the change. With others it may be chance.
+        let is_new_for_its_seed =
+            |(pair, events): (&[&StoredRun; 2], &[Events; 2])| pair[0].seed == pair[1].seed && events[1].count > 0;
+        let is_new = worst_old == 0.0 && self.pairs.iter().zip(&events).any(is_new_for_its_seed);
+        // Any change of the timing decides anew whether a fault catches an operation in flight.
+        let harmed_runs = self.all[1].iter().filter(|run| is_harmed(run)).count();
+        let is_bad_luck = kind == CheckHarmKind::FailedOperations
+            && self.have_faults
+            && worst_new < OUTLIER_SHARE_MIN
+            && harmed_runs * RUNS_PER_UNLUCKY_RUN <= self.all[1].len();
+        let is_permanent = kind.declaration().is_permanent;
+        let floor = if is_permanent || is_new && !is_bad_luck {
+            0.0
+        } else if is_count {
+            OUTLIER_COUNT_MIN
+        } else {
+            OUTLIER_SHARE_MIN
+        };
+
+        let limit = (OUTLIER_FACTOR * worst_old).max(floor);
+        if self.pairs.iter().zip(&events).any(|([_, run], [_, new])| is_harmed(run) && new.fraction() > limit) {
+            return true;
+        }
+        if worst_new <= limit {
+            return false;
+        }
+        // For a permanent harm, even one unpaired run counts, unless the sides differ only in their seeds.
+        let exceeds =
+            |run: &StoredRun| is_harmed(run) && events_of(run).is_some_and(|events| events.fraction() > limit);
+        if is_permanent && !self.is_unchanged { self.all[1].iter().any(exceeds) } else { self.exceed_chance(exceeds) }
     }
 
     /// Fills a row with the events of each pair; `None` if neither side has measured them.
@@ -182,13 +220,18 @@ impl<'a> Pairs<'a> {
             sides.map(|runs| Some(runs?.iter().filter(|run| run.count > 0).count()));
         if is_measured == [true; 2] {
             found.differences = events.iter().map(|[old, new]| new.fraction() - old.fraction()).collect();
-            let harmed =
+            let mut harmed =
                 self.all.map(|runs| runs.iter().filter_map(events_of).filter(|events| events.count > 0).count());
+            let mut runs = self.all.map(<[_]>::len);
+            // Some seeds are harmed whatever the change, so those without a partner count only for a harm that is new.
+            if harmed[0] > 0 && runs[0] != runs[1] {
+                harmed = [found.row.old_runs_with, found.row.new_runs_with].map(Option::unwrap_or_default);
+                runs = [self.pairs.len(); 2];
+            }
             // At equal harm rates, runs with more operations are harmed more often, so skip this test if the new side
             // has over 10 % more operations.
             let [old, new] = [0, 1].map(|side| events.iter().map(|pair| pair[side].operations).sum::<u64>());
-            found.harmed_runs_p_value =
-                (new <= old + old / 10).then(|| fisher_p_value(harmed, self.all.map(<[_]>::len)));
+            found.harmed_runs_p_value = (new <= old + old / 10).then(|| fisher_p_value(harmed, runs));
         }
         is_measured.contains(&true).then_some(found)
     }
@@ -368,6 +411,14 @@ impl Measurement {
             self.outlier_numbers = Some(shown(value));
         }
     }
+}
+
+/// The events of some harms that befall the same operations. With `is_count`, their fraction is their number.
+fn harm_events(run: &StoredRun, kinds: &[CheckHarmKind], is_count: bool) -> Option<Events> {
+    let stored = kinds.iter().filter_map(|kind| run.harms.get(kind));
+    let operations = stored.clone().map(|events| events.operations).max()?;
+    let count = stored.map(|events| events.count).sum();
+    Some(Events { count, operations: if is_count { 1 } else { operations } })
 }
 
 /// Whether a greater share of events in the new runs means more events: the runs have no fewer operations, or the

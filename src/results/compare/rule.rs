@@ -52,6 +52,8 @@ pub(super) struct Measurement {
     /// The seed of the worst new run, and a description of that run.
     pub worst: Option<(u64, String)>,
     pub has_outlier: bool,
+    /// For a harm: whether the new side has seeds that the old one lacks.
+    pub has_other_seeds: bool,
     /// What makes the worst run an outlier, where the values of the row do not show it.
     pub outlier_numbers: Option<String>,
     /// For a harm: the probability that chance alone puts at least this many of the harmed runs on the new side.
@@ -90,13 +92,21 @@ pub(super) fn by_share(old: f64, new: f64) -> String {
     format!("by {percent:.digits$}%")
 }
 
-/// The values of which a reason gives the change, with the words that it then needs. They are those of the cells, unless
-/// these have not moved as the `means` of the runs have.
+/// The values of the cells, if they have moved in the same direction as the `means` of the runs.
+pub(super) fn agreeing_values(means: [f64; 2], cells: [Cell; 2]) -> Option<[f64; 2]> {
+    let [old, new] = cells.map(|cell| cell.size().filter(|size| size.is_finite()));
+    let values = [old?, new?];
+    (values[0].total_cmp(&values[1]) == means[0].total_cmp(&means[1])).then_some(values)
+}
+
+/// The values of which a reason gives the change, with the words that it then needs. The `means` of the runs were tested,
+/// and the cells stand for them only if they show at least half of their change.
 pub(super) fn moved(means: [f64; 2], cells: Option<[Cell; 2]>) -> ([f64; 2], &'static str) {
-    match cells.map(|both| both.map(|cell| cell.size().filter(|size| size.is_finite()))) {
-        Some([Some(old), Some(new)]) if old.total_cmp(&new) == means[0].total_cmp(&means[1]) => ([old, new], ""),
-        Some(_) => (means, " in the mean of the runs"),
-        None => (means, ""),
+    let Some(cells) = cells else { return (means, "") };
+    let change = |[old, new]: [f64; 2]| if old == new { 0.0 } else { (new - old).abs() / (new + old) };
+    match agreeing_values(means, cells) {
+        Some(values) if 2.0 * change(values) >= change(means) => (values, ""),
+        _ => (means, " in the mean of the runs"),
     }
 }
 
@@ -186,8 +196,11 @@ impl Measurement {
             }
             return (if is_worse { Worse } else { Undecided }, Vec::from_iter(by.into_iter().chain(text)).join(", "));
         }
-        if self.row.old_runs_with == Some(0) && self.worst.is_some() {
-            return (TooRare, "use the same seeds on both sides".into());
+        if self.row.old_runs_with == Some(0)
+            && let Some((_, worst)) = &self.worst
+        {
+            let reason = if self.has_other_seeds { "use the same seeds on both sides" } else { worst };
+            return (TooRare, reason.into());
         }
         if -mean > margin && looks_better && !self.is_only_shorter {
             return (Better, size.unwrap_or_default());

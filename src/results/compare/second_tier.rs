@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::ChangeVerdict::{Better, Changed, Undecided, Worse};
 use super::conditions::Conditions;
 use super::family::Family;
-use super::rule::{Measurement, by_share, moved};
+use super::rule::{Measurement, agreeing_values, by_share, moved};
 use super::run::StoredRun;
 use super::shifts::{Shift, shifts};
 use super::{Change, ChangeVerdict};
@@ -173,7 +173,7 @@ impl Candidate {
             ([_, true], _) => verdict > Undecided,
             ([true, false], _) => verdict <= Undecided,
             (_, [Some(old), Some(new)]) if self.shift.never_ended == [0; 2] => {
-                verdict > Undecided && !moved([old, new], self.cells).1.is_empty()
+                verdict > Undecided && agreeing_values([old, new], cells).is_none()
             }
             _ => false,
         }

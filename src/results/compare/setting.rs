@@ -41,6 +41,12 @@ fn difference_in_returns(old_format: u64, new_format: u64) -> Option<&'static st
     }
 }
 
+fn has_faults(setting: &StoredSetting) -> bool {
+    let Some(spec) = &setting.spec else { return false };
+    let has_chaos = spec.chaos.as_ref().is_some_and(|chaos| !chaos.classes_on().is_empty());
+    has_chaos || spec.failures.is_some() || spec.script.iter().any(|step| step.action.is_fault())
+}
+
 pub(super) const RECOUNTED: &str = "the two builds count them differently, so run the baseline again";
 
 /// The comparison of one setting's old and new runs.
@@ -56,6 +62,8 @@ pub(super) struct Comparison<'a> {
     /// An undecided row for each group that has changed and cannot be compared.
     pub not_compared: Vec<Change>,
     pub notes: Vec<String>,
+    /// Those of the notes that are about guarantees.
+    pub warnings: Vec<String>,
 }
 
 impl<'a> Comparison<'a> {
@@ -73,6 +81,7 @@ impl<'a> Comparison<'a> {
         pairs.is_unchanged = specs.is_some_and(|(old, new)| old.single(0) == new.single(0))
             && sides[0].files.build() == sides[1].files.build()
             && changed_files(sides).is_empty();
+        pairs.have_faults = settings.into_iter().all(has_faults);
         let mut conditions = specs.map(|(old, new)| Conditions::between(old, new)).unwrap_or_default();
         // A drill picks its target and the kind of crash to suit the cluster, so two drills count as equal if their
         // steps last equally long.
@@ -91,6 +100,7 @@ impl<'a> Comparison<'a> {
             second_tier: SecondTier::default(),
             not_compared: Vec::new(),
             notes: Vec::from_iter(notes),
+            warnings: Vec::new(),
         };
         if let Some(side) = runs.iter().position(|runs| runs.len() > seeds).map(|at| SIDES[at]) {
             comparison.notes.push(format!(
@@ -99,6 +109,7 @@ impl<'a> Comparison<'a> {
         }
         comparison.rows.extend(pairs.throughput().filter(|_| has_closed_clients(settings[1], None)));
         comparison.add_guarantees(&pairs);
+        comparison.notes.extend(comparison.warnings.clone());
         comparison.notes.extend(comparison.caveat());
         let topics = Vec::from_iter(settings[0].notices.iter().map(topic));
         // Skip the notice about partial quorums, since the comparison of guarantees covers them.
@@ -195,14 +206,14 @@ impl<'a> Comparison<'a> {
             } else if let Some(Weakening::Lost(reason) | Weakening::Untested(reason)) =
                 weakening(property, old, new, faults_differ)
             {
-                self.notes.push(format!("`{}` is not guaranteed in the new runs: {reason}", old.property));
+                self.warnings.push(format!("`{}` is not guaranteed in the new runs: {reason}", old.property));
             }
             if let Some(at) = self.row_of(property) {
                 (self.rows[at].row.old_guaranteed, self.rows[at].row.new_guaranteed) = (old.guaranteed, new.guaranteed);
             }
         }
         let Some((old, new)) = specs else { return };
-        self.notes.extend(long_run_threats(old, new));
+        self.warnings.extend(long_run_threats(old, new));
         let [of_old, of_new] = [guarantees_of(old, &names[0][1..]), guarantees_of(new, &names[1][1..])];
         let mut losers: BTreeMap<(Property, String), Vec<&ClientGroup>> = BTreeMap::new();
         for (at, ((old, new), [_, group])) in of_old.iter().zip(&of_new).zip(&groups).enumerate() {
@@ -334,7 +345,8 @@ impl<'a> Comparison<'a> {
                 let own = runs.iter().flat_map(|run| &run.groups).filter(|(own, _)| own == name);
                 Vec::from_iter(own.map(|(_, part)| part.clone()))
             });
-            let pairs = Pairs::new(&old, &new, false);
+            let mut pairs = Pairs::new(&old, &new, false);
+            pairs.have_faults = self.settings.into_iter().all(has_faults);
             let mut rows = pairs.harms_and_recovery();
             rows.retain(|measured| measured.row.old.unwrap_or(0.0) > 0.0 || measured.worst.is_some());
             rows.extend(pairs.throughput().filter(|_| has_closed_clients(self.settings[1], Some(name))));

@@ -50,6 +50,32 @@ fn a_loss_in_a_run_without_a_partner_is_not_overlooked() {
     assert_eq!((found.verdict, found.worst_seed), (Undecided, Some(7)));
 }
 
+/// 17 of 20 against 16 of 80 would be clear, but the row has 17 against 16.
+#[test]
+fn unpaired_seeds_do_not_make_equal_pairs_worse() {
+    let harmed = |runs: u64, all: u64| losing(1, &Vec::from_iter((0..all).map(|run| u64::from(run < runs))), 1_000);
+    assert_eq!(row(&harmed(16, 80), &harmed(17, 20), false).verdict, NoChangeSeen);
+}
+
+#[test]
+fn new_failures_pass_only_under_faults_below_a_percent_and_in_one_run_of_twenty() {
+    let failing = |counts: &[u64]| {
+        let mut runs = losing(1, &[counts, &vec![0; 20 - counts.len()]].concat(), 1_000);
+        for run in &mut runs {
+            run.harms = [(CheckHarmKind::FailedOperations, run.harms[&CheckHarmKind::LostWrites])].into();
+        }
+        runs
+    };
+    let verdict = |counts: &[u64], have_faults| {
+        let (old, new) = (failing(&[]), failing(counts));
+        let mut pairs = Pairs::new(&old, &new, false);
+        pairs.have_faults = have_faults;
+        judged(pairs.harms_and_recovery())[0].verdict
+    };
+    assert_eq!(verdict(&[9], true), ChangeVerdict::TooRare);
+    assert_eq!([verdict(&[10], true), verdict(&[1, 1], true), verdict(&[1], false)], [Undecided; 3]);
+}
+
 #[test]
 fn a_newly_appearing_harm_is_never_reported_as_no_change() {
     let stale = |first_seed, counts: &[u64]| {

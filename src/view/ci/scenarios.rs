@@ -14,10 +14,10 @@ use crate::campaign::Status;
 use crate::campaign::harms::CheckHarmKind;
 use crate::encoding::{Encoded, record};
 use crate::measure::wording::{counted, list};
-use crate::results::compare::Changes;
+use crate::results::compare::{ChangeVerdict, Changes};
 use crate::results::files::pretty;
 use crate::scenario::text::printable;
-use crate::view::compare_wording::answer;
+use crate::view::compare_wording::{answer, in_setting};
 
 /// The bytes of Markdown after which no scenario's own report is added. GitHub takes 65,536 characters in a comment.
 const MARKDOWN_MAX: usize = 60_000;
@@ -115,7 +115,15 @@ impl ScenarioReport {
         };
         let report =
             Self::new(name, status, answer.trim_end_matches('.'), changes::suite(found), changes::markdown(found));
-        ScenarioReport { counted_as: counted_as.into(), ..report }.with_omissions(&found.left_out)
+        let mut report = ScenarioReport { counted_as: counted_as.into(), ..report }.with_omissions(&found.left_out);
+        // A suite prints no more of a scenario that has passed.
+        if status == Status::Passed {
+            report.left_out.extend(found.warnings.clone());
+            for row in found.rows.iter().filter(|row| row.verdict == ChangeVerdict::TooRare) {
+                report.left_out.push(format!("{}: too rare to tell; {}", in_setting(row, &row.measure), row.reason));
+            }
+        }
+        report
     }
 
     /// A directory of results that has no verdict.

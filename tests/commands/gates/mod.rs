@@ -1,5 +1,6 @@
 //! In CI, a healthy project is green and a broken one is red.
 
+mod comparisons;
 mod endings;
 mod required;
 mod uneventful;

@@ -1,0 +1,34 @@
+//! `compare` passes noise, and shows what it has tested.
+
+use super::inputs;
+
+#[test]
+#[ignore = "slow"]
+fn a_masked_write_is_nothing_new_where_writes_were_lost() {
+    let place = inputs();
+    place.write("calm.json", crate::common::read("tests/data/compare/calm.json"));
+    place.ok("sweep calm.json --seeds 1..80 -o old");
+    place.ok("sweep calm.json --seeds 161..240 -o new");
+    place.exits("compare old new", 0, &["masked writes"]);
+}
+
+#[test]
+#[ignore = "slow"]
+fn one_failure_under_faults_is_named_and_a_small_shift_shows_what_was_tested() {
+    let place = inputs();
+    place.ok("sweep node.json --seeds 80 -o old");
+    place.ok("sweep node.json --seeds 80 --set clients.0.count=5 -o more");
+    place.exits("compare old more", 0, &["failed operations", "seed 60"]);
+    place.ok("sweep node.json --seeds 80 --set cluster.read_repair=off -o off");
+    place.exits("compare old off", 1, &["in the mean of the runs"]);
+}
+
+#[test]
+fn a_suite_keeps_the_note_that_longer_runs_lose_a_guarantee() {
+    let place = inputs();
+    place.ok("run cassandra.json node.json --seeds 2 -o old");
+    place.ok("run cassandra.json node.json --seeds 2 --set cluster.deletes.tombstone.keep=60s -o new");
+    for format in ["text", "markdown", "junit", "json"] {
+        place.exits(&format!("compare old new --format {format}"), 0, &["longer ones lose guarantees"]);
+    }
+}

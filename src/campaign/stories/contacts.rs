@@ -2,7 +2,7 @@
 
 use super::quorums::{has, members, set_of};
 use super::schedules::Operation;
-use super::story::{Choice, Outage, Phase};
+use super::story::{Choice, Onset, Outage, Phase};
 use super::successors::Successors;
 use crate::check::probe::Places;
 use crate::kernel::time::Span;
@@ -47,7 +47,7 @@ impl Successors<'_> {
             let down = crashes.filter(|_| !has(self.out(), node)).map(|disk| Choice::Out {
                 node,
                 how: Outage::Down(disk),
-                is_noticed: false,
+                onset: Onset::Sudden,
             });
             down.map(|down| Phase { at, operation: Some((operation, via)), choices: vec![down] }).collect()
         };
@@ -64,7 +64,7 @@ impl Successors<'_> {
         }
         let crash = |node: usize| {
             let disk = *self.crashes(case.participants[node].faults, &self.seen.nodes[node]).first()?;
-            (!has(self.out(), node)).then_some(Choice::Out { node, how: Outage::Down(disk), is_noticed: false })
+            (!has(self.out(), node)).then_some(Choice::Out { node, how: Outage::Down(disk), onset: Onset::Sudden })
         };
         let Some(choices) = members(near & !gone).into_iter().map(crash).collect::<Option<Vec<Choice>>>() else {
             return Vec::new();

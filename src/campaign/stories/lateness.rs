@@ -10,6 +10,7 @@ use super::successors::{Choices, Successors};
 use crate::check::probe::Places;
 use crate::network::Leg;
 use crate::protocol::config::{Fanout, NotFound};
+use crate::protocol::level::{answers_for, answers_in};
 use crate::workload::OpKind;
 
 const fn reads(operation: Operation) -> bool {
@@ -31,9 +32,48 @@ impl Successors<'_> {
         rows: &[u64],
     ) -> Vec<Places> {
         let (all_differ, is_regional) =
-            (Vec::from_iter(0..rows.len() as u64), self.scope.is_regional(self.case, operation, of_read));
+            (Vec::from_iter(0..rows.len() as u64), self.scope.regional_level(self.case, operation, of_read).is_some());
         let rows = if self.prunes { rows } else { &all_differ };
         Quorums { participants: &self.case.participants, rows, is_regional }.like(like, candidates)
+    }
+
+    /// The smallest sets among `candidates` that meet the level of an operation that these nodes have `answered`.
+    ///
+    /// While a coordinator waits for a far region, more replicas of a near one answer than it needs.
+    fn smallest_quorums(
+        &self,
+        operation: Operation,
+        of_read: bool,
+        answered: &[usize],
+        candidates: Places,
+        rows: &[u64],
+    ) -> Vec<Places> {
+        let (Some(level), Some((_, via))) =
+            (self.scope.regional_level(self.case, operation, of_read), self.story.last().operation)
+        else {
+            return self.quorums(operation, of_read, answered, candidates, rows);
+        };
+        let region_of = |node: usize| self.case.participants[node].region;
+        let coordinator = if of_read { via } else { self.seen.coordinator.unwrap_or(via) };
+        let quotas = self.scope.quotas(level, region_of(coordinator));
+
+        let mut needed = answered.to_vec();
+        let mut sets = Vec::new();
+        for (index, &node) in answered.iter().enumerate().rev() {
+            let in_its_region = needed.iter().filter(|other| region_of(**other) == region_of(node)).count();
+            let is_surplus = in_its_region > answers_in(&quotas, region_of(node)) as usize
+                && needed.len() > answers_for(&quotas) as usize;
+            if !is_surplus || !has(candidates, node) {
+                continue;
+            }
+            // A node that joins may raise the quota.
+            if self.has_join() {
+                sets.extend(self.quorums(operation, of_read, &needed, candidates, rows));
+            }
+            needed.remove(index);
+        }
+        sets.extend(self.quorums(operation, of_read, &needed, candidates, rows));
+        sets
     }
 
     /// All replicas give the first operation the same answer.
@@ -117,7 +157,7 @@ impl Successors<'_> {
             }
             () if late != 0 => Vec::new(),
             () => self
-                .quorums(operation, true, &self.seen.answered, prompt, rows)
+                .smallest_quorums(operation, true, &self.seen.answered, prompt, rows)
                 .into_iter()
                 .map(|it| prompt & !it)
                 .collect(),
@@ -131,7 +171,7 @@ impl Successors<'_> {
             Next::WhileUnderWay => {
                 [0].into_iter().chain(self.distinct(receivers, rows).into_iter().map(|it| 1 << it)).collect()
             }
-            _ => self.quorums(operation, false, &self.seen.acknowledged, receivers & acknowledging, rows),
+            _ => self.smallest_quorums(operation, false, &self.seen.acknowledged, receivers & acknowledging, rows),
         };
         holders.into_iter().map(|holders: Places| receivers & !holders).collect()
     }

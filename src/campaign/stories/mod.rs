@@ -31,4 +31,4 @@ pub(crate) use schedules::Next;
 pub(crate) use scope::Scope;
 pub(crate) use script::KEY;
 pub(crate) use search::{Limits, Search, Searched};
-pub(crate) use story::{Choice, Outage, Phase, Story};
+pub(crate) use story::{Choice, Onset, Outage, Phase, Story};

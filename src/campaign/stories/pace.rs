@@ -6,6 +6,8 @@
 use crate::check::assumptions::Threat;
 use crate::kernel::time::Span;
 use crate::protocol::config::{Deletes, Detector};
+use crate::scenario::build::typical;
+use crate::scenario::files::Files;
 use crate::scenario::spec::{Spec, Versioning};
 
 /// Stories wait for tombstones and hints to expire only if they do so within this time.
@@ -31,6 +33,8 @@ pub(crate) struct Pace {
     pub skew: Span,
     /// How long a story waits until an outage is noticed; `None` if no time is needed.
     pub time_to_notice: Option<Span>,
+    /// How long an outage lasts until its nodes get no more hints, if those of the scenario can last so long.
+    pub time_past_hint_window: Option<Span>,
     /// How long it takes until a scan has dropped an undelivered hint, if a story can wait for that.
     pub hint_life: Option<Span>,
     /// How long tombstones are kept, if a story can wait until they have expired.
@@ -38,7 +42,7 @@ pub(crate) struct Pace {
 }
 
 impl Pace {
-    pub(super) fn of(spec: &Spec) -> Pace {
+    pub(super) fn of(spec: &Spec, files: &Files) -> Pace {
         let (cluster, of_clients) = (&spec.cluster, spec.clients.iter().map(|group| group.timeout.0));
         let coordination = &cluster.coordination;
         let timeouts = [coordination.peer_timeout.0, coordination.timeout.0, coordination.timeout_of_puts()];
@@ -60,7 +64,22 @@ impl Pace {
             Deletes::Remove => Some(Span::ZERO),
         };
         let (skew, time_to_notice) = ((late * 2).max(pause * 10), detection(spec).map(|time| time + pause));
-        Pace { hop, pause, slow: hop * 50, late, patience, skew, time_to_notice, hint_life, tombstone_life }
+        let window = cluster.hints.as_on().and_then(|hints| hints.window);
+        let exceeded_window = window.filter(|window| *window < longest_outage(spec, files));
+        let time_past_hint_window =
+            exceeded_window.map(|window| window + time_to_notice.unwrap_or_default() + patience);
+        Pace {
+            hop,
+            pause,
+            slow: hop * 50,
+            late,
+            patience,
+            skew,
+            time_to_notice,
+            time_past_hint_window,
+            hint_life,
+            tombstone_life,
+        }
     }
 
     /// The time of the first phase.
@@ -72,6 +91,23 @@ impl Pace {
     pub(super) fn rounded(&self, time: Span) -> Span {
         self.pause * time.0.div_ceil(self.pause.0)
     }
+}
+
+/// The P99 of the lengths of the scenario's random outages, as far as they fit into a run.
+fn longest_outage(spec: &Spec, files: &Files) -> Span {
+    let Some(chaos) = &spec.chaos else { return Span::ZERO };
+    let lengths = [
+        chaos.crash.as_on().map(|crash| &crash.for_),
+        chaos.pause.as_on().map(|pause| &pause.for_),
+        chaos.cut.as_on().map(|cut| &cut.for_),
+    ];
+    let mut longest = Span::ZERO;
+    for length in lengths.into_iter().flatten() {
+        if let Ok(distribution) = typical(length, files) {
+            longest = longest.max(Span(distribution.quantile(0.99) as u64));
+        }
+    }
+    longest.min(spec.duration.unwrap_or(Span::MAX))
 }
 
 /// How long the failure detector takes; `None` if it takes no time, or never notices.

@@ -20,6 +20,7 @@ use crate::scenario::build::{config_like, config_or_error};
 use crate::scenario::decode::defaults;
 use crate::scenario::files::Files;
 use crate::scenario::input_error::InputError;
+use crate::scenario::levels::Replicas;
 use crate::scenario::name_table::NameTable;
 use crate::scenario::source::{Edited, Source};
 use crate::scenario::spec::{Chaos, ClientGroup, Mechanism, Spec, Versioning};
@@ -101,7 +102,7 @@ impl Scope {
         source: &dyn Source,
     ) -> Result<Scope, InputError> {
         let user = under_random_faults(&setting.spec, &draft, workload_of_a_base(source))?;
-        let (names, pace) = (NameTable::of(&user), Pace::of(&user));
+        let (names, pace) = (NameTable::of(&user), Pace::of(&user, &campaign.loaded.files));
         let file = StoryFile::new(&draft, &user, pace.hop, pace.slow * 4);
         let text = file.without_script();
         let loaded = load(&Edited { name: source.name(), text: &text, of: source }, &[]);
@@ -157,8 +158,8 @@ impl Scope {
             && (reads.ask == Fanout::All && !reads.digests || self.traits.order_is_a_choice)
     }
 
-    /// Whether the level of a read or a write counts the answers of each region apart.
-    pub(super) fn is_regional(&self, case: &Case, operation: Operation, of_read: bool) -> bool {
+    /// The level of a read or a write, if it counts the answers of each region apart.
+    pub(super) fn regional_level(&self, case: &Case, operation: Operation, of_read: bool) -> Option<level::Level> {
         let (group, usual) = (&case.clients.role(operation.client).group, &self.spec.cluster.replication);
         let (count, own, usual) = if of_read {
             (group.r, group.read_level, usual.read_level)
@@ -166,7 +167,13 @@ impl Scope {
             (group.w, group.write_level, usual.write_level)
         };
         let level = own.or(usual.filter(|_| count.is_none()));
-        level.is_some_and(|it| it.has(level::Scope::Local) || it.has(level::Scope::EachRegion))
+        level.filter(|level| level.has(level::Scope::Local) || level.has(level::Scope::EachRegion))
+    }
+
+    /// The answers that a coordinator in a region must collect.
+    pub(super) fn quotas(&self, level: level::Level, region: u32) -> Vec<level::Quota> {
+        let per_region = Replicas::of(&self.spec, &self.names).per_region;
+        level.quotas(level::Copies { n: self.spec.cluster.replication.n, per_region: &per_region }, region).to_vec()
     }
 
     /// The kinds of fault that stories may have.
@@ -189,6 +196,7 @@ fn beyond(user: &Spec, pace: Pace, kinds: Kinds, joiners: usize) -> Vec<&'static
     let (cluster, hints) = (&user.cluster, user.cluster.hints.as_on());
     let keeps_long =
         pace.tombstone_life.is_none() && matches!(cluster.deletes, Deletes::Tombstone { keep: Some(_), .. });
+    let has_unplayed_window = pace.time_past_hint_window.is_none() && hints.is_some_and(|hints| hints.window.is_some());
     let all = [
         (kinds.has(FaultKind::Cut), "one-way and partial partitions"),
         (kinds.has(FaultKind::Cut), "clients that are cut off"),
@@ -198,7 +206,10 @@ fn beyond(user: &Spec, pace: Pace, kinds: Kinds, joiners: usize) -> Vec<&'static
         (any(|group| group.retries > 0), "retries of clients"),
         (any(|group| group.shares().remove > 0.0), "removals from sets"),
         (any(ClientGroup::deletes) && keeps_long, "outages that outlast tombstones"),
-        (hints.is_some_and(|it| it.window.is_some() || it.ttl > Some(LONGEST_WAIT)), "outages that outlast hints"),
+        (
+            has_unplayed_window || hints.is_some_and(|hints| hints.ttl > Some(LONGEST_WAIT)),
+            "outages that outlast hints",
+        ),
         (matches!(cluster.versioning, Versioning::VectorClock(_)), "clocks that grow until they are truncated"),
     ];
     all.into_iter().filter_map(|(applies, words)| applies.then_some(words)).collect()

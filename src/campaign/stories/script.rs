@@ -1,12 +1,14 @@
 //! Writes a story as a scenario.
 
+use std::collections::BTreeSet;
+
 use super::cases::Case;
 use super::goals::Goal;
 use super::pace::UNKNOWN_TIME;
 use super::quorums::members;
 use super::schedules::{Next, Operation};
 use super::scope::Scope;
-use super::story::{Choice, Outage, Phase, Story};
+use super::story::{Choice, Onset, Outage, Phase, Story};
 use crate::check::assumptions::Guarantee;
 use crate::check::probe::Places;
 use crate::cluster::config::LegFate;
@@ -274,14 +276,18 @@ impl Writer<'_> {
     /// Writes an operation with its faults. Returns when it is inspected: at a time, or that long after a step.
     fn operation(&mut self, number: usize, (operation, via): (Operation, usize)) -> (Span, Option<Name>) {
         let (Phase { at, choices, .. }, pace) = (&*self.story.phases[number], self.scope.pace);
-        let is_noticed = |choice: &Choice| matches!(choice, Choice::Out { is_noticed: true, .. });
-        let (began, wait) = (*at, pace.time_to_notice.filter(|_| choices.iter().any(is_noticed)));
-        let at = began + wait.unwrap_or_default();
+        let lead = |choice: &Choice| match choice {
+            Choice::Out { onset: Onset::Noticed, .. } => pace.time_to_notice,
+            Choice::Out { onset: Onset::PastHintWindow, .. } => pace.time_past_hint_window,
+            _ => None,
+        };
+        let leads = BTreeSet::from_iter(choices.iter().filter_map(lead));
+        let at = *at + leads.last().copied().unwrap_or_default();
         for choice in self.story.phases[number].in_order() {
-            self.fault(if is_noticed(&choice) { began } else { at }, number, choice);
+            self.fault(Span(at.0 - lead(&choice).unwrap_or_default().0), number, choice);
         }
-        if wait.is_some() {
-            self.unanswered_requests(began, via);
+        for lead in leads.iter().rev() {
+            self.unanswered_requests(Span(at.0 - lead.0), via);
         }
         let count = self.story.phases[..=number].iter().filter(|phase| phase.operation.is_some()).count();
         let name = Name(format!("op-{count}"));

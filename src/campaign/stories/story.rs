@@ -17,6 +17,16 @@ pub(crate) enum Outage {
     Paused,
 }
 
+/// How long before its operation an outage begins.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Onset {
+    Sudden,
+    /// The failure detector has noticed it.
+    Noticed,
+    /// No more hints are stored for its nodes.
+    PastHintWindow,
+}
+
 /// A deviation from a smooth run, or one outcome of a chance. The node of a message is the replica's end.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Choice {
@@ -30,11 +40,11 @@ pub(crate) enum Choice {
     Lost(Leg, usize),
     /// The message is lost by which this coordinator confirms a write that was forwarded to it.
     Unconfirmed(usize),
-    /// The node is out of reach during an operation, which may wait until the failure detector has noticed.
+    /// The node is out of reach during an operation.
     Out {
         node: usize,
         how: Outage,
-        is_noticed: bool,
+        onset: Onset,
     },
     /// The clock that stamps a write is wrong during it: that of this coordinator, or else that of the client.
     Skew {
@@ -106,7 +116,8 @@ impl Choice {
         let (kind, detail) = match self {
             Choice::Late(leg, _) => (1, leg as u64),
             Choice::Lost(leg, _) => (2, leg as u64),
-            Choice::Out { how, is_noticed, .. } => (3, 2 * how.code() + is_noticed as u64),
+            Choice::Out { how, onset: Onset::PastHintWindow, .. } => (14, how.code()),
+            Choice::Out { how, onset, .. } => (3, 2 * how.code() + onset as u64),
             Choice::Skew { is_ahead, .. } => (4, is_ahead as u64),
             Choice::StaysOut(_) => (5, 0),
             Choice::Crash(_, disk) => (6, disk as u64),
@@ -144,7 +155,7 @@ impl Phase {
         for turn in 0..3 {
             for &choice in &self.choices {
                 let own = match choice {
-                    Choice::Out { is_noticed: true, .. } | Choice::Join(_) => 0,
+                    Choice::Out { onset: Onset::Noticed | Onset::PastHintWindow, .. } | Choice::Join(_) => 0,
                     Choice::Wait(_) => 1,
                     _ => 2,
                 };

@@ -9,7 +9,7 @@ use super::quorums::{has, members};
 use super::schedules::Operation;
 use super::scope::Scope;
 use super::state::State;
-use super::story::{Choice, OpenOutage, Outage, Phase, Story};
+use super::story::{Choice, Onset, OpenOutage, Outage, Phase, Story};
 use crate::check::probe::{NodeState, Observed, Places};
 use crate::network::Leg;
 use crate::protocol::config::StampClock;
@@ -87,8 +87,8 @@ impl Successors<'_> {
             let is_spared = !self.prunes || !has(hit, node) && !has_late;
             let mut own = if may_add { self.losses((operation, via), node, is_spared, has_late) } else { Vec::new() };
             match (is_spared, partition) {
-                (true, Some(&Choice::Out { how, is_noticed, .. })) if self.may_cut(node, via) => {
-                    own.push(Choice::Out { node, how, is_noticed });
+                (true, Some(&Choice::Out { how, onset, .. })) if self.may_cut(node, via) => {
+                    own.push(Choice::Out { node, how, onset });
                     own.extend(self.outages_of(node, via, &before.nodes[node]).filter(|it| may_add && !it.is_cut()));
                 }
                 (true, _) if may_add => own.extend(self.outages_of(node, via, &before.nodes[node])),
@@ -150,8 +150,16 @@ impl Successors<'_> {
         node != via && self.case.participants[node].faults.has(FaultKind::Cut)
     }
 
-    fn timings(&self) -> &'static [bool] {
-        if self.scope.pace.time_to_notice.is_some() { &[false, true] } else { &[false] }
+    fn onsets(&self) -> Vec<Onset> {
+        let mut onsets = vec![Onset::Sudden];
+        if self.scope.pace.time_to_notice.is_some() {
+            onsets.push(Onset::Noticed);
+        }
+        let is_write = self.story.last().operation.is_some_and(|(operation, _)| operation.kind != OpKind::Get);
+        if is_write && self.scope.pace.time_past_hint_window.is_some() {
+            onsets.push(Onset::PastHintWindow);
+        }
+        onsets
     }
 
     /// A client contacts no node that is down, and the near side of a partition is that of the node it contacts.
@@ -161,10 +169,12 @@ impl Successors<'_> {
             Vec::from_iter(self.crashes(faults, state).into_iter().filter(|_| node != via).map(Outage::Down));
         kinds.extend(self.may_cut(node, via).then_some(Outage::CutOff));
         kinds.extend(faults.has(FaultKind::Pause).then_some(Outage::Paused));
-        let timings = if node == via { &[false] } else { self.timings() };
-        kinds
-            .into_iter()
-            .flat_map(move |how| timings.iter().map(move |&is_noticed| Choice::Out { node, how, is_noticed }))
+        let onsets = if node == via { vec![Onset::Sudden] } else { self.onsets() };
+        let mut outages = Vec::new();
+        for how in kinds {
+            outages.extend(onsets.iter().map(|&onset| Choice::Out { node, how, onset }));
+        }
+        outages.into_iter()
     }
 
     /// The crashes that differ in what they take from a node.
@@ -184,10 +194,9 @@ impl Successors<'_> {
     fn isolations(&self, via: usize) -> Vec<Choices> {
         let far = members(self.all() & !self.out() & !(1 << via));
         let is_possible = self.case.participants[via].faults.has(FaultKind::Cut) && !far.is_empty();
-        let cut = |&is_noticed: &bool| {
-            Vec::from_iter(far.iter().map(|&node| Choice::Out { node, how: Outage::CutOff, is_noticed }))
-        };
-        self.timings().iter().filter(|_| is_possible).map(cut).collect()
+        let cut =
+            |&onset: &Onset| Vec::from_iter(far.iter().map(|&node| Choice::Out { node, how: Outage::CutOff, onset }));
+        self.onsets().iter().filter(|_| is_possible).map(cut).collect()
     }
 
     /// The skews of the clock that stamps the last write: ahead if another write follows, and behind if one came before.

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use crate::campaign::runs::result::Checks;
 use crate::campaign::runs::simulate::simulate_observed;
-use crate::campaign::stories::{Choice, Goal, KEY, Next, Outage, Phase, Scope, Story};
+use crate::campaign::stories::{Choice, Goal, KEY, Next, Onset, Outage, Phase, Scope, Story};
 use crate::measure::wording::length;
 use crate::network::Leg;
 use crate::protocol::disk::DiskFate;
@@ -121,7 +121,7 @@ fn sentence(scope: &Scope, story: &Story, phase: usize, choice: Choice) -> Optio
     Some(match choice {
         Choice::Asks(_) | Choice::ForwardsTo(_) | Choice::NoRepair => return None,
         Choice::Late(..) | Choice::Lost(..) | Choice::Unconfirmed(_) | Choice::StaysOut(_) => return None,
-        Choice::Out { node, how, is_noticed } => {
+        Choice::Out { node, how, onset } => {
             let end = story.end_of_outage(phase, node).map(|gap| gap.at);
             let word = |it: &Arc<Phase>| match it.operation {
                 Some((own, _)) => Some(verb(own.kind).to_string()),
@@ -143,7 +143,11 @@ fn sentence(scope: &Scope, story: &Story, phase: usize, choice: Choice) -> Optio
                     (format!("A partition cuts {} off from {rest}", with_and(few)), "")
                 }
             };
-            let noticed = if is_noticed { "; the failure detector notices that beforehand" } else { "" };
+            let noticed = match onset {
+                Onset::Sudden => "",
+                Onset::Noticed => "; the failure detector notices that beforehand",
+                Onset::PastHintWindow => "; by then that has lasted longer than the hint window",
+            };
             format!("{state} during the following {during}{after}{noticed}.")
         }
         Choice::Skew { node, is_ahead } => {

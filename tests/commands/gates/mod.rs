@@ -3,6 +3,7 @@
 mod comparisons;
 mod endings;
 mod required;
+mod stories;
 mod uneventful;
 
 use crate::common::{Folder, copy_of};

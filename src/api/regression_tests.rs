@@ -8,11 +8,12 @@ use super::drills::Derived;
 use super::inputs::is_same_path;
 use super::{Error, Scenario, Status};
 use crate::measure::wording::list;
+use crate::scenario::build::current_roles;
 use crate::scenario::combinations::labels;
 use crate::scenario::decode::Decode;
 use crate::scenario::rewrite::with_files_renamed;
 use crate::scenario::spec::Spec;
-use crate::scenario::{Draft, Setting, extension, layout};
+use crate::scenario::{Draft, Setting, extension, layout, load};
 
 /// The fields of the user's file that describe its cluster and no experiment.
 const OF_THE_CLUSTER: [&str; 6] = ["version", "store", "cluster", "addresses", "origins", "untested"];
@@ -73,7 +74,24 @@ impl Scenario {
         // The test keeps its own expectation, whatever becomes of that of its base.
         file.as_object_mut()?.shift_remove("expect");
         file["expect"] = wanted["expect"].clone();
-        self.is_violated(&file.to_string()).then(|| RegressionTest { base: base.into(), file })
+        let mut candidates = self.with_roles(&file).into_iter().chain([file]);
+        let file = candidates.find(|file| self.is_violated(&file.to_string()))?;
+        Some(RegressionTest { base: base.into(), file })
+    }
+
+    /// A test that finds its nodes by the key of its story; `None` unless that is a script on one key.
+    fn with_roles(&self, file: &Json) -> Option<Json> {
+        let source = Derived { name: "test.json".into(), text: file.to_string(), of: self.source.clone() };
+        let loaded = load(&source, &[]).ok()?;
+        let spec = &loaded.settings.first()?.spec;
+        let key = key_of_the_story(spec)?;
+        let script = spec.script.encode().to_string();
+        let roles = current_roles(spec, &loaded.files, &key, |name| script.contains(&Json::from(name).to_string()));
+
+        let mut fields = file.as_object()?.clone();
+        let script_index = fields.keys().position(|field| field == "script")?;
+        fields.shift_insert(script_index, "roles".into(), roles.encode());
+        Some(fields.into())
     }
 
     /// Whether a scenario beside this one violates an expectation.
@@ -84,6 +102,20 @@ impl Scenario {
             .run()
             .is_ok_and(|run| run.status() == Status::Violated)
     }
+}
+
+/// The only key of a script without load. Keys at one position count as one, and those of the control as none.
+fn key_of_the_story(spec: &Spec) -> Option<String> {
+    let mut keys = Vec::new();
+    for step in &spec.script {
+        if !step.name.as_ref().is_some_and(|name| name.starts_with("control-")) {
+            keys.extend(step.action.keys().iter().map(ToString::to_string));
+        }
+    }
+    let position = |key: &str| spec.keys.get(key).and_then(|key| key.at);
+    let last = keys.pop()?;
+    let is_beside_it = |key: &String| *key == last || position(key).is_some() && position(key) == position(&last);
+    (spec.clients.is_empty() && keys.iter().all(is_beside_it)).then_some(last)
 }
 
 /// Gives `written` the fields that differ between two encoded scenarios, except those that are `kept`.
@@ -110,6 +142,12 @@ impl RegressionTest {
         with_files_renamed(&layout::text(&file), from_there)
     }
 
+    /// Roles do not tell whether a node that joins takes the key.
+    fn follows_the_ring(&self) -> bool {
+        let mut steps = self.file["script"].as_array().into_iter().flatten();
+        self.file["roles"].is_object() && !steps.any(|step| step.get("join").is_some())
+    }
+
     /// What the test sets of the cluster, so that it does not follow its base there.
     fn own_settings(&self) -> Vec<String> {
         let mut paths = Vec::new();
@@ -123,14 +161,21 @@ impl RegressionTest {
 
 /// Where a test of a user's file does not follow that file, if anywhere. Without an extension, it has to stand alone.
 pub(super) fn limits(extension: Option<&RegressionTest>) -> Option<String> {
-    let Some(own) = extension.map(RegressionTest::own_settings) else {
+    let Some(test) = extension else {
         return Some(
             "the test has a copy of the cluster, since its story does not fail on top of your file; mend that copy too"
                 .into(),
         );
     };
-    (!own.is_empty())
-        .then(|| format!("the test sets {} itself, whatever its base has", list(own.iter().map(String::as_str), 4)))
+    let mut limits = Vec::new();
+    let own = test.own_settings();
+    if !own.is_empty() {
+        limits.push(format!("the test sets {} itself, whatever its base has", list(own.iter().map(String::as_str), 4)));
+    }
+    if !test.follows_the_ring() {
+        limits.push("its story depends on the ring, so write it again when the nodes or tokens change".into());
+    }
+    (!limits.is_empty()).then(|| limits.join("; "))
 }
 
 fn push_paths(value: &Json, path: &str, paths: &mut Vec<String>) {

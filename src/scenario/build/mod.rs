@@ -14,6 +14,7 @@ pub(crate) mod failures;
 mod keys;
 mod network;
 mod operations;
+mod roles;
 pub(crate) mod sample;
 mod script;
 mod selectors;
@@ -26,6 +27,7 @@ use std::collections::{BTreeMap, BTreeSet};
 pub(crate) use distributions::typical;
 pub(super) use network::slowest_delay;
 pub(crate) use operations::TIMEOUT;
+pub(crate) use roles::current_roles;
 
 use super::files::Files;
 use super::name_table::{NameTable, step_numbers};
@@ -91,8 +93,12 @@ fn build(spec: &Spec, seed: u64, files: &Files, like: Option<&RunConfig>) -> Res
     };
     network.links.extend(if like.is_none() { builder.links() } else { Vec::new() });
     let groups = builder.groups();
+    let real_numbers = builder.cast().map(|cast| std::mem::replace(&mut builder.numbers, cast));
     let mut steps = builder.script();
     builder.expand_turns(&mut steps);
+    if let Some(numbers) = real_numbers {
+        builder.numbers = numbers;
+    }
     let script_steps = steps.len() as u32;
     steps.extend(builder.chaos());
     builder.incarnations(&steps, script_steps as usize);

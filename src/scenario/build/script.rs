@@ -5,6 +5,7 @@ use crate::cluster::config::{self as to, When};
 use crate::kernel::dist::Dist;
 use crate::kernel::ids::NodeId;
 use crate::kernel::time::SimTime;
+use crate::network::CutSpec;
 use crate::network::Degrade;
 use crate::protocol::admin::{Admin, Task};
 use crate::protocol::config::{AntiEntropy, Pairs};
@@ -148,7 +149,13 @@ impl Builder<'_> {
                 let (nodes, clients) = self.selected(&path, &skew.nodes);
                 to::Fault::Skew { nodes, clients, by: skew.by.0 }
             }
-            from::Action::Cut(cut) => to::Fault::Cut(vec![self.cut(here, &cut.between, &cut.from, &cut.to)]),
+            from::Action::Cut(cut) => {
+                let mut links = self.cut(here, &cut.between, &cut.from, &cut.to);
+                if let CutSpec::Between(sides) = &mut links {
+                    self.add_nodes_without_a_role(sides);
+                }
+                to::Fault::Cut(vec![links])
+            }
             from::Action::Link(link) => to::Fault::Link {
                 ends: self.cut(here, &link.between, &link.from, &link.to),
                 degrade: Degrade {

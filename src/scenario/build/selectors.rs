@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use super::Builder;
 use crate::cluster::known_keys::Place;
-use crate::kernel::ids::{GroupId, NodeId};
+use crate::kernel::ids::{GroupId, NodeId, SegmentId};
 use crate::kernel::rng::{Purpose, Stream};
 use crate::kernel::sort;
 use crate::network::EndpointSet;
@@ -141,8 +141,12 @@ impl Builder<'_> {
 
     /// The first N nodes of a key's preference list at the start of the run.
     fn replicas(&mut self, path: &str, key: &str) -> Vec<NodeId> {
+        let Some(segment) = self.segment(path, key) else { return Vec::new() };
+        self.first_ring().1.replicas_of(segment, self.spec.cluster.replication.n).to_vec()
+    }
+
+    pub(super) fn segment(&mut self, path: &str, key: &str) -> Option<SegmentId> {
         let place = self.keys.id(key).map_or(Place::Hash, |key| self.keys.place(key));
-        let n = self.spec.cluster.replication.n;
         let (layout, ring) = self.first_ring();
         let position = match place {
             Place::Hash => layout.position(key.as_bytes()),
@@ -151,10 +155,10 @@ impl Builder<'_> {
                 Some(position) => position,
                 None => {
                     self.fail(path, format!("the key {key:?} has no position: its first node owns no range"));
-                    return Vec::new();
+                    return None;
                 }
             },
         };
-        ring.replicas_of(layout.segment_of(position), n).to_vec()
+        Some(layout.segment_of(position))
     }
 }

@@ -98,6 +98,8 @@ object! {
         clients: Vec<ClientGroup> = [],
         /// Operations, faults and commands at set times.
         script: Vec<Step> = [],
+        /// Lets names of nodes in the script stand for places on the preference list of a key.
+        roles: Option<Roles>,
         /// Random faults.
         chaos: Option<Chaos>,
         /// Failure rates of single nodes. Default: none.
@@ -123,6 +125,17 @@ object! {
     }
     check origins::check_origins, of origins;
     finish super::levels::with_counts;
+}
+
+object! {
+    /// The parts that nodes play for a key, by which a script follows the ring.
+    #[non_exhaustive]
+    pub struct Roles {
+        /// A key of the script.
+        key: String,
+        /// By the name that the script uses: the place of the node, from 1. With copies per region, only nodes in the region of that name count.
+        places: Map<u32>,
+    }
 }
 
 impl Spec {

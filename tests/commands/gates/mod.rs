@@ -2,6 +2,7 @@
 
 mod comparisons;
 mod endings;
+mod regression_tests;
 mod required;
 mod stories;
 mod uneventful;

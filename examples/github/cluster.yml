@@ -11,8 +11,7 @@ env:
   SCENARIOS: simulation/scenarios
   BASE: simulation/cluster.json
   SEEDS: 80
-  # Take 1 if a scenario expects "all", which needs far more stories.
-  FAULTS: 3
+  FAULTS: 1
   DRILLS: node-down rolling-restart
   DRILL_SEEDS: 10
 jobs:
@@ -45,10 +44,14 @@ jobs:
         with:
           path: ~/.cargo/bin/dynamo-sim
           key: ${{ steps.program.outputs.cache-primary-key }}
-      - name: Properties
+      - name: Scenarios as written, with their SLAs
         run: |
-          dynamo-sim check "$SCENARIOS"/*.json --seeds "$SEEDS" --format markdown >> "$GITHUB_STEP_SUMMARY"
-      - name: Small stories
+          dynamo-sim run "$SCENARIOS"/*.json --seeds "$SEEDS" -o results/pr --format markdown >> "$GITHUB_STEP_SUMMARY"
+      - name: Properties under random faults
+        if: ${{ !cancelled() }}
+        run: |
+          dynamo-sim check "$SCENARIOS"/*.json --skip-sla --seeds "$SEEDS" --format markdown >> "$GITHUB_STEP_SUMMARY"
+      - name: Properties in small stories # Delete this step if no scenario expects a property.
         if: ${{ !cancelled() }}
         run: |
           dynamo-sim check "$SCENARIOS"/*.json --exhaustive --faults "$FAULTS" --format markdown >> "$GITHUB_STEP_SUMMARY"
@@ -70,7 +73,6 @@ jobs:
         run: |
           [ -f "$RUNNER_TEMP/base/$BASE" ] || exit 0
           dynamo-sim run "$RUNNER_TEMP/base/$SCENARIOS"/*.json --seeds "$SEEDS" -o results/base --quiet || true
-          dynamo-sim run "$SCENARIOS"/*.json --seeds "$SEEDS" -o results/pr --quiet || true
           dynamo-sim compare results/base results/pr --format markdown >> "$GITHUB_STEP_SUMMARY"
       - name: Keep the results, which the replay commands need
         if: failure()

@@ -43,6 +43,7 @@ pub struct Check {
     seeds: check::Seeds,
     outcome: Outcome,
     is_built_in: bool,
+    has_added_faults: bool,
     has_sample: bool,
     harms: Vec<CheckHarm>,
     explanation: Option<Explanation>,
@@ -86,7 +87,9 @@ impl Scenario {
         let loaded = self.affordable(swarm.loaded(first)?)?;
         // The built-in profile draws a different cluster for each seed, so summed harms would describe no real cluster.
         let is_built_in = swarm.is_built_in();
-        let check = check::Check::from_swarm(swarm, loaded, (first, last)).map_err(|reason| self.error(reason))?;
+        let has_added_faults = swarm.has_added_chaos();
+        let mut check = check::Check::from_swarm(swarm, loaded, (first, last)).map_err(|reason| self.error(reason))?;
+        check.campaign.options.left_out.clone_from(&self.left_out);
         let host = &*self.host;
         check
             .notices
@@ -112,6 +115,7 @@ impl Scenario {
         }
         Ok(Check {
             is_built_in,
+            has_added_faults,
             has_sample: check.campaign.loaded.settings.iter().any(|setting| is_sample(&setting.spec)),
             harms,
             explanation,
@@ -272,6 +276,7 @@ impl Check {
         show(&Report {
             name: &self.name,
             is_built_in: self.is_built_in,
+            has_added_faults: self.has_added_faults,
             has_sample: self.has_sample,
             seeds: &self.seeds,
             outcome: &self.outcome,

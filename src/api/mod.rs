@@ -50,6 +50,8 @@ mod scenario;
 mod selection;
 mod setting;
 mod shrink;
+#[cfg(feature = "cli")]
+mod sla;
 mod spot_check;
 mod stored_scenario;
 mod stored_source;

@@ -13,7 +13,7 @@ use crate::{counted, duration};
 #[derive(Debug, clap::Args)]
 pub(super) struct StoryArguments {
     /// Try every small story on one key instead of random faults, and find the fewest faults that violate each property
-    #[arg(long, requires = "file", conflicts_with_all = ["seeds", "as_is", "fail_fast"])]
+    #[arg(long, requires = "file", conflicts_with_all = ["seeds", "as_is", "fail_fast", "skip_sla"])]
     exhaustive: bool,
     /// The most faults in a story, instead of 3
     #[arg(long, value_name = "N", requires = "exhaustive", value_parser = super::count::<u32>(0..=16))]
@@ -97,6 +97,9 @@ fn suite(arguments: &CheckArguments) -> Result<u8, Stop> {
     Suite { command: "check", files, format, details, quiet }.run(|file, part| {
         if arguments.stories.exhaustive {
             let folder = part.take_folder(&Scenario::default_name(file));
+            if opened(arguments, file)?.is_beyond_stories()? {
+                return Ok(ScenarioReport::beyond_stories(file));
+            }
             let mut check = checked_exhaustively(arguments, file)?;
             let paths = write_stories(&mut check, &arguments.stories, Some(&folder));
             say_what_was_written(&check, &paths, "", quiet);
@@ -165,7 +168,10 @@ fn say_what_was_written(check: &ExhaustiveCheck, paths: &[PathBuf], screen: &str
 }
 
 fn checked(arguments: &CheckArguments, file: &str, display: Display) -> Result<Check, Stop> {
-    let scenario = opened(arguments, file)?;
+    let mut scenario = opened(arguments, file)?;
+    if arguments.skip_sla {
+        scenario = scenario.without_sla()?;
+    }
     let options =
         CheckOptions { as_is: arguments.as_is, fail_fast: arguments.fail_fast.map(u64::from), defers_notices: true };
     Terminal::new(arguments.jobs.count, display).with(scenario, |scenario| scenario.check_with(&options))

@@ -222,6 +222,9 @@ struct CheckArguments {
     /// Run the scenario as it is, without random faults and settings
     #[arg(long, requires = "file")]
     as_is: bool,
+    /// Judge only properties and harms that must be 0, and no limits such as those on latency
+    #[arg(long, requires = "file")]
+    skip_sla: bool,
     #[command(flatten)]
     stories: check::StoryArguments,
     /// Format of standard output

@@ -120,7 +120,7 @@ impl Suite<'_> {
             part.number += 1;
         }
         stop::listen(false);
-        SuiteReport(reports)
+        SuiteReport::new(reports)
     }
 }
 

@@ -107,6 +107,12 @@ pub(super) fn expand(shapes: &Shapes<'_>, node: &mut Node) {
                 *node = Node::from_json(&long, &node.origin);
             }
         }
+        Value::Text(word) if shapes.is("Chaos") && word.eq_ignore_ascii_case("off") => {
+            node.value = Value::Map(only_classes(&[], &node.origin));
+        }
+        Value::Text(word) if shapes.is("Chaos") && word.eq_ignore_ascii_case("on") => {
+            node.value = Value::Map(Vec::new())
+        }
         Value::List(listed) if shapes.is("Chaos") && listed.iter().all(|class| class.as_text().is_some()) => {
             node.value = Value::Map(only_classes(listed, &node.origin));
         }
@@ -274,6 +280,10 @@ pub(super) fn add_to_schema(defs: &mut Json) {
     defs["Chaos"]["properties"]["faults"] = listed.clone();
     also_allow(&mut defs["Chaos"]["properties"]["faults"], listed["items"].clone());
     also_allow(&mut defs["Chaos"], listed);
+    also_allow(
+        &mut defs["Chaos"],
+        json!({ "enum": ["on", "off"], "description": "The usual classes of faults, or none." }),
+    );
     let by_region = json!({
         "type": "object", "description": "The copies by the name of the region.", "minProperties": 1,
         "propertyNames": { "not": { "pattern": "^per_" } }, "additionalProperties": { "type": "integer", "minimum": 0 },

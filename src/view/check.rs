@@ -37,6 +37,8 @@ const FURTHER_GUARANTEES: [Property; 6] = [
 pub(crate) struct Report<'a> {
     pub name: &'a str,
     pub is_built_in: bool,
+    /// Whether the scenario has no faults, and got random ones.
+    pub has_added_faults: bool,
     pub has_sample: bool,
     pub seeds: &'a Seeds,
     pub outcome: &'a Outcome,
@@ -108,6 +110,7 @@ impl Report<'_> {
                 "without_faults": { "runs": runs, "total": amount.events, "operations": operations },
             })
         });
+        to["faults_added"] = self.has_added_faults.into();
         to["harms"] = harms.collect();
         to["explanation"] = self.explanation.map(|it| json!({ "events": it.events, "cause": it.cause })).into();
         to["experiment_runs"] = self.experiment_runs.into();

@@ -72,9 +72,22 @@ fn a_bug_of_the_base_becomes_a_test_that_the_workflow_follows() {
 
 #[test]
 #[ignore = "slow"]
+fn the_workflow_is_green_for_a_healthy_project_and_red_if_it_misses_its_sla() {
+    let judged = |base: &str| {
+        let folder = copy_of(&["gates/project"]);
+        folder.write("cluster.json", base);
+        steps_of_the_workflow(&folder, "SCENARIOS=s SEEDS=5 FAULTS=1", |step| step.contains(r#""$SCENARIOS"/"#))
+    };
+    let healthy = read("tests/data/gates/project/cluster.json");
+    assert_eq!(judged(&healthy), [0, 0, 0]);
+    assert_eq!(judged(&healthy.replace("9ms", "90ms")), [1, 0, 0]);
+}
+
+#[test]
+#[ignore = "slow"]
 fn the_ci_workflow_fails_a_pull_request_that_weakens_the_quorum() {
     let (ended, summary) = pull_request(Some(SCENARIO), &SCENARIO.replace(r#""r": 2, "w": 2"#, r#""r": 1, "w": 1"#));
-    assert_eq!(ended, [0, 0, 0, 0, 1, 1], "{summary}");
+    assert_eq!(ended, [0, 0, 0, 0, 0, 1, 1], "{summary}");
     assert!(summary.contains("### ❌ 2 scenarios: 2 worse."), "{summary}");
     for (row, verdict) in
         [("| stale reads |", "worse"), ("| get P50 |", "better"), ("| node-down: stale reads |", "worse")]
@@ -88,7 +101,7 @@ fn the_ci_workflow_fails_a_pull_request_that_weakens_the_quorum() {
 fn the_ci_workflow_passes_a_harmless_change_of_the_base() {
     let (ended, summary) =
         pull_request(Some(SCENARIO), &SCENARIO.replace(r#""client": "1ms""#, r#""client": "900us""#));
-    assert_eq!(ended, [0; 6], "{summary}");
+    assert_eq!(ended, [0; 7], "{summary}");
     assert!(summary.contains("### ✅ 2 scenarios: 2 with nothing seen to be worse."), "{summary}");
 }
 
@@ -96,9 +109,9 @@ fn the_ci_workflow_passes_a_harmless_change_of_the_base() {
 #[ignore = "slow"]
 fn the_ci_workflow_reports_a_missing_baseline_scenario_and_passes() {
     let (ended, summary) = pull_request(None, SCENARIO);
-    assert_eq!(ended, [0; 6], "{summary}");
+    assert_eq!(ended, [0; 7], "{summary}");
     assert!(summary.starts_with("The base branch has no cluster.json"), "{summary}");
-    assert_eq!(summary.lines().filter(|line| line.starts_with("### ")).count(), 3, "{summary}");
+    assert_eq!(summary.lines().filter(|line| line.starts_with("### ")).count(), 4, "{summary}");
 }
 
 #[test]

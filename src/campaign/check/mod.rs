@@ -41,6 +41,8 @@ pub(crate) use survey::Survey;
 pub(crate) use totals::Failure;
 pub use totals::{Outcome, Row, Seeds};
 
+pub(crate) const ADDED_FAULTS: &str = "the scenario has no faults, so random ones are added; --as-is runs it unchanged";
+
 /// The seeds that are checked unless others are asked for.
 pub const SEEDS: (u64, u64) = (1, 1_000);
 
@@ -112,7 +114,7 @@ impl<'a> Check<'a> {
         let mut notices = Vec::from_iter(of_scenario.filter(|it| !is_left_out(it)).map(|notice| notice.text));
         notices.extend(swarm.unnamed_classes());
         if swarm.has_added_chaos() {
-            notices.push("the scenario has no faults, so random ones are added; --as-is runs it unchanged".into());
+            notices.push(ADDED_FAULTS.into());
         }
         if swarm.has_replaced_settle() {
             let settle = campaign.loaded.base.settle;

@@ -263,7 +263,7 @@ impl Seeds {
         Checklist::new(
             &campaign.loaded,
             expectations,
-            &Command { handling: &handling, without_steps: None, removed: &[] },
+            &Command { handling: &handling, without_steps: None, removed: &campaign.options.left_out },
         )
     }
 }

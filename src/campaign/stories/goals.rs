@@ -47,6 +47,12 @@ pub(crate) struct Goal {
     pub(super) assertion: Assertion,
 }
 
+/// Whether an expectation is a limit, unlike a property or a harm that must not occur.
+pub(crate) fn is_sla(expectation: &Expectation) -> bool {
+    matches!(expectation.subject, Subject::Metric { .. })
+        && (0..expectation.settings.len()).all(|place| Goal::of_metric(expectation, place).is_none())
+}
+
 impl Goal {
     /// The goals of a setting, and what becomes of each expectation. `spec` has the faults of the stories.
     pub(super) fn all_of(

@@ -6,11 +6,11 @@ use std::collections::BTreeMap;
 
 use super::{Case, Markdown, Suite};
 use crate::campaign::Status;
-use crate::campaign::check::{CheckHarm, Outcome, Seeds, is_over_seeds};
+use crate::campaign::check::{ADDED_FAULTS, CheckHarm, Outcome, Seeds, is_over_seeds};
 use crate::campaign::verdicts::ruling::Ruling;
 use crate::check::Verdict;
 use crate::check::expectation::{Expectation, Subject};
-use crate::measure::wording::counted;
+use crate::measure::wording::{capitalized, counted};
 use crate::protocol::coverage::CoveragePoint;
 use crate::view::check::{Report, harm_lines};
 
@@ -50,7 +50,10 @@ pub(crate) fn suite(report: &Report<'_>) -> Suite {
         let setting = if setting.is_empty() { String::new() } else { format!(" ({setting})") };
         (format!("{}{setting}", kind.key()), format!("in {runs_with} of {}", counted(*runs, "run")))
     };
-    let properties = report.harms.iter().map(property).collect();
+    let mut properties = Vec::from_iter(report.harms.iter().map(property));
+    if report.has_added_faults {
+        properties.push(("faults_added".into(), ADDED_FAULTS.into()));
+    }
     let suite = Suite { properties, output: report.survey_text(), ..Suite::new(report.name, cases) };
     suite.with_omissions(report.outcome.omissions(), report.outcome.verdict)
 }
@@ -62,6 +65,9 @@ pub(crate) fn markdown(report: &Report<'_>) -> String {
     } else {
         Markdown::new(report.outcome.verdict, &heading)
     };
+    if report.has_added_faults {
+        page.paragraph(&format!("{}.", capitalized(ADDED_FAULTS)));
+    }
     report.caveats().iter().for_each(|text| page.paragraph(text));
     page.problems(&cases(report.seeds, report.expectations, report.outcome, report.replay));
     page.code(&report.explanation_lines().join("\n"));

@@ -37,6 +37,8 @@ record! {
         counted_as: String,
         /// Whether it does not count as passed although its exit status is 0.
         is_untested: bool,
+        /// Whether the command can judge nothing of it by design.
+        is_skipped: bool,
         verdict: String,
         /// The JUnit suite, which is named after the file since several scenarios may have the same name.
         junit: Suite,
@@ -89,7 +91,8 @@ impl ScenarioReport {
 
     pub fn of_check(file: &str, report: &crate::view::check::Report<'_>) -> ScenarioReport {
         let seed = report.seeds.failures.first().map_or(String::new(), |one| format!("; see seed {}", one.seed));
-        let verdict = format!("{}{seed}", report.answer().trim_end_matches('.'));
+        let added = if report.has_added_faults { " (random faults were added)" } else { "" };
+        let verdict = format!("{}{added}{seed}", report.answer().trim_end_matches('.'));
         let whole = Self::new(file, report.outcome.verdict, &verdict, check::suite(report), check::markdown(report));
         whole.with_omissions(report.outcome.omissions()).untested(report.is_untested().then_some(NOT_TESTED))
     }
@@ -104,6 +107,13 @@ impl ScenarioReport {
             stories::markdown(report),
         )
         .with_omissions(report.omissions())
+    }
+
+    /// A scenario of which stories can judge nothing.
+    pub fn beyond_stories(file: &str) -> ScenarioReport {
+        let because = "stories judge only properties and harms that must be 0; `run` judges its expectations";
+        let report = Self::of_omission(&Omission::new(file, because, Excuse::Design));
+        ScenarioReport { counted_as: "skipped".into(), is_skipped: true, ..report }
     }
 
     pub fn of_changes(name: &str, found: &Changes) -> ScenarioReport {
@@ -215,6 +225,7 @@ impl ScenarioReport {
             exit_status,
             counted_as,
             is_untested: false,
+            is_skipped: false,
             verdict,
             junit,
             markdown,
@@ -231,6 +242,18 @@ impl ScenarioReport {
 pub(crate) struct SuiteReport(pub Vec<ScenarioReport>);
 
 impl SuiteReport {
+    /// Skipped scenarios decide nothing, but a suite of only those is inconclusive.
+    pub fn new(mut reports: Vec<ScenarioReport>) -> SuiteReport {
+        if reports.iter().all(|report| report.is_skipped) {
+            for report in &mut reports {
+                report.status = Status::Inconclusive;
+                report.exit_status = Status::Inconclusive.exit_code();
+                report.junit.cases = vec![Case::new("check", Status::Inconclusive, &report.verdict)];
+            }
+        }
+        SuiteReport(reports)
+    }
+
     /// The worst exit status: an error outranks a violation, which outranks an inconclusive result.
     pub fn exit_status(&self) -> u8 {
         self.0.iter().map(|one| (one.status, one.exit_status)).max().map_or(0, |(_, exit_status)| exit_status)

@@ -2,6 +2,7 @@
 
 mod comparisons;
 mod endings;
+mod questions;
 mod regression_tests;
 mod required;
 mod stories;

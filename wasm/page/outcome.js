@@ -29,7 +29,10 @@ export function ofRun({ summary: json, seeds, digest, seconds, page }) {
     ...(summary.columns?.length > 0 && summary.settings ? [{ label: "Table", file: "table", formats: ["CSV", "Markdown", "LaTeX"] }] : []),
     ...figures.map((one) => ({ label: labelOf(one), file: one.figure, figure: one.figure, formats: ["SVG", "PNG", "CSV"] })),
   ];
-  return { seeds, digest, settings, failing, files, parts: [statusWords(summary), seedWords(seeds), `digest ${digest}`, `${seconds} s`] };
+  // The reason for `all` begins with the property.
+  const violations = summary.expect.filter(({ decision }) => decision === "violated");
+  const violated = [...new Set(violations.map(({ text, because }) => /^\w+(?= was violated)/.exec(because)?.[0] ?? text))];
+  return { seeds, digest, settings, failing, files, violated, parts: [statusWords(summary), seedWords(seeds), `digest ${digest}`, `${seconds} s`] };
 }
 
 export function ofCheck({ status, failing, markdown, seconds, digest, drawsFaults }, seeds) {

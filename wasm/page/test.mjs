@@ -71,9 +71,9 @@ const tests = {
       [SLOPPY, press("#run"), /^passed · seed 1 /, ["run"]],
       [undefined, press("#again"), /^passed · seed 2 /, ["run"]],
       [undefined, press("#many"), /^violated · seeds 1 to 20 /, ["run"]],
-      [undefined, playFailing(1), /^violated · seed \d+ · digest/, ["run"]],
+      [undefined, playFailing(1), /^violated · seed \d+ breaks \w.* · digest/, ["run"]],
       [CART, press("#properties"), /^violated · check of/, ["check", "--seeds", "100"]],
-      [undefined, playFailing(0), /^violated · seed \d+ with the faults of Check · digest/, ["run"]],
+      [undefined, playFailing(0), /^violated · seed \d+ with the faults of Check breaks \w.* · digest/, ["run"]],
     ]) {
       if (scenario) await write(page, scenario);
       await act();
@@ -160,6 +160,12 @@ const tests = {
     await state(/^violated · check of seeds 1 to 100 with random faults/);
     assert.ok(await isInView(page, "#verdict"));
     await page.screenshot({ path: `${process.argv[3]}/check-375.png` });
+    const [menu, tabs] = await Promise.all(["#saved", "#to-playback"].map((part) => page.locator(part).boundingBox()));
+    assert.ok(menu.y + menu.height <= tabs.y, "the tabs do not cover the menu");
+    await page.locator("#shown").screenshot({ path: `${process.argv[3]}/saving-375.png` });
+    await page.locator(".control", { hasText: "R" }).first().locator("select").selectOption("3");
+    await state(/checking/);
+    await state(/ · check of seeds 1 to 100 with random faults/);
     await write(page, CART.replace('"expect"', '"script": [ { "at": "1s", "crash": "n1" } ], "expect"'));
     await page.locator("#properties", { hasText: "as written" }).waitFor();
     await close();

@@ -63,7 +63,7 @@ export class Workbench {
     Object.assign(this, { source: { name: "scenario", text: "", files: {} }, own: [] });
     const change = (text) => {
       this.editor.text = text;
-      return this.run();
+      return this.wasCheckAsked ? this.checkProperties() : this.run();
     };
     this.editor = editor($("editor"), DATA.schema, (text) => this.check(text), (text) => {
       showControls($("controls"), text, change);
@@ -347,8 +347,9 @@ export class Workbench {
     const request = { ...whole, name: fileName(name, text), text };
     const answer = await this.ask({ do: "run", ...request }, activity);
     if (!answer) return undefined;
-    const { parts, digest } = ofRun(answer);
+    const { parts, digest, violated } = ofRun(answer);
     if (drawsFaults) parts[1] += " with the faults of Check";
+    if (violated.length > 0) parts[1] += ` breaks ${violated.join(", ")}`;
     return { name, text, request, seeds, digest, parts, kind: kindOf(parts) };
   }
 
@@ -397,6 +398,7 @@ export class Workbench {
 
   /** Runs the scenario. A `link` may expect a digest, and name the tab to show. */
   async run(link = {}) {
+    this.wasCheckAsked = false;
     const { request } = this;
     const answer = await this.ask({ do: "run", ...request }, "running");
     if (!answer) return;
@@ -407,6 +409,7 @@ export class Workbench {
   }
 
   async checkProperties(link = {}) {
+    this.wasCheckAsked = true;
     const { request } = this;
     const answer = await this.ask({ do: "properties", ...request, seeds: CHECKED }, "checking");
     if (!answer) return;

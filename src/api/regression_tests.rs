@@ -13,7 +13,7 @@ use crate::scenario::combinations::labels;
 use crate::scenario::decode::Decode;
 use crate::scenario::rewrite::with_files_renamed;
 use crate::scenario::spec::Spec;
-use crate::scenario::{Draft, Setting, extension, layout, load};
+use crate::scenario::{Draft, Setting, extension, layout};
 
 /// The fields of the user's file that describe its cluster and no experiment.
 const OF_THE_CLUSTER: [&str; 6] = ["version", "store", "cluster", "addresses", "origins", "untested"];
@@ -81,8 +81,7 @@ impl Scenario {
 
     /// A test that finds its nodes by the key of its story; `None` unless that is a script on one key.
     fn with_roles(&self, file: &Json) -> Option<Json> {
-        let source = Derived { name: "test.json".into(), text: file.to_string(), of: self.source.clone() };
-        let loaded = load(&source, &[]).ok()?;
+        let (loaded, _) = self.neighbour(&file.to_string()).loaded().ok()?;
         let spec = &loaded.settings.first()?.spec;
         let key = key_of_the_story(spec)?;
         let script = spec.script.encode().to_string();
@@ -94,13 +93,15 @@ impl Scenario {
         Some(fields.into())
     }
 
+    /// A scenario beside this one.
+    fn neighbour(&self, text: &str) -> Scenario {
+        let source = Derived { name: "test.json".into(), text: text.into(), of: self.source.clone() };
+        Scenario::from_source(source).max_memory(self.max_memory)
+    }
+
     /// Whether a scenario beside this one violates an expectation.
     pub(super) fn is_violated(&self, text: &str) -> bool {
-        let source = Derived { name: "test.json".into(), text: text.into(), of: self.source.clone() };
-        Scenario::from_source(source)
-            .max_memory(self.max_memory)
-            .run()
-            .is_ok_and(|run| run.status() == Status::Violated)
+        self.neighbour(text).run().is_ok_and(|run| run.status() == Status::Violated)
     }
 }
 
@@ -173,7 +174,7 @@ pub(super) fn limits(extension: Option<&RegressionTest>) -> Option<String> {
         limits.push(format!("the test sets {} itself, whatever its base has", list(own.iter().map(String::as_str), 4)));
     }
     if !test.follows_the_ring() {
-        limits.push("its story depends on the ring, so write it again when the nodes or tokens change".into());
+        limits.push("the test depends on the ring, so write it again when the nodes or tokens change".into());
     }
     (!limits.is_empty()).then(|| limits.join("; "))
 }

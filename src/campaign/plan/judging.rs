@@ -9,15 +9,18 @@ use crate::campaign::advice::sampling::Sampling;
 use crate::campaign::verdicts::checklist::{Checklist, Command, Handling, handling_of};
 use crate::check::expectation::Subject;
 use std::cell::LazyCell;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::Campaign;
+use crate::campaign::runs::facts::JudgedRun;
 use crate::campaign::runs::summaries::RunSummaries;
 use crate::campaign::verdicts::ruling::Decision;
+use crate::campaign::verdicts::uneventful::is_left_out;
 use crate::campaign::verdicts::untested::Tested;
 use crate::campaign::verdicts::{bound_rule, doubts, untested};
 use crate::check::{Judgement, Verdict};
 use crate::cluster::outcome::RunEnd;
+use crate::measure::wording::list;
 use crate::scenario::spec::{DistSpec, Spec};
 
 impl Campaign {
@@ -59,6 +62,31 @@ impl Campaign {
             {
                 judgement.verdict = Verdict::Held;
                 judgement.because = "met by all runs together; single runs have too few samples".into();
+            }
+        }
+    }
+
+    /// Says which runs leave an expectation inconclusive, unless all do.
+    pub(super) fn name_open_runs(&self, judgements: &mut [Judgement], kept: &RunSummaries) {
+        let is_open = |judgement: &Judgement| judgement.verdict == Verdict::NotJudged;
+        if !judgements.iter().any(is_open) {
+            return;
+        }
+        let mut open_seeds: BTreeMap<(u32, u32), Vec<String>> = BTreeMap::new();
+        for runs in kept.by_seed() {
+            for Judgement { expectation, setting, .. } in self.evaluate(&runs).into_iter().filter(is_open) {
+                let Some(summary) = runs.of_setting(setting).first() else { continue };
+                let run = JudgedRun { runs: &runs, setting, seed: 0 };
+                if !is_left_out(&self.loaded, &self.expectations[expectation as usize], &run) {
+                    open_seeds.entry((expectation, setting)).or_default().push(summary.seed.to_string());
+                }
+            }
+        }
+        for judgement in judgements.iter_mut().filter(|judgement| is_open(judgement)) {
+            let Some(seeds) = open_seeds.get(&(judgement.expectation, judgement.setting)) else { continue };
+            if seeds.len() < kept.of_setting(judgement.setting).len() {
+                let noun = if seeds.len() == 1 { "seed" } else { "seeds" };
+                judgement.because += &format!(" ({noun} {})", list(seeds.iter().map(String::as_str), 3));
             }
         }
     }

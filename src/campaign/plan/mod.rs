@@ -252,6 +252,7 @@ impl Campaign {
         let contenders = Contender::all(&self.loaded, self.seeds.0)?;
         let frontier = Frontier::ranked(&contenders, &evidence, self.rank_by.as_ref());
         self.pass_by_pooled_runs(&mut judgements, &kept, &contenders, &evidence);
+        self.name_open_runs(&mut judgements, &kept);
         let mut advice = Advice::new(contenders, evidence, self.questions(), self.sampling, &self.trial());
         let of_samples = doubts::notices(&self.loaded, &self.expectations, &judgements);
         let mut notices = Vec::from_iter(of_samples.into_iter().map(|text| Notice::new(NoticeKind::Untested, text)));

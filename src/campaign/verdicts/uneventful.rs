@@ -23,7 +23,7 @@ const SIGN_OF_FAULTS: Metric = Metric::FaultsUnhit;
 enum Absence {
     NoEvent,
     NoFault,
-    NoEndOfAFault,
+    EndlessFaults,
 }
 
 fn plain_query(expectation: &Expectation) -> Option<&Query> {
@@ -80,7 +80,7 @@ fn absence(loaded: &Loaded, expectation: &Expectation, run: &JudgedRun<'_>) -> O
     }
     match run.fact(&Fact::ForBound(Query { metric: SIGN_OF_FAULTS, narrow: Narrow::default() }))? {
         FactValue::ForBound(MetricValue::NothingToMeasure) => Some(Absence::NoFault),
-        FactValue::ForBound(_) if query.metric == Metric::RecoveryTime => Some(Absence::NoEndOfAFault),
+        FactValue::ForBound(_) if query.metric == Metric::RecoveryTime => Some(Absence::EndlessFaults),
         _ => None,
     }
 }
@@ -149,7 +149,7 @@ impl<'a> DecidingRuns<'a> {
         }
         if members.is_empty() {
             judgement.because = NO_FAULT.into();
-        } else if members.iter().any(|member| member.absence == Some(Absence::NoEndOfAFault)) {
+        } else if members.iter().any(|member| member.absence == Some(Absence::EndlessFaults)) {
             judgement.because = NO_END.into();
         }
     }

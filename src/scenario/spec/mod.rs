@@ -127,10 +127,17 @@ object! {
     finish super::levels::with_counts;
 }
 
+/// The parts that nodes play for a key.
+#[derive(Clone, Debug, PartialEq)]
+#[non_exhaustive]
+pub struct Roles {
+    pub(crate) key: String,
+    pub(crate) places: Map<u32>,
+}
+
 object! {
     /// The parts that nodes play for a key, by which a script follows the ring.
-    #[non_exhaustive]
-    pub struct Roles {
+    spells Roles {
         /// A key of the script.
         key: String,
         /// By the name that the script uses: the place of the node, from 1. With copies per region, only nodes in the region of that name count.

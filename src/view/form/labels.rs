@@ -40,6 +40,15 @@ pub(in crate::view) fn window_label(window: Window, setup: Option<&Setup>) -> &s
     }
 }
 
+/// The runs that violate an expectation, in a setting whose runs together meet all bounds.
+fn runs_against_the_pool(sweep: &SummaryOfSweep, setting: usize) -> Option<usize> {
+    let judged = sweep.answer.as_ref()?.with(Fit::Meets).find(|judged| judged.setting == setting)?;
+    if verdict_of_runs(sweep, setting) != Some(Verdict::Broken) {
+        return None;
+    }
+    judged.bounds.iter().map(|bound| bound.violated_runs).max().filter(|runs| *runs > 0)
+}
+
 /// The sign of a setting's verdict, if the sweep has an answer or has not passed.
 pub(in crate::view) fn verdict_sign(sweep: &SummaryOfSweep, setting: usize) -> Option<&'static str> {
     if let Some(answer) = &sweep.answer {
@@ -139,7 +148,10 @@ impl Label<'_> {
 
     fn text(&self, sweep: &SummaryOfSweep, setting: &SettingOfSweep) -> String {
         match self {
-            Label::Verdict => verdict_sign(sweep, setting.setting).unwrap_or_default().into(),
+            Label::Verdict => match runs_against_the_pool(sweep, setting.setting) {
+                Some(runs) => format!("✓ but ✗ in {runs}/{}", setting.runs),
+                None => verdict_sign(sweep, setting.setting).unwrap_or_default().into(),
+            },
             Label::Number => setting.setting.to_string(),
             Label::Axis(name) => setting.values.get(name).cloned().unwrap_or_default(),
             Label::Quorums(quorums) => Vec::from_iter(quorums.iter().map(|quorum| quorum.value(setting))).join("/"),

@@ -36,7 +36,8 @@ fn is_one_in(dice: &mut Dice, ways: u64) -> bool {
     dice.between(1, ways) == 1
 }
 
-/// A tiny scenario has two replicas and fewer nodes, so that a search without pruning can end.
+/// A tiny scenario has two replicas and fewer nodes, so that a search without pruning can end. Above 1,000, every even
+/// number has three replicas in each of two regions, which takes too long for CI.
 pub fn scenario(number: u64, is_tiny: bool) -> Json {
     let dice = &mut Dice::new(number);
     let (property, has_store) = (dice.pick(&PROPERTIES), number.is_multiple_of(3));
@@ -53,6 +54,10 @@ pub fn scenario(number: u64, is_tiny: bool) -> Json {
     }
     let mut places = ["n1", "n2"];
     match dice.between(1, if is_tiny { 1 } else { 6 }) {
+        _ if !is_tiny && number > 1_000 && number.is_multiple_of(2) => {
+            with_regional_levels(&mut file, dice);
+            places = ["region:east", "region:west"];
+        }
         2 => {
             (file["cluster"]["nodes"], file["cluster"]["racks"], places) = (6.into(), 3.into(), ["rack:r1", "rack:r2"]);
         }
@@ -74,6 +79,19 @@ pub fn scenario(number: u64, is_tiny: bool) -> Json {
     let keys = dice.pick(&[1, 1, 3]);
     file["clients"] = (0..groups).map(|group| clients(dice, group, keys, deletes)).collect();
     file
+}
+
+fn with_regional_levels(file: &mut Json, dice: &mut Dice) {
+    if file["store"] == "riak-3" {
+        file["store"] = "cassandra-4.1".into();
+    }
+    file["network"]["between_regions"] = "10ms".into();
+    let cluster = &mut file["cluster"];
+    cluster["nodes"] = 6.into();
+    cluster["regions"] = json!(["east", "west"]);
+    cluster["replication"]["n"] = json!({ "per_region": 3 });
+    cluster["replication"]["r"] = dice.pick(&["local_quorum", "local_quorum", "quorum", "local_one"]).into();
+    cluster["replication"]["w"] = dice.pick(&["each_quorum", "each_quorum", "quorum", "local_quorum"]).into();
 }
 
 fn cluster(dice: &mut Dice, has_store: bool, is_tiny: bool) -> Json {

@@ -8,7 +8,7 @@ const CONVERGENCE: &str = r#"--set expect=["convergence"]"#;
 fn a_write_under_way_leaves_convergence_open_and_settling_decides() {
     for command in ["run", "check --as-is"] {
         let command = format!("{command} plain.json --seeds 20 {CONVERGENCE}");
-        inputs().exits(&command, 3, &["raise `settle`"]);
+        inputs().exits(&command, 3, &["raise `settle` ("]);
         inputs().ok(&format!("{command} --set settle=1s"));
     }
 }

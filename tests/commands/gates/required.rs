@@ -16,6 +16,15 @@ fn a_required_percentile_passes_if_the_runs_together_meet_it() {
 }
 
 #[test]
+fn a_row_names_the_runs_that_violate_a_bound_which_all_meet_together() {
+    let place = inputs();
+    let screen = place.exits(&format!("{SWEEP} --require get.latency.p50<6.4ms -o out"), 1, &["met when pooled"]);
+    let runs = place.table("out/runs.csv");
+    let slow = runs.iter().filter(|run| run["r"] == "2" && run["get.latency.p50_ms"].parse::<f64>().unwrap() >= 6.4);
+    assert!(screen.contains(&format!("✓ but ✗ in {}/20", slow.count())), "{screen}");
+}
+
+#[test]
 fn an_expectation_of_a_file_is_still_judged_in_each_run() {
     let place = inputs();
     place.write("own.json", r#"{ "extends": "plain.json", "expect": ["get.latency.p99 < 100ms"] }"#);

@@ -138,8 +138,8 @@ fn a_sweep_explains_an_exit_status_from_single_runs_and_keeps_the_names_of_axes(
     let axis = r#"--set sweep.axes=[{"name":"level","path":"cluster.replication.r","values":["one","quorum"]}]"#;
     let place = folder(&[("shop.json", SHOP)]);
     // No run has the 1,000 gets of a P99.
-    let said =
-        place.exits(&format!("sweep shop.json {axis} --seeds 8 --require get.latency.p99<1s"), 3, &["meets the bound"]);
+    place.write("sla.json", r#"{ "extends": "shop.json", "expect": ["get.latency.p99 < 1s"] }"#);
+    let said = place.exits(&format!("sweep sla.json {axis} --seeds 8"), 3, &["meets the bound"]);
     assert!(said.contains("each run: ? get.latency.p99"), "{said}");
     let by_name = format!(
         "{axis} --set sweep.axes.level.path=cluster.reads.ask --set sweep.axes.level.values=[\"all\",\"needed\"]"

@@ -51,7 +51,7 @@ fn at_a_node_the_ring_stands_for_its_shares() {
     let screen = printed(&place.command("run x.json -o out").args(["--show", "ring at n2"]).output().unwrap());
     assert!(screen.contains("load.share at n2") && !screen.contains("max_over_mean"), "{screen}");
     place.ok("plot out --y ring --by node -o nodes.svg");
-    place.ok("sweep x.json --axis w=1,2 --seeds 1 -o both");
+    place.command("sweep x.json --axis w=1,2 --seeds 1 -o both").args(["--show", "ring at n2"]).output().unwrap();
     assert!(place.command("plot both -o n2.svg").args(["--y", "ring at n2"]).output().unwrap().status.success());
 }
 

@@ -204,14 +204,18 @@ fn do_replicas_agree_unharmed(run: &SummaryOfRun) -> bool {
 
 /// For a fault whose copies were not all back when the run ended. `end` names the end of the fault.
 fn missing_copies(run: &SummaryOfRun, fault: &FaultOutcome, end: &str) -> String {
+    let keys = match run.metric(&Metric::DivergentKeysEnd) {
+        Some(keys) if keys > 0.0 => format!(" ({})", counted(keys as u64, "key")),
+        _ => String::new(),
+    };
     if !fault.cut_short {
-        return format!("{RED}replicas not in sync without a repair or more requests{RESET}");
+        return format!("{RED}replicas not in sync without a repair or more requests{RESET}{keys}");
     }
     let lasted = duration(run.virtual_ms - fault.to_ms.unwrap_or(run.virtual_ms));
     if do_replicas_agree_unharmed(run) {
         return format!("replicas agree, but not all copies were on disk when the run ended, {lasted} after {end}");
     }
-    format!("{YELLOW}copies still missing when the run ended{RESET}, {lasted} after {end}")
+    format!("{YELLOW}copies still missing when the run ended{RESET}, {lasted} after {end}{keys}")
 }
 
 /// What a fault did, to whom, and how long its effects lasted.

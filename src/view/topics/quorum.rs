@@ -9,7 +9,13 @@ pub(super) fn clauses(run: &RunNumbers) -> Vec<String> {
     if let Some(fraction) = run.number(Metric::StandInsFraction)
         && fraction > 0.0
     {
-        clauses.push(format!("{} took part in {} of all requests", run.terms.stand_ins, share(fraction)));
+        let mut text = format!("{} took part in {} of all requests", run.terms.stand_ins, share(fraction));
+        if let Some(during) = run.number_in("during", Metric::StandInsFraction)
+            && during > fraction
+        {
+            text += &format!(" ({} during faults)", share(during));
+        }
+        clauses.push(text);
     }
     let repairs = run.count(Metric::ReadRepairWrites);
     if repairs > 0 {

@@ -31,13 +31,24 @@ fn request_balance(run: &RunNumbers) -> Option<String> {
     }
     let imbalance = |kind| run.number_in(window, Metric::MaxOverMean(kind)).map(brief);
     let requests = imbalance(LoadKind::Load)?;
-    let mut text = format!("{when}the busiest node served {requests} times the mean load");
+    let name = match busiest_node(run) {
+        Some(name) if !has_changes(run) && requests != "1" => format!(" ({name})"),
+        _ => String::new(),
+    };
+    let mut text = format!("{when}the busiest node{name} served {requests} times the mean load");
     if let Some(by_capacity) = imbalance(LoadKind::LoadPerCapacity)
         && by_capacity != requests
     {
         text += &format!(" ({by_capacity} by capacity)");
     }
     Some(text)
+}
+
+fn busiest_node<'a>(run: &RunNumbers<'a>) -> Option<&'a str> {
+    let column = Metric::LoadShare(LoadKind::Load).column();
+    let shares = run.summary.nodes.0.iter().filter_map(|(name, numbers)| Some((name, numbers.get(&column)?.number()?)));
+    let (name, _) = shares.max_by(|(_, a), (_, b)| a.total_cmp(b))?;
+    Some(name)
 }
 
 fn key_balance(run: &RunNumbers) -> Option<String> {

@@ -32,6 +32,15 @@ fn requests_restore_copies_too() {
     crash().exits(&format!("{run} --set duration=100s"), 0, &["Replicas were in sync"]);
 }
 
+#[test]
+fn the_busiest_node_has_its_name_and_missing_copies_their_number() {
+    let hot = r#"--set keys={"K":{"first":"n4"}} --set clients.0.keys={"only":["K"]} --set n=1 --set r=1 --set w=1"#;
+    crash().exits(&format!("run x.json {hot}"), 0, &["the busiest node (n4) served 6 times"]);
+    let wiped = r#"--set script=[{"at":"1s","wipe":"n2"}] --set clients.0.mix={"get":1}"#;
+    let unrepaired = r#"--set cluster={"nodes":3,"read_repair":"off","anti_entropy":"off"}"#;
+    crash().exits(&format!("run x.json {wiped} {unrepaired}"), 0, &["(500 keys)"]);
+}
+
 /// Three nodes with N=3 serve every request. The fourth comes so late that it would make that 4/3 of the mean.
 #[test]
 fn a_late_join_does_not_make_an_even_ring_look_uneven() {

@@ -11,6 +11,7 @@ use super::{inputs, line};
 const LOAD_ENDS_MS: f64 = 130_000.0;
 const JOIN_MS: f64 = 115_000.0;
 const CUT_MS: std::ops::Range<f64> = 20_000.0..35_000.0;
+const FAULTS_MS: std::ops::Range<f64> = 20_000.0..90_000.0;
 const COPIES: f64 = 24.0 * 3.0;
 
 struct Trace(Vec<Json>);
@@ -91,25 +92,34 @@ impl Trace {
         numbers
     }
 
-    fn quorum(&self) -> Vec<String> {
+    fn share_with_stand_ins(&self, ms: &std::ops::Range<f64>) -> f64 {
+        let within = |name| self.events(name).filter(|event| ms.contains(&at(event)));
         let request = |event: &Json, node: &str, kind: &str| format!("{} {} {kind}", event["op"], event[node]);
-        let asked = self.under_load("stand_in_asked");
+        let asked = within("stand_in_asked");
         let sloppy = BTreeSet::from_iter(asked.map(|event| request(event, "node", field(event, "operation"))));
-        let reads = self.under_load("sent").filter(|message| message["leg"] == "read_request");
+        let reads = within("sent").filter(|message| message["leg"] == "read_request");
         let mut requests = BTreeSet::from_iter(reads.map(|message| request(message, "from", "get")));
-        requests.extend(self.under_load("own_answer").map(|event| request(event, "node", "get")));
-        requests.extend(self.under_load("coordinated").map(|event| request(event, "node", "put")));
-        for write in self.sent("write request").filter(|write| field(write, "text").contains("as a hint")) {
+        requests.extend(within("own_answer").map(|event| request(event, "node", "get")));
+        requests.extend(within("coordinated").map(|event| request(event, "node", "put")));
+        for write in self
+            .sent("write request")
+            .filter(|write| ms.contains(&at(write)) && field(write, "text").contains("as a hint"))
+        {
             assert!(sloppy.contains(&request(write, "from", "put")), "{write}");
         }
 
+        sloppy.len() as f64 / requests.len() as f64
+    }
+
+    fn quorum(&self) -> Vec<String> {
         // A coordinator's repair of itself has a line for each sibling.
         let own = self.under_load("repair_sent").filter(|repair| repair["to"] == repair["node"]);
         let own = BTreeSet::from_iter(own.map(|repair| format!("{} {} {}", at(repair), repair["node"], repair["key"])));
         let remote = self.under_load("repair_sent").filter(|repair| repair["to"] != repair["node"]).count();
         let mut numbers = positive([own.len() + remote]);
-        if !sloppy.is_empty() {
-            numbers.insert(0, share(sloppy.len() as f64 / requests.len() as f64));
+        let shares = [0.0..LOAD_ENDS_MS, FAULTS_MS].map(|ms| self.share_with_stand_ins(&ms));
+        if shares[0] > 0.0 {
+            numbers.splice(..0, shares.map(share));
         }
         numbers
     }

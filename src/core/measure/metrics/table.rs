@@ -153,7 +153,7 @@ metrics! {
         Count, Count, Windows, Node, Descriptive, Sampled, Always, Recorder,
         Of(Clocks), OfKeys;
     /// End of a fault until each write acknowledged before then has N durable copies.
-    RecoveryTime = "recovery.time" as "time until replicas are in sync",
+    RecoveryTime = "recovery.time" as "time until disks are in sync",
         PerRun, Ms, WholeRun, Step, HigherIsWorse, Same, Always, Judge,
         Durability, Shared(Quantity::Repair), compared as Recovery.rank(1), moved by VoidFault | LateFault;
     /// Last end of a fault with an effect, acknowledged write or change of a view until all live replicas are equal.

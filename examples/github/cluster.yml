@@ -13,7 +13,7 @@ env:
   SEEDS: 80
   FAULTS: 1
   DRILLS: node-down rolling-restart
-  DRILL_SEEDS: 10
+  DRILL_SEEDS: 20
 jobs:
   simulate:
     runs-on: ubuntu-latest

@@ -18,10 +18,18 @@ use crate::scenario::{Draft, Setting, extension, layout};
 /// The fields of the user's file that describe its cluster and no experiment.
 const OF_THE_CLUSTER: [&str; 6] = ["version", "store", "cluster", "addresses", "origins", "untested"];
 
+/// Seeds with other tokens and delays, on which a test is tried.
+const OTHER_SEEDS: std::ops::Range<u64> = 1_001..1_021;
+
+/// A story that fails with at least three of those seeds becomes a test with so many.
+const SEEDS_OF_A_RACE: u64 = 100;
+
 /// A test whose paths begin at the folder of its base.
 pub(super) struct RegressionTest {
     base: PathBuf,
     file: Json,
+    /// Whether it also fails with other nodes in its roles.
+    follows_the_ring: bool,
 }
 
 impl Scenario {
@@ -75,8 +83,31 @@ impl Scenario {
         file.as_object_mut()?.shift_remove("expect");
         file["expect"] = wanted["expect"].clone();
         let mut candidates = self.with_roles(&file).into_iter().chain([file]);
-        let file = candidates.find(|file| self.is_violated(&file.to_string()))?;
-        Some(RegressionTest { base: base.into(), file })
+        let mut file = candidates.find(|file| self.is_violated(&file.to_string()))?;
+
+        let failing = self.failures_on_other_rings(&file);
+        let follows_the_ring = failing >= 3;
+        // Each node draws its own service times, so with other nodes in its roles a race may need another seed.
+        if follows_the_ring && failing < OTHER_SEEDS.count() {
+            file["sweep"] = json!({ "seeds": SEEDS_OF_A_RACE, "axes": null });
+        }
+        Some(RegressionTest { base: base.into(), file, follows_the_ring })
+    }
+
+    /// With how many of the other seeds a test fails; 0 unless its roles say all that it needs of the ring.
+    fn failures_on_other_rings(&self, test: &Json) -> usize {
+        // Roles do not tell whether a node that joins takes the key.
+        let has_join = test["script"].as_array().into_iter().flatten().any(|step| step.get("join").is_some());
+        if has_join || !test["roles"].is_object() {
+            return 0;
+        }
+        let mut reseeded = test.clone();
+        let mut failing = 0;
+        for seed in OTHER_SEEDS {
+            reseeded["seed"] = seed.into();
+            failing += usize::from(self.is_violated(&reseeded.to_string()));
+        }
+        failing
     }
 
     /// A test that finds its nodes by the key of its story; `None` unless that is a script on one key.
@@ -143,12 +174,6 @@ impl RegressionTest {
         with_files_renamed(&layout::text(&file), from_there)
     }
 
-    /// Roles do not tell whether a node that joins takes the key.
-    fn follows_the_ring(&self) -> bool {
-        let mut steps = self.file["script"].as_array().into_iter().flatten();
-        self.file["roles"].is_object() && !steps.any(|step| step.get("join").is_some())
-    }
-
     /// What the test sets of the cluster, so that it does not follow its base there.
     fn own_settings(&self) -> Vec<String> {
         let mut paths = Vec::new();
@@ -173,7 +198,7 @@ pub(super) fn limits(extension: Option<&RegressionTest>) -> Option<String> {
     if !own.is_empty() {
         limits.push(format!("the test sets {} itself, whatever its base has", list(own.iter().map(String::as_str), 4)));
     }
-    if !test.follows_the_ring() {
+    if !test.follows_the_ring {
         limits.push("the test depends on the ring, so write it again when the nodes or tokens change".into());
     }
     (!limits.is_empty()).then(|| limits.join("; "))

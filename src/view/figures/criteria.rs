@@ -19,6 +19,9 @@ use crate::results::tables::POOLED;
 use crate::view::percentile::Percentile;
 use crate::view::place::{narrow_words, place_words};
 
+/// The columns that stay legible in one column of a paper.
+const NARROW_COLUMNS_MAX: usize = 4;
+
 /// A quantity by which settings are compared, whether or not it has a bound.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Concern {
@@ -144,7 +147,13 @@ pub fn all(settings: &Settings, drawn: &[&Setting]) -> Vec<Criterion> {
     }
     criteria.extend(bounded(None));
     if bounds.is_empty() {
-        let named = named_columns(&settings.files.values);
+        let mut named = named_columns(&settings.files.values);
+        // Any fault brings this time, and a narrow figure has no room for it beside all that the clients saw.
+        if criteria.len() >= NARROW_COLUMNS_MAX {
+            named.retain(|column| {
+                column.asked || column.query().is_none_or(|query| query.metric != Metric::RecoveryTime)
+            });
+        }
         criteria.extend(named.into_iter().filter_map(|column| named_criterion(settings, drawn, column)));
     }
     criteria

@@ -117,7 +117,7 @@ impl<'a> Comparison<'a> {
         let warnings = settings[1].notices.iter().filter(is_news);
         comparison.notes.extend(warnings.map(|notice| format!("only in new: {}", notice.text)));
         comparison.add_latencies(&pairs);
-        let recounted = comparison.drop_uninformative_rows();
+        let recounted = comparison.drop_uninformative_rows(&runs);
         comparison.add_groups(&runs);
         // What the builds count differently for all clients, they do for each group.
         comparison.rows.retain(|measured| !recounted.contains(&measured.subject));
@@ -269,7 +269,8 @@ impl<'a> Comparison<'a> {
     }
 
     /// Returns the subjects that the two builds count differently.
-    fn drop_uninformative_rows(&mut self) -> Vec<Subject> {
+    fn drop_uninformative_rows(&mut self, runs: &[Vec<StoredRun>; 2]) -> Vec<Subject> {
+        let may_still_converge = runs.iter().flatten().any(|run| run.may_still_converge);
         let [old_format, new_format] = self.sides.map(|side| side.files.manifest().format());
         let lacks_by_format = old_format < new_format && self.conditions.differences().is_none();
         let ([old, new], builds) = (self.settings, self.sides.map(|side| side.files.manifest().build()));
@@ -284,7 +285,9 @@ impl<'a> Comparison<'a> {
             let why = match *subject {
                 _ if row.lost_guarantee.is_some() => return true,
                 Subject::Harm(kind) if is_zero && !kind.is_headline() => return false,
-                Subject::Harm(kind) if settle.iter().flatten().any(|settle| !kind.is_judged_after(*settle)) => {
+                Subject::Harm(kind)
+                    if may_still_converge && settle.iter().flatten().any(|settle| !kind.is_judged_after(*settle)) =>
+                {
                     "the runs need a `settle` of at least 1s"
                 }
                 _ if row.old.is_none() && lacks_by_format => "the old results are of an earlier format, and lack it",

@@ -65,10 +65,10 @@ pub(crate) fn markdown(report: &Report<'_>) -> String {
     } else {
         Markdown::new(report.outcome.verdict, &heading)
     };
+    report.caveats().iter().for_each(|text| page.paragraph(text));
     if report.has_added_faults {
         page.paragraph(&format!("{}.", capitalized(ADDED_FAULTS)));
     }
-    report.caveats().iter().for_each(|text| page.paragraph(text));
     page.problems(&cases(report.seeds, report.expectations, report.outcome, report.replay));
     page.code(&report.explanation_lines().join("\n"));
     report.seeds.failures.first().inspect(|failure| page.code(&(report.replay)(failure.seed)));

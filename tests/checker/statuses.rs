@@ -17,9 +17,9 @@ fn a_check_is_inconclusive_about_replicas_that_had_too_little_time_to_converge()
     let place = with("converge.json");
     let (code, text) = said(&place, "check converge.json --seeds 20");
     assert!(code == 3 && text.contains("convergence: the cluster had not settled"), "{text}");
-    // `run` judges the file as it is.
-    let fails = |seed: &u32| said(&place, &format!("run converge.json --chaos --seed {seed} -o {seed}")).0 == 1;
-    let unsettled = (1..=20).filter(fails).count();
+    // `run` has the same doubt about each of those seeds.
+    let is_open = |seed: &u32| said(&place, &format!("run converge.json --chaos --seed {seed} -o {seed}")).0 == 3;
+    let unsettled = (1..=20).filter(is_open).count();
     assert!(text.contains(&format!("could not be judged in {unsettled} of 20 runs.")), "{text}");
     assert_eq!(said(&place, "check converge.json --seeds 20 --set settle=10min").0, 0);
     // Without anti-entropy no time would help.

@@ -225,6 +225,7 @@ const NOT_DRAWN: &[(&str, &[&str])] = &[
             "clients.routing.client_driven.order",
         ],
     ),
+    ("it only renames the nodes of a script", &["roles"]),
     (
         "it is drawn below the name of a key or a leg",
         &["keys", "script.get.legs.lost", "script.put.legs.lost", "script.delete.legs.lost", "script.update.legs.lost"],

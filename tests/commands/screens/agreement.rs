@@ -152,7 +152,10 @@ fn stored_for_label(summary: &Json, setting: usize, figure: &str, label: &str, p
     match subject {
         _ if own.is_null() || place.contains('"') || place.contains("median") => None,
         "stale reads" => stored(own, subject, true),
-        "failed operations" => Some(failed(own)),
+        // A column with a reason of failures, such as too few replicas, is a count.
+        "failed operations" if rest.is_empty() || rest.contains("whole run") || rest.contains("fault") => {
+            Some(failed(own))
+        }
         "read latency" if is_of_successes => stored(own, &format!("get {stat}"), true),
         "write latency" if is_of_successes => stored(own, &format!("put {stat}"), true),
         "read latency" => Some(tail(own, "get", &stat)),

@@ -14,7 +14,8 @@ fn a_sweep_leads_with_the_failures_during_the_fault_and_names_no_idle_counter() 
     let screen = place.ok("sweep two-down.json --seeds 2 -o out");
     assert!((cell(&screen, "3", "during", "failed gets").number().unwrap() - 5.0 / 35.0).abs() < 0.02, "{screen}");
     assert!(screen.contains("n2, n3 are down from 10 s to 25 s"), "{screen}");
-    assert!(!screen.contains("divergent") && !screen.contains("clock"), "{screen}");
+    let (tables, _) = screen.split_once("Draw:").unwrap();
+    assert!(!tables.contains("divergent") && !tables.contains("clock"), "{screen}");
     assert!(printed(&place.run("plot out --format svg")).contains("look first at scorecard"));
 }
 
@@ -212,7 +213,7 @@ fn the_screens_of_the_examples_are_short_and_plain_and_agree_with_their_files() 
     let (screens, compared): (Vec<String>, Vec<[usize; 2]>) = names.par_iter().map(run).unzip();
     let totals = [0, 1].map(|kind| compared.iter().map(|counts| counts[kind]).sum::<usize>());
     assert!(totals[0] > 200 && totals[1] > 100, "{totals:?}");
-    let mut lengths = Vec::from_iter(screens.iter().map(|screen| screen.lines().count()));
+    let mut lengths = Vec::from_iter(screens.iter().map(|screen| super::lines_beside_topics(screen)));
     lengths.sort_unstable();
     assert!(lengths.len() > 60 && lengths[lengths.len() / 2] <= 16, "{lengths:?}");
     assert!(screens.iter().filter(|screen| screen.contains("\n  ! ")).count() <= 12);

@@ -11,7 +11,7 @@ use dynamo_sim::measure::Metric;
 /// A field of each mechanism, with two values, a further override, and the metric that it changes.
 const FIELDS: [(&str, &str, &str, &str); 15] = [
     ("cluster.ring.random_tokens.per_node", "1,64", "script=[]", "load.max_over_mean"),
-    ("cluster.nodes", "4,12", r#"script=[{"at":"2s","leave":"n2"}]"#, "movement.share"),
+    ("cluster.nodes", "4,12", r#"script=[{"at":"2s","leave":"n2"}]"#, "movement.reassigned"),
     ("cluster.replication.r", "1,3", "", "stale_reads"),
     ("cluster.replication.w", "1,3", "", "put.latency_ok.p50"),
     ("cluster.replication.quorum", "strict,sloppy", "cluster.replication.w=3", "failed_operations"),
@@ -68,7 +68,7 @@ fn each_field_of_a_mechanism_gets_a_column_for_the_metric_that_it_changes() {
 fn a_sweep_of_the_detector_has_the_time_to_detect() {
     let place = inputs();
     let screen = place.ok("sweep detector.json --seeds 2 -o out");
-    assert!(screen.contains("mean time to detect") && screen.contains("suspicions that are"), "{screen}");
+    assert!(screen.contains("mean time to detect") && screen.contains("healthy nodes"), "{screen}");
     assert!(
         printed(&place.run("plot out --format svg")).contains("look first at scorecard, detection-latency-mean-ms")
     );

@@ -132,7 +132,7 @@ fn check_counts_the_anomalies_and_failures_of_a_scripted_scenario_exactly() {
     // The nodes are down for 10 s of a run that ends 5 s later, at 20 s.
     assert_eq!(check["faults"]["share_of_time"], 0.5);
     // Without time to recover, replicas that a repair may mend are no finding, and are not hidden either.
-    let hasty = "check story.json --seeds 1 --set settle=0s --set cluster.anti_entropy.every=1min";
+    let hasty = r#"check story.json --seeds 1 --set settle=0s --set cluster.anti_entropy={"every":"1h"}"#;
     let said = directory.exits(hasty, 0, &["needs a longer `settle` in 1 run"]);
     assert!(!said.contains("eplicas that stay different"), "{said}");
 }

@@ -49,8 +49,17 @@ pub fn status(output: &Output) -> i32 {
     output.status.code().expect("it was not killed")
 }
 
+/// What the program printed, without the lines of progress that it logs each minute on a busy machine.
 pub fn text(bytes: &[u8]) -> String {
-    String::from_utf8(bytes.to_vec()).expect("it is UTF-8")
+    let text = str::from_utf8(bytes).expect("it is UTF-8");
+    text.split_inclusive('\n').filter(|line| !is_logged_progress(line)).collect()
+}
+
+fn is_logged_progress(line: &str) -> bool {
+    let Some((_, times)) = line.trim_end().rsplit_once("; ") else { return false };
+    let Some((elapsed, _)) = times.split_once(" so far") else { return false };
+    let is_on_a_terminal = line.contains('\r');
+    !is_on_a_terminal && (elapsed.ends_with(" s") || elapsed.ends_with(" min"))
 }
 
 /// Standard output, then standard error.

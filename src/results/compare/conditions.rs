@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use super::ChangeVerdict::{Better, Undecided, Worse};
 use super::groups::{differ_only_in_name, matched_groups, offer_same_load};
+use super::guarantees::background_repairs;
 use super::rule::{Measurement, Subject};
 use super::side::{Side, StoredSetting};
 use super::{Change, edits};
@@ -21,6 +22,9 @@ pub(super) struct Conditions {
     pub duration: bool,
     pub faults: bool,
     pub load: bool,
+    /// Whether the new runs have more time for random faults, and so more and longer ones.
+    pub has_more_random_faults: bool,
+    pub has_fewer_repairs: bool,
     /// Maps the new name of each matched client group to its old name.
     pub old_names: BTreeMap<String, String>,
     /// The old and the new `settle`, if both scenarios can be read.
@@ -41,6 +45,8 @@ impl Conditions {
             load: !scripts[0].has_same_other_steps(&scripts[1])
                 || [old, new].iter().any(|spec| spec.clients.len() != groups.len())
                 || !groups.iter().all(|[old, new]| offer_same_load(old, new)),
+            has_more_random_faults: has_random_faults(new) && new.duration > old.duration,
+            has_fewer_repairs: background_repairs(new) < background_repairs(old),
             old_names,
             settle: Some([old.settle, new.settle]),
         }
@@ -77,7 +83,8 @@ impl Conditions {
         let [old_settle, new_settle] = self.settle.unwrap_or_default();
         let is_of_repair =
             |measured: &&Measurement| measured.subject.needs_settle() || measured.subject == Subject::CopiesBack;
-        let repairs_less = rows.iter().filter(is_of_repair).any(|measured| measured.row.verdict <= Undecided);
+        let repairs_less = self.has_fewer_repairs
+            || rows.iter().filter(is_of_repair).any(|measured| measured.row.verdict <= Undecided);
         for measured in rows.iter_mut().filter(|measured| measured.row.lost_guarantee.is_none()) {
             let doubt = match (measured.row.verdict, self.differences()) {
                 (Better, Some(differences)) => format!("other {differences}"),
@@ -86,6 +93,7 @@ impl Conditions {
                 (Worse, _) if self.duration && (measured.has_same_events || measured.has_only_higher_share) => {
                     "other duration".into()
                 }
+                (Worse, _) if self.duration && self.has_more_random_faults => "other duration".into(),
                 (Worse, _) if self.load && measured.has_only_higher_share => "other load".into(),
                 (Worse, _) if measured.subject.needs_settle() && new_settle < old_settle => "shorter `settle`".into(),
                 (Better, _) if measured.subject.needs_settle() && new_settle > old_settle => "longer `settle`".into(),
@@ -98,6 +106,11 @@ impl Conditions {
             (measured.row.verdict, measured.row.reason, measured.row.worst_seed) = (Undecided, doubt, None);
         }
     }
+}
+
+pub(super) fn has_random_faults(spec: &Spec) -> bool {
+    let has_chaos = spec.chaos.as_ref().is_some_and(|chaos| !chaos.classes_on().is_empty());
+    has_chaos || spec.failures.is_some()
 }
 
 /// An undecided row if the user made either side a scaled-down sample and the simulated scenario changed. No change is

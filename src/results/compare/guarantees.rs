@@ -146,3 +146,10 @@ pub(super) fn fewer_kept(old: &Spec, new: &Spec) -> Option<(&'static str, [u32; 
     let regions = replicas.map(|own| own.per_region.iter().filter(|copies| **copies > 0).count() as u32);
     [("copies", copies), ("regions with copies", regions)].into_iter().find(|(_, [old, new])| (1..*old).contains(new))
 }
+
+/// How many mechanisms bring a replica the writes that it has missed, without a request for their keys.
+pub(super) fn background_repairs(spec: &Spec) -> u32 {
+    let has_hints = spec.cluster.hints.as_on().is_some();
+    let has_anti_entropy = spec.cluster.anti_entropy.as_on().is_some_and(|repair| repair.every.is_some());
+    u32::from(has_hints) + u32::from(has_anti_entropy)
+}

@@ -3,10 +3,12 @@
 use std::cell::LazyCell;
 use std::collections::BTreeMap;
 
-use super::conditions::Conditions;
+use super::conditions::{Conditions, has_random_faults};
 use super::edits::changed_files;
 use super::groups::{differ_only_in_name, matched_groups};
-use super::guarantees::{Weakening, by_property, fewer_copies, fewer_kept, given_up, long_run_threats, weakening};
+use super::guarantees::{
+    Weakening, background_repairs, by_property, fewer_copies, fewer_kept, given_up, long_run_threats, weakening,
+};
 use super::pairs::{Pairs, percentile_name, quantile_ms};
 use super::rule::{Measurement, Subject};
 use super::run::{OPS, StoredRun};
@@ -22,7 +24,7 @@ use crate::cluster::notice::Notice;
 use crate::measure::wording::list;
 use crate::results::error::StoredError;
 use crate::results::reader::Results;
-use crate::scenario::spec::{Arrival, ClientGroup};
+use crate::scenario::spec::{Arrival, ClientGroup, Spec};
 
 /// The first result format in which `resurrected.items` also counts deleted keys that returned but were never read.
 const UNREAD_RETURNS_SINCE: u64 = 9;
@@ -43,8 +45,7 @@ fn difference_in_returns(old_format: u64, new_format: u64) -> Option<&'static st
 
 fn has_faults(setting: &StoredSetting) -> bool {
     let Some(spec) = &setting.spec else { return false };
-    let has_chaos = spec.chaos.as_ref().is_some_and(|chaos| !chaos.classes_on().is_empty());
-    has_chaos || spec.failures.is_some() || spec.script.iter().any(|step| step.action.is_fault())
+    has_random_faults(spec) || spec.script.iter().any(|step| step.action.is_fault())
 }
 
 pub(super) const RECOUNTED: &str = "the two builds count them differently, so run the baseline again";
@@ -227,17 +228,29 @@ impl<'a> Comparison<'a> {
             let whose = format!(" for the clients {}", list(affected(property, &groups, pairs), 3));
             self.lose_guarantee(property, &whose, &reason, pairs);
         }
-        if let Some(copies @ [old, new]) = fewer_copies(old, new) {
-            let mut found =
-                pairs.values(Subject::Guarantee, "copies waited for", "number", copies.map(|w| Some(w.into())));
-            found.row.lost_guarantee =
-                Some(format!("an acknowledgement waits for fewer copies, {new} instead of {old}"));
+        self.add_lost_redundancy(old, new, pairs);
+    }
+
+    /// Adds what makes data less safe, although runs may show only gains.
+    fn add_lost_redundancy(&mut self, old: &Spec, new: &Spec, pairs: &Pairs<'_>) {
+        let mut add_loss = |measure: &str, counts: [u32; 2], reason: String| {
+            let mut found = pairs.values(Subject::Guarantee, measure, "number", counts.map(|count| Some(count.into())));
+            found.row.lost_guarantee = Some(reason);
             self.rows.push(found);
+        };
+        if let Some(copies @ [old, new]) = fewer_copies(old, new) {
+            let reason = format!("an acknowledgement waits for fewer copies, {new} instead of {old}");
+            add_loss("copies waited for", copies, reason);
         }
         if let Some((what, counts @ [old, new])) = fewer_kept(old, new) {
-            let mut found = pairs.values(Subject::Guarantee, what, "number", counts.map(|count| Some(count.into())));
-            found.row.lost_guarantee = Some(format!("each key has fewer {what}, {new} instead of {old}"));
-            self.rows.push(found);
+            add_loss(what, counts, format!("each key has fewer {what}, {new} instead of {old}"));
+        }
+        // Requests mend the few keys of a scenario far sooner than those of a real cluster.
+        let counts @ [old_repairs, new_repairs] = [old, new].map(background_repairs);
+        if old_repairs > 0 && new_repairs == 0 {
+            let reason = "without hints and anti-entropy, a replica lacks a missed write until its key is repaired by \
+                          hand, read or written again";
+            add_loss("kinds of background repair", counts, reason.into());
         }
     }
 

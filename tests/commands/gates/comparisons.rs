@@ -32,3 +32,24 @@ fn a_suite_keeps_the_note_that_longer_runs_lose_a_guarantee() {
         place.exits(&format!("compare old new --format {format}"), 0, &["longer ones lose guarantees"]);
     }
 }
+
+#[test]
+fn switching_off_the_last_repair_in_the_background_is_worse() {
+    let place = inputs();
+    for (folder, hints) in [("on", "on"), ("off", "off")] {
+        place.ok(&format!("sweep cassandra.json --seeds 5 --set cluster.hints={hints} -o {folder}"));
+        place.ok(&format!("sweep plain.json --seeds 5 --set cluster.hints={hints} -o merkle-{folder}"));
+    }
+    place.exits("compare on off", 1, &["read or written again"]);
+    place.ok("compare off on");
+    place.ok("compare merkle-on merkle-off");
+}
+
+#[test]
+#[ignore = "slow"]
+fn more_time_for_random_faults_does_not_make_a_cluster_worse() {
+    let place = inputs();
+    place.ok("sweep plain.json --seeds 80 --set chaos=on -o old");
+    place.ok("sweep plain.json --seeds 80 --set chaos=on --set duration=8s -o new");
+    place.exits("compare old new", 3, &["other duration"]);
+}

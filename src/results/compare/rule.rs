@@ -149,52 +149,26 @@ impl Measurement {
 
     fn test(&mut self, [old, new]: [f64; 2], tail: f64, tolerance: f64) -> (ChangeVerdict, String) {
         let (mean, error) = mean_and_error(&self.differences);
-        let critical = student(tail, self.differences.len() - 1);
-        (self.row.t, self.row.t_critical) = ((error > 0.0).then(|| mean / error), Some(critical));
+        let degrees_of_freedom = self.differences.len() - 1;
+        let critical = student(tail, degrees_of_freedom);
         let margin = critical * error;
-        let exceeds = |one: f64, other: f64| one > other * (1.0 + tolerance) && one - other > self.resolution;
-        let (rose, fell) = (exceeds(new, old), exceeds(old, new));
-        let (mut looks_worse, mut looks_better) =
-            if self.subject == Subject::Throughput { (fell, rose) } else { (rose, fell) };
-        let ([from, to], of) = moved([old, new], self.cells.filter(|_| self.has_unfinished == [false; 2]));
-        let relative = |value: f64| format!("{:+.1}%", 100.0 * (value / from - 1.0));
-        let has_size = self.row.old_runs_with.is_none() && from > 0.0;
-        let (mut by, mut size) = has_size.then(|| (relative(to) + of, by_share(from, to) + of)).unzip();
-        // Failures rank last, so a percentile that they reach is never better, however fast the successes are.
-        let failing = self.cells.filter(|both| both.iter().any(|cell| cell.failures().is_some()));
-        if let Some([before, after]) = failing {
-            let is_reached = after.failures().is_some();
-            let have_moved =
-                if is_reached { exceeds(after.failed, before.failed) } else { exceeds(before.failed, after.failed) };
-            let words = match (have_moved && (mean > 0.0) == is_reached, is_reached) {
-                (_, true) if before.failures().is_some() && new.is_finite() && new > old => {
-                    format!("successes took {}, and now {}", quantity(old, Unit::Ms), quantity(new, Unit::Ms))
-                }
-                (true, true) => "failures reach it".into(),
-                (true, false) => "failures no longer reach it".into(),
-                (false, _) => {
-                    format!("{} of operations failed, and now {}", share(before.failed), share(after.failed))
-                }
-            };
-            looks_worse |= is_reached && have_moved;
-            looks_better = !is_reached && (looks_better || have_moved);
-            (by, size) = (Some(words.clone()), Some(words));
+        self.row.t = (error > 0.0).then(|| mean / error);
+        self.row.t_critical = Some(critical);
+
+        let mut trend = self.trend_of_values([old, new], tolerance);
+        let failing = self.cells.filter(|cells| cells.iter().any(|cell| cell.failures().is_some()));
+        if let Some(cells) = failing {
+            self.rank_failures_last(&mut trend, cells, [old, new], mean, tolerance);
         }
-        let harms_more_runs = |tail: f64| looks_worse && self.harmed_runs_p_value.is_some_and(|chance| chance < tail);
-        let is_worse = mean > margin && looks_worse || harms_more_runs(tail);
+
+        if trend.is_worse && (mean > margin || self.harms_more_runs(tail)) {
+            return (Worse, self.reason_for_worse(trend));
+        }
         // A percentile at the edge of a slow mode doubles by chance.
-        let has_doubled = self.percentile.is_some()
-            && new > FAR_SLOWER * old
-            && mean > student(TAIL, self.differences.len() - 1) * error;
-        if is_worse || self.has_outlier || has_doubled || harms_more_runs(TAIL) {
-            let (seed, text) = self.worst.take().unzip();
-            self.row.worst_seed = seed;
-            let numbers = self.outlier_numbers.take().filter(|_| !is_worse).map(|numbers| format!(": {numbers}"));
-            let text = text.map(|text| text + &numbers.unwrap_or_default());
-            if let Some(size) = size.filter(|_| is_worse) {
-                return (Worse, size + &text.map_or(String::new(), |text| format!(" (most in {text})")));
-            }
-            return (if is_worse { Worse } else { Undecided }, Vec::from_iter(by.into_iter().chain(text)).join(", "));
+        let has_doubled =
+            self.percentile.is_some() && new > FAR_SLOWER * old && mean > student(TAIL, degrees_of_freedom) * error;
+        if self.has_outlier || has_doubled || trend.is_worse && self.harms_more_runs(TAIL) {
+            return (Undecided, self.reason_for_doubt(trend));
         }
         if self.row.old_runs_with == Some(0)
             && let Some((_, worst)) = &self.worst
@@ -202,15 +176,114 @@ impl Measurement {
             let reason = if self.has_other_seeds { "use the same seeds on both sides" } else { worst };
             return (TooRare, reason.into());
         }
-        if -mean > margin && looks_better && !self.is_only_shorter {
-            return (Better, size.unwrap_or_default());
+        if -mean > margin && trend.is_better && !self.is_only_shorter {
+            return (Better, trend.size.unwrap_or_default());
         }
-        let Some((q, Pool { ok, failed })) = self.percentile.as_ref().filter(|_| failing.is_none()) else {
+        if failing.is_some() {
             return (NoChangeSeen, String::new());
-        };
-        let bound = (q + margin < 1.0 && old > 0.0).then(|| Times { ok, failed: *failed }.quantile(q + margin));
-        let bound = bound.flatten().map(|ns| ns as f64 / 1e6);
-        self.row.at_most = bound.map(|bound| bound / old - 1.0);
-        (NoChangeSeen, bound.map_or("no bound".into(), |bound| format!("at most {}", relative(bound))))
+        }
+        (NoChangeSeen, self.bound_on_growth(old, trend.baseline, margin))
     }
+
+    fn exceeds(&self, value: f64, other: f64, tolerance: f64) -> bool {
+        value > other * (1.0 + tolerance) && value - other > self.resolution
+    }
+
+    fn harms_more_runs(&self, tail: f64) -> bool {
+        self.harmed_runs_p_value.is_some_and(|chance| chance < tail)
+    }
+
+    fn trend_of_values(&self, [old, new]: [f64; 2], tolerance: f64) -> Trend {
+        let rose = self.exceeds(new, old, tolerance);
+        let fell = self.exceeds(old, new, tolerance);
+        let (is_worse, is_better) = if self.subject == Subject::Throughput { (fell, rose) } else { (rose, fell) };
+
+        let cells = if self.has_unfinished.contains(&true) { None } else { self.cells };
+        let ([from, to], qualifier) = moved([old, new], cells);
+        let mut trend = Trend { is_worse, is_better, baseline: from, size: None, signed_size: None };
+        if self.row.old_runs_with.is_none() && from > 0.0 {
+            trend.size = Some(by_share(from, to) + qualifier);
+            trend.signed_size = Some(signed_percent(from, to) + qualifier);
+        }
+        trend
+    }
+
+    /// A percentile that failures reach is never better, however fast the successes are.
+    fn rank_failures_last(&self, trend: &mut Trend, cells: [Cell; 2], [old, new]: [f64; 2], mean: f64, tolerance: f64) {
+        let [before, after] = cells;
+        let is_reached = after.failures().is_some();
+        let fail_more = self.exceeds(after.failed, before.failed, tolerance);
+        let fail_less = self.exceeds(before.failed, after.failed, tolerance);
+        trend.is_worse |= is_reached && fail_more;
+        trend.is_better = !is_reached && (trend.is_better || fail_less);
+
+        let words = if is_reached && before.failures().is_some() && new.is_finite() && new > old {
+            format!("successes took {}, and now {}", quantity(old, Unit::Ms), quantity(new, Unit::Ms))
+        } else if is_reached && fail_more && mean > 0.0 {
+            "failures reach it".into()
+        } else if !is_reached && fail_less && mean <= 0.0 {
+            "failures no longer reach it".into()
+        } else {
+            format!("{} of operations failed, and now {}", share(before.failed), share(after.failed))
+        };
+        trend.size = Some(words.clone());
+        trend.signed_size = Some(words);
+    }
+
+    /// Puts the worst seed into the row, and returns the description of its run.
+    fn take_worst_run(&mut self) -> Option<String> {
+        let (seed, text) = self.worst.take().unzip();
+        self.row.worst_seed = seed;
+        text
+    }
+
+    fn reason_for_worse(&mut self, trend: Trend) -> String {
+        match (trend.size, self.take_worst_run()) {
+            (Some(size), Some(run)) => format!("{size} (most in {run})"),
+            (Some(text), None) | (None, Some(text)) => text,
+            (None, None) => String::new(),
+        }
+    }
+
+    fn reason_for_doubt(&mut self, trend: Trend) -> String {
+        let mut parts = Vec::from_iter(trend.signed_size);
+        if let Some(run) = self.take_worst_run() {
+            parts.push(match &self.outlier_numbers {
+                Some(numbers) => format!("{run}: {numbers}"),
+                None => run,
+            });
+        }
+        parts.join(", ")
+    }
+
+    /// The upper confidence limit of a percentile's growth; empty for other rows.
+    fn bound_on_growth(&mut self, old: f64, baseline: f64, margin: f64) -> String {
+        let Some((q, Pool { ok, failed })) = &self.percentile else { return String::new() };
+        let times = Times { ok, failed: *failed };
+        if q + margin < 1.0
+            && old > 0.0
+            && let Some(ns) = times.quantile(q + margin)
+        {
+            let bound = ns as f64 / 1e6;
+            self.row.at_most = Some(bound / old - 1.0);
+            return format!("at most {}", signed_percent(baseline, bound));
+        }
+        "no bound".into()
+    }
+}
+
+/// What the two values of a row suggest before any test.
+struct Trend {
+    is_worse: bool,
+    is_better: bool,
+    /// The old value that the sizes refer to.
+    baseline: f64,
+    /// Such as `by 12%`.
+    size: Option<String>,
+    /// Such as `+12.0%`.
+    signed_size: Option<String>,
+}
+
+fn signed_percent(old: f64, new: f64) -> String {
+    format!("{:+.1}%", 100.0 * (new / old - 1.0))
 }

@@ -7,6 +7,7 @@ use serde_json::{Value as Json, json};
 use super::drills::Derived;
 use super::inputs::is_same_path;
 use super::{Error, Scenario, Status};
+use crate::campaign::stories::PROBING_CLIENT;
 use crate::measure::wording::list;
 use crate::scenario::build::current_roles;
 use crate::scenario::combinations::labels;
@@ -121,7 +122,13 @@ impl Scenario {
         let mut fields = file.as_object()?.clone();
         let script_index = fields.keys().position(|field| field == "script")?;
         fields.shift_insert(script_index, "roles".into(), roles.encode());
-        Some(fields.into())
+        let mut test = Json::from(fields);
+
+        // The delay of a region that the base gains later would upset the story's timing.
+        if spec.network.between_regions.is_none() && !file["network"]["within_region"].is_null() {
+            test["network"]["between_regions"] = file["network"]["within_region"].clone();
+        }
+        Some(test)
     }
 
     /// A scenario beside this one.
@@ -178,11 +185,17 @@ impl RegressionTest {
     fn own_settings(&self) -> Vec<String> {
         let mut paths = Vec::new();
         push_paths(&self.file["cluster"], "cluster", &mut paths);
-        let steps = self.file["script"].as_array().into_iter().flatten().filter_map(Json::as_object).flatten();
-        let has_own = |(_, action): (_, &Json)| ["n", "r", "w", "quorum"].iter().any(|it| action.get(it).is_some());
-        paths.extend(steps.into_iter().any(has_own).then(|| "the clients' own quorums".into()));
+        if self.file["script"].as_array().into_iter().flatten().any(sets_a_quorum) {
+            paths.push("the clients' own quorums".into());
+        }
         paths
     }
+}
+
+fn sets_a_quorum(step: &Json) -> bool {
+    let Some(fields) = step.as_object() else { return false };
+    let has_quorum = |action: &Json| ["n", "r", "w", "quorum"].iter().any(|field| action.get(field).is_some());
+    step["client"] != PROBING_CLIENT && fields.values().any(has_quorum)
 }
 
 /// Where a test of a user's file does not follow that file, if anywhere. Without an extension, it has to stand alone.

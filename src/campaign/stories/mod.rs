@@ -31,6 +31,6 @@ pub(crate) use goals::is_sla;
 pub(crate) use play::Answer;
 pub(crate) use schedules::Next;
 pub(crate) use scope::Scope;
-pub(crate) use script::KEY;
+pub(crate) use script::{KEY, PROBING_CLIENT};
 pub(crate) use search::{Limits, Search, Searched};
 pub(crate) use story::{Choice, Onset, Outage, Phase, Story};

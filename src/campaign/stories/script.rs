@@ -26,6 +26,9 @@ pub(crate) const KEY: &str = "K";
 /// A key with the same owners, for the operations that are no part of the schedule.
 const OTHER_KEY: &str = "other";
 
+/// The client whose requests only make a detector notice an outage.
+pub(crate) const PROBING_CLIENT: &str = "eve";
+
 /// A join is complete this long after its data may move.
 const JOIN_TIME: Span = Span::from_secs(60);
 
@@ -309,7 +312,7 @@ impl Writer<'_> {
         let (key, via, r) = (OTHER_KEY.into(), Some(self.name(via)), Some(self.case.owners().len() as u32));
         let get =
             Get { key, via, r, read_level: None, n: None, quorum: None, timeout: None, reaches: None, legs: None };
-        let step = Step { client: Some(Name("eve".into())), ..Step::at(at, Action::Get(get)) };
+        let step = Step { client: Some(Name(PROBING_CLIENT.into())), ..Step::at(at, Action::Get(get)) };
         self.steps.extend(std::iter::repeat_n(step, failures as usize));
     }
 

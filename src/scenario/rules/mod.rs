@@ -110,13 +110,24 @@ impl Rules<'_> {
         let node = self.name_table.node(name);
         if node.is_none() {
             let is_new = path.ends_with(".join.node") || path.ends_with(".replace.with");
-            let hint = match is_new {
-                true => format!("; {}", spare_advice(self.name_table)),
-                false => suggestion(name, self.name_table.node_names()),
+            let hint = if is_new {
+                format!("; {}", spare_advice(self.name_table))
+            } else if let Some(free) = self.free_name_for_role(name) {
+                format!("; it only names a role, so write `{free}` in its place, in `roles` and in the script")
+            } else {
+                suggestion(name, self.name_table.node_names())
             };
             self.fail(path, format!("unknown node {name:?}{hint}"));
         }
         node
+    }
+
+    /// For a role whose name no node has: the name of a node without a role, and another one for each such role.
+    fn free_name_for_role(&self, name: &str) -> Option<&str> {
+        let places = &self.spec.roles.as_ref()?.places;
+        let mut orphans = places.0.iter().filter(|(role, _)| self.name_table.node(role).is_none());
+        let index = orphans.position(|(role, _)| role == name)?;
+        self.name_table.node_names().filter(|node| places.get(node).is_none()).nth(index)
     }
 
     /// Reports an error if no node has this name.

@@ -60,3 +60,30 @@ fn roles_that_no_node_can_play_are_refused() {
     }
     place.refused("run x.json --set roles.key=L", 2, "no step");
 }
+
+#[test]
+fn a_role_whose_node_is_gone_says_how_to_rename_it() {
+    let place = inputs();
+    place.write("x.json", ROLES.replace("n2", "n9"));
+    place.refused("run x.json --set cluster.nodes=4", 2, "write `n2` in its place");
+    place.write("x.json", ROLES);
+    place.ok("run x.json --set cluster.nodes=4");
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_test_stays_red_when_its_copies_are_spread_over_regions() {
+    let place = inputs();
+    let mut base = json!({
+        "version": 2, "duration": "3s", "chaos": ["crash"], "cluster": { "nodes": 6 }, "expect": ["read_your_writes"],
+        "clients": [{ "count": 2, "rate": "50/s", "keys": 5, "mix": { "get": 1, "put": 1 } }],
+    });
+    place.write("x.json", base.to_string());
+    let screen = place.exits("check x.json --exhaustive --test -o t", 1, &["sloppy"]);
+    assert!(!screen.contains("own quorums"), "{screen}");
+    base["cluster"]["regions"] = json!(["us", "eu"]);
+    base["network"] = json!({ "between_regions": "80ms" });
+    place.write("x.json", base.to_string());
+    place.exits("run t/x-read_your_writes.json --seeds 10", 1, &["in 10 of 10 runs"]);
+    place.ok("run t/x-read_your_writes.json --seeds 10 --set cluster.replication.quorum=strict");
+}

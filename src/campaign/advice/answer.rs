@@ -92,14 +92,23 @@ impl Answer {
 
     /// Whether a setting meets the bounds that come from one expectation.
     pub(crate) fn is_met(&self, expectation: usize, setting: usize) -> bool {
-        let Some(judged) = self.settings.iter().find(|judged| judged.setting == setting) else { return false };
+        let fits = self.fits(expectation, setting);
+        !fits.is_empty() && fits.iter().all(|fit| *fit == Fit::Meets)
+    }
+
+    pub(crate) fn is_missed(&self, expectation: usize, setting: usize) -> bool {
+        self.fits(expectation, setting).contains(&Fit::Fails)
+    }
+
+    fn fits(&self, expectation: usize, setting: usize) -> Vec<Fit> {
+        let Some(judged) = self.settings.iter().find(|judged| judged.setting == setting) else { return Vec::new() };
         let mut fits = Vec::new();
         for (bound, verdict) in self.bounds.iter().zip(&judged.bounds) {
             if bound.expectation == expectation {
                 fits.push(verdict.fit);
             }
         }
-        !fits.is_empty() && fits.iter().all(|fit| *fit == Fit::Meets)
+        fits
     }
 
     /// Whether the answer only says that there are too few seeds for a verdict.

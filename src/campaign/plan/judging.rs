@@ -56,12 +56,16 @@ impl Campaign {
         let answer = LazyCell::new(|| answer(&self.trial(), contenders, evidence, None));
         for judgement in judgements {
             let number = judgement.expectation as usize;
-            if judgement.verdict == Verdict::NotJudged
-                && bound_rule::lacks_only_samples(&self.expectations[number], judgement.setting, kept)
-                && answer.is_met(number, judgement.setting as usize)
+            if judgement.verdict != Verdict::NotJudged
+                || !bound_rule::lacks_only_samples(&self.expectations[number], judgement.setting, kept)
             {
+                continue;
+            }
+            if answer.is_met(number, judgement.setting as usize) {
                 judgement.verdict = Verdict::Held;
                 judgement.because = "met by all runs together; single runs have too few samples".into();
+            } else if !answer.is_missed(number, judgement.setting as usize) {
+                judgement.because += "; with more --seeds, the runs may meet it together";
             }
         }
     }

@@ -25,7 +25,7 @@ const OF_CLIENTS: [Property; 12] = [
     Property::Convergence,
 ];
 
-const NO_HARM: &str = "stories judge only properties, and bounds of 0 on the harms that these cover; `check` judges it";
+const NO_HARM: &str = "stories judge only properties, and bounds of 0 on the harms that these cover; `run` judges it";
 
 /// What a violation means for the verdict.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -385,7 +385,7 @@ fn known(value: MetricValue, query: &Query) -> Result<f64, String> {
             Err("not measured: a group with stale reads has none that late".into())
         }
         MetricValue::NotJudged => Err("not measured: the run was not checked".into()),
-        MetricValue::NothingToMeasure => Err("no data".into()),
+        MetricValue::NothingToMeasure => Err("no data; add the operations or events that it measures".into()),
     }
 }
 

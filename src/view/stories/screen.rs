@@ -73,12 +73,17 @@ impl Report {
         let worst =
             self.findings.iter().filter(|it| it.status == status).min_by_key(|it| it.faults.unwrap_or(u32::MAX));
         let named = Vec::from_iter(self.findings.iter().filter(|it| it.is_named));
-        let up_to = match self.limits.faults {
-            0 => "without a fault".into(),
-            faults => format!("with up to {}", counted(faults, "fault")),
+        let had_faults = self.limits.faults > 0 && self.tried().next().is_some();
+        let up_to = if had_faults {
+            format!("with up to {}", counted(self.limits.faults, "fault"))
+        } else {
+            "without a fault".into()
         };
         match (status, worst, &named[..]) {
             (_, None, _) => "Inconclusive: the scenario expects nothing that a story could violate.".into(),
+            (Status::Passed, _, [only]) if !had_faults && only.faults.is_none() => {
+                format!("Passed: no story {up_to} violates {}.", only.subject())
+            }
             (Status::Passed, _, [only]) => format!("Passed: {}.", only.sentence()),
             (Status::Passed, _, []) => format!("Passed: no story {up_to} violates a guarantee of this configuration."),
             (Status::Passed, ..) if omissions::reservation(self.omissions()).is_empty() => {

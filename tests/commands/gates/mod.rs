@@ -1,6 +1,7 @@
 //! In CI, a healthy project is green and a broken one is red.
 
 mod comparisons;
+mod doubts;
 mod endings;
 mod questions;
 mod regression_tests;

@@ -382,7 +382,8 @@ macro_rules! impl_object {
 }
 
 /// Declares a choice: one of several named forms, the name outside. A form without fields has no
-/// type; `plain` is what a value is that is neither an object nor a form's name.
+/// type; `plain` is what a value is that is neither an object nor a form's name. The form after `also` has no variant,
+/// and is converted when it is read.
 ///
 /// `spells` in place of `pub enum` spells an enum of the core whose variants have named fields. The variant after `apart`
 /// has no form.
@@ -434,6 +435,7 @@ macro_rules! choice {
             $( plain $plain_doc:literal => $plain:ident($plain_ty:ty), )?
             $( $(#[doc = $form_doc:literal])+ $form:ident => $variant:ident $(($ty:ty))? , )*
         }
+        $( also $other_doc:literal $other:ident($other_ty:ty); )?
     ) => {
         $(#[doc = $doc])+
         #[derive(Clone, Debug, PartialEq)]
@@ -455,7 +457,7 @@ macro_rules! choice {
         impl $(<$g: $bound>)? $crate::scenario::decode::Decode for $name $(<$g>)? {
             fn decode(node: &$crate::scenario::json::Node, cx: &mut $crate::scenario::errors::Errors) -> Option<Self> {
                 use $crate::scenario::decode::*;
-                const FORMS: &[&str] = &[$(stringify!($form)),*];
+                const FORMS: &[&str] = &[$(stringify!($form),)* $(stringify!($other))?];
                 $(
                     if is_plain(node, FORMS) {
                         return Some($name::$plain(<$plain_ty as Decode>::decode(node, cx)?));
@@ -467,6 +469,11 @@ macro_rules! choice {
                         return choice!(@decode $name $variant $(($ty))?, form, fields, cx);
                     }
                 )*
+                $(
+                    if form == stringify!($other) {
+                        return cx.within(form, |cx| <$other_ty as Decode>::decode(&fields, cx)).map(Self::from);
+                    }
+                )?
                 unreachable!("the form is one of the declared ones")
             }
 
@@ -493,6 +500,7 @@ macro_rules! choice {
                         }
                         cases.push(form_schema(stringify!($form), schema, &[$($form_doc),+]));
                     })*
+                    $( cases.push(form_schema(stringify!($other), <$other_ty as Decode>::schema(defs), &[$other_doc])); )?
                     choice_schema(&[$($doc),+], cases, bare)
                 })
             }

@@ -9,7 +9,7 @@ use serde_json::{Value as Json, json};
 
 use super::json::{Entry, Node, Origin, Value};
 use super::shapes::Shapes;
-use super::spec::Chaos;
+use super::spec::{Chaos, percentiles};
 use super::sweep::MAX_AXES;
 use super::{paths, requirement, spelling};
 use crate::kernel::sort;
@@ -28,6 +28,9 @@ const ACTIONS: [(&str, &str); 6] = [
 pub(crate) fn long_path(path: &str) -> String {
     let is = |step: &str, name: &str| step.eq_ignore_ascii_case(name);
     let path = without_brackets(path);
+    if let Some((distribution, name)) = path.rsplit_once(".percentiles.") {
+        return format!("{distribution}.percentiles.{}", percentiles::field_name(name));
+    }
     match Vec::from_iter(path.split('.'))[..] {
         ["n" | "r" | "w" | "N" | "R" | "W"] => format!("cluster.replication.{}", path.to_lowercase()),
         ["n" | "N", region] | ["cluster", "replication", "n", region] if is_region(region) => {
@@ -128,6 +131,11 @@ pub(super) fn expand(shapes: &Shapes<'_>, node: &mut Node) {
             *node = node.clone().under("per_region")
         }
         Value::Map(entries) if shapes.is("ClientGroup") => expand_rate(entries),
+        Value::Map(entries) if shapes.is("PercentilesOfDuration") || shapes.is("PercentilesOfSize") => {
+            for entry in entries {
+                entry.name = percentiles::field_name(&entry.name);
+            }
+        }
         Value::Map(_) if shapes.is("Axis") => expand_objects(node),
         // One long axis that lacks the brackets around it is a mistake, and no map of paths.
         Value::Map(entries)

@@ -18,6 +18,7 @@ mod gates;
 mod green;
 mod harms;
 mod import;
+mod measurements;
 mod nines;
 mod numbers;
 mod predict;

@@ -27,6 +27,7 @@ use super::policies::Policies;
 use super::quantity::Dimension;
 use super::scalars::Size;
 use super::source::Source;
+use super::spec::percentiles::straight_piece_warning;
 use super::spec::{Arrival, DistSpec, FileRef, Quantiles, Quantity, Samples, Spec, TraceArrival, TraceContents};
 use super::visit::{DistAt, distributions};
 use super::{identity, paths, text};
@@ -136,6 +137,7 @@ impl Reader<'_> {
         match dist {
             DistSpec::Quantiles(Quantiles { file: Some(file), .. }) => {
                 self.once(path, (file, dimension), &mut tables.quantiles, |text| quantiles::read(text, dimension));
+                self.notice(path, file, tables.quantiles.get(file).and_then(|points| straight_piece_warning(points)));
             }
             DistSpec::Samples(Samples { file, tag }) => {
                 self.once(path, (file, dimension), &mut tables.samples, |text| samples::Samples::read(text, dimension));

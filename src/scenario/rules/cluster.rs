@@ -10,8 +10,10 @@ use crate::ring::Spread;
 use crate::scenario::errors::suggestion;
 use crate::scenario::levels::{QuorumOverride, Replicas};
 use crate::scenario::name_table::{MAX_NODES, NameTable, any_action};
+use crate::scenario::path_lookup;
 use crate::scenario::properties::{has_writes, weakest_quorum};
 use crate::scenario::spec::WorkersPer;
+use crate::scenario::spec::percentiles::{note_default_max, straight_piece_warning};
 use crate::scenario::spec::*;
 use crate::scenario::visit::{DistAt, distributions, outermost};
 
@@ -471,6 +473,14 @@ fn shape<T: Quantity>(rules: &mut Rules<'_>, path: &str, dist: &DistSpec<T>) {
                 path,
                 "this gamma distribution is so narrow that a normal one with the same mean and variance is used",
             );
+        }
+        DistSpec::Quantiles(quantiles) => {
+            let as_percentiles = format!("{}percentiles", path.trim_end_matches(dist.form()));
+            if let Some(node) = path_lookup::get(rules.tree, &as_percentiles) {
+                note_default_max::<T>(&as_percentiles, node, rules.cx);
+            } else if let Some(warning) = quantiles.points.as_deref().and_then(straight_piece_warning) {
+                rules.notice(path, warning);
+            }
         }
         DistSpec::Pareto(pareto) if pareto.shape <= 1.0 => {
             rules.notice(path, format!("shape {} ≤ 1: infinite mean", pareto.shape));

@@ -8,6 +8,7 @@ use super::super::errors::Errors;
 use super::super::json::{Node, Value};
 use super::super::numbers::Fraction;
 use super::super::scalars::{Rate, Size, parse_duration, parse_size};
+use super::percentiles::Percentiles;
 use crate::kernel::time::Span;
 
 /// The type of a distribution's values: durations or sizes.
@@ -81,6 +82,7 @@ choice! {
         /// A distribution for each leg (message type); `other` covers the rest. Only for delays.
         by_leg => ByLeg(Map<DistSpec<Span>>),
     }
+    also "Lognormal between given percentiles, such as `p50` and `p99.9`." percentiles(Percentiles<T>);
 }
 
 object! {

@@ -19,6 +19,7 @@ pub mod mechanisms;
 pub mod network;
 pub(crate) mod origins;
 pub mod outcome;
+pub(super) mod percentiles;
 pub(crate) mod policy;
 pub(crate) mod reads;
 pub mod script;

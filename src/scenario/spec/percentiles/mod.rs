@@ -1,0 +1,165 @@
+//! The form `percentiles` of a distribution. It becomes `quantiles` when it is read.
+
+mod curve;
+mod straight_pieces;
+
+use dynamo_sim_data::files::fractions::named;
+use serde_json::{Value as Json, json};
+
+use super::distribution::{DistSpec, QuantilePoint, Quantiles, Quantity};
+use crate::cluster::notice::NoticeKind;
+use crate::kernel::sort;
+use crate::kernel::time::Span;
+use crate::measure::wording::share;
+use crate::scenario::decode::{Decode, Definitions, wrong};
+use crate::scenario::errors::Errors;
+use crate::scenario::json::{Entry, Node, Value};
+use crate::scenario::numbers::Fraction;
+pub(in crate::scenario) use straight_pieces::straight_piece_warning;
+
+const FIELDS_MAX: usize = 200;
+
+/// The percentiles that may be given. The curve reaches somewhat further.
+const FRACTIONS: std::ops::RangeInclusive<f64> = 0.0001..=0.999_999;
+
+#[derive(PartialEq)]
+pub(in crate::scenario) struct Percentiles<T> {
+    /// At least two, in ascending order, with values above 0.
+    points: Vec<QuantilePoint<T>>,
+    min: T,
+    max: T,
+}
+
+/// The fraction that a field such as `p99.9`, `p999` or `max` stands for.
+fn fraction_of(name: &str) -> Option<f64> {
+    let fraction = named(&name.replace('_', "."))?.to_f64();
+    (FRACTIONS.contains(&fraction) || fraction == 0.0 || fraction == 1.0).then(|| curve::rounded(fraction))
+}
+
+fn percent(fraction: f64) -> f64 {
+    (fraction * 1e9).round() / 1e7
+}
+
+/// The one spelling of a field, without the dot that would split a path. Any other name stays as it is.
+pub(in crate::scenario) fn field_name(name: &str) -> String {
+    match fraction_of(name) {
+        None => name.into(),
+        Some(0.0) => "min".into(),
+        Some(1.0) => "max".into(),
+        Some(fraction) => format!("p{}", percent(fraction)).replace('.', if fraction > 0.99 { "" } else { "_" }),
+    }
+}
+
+fn decode_field<T: Quantity>(entry: &Entry, cx: &mut Errors) -> Option<QuantilePoint<T>> {
+    let Some(fraction) = fraction_of(&entry.name) else {
+        return cx.refuse(
+            &entry.origin,
+            "not a percentile (allowed `min`, `max`, and names such as `p50`, up to `p99.9999`)",
+        );
+    };
+    let value = T::decode(&entry.node, cx)?;
+    if fraction > 0.0 && value.amount() == 0 {
+        return cx.refuse(&entry.node.origin, "must be greater than 0; if it was rounded to 0, give an estimate");
+    }
+    Some(QuantilePoint { at: Fraction(fraction), value })
+}
+
+/// The points of all fields, with `min` and `max`, in ascending order.
+fn decode_fields<T: Quantity>(entries: &[Entry], cx: &mut Errors) -> Option<Vec<QuantilePoint<T>>> {
+    let mut decoded = Vec::new();
+    for entry in entries.iter().filter(|entry| entry.node.value != Value::Null) {
+        let point = cx.within(&entry.name, |cx| decode_field::<T>(entry, cx));
+        decoded.push(point.map(|point| (point, entry)));
+    }
+    let mut fields: Vec<_> = decoded.into_iter().collect::<Option<_>>()?;
+    sort::by(&mut fields, |(left, _), (right, _)| left.at.0.total_cmp(&right.at.0));
+
+    for ((lower, lower_entry), (upper, entry)) in fields.iter().zip(fields.iter().skip(1)) {
+        let reason = if lower.at == upper.at {
+            "this percentile is given twice".into()
+        } else if lower.value > upper.value {
+            format!("is less than `{}`; are both in the right unit?", lower_entry.name)
+        } else {
+            continue;
+        };
+        return cx.within(&entry.name, |cx| cx.refuse(&entry.origin, reason));
+    }
+    Some(fields.into_iter().map(|(point, _)| point).collect())
+}
+
+impl<T: Quantity> Percentiles<T> {
+    /// From ascending points, of which those at 0 and 1 are `min` and `max`.
+    fn new(points: &[QuantilePoint<T>]) -> Result<Percentiles<T>, &'static str> {
+        let is_inner = |point: &QuantilePoint<T>| FRACTIONS.contains(&point.at.0) && point.value.amount() > 0;
+        let inner = Vec::from_iter(points.iter().copied().filter(is_inner));
+        let [lowest, .., highest] = inner[..] else {
+            return Err("at least two percentiles are needed, such as `p50` and `p99`");
+        };
+        if highest.at.0 <= 0.01 {
+            return Err("the names are in per cent, so write `p50` for the quantile 0.5");
+        }
+        if lowest.at.0 > 0.5 {
+            return Err(
+                "one percentile must be at or below P50, since the tail does not tell the usual value; add `p50`",
+            );
+        }
+        let value_at = |fraction: f64| points.iter().find(|point| point.at.0 == fraction).map(|point| point.value);
+        let twice = highest.value.amount().saturating_mul(2).min(Span::MAX.0).max(highest.value.amount());
+        let min = value_at(0.0).unwrap_or(T::of(0));
+        let max = value_at(1.0).unwrap_or(T::of(twice));
+        Ok(Percentiles { points: inner, min, max })
+    }
+}
+
+/// A notice of the `max` that the percentiles at `path` get, unless they give one.
+pub(in crate::scenario) fn note_default_max<T: Quantity>(path: &str, node: &Node, cx: &mut Errors) {
+    let (None, Some(percentiles)) = (node.given("max"), Percentiles::<T>::decode(node, &mut Errors::default())) else {
+        return;
+    };
+    let text = format!("{path}: `max` is {}, twice the highest percentile", percentiles.max.encode());
+    let cut_share = percentiles.share_at_max();
+    if cut_share > 0.001 {
+        cx.notice(format!("{text}. That cuts the top {} short, so give `max` or `p99.9`", share(cut_share)));
+    } else {
+        cx.notice_of_kind(NoticeKind::DerivedDefault, &text);
+    }
+}
+
+impl<T: Quantity> Decode for Percentiles<T> {
+    fn decode(node: &Node, cx: &mut Errors) -> Option<Self> {
+        let Value::Map(entries) = &node.value else {
+            return wrong(node, cx, "not an object", "fields such as `p50` and `p99`");
+        };
+        if entries.len() > FIELDS_MAX {
+            let reason = format!("{} percentiles (allowed at most {FIELDS_MAX}); use `quantiles`", entries.len());
+            return cx.refuse(&node.origin, reason);
+        }
+        let points = decode_fields(entries, cx)?;
+        Percentiles::new(&points).map_err(|reason| cx.error(&node.origin, reason)).ok()
+    }
+
+    fn encode(&self) -> Json {
+        let mut fields = json!({ "min": self.min.encode() });
+        for point in &self.points {
+            fields[format!("p{}", percent(point.at.0))] = point.value.encode();
+        }
+        fields["max"] = self.max.encode();
+        fields
+    }
+
+    fn schema(defs: &mut Definitions) -> Json {
+        defs.define(&format!("Percentiles{}", T::TITLE), &|defs| {
+            json!({
+                "type": "object", "minProperties": 2, "additionalProperties": Option::<T>::schema(defs),
+                "description": "Two or more percentiles, one of them at or below `p50`, and optionally `min` and `max`.",
+                "propertyNames": { "pattern": "^(min|median|max|[pP][0-9]+([._][0-9]+)?)$" },
+            })
+        })
+    }
+}
+
+impl<T: Quantity> From<Percentiles<T>> for DistSpec<T> {
+    fn from(percentiles: Percentiles<T>) -> DistSpec<T> {
+        DistSpec::Quantiles(Quantiles { points: Some(percentiles.quantiles()), file: None })
+    }
+}

@@ -72,7 +72,7 @@ pub use crate::campaign::advice::precision::{LatencyEstimate, Precision, Setting
 pub use crate::campaign::check::{CheckHarm, CheckHarmKind};
 pub use crate::campaign::fit::Warning as FitWarning;
 pub use crate::campaign::fit::{
-    ComparedQuantile, ComparedSeries, FittedDelay, Forecast as FitForecast, WarningKind as FitWarningKind,
+    ComparedMean, ComparedQuantile, ComparedSeries, FittedDelay, Forecast as FitForecast, WarningKind as FitWarningKind,
 };
 pub use crate::campaign::harms::HarmKind;
 pub use crate::campaign::harms::guarantees::PropertyGuarantee;

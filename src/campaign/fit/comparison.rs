@@ -3,7 +3,9 @@
 use super::delay::Delay;
 use super::forecast::Forecasts;
 use super::problem::{Driver, FitError, Problem};
-use super::result::{ComparedQuantile, ComparedSeries, Fitted, FittedDelay, percentile, range, spread_factor};
+use super::result::{
+    ComparedMean, ComparedQuantile, ComparedSeries, Fitted, FittedDelay, percentile, range, spread_factor,
+};
 use super::sample::Latencies;
 use super::{Solution, forecast, warnings};
 use crate::kernel::math::{ln, normal_density, normal_quantile, pow, sqrt};
@@ -11,7 +13,7 @@ use crate::kernel::sort;
 use crate::kernel::time::Span;
 use crate::measure::wording::counted;
 use crate::scenario::build::typical;
-use crate::scenario::files::latencies::{Resolution, Vantage, word};
+use crate::scenario::files::latencies::{Resolution, Series, Vantage, word};
 use crate::scenario::input_error::InputError;
 use crate::workload::OpKind;
 
@@ -48,7 +50,7 @@ impl Problem<'_> {
         Ok(fitted)
     }
 
-    /// The tolerated error of the logarithm of each measured quantile, given an evaluation.
+    /// The tolerated error of the logarithm of each measured quantile and mean, given an evaluation.
     ///
     /// # Errors
     /// The evaluation has too few requests of a series.
@@ -72,6 +74,9 @@ impl Problem<'_> {
                 let parts = [of_model, steepness(&series.points, at) * of_normal, series.rounding_error(value)];
                 sqrt(parts.iter().map(|part| part * part).sum())
             }));
+            if let Some(mean) = series.mean {
+                tolerances.push(tolerance_of_mean(series, mean, inverse_count));
+            }
         }
         Ok(tolerances)
     }
@@ -117,6 +122,10 @@ impl Problem<'_> {
             rate: measured.setup.rate.clone(),
             is_at_coordinator: measured.vantage == Vantage::Coordinator,
             quantiles: measured.points.iter().map(compared).collect(),
+            mean: measured.mean.map(|mean| ComparedMean {
+                measured_ms: mean.as_ms(),
+                simulated_ms: latencies[condition].mean_ns(selection_index) / 1e6,
+            }),
             curve: fractions.into_iter().map(|fraction| (fraction, simulated(fraction))).collect(),
         }
     }
@@ -151,6 +160,19 @@ impl Problem<'_> {
         }
         notes
     }
+}
+
+/// The sampling error takes the standard deviation of a latency to equal its mean.
+fn tolerance_of_mean(series: &Series, mean: Span, inverse_count: f64) -> f64 {
+    const OF_MODEL: f64 = 0.02;
+    // Tools that count in buckets of a millisecond still sum the exact latencies.
+    let is_rounded = matches!(series.resolution, Resolution::Step(step) if step < Span::from_ms(1));
+    let of_rounding = if is_rounded { series.rounding_error(mean) } else { 0.0 };
+    let of_slowest = match (series.max, series.count) {
+        (Some(max), Some(count @ 1..)) => max.as_ms() / count as f64 / mean.as_ms(),
+        _ => 0.0,
+    };
+    sqrt(OF_MODEL * OF_MODEL + inverse_count + of_rounding * of_rounding + of_slowest * of_slowest)
 }
 
 /// The slope of ln(latency) against the normal quantile at point `at`, taken on its steeper side. The slope is large at

@@ -21,7 +21,7 @@ pub use delay::Delay;
 pub use pauses::known_pauses;
 pub(crate) use problem::FitError;
 pub use problem::{Driver, Effort, Problem, SERIES_MAX};
-pub use result::{ComparedQuantile, ComparedSeries, Fitted, FittedDelay, Forecast};
+pub use result::{ComparedMean, ComparedQuantile, ComparedSeries, Fitted, FittedDelay, Forecast};
 pub use sample::{Batch, Latencies};
 pub use search::Ending;
 pub use warnings::{Warning, WarningKind};

@@ -189,7 +189,9 @@ fn free_delays(
     if is_timed_at_client && !is_known && !free.is_empty() && !free.contains(&Delay::Client) {
         free.push(Delay::Client);
     }
-    let fastest = measured.iter().map(|series| series.points[0].1.0).min().unwrap_or(1) as f64;
+    let fastest =
+        measured.iter().map(|series| series.points[0].1.min(series.mean.unwrap_or(Span::MAX)).0).min().unwrap_or(1)
+            as f64;
     let slowest = |series: &Series| {
         series.max.map_or(10.0 * series.points[series.points.len() - 1].1.0 as f64, |max| max.0 as f64)
     };

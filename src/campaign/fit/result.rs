@@ -22,9 +22,9 @@ pub struct Fitted {
 }
 
 impl Fitted {
-    /// The largest relative error of a quantile.
+    /// The largest relative error of a quantile or a mean.
     pub fn largest_error(&self) -> f64 {
-        self.series.iter().flat_map(|series| &series.quantiles).map(|own| own.error().abs()).fold(0.0, f64::max)
+        self.series.iter().flat_map(ComparedSeries::errors).map(|(_, error)| error.abs()).fold(0.0, f64::max)
     }
 }
 
@@ -69,6 +69,23 @@ impl ComparedQuantile {
     }
 }
 
+/// A measured mean beside the simulated one.
+#[derive(Clone, Copy, Debug, PartialEq)]
+#[non_exhaustive]
+pub struct ComparedMean {
+    /// The measured mean in milliseconds.
+    pub measured_ms: f64,
+    /// The simulated mean in milliseconds.
+    pub simulated_ms: f64,
+}
+
+impl ComparedMean {
+    /// The relative error of the simulation: 0.1 is 10 % too slow.
+    pub fn error(&self) -> f64 {
+        self.simulated_ms / self.measured_ms - 1.0
+    }
+}
+
 /// The measured and simulated latencies of one kind of request.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
@@ -87,8 +104,18 @@ pub struct ComparedSeries {
     pub is_at_coordinator: bool,
     /// Each measured quantile.
     pub quantiles: Vec<ComparedQuantile>,
+    /// The mean, if the measurement has one that can be used.
+    pub mean: Option<ComparedMean>,
     /// Fractions with their simulated latencies in milliseconds, for the figure.
     pub(crate) curve: Vec<(f64, f64)>,
+}
+
+impl ComparedSeries {
+    /// The name and the relative error of each quantile, and then of the mean.
+    pub(super) fn errors(&self) -> impl Iterator<Item = (String, f64)> {
+        let of_quantiles = self.quantiles.iter().map(|quantile| (percentile(quantile.fraction), quantile.error()));
+        of_quantiles.chain(self.mean.map(|mean| ("mean".into(), mean.error())))
+    }
 }
 
 /// A predicted latency quantile at a consistency level that was not measured. Its range is the spread over the equally

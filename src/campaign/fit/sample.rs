@@ -217,6 +217,12 @@ impl Latencies {
         self.series[series].len()
     }
 
+    /// The mean of a series in nanoseconds, and at least 1.
+    pub(super) fn mean_ns(&self, series: usize) -> f64 {
+        let sum: f64 = self.series[series].iter().map(|latency| *latency as f64).sum();
+        (sum / self.count(series).max(1) as f64).max(1.0)
+    }
+
     /// A quantile of a series in milliseconds; 0 if the series is empty.
     pub(super) fn quantile_ms(&self, series: usize, fraction: f64) -> f64 {
         let latencies = &self.series[series];

@@ -90,12 +90,17 @@ pub(super) fn search(problem: &Problem<'_>, driver: &dyn Driver) -> Result<Searc
 }
 
 fn errors(problem: &Problem<'_>, latencies: &[super::sample::Latencies], tolerances: &[f64]) -> Vec<f64> {
-    let logs =
-        problem.measured.iter().zip(&problem.series_indices).flat_map(|(series, &(condition, selection_index))| {
-            let simulated = move |fraction: f64| latencies[condition].log_quantile(selection_index, fraction);
-            series.points.iter().map(move |&(fraction, value)| simulated(fraction) - ln(series.middle(value)))
-        });
-    logs.zip(tolerances).map(|(error, tolerance)| error / tolerance).collect()
+    let mut logs = Vec::new();
+    for (series, &(condition, selection_index)) in problem.measured.iter().zip(&problem.series_indices) {
+        let simulated = &latencies[condition];
+        for &(fraction, value) in &series.points {
+            logs.push(simulated.log_quantile(selection_index, fraction) - ln(series.middle(value)));
+        }
+        if let Some(mean) = series.mean {
+            logs.push(ln(simulated.mean_ns(selection_index) / mean.0 as f64));
+        }
+    }
+    logs.iter().zip(tolerances).map(|(error, tolerance)| error / tolerance).collect()
 }
 
 impl Search<'_> {

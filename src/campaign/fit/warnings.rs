@@ -31,7 +31,7 @@ pub enum WarningKind {
     Regions,
     /// A node is saturated at a forecast level, so the true latencies may be far higher.
     Saturated,
-    /// Measured requests have failed, so the percentiles that they may decide are left out.
+    /// Measured requests have failed, or may have.
     MeasuredFailures,
     /// A load generator has added samples for requests that it never sent, so its percentiles are too high.
     SyntheticSamples,
@@ -89,6 +89,11 @@ pub(super) fn all(
         warnings.push(warning(WarningKind::Failures, text));
     }
     warnings.extend(measured_failures(problem));
+    for series in problem.measured {
+        for doubt in &series.doubts {
+            warnings.push(warning(WarningKind::MeasuredFailures, format!("{}: {doubt}", series.source)));
+        }
+    }
     warnings.extend(problem.measured.iter().find(|series| series.has_synthetic_samples).map(|series| {
         let text = format!(
             "the percentiles of {} are too high, above all in the tail: wrk has added samples for the time that its slow \
@@ -146,10 +151,11 @@ fn unfinished(problem: &Problem<'_>, found: &SearchResult) -> Option<Warning> {
 fn mismatch(problem: &Problem<'_>, found: &SearchResult, fitted: &Fitted) -> Option<Warning> {
     let mut tolerances = found.tolerances.iter();
     let misses = fitted.series.iter().filter_map(|series| {
-        let errors = series.quantiles.iter().zip(&mut tolerances);
-        let misses = errors.filter(|(own, tolerance)| own.error().abs() > (2.5 * **tolerance).clamp(0.1, 0.5));
-        let (worst, _) = misses.max_by(|one, other| one.0.error().abs().total_cmp(&other.0.error().abs()))?;
-        Some(format!("{} {} by {:+.0}%", series.name, percentile(worst.fraction), 100.0 * worst.error()))
+        let errors = series.errors().zip(&mut tolerances);
+        let misses = errors.filter(|((_, error), tolerance)| error.abs() > (2.5 * **tolerance).clamp(0.1, 0.5));
+        let (name, error) =
+            misses.map(|(miss, _)| miss).max_by(|(_, left), (_, right)| left.abs().total_cmp(&right.abs()))?;
+        Some(format!("{} {name} by {:+.0}%", series.name, 100.0 * error))
     });
     let misses: Vec<String> = misses.collect();
     let advice = match (problem.free.is_empty(), problem.free.iter().any(|(delay, _)| delay.is_storage())) {

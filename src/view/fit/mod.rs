@@ -10,7 +10,7 @@ pub use figure::figure;
 #[cfg(feature = "cli")]
 pub use text::text;
 
-use crate::campaign::fit::{ComparedQuantile, ComparedSeries, Fitted, FittedDelay, Forecast, Warning};
+use crate::campaign::fit::{ComparedMean, ComparedQuantile, ComparedSeries, Fitted, FittedDelay, Forecast, Warning};
 use crate::measure::number::decimal;
 
 fn rounded(value: f64) -> f64 {
@@ -43,6 +43,10 @@ pub fn json(name: &str, fitted: &Fitted) -> Json {
             "error": rounded(quantile.error()),
         })
     };
+    let mean = |mean: ComparedMean| {
+        let [measured_ms, simulated_ms, error] = [mean.measured_ms, mean.simulated_ms, mean.error()].map(rounded);
+        json!({ "measured_ms": measured_ms, "simulated_ms": simulated_ms, "error": error })
+    };
     let series = |series: &ComparedSeries| {
         json!({
             "name": series.name,
@@ -52,6 +56,7 @@ pub fn json(name: &str, fitted: &Fitted) -> Json {
             "rate": series.rate,
             "timed_at": if series.is_at_coordinator { "coordinator" } else { "client" },
             "quantiles": Json::from_iter(series.quantiles.iter().map(quantile)),
+            "mean": series.mean.map(mean),
         })
     };
     let forecast = |&Forecast { level, operation, fraction, best_ms, range_ms }: &Forecast| json!({ "level": level, "op": operation, "quantile": fraction, "best_ms": best_ms, "range_ms": ends(range_ms) });

@@ -10,11 +10,14 @@ pub fn text(name: &str, fitted: &Fitted, width: usize) -> String {
     let mut rows = table(&["", "", "measured ms", "simulated ms", "error"].map(String::from));
     for series in &fitted.series {
         for (number, quantile) in series.quantiles.iter().enumerate() {
-            // Adding 0 turns -0 into 0.
-            let error = format!("{:+}%", (100.0 * quantile.error()).round() + 0.0);
+            let error = signed_percent(quantile.error());
             let name = if number == 0 { series.name.clone() } else { String::new() };
             let measured = quantile.bucket_ms.map_or_else(|| milliseconds(quantile.measured_ms), range);
             rows.add_row([name, percentile(quantile.fraction), measured, milliseconds(quantile.simulated_ms), error]);
+        }
+        if let Some(mean) = series.mean {
+            let [measured, simulated] = [mean.measured_ms, mean.simulated_ms].map(milliseconds);
+            rows.add_row([String::new(), "mean".into(), measured, simulated, signed_percent(mean.error())]);
         }
     }
     out += &align(&mut rows, 2);
@@ -64,4 +67,9 @@ fn milliseconds(ms: f64) -> String {
         ..100.0 => format!("{ms:.1}"),
         _ => brief(ms),
     }
+}
+
+fn signed_percent(error: f64) -> String {
+    // Adding 0 turns -0 into 0.
+    format!("{:+}%", (100.0 * error).round() + 0.0)
 }

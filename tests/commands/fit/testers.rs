@@ -74,7 +74,7 @@ fn percentiles_that_failures_may_decide_are_left_out_with_a_warning() {
 fn the_failures_of_wrk_count_by_the_time_that_they_may_have_taken() {
     let text = file("wrk-failing.txt");
     is_read("get", &text, "get_ms 50,8.9");
-    is_refused("get", &text.replace("responses: 26", "responses: 30"), "may decide each percentile");
+    is_read("get", &text.replace("responses: 26", "responses: 30"), "get_ms 50,8.9");
     is_read("get", &text.replace("responses: 26", "responses: 2"), "get_ms 50,8.9 75,76.75");
 }
 

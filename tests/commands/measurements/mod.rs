@@ -1,6 +1,7 @@
 //! What users have measured gives the right model.
 
 mod percentiles;
+mod reports;
 
 use crate::common::{Folder, copy_of};
 

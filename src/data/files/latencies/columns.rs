@@ -1,6 +1,7 @@
 //! Latencies in a table: samples, quantiles if a column has fractions, or percentiles that have a column each.
 
 mod choice;
+mod means;
 mod rows;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -30,14 +31,19 @@ pub struct SeriesCells {
     pub level: Option<String>,
     pub samples: Vec<Span>,
     pub quantiles: Vec<QuantileRow>,
+    pub mean: Option<Span>,
     pub resolution: Resolution,
     pub count: Option<u64>,
     /// A limit on the requests behind each quantile, if their `count` is not known.
     pub count_at_most: Option<u64>,
     /// The share of the requests that failed, whether or not the quantiles cover them.
     pub failed: f64,
-    /// The share of the requests that may have waited behind failed ones.
-    pub held_up: f64,
+    /// Whether the latencies are known to be only those of the successes.
+    pub omits_failures: bool,
+    /// The share of the requests that may have failed or waited behind failed ones, where the tool cannot tell.
+    pub doubtful: f64,
+    /// Warnings that requests may have failed.
+    pub doubts: Vec<String>,
     /// The latencies of the failed requests beside `samples`; `Span::MAX` where none is given.
     pub failed_samples: Vec<Span>,
     /// Whether the tool has added samples for requests that it never sent.
@@ -96,11 +102,14 @@ struct Columns {
     client: Option<usize>,
     level: Option<usize>,
     outcome: Option<usize>,
+    http_status: Option<usize>,
     error: Option<usize>,
     count: Option<usize>,
     /// The time column of a dashboard export, which has percentiles for each interval.
     time: Option<usize>,
     values: Vec<(Column, Meaning)>,
+    /// The columns of means beside those of percentiles.
+    means: Vec<(Column, Meaning)>,
 }
 
 /// The series of a table; `None` if the text has no column of latencies.
@@ -111,7 +120,7 @@ pub fn read(text: &str, selection: Selection<'_>) -> Result<Option<Parsed<Vec<Se
     let Some(columns) = Columns::new(&mut sheet, selection)? else { return Ok(None) };
     let (mut all, mut errors, mut skipped) = (AllCells::new(), FileErrors::default(), BTreeMap::new());
     let mut failures = BTreeMap::new();
-    for row in sheet.rows().filter(|row| columns.is_selected(row)) {
+    for row in sheet.rows().filter(|row| columns.is_selected(row) && !columns.is_row_of_means(row)) {
         if let Some(label) = columns.reason_to_skip(&row, &sheet.headings) {
             columns.add_failure(&row, &sheet.headings, &mut failures);
             let label =
@@ -126,6 +135,7 @@ pub fn read(text: &str, selection: Selection<'_>) -> Result<Option<Parsed<Vec<Se
     for (key, cells) in all.iter_mut().filter(|(_, cells)| !cells.samples.is_empty()) {
         cells.failed_samples = failures.remove(key).unwrap_or_default();
     }
+    columns.add_means(&sheet, &mut all);
     let skipped = skipped
         .iter()
         .map(|(label, (line, count))| format!("skipped: {} with {label}, from line {line} on", counted(count, "row")));
@@ -253,6 +263,9 @@ impl Columns {
             }
             columns.values.push((column, meaning));
         }
+        if is_across {
+            columns.find_means(&sheet.headings);
+        }
         let context = Context { unit: None, ..columns.values[0].0.context };
         let is_above_one = |row: Row<'_>| {
             let number = cell(&row, columns.quantile).and_then(|cell| quantity::number(cell, context).ok());
@@ -315,6 +328,9 @@ impl Columns {
             level: having("level consistency consistency_level cl", &is_level),
             outcome: called("expected_response outcome status result return success ok")
                 .or(having("response_code response_status status_code http_status http_code code", &is_status)),
+            http_status: called(
+                "status responsecode response_code response_status status_code http_status http_code code",
+            ),
             error: called("error failed"),
             count: called("samples count counts frequency freq"),
             time: called("time timestamp date datetime ts t at"),
@@ -329,6 +345,12 @@ impl Columns {
         })
     }
 
+    /// The series of a row's cell, in a column that may name the operation.
+    fn series_key(&self, row: &Row<'_>, kind: Option<OpKind>) -> SeriesKey {
+        let kind = kind.or(self.operation(row));
+        (cell(row, self.client).map(String::from), cell(row, self.level).and_then(level), kind.map(word))
+    }
+
     fn used(&self) -> impl Iterator<Item = usize> {
         [self.quantile, self.op, self.client, self.level, self.outcome, self.error, self.count, self.failures]
             .into_iter()
@@ -341,7 +363,7 @@ impl Columns {
             let texts = headings.iter().enumerate().filter(|(at, own)| is_wanted(*at) && !own.text.is_empty());
             list(texts.map(|(_, own)| excerpt(&own.text)).collect::<Vec<_>>().iter().map(String::as_str), 12)
         };
-        let is_taken = |at: usize| self.values.iter().any(|(column, _)| column.number == at);
+        let is_taken = |at: usize| self.values.iter().chain(&self.means).any(|(column, _)| column.number == at);
         let (taken, others) =
             (names(&is_taken), names(&|at| !is_taken(at) && self.used().chain(self.time).all(|used| used != at)));
         // The other columns of k6 are tags.

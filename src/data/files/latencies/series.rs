@@ -82,6 +82,7 @@ pub struct Series {
     pub vantage: Vantage,
     /// Fractions with their latencies as they are printed, ascending; at least one.
     pub points: Vec<(f64, Span)>,
+    pub mean: Option<Span>,
     pub resolution: Resolution,
     /// The slowest request, if it is known.
     pub max: Option<Span>,
@@ -89,6 +90,8 @@ pub struct Series {
     pub count: Option<u64>,
     /// The share of the requests that failed or were held up by failed ones, if percentiles were left out for that.
     pub failed: Option<f64>,
+    /// Further warnings about failures in the file.
+    pub doubts: Vec<String>,
     /// Whether the tool has added samples for requests that it never sent.
     pub has_synthetic_samples: bool,
 }

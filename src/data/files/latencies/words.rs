@@ -1,5 +1,6 @@
 //! The words of load generators for operations and levels.
 
+use crate::quantity::unambiguous_count;
 use crate::workload::OpKind;
 
 /// Normalizes a possible consistency level to the spelling of scenarios. The scenario later checks that the level
@@ -43,10 +44,16 @@ pub fn ycsb_operation(name: &str) -> Option<OpKind> {
 /// The name in a heading such as `[READ] 99thPercentileLatency(us)`, of a table with a row for each run.
 pub fn ycsb_name_in_heading(heading: &str) -> Option<&str> {
     let (name, metric) = heading.strip_prefix('[')?.split_once(']')?;
-    metric.to_ascii_lowercase().contains("percentilelatency").then_some(name)
+    let metric = metric.to_ascii_lowercase();
+    (metric.contains("percentilelatency") || metric.contains("averagelatency")).then_some(name)
 }
 
 /// The operation whose failures YCSB or go-ycsb time under this name.
 pub fn failed_operation(name: &str) -> Option<&str> {
     name.strip_suffix("-FAILED").or(name.strip_suffix("_ERROR"))
+}
+
+/// Whether an HTTP status is that of an answer. "Not modified" and "not found" are answers of a store.
+pub fn is_answer(status: &str) -> bool {
+    matches!(unambiguous_count(status), Some(200..300_u16 | 304 | 404))
 }

@@ -8,7 +8,7 @@ use super::Resolution;
 use super::columns::{QuantileRow, SeriesCells};
 use super::report::{Report, count, latency, lines, share_of_failures};
 use super::words::{failed_operation, ycsb_operation};
-use super::ycsb::{BUCKET, centre_in_buckets};
+use super::ycsb::{BUCKET, add_failures_of_parts, centre_in_buckets};
 use crate::kernel::time::Span;
 use crate::scenario::files::FileErrors;
 use crate::scenario::files::fractions::named;
@@ -45,7 +45,9 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
     }
     for (name, cells) in &mut report.operations {
         cells.failed = cells.count.zip(failures.get(name)).map_or(0.0, |(good, bad)| share_of_failures(good, *bad));
+        cells.omits_failures = true;
     }
+    add_failures_of_parts(&mut report);
     if report.operations.iter().any(|(_, cells)| cells.resolution == Resolution::Step(BUCKET)) {
         report.notes.push("its percentiles are the upper edges of buckets of 1 ms, whose middles are taken".into());
     }
@@ -60,7 +62,8 @@ fn summary(fields: &str, line: u32) -> Result<SeriesCells, InputError> {
         let unknown = || InputError::new("not a field of go-ycsb").got(excerpt(field));
         let (name, value) = field.split_once(':').ok_or_else(unknown)?;
         match name {
-            "OPS" | "Avg(us)" => {}
+            "OPS" => {}
+            "Avg(us)" => cells.mean = latency(value, 1e3).ok(),
             "Count" => cells.count = Some(count(value).map_err(|error| error.field(name))?),
             "Min(us)" => fastest = Some(latency(value, 1e3)?),
             _ => {

@@ -3,6 +3,7 @@
 
 use super::Resolution;
 use super::report::{Report, count, share_of_failures};
+use super::words::is_answer;
 use crate::kernel::time::Span;
 use crate::scenario::files::FileErrors;
 use crate::scenario::text::contains;
@@ -26,12 +27,15 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
                 report.operation("")?.resolution = Resolution::Step(Span::from_us(100));
             }
             [rank, "in", ..] if rank.ends_with('%') => report.unread.push(line),
+            ["Average:", time, "secs"] => report.timed_quantile("", ("mean", &format!("{time}s")), line)?,
             ["Total:", time, "secs"] => seconds = time.parse::<f64>().ok(),
             ["Requests/sec:", number] => (rate, report.load) = (number.parse::<f64>().ok(), Some(line)),
             [status, responses, "responses"] => {
                 let responses = count(responses)?;
                 responded = responded.saturating_add(responses);
-                if !status.starts_with("[2") {
+                if status == "[404]" {
+                    report.notes.push(format!("the responses 404 in line {line} count as answers"));
+                } else if !is_answer(status.trim_matches(['[', ']'])) {
                     refused = refused.saturating_add(responses);
                     report.errors.push(line);
                 }
@@ -50,9 +54,11 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
         Ok(())
     })?;
     // The rate counts all requests, so it shows the errors of a report that is cut short. Both factors are rounded.
-    let sent =
-        seconds.zip(rate).filter(|_| (1..RESPONSES_MAX).contains(&responded)).map(|(time, rate)| 0.999 * time * rate);
-    let unanswered = unanswered.or(sent.map(|sent| (sent as u64).saturating_sub(responded))).unwrap_or(0);
-    let failed = share_of_failures(responded - refused, refused.saturating_add(unanswered));
+    let sent = seconds.zip(rate).map_or(0, |(time, rate)| (0.999 * time * rate) as u64);
+    let is_complete = (1..RESPONSES_MAX).contains(&responded);
+    let unanswered = unanswered.unwrap_or(if is_complete { sent.saturating_sub(responded) } else { 0 });
+    let answered = if responded >= RESPONSES_MAX { sent.saturating_sub(unanswered).max(responded) } else { responded };
+    let silent = share_of_failures(answered, unanswered);
+    let failed = silent + (1.0 - silent) * share_of_failures(responded - refused, refused);
     Ok(Some(report.with_requests((responded > 0).then_some(responded), failed)))
 }

@@ -2,7 +2,7 @@
 
 use dynamo_sim_data::files::latencies::tools::K6_METRIC;
 
-use super::report::{Report, count, share};
+use super::report::{Report, count, duration, share};
 use crate::scenario::files::FileErrors;
 use crate::scenario::input_error::InputError;
 use crate::scenario::text::contains;
@@ -57,7 +57,28 @@ pub(super) fn read(text: &str, tag: Option<&str>) -> Result<Option<Report>, File
     if tag.is_none() {
         report.notes.push(format!("{K6_METRIC} mixes all HTTP methods; `k6 run --out csv=FILE` keeps them apart, and `tag:NAME=FILE` takes a line in braces"));
     }
+    let values_of = |wanted: &str| trends.iter().find(|(name, ..)| name == wanted).map(|(_, values, _)| values);
+    if failed > 0.0
+        && let (Some(requests), Some(successes)) = (values_of(K6_METRIC), values_of(SUCCESSES))
+        && are_as_fast(requests, successes)
+    {
+        report.doubt(failed, "they were no slower than the others, and k6 also counts the status 404");
+        report.errors.clear();
+        all = all.map(|all| (all as f64 * (1.0 - failed)) as u64);
+        failed = 0.0;
+    }
     let mut report = report.with_requests(all.filter(|_| tag.is_none()), failed);
     report.operations.iter_mut().for_each(|(_, cells)| cells.count_at_most = all);
     Ok(Some(report))
+}
+
+/// Whether the mean and the percentiles of all requests are about those of the successes, so that none has timed out.
+fn are_as_fast(requests: &str, successes: &str) -> bool {
+    let time = |pair: &str| duration(pair.split_once('=')?.1).ok();
+    let mut pairs = requests.split(' ').zip(successes.split(' '));
+    pairs.all(|(request, success)| match (time(request), time(success)) {
+        _ if request.starts_with("max=") || request.starts_with("count=") => true,
+        (Some(request), Some(success)) => request.as_ms() <= 1.25 * success.as_ms(),
+        _ => false,
+    })
 }

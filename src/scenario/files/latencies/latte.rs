@@ -40,6 +40,7 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
             section.take_if(|_| words[0] == "Max");
         } else {
             section = None;
+            report.level_of_command(&words, "--consistency", number);
             match words[..] {
                 ["Consistency", word] => report.level = level(word),
                 ["Throughput", "[op/s]" | "[req/s]", ..] => report.load = Some(number),

@@ -22,7 +22,7 @@ pub use words::word;
 use columns::{QuantileRow, SeriesCells};
 use dynamo_sim_data::files::latencies::{columns, series, words};
 use report::Report;
-use trust::LeftOut;
+use trust::{LeftOut, Unusable};
 use words::{kind, ycsb_operation};
 
 use super::quantiles::drop_rounded_repeats;
@@ -64,7 +64,7 @@ pub fn read(file: &str, text: &str, label: &Label) -> Result<Parsed<Vec<Series>>
         vegeta::read(text)?,
     ];
     let reports: Vec<Report> = reports.into_iter().flatten().filter(|report| !report.operations.is_empty()).collect();
-    let mut found = Found { file, label, series: Vec::new(), notes: Vec::new() };
+    let mut found = Found { file, label, series: Vec::new(), unusable: Vec::new(), notes: Vec::new() };
     let (is_log, is_printed) = (histogram_log::is_log(text), !tables.is_empty() || !reports.is_empty());
     if label.tag.is_some() && is_printed && reports.is_empty() {
         return Err(FileErrors::of_file("the label does not fit: nodetool prints no tags"));
@@ -83,8 +83,9 @@ pub fn read(file: &str, text: &str, label: &Label) -> Result<Parsed<Vec<Series>>
     } else {
         found.table(text).map_err(|errors| without_summary(text).unwrap_or(errors))?;
     }
-    let Found { mut series, notes, .. } = found;
-    series.retain(|series| label.kind.is_none_or(|kind| series.kind == Some(kind)));
+    found.series.retain(|series| label.kind.is_none_or(|kind| series.kind == Some(kind)));
+    found.name_unusable_series()?;
+    let Found { series, notes, .. } = found;
     if series.is_empty() {
         let notes: String = notes.iter().take(3).map(|note| format!("; {note}")).collect();
         return Err(FileErrors::of_file(format!(
@@ -99,6 +100,8 @@ struct Found<'a> {
     file: &'a str,
     label: &'a Label,
     series: Vec<Series>,
+    /// The series that are left out, each with its name.
+    unusable: Vec<(String, Unusable)>,
     notes: Vec<String>,
 }
 
@@ -115,15 +118,39 @@ impl Found<'_> {
         }
     }
 
-    fn add(&mut self, mut cells: SeriesCells) -> Result<&mut Series, FileErrors> {
+    /// Says which series are left out. Only a file without any other is refused.
+    fn name_unusable_series(&mut self) -> Result<(), FileErrors> {
+        for (name, unusable) in std::mem::take(&mut self.unusable) {
+            let text = format!("the {name} are left out: {}", unusable.reason);
+            match self.series.first_mut() {
+                None => return Err(unusable.error.into()),
+                Some(other) if unusable.is_for_failures => other.doubts.push(text),
+                Some(_) => self.note(text),
+            }
+        }
+        Ok(())
+    }
+
+    /// Adds a series; `None` if it is left out.
+    fn add(&mut self, mut cells: SeriesCells) -> Result<Option<&mut Series>, FileErrors> {
+        if !self.wants(&cells) {
+            return Ok(None);
+        }
+        cells.mean.take_if(|mean| mean.0 == 0 || !cells.samples.is_empty());
         cells.sort_samples();
         if !cells.samples.is_empty() {
             cells.quantiles = of_sorted_samples(&cells.samples);
             (cells.resolution, cells.count) =
                 (Resolution::of_samples(&cells.samples), Some(cells.samples.len() as u64));
         }
-        let LeftOut { for_failures: failed, note } = trust::keep_trusted(&mut cells)?;
-        note.into_iter().for_each(|note| self.note(note));
+        let LeftOut { for_failures: failed, notes } = match trust::keep_trusted(&mut cells) {
+            Ok(left_out) => left_out,
+            Err(unusable) => {
+                self.unusable.push((series_name(&cells), unusable));
+                return Ok(None);
+            }
+        };
+        notes.into_iter().for_each(|note| self.note(note));
         let SeriesCells { kind, client, level, samples, quantiles, resolution, count, has_synthetic_samples, .. } =
             cells;
         let (points, max) = of_quantiles(quantiles)?;
@@ -143,13 +170,15 @@ impl Found<'_> {
             setup: Setup { level: level.or(label.setup.level.clone()), ..label.setup.clone() },
             vantage: Vantage::Client,
             points,
+            mean: cells.mean,
             resolution,
             max,
             count,
             failed,
+            doubts: cells.doubts,
             has_synthetic_samples,
         });
-        Ok(self.series.last_mut().expect("it was just added"))
+        Ok(self.series.last_mut())
     }
 
     fn histograms(&mut self, tables: &[Histograms]) -> Result<(), FileErrors> {
@@ -167,8 +196,10 @@ impl Found<'_> {
                 let points = column.points.iter().copied().chain(column.max.map(|max| (1.0, max)));
                 let quantiles = points.map(|(fraction, value)| QuantileRow { fraction, value, line }).collect();
                 let resolution = Resolution::of_nodetool(&column.points);
-                self.add(SeriesCells { kind: Some(kind), quantiles, resolution, ..SeriesCells::default() })?.vantage =
-                    Vantage::Coordinator;
+                let cells = SeriesCells { kind: Some(kind), quantiles, resolution, ..SeriesCells::default() };
+                if let Some(series) = self.add(cells)? {
+                    series.vantage = Vantage::Coordinator;
+                }
             }
             let unused = table.others.iter().map(|name| format!("{name} in line {} is left out", table.place.line));
             self.notes.extend(unused);
@@ -191,8 +222,9 @@ impl Found<'_> {
             if cells.count.or(cells.count_at_most).is_none() && cells.samples.is_empty() {
                 self.note("its counts of requests and errors are missing, so no percentile is checked against them; is it cut short?".into());
             }
-            let setup = &mut self.add(cells)?.setup;
-            setup.write_level = printed.cloned().or(setup.write_level.take());
+            if let Some(Series { setup, .. }) = self.add(cells)? {
+                setup.write_level = printed.cloned().or(setup.write_level.take());
+            }
         }
         Ok(())
     }
@@ -277,11 +309,21 @@ impl Found<'_> {
         }
         let Label { kind, unit, column, tag, .. } = self.label;
         let selection = columns::Selection { kind: *kind, unit: *unit, column: column.as_deref(), tag: tag.as_deref() };
-        let mut table = columns::read(text, selection)?.ok_or_else(unknown)?;
+        let table = columns::read(text, selection)?.ok_or_else(unknown)?;
         self.notes.extend(table.notices);
-        table.value.retain(|cells| self.wants(cells));
         table.value.into_iter().try_for_each(|cells| self.add(cells).map(|_| ()))
     }
+}
+
+fn series_name(cells: &SeriesCells) -> String {
+    let mut name = format!("{}s", cells.kind.map_or("request", word));
+    if let Some(client) = &cells.client {
+        name += &format!(" of {}", excerpt(client));
+    }
+    if let Some(level) = &cells.level {
+        name += &format!(" at {level}");
+    }
+    name
 }
 
 /// Fractions with their latencies, and the slowest request.
@@ -336,7 +378,7 @@ fn of_quantiles(mut rows: Vec<QuantileRow>) -> Result<Points, FileErrors> {
         points.dedup();
     }
     if points.is_empty() {
-        return Err(FileErrors::of_file("no quantile from P1 to P99.9 has a latency above 0"));
+        return Err(FileErrors::of_file(trust::NO_LATENCY));
     }
     Ok((points, max))
 }

@@ -3,6 +3,7 @@
 use std::borrow::Cow;
 
 use super::columns::{QuantileRow, SeriesCells};
+use super::words::level;
 use crate::kernel::time::Span;
 use crate::measure::wording::list;
 use crate::scenario::files::FileErrors;
@@ -45,19 +46,42 @@ impl Report {
         errors.or(report)
     }
 
-    /// Adds a quantile such as `99.9` or `median`, whose value has a unit. A mean is skipped.
+    /// Adds the mean, or a quantile such as `99.9` or `median`, whose value has a unit.
     pub fn timed_quantile(&mut self, name: &str, (rank, value): (&str, &str), line: u32) -> Result<(), InputError> {
         if ["mean", "avg"].contains(&rank) {
-            return Ok(());
+            return self.mean(name, duration(value), line);
         }
         let fraction = named(rank).or_else(|| named(&format!("p{rank}"))).map(|at| at.to_f64()).filter(|at| *at <= 1.0);
         let fraction = fraction.ok_or_else(|| InputError::new("not a percentile").got(excerpt(rank)))?;
-        let ns = Dimension::Time
-            .read(value, Context::default())
-            .map_err(|refusal| Dimension::Time.error(&refusal, value))?;
-        let ns = u64::try_from(ns.floor()).ok().filter(|ns| *ns <= Span::MAX.0);
-        let value = Span(ns.ok_or_else(|| InputError::new("too large").got(excerpt(value)))?);
-        self.quantile(name, QuantileRow { fraction, value, line }).map(drop)
+        self.quantile(name, QuantileRow { fraction, value: duration(value)?, line }).map(drop)
+    }
+
+    /// Adds a mean. The percentiles are enough, so one that cannot be read is only named.
+    pub fn mean(&mut self, name: &str, mean: Result<Span, InputError>, line: u32) -> Result<(), InputError> {
+        match mean {
+            Ok(mean) => self.operation(name)?.mean = Some(mean),
+            Err(_) => self.unread.push(line),
+        }
+        Ok(())
+    }
+
+    /// Takes the level from a pasted command, in which `option` stands before it. A printed level replaces it later.
+    pub fn level_of_command(&mut self, words: &[&str], option: &str, line: u32) {
+        let mut parts = words.iter().flat_map(|word| word.split('='));
+        if parts.any(|part| part == option || part.strip_prefix('-') == Some(option)) {
+            self.level = parts.next().and_then(|word| level(word.trim_matches(['"', '\''])));
+            if self.level.is_none() {
+                self.unread.push(line);
+            }
+        }
+    }
+
+    /// Warns that a share of the requests may have failed, or been answered.
+    pub fn doubt(&mut self, share: f64, reason: &str) {
+        let percent = (100.0 * share).clamp(0.01, 100.0);
+        for (_, cells) in &mut self.operations {
+            cells.doubts.push(format!("up to {percent:.2}% of the requests may have failed; {reason}"));
+        }
     }
 
     /// Gives all operations the number of their requests, and the share of these that failed.
@@ -132,6 +156,13 @@ pub(super) fn latency(text: &str, unit_ns: f64) -> Result<Span, InputError> {
         plain.parse::<f64>().ok().map(|number| (number * unit_ns).round()).filter(|ns| (0.0..=HOUR_NS).contains(ns));
     ns.map(|ns| Span(ns as u64))
         .ok_or_else(|| InputError::new("not a latency").got(excerpt(text)).allowed("one number, at most an hour"))
+}
+
+/// A printed number with its unit.
+pub(super) fn duration(text: &str) -> Result<Span, InputError> {
+    let ns = Dimension::Time.read(text, Context::default()).map_err(|refusal| Dimension::Time.error(&refusal, text))?;
+    let ns = u64::try_from(ns.floor()).ok().filter(|ns| *ns <= Span::MAX.0);
+    ns.map(Span).ok_or_else(|| InputError::new("too large").got(excerpt(text)))
 }
 
 /// A printed count.

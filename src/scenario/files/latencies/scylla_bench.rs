@@ -32,10 +32,12 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
             ([name @ .., "latency", ":"] | [name @ .., "latency:" | "Latency:"], _) => {
                 section = Some(name.join("-").replace("c-o", "co"))
             }
-            ([rank, value @ ..], Some(name)) if rank.ends_with("th:") || ["max:", "median:"].contains(rank) => {
+            ([rank, value @ ..], Some(name))
+                if rank.ends_with("th:") || ["max:", "median:", "mean:"].contains(rank) =>
+            {
                 report.timed_quantile(name, (rank.trim_end_matches(['t', 'h', ':']), &value.join(" ")), line)?;
             }
-            _ => {}
+            _ => report.level_of_command(words, "-consistency-level", line),
         }
         Ok(())
     })?;

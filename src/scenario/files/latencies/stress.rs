@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::columns::QuantileRow;
+use super::columns::{QuantileRow, SeriesCells};
 use super::report::{Report, latency, lines, share_of_failures};
 use super::words::level;
 use super::{Resolution, kind};
@@ -10,9 +10,13 @@ use crate::kernel::time::Span;
 use crate::scenario::files::FileErrors;
 use crate::scenario::files::fractions::named;
 use crate::scenario::input_error::InputError;
+use crate::workload::OpKind;
 
 /// cassandra-stress prints milliseconds with one decimal.
 const STEP: Span = Span(100_000);
+
+/// The shorter of Cassandra's default timeouts.
+const WRITE_TIMEOUT: Span = Span::from_secs(2);
 
 /// `None` if the text is not of cassandra-stress.
 pub(super) fn read(text: &str, lower: &str) -> Result<Option<Report>, FileErrors> {
@@ -21,11 +25,13 @@ pub(super) fn read(text: &str, lower: &str) -> Result<Option<Report>, FileErrors
         return Ok(None);
     }
     let (mut report, mut wrong) = (Report::default(), FileErrors::default());
-    let (mut partitions, mut errors) = (BTreeMap::new(), BTreeMap::new());
+    let mut totals = Totals::default();
     for (number, line) in lines(text) {
         // A log may have a time before each line.
         let line =
             line.trim().strip_prefix('[').and_then(|rest| rest.split_once("] ")).map_or(&*line, |(_, rest)| rest);
+        report.level_of_command(&Vec::from_iter(line.split_whitespace()), "cl", number);
+        totals.count_timeout(line);
         let (key, value) = line.split_once(':').unwrap_or((line, ""));
         let key = key.to_lowercase();
         let done = match key.split_whitespace().collect::<Vec<_>>()[..] {
@@ -36,18 +42,29 @@ pub(super) fn read(text: &str, lower: &str) -> Result<Option<Report>, FileErrors
             }
             ["op", "rate"] => {
                 report.load = Some(number);
+                totals.rates = counts(value);
                 Ok(())
             }
             ["total", "partitions"] => {
-                partitions = counts(value);
+                totals.partitions = counts(value);
                 Ok(())
             }
             ["total", "errors"] => {
-                errors = counts(value);
-                report.errors.extend(errors.get("").is_some_and(|count| *count > 0).then_some(number));
+                totals.errors = counts(value);
+                report.errors.extend(totals.errors.get("").is_some_and(|count| *count > 0).then_some(number));
                 Ok(())
             }
-            ["latency", "mean"] => Ok(()),
+            ["total", "operation", "time"] => {
+                totals.seconds = seconds(value);
+                Ok(())
+            }
+            ["latency", "mean"] => {
+                totals.means = latencies(value).unwrap_or_default();
+                if totals.means.is_empty() {
+                    report.unread.push(number);
+                }
+                Ok(())
+            }
             ["latency", word @ ("median" | "max")] => quantile(&mut report, word, value, number),
             ["latency", ordinal, "percentile"] => {
                 quantile(&mut report, &format!("p{}", ordinal.trim_end_matches("th")), value, number)
@@ -65,12 +82,68 @@ pub(super) fn read(text: &str, lower: &str) -> Result<Option<Report>, FileErrors
         done.unwrap_or_else(|error| wrong.add(number, error));
     }
     for (name, cells) in &mut report.operations {
-        let own = |counts: &BTreeMap<String, u64>| counts.get(name.as_str()).or(counts.get("")).copied();
-        // A request may have several partitions.
-        (cells.kind, cells.count_at_most) = (kind(name), own(&partitions));
-        cells.failed = own(&partitions).zip(own(&errors)).map_or(0.0, |(good, bad)| share_of_failures(good, bad));
+        cells.kind = kind(name);
+        totals.apply_to(name, cells);
     }
     wrong.or(Some(report))
+}
+
+/// What the output has besides percentiles.
+#[derive(Default)]
+struct Totals {
+    means: Vec<(String, Span)>,
+    rates: BTreeMap<String, u64>,
+    partitions: BTreeMap<String, u64>,
+    errors: BTreeMap<String, u64>,
+    seconds: Option<u64>,
+    /// The timeouts that were logged. Such a request is tried again, and counts as one slow success.
+    read_timeouts: u64,
+    write_timeouts: u64,
+    client_timeouts: u64,
+}
+
+impl Totals {
+    fn count_timeout(&mut self, line: &str) {
+        // A stack trace names its exception several times, but only once with a colon at the start of a line.
+        let Some((class, _)) = line.split_once(':').filter(|(class, _)| !class.starts_with("Caused by")) else {
+            return;
+        };
+        self.read_timeouts += u64::from(class.ends_with("ReadTimeoutException"));
+        self.write_timeouts += u64::from(class.ends_with("WriteTimeoutException"));
+        self.client_timeouts += u64::from(class.ends_with("OperationTimedOutException"));
+    }
+
+    fn apply_to(&self, name: &str, cells: &mut SeriesCells) {
+        let of_operation = |counts: &BTreeMap<String, u64>| counts.get(name).or(counts.get("")).copied();
+        cells.mean = self.means.iter().find(|(operation, _)| operation == name).map(|(_, mean)| *mean);
+
+        // A request may have several partitions, and has none if it finds no row.
+        let errors = of_operation(&self.errors).unwrap_or(0);
+        let sent = of_operation(&self.rates).zip(self.seconds).map(|(rate, seconds)| rate.saturating_mul(seconds));
+        let successes = of_operation(&self.partitions).max(sent.map(|sent| sent.saturating_sub(errors)));
+        cells.count_at_most = successes.filter(|count| *count > 0);
+
+        let timeouts = self.client_timeouts
+            + match cells.kind {
+                Some(OpKind::Get) => self.read_timeouts,
+                Some(OpKind::Put | OpKind::Update | OpKind::Delete) => self.write_timeouts,
+                None => self.read_timeouts + self.write_timeouts,
+            };
+        cells.failed = successes.map_or(0.0, |successes| share_of_failures(successes, errors.max(timeouts)));
+        let has_timeout_length = |row: &QuantileRow| row.fraction < 1.0 && row.value >= WRITE_TIMEOUT;
+        if let Some(row) = cells.quantiles.iter().find(|row| cells.failed == 0.0 && has_timeout_length(row)) {
+            cells.doubts.push(format!(
+                "line {} is as slow as a timeout, which cassandra-stress retries and times as a success; measure with \
+                 `-errors retries=0 ignore`",
+                row.line
+            ));
+        }
+    }
+}
+
+/// The seconds of `00:01:30`.
+fn seconds(text: &str) -> Option<u64> {
+    text.trim().split(':').try_fold(0_u64, |sum, part| sum.checked_mul(60)?.checked_add(part.parse().ok()?))
 }
 
 /// The counts of `1,000 [READ: 600, WRITE: 400]` by operation, and their total under no name.
@@ -86,6 +159,20 @@ fn counts(text: &str) -> BTreeMap<String, u64> {
 fn quantile(report: &mut Report, name: &str, text: &str, line: u32) -> Result<(), InputError> {
     let fraction =
         named(name).map(|at| at.to_f64()).filter(|at| *at <= 1.0).ok_or_else(|| InputError::new("not a percentile"))?;
+    for (operation, value) in latencies(text)? {
+        let is_new = report.operations.iter().all(|(own, _)| *own != operation);
+        if is_new && fraction > 0.5 && !report.operations.is_empty() {
+            return Err(
+                InputError::new("its operations are not those of the median above").hint("is a line cut or missing?")
+            );
+        }
+        report.quantile(&operation, QuantileRow { fraction, value, line })?.resolution = Resolution::Step(STEP);
+    }
+    Ok(())
+}
+
+/// The latencies of `2.5 ms [READ: 2.6 ms, WRITE: 2.1 ms]` by operation, or without brackets the one under no name.
+fn latencies(text: &str) -> Result<Vec<(String, Span)>, InputError> {
     let cut = || InputError::new("the list of operations is cut or wrong").allowed("[READ: 1.2 ms, WRITE: 0.9 ms]");
     let parts: Vec<(&str, &str)> = match text.split_once('[') {
         Some((_, rest)) => rest
@@ -98,15 +185,9 @@ fn quantile(report: &mut Report, name: &str, text: &str, line: u32) -> Result<()
             .ok_or_else(cut)?,
         None => vec![("", text)],
     };
+    let mut latencies = Vec::new();
     for (operation, value) in parts {
-        let is_new = report.operations.iter().all(|(own, _)| own != operation.trim());
-        if is_new && fraction > 0.5 && !report.operations.is_empty() {
-            return Err(
-                InputError::new("its operations are not those of the median above").hint("is a line cut or missing?")
-            );
-        }
-        let value = latency(value.trim().trim_end_matches("ms"), 1e6)?;
-        report.quantile(operation.trim(), QuantileRow { fraction, value, line })?.resolution = Resolution::Step(STEP);
+        latencies.push((operation.trim().into(), latency(value.trim().trim_end_matches("ms"), 1e6)?));
     }
-    Ok(())
+    Ok(latencies)
 }

@@ -5,18 +5,44 @@ use super::USABLE;
 use super::columns::{QuantileRow, SeriesCells};
 use crate::kernel::time::Span;
 use crate::measure::wording::{counted, list};
-use crate::scenario::files::FileErrors;
 use crate::scenario::input_error::InputError;
+
+pub(super) const NO_LATENCY: &str = "no quantile from P1 to P99.9 has a latency above 0";
 
 /// A quantile with fewer requests beyond it is mostly noise.
 const BEYOND_MIN: f64 = 10.0;
+
+/// A percentile above this multiple of the lowest one looks like a stall.
+const STALL_FACTOR: u64 = 5;
+
+/// The share of a mean that may come from failed requests.
+const MEAN_ERROR_MAX: f64 = 0.05;
 
 /// What the rules have left out.
 #[derive(Default)]
 pub(super) struct LeftOut {
     /// The share of the requests that failed or were held up, if they may decide a percentile.
     pub for_failures: Option<f64>,
-    pub note: Option<String>,
+    pub notes: Vec<String>,
+}
+
+/// Why nothing of a series can be used.
+pub(super) struct Unusable {
+    pub error: InputError,
+    /// The reason alone, for a file that has other series.
+    pub reason: String,
+    pub is_for_failures: bool,
+}
+
+impl Unusable {
+    fn new(reason: String) -> Unusable {
+        Unusable { error: InputError::new(&reason), reason, is_for_failures: false }
+    }
+
+    fn with_hint(self, hint: &str, line: u32) -> Unusable {
+        let error = self.error.hint(hint);
+        Unusable { error: if line > 0 { error.on_line(line) } else { error }, ..self }
+    }
 }
 
 /// The share of the requests on the nearer side of a quantile.
@@ -29,44 +55,79 @@ fn usable(rows: &[QuantileRow]) -> impl Iterator<Item = &QuantileRow> {
 }
 
 /// Removes the quantiles of a series that chance or failures may decide. Its samples must be sorted.
-pub(super) fn keep_trusted(cells: &mut SeriesCells) -> Result<LeftOut, FileErrors> {
-    let Some(line) = usable(&cells.quantiles).next().map(|row| row.line) else { return Ok(LeftOut::default()) };
-    let refusal = |error: InputError| FileErrors::from(if line > 0 { error.on_line(line) } else { error });
-    let (failed, held_up) =
-        (cells.failed.max(share_of_slow_failures(&cells.samples, &cells.failed_samples)), cells.held_up);
-    // A failure may stand for a slow request or for a fast one, so failures may be at most a quarter of either side. Those
-    // that were held up are all slow, so they hardly move a median that they do not reach.
-    let is_clear = |fraction: f64| {
-        4.0 * failed <= beyond(fraction) && held_up * if fraction > 0.5 { 4.0 } else { 1.0 } <= 1.0 - fraction
+pub(super) fn keep_trusted(cells: &mut SeriesCells) -> Result<LeftOut, Unusable> {
+    let rows = Vec::from_iter(usable(&cells.quantiles).copied());
+    let Some(lowest) = rows.iter().map(|row| row.value.0).filter(|ns| *ns > 0).min() else {
+        return Err(Unusable::new(NO_LATENCY.into()));
     };
-    let count = cells.count.or(cells.count_at_most);
-    let is_backed = |fraction: f64| count.is_none_or(|count| count as f64 * beyond(fraction) > BEYOND_MIN - 1e-3);
+    let failed = cells.failed.max(share_of_slow_failures(&cells.samples, &cells.failed_samples));
+    let rules = Rules { failed, doubtful: cells.doubtful, lowest, count: cells.count.or(cells.count_at_most) };
+    let noun = cells.kind.map_or("request", super::word);
+    let requests = counted(rules.count.unwrap_or(0), "request");
 
-    let fractions = Vec::from_iter(usable(&cells.quantiles).map(|row| row.fraction));
-    if !fractions.iter().any(|&fraction| is_clear(fraction)) {
-        let noun = cells.kind.map_or("request", super::word);
-        let other = if cells.kind.is_some() { "; a label such as `get=FILE` takes one operation alone" } else { "" };
-        let hint = format!("measure at a load at which they succeed{other}");
-        let what = if held_up > failed { "failed, or may have waited behind those," } else { "failed," };
-        let reason =
-            format!("{:.2}% of the {noun}s {what} which may decide each percentile", 100.0 * failed.max(held_up));
-        return Err(refusal(InputError::new(reason).hint(hint)));
+    if !rows.iter().any(|row| rules.is_clear(row)) {
+        let reason = format!("{:.2}% of the {noun}s failed, which may decide each percentile", 100.0 * failed);
+        let unusable = Unusable { is_for_failures: true, ..Unusable::new(reason) };
+        return Err(unusable.with_hint("measure at a load at which they succeed", rows[0].line));
     }
-    let (backed, rare): (Vec<f64>, Vec<f64>) = fractions.iter().partition(|&&fraction| is_backed(fraction));
-    let requests = counted(count.unwrap_or(0), "request");
-    if !backed.iter().any(|&fraction| is_clear(fraction)) {
-        let allowed = "at least 20, and ten beyond a percentile";
-        return Err(refusal(InputError::new(requests).allowed(allowed).hint("measure for longer")));
+    let (backed, rare): (Vec<QuantileRow>, Vec<QuantileRow>) = rows.iter().partition(|row| rules.is_backed(row));
+    if !backed.iter().any(|row| rules.is_clear(row)) {
+        let reason = format!("{requests} (allowed at least 20, and ten beyond a percentile)");
+        return Err(Unusable::new(reason).with_hint("measure for longer", rows[0].line));
+    }
+
+    let mut left_out = LeftOut::default();
+    if !rare.is_empty() && cells.samples.is_empty() {
+        let names = Vec::from_iter(rare.iter().map(|row| format!("P{}", (row.fraction * 1e5).round() / 1e3)));
+        let names = list(names.iter().map(String::as_str), 6);
+        left_out.notes.push(format!("left out, with fewer than ten of {requests} beyond: {names}"));
+    }
+    if backed.iter().any(|row| !rules.is_clear(row)) {
+        left_out.for_failures = Some(failed.max(cells.doubtful));
+    }
+    if let Some(cause) = rules.distortion_of_mean(cells) {
+        cells.mean = None;
+        left_out.notes.push(format!("the mean of the {noun}s is left out, since {cause} may decide it"));
     }
     // The slowest request is used only as a limit, which holds for any count.
-    let is_max = |fraction: f64| fraction == 1.0 && failed == 0.0;
-    cells.quantiles.retain(|row| is_max(row.fraction) || is_clear(row.fraction) && is_backed(row.fraction));
-    let names = Vec::from_iter(rare.iter().map(|fraction| format!("P{}", (fraction * 1e5).round() / 1e3)));
-    let note = (!names.is_empty() && cells.samples.is_empty()).then(|| {
-        format!("left out, with fewer than ten of {requests} beyond: {}", list(names.iter().map(String::as_str), 6))
-    });
-    let for_failures = backed.iter().any(|&fraction| !is_clear(fraction)).then_some(failed.max(held_up));
-    Ok(LeftOut { for_failures, note })
+    let is_max = |row: &QuantileRow| row.fraction == 1.0 && failed == 0.0 && left_out.for_failures.is_none();
+    cells.quantiles.retain(|row| is_max(row) || row.fraction < 1.0 && rules.is_clear(row) && rules.is_backed(row));
+    Ok(left_out)
+}
+
+struct Rules {
+    failed: f64,
+    doubtful: f64,
+    /// The lowest percentile, in nanoseconds.
+    lowest: u64,
+    count: Option<u64>,
+}
+
+impl Rules {
+    /// A failure may stand for a slow request or for a fast one, so failures may be at most a quarter of either side.
+    fn is_clear(&self, row: &QuantileRow) -> bool {
+        4.0 * self.failed <= beyond(row.fraction) && !self.is_doubtful_stall(row)
+    }
+
+    fn is_doubtful_stall(&self, row: &QuantileRow) -> bool {
+        4.0 * self.doubtful > 1.0 - row.fraction && row.value.0 / STALL_FACTOR > self.lowest
+    }
+
+    fn is_backed(&self, row: &QuantileRow) -> bool {
+        self.count.is_none_or(|count| count as f64 * beyond(row.fraction) > BEYOND_MIN - 1e-3)
+    }
+
+    /// What may make the mean say little about usual requests.
+    fn distortion_of_mean(&self, cells: &SeriesCells) -> Option<&'static str> {
+        let mean = cells.mean?;
+        let slowest = cells.quantiles.iter().find(|row| row.fraction == 1.0).map_or(Span::MAX, |row| row.value);
+        let has_stalls = usable(&cells.quantiles).any(|row| self.is_doubtful_stall(row));
+        if has_stalls || !cells.omits_failures && self.failed * slowest.as_ms() > MEAN_ERROR_MAX * mean.as_ms() {
+            return Some("failures");
+        }
+        let highest = usable(&cells.quantiles).filter(|row| row.fraction >= 0.9).map(|row| row.value).max()?;
+        (mean > highest).then_some("a few very slow ones")
+    }
 }
 
 /// The share of the requests that failed no sooner than the slowest 1 % succeeded, as timeouts do. An earlier failure

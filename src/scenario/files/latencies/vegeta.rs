@@ -11,7 +11,14 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
         return Ok(None);
     }
     let (mut all, mut failed) = (None, 0.0);
-    let report = Report::of_lines(text, |report, line, words| {
+    let mut absent = 0;
+    let mut report = Report::of_lines(text, |report, line, words| {
+        if let ["Status", "Codes", codes @ ..] = words
+            && let Some(number) = codes.iter().find_map(|code| code.strip_prefix("404:"))
+        {
+            absent = count(number)?;
+            report.notes.push(format!("the responses 404 in line {line} count as answers"));
+        }
         let rest = words[1..].concat();
         let Some((names, values)) = rest.strip_prefix('[').and_then(|rest| rest.split_once(']')) else { return Ok(()) };
         let [names, values] = [names, values].map(|list| Vec::from_iter(list.split(',')));
@@ -31,5 +38,14 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
         }
         Ok(())
     })?;
+    if let Some(all @ 1..) = all
+        && absent > 0
+    {
+        // The ratio has four decimals.
+        failed = (failed - absent as f64 / all as f64 - 0.000_05).max(0.0);
+        if failed == 0.0 {
+            report.errors.clear();
+        }
+    }
     Ok(Some(report.with_requests(all, failed)))
 }

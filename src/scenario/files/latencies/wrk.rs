@@ -1,10 +1,15 @@
 //! The reports of wrk and wrk2: `99.000%   19.10ms` below `Latency Distribution`. They cover responses of any status.
 
+use super::USABLE;
 use super::report::{Report, count};
+use crate::kernel::time::Span;
 use crate::scenario::files::FileErrors;
 use crate::scenario::input_error::InputError;
 use crate::scenario::quantity::{Context, Dimension};
 use crate::scenario::text::contains;
+
+/// The shortest timeout that wrk2 takes.
+const TIMEOUT_MIN_NS: f64 = 1e9;
 
 /// `None` if the text is of neither.
 pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
@@ -13,6 +18,8 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
     }
     let (mut section, mut all, mut refused, mut broken) = (None, None, 0, 0_u64);
     let (mut connections, mut mean, mut slowest, mut duration) = (None, None, None, None);
+    let is_wrk2 = contains(text, "HdrHistogram");
+    let mut idle = 0;
     let report = Report::of_lines(text, |report, line, words| {
         match (words, section.take()) {
             (["Latency", "Distribution", title @ ..], _) => {
@@ -30,14 +37,23 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
             }
             (["Non-2xx", .., responses], _) => {
                 refused = count(responses)?;
-                report.errors.push(line);
             }
             (["Socket", "errors:", errors @ ..], _) => {
-                // A connection that was never made has had no request.
-                for pair in errors.chunks_exact(2).filter(|pair| pair[0] != "connect") {
-                    broken = broken.saturating_add(count(pair[1].trim_end_matches(','))?);
+                for pair in errors.chunks_exact(2) {
+                    let number = count(pair[1].trim_end_matches(','))?;
+                    match pair[0] {
+                        "timeout" if is_wrk2 => {
+                            idle = number;
+                            continue;
+                        }
+                        // A connection that was never made has had no request.
+                        "connect" => {}
+                        _ => broken = broken.saturating_add(number),
+                    }
+                    if number > 0 {
+                        report.errors.push(line);
+                    }
                 }
-                report.errors.push(line);
             }
             (["Requests/sec:", _], _) => report.load = Some(line),
             _ => {}
@@ -47,16 +63,32 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
     if report.operations.is_empty() {
         return Err(InputError::new("this report of wrk has no percentiles").hint("run it with --latency").into());
     }
-    let failed = all.map_or(0.0, |all| (refused as f64 + broken as f64) / all.max(1) as f64).min(1.0);
-    let mut report = report.with_requests(all, failed);
-    let time_of_connections = || Some(connections? * duration?);
-    // Both tools also count the requests that a slow one has held up.
-    let held_up = || Some((refused as f64 * slowest? / time_of_connections()?).min(1.0));
-    // By Little's law, the requests that wrk has sent cannot take more time than its connections had. Those of wrk2 can,
-    // since it times each from when it was due.
-    let is_padded = || Some(mean? * all? as f64 > 1.05 * time_of_connections()? && !contains(text, "HdrHistogram"));
-    for (_, cells) in &mut report.operations {
-        (cells.held_up, cells.has_synthetic_samples) = (held_up().unwrap_or(0.0), is_padded().unwrap_or(false));
+    let share = |number: u64| all.map_or(0.0, |all| number as f64 / all.max(1) as f64).min(1.0);
+    let mut report = report.with_requests(all, share(broken));
+    if refused > 0 {
+        report.doubt(share(refused), "wrk does not tell errors from the status 404, and times both");
+    }
+    if idle > 0 {
+        report.doubt(share(idle), "wrk2 does not tell timeouts from idle connections");
+    }
+
+    let time_of_connections = connections.zip(duration).map(|(connections, duration)| connections * duration);
+    let timed_out = if slowest < Some(TIMEOUT_MIN_NS) { 0 } else { idle };
+    let suspects = refused.saturating_add(timed_out);
+    for (name, cells) in &mut report.operations {
+        // Both tools also count the requests that a slow one has held up. If those reach a percentile, the highest
+        // percentile is nearly the length of their stall.
+        let stall = cells.quantiles.iter().filter(|row| USABLE.contains(&row.fraction)).map(|row| row.value.0).max();
+        let held_up = time_of_connections.map_or(0.0, |time| suspects as f64 * stall.unwrap_or(0) as f64 / time);
+        cells.doubtful = held_up.max(share(suspects)).min(1.0);
+        if name == "recorded" {
+            cells.mean = mean.map(|ns| Span(ns as u64));
+        }
+        // By Little's law, the requests that wrk has sent cannot take more time than its connections had. Those of wrk2
+        // can, since it times each from when it was due.
+        if let (Some(mean), Some(all), Some(time)) = (mean, all, time_of_connections) {
+            cells.has_synthetic_samples = !is_wrk2 && mean * all as f64 > 1.05 * time;
+        }
     }
     Ok(Some(report))
 }

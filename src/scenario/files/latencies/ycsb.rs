@@ -16,7 +16,7 @@ use crate::workload::OpKind;
 const RAW: &str = " latency raw data:";
 
 /// The beginnings of metrics that a fit has no use for, in lower case. Those with a digit first are buckets.
-const UNUSED: [&str; 8] = ["average", "latencyvariance", "return=", "below is", "runtime", "count", "time(", ">"];
+const UNUSED: [&str; 7] = ["latencyvariance", "return=", "below is", "runtime", "count", "time(", ">"];
 
 const SUCCESSES: [&str; 3] = ["ok", "0", "batched_ok"];
 
@@ -74,6 +74,7 @@ pub(super) fn read(text: &str, lower: &str) -> Result<Option<Report>, FileErrors
         cells.level = read_level.clone().filter(|_| cells.kind == Some(OpKind::Get) || write_level.is_some());
     }
     report.write_level = write_level;
+    add_failures_of_parts(&mut report);
     // Only YCSB's histogram mode prints a variance. Old releases had no other mode, and printed milliseconds.
     let percentiles = report.operations.iter().flat_map(|(_, cells)| &cells.quantiles).filter(|row| row.fraction < 1.0);
     let are_whole = percentiles.into_iter().all(|row| row.value.0.is_multiple_of(BUCKET.0));
@@ -103,6 +104,7 @@ fn add_failures(report: &mut Report, returns: &BTreeMap<String, [u64; 2]>) {
     });
     let mut timed = BTreeMap::from_iter(timed);
     for (name, cells) in &mut report.operations {
+        cells.omits_failures = timed.contains_key(name);
         let (count, samples) = timed.remove(name).unwrap_or_default();
         match returns.get(name.trim_start_matches("Intended-")).filter(|returns| **returns != [0, 0]) {
             _ if !samples.is_empty() => cells.failed_samples = samples,
@@ -112,10 +114,27 @@ fn add_failures(report: &mut Report, returns: &BTreeMap<String, [u64; 2]>) {
     }
 }
 
-/// The level that a property such as `cassandra.readconsistencylevel` has in the `Command line:`. The last one counts.
+/// A read-modify-write is timed as a success even if its read or its write has failed.
+pub(super) fn add_failures_of_parts(report: &mut Report) {
+    let mut failed = 0.0;
+    for (name, cells) in &report.operations {
+        if ["READ", "UPDATE"].contains(&name.as_str()) {
+            let of_samples = share_of_failures(cells.samples.len() as u64, cells.failed_samples.len() as u64);
+            failed += cells.failed.max(of_samples);
+        }
+    }
+    for (_, cells) in report.operations.iter_mut().filter(|(_, cells)| cells.kind == Some(OpKind::Update)) {
+        cells.failed = cells.failed.max(failed).min(1.0);
+        cells.omits_failures = false;
+    }
+}
+
+/// The level that a property such as `cassandra.readconsistencylevel` has in a printed or pasted command. The last one
+/// counts.
 fn property(lower: &str, name: &str) -> Option<String> {
-    let line = lower.lines().rfind(|line| line.contains("command line:"))?;
-    level(line.rsplit_once(name)?.1.split_whitespace().next()?.trim_matches(['"', '\'']))
+    let is_command = |line: &&str| line.contains("command line:") || line.contains("-p ");
+    let (_, value) = lower.lines().rev().filter(is_command).find_map(|line| line.rsplit_once(name))?;
+    level(value.split_whitespace().next()?.trim_matches(['"', '\'']))
 }
 
 /// Moves each percentile to the middle of that part of its bucket which lies between the fastest and the slowest request.
@@ -148,6 +167,11 @@ fn metric(
     };
     if metric.starts_with("throughput") {
         report.load = Some(line);
+    } else if word == "average" {
+        // It is not a number if there were no operations.
+        if value() != Ok("NaN") {
+            report.mean(name, value().and_then(|value| latency(value, unit_ns)), line)?;
+        }
     } else if metric.starts_with("min") {
         // If there were no operations, the value is not a latency and is ignored.
         fastest.extend(value().and_then(|value| latency(value, unit_ns)).ok().map(|value| (name.into(), value)));

@@ -7,7 +7,7 @@ use crate::files::fractions::named;
 use crate::files::heading::Heading;
 use crate::files::latencies::meaning::is_among;
 use crate::files::latencies::tools::{self, K6_METRIC, Tool};
-use crate::files::latencies::words::{failed_operation, kind, level, word};
+use crate::files::latencies::words::{failed_operation, is_answer, kind};
 use crate::files::samples::mixed_metrics;
 use crate::files::sheet::{Sheet, is_missing, is_summary};
 use crate::files::table::Row;
@@ -87,6 +87,10 @@ impl Columns {
 
     /// The cell that says that a row's request has failed.
     fn sign_of_failure<'a>(&self, row: &'a Row<'_>, headings: &[Heading]) -> Option<&'a str> {
+        // Load generators call an absent key a failure.
+        if cell(row, self.http_status) == Some("404") {
+            return None;
+        }
         // A status of 1 may be a success or a failure.
         let is_flag = || self.outcome.is_some_and(|at| is_among(&headings[at].name, "success ok"));
         let is_failure = |cell: &&str| !(is_success(cell) || unambiguous_count(cell) == Some(1) && is_flag());
@@ -106,8 +110,7 @@ impl Columns {
         let latencies = self.values.iter().map(|(column, meaning)| (meaning.kind, column.amount(row).ok().flatten()));
         // Among the columns of several operations, only a latency tells whose failure it is.
         for (kind, latency) in latencies.filter(|(_, latency)| latency.is_some() || self.values.len() == 1) {
-            let kind = kind.or(named_as_failed).or(self.operation(row));
-            let key = (cell(row, self.client).map(String::from), cell(row, self.level).and_then(level), kind.map(word));
+            let key = self.series_key(row, kind.or(named_as_failed));
             all.entry(key).or_default().push(latency.map_or(Span::MAX, Span));
         }
     }
@@ -115,8 +118,7 @@ impl Columns {
 
 /// Whether a cell is a word for success, or a successful HTTP status.
 pub(super) fn is_success(cell: &str) -> bool {
-    is_among(cell, "ok success successful succeeded completed true yes")
-        || matches!(unambiguous_count(cell), Some(200..300_u16))
+    is_among(cell, "ok success successful succeeded completed true yes") || is_answer(cell)
 }
 
 fn is_zero(cell: &str) -> bool {

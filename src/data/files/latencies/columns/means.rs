@@ -1,0 +1,74 @@
+//! The means in a table of percentiles.
+
+use std::collections::BTreeMap;
+
+use super::{AllCells, Columns, SeriesKey};
+use crate::files::heading::{Heading, is_unit};
+use crate::files::latencies::meaning::{Content, Meaning, is_among, words};
+use crate::files::sheet::{Column, Sheet};
+use crate::files::table::Row;
+use crate::kernel::time::Span;
+use crate::quantity::{Dimension, Unit};
+
+const MEANS: &str = "mean avg average";
+
+impl Columns {
+    /// Finds the means of the same thing as the percentiles: `read_avg_ms` beside `read_p99_ms`, but not `avg_gc_ms`.
+    pub(super) fn find_means(&mut self, headings: &[Heading]) {
+        for (number, heading) in headings.iter().enumerate() {
+            let meaning = Meaning::from_heading(heading);
+            let Some((percentile, _)) = self.values.iter().find(|(_, other)| other.kind == meaning.kind) else {
+                continue;
+            };
+            if meaning.content != Content::Summary || !is_mean_beside(heading, &headings[percentile.number]) {
+                continue;
+            }
+            let mut column = Column { number, ..*percentile };
+            match heading.unit_of(Dimension::Time) {
+                Unit::Known(unit) => column.context.unit = Some(unit),
+                _ if heading.unit == headings[percentile.number].unit => {}
+                _ => continue,
+            }
+            self.means.push((column, meaning));
+        }
+    }
+
+    pub(super) fn is_row_of_means(&self, row: &Row<'_>) -> bool {
+        self.quantile.is_some_and(|column| is_among(row.cell(column), MEANS))
+    }
+
+    /// Of several rows the median counts, as it does for percentiles.
+    pub(super) fn add_means(&self, sheet: &Sheet<'_>, series: &mut AllCells) {
+        if self.means.is_empty() && self.quantile.is_none() {
+            return;
+        }
+        let mut means: BTreeMap<SeriesKey, Vec<u64>> = BTreeMap::new();
+        for row in sheet.rows().filter(|row| self.is_selected(row)) {
+            let columns = if self.is_row_of_means(&row) {
+                &self.values
+            } else if self.counts(&row, &sheet.headings) {
+                &self.means
+            } else {
+                continue;
+            };
+            for (column, meaning) in columns {
+                if let Ok(Some(mean @ 1..)) = column.amount(&row) {
+                    means.entry(self.series_key(&row, meaning.kind)).or_default().push(mean);
+                }
+            }
+        }
+        for (key, mut values) in means {
+            values.sort_unstable();
+            if let Some(cells) = series.get_mut(&key) {
+                cells.mean = Some(Span(values[values.len() / 2]));
+            }
+        }
+    }
+}
+
+fn is_mean_beside(heading: &Heading, percentile: &Heading) -> bool {
+    let shared = words(&percentile.text);
+    let mut rest = words(&heading.text);
+    rest.retain(|word| !shared.contains(word) && !is_unit(word) && !is_among(word, "latency response time"));
+    matches!(&rest[..], [word] if is_among(word, MEANS))
+}

@@ -30,6 +30,8 @@ pub struct RoundTrips {
     entries: Vec<Vec<Option<Entry>>>,
     /// Whether the table states no unit, so that milliseconds are assumed.
     lacks_unit: bool,
+    /// Whether the table has one-way delays in place of round trips.
+    is_one_way: bool,
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -72,6 +74,17 @@ impl Regions {
     }
 }
 
+/// Whether a heading or a title speaks of one-way delays, or else of round trips. `None` if of neither.
+fn says_one_way(text: &str) -> Option<bool> {
+    let text = text.to_lowercase();
+    let words = Vec::from_iter(text.split(|sign: char| !sign.is_alphanumeric()));
+    let letters = words.concat();
+    if words.iter().any(|word| ["rtt", "ping", "halve"].contains(word)) || letters.contains("roundtrip") {
+        return Some(text.contains("rtt/2") || letters.contains("halfrtt"));
+    }
+    (words.contains(&"owd") || letters.contains("oneway") || letters.contains("1way")).then_some(true)
+}
+
 fn too_many() -> InputError {
     InputError::over_limit(MAX_REGIONS, "regions")
 }
@@ -90,10 +103,16 @@ impl RoundTrips {
             return Err(FileErrors::of_line(sheet.line, "the first row must name the regions"));
         }
         let mut trips = RoundTrips { first_line: sheet.line, ..RoundTrips::default() };
+        let titles = String::from_iter(text.split_inclusive('\n').take(sheet.line as usize - 1));
+        let is_title_one_way = says_one_way(&titles).unwrap_or(false);
+        trips.is_one_way = is_title_one_way;
         let find = |names: &[&str]| sheet.headings.iter().position(|heading| names.contains(&&*heading.name));
         match (find(&SOURCES), find(&TARGETS)) {
             (Some(from), Some(to)) => trips.read_pairs(&mut sheet, [from, to])?,
             _ => trips.read_matrix(&mut sheet)?,
+        }
+        if is_title_one_way && trips.is_one_way {
+            sheet.notices.push("the title says that the delays are one-way, so they are not halved".into());
         }
         Ok(Parsed { value: trips, notices: sheet.notices })
     }
@@ -124,7 +143,7 @@ impl RoundTrips {
             let (from, to) = (from?, to?);
             if let Err(reason) = sheet.check_width(&row, width, width) {
                 errors.add(row.line, reason);
-            } else if self.put(from, to, Entry::new(&row, &column)).is_some() {
+            } else if self.put(from, to, Entry::new(&row, &column, self.is_one_way)).is_some() {
                 let [from, to] = ends.map(|end| excerpt(row.cell(end)));
                 errors.add(row.line, InputError::new(format!("a second row from {from} to {to}")));
             }
@@ -161,7 +180,9 @@ impl RoundTrips {
             } else if self.entries.get(from).is_some_and(|entries| !entries.is_empty()) {
                 errors.add(row.line, InputError::new(format!("a second row of {}", excerpt(row.cell(labels)))));
             } else {
-                columns.iter().for_each(|(to, column)| _ = self.put(from, *to, Entry::new(row, column)));
+                columns
+                    .iter()
+                    .for_each(|(to, column)| _ = self.put(from, *to, Entry::new(row, column, self.is_one_way)));
             }
         }
         errors.or(())
@@ -171,6 +192,7 @@ impl RoundTrips {
     fn column(&mut self, sheet: &mut Sheet<'_>, number: usize, mark: DecimalMark) -> Result<Column, FileErrors> {
         // In `rtt_min` and `region(s)` there is no unit.
         if let Some(heading) = sheet.headings.get_mut(number) {
+            self.is_one_way = says_one_way(&heading.text).unwrap_or(self.is_one_way);
             let is_plural = heading.text.ends_with("(s)") && ["region", "site", "location"].contains(&&*heading.name);
             let is_brief = matches!(heading.unit_of(Dimension::Time), Unit::Known(ns) if ns.digits <= 1_000_000_000);
             heading.unit.take_if(|_| is_plural || !is_brief);
@@ -273,11 +295,12 @@ impl RoundTrips {
 }
 
 impl Entry {
-    fn new(row: &Row<'_>, column: &Column) -> Entry {
+    fn new(row: &Row<'_>, column: &Column, is_one_way: bool) -> Entry {
+        let ns_per_ms = if is_one_way { 1e6 } else { 5e5 };
         let cell = row.cell(column.number);
         let one_way = match Dimension::Time.read(cell, column.context).map(|ns| ns.shifted(-6).to_f64()) {
             // A day exceeds any real round trip, and is still far from overflowing simulated time.
-            Ok(ms) if ms <= 86_400_000.0 => Ok(Some(Span((ms * 500_000.0).round() as u64))),
+            Ok(ms) if ms <= 86_400_000.0 => Ok(Some(Span((ms * ns_per_ms).round() as u64))),
             Ok(_) => Err(format!("a round trip takes at most a day (got {})", excerpt(cell)).into()),
             Err(_) if is_missing(cell) => Ok(None),
             Err(refusal) => Err(column.error(&refusal, cell).to_string().into()),

@@ -1,5 +1,6 @@
 //! What users have measured gives the right model.
 
+mod delays;
 mod percentiles;
 mod reports;
 

@@ -108,18 +108,18 @@ impl History {
 }
 
 impl HistoryCheck {
-    /// Passed if all keys are linearizable. A history in which no operation succeeded is inconclusive.
+    /// Passed if all keys are linearizable. A history in which all operations or all reads failed is inconclusive.
     pub fn status(&self) -> Status {
         self.keys().map(|(_, status)| status).max().unwrap_or(Status::Inconclusive)
     }
 
     /// Each key with its verdict. A register that would be linearizable with another initial value is inconclusive.
     pub fn keys(&self) -> impl Iterator<Item = (&str, Status)> {
-        let has_answers = self.history.history.has_answers();
+        let has_evidence = self.history.history.lack_of_evidence().is_none();
         self.keys.iter().map(move |report| {
             let status = match report.verdict {
                 HistoryVerdict::Illegal { .. } if report.begins_with.is_none() => Status::Violated,
-                _ if report.verdict.is_legal() && has_answers => Status::Passed,
+                _ if report.verdict.is_legal() && has_evidence => Status::Passed,
                 _ => Status::Inconclusive,
             };
             (report.key.as_str(), status)

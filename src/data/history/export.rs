@@ -8,9 +8,9 @@ use super::{Call, History, Object, OperationRecord};
 use crate::check::linear::models::{MultiValueCall, RegisterCall, TextCall};
 
 /// The invocations and completions in order, each as the index of the operation and whether it is the completion.
-fn events(history: &History) -> Vec<(usize, bool)> {
+fn events(records: &[&OperationRecord]) -> Vec<(usize, bool)> {
     let mut events: Vec<(u64, bool, usize)> = Vec::new();
-    for (index, recorded) in history.operations.iter().enumerate() {
+    for (index, recorded) in records.iter().enumerate() {
         events.push((recorded.operation.invoked, false, index));
         events.extend(recorded.operation.returned.map(|at| (at, true, index)));
     }
@@ -27,8 +27,13 @@ pub fn header(object: Object) -> String {
 /// A history in the program's own format, JSON lines.
 pub fn to_jsonl(history: &History) -> String {
     let mut text = header(history.object);
-    for (index, ends) in events(history) {
-        let recorded = &history.operations[index];
+    let mut records = Vec::from_iter(&history.operations);
+    // Only then does the verdict depend on the reads without a result.
+    if history.lack_of_evidence().is_some() {
+        records.extend(history.void.iter().filter(|record| record.operation.input.is_read()));
+    }
+    for (index, ends) in events(&records) {
+        let recorded = records[index];
         let op = index as u64 + 1;
         let mut line = |mut event: serde_json::Value| {
             if let (Some(at), Some(event)) = (time(recorded, ends), event.as_object_mut()) {

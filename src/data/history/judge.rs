@@ -132,15 +132,19 @@ fn without_unseen_writes(history: &History, mut indices: Vec<usize>) -> Vec<usiz
 /// Infers a register's initial value: a value that is read but never written, if starting with it makes the history
 /// linearizable. A value that a failed write had already sent is excluded, since that write is the likelier source.
 fn infer_initial_value(history: &History, key: &str, calls: &[Operation<RegisterCall>], budget: u64) -> Option<i64> {
-    let written = calls.iter().filter_map(|call| match call.input {
-        RegisterCall::Write(written) | RegisterCall::Cas { to: written, done: true, .. } => written,
-        _ => None,
-    });
-    let written: BTreeSet<i64> = written.collect();
+    let written: BTreeSet<i64> = calls.iter().filter_map(|call| written_value(call.input)).collect();
     let observed_value = calls.iter().filter_map(|call| Some((call.returned?, observed_value(call.input)?)));
     let (at, value) = observed_value.filter(|(_, value)| !written.contains(value)).min()?;
     let is_initial = failed_write(history, key, value, at).is_none();
     (is_initial && check(&Register { initial: Some(value) }, calls, budget).is_legal()).then_some(value)
+}
+
+/// The value that a call wrote to its register, or may have.
+pub(super) fn written_value(call: RegisterCall) -> Option<i64> {
+    match call {
+        RegisterCall::Write(value) | RegisterCall::Cas { to: value, done: true, .. } => value,
+        RegisterCall::Read(_) | RegisterCall::Cas { done: false, .. } => None,
+    }
 }
 
 /// The value that a call observed in its register.

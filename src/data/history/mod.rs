@@ -134,6 +134,20 @@ impl History {
         self.operations.iter().any(|record| record.operation.returned.is_some())
     }
 
+    /// Why it says nothing if this history is linearizable.
+    pub fn lack_of_evidence(&self) -> Option<&'static str> {
+        if !self.has_answers() {
+            return Some("no operation succeeded");
+        }
+        let has_observed = |record: &OperationRecord| {
+            let call = &record.operation.input;
+            let is_swap = matches!(call, Call::Register(RegisterCall::Cas { done: true, .. }));
+            record.operation.returned.is_some() && (call.is_read() || is_swap)
+        };
+        let has_reads = self.void.iter().chain(&self.operations).any(|record| record.operation.input.is_read());
+        (has_reads && !self.operations.iter().any(has_observed)).then_some("no read succeeded")
+    }
+
     /// A value of a register as the file writes it.
     pub fn written(&self, value: i64) -> String {
         usize::try_from(value).ok().and_then(|at| self.texts.get(at)).map_or_else(|| value.to_string(), String::clone)

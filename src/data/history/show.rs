@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 
 use serde_json::{Value as Json, json};
 
-use super::judge::{KeyReport, failed_write, observed_value};
+use super::judge::{KeyReport, failed_write, observed_value, written_value};
 use super::{Call, History, OperationRecord};
 use crate::check::linear::HistoryVerdict;
 use crate::check::linear::models::{MultiValueCall, RegisterCall, TextCall};
@@ -69,7 +69,12 @@ fn remark(history: &History, witness: usize) -> Option<String> {
     let (returned, written) = (recorded.operation.returned?, history.written(value));
     let is_earlier =
         |one: &OperationRecord| one.key == recorded.key && one.operation.returned.is_some_and(|at| at < returned);
+    let may_be_source = |other: &OperationRecord| {
+        let has_value = matches!(other.operation.input, Call::Register(call) if written_value(call) == Some(value));
+        has_value && other.key == recorded.key && other.operation.invoked < returned && other != recorded
+    };
     let remark = match failed_write(history, &recorded.key, value, returned) {
+        Some(_) if history.operations.iter().any(may_be_source) => return None,
         Some(failed) => format!("the write of {written} in line {} failed, so it must not be read", failed.lines.0),
         None if history.operations.iter().any(is_earlier) => return None,
         None => format!("if the register began with {written}, use `--initial any`"),
@@ -88,8 +93,10 @@ pub fn text(file: &str, history: &History, reports: &[KeyReport]) -> String {
     }
     let (keys, object) = (reports.len(), history.object.name());
     let mut out = format!("{file}: {object}, {} on {}\n", counted(count, "operation"), counted(keys, "key"));
-    if !history.has_answers() {
-        return out + "  inconclusive: no operation succeeded\n";
+    if let Some(lack) = history.lack_of_evidence()
+        && !reports.iter().any(|report| matches!(report.verdict, HistoryVerdict::Illegal { .. }))
+    {
+        return format!("{out}  inconclusive: {lack}\n");
     }
     let (mut well, is_one_value_enough) = (0, share_initial_value(history, reports));
     for report in reports {
@@ -160,10 +167,11 @@ pub fn json(file: &str, history: &History, reports: &[KeyReport]) -> Json {
             "did": describe(history, &recorded.operation.input),
         })
     };
+    let has_evidence = history.lack_of_evidence().is_none();
     let key = |report: &KeyReport| {
         let mut key = json!({ "key": report.key, "operations": report.operations });
         match &report.verdict {
-            HistoryVerdict::Legal if !history.has_answers() => {
+            HistoryVerdict::Legal if !has_evidence => {
                 key["verdict"] = json!("undecided");
                 key["states"] = json!(0);
             }
@@ -183,7 +191,7 @@ pub fn json(file: &str, history: &History, reports: &[KeyReport]) -> Json {
                 key["states"] = json!(states);
             }
         }
-        key["regular"] = json!(report.regular.filter(|_| history.has_answers()));
+        key["regular"] = json!(report.regular.filter(|_| has_evidence));
         key["widening_ns"] = json!(report.widening_ns);
         key
     };

@@ -11,6 +11,7 @@ use super::topology::Topology;
 use super::writer::{Writer, encoded, shown};
 use crate::kernel::time::Span;
 use crate::scenario::input_error::InputError;
+use crate::scenario::spec::Store;
 
 const RATE: &str = "1000/s";
 const READS: f64 = 0.5;
@@ -57,6 +58,8 @@ pub(super) fn write(
     writer.choose(options.value_size.is_some(), "value size", "clients.app.value_size", size, "--value-size");
     writer.set("clients.0.keys", json!({ "uniform": { "count": KEYS } }));
     writer.assume_field("keys", "clients.app.keys", format!("{KEYS}, all equally likely"), "--set clients.app.keys=…");
+    let timeout = if writer.store == Store::ScyllaDb6 { "12s, as in Java driver 3" } else { "2s, as in Java driver 4" };
+    writer.assume("client timeout", timeout, "--set clients.app.timeout=…");
     if let Copies::Named(named) = copies
         && named.len() < topology.regions.len()
     {

@@ -50,7 +50,11 @@ pub(super) fn write(contents: &Contents, writer: &mut Writer) {
     if let Some(own) = is_off("auto_bootstrap") {
         writer.take_field("joining nodes", "cluster.transfer.joins", json!("empty"), &own.place);
     }
-    if let Some(own) = is_word("disk_failure_policy", "ignore").or(is_word("disk_failure_policy", "best_effort")) {
+    if let Some(policy) = is_word("disk_failure_policy", "best_effort") {
+        let text = "a node drops a failed disk, and answers without its data; here it stops";
+        writer.leave_out("best_effort", text, &policy.place);
+    }
+    if let Some(own) = is_word("disk_failure_policy", "ignore") {
         writer.take_field("stop at a disk error", "cluster.storage.stops_on_error", json!(false), &own.place);
     }
     if let Some(own) = is_off("dynamic_snitch") {

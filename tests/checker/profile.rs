@@ -52,6 +52,7 @@ const NOT_DRAWN: &[(&str, &[&str])] = &[
             "cluster.placement.tokens",
             "cluster.reads.hedge.warm",
             "cluster.storage.keys_in_memory",
+            "cluster.storage.reads_before_writes",
             "cluster.storage.stops_on_error",
             "cluster.transfer.sources.nearest",
             "clients.failures_known.by_effects.driver",

@@ -21,6 +21,7 @@ pub(super) fn all(problem: &Problem<'_>, found: &SearchResult) -> impl Iterator<
 fn delays(problem: &Problem<'_>) -> Option<Warning> {
     let kinds = || (0..problem.measured.len()).map(|series| problem.kind(series));
     let is_used = |delay: &Delay| match delay {
+        Delay::Read if problem.spec.cluster.storage.reads_before_writes => true,
         Delay::Read => kinds().any(|kind| matches!(kind, OpKind::Get | OpKind::Update)),
         Delay::Write => kinds().any(|kind| kind != OpKind::Get),
         Delay::WithinRegion => problem.spec.network.client.is_none() || has_neighbours(problem.spec),

@@ -108,6 +108,7 @@ fn instant_storage() -> Storage {
         throughput: None,
         stops_on_error: false,
         keys_in_memory: false,
+        reads_before_writes: false,
         flush: Flush::BeforeAck,
         buffer: None,
         cache: None,

@@ -153,6 +153,7 @@ impl Builder<'_> {
             throughput: throughput(&storage.throughput),
             stops_on_error: storage.stops_on_error,
             keys_in_memory: storage.keys_in_memory,
+            reads_before_writes: storage.reads_before_writes,
         }
     }
 

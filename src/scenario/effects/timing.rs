@@ -119,6 +119,7 @@ impl<'a> Disk<'a> {
             write_workers: _,
             queue: _,
             background: _,
+            reads_before_writes: _,
             // These can only bring an acknowledgement forward.
             flush: _,
             buffer: _,

@@ -132,6 +132,16 @@ words! {
 }
 
 impl DriverKind {
+    /// How long it waits for a response by default, if it is a real driver.
+    pub(crate) fn timeout(self) -> Option<Span> {
+        match self {
+            DriverKind::Ideal => None,
+            DriverKind::Java4 => Some(Span::from_secs(2)),
+            DriverKind::Java3 => Some(Span::from_secs(12)),
+            DriverKind::Python => Some(Span::from_secs(10)),
+        }
+    }
+
     /// By the defaults of each: a heartbeat follows 30 s of silence, and has a timeout of its own.
     pub(crate) fn patience(self, timeout: Option<Span>) -> Patience {
         let after = |seconds, more| Patience { silent_for: Span::from_secs(seconds) + more, ..Patience::default() };

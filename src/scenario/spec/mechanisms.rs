@@ -394,6 +394,8 @@ object! {
         stops_on_error: bool = false,
         /// Whether a node knows its keys from memory, so that a read of an absent key takes no service time.
         keys_in_memory: bool = false,
+        /// Whether a write or a read repair first reads its key, and so takes both service times.
+        reads_before_writes: bool = false,
     }
 }
 

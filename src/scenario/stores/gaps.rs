@@ -130,11 +130,6 @@ const GAPS: &[Gap] = &[
     ),
     gap(
         SCYLLADB,
-        Sign::Run(|config, _| any_disk_error(config) && !config.node.storage.stops_on_error),
-        "a disk error takes the node out of service; here only with `cluster.storage.stops_on_error`",
-    ),
-    gap(
-        SCYLLADB,
         Sign::Run(|_, run| timeouts(run, MetricOp::Put) > 0.0),
         "a write that times out leaves no hints for silent replicas; here it does",
     ),

@@ -8,6 +8,7 @@ mod gaps;
 use super::decode::{Decode, Definitions, words};
 use super::errors::Errors;
 use super::json::{Entry, Node, Value};
+use super::spec::DriverKind;
 use crate::kernel::time::Span;
 use crate::protocol::config::Hedge;
 
@@ -113,6 +114,9 @@ pub fn expanded(tree: &Node) -> Option<Node> {
     for Entry { name, node, .. } in entries {
         match (name.as_str(), defaults.get(name), &mut node.value) {
             ("cluster", Some(cluster), Value::Map(_)) => {
+                if store == Store::Riak3 {
+                    write_blindly_if_last_write_wins(node);
+                }
                 merge_defaults(node, cluster, name);
                 merge_defaults(node, &Node::from_json(&store.other_forms(), origin), name);
                 if matches!(store, Store::Cassandra41 | Store::Cassandra50) {
@@ -121,15 +125,36 @@ pub fn expanded(tree: &Node) -> Option<Node> {
             }
             ("network", Some(network), Value::Map(_) | Value::Null) => merge_defaults(node, network, name),
             ("clients", Some(group), Value::List(groups)) => {
-                groups
-                    .iter_mut()
-                    .filter(|own| own.value != Value::Null)
-                    .for_each(|own| merge_defaults(own, group, name));
+                for written in groups.iter_mut().filter(|written| written.value != Value::Null) {
+                    if store != Store::Riak3 {
+                        take_timeout_of_driver(written);
+                    }
+                    merge_defaults(written, group, name);
+                }
             }
             _ => {}
         }
     }
     Some(tree)
+}
+
+/// A group that names its driver waits as long as that driver does.
+fn take_timeout_of_driver(group: &mut Node) -> Option<()> {
+    let driver = group.get("failures_known")?.get("by_effects")?.get("driver")?;
+    let timeout = DriverKind::decode(driver, &mut Errors::default())?.timeout()?;
+    let default = Node::from_json(&serde_json::json!({ "timeout": timeout.encode() }), &driver.origin);
+    merge_defaults(group, &default, "clients");
+    Some(())
+}
+
+/// With Bitcask, Riak then has no use for the old object (`riak_kv_vnode:prepare_put`).
+fn write_blindly_if_last_write_wins(cluster: &mut Node) {
+    let Some(versioning) = cluster.get("versioning") else { return };
+    if versioning.as_text() == Some("last_write_wins") || versioning.get("last_write_wins").is_some() {
+        let default = serde_json::json!({ "storage": { "reads_before_writes": false } });
+        let default = Node::from_json(&default, &versioning.origin);
+        merge_defaults(cluster, &default, "cluster");
+    }
 }
 
 /// Cassandra computes the delay of speculative retries once in each read timeout (`CassandraDaemon.setup`).

@@ -60,6 +60,7 @@ const OTHERS: &[Switch] = &[
     ("cluster.storage.write", 10, r#"[{"exponential":{"mean":"30ms"}}]"#),
     ("cluster.storage.stops_on_error", 4, "[true]"),
     ("cluster.storage.keys_in_memory", 10, "[true]"),
+    ("cluster.storage.reads_before_writes", 10, "[true]"),
     ("cluster.replication.stand_in_acks", 6, r#"["ignore"]"#),
     ("cluster.anti_entropy", 8, r#"[{"every":"200ms"}, {"every":"100ms","pairs":"in_turn"}]"#),
     ("cluster.hints", 30, r#"[{"flush_every":"2s","scan_every":"500ms"}, {"ttl":"as_tombstones"}]"#),

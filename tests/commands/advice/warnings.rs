@@ -202,11 +202,6 @@ fn a_named_field_closes_the_gap_to_a_store() {
             "cluster.transfer.joins=empty",
         ),
         (
-            r#"store=scylladb-6 script=[{"at":"1s","for":"50ms","disk_error":{"nodes":"n1","on":"read"}}]"#,
-            "only with `cluster.storage.stops_on_error`",
-            "cluster.storage.stops_on_error=true",
-        ),
-        (
             r#"store=cassandra-4.1 r=2 w=2 clients.app.failures_known.by_effects.driver=python
                cluster.coordination.admission={"limit":1,"queue":0}"#,
             "only `retries` does",

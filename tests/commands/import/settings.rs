@@ -26,5 +26,5 @@ fn a_disk_failure_policy_that_keeps_the_node_serving_is_taken() {
         let import = import(&[&format!("num_tokens: 16\ndisk_failure_policy: {policy}\n")]);
         tree(&import)["cluster"]["storage"]["stops_on_error"] != false
     };
-    assert_eq!(["stop", "die", "stop_paranoid", "best_effort", "ignore"].map(stops), [true, true, true, false, false]);
+    assert_eq!(["stop", "die", "stop_paranoid", "best_effort", "ignore"].map(stops), [true, true, true, true, false]);
 }

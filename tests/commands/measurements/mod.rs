@@ -4,6 +4,7 @@ mod delays;
 mod histories;
 mod percentiles;
 mod reports;
+mod stores;
 
 use crate::common::{Folder, copy_of};
 

@@ -43,13 +43,6 @@ fn a_node_that_is_restarted_with_its_bad_disk_stops_again() {
 }
 
 #[test]
-fn scylladb_says_that_its_node_would_stop() {
-    let file = with(with(one_region(), "store", "scylladb-6"), "script", [bad_disk("both"), put("X", 2)]).to_string();
-    assert!(run_text(&file, &[]).details().contains("stops_on_error"));
-    assert!(!run_text(&file, &["cluster.storage.stops_on_error=true"]).details().contains("disk error takes"));
-}
-
-#[test]
 fn riak_reads_an_absent_key_without_its_disk() {
     let riak = json!({ "version": 2, "store": "riak-3", "settle": "1s", "keys": { "K": { "value": "old" } },
         "cluster": { "nodes": 5, "storage": { "read": "5ms" } }, "network": { "within_region": "1ms", "client": "0s" } });

@@ -12,7 +12,7 @@ use crate::measure::wording::{count, counted};
 use crate::measure::{Measured, Metric, Scope};
 use crate::protocol::config::{Fanout, Quorum, Storage};
 use crate::scenario::spec::Store;
-use crate::workload::config::{Arrival, GroupConfig, OperationKind};
+use crate::workload::config::{Arrival, GroupConfig, KeyChoice, OperationKind};
 
 /// The utilization from which a disk or a link makes requests wait long.
 pub(crate) const STRAINED: f64 = 0.8;
@@ -329,7 +329,11 @@ fn when(config: &RunConfig, phase: &Phase) -> String {
 fn disk_time(config: &RunConfig, group: &GroupConfig, phase: &Phase, pool: &Pool) -> f64 {
     let storage = &config.node.storage;
     let transfer = storage.transfer_ns(group.value_size.mean());
-    let [read, write] = [&storage.read, &storage.write].map(|time| (time.mean() + transfer) / 1e9);
+    let [read, mut write] = [&storage.read, &storage.write].map(|time| (time.mean() + transfer) / 1e9);
+    let has_old_values = group.preload && group.keys != KeyChoice::New;
+    if storage.reads_before_writes && (has_old_values || !storage.keys_in_memory) {
+        write += storage.read.mean() / 1e9;
+    }
     let profile = config.node.profiles[usize::from(group.profile.0)];
     let (n, up) = (f64::from(profile.n), phase.up.len() as f64);
     let reached = match profile.quorum {

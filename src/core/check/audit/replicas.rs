@@ -270,16 +270,19 @@ fn is_service_time(at: &AuditedStep<'_>, time: Span) -> bool {
     let capacity = config.capacity.get(at.me.index()).copied().filter(|capacity| *capacity > 0.0).unwrap_or(1.0);
     let factor = at.here.hardware().storage_factor / capacity;
     let hit = config.storage.cache.as_ref().map(|cache| &cache.hit);
+    let mut times = Vec::new();
+    for dist in [&config.storage.write, &config.storage.read].into_iter().chain(hit) {
+        let Dist::Constant(constant) = dist else { return true };
+        times.push(*constant as f64 * factor);
+    }
+    if config.storage.reads_before_writes {
+        let with_write = Vec::from_iter(times[1..].iter().map(|read| read + times[0]));
+        times.extend(with_write);
+    }
+    // The time of the bytes comes on top.
+    let slack = if config.storage.throughput.is_some() { f64::INFINITY } else { 1.0 };
     let is_absent_key = config.storage.keys_in_memory && time == Span::ZERO;
-    is_absent_key
-        || [&config.storage.read, &config.storage.write].into_iter().chain(hit).any(|dist| match dist {
-            // The time of the bytes comes on top.
-            Dist::Constant(constant) if config.storage.throughput.is_some() => {
-                *constant as f64 * factor <= time.0 as f64 + 1.0
-            }
-            Dist::Constant(constant) => (*constant as f64 * factor - time.0 as f64).abs() <= 1.0,
-            _ => true,
-        })
+    is_absent_key || times.iter().any(|expected| (-1.0..=slack).contains(&(time.0 as f64 - expected)))
 }
 
 /// Whether a copy is in the table, or among the hints for the owner that this node stands in for.

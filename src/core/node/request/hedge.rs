@@ -78,10 +78,15 @@ struct WarmStart {
 impl HedgeDelay {
     /// Creates an empty histogram. Until it has samples, the delay is half of the read timeout, or the configured
     /// minimum if the samples are round trips to replicas.
-    pub fn new(rules: HedgePercentile, buckets: Buckets, timeout: Option<Span>, now: SimTime) -> HedgeDelay {
+    pub fn new(mut rules: HedgePercentile, buckets: Buckets, timeout: Option<Span>, now: SimTime) -> HedgeDelay {
+        let half_timeout = timeout.map(|timeout| Span(timeout.0 / 2));
         let delay = match rules.of {
-            HedgeSamples::Reads => timeout.map(|timeout| Span(timeout.0 / 2)),
-            HedgeSamples::Replies => Some(rules.at_least),
+            HedgeSamples::Reads => half_timeout,
+            HedgeSamples::Replies => {
+                // ScyllaDB leaves a retry half of the timeout.
+                rules.at_most = rules.at_most.or(half_timeout.map(|half| half.max(rules.at_least)));
+                Some(rules.at_least)
+            }
         };
         let renews_at = next_multiple(now, rules.every);
         HedgeDelay { rules, buckets, weights: BTreeMap::new(), delay, renews_at, phase: Span::ZERO, warm_start: None }
@@ -149,7 +154,9 @@ impl HedgeDelay {
             weight > 0.0 && below >= self.rules.percentile * all
         };
         if let Some((edge, _)) = self.weights.iter().find(reaches) {
-            self.delay = Some(*edge);
+            // ScyllaDB rounds the delay down to whole milliseconds.
+            let is_rounded = self.rules.of == HedgeSamples::Replies && *edge >= Span::from_ms(1);
+            self.delay = Some(if is_rounded { Span::from_ms(edge.0 / 1_000_000) } else { *edge });
             self.warm_start.take_if(|warm| warm.until <= now);
         }
         let next = self.next_renewal(now);
@@ -215,6 +222,16 @@ mod tests {
         };
         assert_eq!(delays(1_300), [1_109, 1_331, 1_331].map(Some));
         assert_eq!(delays(900), [1_109, 1_109, 924].map(Some));
+    }
+
+    #[test]
+    fn a_delay_from_round_trips_has_whole_milliseconds_and_is_at_most_half_the_timeout() {
+        let rules = HedgePercentile { of: HedgeSamples::Replies, ..RULES };
+        for (trip_us, delay_ms) in [(2_500, 2), (4_000_000, 2_500)] {
+            let mut delay = HedgeDelay::new(rules, Buckets::Coarse, Some(Span::from_secs(5)), at(0));
+            delay.record(at(1), Span::from_us(trip_us));
+            assert_eq!(delay.at(at(5)), Some(Span::from_ms(delay_ms)));
+        }
     }
 
     #[test]

@@ -1,6 +1,6 @@
 //! Latency samples for speculative retries, taken as in ScyllaDB. The sample of a get is the longest round trip to a
-//! replica that answered, timed from when that replica was asked. The sample excludes the wait before a retry, so a
-//! long retry delay cannot lengthen itself.
+//! replica that answered before the get succeeded, timed from when that replica was asked (`storage_proxy.cc`). The sample
+//! excludes the wait before a retry, so a long retry delay cannot lengthen itself.
 
 use std::collections::VecDeque;
 
@@ -16,15 +16,14 @@ struct Trips {
     /// The replicas that have not answered, each with the time at which it was asked.
     open: SmallVec<[(NodeId, SimTime); 3]>,
     longest: Option<Span>,
-    has_outcome: bool,
 }
 
-/// Tracks the round trips of gets. A get yields its sample when it has its outcome and all answers, or at its timeout.
+/// Tracks the round trips of gets.
 #[derive(Debug)]
 pub(super) struct RoundTrips {
     timeout: Span,
     reads: Map<u64, Trips>,
-    /// The start time and id of each get, in order, beginning with the oldest get that has not yielded its sample.
+    /// The start time and id of each get, in order, beginning with the oldest get that is tracked.
     begun: VecDeque<(SimTime, u64)>,
 }
 
@@ -35,46 +34,35 @@ impl RoundTrips {
 
     pub fn sent(&mut self, now: SimTime, read: RequestId, to: NodeId) {
         if self.reads.get(&read.0).is_none() {
+            self.forget_overdue(now);
             self.begun.push_back((now, read.0));
         }
         self.reads.entry(read.0).or_default().open.push((to, now));
     }
 
-    /// Records a replica's answer. Returns the get's sample if the get is now complete.
-    pub fn answered(&mut self, now: SimTime, read: RequestId, from: NodeId, is_error: bool) -> Option<Span> {
-        // The get may have yielded its sample already, and the answer may be a duplicate.
-        let trips = self.reads.get_mut(&read.0)?;
-        let (_, asked_at) = trips.open.remove(trips.open.iter().position(|(node, _)| *node == from)?);
-        trips.longest = trips.longest.max((!is_error).then(|| now.since(asked_at)));
-        self.take_if_complete(read)
-    }
-
-    /// Records that the client has its reply. Returns the get's sample if no answer is outstanding.
-    pub fn has_outcome(&mut self, read: RequestId) -> Option<Span> {
-        // An overdue get has yielded its sample already.
-        self.reads.get_mut(&read.0)?.has_outcome = true;
-        self.take_if_complete(read)
-    }
-
-    fn take_if_complete(&mut self, read: RequestId) -> Option<Span> {
-        let trips = self.reads.get(&read.0).expect("the caller found it");
-        if !trips.has_outcome || !trips.open.is_empty() {
-            return None;
+    pub fn answered(&mut self, now: SimTime, read: RequestId, from: NodeId, is_error: bool) {
+        // The get may have ended already, and the answer may be a duplicate.
+        let Some(trips) = self.reads.get_mut(&read.0) else { return };
+        let Some(index) = trips.open.iter().position(|(node, _)| *node == from) else { return };
+        let (_, asked_at) = trips.open.remove(index);
+        if !is_error {
+            trips.longest = trips.longest.max(Some(now.since(asked_at)));
         }
-        self.reads.remove(&read.0).expect("it was there just now").longest
     }
 
-    /// Removes and returns the sample of the next get whose timeout has passed, if there is such a get.
-    pub fn next_overdue(&mut self, now: SimTime) -> Option<Span> {
+    /// Stops tracking a get, and returns its longest round trip so far.
+    pub fn end(&mut self, read: RequestId) -> Option<Span> {
+        self.reads.remove(&read.0)?.longest
+    }
+
+    /// A get that asks a replica after its reply is tracked anew, and never ends.
+    fn forget_overdue(&mut self, now: SimTime) {
         while let Some(&(began_at, read)) = self.begun.front()
             && (now.since(began_at) > self.timeout || self.reads.get(&read).is_none())
         {
             self.begun.pop_front();
-            if let Some(sample) = self.reads.remove(&read).and_then(|trips| trips.longest) {
-                return Some(sample);
-            }
+            self.reads.remove(&read);
         }
-        None
     }
 }
 
@@ -86,17 +74,14 @@ mod tests {
     fn a_sample_is_the_longest_trip_and_never_the_wait_before_a_hedge() {
         let at = |ms| SimTime::ZERO + Span::from_ms(ms);
         let (mut trips, [a, b, c]) = (RoundTrips::new(Span::from_ms(100)), [0, 1, 2].map(NodeId));
-        for read in [1, 2].map(RequestId) {
-            trips.sent(at(0), read, a);
-            trips.sent(at(0), read, b);
-            assert_eq!(trips.answered(at(2), read, a, false), None);
-            trips.sent(at(10), read, c);
-            assert_eq!(trips.answered(at(13), read, c, false), None);
-            assert_eq!(trips.has_outcome(read), None);
-        }
-        assert_eq!(trips.answered(at(40), RequestId(1), b, false), Some(Span::from_ms(40)), "a late reply counts");
-        assert_eq!(trips.next_overdue(at(100)), None);
-        assert_eq!(trips.next_overdue(at(101)), Some(Span::from_ms(3)), "one that never comes does not");
-        assert_eq!(trips.next_overdue(at(101)), None);
+        let read = RequestId(1);
+        trips.sent(at(0), read, a);
+        trips.sent(at(0), read, b);
+        trips.answered(at(2), read, a, false);
+        trips.sent(at(10), read, c);
+        trips.answered(at(13), read, c, false);
+        assert_eq!(trips.end(read), Some(Span::from_ms(3)));
+        trips.answered(at(40), read, b, false);
+        assert_eq!(trips.end(read), None, "a late reply does not count");
     }
 }

@@ -129,6 +129,8 @@ pub struct Storage {
     pub stops_on_error: bool,
     /// Whether a read of an absent key takes no service time, because the node knows its keys from memory.
     pub keys_in_memory: bool,
+    /// Whether a write or a read repair first reads its key.
+    pub reads_before_writes: bool,
 }
 
 /// Separate workers for reads and for writes, as Cassandra's `concurrent_reads` and `concurrent_writes`.

@@ -6,7 +6,7 @@ use crate::node::Context;
 use crate::node::message::Message;
 use crate::node::request::read::Next;
 use crate::node::request::tally::{ReplyState, Work};
-use crate::node::request::{Requests, admission, profile};
+use crate::node::request::{Requests, admission, profile, spares};
 use crate::protocol::config::{NotFound, OnError};
 use crate::protocol::coverage::CoveragePoint;
 use crate::protocol::operation::{Outcome, RequestId};
@@ -104,6 +104,9 @@ impl Requests {
             without_data(cx, Outcome::TooFewReplicas)
         };
         admission::reply(cx, request, reply);
+        if next != Next::Missing {
+            spares::discard_round_trips(self, id);
+        }
         // Dynamo repairs only after a read that has succeeded.
         if cx.shared.reads_as_dynamo { self.open.end(id) } else { self.after_reply(cx, id) }
     }

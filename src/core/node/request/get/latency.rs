@@ -80,10 +80,8 @@ impl Requests {
                 .map(|(queue_length, service)| Load { queue_length, service_time: Duration::from_nanos(service.0) });
             selector.answered(cx.now, ReplicaRead::new(id, from, part), load);
         }
-        if let (Some(trips), Some(delay)) = (&mut self.round_trips, &mut self.hedge_delay)
-            && let Some(sample) = trips.answered(cx.now, id, from, load.is_none())
-        {
-            delay.record(cx.now, sample);
+        if let Some(trips) = &mut self.round_trips {
+            trips.answered(cx.now, id, from, load.is_none());
         }
         if let Some(scores) = self.scores.as_mut().filter(|_| is_awaited) {
             scores.answered(cx.now, id, from, load.is_none());

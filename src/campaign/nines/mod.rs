@@ -6,6 +6,7 @@
 //! `forcing` draws the failures, `episode` counts the harm, and `series` turns the harm into rates.
 
 mod bound;
+mod catch_up;
 mod check;
 mod covers;
 mod episode;

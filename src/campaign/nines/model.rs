@@ -19,6 +19,7 @@ use crate::kernel::dist::Dist;
 use crate::kernel::ids::NodeId;
 use crate::kernel::time::{SimTime, Span};
 use crate::network::Config as Network;
+use crate::protocol::config::Pairs;
 use crate::protocol::disk::DiskFate;
 use crate::protocol::node_event::NodeEvent;
 use crate::scenario::build::failures::{Scripted, with_steps};
@@ -90,9 +91,31 @@ impl<'a> Model<'a> {
     /// A guess at the time to refill a node, in real nanoseconds: one source at its throttle.
     pub fn guessed_copy_time(&self) -> f64 {
         let of_node = data(&self.spec) * self.ranges.copies() as f64 / self.ranges.members.len() as f64;
-        let rounds = self.spec.cluster.anti_entropy.as_on().and_then(|repair| repair.every).map_or(0, |every| every.0);
-        let gossip = self.spec.cluster.membership.gossip_every.0.map_or(0, |every| every.0);
-        throttle(&self.spec).map_or(0.0, |throttle| of_node / throttle * 1e9) + rounds as f64 + gossip as f64
+        let cluster = &self.spec.cluster;
+        let gossip = cluster.membership.gossip_every.0.map_or(0, |every| every.0);
+        let mut waits = gossip as f64 + self.repair_period() * self.rounds_per_cycle();
+        if self.replaces() {
+            waits += (cluster.membership.replacement_wait + cluster.transfer.wait).0 as f64;
+        }
+        throttle(&self.spec).map_or(0.0, |throttle| of_node / throttle * 1e9) + waits
+    }
+
+    fn repair_period(&self) -> f64 {
+        self.spec.cluster.anti_entropy.as_on().and_then(|repair| repair.every).map_or(0.0, |every| every.0 as f64)
+    }
+
+    /// The fewest rounds of anti-entropy that cover all ranges of a node.
+    fn rounds_per_cycle(&self) -> f64 {
+        if self.spec.cluster.anti_entropy.as_on().is_none_or(|repair| repair.pairs != Pairs::OneRange) {
+            return 1.0;
+        }
+        let copies = self.ranges.copies();
+        ((self.ranges.all.len() * copies * (copies - 1)) as f64 / self.ranges.members.len() as f64).max(1.0)
+    }
+
+    /// The largest factor of time at which the shortest period stretches a copy by a tenth at most.
+    pub fn factor_max(&self, copy_time: f64) -> f64 {
+        self.repair_period().max(0.1 * copy_time / self.rounds_per_cycle()) / PERIOD_MIN.0 as f64
     }
 
     /// Scales the setting so that one second stands for `factor` seconds, and sources are `slowdown` times slower.
@@ -101,8 +124,14 @@ impl<'a> Model<'a> {
         let data = data(&spec);
         let rate =
             throttle(&spec).filter(|_| data > 0.0).map(|rate| rate / slowdown * factor * self.ranges.bytes() / data);
-        let period = |period: Span| Span((period.0 as f64 / factor) as u64).max(period.min(PERIOD_MIN));
+        let wait = |wait: Span| Span((wait.0 as f64 / factor) as u64);
+        let period = |period: Span| wait(period).max(period.min(PERIOD_MIN));
         let cluster = &mut spec.cluster;
+        cluster.membership.replacement_wait = wait(cluster.membership.replacement_wait);
+        cluster.transfer.wait = wait(cluster.transfer.wait);
+        if let Mechanism::On(ticks) = &mut cluster.membership.handoff_ticks {
+            ticks.every = wait(ticks.every).max(Span(1));
+        }
         // Episodes take the tokens of the model, so allocating their own would only cost time.
         cluster.placement.tokens = TokenChoice::Random;
         (cluster.transfer.throttle, cluster.transfer.batch) = (rate, 1);

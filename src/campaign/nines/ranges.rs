@@ -36,6 +36,8 @@ pub struct OwnerSet {
 pub struct KeyRange {
     /// The index of the range's owners in `Ranges::sets`.
     pub set: usize,
+    /// The first node of its preference list.
+    pub primary: usize,
     /// The range's share of all data.
     pub share: f64,
     pub position: u128,
@@ -91,6 +93,7 @@ impl Ranges {
             }
             let mut votes: Vec<usize> =
                 ring.votes_of(segment, ring.replicas()).iter().map(|node| node.index()).collect();
+            let primary = votes[0];
             votes.sort_unstable();
             let mut owners = votes.clone();
             owners.dedup();
@@ -100,7 +103,13 @@ impl Ranges {
                 sets.push(OwnerSet { owners, votes, share: 0.0 });
             }
             sets[set].share += share;
-            all.push(KeyRange { set, share, position: layout.middle_of(segment), keys: first..samples.len() as u32 });
+            all.push(KeyRange {
+                set,
+                primary,
+                share,
+                position: layout.middle_of(segment),
+                keys: first..samples.len() as u32,
+            });
         }
         let has_stand_ins = members.len() > sets[0].votes.len() || layout.config().has_vnodes();
         Ranges { all, sets, has_stand_ins, samples, owned, members: members.iter().map(|node| node.index()).collect() }

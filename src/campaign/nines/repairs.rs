@@ -197,7 +197,9 @@ impl Repairs {
         let nodes: Vec<usize> = middles.iter().copied().cycle().take(count).collect();
 
         // Many sources copy faster than the guess, which would leave the scaled copy too short against the timers.
-        let factor_for = |copy: f64| ((wait + copy) / SCALED_REPAIR).min(copy / SCALED_COPY).round().max(1.0);
+        let factor_for = |copy: f64| {
+            ((wait + copy) / SCALED_REPAIR).min(copy / SCALED_COPY).min(model.factor_max(copy)).round().max(1.0)
+        };
         self.time_scale = factor_for(model.guessed_copy_time());
         while self.time_scale > 1.0 {
             let Some(times) = pilots(model, &[middles[groups / 2]], self.time_scale, runner)? else { return Ok(false) };

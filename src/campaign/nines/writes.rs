@@ -1,6 +1,7 @@
 //! The probability of losing an acknowledged write: the loss of fully replicated data, plus that of writes which some
 //! owners missed.
 
+use super::catch_up;
 use super::episode::mean;
 use super::model::Model;
 use super::repairs::{Repairs, Until};
@@ -8,7 +9,7 @@ use super::row::{Cause, margin};
 use super::short_writes::ShortWrites;
 use super::sum::{CROWDED, Estimate, Exposure, MATTERS, OWN_N, neighbours};
 use crate::measure::metrics::RiskKind::{self, LostWrite};
-use crate::protocol::config::{HintHolder, Pairs, Quorum};
+use crate::protocol::config::{Flush, HintHolder, Quorum};
 use crate::protocol::level::answers_for;
 use crate::scenario::build::failures::{FailureClass, domains};
 use crate::scenario::build::sample::value_size;
@@ -29,7 +30,7 @@ const NEVER_CATCHES_UP: &str = "some outages get no hints or outlast them, and n
 const BUFFERED: &str =
     "a node that stops loses the writes in `cluster.storage.buffer`, so writes may be lost far more often";
 const TOO_MANY_WAYS: &str = "too many ways to lose a write with so many copies, racks or regions";
-const PROMPT_REPAIRS: &str = "for lost writes, hints are taken to arrive as soon as a node is back, and a repair to follow \
+const PROMPT_REPAIRS: &str = "for lost writes, hints are taken to arrive without a backlog, and a repair to follow \
                               each replacement; otherwise they are likelier";
 
 /// The lost writes of a setting.
@@ -54,26 +55,29 @@ impl Writes {
             let beyond = |limit: u64| outages().map(move |class| class.down_for.cdf_both(limit as f64).1);
             hints.window.into_iter().chain(hints.ttl).flat_map(|limit| beyond(limit.0)).fold(0.0, f64::max)
         });
-        let round = spec.cluster.anti_entropy.as_on().and_then(|repair| {
-            // An exchange compares one range. A node begins one in each period, and is asked for another.
-            let ranges = (model.ranges.all.len() * model.ranges.copies()) as f64 / model.ranges.members.len() as f64;
-            let rounds = match repair.pairs {
-                Pairs::All => 1.0,
-                Pairs::Random | Pairs::InTurn => ranges,
-                Pairs::OneRange => ranges * (model.ranges.copies() - 1) as f64,
-            };
-            Some(repair.every?.0 as f64 * (rounds / 2.0))
-        });
+        let ranges = &model.ranges;
+        let hint_lag = hints.and_then(|hints| Some(catch_up::by_hints(ranges, hints.deliver, hints.scan_every?)));
+        let repair = spec.cluster.anti_entropy.as_on();
+        let repair_lag = repair.and_then(|repair| Some(catch_up::by_anti_entropy(ranges, repair.pairs, repair.every?)));
+        let lag = match (hint_lag, repair_lag) {
+            (Some(hints), Some(repair)) => Some((1.0 - unhinted) * hints.min(repair) + unhinted * repair),
+            (Some(hints), None) => (unhinted < UNHINTED_FEW).then_some(hints),
+            (None, repair) => repair,
+        };
+        let until_flushed = match spec.cluster.storage.flush {
+            Flush::BeforeAck => 0.0,
+            Flush::Every(period) => period.0 as f64 / 2.0,
+        };
         Writes {
             short: ShortWrites::new(model, classes),
-            lag: round.map(|round| unhinted * round).or((unhinted < UNHINTED_FEW).then_some(0.0)),
+            lag: lag.map(|lag| lag + until_flushed),
             backlog: hints.filter(|hints| hints.holder == HintHolder::Coordinator).map_or(0.0, |hints| {
                 let members = model.ranges.members.len() as f64;
                 let senders = if hints.throttle_is_shared { 1.0 } else { (members - 1.0).max(1.0) };
                 let missed = written(spec, files) * model.ranges.copies() as f64 / members;
                 hints.throttle.map_or(0.0, |throttle| missed / throttle / senders)
             }),
-            has_repairs: round.is_some(),
+            has_repairs: repair_lag.is_some(),
             loses_buffers: spec.cluster.storage.buffer.as_on().is_some() && outages().next().is_some(),
         }
     }

@@ -7,6 +7,7 @@ mod bounds;
 mod chain;
 mod formats;
 mod known;
+mod times;
 mod uneven;
 mod writes;
 

@@ -89,6 +89,7 @@ fn a_correlated_failure_loses_a_write_by_destroying_only_the_running_replicas() 
 }
 
 /// Two owners are down for q² of the time, and then the third's disk is enough: 6 sets × 3 × 0.02 / 721² = 6.9e-7.
+/// Hints and a flush add 22 s to each overlap of half an hour.
 #[test]
 #[ignore = "slow"]
 fn a_bound_on_lost_writes_makes_choose_prefer_quorum_to_one() {
@@ -98,7 +99,7 @@ fn a_bound_on_lost_writes_makes_choose_prefer_quorum_to_one() {
     let settings = &place.json("nines/nines.json")["settings"];
     let ratio = |at: usize, exact: f64| settings[at]["loss.write_chance"]["value"].as_f64().unwrap() / exact;
     // With a quorum one machine is down, and two disks fail within four hours: 6 sets × 6 × q × λ²T, beside 3e-11.
-    assert!((ratio(0, 6.9e-7) - 1.0).abs() < 0.03 && (ratio(1, 9.15e-9) - 1.0).abs() < 0.03, "{settings}");
+    assert!((ratio(0, 6.9e-7 * 1.012) - 1.0).abs() < 0.03 && (ratio(1, 9.15e-9) - 1.0).abs() < 0.03, "{settings}");
 
     let choose = format!("choose w1.json {w} --set duration=100ms --budget 5 --force -o out");
     let said = place.ok(&format!("{choose} --require loss.write_chance<1e-7"));
@@ -141,7 +142,8 @@ fn at_the_level_any_the_coordinator_may_have_the_only_copy() {
 fn missed_writes_wait_for_a_repair_and_without_one_meet_no_bound() {
     let rare = ("failures.disk.replaced_after", "1min");
     let repair = ("cluster.anti_entropy", r#"{ "every": "20h", "pairs": "all" }"#);
-    assert_meets(Some(lost_write(&scenario(OWNERS, &[rare, repair, ("cluster.hints", "off")]))), 0.657 * 21e-6);
+    // Two outages overlap for half an hour, and the last of three repairs follows after 15 hours.
+    assert_meets(Some(lost_write(&scenario(OWNERS, &[rare, repair, ("cluster.hints", "off")]))), 0.657 * 31e-6);
 
     let place = folder(&[("owners.json", OWNERS)]);
     for (set, says) in [("cluster.hints.window=30min", "outlast"), ("cluster.storage.buffer=on", "buffer")] {

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 
 use super::inputs::protect_files;
 use super::{Error, Figure, FigureChoice, FigureEdits, FigureScope, Layout, Results, figure_files, write_file};
+use crate::plot::Drawing;
 use crate::results::files::{NewFile, create_directory, failed, replace};
 use crate::scenario::errors::nearest;
 use crate::scenario::show::options::UNWINDOWED_FIGURES;
@@ -184,6 +185,12 @@ pub fn plot_all<'a>(results: impl IntoIterator<Item = &'a Results>, options: &Pl
     let targets =
         figure_files::targets(&Vec::from_iter(chosen.iter().map(|(results, _)| *results)), options.out.as_deref());
     file.map_or_else(|| require_distinct_paths(&targets, &chosen), |file| require_single_figure(file, &chosen))?;
+    // Two tables of one paper need different labels.
+    for figure in chosen.iter_mut().flat_map(|(_, figures)| figures) {
+        if let (Drawing::Table(table), Some(stem)) = (&mut figure.drawing, file.and_then(Path::file_stem)) {
+            table.name = stem.to_string_lossy().into();
+        }
+    }
     let format_of = |figure: &Figure| {
         let own = figure.format.as_deref().and_then(ImageFormat::called).filter(|_| *format == ImageFormat::default());
         file_format.or(own).unwrap_or(*format)
@@ -310,7 +317,9 @@ fn require_each_figure(choice: &FigureChoice, scope: &FigureScope, chosen: &Draw
         );
     }
     known.dedup();
-    let hint = match (figures::prerequisite(name), nearest(name, known.iter().map(String::as_str))) {
+    let tables = chosen.first().map(|(results, _)| results.tables()).transpose()?;
+    let needs = tables.and_then(|tables| figures::obstacle_of_cases(tables, name)).or(figures::prerequisite(name));
+    let hint = match (needs, nearest(name, known.iter().map(String::as_str))) {
         (needs, _) if known.is_empty() && !chosen.is_empty() => {
             needs.map_or(String::new(), |needs| format!("{needs}; "))
                 + &figures::custom_figure_hint(chosen[0].0.tables()?)

@@ -1,6 +1,7 @@
 //! The files of a sweep, all made from what was aggregated.
 
 use crate::campaign::verdicts::checklist::Excuse;
+use crate::campaign::verdicts::sampled::is_sample;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write};
 
@@ -171,7 +172,9 @@ impl Sweep<'_> {
         let is_choice_wanted =
             advice.sampling == Sampling::Choice || self.campaign.rank_by.is_some() || loaded.has_required_bounds();
         let seeds: Vec<u64> = aggregate.seeds().into_iter().collect();
-        let has_curves = !loaded.base.has_cases() && do_quorums_vary(&settings);
+        let has_sampled_cases =
+            loaded.base.has_cases() && loaded.settings.iter().any(|setting| is_sample(&setting.spec));
+        let has_curves = !has_sampled_cases && do_quorums_vary(&settings);
         let table = outcomes::sources::sweep_table(aggregate, &advice.pooled, has_curves)?;
         let seeds_for_p999 =
             outcomes::SIDES.map(|class| seeds_for_p999(&table, class, Counted::All, &|setting| runs[setting]));

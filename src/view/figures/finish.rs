@@ -38,7 +38,7 @@ fn part_at(label: &str, at: usize, old: &str) -> Option<usize> {
 
 /// Splits `OLD=NEW`. Labels may contain `=`, so OLD is the longest prefix that occurs in any label. The name of a
 /// metric stands for its label.
-pub fn split_rule<'a>(rule: &'a str, labels: &[String]) -> Option<(String, &'a str)> {
+pub fn split_rule(rule: &str, labels: &[String]) -> Option<(String, String)> {
     let has = |label: &str, old: &str| label.match_indices(old).any(|(at, _)| part_at(label, at, old).is_some());
     let mut splits = rule.rmatch_indices('=').map(|(at, _)| (rule[..at].trim(), rule[at + 1..].trim()));
     splits.find_map(|(old, new)| {
@@ -46,8 +46,20 @@ pub fn split_rule<'a>(rule: &'a str, labels: &[String]) -> Option<(String, &'a s
         let pooled = old.replace(", median of runs", "").replace(" median of runs", "");
         let meanings = [old.to_string(), pooled].into_iter().chain(labels_of(old.split(" (").next().unwrap_or(old)));
         let mut meanings = meanings.flat_map(|label| [label.clone(), without_failures(&label)]);
-        Some((meanings.find(|old| labels.iter().any(|label| has(label, old)))?, new))
+        let label = meanings.find(|old| labels.iter().any(|label| has(label, old)))?;
+        let mentions_unit = old.contains('(') || new.contains(['(', '[']);
+        let unit = if mentions_unit || new.is_empty() { "" } else { unit_of(&label) };
+        let new = format!("{new}{unit}");
+        Some((label, new))
     })
+}
+
+/// The end of a label such as `Read latency (ms)`, from the blank on.
+fn unit_of(label: &str) -> &str {
+    match label.rfind(" (") {
+        Some(start) if label.ends_with(')') => &label[start..],
+        _ => "",
+    }
 }
 
 /// Removes "with failures" from a label, for results in which nothing failed.
@@ -69,11 +81,11 @@ pub fn restyle(drawing: &mut Drawing, change: &StyleChange) -> bool {
 }
 
 /// Replaces labels and their parts. Inserted text is not replaced again.
-pub fn rename(drawing: &mut Drawing, rules: &[(String, &str)]) {
+pub fn rename(drawing: &mut Drawing, rules: &[(String, String)]) {
     for label in drawing.labels_mut() {
         let (mut renamed, mut at) = (String::new(), 0);
         while let Some(next) = label[at..].chars().next() {
-            let found = rules.iter().filter_map(|(old, new)| Some((part_at(label, at, old)?, *new)));
+            let found = rules.iter().filter_map(|(old, new)| Some((part_at(label, at, old)?, new.as_str())));
             let same = (next.len_utf8(), &label[at..at + next.len_utf8()]);
             let (length, text) = found.max_by_key(|(length, _)| *length).unwrap_or(same);
             renamed.push_str(text);

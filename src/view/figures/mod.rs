@@ -60,8 +60,16 @@ const OF_RUNS: &[(&str, RunFigureBuilder)] = &[
 
 /// The figures of a sweep over cases. The other figures compare whole runs, whose shares would depend on the length of
 /// each case.
-const CASE_FIGURES: &[(&str, SweepFigureBuilder)] =
-    &[("drills", |sweep| each(cases::cases(sweep.files, sweep.request), Drawing::Strips))];
+const CASE_FIGURES: &[(&str, SweepFigureBuilder)] = &[
+    ("drills", |sweep| each(cases::cases(sweep.files, sweep.request), Drawing::Strips)),
+    CURVES_BY_PHASE,
+    GRIDS_BY_PHASE,
+];
+
+const CURVES_BY_PHASE: (&str, SweepFigureBuilder) =
+    (FAULT_CURVES, |sweep| each(trade_off::under_faults(sweep, FAULT_CURVES), Drawing::Facets));
+const GRIDS_BY_PHASE: (&str, SweepFigureBuilder) =
+    (FAULT_GRIDS, |sweep| each(quorums::under_faults(sweep, FAULT_GRIDS), Drawing::Grids));
 
 /// The figures that have a file for each value of the axes other than N, R and W.
 const CURVES: &str = "trade-off";
@@ -73,8 +81,8 @@ pub(crate) const HALVES: [&str; 2] = ["trade-off-get", "trade-off-put"];
 
 const OF_SWEEPS: &[(&str, SweepFigureBuilder)] = &[
     ("throughput-latency", |sweep| each(curve::curve(sweep), Drawing::Chart)),
-    (FAULT_CURVES, |sweep| each(trade_off::under_faults(sweep, FAULT_CURVES), Drawing::Facets)),
-    (FAULT_GRIDS, |sweep| each(quorums::under_faults(sweep, FAULT_GRIDS), Drawing::Grids)),
+    CURVES_BY_PHASE,
+    GRIDS_BY_PHASE,
     ("scorecard", |sweep| each(scorecard::scorecard(sweep), Drawing::Scorecard)),
     (CURVES, |sweep| each(trade_off::curves(sweep), Drawing::Facets)),
     (GRIDS, |sweep| each(quorums::grids(sweep), Drawing::Grids)),
@@ -117,10 +125,23 @@ pub(crate) fn prerequisite(name: &str) -> Option<&'static str> {
         CURVES => Some("curves need an axis on R or W, stale reads and latencies; `scorecard` compares any settings"),
         GRIDS => Some("the grid needs an axis on R or W"),
         FAULT_CURVES | FAULT_GRIDS => Some(
-            "it needs an axis on R or W, and operations both without a fault and from one on, in results of version 0.11 or later",
+            "it needs an axis on R or W, and operations both without a fault and from one on, in results of version 0.11 or later, or 0.13 with cases",
         ),
         "visibility" => Some(visibility::ADVICE),
         _ => None,
+    }
+}
+
+/// Why a sweep over cases lacks a figure that other sweeps have.
+#[cfg(not(target_family = "wasm"))]
+pub(crate) fn obstacle_of_cases(results: &Results, name: &str) -> Option<&'static str> {
+    let Results::Sweep(sweep) = results else { return None };
+    if !sweep.values.has_cases() || OF_SWEEPS.iter().all(|(other, _)| *other != name) {
+        None
+    } else if !names(results).contains(&name) {
+        Some("it compares whole runs, and cases differ in length; they have `drills` and the figures by phase")
+    } else {
+        sweep.values.is_sampled.then_some("some cases are samples, which have no latencies")
     }
 }
 
@@ -169,6 +190,6 @@ pub fn names(results: &Results) -> Vec<&'static str> {
 /// Names of the figures that any results may have, besides those of single metrics.
 pub fn known() -> impl Iterator<Item = &'static str> {
     let of_sweeps = OF_SWEEPS.iter().chain(CASE_FIGURES).map(|(name, _)| *name);
-    of_sweeps
-        .chain(OF_RUNS.iter().map(|(name, _)| *name).filter(|name| !OF_SWEEPS.iter().any(|(other, _)| name == other)))
+    let mut seen = std::collections::BTreeSet::new();
+    of_sweeps.chain(OF_RUNS.iter().map(|(name, _)| *name)).filter(move |name| seen.insert(*name))
 }

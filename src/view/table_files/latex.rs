@@ -44,11 +44,12 @@ pub(crate) fn latex(table: &Table, has_caption: bool, width: Option<f64>) -> Str
             Vec::from_iter(parts).join("\\par\\medskip\\noindent\n")
         );
     }
+    let label = table.name.replace(|sign: char| !sign.is_ascii_alphanumeric(), "-");
     let float = |(number, part): (usize, String)| {
         // LaTeX holds only so many floats back.
         let flush = if number > 0 && number % FLOATS_MAX == 0 { "\\clearpage\n" } else { "" };
         let caption = match number {
-            0 => format!("\\caption{{{caption}}}"),
+            0 => format!("\\caption{{{caption}}}\\label{{tab:{label}}}"),
             _ => format!("\\addtocounter{{table}}{{-1}}\\caption{{{} (continued).}}", escaped(&table.title)),
         };
         let fitted = format!("\\resizebox{{\\ifdim\\width>\\linewidth\\linewidth\\else\\width\\fi}}{{!}}{{%\n{part}}}");

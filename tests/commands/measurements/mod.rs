@@ -1,6 +1,7 @@
 //! What users have measured gives the right model.
 
 mod delays;
+mod figures;
 mod histories;
 mod percentiles;
 mod reports;

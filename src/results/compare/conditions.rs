@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use super::ChangeVerdict::{Better, Undecided, Worse};
+use super::ChangeVerdict::{Better, NoChangeSeen, Undecided, Worse};
 use super::groups::{differ_only_in_name, matched_groups, offer_same_load};
 use super::guarantees::background_repairs;
 use super::rule::{Measurement, Subject};
@@ -25,6 +25,8 @@ pub(super) struct Conditions {
     /// Whether the new runs have more time for random faults, and so more and longer ones.
     pub has_more_random_faults: bool,
     pub has_fewer_repairs: bool,
+    /// Whether the scenarios differ in nothing but `settle`.
+    pub is_only_settle: bool,
     /// Maps the new name of each matched client group to its old name.
     pub old_names: BTreeMap<String, String>,
     /// The old and the new `settle`, if both scenarios can be read.
@@ -47,6 +49,7 @@ impl Conditions {
                 || !groups.iter().all(|[old, new]| offer_same_load(old, new)),
             has_more_random_faults: has_random_faults(new) && new.duration > old.duration,
             has_fewer_repairs: background_repairs(new) < background_repairs(old),
+            is_only_settle: Spec { settle: new.settle, ..old.single(0) } == new.single(0),
             old_names,
             settle: Some([old.settle, new.settle]),
         }
@@ -95,8 +98,17 @@ impl Conditions {
                 }
                 (Worse, _) if self.duration && self.has_more_random_faults => "other duration".into(),
                 (Worse, _) if self.load && measured.has_only_higher_share => "other load".into(),
-                (Worse, _) if measured.subject.needs_settle() && new_settle < old_settle => "shorter `settle`".into(),
-                (Better, _) if measured.subject.needs_settle() && new_settle > old_settle => "longer `settle`".into(),
+                (Worse, _) if measured.subject.needs_settle() && new_settle < old_settle => {
+                    "new had a shorter `settle`".into()
+                }
+                (Better, _) if measured.subject.needs_settle() && new_settle > old_settle => {
+                    if self.is_only_settle {
+                        measured.row.verdict = NoChangeSeen;
+                        measured.row.reason = "new only had a longer `settle`".into();
+                        continue;
+                    }
+                    "new had a longer `settle`".into()
+                }
                 // A cluster that repairs less, such as one without hints, appears to recover sooner.
                 (Better, _) if measured.subject == Subject::Recovered && repairs_less => {
                     "less is repaired by then".into()

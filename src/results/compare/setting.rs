@@ -112,6 +112,8 @@ impl<'a> Comparison<'a> {
         comparison.add_guarantees(&pairs);
         comparison.notes.extend(comparison.warnings.clone());
         comparison.notes.extend(comparison.caveat());
+        // A sweep says in how many runs a notice arose, unless it did in all.
+        let topic = |notice: &Notice| topic(notice).replace("in  of  runs ", "");
         let topics = Vec::from_iter(settings[0].notices.iter().map(topic));
         // Skip the notice about partial quorums, since the comparison of guarantees covers them.
         let is_news = |notice: &&Notice| notice.kind != NoticeKind::PartialQuorum && !topics.contains(&topic(notice));

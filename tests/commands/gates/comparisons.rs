@@ -53,3 +53,15 @@ fn more_time_for_random_faults_does_not_make_a_cluster_worse() {
     place.ok("sweep plain.json --seeds 80 --set chaos=on --set duration=8s -o new");
     place.exits("compare old new", 3, &["other duration"]);
 }
+
+#[test]
+#[ignore = "slow"]
+fn a_longer_cool_down_alone_is_green() {
+    let place = inputs();
+    let sweep = r#"sweep plain.json --seeds 20 --set script=[{"at":"2s","for":"1s","crash":"n1"}]"#;
+    place.ok(&format!("{sweep} --set settle=5s -o old"));
+    place.ok(&format!("{sweep} --set settle=10min -o longer"));
+    place.exits("compare old longer", 0, &[]);
+    place.ok(&format!("{sweep} --set settle=10min --set cluster.anti_entropy.depth=8 -o changed"));
+    place.exits("compare old changed", 3, &["longer `settle`"]);
+}

@@ -22,6 +22,7 @@ from tools import DATA, HERE, ROOT, Failure
 
 STALE_SEEDS, HINT_SEEDS = 5, 3
 SAMPLE_EVERY = 5
+PARTS = ("known", "predicted", "independent")
 # Every experiment shows these, if it has them. A measure of clients has the name of its group in front.
 OF_CLIENTS = {"failed": "failed", "timeout": "timed out", "slow": "succeeded after over 1 s"}
 OF_NODES = {
@@ -138,7 +139,7 @@ class Page:
     def __init__(self, every: int = 1) -> None:
         """With `every`, it simulates only one in so many experiments."""
         self.index = json.loads((DATA / "experiments.json").read_text())
-        names = self.index["known"] + self.index["predicted"]
+        names = [name for part in PARTS for name in self.index[part]]
         self.experiments = {name: Experiment(name) for name in names[::every]}
         self.skipped = set(names) - self.experiments.keys()
         self.rows = [row for experiment in self.experiments.values() for row in experiment.rows()]
@@ -185,7 +186,7 @@ class Page:
 
     def text(self, latency: LatencyReport) -> str:
         counts = {}
-        for part in ("known", "predicted"):
+        for part in PARTS:
             rows = [row for row in self.rows if row.experiment in self.index[part]]
             agreeing = [sum(map(test, rows)) for test in (Row.was_predicted, Row.agrees)]
             counts[f"{part}_counts"] = " | ".join(map(str, [len(self.index[part]), len(rows), *agreeing]))
@@ -198,6 +199,7 @@ class Page:
             last_hint_simulated=number(last_hint.simulated[0]),
             known=self.table(self.index["known"]),
             predicted=self.table(self.index["predicted"]),
+            independent=self.table(self.index["independent"]),
             misses="\n".join(f"{n}. {miss['cause']}" for n, miss in enumerate(self.index["misses"], 1)),
         )
 

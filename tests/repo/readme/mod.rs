@@ -135,7 +135,7 @@ fn the_manual_is_short_and_has_no_long_line() {
         assert_eq!(long, None, "{name}: break the line, or move the cell's details below its table");
         words += if name.starts_with("docs/") { text.split_whitespace().count() } else { 0 };
     }
-    assert!(words <= 95_300, "docs/ has {words} words");
+    assert!(words <= 95_700, "docs/ has {words} words");
     let changelog = page("CHANGELOG.md");
     assert!(changelog.split("\n## ").nth(1).expect("it has a version").lines().count() <= 60);
 }

@@ -10,7 +10,7 @@ import delays
 import latencies
 import plan
 import simulator
-from histories import History, Measures
+from histories import History, Measures, of_clients
 from simulator import Json
 from tools import DATA
 
@@ -20,7 +20,7 @@ FEW_SEEDS = 5
 # A series on a healthy cluster counts if it has a P99, and if injected delays rather than the machine decide it.
 LEAST_OPERATIONS, LEAST_MEDIAN_MS = 500, 10
 LABELS = {f"p{rank}_ms": f"P{rank}" for rank in latencies.PERCENTILES}
-LABELS |= {"failed_percent": "failed, %", "stale_percent": "stale, %"}
+LABELS |= {"failed_percent": "failed, %", "stale_percent": "stale, %", "late_percent": "failed or over 1 s, %"}
 
 
 def wilson(percent: float, count: float) -> list[float]:
@@ -48,6 +48,7 @@ class Comparison:
     today: list[float]
     tolerance: float
     interval: list[float]
+    is_judged: bool = True
 
     def place(self) -> str:
         return f"{self.experiment} {self.series}_{self.measure}"
@@ -100,7 +101,9 @@ class TimedExperiment:
         if seeds := range(2, rules.get("seeds", SEEDS) + 1):
             with simulator.replaying(self.scenario) as replay:
                 runs += [simulator.operations_of(replay, seed) for seed in seeds]
-        self.today = [latencies.measures(History(operations, []), self.scenario) for operations in runs]
+        self.operations = runs[0]
+        histories = [History(operations, []) for operations in runs]
+        self.today = [of_clients(history, []) | latencies.measures(history, self.scenario) for history in histories]
 
     def compare(self, series: str, measure: str) -> Comparison:
         name, count = f"{series}_{measure}", self.runs[0]["real"][f"{series}_count"]
@@ -108,12 +111,36 @@ class TimedExperiment:
         real = [run["real"].get(name, 0) if "stale_from" in name else run["real"][name] for run in self.runs]
         predicted, today = ([run.get(name, 0) for run in side] for side in (self.predicted, self.today))
         interval = []
+        is_judged = not self.do_failures_reach(series, measure)
         if measure == "stale_percent" and any(real):
             interval = wilson(mean(real), count * len(real))
-        elif measure.endswith("_ms") and self.rules.get("stationary"):
+        elif measure.endswith("_ms") and (self.rules.get("stationary") or not is_judged and "/" not in series):
             interval = [mean(run["intervals"][name][end] for run in self.runs) for end in (0, 1)]
         tolerance = self.rules.get("tolerance", TOLERANCE)
-        return Comparison(self.name, series, measure, count, real, predicted, today, tolerance, interval)
+        return Comparison(self.name, series, measure, count, real, predicted, today, tolerance, interval, is_judged)
+
+    def do_failures_reach(self, series: str, measure: str) -> bool:
+        """Whether the measure is a percentile that would be a failure if these ranked last, on either side."""
+        if not measure.endswith("_ms"):
+            return False
+        name = f"{series}_failed_percent"
+        # Some records lack this share, and then the simulated one decides.
+        real = mean(run["real"].get(name, 0) for run in self.runs)
+        today = typical([run.get(name, 0) for run in self.today])
+        rank = float(measure.removeprefix("p").removesuffix("_ms"))
+        return bool(max(real, today) >= 100 - rank)
+
+    def late_share(self, group: str) -> Comparison:
+        """The records count slow operations only by group, and with those of the warm-up."""
+        first_fault = min((step["begin"] for step in plan.steps(self.scenario)), default=0)
+        since = min(first_fault, simulator.amount(self.scenario.get("warmup", "0s"), "warmup"))
+        count = sum(op.group == group and op.begin >= since for op in self.operations)
+        real, predicted, today = (
+            [100 * (run[f"{group}_failed"] + run[f"{group}_slow"]) / count for run in side]
+            for side in ([run["real"] for run in self.runs], self.predicted, self.today)
+        )
+        tolerance = self.rules.get("tolerance", TOLERANCE)
+        return Comparison(self.name, f"{group}_ops", "late_percent", count, real, predicted, today, tolerance, [])
 
     def series(self) -> list[str]:
         return [name.removesuffix("_count") for name in self.runs[0]["real"] if name.endswith("_count")]
@@ -132,7 +159,9 @@ class TimedExperiment:
         return [row for row in rows if any(row.real + row.predicted + row.today)]
 
     def listed(self) -> list[Comparison]:
-        return [self.compare(series, measure) for series in self.rules["series"] for measure in self.rules["measures"]]
+        rows = [self.compare(series, measure) for series in self.rules["series"] for measure in self.rules["measures"]]
+        groups = {row.series.rpartition("/")[2].rpartition("_")[0] for row in rows if not row.is_judged}
+        return rows + [self.late_share(group) for group in sorted(groups)]
 
 
 def table(head: list[str], words: int, rows: Iterable[list[str]]) -> str:
@@ -163,7 +192,8 @@ class LatencyReport:
             for measure in ("p50_ms", "p99_ms", "p99.9_ms")
         }
         self.stale = [row for experiment in healthy for row in experiment.stale()]
-        self.stressed = [row for experiment in stressed for row in experiment.listed()]
+        self.listed = [row for experiment in stressed for row in experiment.listed()]
+        self.stressed = [row for row in self.listed if row.is_judged]
         # The P99.9 of a short run rests on a few operations, so it is summarized but not tested.
         self.rows = self.healthy["p50_ms"] + self.healthy["p99_ms"] + self.stale + self.stressed
         self.missed = {row.place(): row for row in self.rows if not row.accepts(row.today)}
@@ -191,7 +221,7 @@ class LatencyReport:
             text = "; ".join(map(row.number, shown))
             if len(values) > FEW_SEEDS and any(values):
                 text = f"{row.number(typical(values))} ({row.extent(values)})"
-            return text if row.accepts(values) else f"**{text}**"
+            return text if row.accepts(values) or not row.is_judged else f"**{text}**"
 
         marks = f" ‡{self.causes[row.place()]}" if row.place() in self.causes else ""
         marks += " ●" if row.experiment in self.index["corrected"] else ""
@@ -224,7 +254,7 @@ class LatencyReport:
         lines = []
         for row in rows:
             real, *simulated = self.cells(row)
-            label = f"{row.series_name()}: {LABELS[row.measure]}"
+            label = f"{row.series_name()}: {LABELS[row.measure]}" + ("" if row.is_judged else " ○")
             lines.append([self.title(row), label, f"{row.count:,}", real, row.extent(row.interval), *simulated])
         return table(["experiment", "measure", "operations", "real", "95 % interval", "predicted", "today"], 2, lines)
 
@@ -244,7 +274,7 @@ class LatencyReport:
             "latency_summary": self.summary() + (f"\n\nPredicted, but not measured: {pending}." if pending else ""),
             "healthy": self.healthy_table(),
             "stale": self.long_table(self.stale),
-            "stressed": self.long_table(self.stressed),
+            "stressed": self.long_table(self.listed),
             "gaps": self.gaps(),
             **{f"{access}_overhead": str(storage_overhead_us(access)) for access in ("read", "write")},
         }

@@ -24,7 +24,7 @@ fn agreeing<'a>(rows: impl IntoIterator<Item = &'a Vec<String>>, today: usize, m
 fn the_evidence_has_the_counts_and_misses_of_the_reference_pages() {
     let (cassandra, riak) = (page("results/reference/cassandra.md"), page("results/reference/riak.md"));
     let table = rows(&page("docs/evidence.md"));
-    let [_, _, healthy, stress, faults, of_riak] = &table[..] else { panic!("four rows: {table:?}") };
+    let [_, _, healthy, stress, faults, independent, of_riak] = &table[..] else { panic!("five rows: {table:?}") };
 
     let latency = rows(section(&cassandra, "## Latency and staleness"));
     let of_healthy = |percentile: &str| {
@@ -36,18 +36,24 @@ fn the_evidence_has_the_counts_and_misses_of_the_reference_pages() {
     let short = ["P50", "P99", "P99.9"].map(of_healthy).join("; ");
     assert_eq!(healthy[1], format!("{short}; in long runs: {}", agreeing(long, 4, 1)));
     assert_eq!(stress[1], agreeing(stressed, 4, 1));
-    assert_eq!(faults[1], agreeing(&rows(section(&cassandra, "## Faults")), 4, 2));
+    let with_faults = rows(section(&cassandra, "## Faults"));
+    let (predicted, corrected): (Vec<_>, Vec<_>) = with_faults.iter().partition(|row| row[0].contains("no correction"));
+    assert_eq!(faults[1], agreeing(corrected, 4, 2));
+    assert_eq!(independent[1], agreeing(predicted, 3, 2));
     assert_eq!(of_riak[1], agreeing(&rows(&riak), 2, 0));
 
     let readme = page("README.md");
     let [p99, p999] = ["P99", "P99.9"].map(|name| of_healthy(name).replace(&format!("{name}: "), ""));
     let worst = stress[3].split_once(": ").expect("a miss has numbers").1.replace(", ", " for a real ");
-    for headline in [&p99, &p999, &stress[1], &faults[1], &worst] {
+    for headline in [&p99, &p999, &stress[1], &faults[1], &independent[1], &worst] {
         assert!(section(&readme, "## Evidence and limits").contains(headline), "the README lacks {headline}");
     }
 
-    for (row, reference) in [(healthy, &cassandra), (stress, &cassandra), (faults, &cassandra), (of_riak, &riak)] {
+    for (row, reference) in
+        [(healthy, &cassandra), (stress, &cassandra), (faults, &cassandra), (independent, &cassandra), (of_riak, &riak)]
+    {
         let (_, numbers) = row[3].split_once(": ").expect("a miss has numbers");
+        let numbers = numbers.replace("never", "0");
         let numbers = Vec::from_iter(numbers.split(", ").filter_map(|number| number.split(' ').next()));
         let [simulated, real] = numbers[..] else { panic!("two numbers: {numbers:?}") };
         let is_gap = reference.contains(&format!("real {real}, simulated {simulated} ("));

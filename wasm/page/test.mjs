@@ -98,6 +98,17 @@ const tests = {
     await close();
   },
 
+  async "a delay from percentiles gives the run of the program"() {
+    const { page, state, close } = await open();
+    await write(page, `{ "version": 2, "seed": 7, "duration": "2s", "cluster": { "nodes": 3 }, "clients": [ { "rate": "50/s" } ],
+      "network": { "within_region": { "percentiles": { "p50": "0.8ms", "p99": "9ms", "p99.9": "35ms" } } } }`);
+    await page.click("#run");
+    const said = await state(/seed 7 .*digest/);
+    const { stdout } = program("run", await downloaded(page, "#download"), "--force", "-o", "percentiles");
+    assert.equal(QUICKSTART.exec(stdout)[1], QUICKSTART.exec(said)[1]);
+    await close();
+  },
+
   async "texts and files survive a reload, a link and a second window"() {
     const { page, state, close } = await open();
     const withFile = SLOPPY.replace('{ "exponential": { "mean": "5ms" } }', '{ "samples": { "file": "kept.csv" } }');

@@ -51,7 +51,8 @@ impl Ruler {
     pub fn new(axis: &Axis, values: &[f64], from: f64, to: f64, room: Room) -> Ruler {
         let finite = || values.iter().copied().filter(|value| value.is_finite());
         let toward = if to > from { 1.0 } else { -1.0 };
-        let (mut begin, end) = (from + toward * room.before, to - toward * room.after);
+        let mut begin = from + toward * room.before;
+        let end = to - toward * room.after;
         let mut zero = None;
         let kind = match &axis.scale {
             Scale::Names(names) => Kind::Names(names.clone()),
@@ -140,53 +141,69 @@ impl Ruler {
 
     /// The densest labelled ticks, from about `apart` pixels on, whose labels do not touch. `length` measures a label.
     pub fn legible_ticks(&self, apart: f64, length: &dyn Fn(&str) -> f64) -> Vec<Tick> {
-        let labelled = |factor: f64| {
-            self.ticks(apart * factor).into_iter().filter(|tick| !tick.text.is_empty()).collect::<Vec<_>>()
-        };
-        let touch = |one: &Tick, next: &Tick| 2.0 * (next.at - one.at).abs() < length(&one.text) + length(&next.text);
-        let is_legible = |ticks: &Vec<Tick>| ticks.len() > 1 && !ticks.windows(2).any(|two| touch(&two[0], &two[1]));
-        let mut ticks =
-            [1.0, 1.3, 1.7, 2.2, 3.0, 4.0].into_iter().map(labelled).find(is_legible).unwrap_or_else(|| {
-                let mut ticks = labelled(0.5);
-                ticks.dedup_by(|next, one| touch(one, next));
-                ticks
-            });
+        let mut ticks = self.spaced_ticks(apart, length);
         // Unlike a linear scale, a logarithmic one cannot be continued by eye beyond its last tick.
         for end in [self.begin, self.end] {
             let is_near = |tick: &Tick| (tick.at - end).abs() <= (self.end - self.begin).abs() / 4.0;
             if !ticks.iter().any(is_near) {
-                let fits = |new: &Tick| is_near(new) && !ticks.iter().any(|tick| touch(tick, new));
-                ticks.extend(self.round_values().into_iter().find(fits));
+                let mut candidates = self.round_values().into_iter().filter(is_near);
+                if let Some(new) = candidates.find(|new| !ticks.iter().any(|tick| labels_touch(tick, new, length))) {
+                    ticks.push(new);
+                }
             }
         }
-        ticks.sort_by(|one, other| (other.at - self.end).abs().total_cmp(&(one.at - self.end).abs()));
+        ticks.sort_by(|tick, other| (other.at - self.end).abs().total_cmp(&(tick.at - self.end).abs()));
         ticks
+    }
+
+    /// The densest labelled ticks whose labels do not touch.
+    fn spaced_ticks(&self, apart: f64, length: &dyn Fn(&str) -> f64) -> Vec<Tick> {
+        for factor in [1.0, 1.3, 1.7, 2.2, 3.0, 4.0] {
+            let ticks = self.labelled_ticks(apart * factor);
+            if ticks.len() > 1 && !ticks.windows(2).any(|pair| labels_touch(&pair[0], &pair[1], length)) {
+                return ticks;
+            }
+        }
+        let mut ticks = self.labelled_ticks(apart * 0.5);
+        ticks.dedup_by(|next, tick| labels_touch(tick, next, length));
+        ticks
+    }
+
+    fn labelled_ticks(&self, apart: f64) -> Vec<Tick> {
+        self.ticks(apart).into_iter().filter(|tick| !tick.text.is_empty()).collect()
     }
 
     /// The values of up to two digits on a short logarithmic axis, the roundest first.
     fn round_values(&self) -> Vec<Tick> {
         let Kind::Log { least: least @ 1e-6..1e8, most } = self.kind else { return Vec::new() };
-        let powers = (log10(least).floor() as i32..=log10(most).floor() as i32).filter(|_| decades(least, most) < 2.0);
+        if decades(least, most) >= 2.0 {
+            return Vec::new();
+        }
         let mut all_tenths = Vec::from_iter(10..100_i32);
         all_tenths.sort_by_key(|tenths| (![10, 20, 50].contains(tenths), tenths % 10 != 0, tenths % 5 != 0));
-        let tick = |tenths: i32, power: i32| {
-            let unit = pow(10.0, f64::from(power));
-            let (value, step) = (f64::from(tenths) * unit / 10.0, if tenths % 10 == 0 { unit } else { unit / 10.0 });
-            (self.has(value) && (step >= 1.0 || !self.whole))
-                .then(|| Tick { at: self.place(value), text: written(value, self.form, step) })
-        };
-        all_tenths.into_iter().flat_map(|tenths| powers.clone().filter_map(move |power| tick(tenths, power))).collect()
+
+        let mut ticks = Vec::new();
+        for tenths in all_tenths {
+            for power in log10(least).floor() as i32..=log10(most).floor() as i32 {
+                let unit = pow(10.0, f64::from(power));
+                let value = f64::from(tenths) * unit / 10.0;
+                let step = if tenths % 10 == 0 { unit } else { unit / 10.0 };
+                if self.has(value) && (step >= 1.0 || !self.whole) {
+                    ticks.push(Tick { at: self.place(value), text: written(value, self.form, step) });
+                }
+            }
+        }
+        ticks
     }
 
     fn linear_ticks(&self, least: f64, most: f64, most_ticks: f64) -> Vec<Tick> {
         let step = nice_step((most - least) / most_ticks);
         let step = if self.whole { step.max(1.0) } else { step };
-        let (first, last) = ((least / step - 1e-9).ceil(), (most / step + 1e-9).floor());
+        let first = (least / step - 1e-9).ceil();
+        let last = (most / step + 1e-9).floor();
         let count = (last - first).clamp(-1.0, 1000.0) as i64;
-        let value = |number: i64| (first + number as f64) * step;
-        (0..=count)
-            .map(|number| Tick { at: self.place(value(number)), text: written(value(number), self.form, step) })
-            .collect()
+        let values = (0..=count).map(|number| (first + number as f64) * step);
+        values.map(|value| Tick { at: self.place(value), text: written(value, self.form, step) }).collect()
     }
 
     fn log_ticks(&self, least: f64, most: f64, length: f64, apart: f64) -> Vec<Tick> {
@@ -200,7 +217,7 @@ impl Ruler {
             2.1.. if decades < 3.0 => &[1, 3],
             _ => &[1],
         };
-        let is_inside = |value: f64| value >= least * (1.0 - 1e-9) && value <= most * (1.0 + 1e-9);
+        let range = least * (1.0 - 1e-9)..=most * (1.0 + 1e-9);
         // Where there is room, at least two powers of ten are labelled, since they say more than the linear fallback
         // ticks.
         let every = ((apart / per_decade).ceil() as i32)
@@ -208,25 +225,25 @@ impl Ruler {
             .max(1);
         // Beyond these limits, labels are written as powers of ten, since their zeros would be hard to count.
         let has_powers = least < if self.form == Form::Percent { 2e-8 } else { 2e-7 } || most >= 1e10;
+
         let mut ticks = Vec::new();
         for power in first..=last {
             let unit = pow(10.0, f64::from(power));
             for factor in 1..10 {
                 let value = f64::from(factor) * unit;
-                if !is_inside(value) {
+                if !range.contains(&value) {
                     continue;
                 }
                 let is_named = factors.contains(&factor) && power.rem_euclid(every) == 0;
-                if is_named || per_decade > 60.0 {
-                    let text = match is_named {
-                        true if has_powers => scientific(value, value),
-                        true => written(value, self.form, value),
-                        false => String::new(),
-                    };
+                if is_named {
+                    let text = if has_powers { scientific(value, value) } else { written(value, self.form, value) };
                     ticks.push(Tick { at: self.place(value), text });
+                } else if per_decade > 60.0 {
+                    ticks.push(Tick { at: self.place(value), text: String::new() });
                 }
             }
         }
+
         // An axis that spans less than a decade may have too few labelled ticks.
         let named = ticks.iter().filter(|tick| !tick.text.is_empty()).count();
         if named < 2 || decades < 0.7 {
@@ -273,11 +290,11 @@ fn linear_ends(axis: &Axis, values: impl Iterator<Item = f64> + Clone) -> (f64, 
 /// Ends of a logarithmic axis, both above 0.
 fn log_ends(axis: &Axis, values: impl Iterator<Item = f64> + Clone) -> (f64, f64) {
     let (least, most) = ends(values, (1.0, 10.0));
-    let asked = |end: Option<f64>| end.filter(|end| end.is_finite() && *end > 0.0);
-    let (least, most) = (asked(axis.least).unwrap_or(least), asked(axis.most).unwrap_or(most));
+    let [asked_least, asked_most] = [axis.least, axis.most].map(|end| end.filter(|end| end.is_finite() && *end > 0.0));
     // The ends are clamped so that they stay finite after a margin is added.
-    let (least, most) = (least.clamp(1e-300, 1e300), most.clamp(1e-300, 1e300));
-    match (asked(axis.least), asked(axis.most)) {
+    let least = asked_least.unwrap_or(least).clamp(1e-300, 1e300);
+    let most = asked_most.unwrap_or(most).clamp(1e-300, 1e300);
+    match (asked_least, asked_most) {
         _ if most > least => (least, most),
         (_, Some(_)) => (most / 4.0, most),
         (Some(_), None) => (least, least * 4.0),
@@ -336,6 +353,10 @@ fn scientific(value: f64, step: f64) -> String {
 pub fn estimate(value: f64, interval: Option<(f64, f64)>, form: Form) -> String {
     let text = |value: f64| written(value, form, value / 100.0);
     interval.map_or_else(|| text(value), |(low, high)| format!("{} [{}, {}]", text(value), text(low), text(high)))
+}
+
+fn labels_touch(tick: &Tick, next: &Tick, length: &dyn Fn(&str) -> f64) -> bool {
+    2.0 * (next.at - tick.at).abs() < length(&tick.text) + length(&next.text)
 }
 
 #[cfg(test)]

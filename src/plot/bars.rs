@@ -29,9 +29,10 @@ fn all(panel: &Panel) -> impl Iterator<Item = &Series> {
 /// Whether each series is one bar that has its name below it, so that it needs neither a legend nor room for others.
 pub fn are_named_by_axis(panel: &Panel, x: &Axis) -> bool {
     let Scale::Names(names) = &x.scale else { return false };
-    let is_named = |series: &Series| matches!(&series.points[..], [one] if names.get(one.x as usize).is_some_and(|name| series.name.ends_with(name)));
-    let places =
-        std::collections::BTreeSet::from_iter(all(panel).flat_map(|own| &own.points).map(|one| one.x as usize));
+    let is_named = |series: &Series| matches!(&series.points[..], [point] if names.get(point.x as usize).is_some_and(|name| series.name.ends_with(name)));
+    let places = std::collections::BTreeSet::from_iter(
+        all(panel).flat_map(|series| &series.points).map(|point| point.x as usize),
+    );
     places.len() == all(panel).count() && !places.is_empty() && all(panel).all(is_named)
 }
 
@@ -39,16 +40,21 @@ pub fn are_named_by_axis(panel: &Panel, x: &Axis) -> bool {
 pub fn arranged(panel: &Panel, x: &Axis, place: &PanelLayout) -> (f64, Vec<f64>) {
     let count = if are_named_by_axis(panel, x) { 1 } else { all(panel).count().max(1) };
     let thickness = place.x.name_width().or(place.y.name_width()).map_or(12.0, |room| room * FILLED / count as f64);
-    let mut offsets = (0..count).cycle().map(|number| (number as f64 - (count - 1) as f64 / 2.0) * thickness);
-    let mut offset = |series: &Series| (series.mark == SeriesStyle::Bars).then(|| offsets.next()).flatten();
-    (thickness, panel.series.iter().map(|series| offset(series).unwrap_or(0.0)).collect())
+    let middle = (count - 1) as f64 / 2.0;
+    let mut offsets = vec![0.0; panel.series.len()];
+    let bars = panel.series.iter().zip(&mut offsets).filter(|(series, _)| series.mark == SeriesStyle::Bars);
+    for (number, (_, offset)) in bars.enumerate() {
+        *offset = ((number % count) as f64 - middle) * thickness;
+    }
+    (thickness, offsets)
 }
 
 /// Draws the bars whose ends are at `ends`.
 pub fn draw(series: &Series, ends: &[At], thickness: f64, place: &PanelLayout, canvas: &mut dyn Canvas) {
     let half = thickness / 2.0;
-    let (top, base) = (place.area.y, place.area.y + place.area.height);
-    for (point, &(x, y)) in series.points.iter().zip(ends).filter(|(one, _)| one.x.is_finite()) {
+    let top = place.area.y;
+    let base = place.area.y + place.area.height;
+    for (point, &(x, y)) in series.points.iter().zip(ends).filter(|(point, _)| point.x.is_finite()) {
         if !point.y.is_finite() {
             let why = point.label.as_deref().unwrap_or_default();
             canvas.vertical_text(why, (x + 4.0, base - 4.0 - width(why, SMALL) / 2.0), SMALL, GRAY);
@@ -61,8 +67,12 @@ pub fn draw(series: &Series, ends: &[At], thickness: f64, place: &PanelLayout, c
         // A bar beyond the axis runs to the edge, so that it does not seem to end at the last tick.
         let y = place.y.extended(point.y).clamp(top, base);
         bar((x - half, y), (x + half, base), series, canvas);
-        let Some((low, high)) = point.y_interval.filter(|_| place.y.has(point.y)) else { continue };
-        let (ends, cap) = ([low, high].map(|end| (x, place.y.place(end))), (half / 2.0).min(4.0));
+        let Some((low, high)) = point.y_interval else { continue };
+        if !place.y.has(point.y) {
+            continue;
+        }
+        let ends = [low, high].map(|end| (x, place.y.place(end)));
+        let cap = (half / 2.0).min(4.0);
         // The light edge keeps the line visible on a dark bar.
         canvas.line(&[(x, y), ends[0]], PAPER, 2.6, WHOLE);
         canvas.line(&ends, BLACK, 1.1, WHOLE);
@@ -76,8 +86,10 @@ pub fn draw(series: &Series, ends: &[At], thickness: f64, place: &PanelLayout, c
 /// Draws a hatched rectangle from its upper left to its lower right corner.
 pub fn bar(from: At, to: At, series: &Series, canvas: &mut dyn Canvas) {
     rectangle(from, to, color(series), canvas);
-    let (wide, high) = (to.0 - from.0, to.1 - from.1);
-    for direction in HATCHES[Style::numbered(series.color).mark()].iter().filter(|_| wide > 0.0 && high > 0.0) {
+    let wide = to.0 - from.0;
+    let high = to.1 - from.1;
+    let directions = if wide > 0.0 && high > 0.0 { HATCHES[Style::numbered(series.color).mark()] } else { &[] };
+    for direction in directions {
         let reach = (wide + high) / HATCH;
         for along in (-(reach as i32)..=reach as i32).map(|number| (f64::from(number) + 0.5) * HATCH) {
             // Lines are counted from the base, so that those of neighbouring bars are level.
@@ -88,8 +100,8 @@ pub fn bar(from: At, to: At, series: &Series, canvas: &mut dyn Canvas) {
                 _ if step > 0.0 => (low - start, high - start),
                 _ => (start - high, start - low),
             };
-            let (across, down) =
-                (span(start.0, direction.0, (from.0, to.0)), span(start.1, direction.1, (from.1, to.1)));
+            let across = span(start.0, direction.0, (from.0, to.0));
+            let down = span(start.1, direction.1, (from.1, to.1));
             let ends = [across.0.max(down.0), across.1.min(down.1)];
             if ends[0] < ends[1] {
                 let line = ends.map(|far| (start.0 + far * direction.0, start.1 + far * direction.1));

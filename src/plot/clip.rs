@@ -27,7 +27,8 @@ impl Plane<'_> {
 
     /// The four edges of the panel. `floor` replaces the lower edge of the vertical axis.
     fn edges(&self, floor: Option<f64>) -> [Edge; 4] {
-        let ((left, right), (top, bottom)) = (self.x.span(), self.y.span());
+        let (left, right) = self.x.span();
+        let (top, bottom) = self.y.span();
         let bottom = floor.unwrap_or(bottom);
         [
             Box::new(move |at| at.0 - left),
@@ -46,27 +47,39 @@ impl Plane<'_> {
     /// The polygons of the intervals along a line. There is a gap where a point has none, since a band of no width would
     /// claim certainty.
     pub fn bands<'a>(&self, points: impl Iterator<Item = &'a Point>) -> Vec<Vec<At>> {
-        let ends = |point: &Point| {
-            let (low, high) = point.y_interval.filter(|(_, high)| high.is_finite())?;
-            Some([low, high].map(|end| (self.x.extended(point.x), self.y.extended(end))))
-        };
-        let ends: Vec<Option<[At; 2]>> = points.map(ends).collect();
-        let polygon = |stretch: &[Option<[At; 2]>]| {
-            let side = |side: usize| stretch.iter().flatten().map(move |ends| ends[side]);
-            self.edges(None).iter().fold(side(1).chain(side(0).rev()).collect(), |mut corners: Vec<At>, edge| {
-                if corners.iter().any(|corner| edge(*corner) < 0.0) {
-                    corners.push(corners[0]);
-                }
-                inside(&corners, edge).concat()
-            })
-        };
-        ends.split(Option::is_none).map(polygon).filter(|corners| corners.len() > 2).collect()
+        let intervals = Vec::from_iter(points.map(|point| self.interval_ends(point)));
+        let mut bands = Vec::new();
+        for stretch in intervals.split(Option::is_none) {
+            let upper = stretch.iter().flatten().map(|[_, high]| *high);
+            let lower = stretch.iter().flatten().map(|[low, _]| *low);
+            let corners = self.clipped_polygon(upper.chain(lower.rev()).collect());
+            if corners.len() > 2 {
+                bands.push(corners);
+            }
+        }
+        bands
+    }
+
+    fn interval_ends(&self, point: &Point) -> Option<[At; 2]> {
+        let (low, high) = point.y_interval.filter(|(_, high)| high.is_finite())?;
+        Some([low, high].map(|end| (self.x.extended(point.x), self.y.extended(end))))
+    }
+
+    fn clipped_polygon(&self, mut corners: Vec<At>) -> Vec<At> {
+        for edge in &self.edges(None) {
+            if corners.iter().any(|corner| edge(*corner) < 0.0) {
+                corners.push(corners[0]);
+            }
+            corners = inside(&corners, edge).concat();
+        }
+        corners
     }
 }
 
 /// The parts of a line on the inner side of an edge.
 fn inside(line: &[At], edge: &Edge) -> Vec<Vec<At>> {
-    let (mut parts, mut part) = (Vec::new(), Vec::new());
+    let mut parts = Vec::new();
+    let mut part = Vec::new();
     for (number, &to) in line.iter().enumerate() {
         let from = line[number.saturating_sub(1)];
         if (edge(from) < 0.0) != (edge(to) < 0.0) {

@@ -54,8 +54,8 @@ fn is_guide(series: &Series) -> bool {
     series.mark == SeriesStyle::Dashed && series.name.is_empty()
 }
 
-fn joined(one: &str, other: &str) -> String {
-    if one.is_empty() || other.is_empty() { format!("{one}{other}") } else { format!("{one}, {other}") }
+fn joined(first: &str, other: &str) -> String {
+    if first.is_empty() || other.is_empty() { format!("{first}{other}") } else { format!("{first}, {other}") }
 }
 
 impl Drawing {
@@ -65,21 +65,18 @@ impl Drawing {
         let mut add = |panel: &str, series: &str, setting, (x, y)| {
             records.push(Datum { panel: panel.into(), series: series.into(), setting, x, y });
         };
-        let place = |point: &Point, x: &Axis, y: &Axis| {
-            (Coordinate::on(x, point.x, point.x_interval), Coordinate::on(y, point.y, point.y_interval))
-        };
         match self {
             Drawing::Chart(figure) => {
-                for (panel, series) in pairs(&figure.panels, |panel| &panel.series).filter(|it| !is_guide(it.1)) {
+                for (panel, series) in pairs(&figure.panels, |panel| &panel.series).filter(|pair| !is_guide(pair.1)) {
                     for point in series.points.iter().filter(|point| !point.y.is_nan()) {
-                        add(&panel.title, &series.name, point.setting, place(point, &figure.x, &panel.y));
+                        add(&panel.title, &series.name, point.setting, coordinates(point, &figure.x, &panel.y));
                     }
                 }
             }
             Drawing::Facets(figure) => {
                 for (row, panel) in pairs(&figure.rows, |row| &row.panels) {
                     for (line, dot) in pairs(&panel.lines, |line| &line.dots) {
-                        let (x, mut y) = place(&dot.point, &figure.x[panel.x], &figure.y);
+                        let (x, mut y) = coordinates(&dot.point, &figure.x[panel.x], &figure.y);
                         y.is_outside &= dot.shelf.is_none();
                         add(&joined(&row.title, &panel.title), &line.name, dot.point.setting, (x, y));
                     }
@@ -136,4 +133,8 @@ impl Drawing {
 /// Each whole with each of its parts.
 fn pairs<'a, W, P: 'a>(wholes: &'a [W], parts: fn(&W) -> &Vec<P>) -> impl Iterator<Item = (&'a W, &'a P)> {
     wholes.iter().flat_map(move |whole| parts(whole).iter().map(move |part| (whole, part)))
+}
+
+fn coordinates(point: &Point, x: &Axis, y: &Axis) -> (Coordinate, Coordinate) {
+    (Coordinate::on(x, point.x, point.x_interval), Coordinate::on(y, point.y, point.y_interval))
 }

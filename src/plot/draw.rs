@@ -197,11 +197,13 @@ pub fn panels(figure: &Figure, layout: &Layout, canvas: &mut dyn Canvas) {
     let Some(PanelLayout { area, x, .. }) = layout.panels.last() else { return };
     canvas.open(&|| axis(&figure.x, &figure.x.label, x, layout.x_apart, full));
     for (number, lines) in layout.x_names.iter().flat_map(|names| names.lines.iter().enumerate()) {
-        let (middle, top) = (x.place(number as f64), area.y + area.height);
+        let middle = x.place(number as f64);
+        let top = area.y + area.height;
         for (row, line) in lines.iter().enumerate() {
-            match layout.x_names.as_ref().is_some_and(|names| names.are_upright) {
-                true => canvas.vertical_text(line, (middle + 4.0, top + 7.0 + width(line, SMALL) / 2.0), SMALL, GRAY),
-                false => canvas.text(line, (middle, top + 18.0 + row as f64 * TIGHT_LINE), Align::Middle, SMALL, GRAY),
+            if layout.x_names.as_ref().is_some_and(|names| names.are_upright) {
+                canvas.vertical_text(line, (middle + 4.0, top + 7.0 + width(line, SMALL) / 2.0), SMALL, GRAY)
+            } else {
+                canvas.text(line, (middle, top + 18.0 + row as f64 * TIGHT_LINE), Align::Middle, SMALL, GRAY)
             }
         }
     }
@@ -250,21 +252,21 @@ pub fn tenths(value: f64) -> f64 {
 /// The SVG attributes of a series: its name, and its points as `[x, y, left, top, interval of x, interval of y, label,
 /// setting]`. Missing values at the end of a point are omitted.
 fn attributes(series: &Series, points: &[At]) -> String {
-    let point = |(point, at): (&Point, &At)| {
-        let is_drawn = is_finite(point);
-        let [left, top] = [at.0, at.1].map(|place| is_drawn.then(|| tenths(place)));
-        let Json::Array(mut values) =
-            json!([point.x, point.y, left, top, point.x_interval, point.y_interval, point.label, point.setting])
-        else {
-            unreachable!("a list is one")
-        };
-        values.truncate(values.iter().rposition(|value| !value.is_null()).map_or(0, |last| last + 1));
-        Json::Array(values)
-    };
-    let points = series.points.iter().zip(points).map(point).collect();
+    let points = series.points.iter().zip(points).map(|(point, at)| point_data(point, *at)).collect();
     let mark = format!("{:?}", series.mark).to_lowercase();
     let name = escaped(&series.name);
     format!("class=\"series\" data-mark=\"{mark}\" data-series=\"{name}\" {}", data("points", &points))
+}
+
+/// The values of a point and its place on the sheet, without trailing nulls.
+fn point_data(point: &Point, at: At) -> Json {
+    let [left, top] = if is_finite(point) { [Some(tenths(at.0)), Some(tenths(at.1))] } else { [None; 2] };
+    let mut data = json!([point.x, point.y, left, top, point.x_interval, point.y_interval, point.label, point.setting]);
+    let values = data.as_array_mut().expect("it is a list");
+    while values.last().is_some_and(Json::is_null) {
+        values.pop();
+    }
+    data
 }
 
 /// The colour of a series as it is drawn.
@@ -279,24 +281,24 @@ pub fn rectangle(from: At, to: At, color: Color, canvas: &mut dyn Canvas) {
 /// Lines at the ticks, and the breaks between zeros and the rest of logarithmic axes.
 fn grid(place: &PanelLayout, x_apart: f64, canvas: &mut dyn Canvas) {
     let Rect { x: left, y: top, width, height } = place.area;
-    let (right, bottom) = (left + width, top + height);
-    let across = |at: f64| [(left, at), (right, at)];
-    let down = |at: f64| [(at, top), (at, bottom)];
-    let mut lines = |of: &str, ruler: &Ruler, apart: f64, line: &dyn Fn(f64) -> [At; 2]| {
-        canvas.open(&|| format!("class=\"grid\" data-of=\"{of}\""));
-        for tick in ruler.ticks(apart) {
-            canvas.line(&line(tick.at), if tick.text.is_empty() { FINE_GRID } else { GRID }, 1.0, WHOLE);
-        }
-        canvas.close();
-        if let Some(at) = ruler.gap() {
-            canvas.line(&line(at), GRAY, 1.0, (2, 3));
-        }
-    };
+    let right = left + width;
+    let bottom = top + height;
     if place.x.name_width().is_none() {
-        lines("x", &place.x, x_apart, &down);
+        grid_lines("x", &place.x, x_apart, &|x| [(x, top), (x, bottom)], canvas);
     }
-    lines("y", &place.y, place.y_apart, &across);
-    canvas.line(&across(bottom), GRAY, 1.0, WHOLE);
+    grid_lines("y", &place.y, place.y_apart, &|y| [(left, y), (right, y)], canvas);
+    canvas.line(&[(left, bottom), (right, bottom)], GRAY, 1.0, WHOLE);
+}
+
+fn grid_lines(axis: &str, ruler: &Ruler, apart: f64, line_at: &dyn Fn(f64) -> [At; 2], canvas: &mut dyn Canvas) {
+    canvas.open(&|| format!("class=\"grid\" data-of=\"{axis}\""));
+    for tick in ruler.ticks(apart) {
+        canvas.line(&line_at(tick.at), if tick.text.is_empty() { FINE_GRID } else { GRID }, 1.0, WHOLE);
+    }
+    canvas.close();
+    if let Some(gap) = ruler.gap() {
+        canvas.line(&line_at(gap), GRAY, 1.0, (2, 3));
+    }
 }
 
 /// The drawn shapes that labels should avoid, and the positions of each series' points.
@@ -310,7 +312,8 @@ struct DrawnGeometry {
 /// Draws the series of a panel; dashed lines and bars are behind the others, except for references.
 fn series(panel: &Panel, x: &Axis, place: &PanelLayout, canvas: &mut dyn Canvas) -> DrawnGeometry {
     let mut sight = DrawnGeometry::default();
-    let (dodges, (thickness, asides)) = (dodge_offsets(panel, place), bars::arranged(panel, x, place));
+    let dodges = dodge_offsets(panel, place);
+    let (thickness, asides) = bars::arranged(panel, x, place);
     for ((series, (x, y)), aside) in panel.series.iter().zip(&dodges).zip(asides) {
         let (x, y) = if place.y.name_width().is_some() { (*x, y + aside) } else { (x + aside, *y) };
         // A bar ends at the edge. Lines are cut there, and dots beyond it are left out.
@@ -344,23 +347,19 @@ fn is_reference(series: &Series) -> bool {
 
 /// For each series, an offset that puts the dots of several series in one row side by side.
 fn dodge_offsets(panel: &Panel, place: &PanelLayout) -> Vec<(f64, f64)> {
-    let is_dodged = |series: &Series| series.mark == SeriesStyle::Dots;
-    let count = panel.series.iter().filter(|series| is_dodged(series)).count();
-    let mut number = 0.0;
-    let mut dodge = |series: &Series| {
-        if count < 2 || !is_dodged(series) {
-            return (0.0, 0.0);
-        }
-        let place_in_row = number - (count - 1) as f64 / 2.0;
-        number += 1.0;
-        let step = |row: f64| (row * 0.8 / count as f64).min(9.0) * place_in_row;
-        match (place.x.name_width(), place.y.name_width()) {
-            (_, Some(row)) => (0.0, step(row)),
-            (Some(column), _) => (step(column), 0.0),
-            _ => (0.0, 0.0),
-        }
-    };
-    panel.series.iter().map(&mut dodge).collect()
+    let mut offsets = vec![(0.0, 0.0); panel.series.len()];
+    let dodged = Vec::from_iter((0..panel.series.len()).filter(|index| panel.series[*index].mark == SeriesStyle::Dots));
+    let count = dodged.len() as f64;
+    for (rank, index) in dodged.into_iter().enumerate() {
+        let steps_from_middle = rank as f64 - (count - 1.0) / 2.0;
+        let offset = |room: f64| (room * 0.8 / count).min(9.0) * steps_from_middle;
+        offsets[index] = match (place.x.name_width(), place.y.name_width()) {
+            (_, Some(row)) => (0.0, offset(row)),
+            (Some(column), None) => (offset(column), 0.0),
+            (None, None) => (0.0, 0.0),
+        };
+    }
+    offsets
 }
 
 fn plane(place: &PanelLayout) -> Plane<'_> {
@@ -374,7 +373,7 @@ fn line(series: &Series, points: &[At], place: &PanelLayout, sight: &mut DrawnGe
         let mut line = match series.mark {
             SeriesStyle::Step => stairs(run),
             _ if corners.len() > run.len() => {
-                corners.iter().map(|one| (place.x.extended(one.x), place.y.extended(one.y))).collect()
+                corners.iter().map(|corner| (place.x.extended(corner.x), place.y.extended(corner.y))).collect()
             }
             _ => run.to_vec(),
         };
@@ -455,43 +454,50 @@ struct Label<'a> {
 
 /// The labels of a panel: the name of each line, at its rightmost end, and the labels of points from the top down.
 fn named<'a>(panel: &'a Panel, sight: &DrawnGeometry, place: &PanelLayout) -> Vec<Label<'a>> {
-    let full = place.width;
-    let mut labels: Vec<Label> = Vec::new();
-    for (series, points) in panel.series.iter().zip(&sight.points) {
-        let drawn = || series.points.iter().zip(points).filter(|(point, _)| plane(place).has(point));
+    let mut labels = Vec::new();
+    for (series, positions) in panel.series.iter().zip(&sight.points) {
+        let drawn = Vec::from_iter(series.points.iter().zip(positions).filter(|(point, _)| plane(place).has(point)));
         if place.names_ends
             && is_line(series)
             && !series.name.is_empty()
-            && let Some((_, end)) = drawn().next_back()
+            && let Some(&(_, end)) = drawn.last()
         {
+            let text = shortened_line_name(&series.name, place.width);
             let color = Style::numbered(series.color).text_color();
-            let is_same =
-                |label: &&mut Label| label.side == Side::Right && label.series == series.name && label.color == color;
-            match labels.iter_mut().find(is_same) {
-                Some(label) if label.at.0 >= end.0 => {}
-                Some(label) => label.at = *end,
-                None => {
-                    let text = shortened_line_name(&series.name, full);
-                    labels.push(Label { text, color, series: &series.name, at: *end, side: Side::Right });
-                }
-            }
+            add_line_label(&mut labels, Label { text, color, series: &series.name, at: *end, side: Side::Right });
         }
-        for (point, at) in drawn() {
-            let Some(text) = point.label.as_deref().map(|label| shortened_line_name(label, full)) else { continue };
+        for (point, &at) in drawn {
+            let Some(label) = &point.label else { continue };
+            let text = shortened_line_name(label, place.width);
             let color = if series.pale { GRAY } else { BLACK };
-            // Points at the same position share a label.
-            let is_near = |one: &&mut Label| (one.at.0 - at.0).abs() < 2.5 && (one.at.1 - at.1).abs() < 2.5;
-            let mate = labels.iter_mut().filter(|one| one.side == Side::Around && one.color == color).find(is_near);
-            match mate {
-                Some(mate) if format!(", {}, ", mate.text).contains(&format!(", {text}, ")) => {}
-                Some(mate) => mate.text = format!("{}, {text}", mate.text),
-                None => labels.push(Label { text, color, series: &series.name, at: *at, side: Side::Around }),
-            }
+            add_point_label(&mut labels, Label { text, color, series: &series.name, at, side: Side::Around });
         }
     }
     // Sorting makes labels keep their vertical order when they are moved apart.
     labels.sort_by(|a, b| a.at.1.total_cmp(&b.at.1).then(a.at.0.total_cmp(&b.at.0)));
     labels
+}
+
+/// A line in several pieces is named once, at its rightmost end.
+fn add_line_label<'a>(labels: &mut Vec<Label<'a>>, new: Label<'a>) {
+    match labels
+        .iter_mut()
+        .find(|label| label.side == new.side && label.series == new.series && label.color == new.color)
+    {
+        Some(label) if label.at.0 >= new.at.0 => {}
+        Some(label) => label.at = new.at,
+        None => labels.push(new),
+    }
+}
+
+/// Points at the same position share a label.
+fn add_point_label<'a>(labels: &mut Vec<Label<'a>>, new: Label<'a>) {
+    let mut alike = labels.iter_mut().filter(|label| label.side == new.side && label.color == new.color);
+    match alike.find(|label| (label.at.0 - new.at.0).abs() < 2.5 && (label.at.1 - new.at.1).abs() < 2.5) {
+        Some(shared) if format!(", {}, ", shared.text).contains(&format!(", {}, ", new.text)) => {}
+        Some(shared) => shared.text = format!("{}, {}", shared.text, new.text),
+        None => labels.push(new),
+    }
 }
 
 fn labels(panel: &Panel, place: &PanelLayout, sight: &DrawnGeometry, canvas: &mut dyn Canvas) {
@@ -500,31 +506,39 @@ fn labels(panel: &Panel, place: &PanelLayout, sight: &DrawnGeometry, canvas: &mu
     let Rect { x, y, width: wide, height } = place.area;
     let wide = (wide + 210.0).min(place.width - 2.0 - x);
     let bounds = Rect { x: x + 2.0, y: y - 4.0, width: wide, height: height + 2.0 };
-    let size = |label: &Label| (width(&label.text, SMALL) + 2.0, SMALL + 2.0);
-    let wanted: Vec<LabelRequest> =
-        labels.iter().map(|label| LabelRequest { at: label.at, size: size(label), side: label.side }).collect();
+    let wanted: Vec<LabelRequest> = labels
+        .iter()
+        .map(|label| LabelRequest {
+            at: label.at,
+            size: (width(&label.text, SMALL) + 2.0, SMALL + 2.0),
+            side: label.side,
+        })
+        .collect();
     let places = placed(&wanted, &sight.marks, &sight.lines, bounds);
     let placed: Vec<(Rect, &Label)> =
         places.into_iter().zip(&labels).filter_map(|(rect, label)| Some((rect?, label))).collect();
-    let begin = |label: &Label, class: &str, canvas: &mut dyn Canvas| {
-        let ((x, y), series) = ((tenths(label.at.0), tenths(label.at.1)), escaped(label.series));
-        canvas.open(&|| format!("class=\"label{class}\" data-x=\"{x}\" data-y=\"{y}\" data-series=\"{series}\""));
-    };
+
     // All leader lines are drawn before the labels, so that no label is struck through.
     for (rect, label) in &placed {
         let near = rect.nearest(label.at);
         let (dx, dy) = (near.0 - label.at.0, near.1 - label.at.1);
         if dx * dx + dy * dy > 11.0 * 11.0 {
-            begin(label, " leader", canvas);
+            open_label(label, " leader", canvas);
             canvas.line(&[label.at, near], GRAY, 0.8, WHOLE);
             canvas.close();
         }
     }
     for (rect, label) in placed {
-        begin(label, if label.side == Side::Right { " end" } else { "" }, canvas);
+        open_label(label, if label.side == Side::Right { " end" } else { "" }, canvas);
         let corner = (rect.x + rect.width, rect.y + rect.height - 1.0);
         rectangle((rect.x, rect.y + 1.0), corner, PAPER, canvas);
         canvas.text(&label.text, (rect.x + 1.0, rect.y + SMALL * 0.95), Align::Left, SMALL, label.color);
         canvas.close();
     }
+}
+
+fn open_label(label: &Label, class: &str, canvas: &mut dyn Canvas) {
+    let (x, y) = (tenths(label.at.0), tenths(label.at.1));
+    let series = escaped(label.series);
+    canvas.open(&|| format!("class=\"label{class}\" data-x=\"{x}\" data-y=\"{y}\" data-series=\"{series}\""));
 }

@@ -50,12 +50,12 @@ impl Drawing {
     /// The stem of the drawing's file names.
     pub fn name_mut(&mut self) -> &mut String {
         match self {
-            Drawing::Chart(one) => &mut one.name,
-            Drawing::Facets(one) => &mut one.name,
-            Drawing::Grids(one) => &mut one.name,
-            Drawing::Scorecard(one) => &mut one.name,
-            Drawing::Strips(one) => &mut one.name,
-            Drawing::Table(one) => &mut one.name,
+            Drawing::Chart(figure) => &mut figure.name,
+            Drawing::Facets(figure) => &mut figure.name,
+            Drawing::Grids(figure) => &mut figure.name,
+            Drawing::Scorecard(figure) => &mut figure.name,
+            Drawing::Strips(figure) => &mut figure.name,
+            Drawing::Table(figure) => &mut figure.name,
         }
     }
 
@@ -94,10 +94,19 @@ impl Drawing {
             frame.bottom(end, end + TO_NOTES)
         };
         let wanted = sheet.height.map(|height| height / sheet.scale());
-        let stretch = wanted.map_or(1.0, |wanted| {
-            let steps = std::iter::successors(Some(16.0), |step| Some(step / 2.0)).take(12);
-            steps.fold(0.0, |stretch, step| if height(stretch + step) <= wanted { stretch + step } else { stretch })
-        });
+        // A binary search for the greatest stretch that fits the wanted height.
+        let mut stretch = 1.0;
+        if let Some(wanted) = wanted {
+            stretch = 0.0;
+            let mut step = 16.0;
+            for _ in 0..12 {
+                if height(stretch + step) <= wanted {
+                    stretch += step;
+                }
+                step /= 2.0;
+            }
+        }
+
         let size = (frame.width, height(stretch).max(wanted.unwrap_or(0.0)));
         let paint = move |canvas: &mut dyn Canvas| {
             draw::heading(&frame, canvas);
@@ -120,8 +129,11 @@ impl Drawing {
         let sheet = &sheet;
         match self {
             Drawing::Facets(figure) => {
-                let (own, figure) = (*sheet, if has_legend { figure.with_legend() } else { Cow::Borrowed(figure) });
-                self.framed(sheet, move |frame, stretch, canvas| facets::paint(&figure, frame, &own, stretch, canvas))
+                let original = *sheet;
+                let figure = if has_legend { figure.with_legend() } else { Cow::Borrowed(figure) };
+                self.framed(sheet, move |frame, stretch, canvas| {
+                    facets::paint(&figure, frame, &original, stretch, canvas)
+                })
             }
             Drawing::Grids(figure) => {
                 self.framed(sheet, move |frame, stretch, canvas| grids::paint(figure, frame, stretch, canvas))

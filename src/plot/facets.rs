@@ -129,7 +129,9 @@ impl Facets {
     fn line_keys(&self) -> Vec<Key> {
         let mut keys = Vec::new();
         for key in self.panels().flat_map(Facet::named_lines).map(|line| Sign::Series(line.style).means(&line.name)) {
-            keys.extend((!keys.contains(&key)).then_some(key));
+            if !keys.contains(&key) {
+                keys.push(key);
+            }
         }
         keys
     }

@@ -44,7 +44,8 @@ impl Rect {
     pub fn is_crossed(&self, (from, to): Segment) -> bool {
         // Clips the segment's parameter range, from 0 to 1, against all four sides (Liang and Barsky 1984).
         let (dx, dy) = (to.0 - from.0, to.1 - from.1);
-        let (mut enter, mut leave) = (0.0_f64, 1.0_f64);
+        let mut enter = 0.0_f64;
+        let mut leave = 1.0_f64;
         for (step, room) in [
             (-dx, from.0 - self.x),
             (dx, self.x + self.width - from.0),
@@ -92,28 +93,41 @@ const RINGS: u32 = 14;
 /// Finds a box for each label, in order. Boxes lie inside `bounds`, do not overlap, are as near as possible to their
 /// targets, and cover as few markers and lines as possible. A label without room gets `None`.
 pub fn placed(labels: &[LabelRequest], marks: &[Rect], lines: &[Segment], bounds: Rect) -> Vec<Option<Rect>> {
-    let mut taken: Vec<Rect> = Vec::new();
+    let mut obstacles = Obstacles { marks, lines, bounds, taken: Vec::new() };
     let mut places = Vec::new();
     for label in labels {
+        let mut place = obstacles.cheapest_place(label);
+        // If other lines cross the right side of a line's end, the label goes to the other side if that is free.
+        if label.side == Side::Right && place.is_some_and(|rect| obstacles.lines_through(&rect) > 0) {
+            place = (0..4).flat_map(|ring| around(label, ring)).find(|rect| obstacles.is_free(rect)).or(place);
+        }
+        if let Some(rect) = place {
+            obstacles.taken.push(rect);
+        }
+        places.push(place);
+    }
+    places
+}
+
+/// What a label should keep clear of.
+struct Obstacles<'a> {
+    marks: &'a [Rect],
+    lines: &'a [Segment],
+    bounds: Rect,
+    /// The places of earlier labels.
+    taken: Vec<Rect>,
+}
+
+impl Obstacles<'_> {
+    fn cheapest_place(&self, label: &LabelRequest) -> Option<Rect> {
         let mut best: Option<(f64, Rect)> = None;
         for ring in 0..RINGS {
             let candidates = match label.side {
                 Side::Around => around(label, ring).to_vec(),
                 Side::Right => beside(label, ring),
             };
-            for (order, rect) in candidates.into_iter().enumerate() {
-                if !bounds.contains(&rect) || taken.iter().any(|other| other.overlaps(&rect)) {
-                    continue;
-                }
-                let on_markers = marks.iter().filter(|mark| mark.overlaps(&rect)).count() as f64;
-                let leader = (label.at, rect.nearest(label.at));
-                let is_own = |mark: &&Rect| mark.overlaps(&Rect::around(label.at, 1.0, 1.0));
-                let passed = taken.iter().chain(marks.iter().filter(|mark| !is_own(mark)));
-                let passed =
-                    passed.filter(|other| label.side == Side::Around && other.is_crossed(leader)).count() as f64;
-                let on_lines = lines.iter().filter(|line| rect.is_crossed(**line)).count().min(4) as f64;
-                let cost =
-                    f64::from(ring) * 10.0 + order as f64 * 1.5 + on_markers * 40.0 + on_lines * 30.0 + passed * 30.0;
+            for (order, rect) in candidates.into_iter().enumerate().filter(|(_, rect)| self.allows(rect)) {
+                let cost = f64::from(ring) * 10.0 + order as f64 * 1.5 + self.cost_of_clutter(label, &rect);
                 if best.is_none_or(|(least, _)| cost < least) {
                     best = Some((cost, rect));
                 }
@@ -123,22 +137,34 @@ pub fn placed(labels: &[LabelRequest], marks: &[Rect], lines: &[Segment], bounds
                 break;
             }
         }
-        let place = best.map(|(_, rect)| rect);
-        // If other lines cross the right side of a line's end, the label goes to the other side if that is free.
-        let is_on_lines = |rect: &Rect| lines.iter().any(|line| rect.is_crossed(*line));
-        let is_free = |rect: &Rect| {
-            bounds.contains(rect) && !taken.iter().chain(marks).any(|other| other.overlaps(rect)) && !is_on_lines(rect)
-        };
-        let place = match place {
-            Some(rect) if label.side == Side::Right && is_on_lines(&rect) => {
-                (0..4).flat_map(|ring| around(label, ring)).find(is_free).or(place)
-            }
-            _ => place,
-        };
-        taken.extend(place);
-        places.push(place);
+        best.map(|(_, rect)| rect)
     }
-    places
+
+    fn cost_of_clutter(&self, label: &LabelRequest, rect: &Rect) -> f64 {
+        let mut cost = 40 * self.marks_under(rect) + 30 * self.lines_through(rect).min(4);
+        if label.side == Side::Around {
+            let leader = (label.at, rect.nearest(label.at));
+            let other_marks = self.marks.iter().filter(|mark| !mark.overlaps(&Rect::around(label.at, 1.0, 1.0)));
+            cost += 30 * self.taken.iter().chain(other_marks).filter(|other| other.is_crossed(leader)).count();
+        }
+        cost as f64
+    }
+
+    fn allows(&self, rect: &Rect) -> bool {
+        self.bounds.contains(rect) && !self.taken.iter().any(|other| other.overlaps(rect))
+    }
+
+    fn is_free(&self, rect: &Rect) -> bool {
+        self.allows(rect) && self.marks_under(rect) == 0 && self.lines_through(rect) == 0
+    }
+
+    fn marks_under(&self, rect: &Rect) -> usize {
+        self.marks.iter().filter(|mark| mark.overlaps(rect)).count()
+    }
+
+    fn lines_through(&self, rect: &Rect) -> usize {
+        self.lines.iter().filter(|line| rect.is_crossed(**line)).count()
+    }
 }
 
 /// The centres of labels in a row or a column, given each label's preferred centre and its length. The labels keep
@@ -195,8 +221,11 @@ fn around(label: &LabelRequest, ring: u32) -> [Rect; 8] {
     let gap = 7.0 + f64::from(ring) * height * 0.55;
     let (x, y) = label.at;
     let place = |x: f64, y: f64| Rect { x, y, width, height };
-    let (right, left, level) = (x + gap, x - gap - width, y - height / 2.0);
-    let (over, under) = (y - gap - height, y + gap);
+    let right = x + gap;
+    let left = x - gap - width;
+    let level = y - height / 2.0;
+    let over = y - gap - height;
+    let under = y + gap;
     [
         place(right, level),
         place(left, level),
@@ -228,9 +257,9 @@ mod tests {
             (0..12).map(|_| LabelRequest { at: (200.0, 150.0), size: (40.0, 12.0), side: Side::Around }).collect();
         let places: Vec<Rect> = placed(&labels, &[], &[], BOUNDS).into_iter().flatten().collect();
         assert_eq!(places.len(), 12, "all have a place");
-        for (at, one) in places.iter().enumerate() {
-            assert!(BOUNDS.contains(one));
-            assert!(places[..at].iter().all(|other| !other.overlaps(one)), "{places:?}");
+        for (at, place) in places.iter().enumerate() {
+            assert!(BOUNDS.contains(place));
+            assert!(places[..at].iter().all(|other| !other.overlaps(place)), "{places:?}");
         }
     }
 

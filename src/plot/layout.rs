@@ -89,19 +89,15 @@ pub struct Frame {
 impl Frame {
     pub fn new(title: &str, about: &str, notes: &[String], sheet: &Sheet) -> Frame {
         let width = sheet.width / sheet.scale();
-        let margin = match sheet.has_title {
-            true if width >= GROWN => 24.0,
-            true => 12.0,
-            false => 6.0,
-        };
-        let lines =
-            |text: &str, size| if sheet.has_title { wrapped(text, size, width - 2.0 * margin) } else { Vec::new() };
-        let (title, about) = (lines(title, TITLE), lines(about, TEXT));
-        let top = match sheet.has_title {
-            true => margin + TITLE + (title.len().max(1) - 1) as f64 * 26.0 + about.len() as f64 * 19.0 + 16.0,
-            false => margin,
-        };
-        let notes = notes.iter().flat_map(|note| lines(note, SMALL)).collect();
+        if !sheet.has_title {
+            return Frame { width, margin: 6.0, title: Vec::new(), about: Vec::new(), notes: Vec::new(), top: 6.0 };
+        }
+        let margin = if width >= GROWN { 24.0 } else { 12.0 };
+        let room = width - 2.0 * margin;
+        let title = wrapped(title, TITLE, room);
+        let about = wrapped(about, TEXT, room);
+        let notes = notes.iter().flat_map(|note| wrapped(note, SMALL, room)).collect();
+        let top = margin + TITLE + (title.len().max(1) - 1) as f64 * 26.0 + about.len() as f64 * 19.0 + 16.0;
         Frame { width, margin, title, about, notes, top }
     }
 
@@ -143,18 +139,22 @@ impl Names {
     /// `None` if the names need no such help, or are too many for it.
     fn new(axis: &Axis, ruler: &Ruler, full: f64) -> Option<Names> {
         let (Scale::Names(names), Some(room)) = (&axis.scale, ruler.name_width()) else { return None };
-        (room < x_apart(axis, full) && room >= TIGHT_LINE).then_some(())?;
-        let lines = Vec::from_iter(names.iter().map(|name| wrapped(name, SMALL, room - 4.0)));
-        let are_upright = lines.iter().any(|own| own.len() > 3 || own.iter().any(|line| line.ends_with('…')));
-        let upright = || names.iter().map(|name| vec![fitting(name, SMALL, UPRIGHT_NAME)]).collect();
-        Some(Names { lines: if are_upright { upright() } else { lines }, are_upright })
+        if !(TIGHT_LINE..x_apart(axis, full)).contains(&room) {
+            return None;
+        }
+        let mut lines = Vec::from_iter(names.iter().map(|name| wrapped(name, SMALL, room - 4.0)));
+        let are_upright =
+            lines.iter().any(|wrapped| wrapped.len() > 3 || wrapped.iter().any(|line| line.ends_with('…')));
+        if are_upright {
+            lines = names.iter().map(|name| vec![fitting(name, SMALL, UPRIGHT_NAME)]).collect();
+        }
+        Some(Names { lines, are_upright })
     }
 
     /// How much higher they are than one line.
     fn extra_height(&self) -> f64 {
-        let height = |own: &Vec<String>| match self.are_upright {
-            true => width(&own[0], SMALL),
-            false => own.len() as f64 * TIGHT_LINE,
+        let height = |lines: &Vec<String>| {
+            if self.are_upright { width(&lines[0], SMALL) } else { lines.len() as f64 * TIGHT_LINE }
         };
         self.lines.iter().map(height).fold(TIGHT_LINE, f64::max) - TIGHT_LINE
     }
@@ -178,10 +178,12 @@ pub struct PanelLayout {
 
 /// The width of the symbol of a series in the legend, and its name there.
 pub fn legend_entry(series: &Series, full: f64) -> (f64, String) {
-    match is_line(series) {
-        true => (28.0, fitting(&series.name, SMALL, LEGEND_WIDTH * full)),
-        false if series.mark == SeriesStyle::Bars => (16.0, fitting(&series.name, SMALL, LEGEND_WIDTH * full)),
-        false => (16.0, shortened_line_name(&series.name, full)),
+    if is_line(series) {
+        (28.0, fitting(&series.name, SMALL, LEGEND_WIDTH * full))
+    } else if series.mark == SeriesStyle::Bars {
+        (16.0, fitting(&series.name, SMALL, LEGEND_WIDTH * full))
+    } else {
+        (16.0, shortened_line_name(&series.name, full))
     }
 }
 
@@ -226,7 +228,8 @@ impl Layout {
     /// As [`Layout::new`], perhaps with a legend that only another figure needs.
     pub fn presented(figure: &Figure, Presentation { sheet, has_legend }: Presentation) -> Layout {
         let has_legend = has_legend && suit_legend(figure) || need_legend(figure, sheet.width / sheet.scale());
-        let (sheet, names_ends) = (&sheet, !has_legend);
+        let sheet = &sheet;
+        let names_ends = !has_legend;
         let free = Layout::stretched(figure, sheet, names_ends, 1.0);
         let Some(height) = sheet.height.map(|height| height / sheet.scale()) else { return free };
         let heights = || free.panels.iter().map(|place| place.area.height);
@@ -247,7 +250,8 @@ impl Layout {
         let x_values = values(figure.panels.iter().flat_map(points), |point| (point.x, point.x_interval));
         let x = Ruler::new(&figure.x, &x_values, left, right, x_room(&figure.x));
         let (shades, rows) = shades(figure, &x, right, full);
-        let (mut panels, mut top) = (Vec::new(), y);
+        let mut panels = Vec::new();
+        let mut top = y;
         for (number, panel) in figure.panels.iter().enumerate() {
             let label = top + TEXT;
             let above = if number == 0 { rows as f64 * LINE } else { 0.0 };
@@ -272,7 +276,8 @@ impl Layout {
             + if figure.x.label.is_empty() { 0.0 } else { 22.0 }
             + x_names.as_ref().map_or(0.0, Names::extra_height);
         let notes = x_label + 26.0;
-        let (size, x_apart) = ((full, frame.bottom(x_label, notes)), x_apart(&figure.x, full));
+        let size = (full, frame.bottom(x_label, notes));
+        let x_apart = x_apart(&figure.x, full);
         Layout { size, frame, legend, panels, shades, x_apart, x_names, x_label, notes }
     }
 }
@@ -333,7 +338,8 @@ pub fn shortened_setting_name(name: &str, full: f64) -> String {
 fn left_width(figure: &Figure, full: f64, height: &dyn Fn(&Panel) -> f64) -> f64 {
     let of_panel = |panel: &Panel| {
         let y_values = y_values(figure, panel);
-        let (axis, high) = (y_axis_with_default_limit(panel), height(panel));
+        let axis = y_axis_with_default_limit(panel);
+        let high = height(panel);
         let ticks = Ruler::new(&axis, &y_values, high, 0.0, Room::default()).ticks(y_apart(&axis, high));
         let texts: Vec<String> = match &panel.y.scale {
             Scale::Names(names) => names.iter().map(|name| shortened_setting_name(name, full)).collect(),
@@ -370,7 +376,7 @@ fn legend(
         }
         // If a pale and a normal series share a name, the legend shows the normal one.
         let mut order: Vec<usize> = (0..panel.series.len()).collect();
-        let first = |own: &Series| panel.series.iter().position(|other| other.name == own.name);
+        let first = |series: &Series| panel.series.iter().position(|other| other.name == series.name);
         order.sort_by_key(|number| (first(&panel.series[*number]), panel.series[*number].pale));
         for number in order {
             let series = &panel.series[number];
@@ -382,7 +388,8 @@ fn legend(
             let (indent, name) = legend_entry(series, frame.width);
             let wide = indent + width(&name, SMALL) + 6.0;
             if x + wide > right && x > left {
-                (x, y) = (left, y + LINE);
+                x = left;
+                y += LINE;
             }
             items.push((x, y, panel_number, number));
             x += wide + 22.0;

@@ -81,29 +81,37 @@ pub(crate) fn draw(keys: &[Key], frame: &Frame, top: f64, canvas: &mut dyn Canva
             Sign::Band | Sign::Reference(_) | Sign::Series(_) | Sign::Shade | Sign::Border => 28.0,
         };
         if x + indent + width(text, SMALL) > right {
-            (x, y) = (left, y + LINE);
+            x = left;
+            y += LINE;
         }
-        let (middle, line) = ((x + 5.0, y - 4.0), [(x, y - 4.0), (x + 22.0, y - 4.0)]);
-        match sign {
-            Sign::None => {}
-            Sign::Hollow => canvas.mark(middle, 0, true, PAPER, BLACK),
-            Sign::Filled => canvas.mark(middle, 0, true, BLACK, BLACK),
-            Sign::Cross => cross(middle, BLACK, canvas),
-            Sign::Reference(number) => reference(&line, *number, canvas),
-            Sign::Border => canvas.line(&line, BLACK, BORDER_WIDTH, WHOLE),
-            Sign::Series(number) => series(&line, *number, canvas),
-            Sign::Shade => rectangle((x, y - 10.0), (x + 22.0, y + 2.0), crate::draw::SHADE, canvas),
-            Sign::Band => {
-                rectangle((x, y - 8.0), (x + 22.0, y), BLACK.clear(0.2), canvas);
-                let (color, width) = line_style(BLACK, keys);
-                canvas.line(&line, color, width, WHOLE);
-            }
-        }
+        draw_sign(sign, keys, (x, y), canvas);
         for (number, part) in wrapped(text, SMALL, right - left - indent).iter().enumerate() {
-            y += if number > 0 { LINE - 2.0 } else { 0.0 };
+            if number > 0 {
+                y += LINE - 2.0;
+            }
             canvas.text(part, (x + indent, y), Align::Left, SMALL, GRAY);
         }
         x += indent + width(text, SMALL) + 16.0;
     }
     y
+}
+
+fn draw_sign(sign: &Sign, keys: &[Key], (x, y): (f64, f64), canvas: &mut dyn Canvas) {
+    let middle = (x + 5.0, y - 4.0);
+    let line = [(x, y - 4.0), (x + 22.0, y - 4.0)];
+    match sign {
+        Sign::None => {}
+        Sign::Hollow => canvas.mark(middle, 0, true, PAPER, BLACK),
+        Sign::Filled => canvas.mark(middle, 0, true, BLACK, BLACK),
+        Sign::Cross => cross(middle, BLACK, canvas),
+        Sign::Reference(number) => reference(&line, *number, canvas),
+        Sign::Border => canvas.line(&line, BLACK, BORDER_WIDTH, WHOLE),
+        Sign::Series(number) => series(&line, *number, canvas),
+        Sign::Shade => rectangle((x, y - 10.0), (x + 22.0, y + 2.0), crate::draw::SHADE, canvas),
+        Sign::Band => {
+            rectangle((x, y - 8.0), (x + 22.0, y), BLACK.clear(0.2), canvas);
+            let (color, width) = line_style(BLACK, keys);
+            canvas.line(&line, color, width, WHOLE);
+        }
+    }
 }

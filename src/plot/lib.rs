@@ -4,6 +4,8 @@
 //! have no place for zeros and compute ticks with the platform's `ln` and `powf`, so that machines could disagree; it
 //! places no labels; and its SVG has neither fractions of a pixel nor groups, which the script of a page needs.
 
+#![warn(clippy::match_bool)]
+
 mod axis;
 mod bars;
 mod canvas;
@@ -64,7 +66,8 @@ pub fn svg_of(title: &str, size: At, sheet: &Sheet, draw: impl FnOnce(&mut dyn C
 /// The panels and axes of the figure as an SVG element. The page displays the title and the notes itself.
 pub fn element(figure: &Figure) -> String {
     let layout = Layout::new(figure, &Sheet::default());
-    let (margin, full) = (layout.frame.margin, layout.size.0);
+    let margin = layout.frame.margin;
+    let full = layout.size.0;
     let mut svg = Svg::in_page();
     draw::panels(figure, &layout, &mut svg);
     let top = layout.panels.first().map_or(0.0, |place| place.label - margin / 2.0);

@@ -27,18 +27,19 @@ fn named_lines(panel: &Panel) -> impl Iterator<Item = &Series> + Clone {
 /// Whether a legend can name the lines: there are several names, and each has a style of its own.
 pub(crate) fn suit_legend(figure: &Figure) -> bool {
     let all = || figure.panels.iter().flat_map(named_lines);
-    all().any(|one| all().any(|other| one.name != other.name))
-        && all().all(|one| all().all(|other| (one.color == other.color) == (one.name == other.name)))
+    all().any(|line| all().any(|other| line.name != other.name))
+        && all().all(|line| all().all(|other| (line.color == other.color) == (line.name == other.name)))
 }
 
 /// Whether a legend tells the lines apart better than names at their ends: a name would be cut short there, or a line
 /// ends on another. `full` is the width of the figure.
 pub(crate) fn need_legend(figure: &Figure, full: f64) -> bool {
     let is_ambiguous = |panel: &Panel| {
-        let is_cut = |one: &Series| {
-            shortened_line_name(&one.name, full) != one.name && named_lines(panel).any(|other| other.name != one.name)
+        let is_cut = |line: &Series| {
+            shortened_line_name(&line.name, full) != line.name
+                && named_lines(panel).any(|other| other.name != line.name)
         };
-        let lines = Vec::from_iter(named_lines(panel).map(|one| (&one.name[..], Vec::from_iter(&one.points))));
+        let lines = Vec::from_iter(named_lines(panel).map(|line| (&line.name[..], Vec::from_iter(&line.points))));
         named_lines(panel).any(is_cut) || have_ends_that_meet([&figure.x, &panel.y], &lines)
     };
     suit_legend(figure) && figure.panels.iter().any(is_ambiguous)
@@ -47,27 +48,34 @@ pub(crate) fn need_legend(figure: &Figure, full: f64) -> bool {
 /// Whether one of these lines, each with its name, ends on another.
 pub(crate) fn have_ends_that_meet(axes: [&Axis; 2], lines: &[(&str, Vec<&Point>)]) -> bool {
     let paths = Vec::from_iter(lines.iter().map(|(name, _)| name).zip(paths(axes, lines)));
-    paths.iter().any(|(one, own)| paths.iter().any(|(other, theirs)| one != other && ends_on(own, theirs)))
+    paths.iter().any(|(name, path)| paths.iter().any(|(other, theirs)| name != other && ends_on(path, theirs)))
 }
 
 /// The visible points of each line, as shares of the panel's width and height.
 fn paths([x, y]: [&Axis; 2], lines: &[(&str, Vec<&Point>)]) -> Vec<Vec<(f64, f64)>> {
-    let is_within = |axis: &Axis, value: f64| {
-        value.is_finite() && axis.least.is_none_or(|least| value >= least) && axis.most.is_none_or(|most| value <= most)
-    };
-    let is_visible = |point: &&Point| is_within(x, point.x) && is_within(y, point.y);
-    let ruler = |axis: &Axis, of: fn(&Point) -> f64| {
-        let all = lines.iter().flat_map(|(_, points)| points).copied().filter(is_visible);
-        Ruler::new(axis, &Vec::from_iter(all.map(of)), 0.0, 1_000.0, Room { zeros: 100.0, ..Room::default() })
-    };
-    let (across, up) = (ruler(x, |point| point.x), ruler(y, |point| point.y));
-    let place = |point: &Point| (across.place(point.x) / 1e3, up.place(point.y) / 1e3);
-    lines.iter().map(|(_, points)| points.iter().copied().filter(is_visible).map(place).collect()).collect()
+    let mut paths: Vec<Vec<(f64, f64)>> = Vec::new();
+    for (_, points) in lines {
+        let visible = points.iter().filter(|point| is_within(x, point.x) && is_within(y, point.y));
+        paths.push(visible.map(|point| (point.x, point.y)).collect());
+    }
+    let (x_values, y_values): (Vec<f64>, Vec<f64>) = paths.iter().flatten().copied().unzip();
+    let ruler = |axis, values| Ruler::new(axis, values, 0.0, 1_000.0, Room { zeros: 100.0, ..Room::default() });
+    let across = ruler(x, &x_values);
+    let up = ruler(y, &y_values);
+    for (x, y) in paths.iter_mut().flatten() {
+        *x = across.place(*x) / 1e3;
+        *y = up.place(*y) / 1e3;
+    }
+    paths
+}
+
+fn is_within(axis: &Axis, value: f64) -> bool {
+    value.is_finite() && axis.least.is_none_or(|least| value >= least) && axis.most.is_none_or(|most| value <= most)
 }
 
 /// Whether a line ends where another passes or ends.
-fn ends_on(own: &[(f64, f64)], other: &[(f64, f64)]) -> bool {
-    let Some(&(x, y)) = own.last() else { return false };
+fn ends_on(path: &[(f64, f64)], other: &[(f64, f64)]) -> bool {
+    let Some(&(x, y)) = path.last() else { return false };
     let is_near = |height: f64| (height - y).abs() < NEAR_Y;
     let passes = |pair: &[(f64, f64)]| {
         let [(left, from), (right, to)] = [pair[0], pair[1]];

@@ -32,7 +32,8 @@ pub fn file(title: &str, size: At, scale: f64, draw: impl FnOnce(&mut dyn Canvas
     drawn.content.transform([unit, 0.0, 0.0, -unit, 0.0, high]).set_line_join(LineJoinStyle::RoundJoin);
     draw(&mut drawn);
 
-    let (mut pdf, mut next) = (Pdf::new(), Ref::new(1));
+    let mut pdf = Pdf::new();
+    let mut next = Ref::new(1);
     let [catalog, pages, page, content, info] = [(); 5].map(|()| next.bump());
     // pdfTeX warns of figures in a later version than its own output.
     pdf.set_version(1, 4);
@@ -78,7 +79,8 @@ fn embed_font(pdf: &mut Pdf, next: &mut Ref, characters: &BTreeMap<u16, char>) -
     let mut cid = pdf.cid_font(glyphs);
     cid.subtype(CidFontType::Type2).base_font(FONT_NAME).system_info(system(b"Identity")).font_descriptor(descriptor);
     cid.cid_to_gid_map_predefined(Name(b"Identity"));
-    let (mut widths, mut map) = (cid.widths(), UnicodeCmap::new(Name(b"Custom"), system(b"UCS")));
+    let mut widths = cid.widths();
+    let mut map = UnicodeCmap::new(Name(b"Custom"), system(b"UCS"));
     for (&glyph, &character) in characters {
         widths.consecutive(glyph, [per_mille(font.h_advance_unscaled(GlyphId(glyph)))]);
         map.pair(glyph, if glyph == 0 { char::REPLACEMENT_CHARACTER } else { character });
@@ -122,7 +124,7 @@ impl Page {
 
     fn stroke_with(&mut self, color: Color, width: f64, (dash, gap): Dashes) {
         let [red, green, blue] = self.color(color);
-        let pattern = [dash, gap].into_iter().filter(|_| dash > 0).map(f32::from);
+        let pattern = if dash > 0 { vec![f32::from(dash), f32::from(gap)] } else { Vec::new() };
         self.content.set_stroke_rgb(red, green, blue).set_line_width(width as f32).set_dash_pattern(pattern, 0.0);
     }
 
@@ -135,7 +137,8 @@ impl Page {
     }
 
     fn show(&mut self, text: &str, matrix: [f64; 6], size: f64, color: Color) {
-        let (font, mut glyphs) = (font(), Vec::new());
+        let font = font();
+        let mut glyphs = Vec::new();
         for character in text.chars() {
             let glyph = font.glyph_id(character).0;
             self.characters.entry(glyph).or_insert(character);

@@ -78,7 +78,9 @@ impl Canvas for Pixels<'_> {
     }
 
     fn vertical_text(&mut self, text: &str, (x, y): At, size: f64, color: Color) {
-        let (bottom, size, color) = (y + width(text, size) / 2.0, size * line_per_em(), rgba(color));
+        let bottom = y + width(text, size) / 2.0;
+        let size = size * line_per_em();
+        let color = rgba(color);
         let font = ("sans-serif", size * FINE).into_font().transform(FontTransform::Rotate270);
         let text = Text::new(text, fine((x - size / 2.0, bottom)), TextStyle::from(font).color(&color));
         self.0.draw(&text).expect("memory takes every drawing");
@@ -87,7 +89,8 @@ impl Canvas for Pixels<'_> {
     fn text(&mut self, text: &str, (x, y): At, align: Align, size: f64, color: Color) {
         let left = align.left(x, width(text, size));
         // `plotters` measures font sizes in line heights, and puts the baseline half a line below the given position.
-        let (size, color) = (size * line_per_em(), rgba(color));
+        let size = size * line_per_em();
+        let color = rgba(color);
         let style = TextStyle::from(("sans-serif", size * FINE).into_font()).color(&color);
         self.0.draw(&Text::new(text, fine((left, y - size / 2.0)), style)).expect("memory takes every drawing");
     }
@@ -97,15 +100,19 @@ impl Canvas for Pixels<'_> {
 fn without_sharp_turns(points: &[(i32, i32)]) -> Vec<Vec<(i32, i32)>> {
     let step =
         |from: (i32, i32), to: (i32, i32)| (f64::from(to.0) - f64::from(from.0), f64::from(to.1) - f64::from(from.1));
-    let (mut parts, mut part) = (Vec::new(), Vec::new());
+    let mut parts = Vec::new();
+    let mut part = Vec::new();
     for &point in points {
         if let [.., before, corner] = part[..] {
-            let (into, out) = (step(before, corner), step(corner, point));
+            let into = step(before, corner);
+            let out = step(corner, point);
             if into.0 * out.0 + into.1 * out.1 < 0.0 {
                 parts.push(std::mem::replace(&mut part, vec![corner]));
             }
         }
-        part.extend((part.last() != Some(&point)).then_some(point));
+        if part.last() != Some(&point) {
+            part.push(point);
+        }
     }
     parts.push(part);
     parts

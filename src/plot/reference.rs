@@ -45,40 +45,47 @@ impl Drawing {
     /// Adds a curve to each panel of the [`ReferenceArea`]. Returns whether the drawing has such an area.
     pub fn add_reference(&mut self, name: &str, curve: &[(f64, f64)]) -> bool {
         let Some(area) = self.reference_area() else { return false };
-        (0..area.panels.len()).for_each(|panel| self.add_reference_to(panel, name, curve));
+        for panel in 0..area.panels.len() {
+            self.add_reference_to(panel, name, curve);
+        }
         true
     }
 
     /// Adds a curve to one panel of its [`ReferenceArea`].
     pub fn add_reference_to(&mut self, panel: usize, name: &str, curve: &[(f64, f64)]) {
-        let points = |y_axis: &Axis| {
-            let has_place = |(_, y): &&(f64, f64)| *y > 0.0 || y_axis.scale != Scale::Log;
-            curve.iter().filter(has_place).map(|&(x, y)| Point { x, y, ..Point::default() }).collect::<Vec<_>>()
-        };
         match self {
             Drawing::Chart(Figure { panels, .. }) => {
                 const BLACK: usize = 6;
                 let y = panels[0].y.clone();
                 let Some(panel) = panels.iter_mut().filter(|panel| panel.y == y).nth(panel) else { return };
-                let (name, points) = (name.into(), points(&y));
+                let name = name.into();
+                let points = drawable_points(curve, &y);
                 panel.series.push(Series { name, color: BLACK, pale: true, mark: SeriesStyle::Dashed, points });
             }
             Drawing::Facets(figure) => {
-                let known = || figure.legend.iter().filter(|key| matches!(key.sign, Sign::Reference(_)));
-                let style = known().take_while(|key| key.text != name).count();
+                let known = figure.legend.iter().filter(|key| matches!(key.sign, Sign::Reference(_)));
+                let style = known.take_while(|key| key.text != name).count();
                 let key = if curve.len() > 1 { Sign::Reference(style) } else { Sign::Cross }.means(name);
                 if !figure.legend.contains(&key) {
                     figure.legend.push(key);
                 }
-                let dots: Vec<Dot> = points(&figure.y).into_iter().map(Dot::from).collect();
+                let dots: Vec<Dot> = drawable_points(curve, &figure.y).into_iter().map(Dot::from).collect();
                 // A line through the marks would hide a reference that agrees with them.
                 let unjoins = figure.naming == Naming::End;
                 let Some(panel) = figure.panels_mut().filter(|panel| panel.x == 0).nth(panel) else { return };
-                let joined = panel.lines.iter_mut().filter(|line| unjoins && line.stroke == Stroke::Joined);
-                joined.for_each(|line| line.stroke = Stroke::Marks);
+                for line in &mut panel.lines {
+                    if unjoins && line.stroke == Stroke::Joined {
+                        line.stroke = Stroke::Marks;
+                    }
+                }
                 panel.lines.push(Line { name: name.into(), style, stroke: Stroke::Reference, dots });
             }
             Drawing::Scorecard(_) | Drawing::Strips(_) | Drawing::Grids(_) | Drawing::Table(_) => {}
         }
     }
+}
+
+fn drawable_points(curve: &[(f64, f64)], y_axis: &Axis) -> Vec<Point> {
+    let drawable = curve.iter().filter(|(_, y)| *y > 0.0 || y_axis.scale != Scale::Log);
+    drawable.map(|&(x, y)| Point { x, y, ..Point::default() }).collect()
 }

@@ -78,9 +78,10 @@ pub(crate) struct Layout {
 impl Layout {
     pub fn new(figure: &Strips, sheet: &Sheet) -> Layout {
         let frame = Frame::new(&figure.title, &figure.about, &figure.notes, sheet);
-        let strips = || figure.groups.iter().flat_map(|group| &group.strips);
-        let names = strips().map(|strip| width(&strip.label, TEXT)).fold(0.0, f64::max).min(frame.width / 4.0);
-        let (left, right) = (frame.margin + names + 44.0, frame.width - frame.margin - 48.0);
+        let strips = Vec::from_iter(figure.groups.iter().flat_map(|group| &group.strips));
+        let names = strips.iter().map(|strip| width(&strip.label, TEXT)).fold(0.0, f64::max).min(frame.width / 4.0);
+        let left = frame.margin + names + 44.0;
+        let right = frame.width - frame.margin - 48.0;
         let mut at = (frame.margin, frame.top + 8.0);
         let legend = figure.legend.each_ref().map(|name| {
             let wide = 42.0 + width(name, SMALL);
@@ -88,15 +89,14 @@ impl Layout {
             at = (place.0 + wide, place.1);
             place
         });
-        let (top, count) = (at.1 + 18.0, strips().count().max(1) as f64);
+
+        let top = at.1 + 18.0;
+        let count = strips.len().max(1) as f64;
         let fixed = top + count * GAP + figure.groups.len() as f64 * AXIS;
         let bottom = |height: f64| frame.bottom(fixed + count * height - GAP, fixed + count * height + 6.0);
         let spare = sheet.height.map_or(0.0, |height| height / sheet.scale() - bottom(HEIGHT));
         let height = (HEIGHT + spare / count).floor().max(24.0);
-        let all = || strips().flat_map(|strip| &strip.slices).filter_map(|slice| slice.latency).filter(|ms| *ms > 0.0);
-        let (least, most) = (all().reduce(f64::min).unwrap_or(1.0), all().reduce(f64::max).unwrap_or(1.0));
-        let low = libm::floor(libm::log10(least));
-        let latencies = (low, libm::ceil(libm::log10(most)).max(low + 1.0));
+        let latencies = latency_decades(&strips);
         let size = (frame.width, bottom(height).max(sheet.height.map_or(0.0, |height| height / sheet.scale())));
         Layout { size, notes: fixed + count * height + 6.0, frame, left, right, top, height, legend, latencies }
     }
@@ -125,7 +125,9 @@ fn groups(figure: &Strips, layout: &Layout, canvas: &mut dyn Canvas) {
         let axis = Axis { label: String::new(), scale: Scale::Linear, form: Form::Plain, least: Some(0.0), most };
         let ruler = Ruler::new(&axis, &ends, layout.left, layout.right, Room::default());
         for entry in &group.strips {
-            let (left, right, bottom) = (layout.frame.margin, layout.size.0 - layout.frame.margin, top + layout.height);
+            let left = layout.frame.margin;
+            let right = layout.size.0 - layout.frame.margin;
+            let bottom = top + layout.height;
             canvas.open(&|| {
                 format!("class=\"row\" data-setting=\"{}\" data-area=\"{left} {top} {right} {bottom}\"", entry.setting)
             });
@@ -168,30 +170,49 @@ fn scales(strip: &Strip, layout: &Layout, top: f64, canvas: &mut dyn Canvas) {
 }
 
 fn strip(strip: &Strip, layout: &Layout, ruler: &Ruler, bottom: f64, canvas: &mut dyn Canvas) {
-    let (x, y) = (|time: f64| ruler.place(time), |part: f64| bottom - layout.height * part);
-    let stairs = |slices: &[Slice], part: &dyn Fn(&Slice) -> f64| -> Vec<At> {
-        let corners = slices.chunk_by(|one, next| part(one) == part(next));
-        corners
-            .flat_map(|run| [(x(run[0].from), y(part(&run[0]))), (x(run[run.len() - 1].to), y(part(&run[0])))])
-            .collect()
-    };
-    for run in strip.slices.chunk_by(|one, next| one.shade == next.shade) {
+    let y = |part: f64| bottom - layout.height * part;
+    for run in strip.slices.chunk_by(|slice, next| slice.shade == next.shade) {
         let Some(shade) = run[0].shade else { continue };
-        rectangle((x(run[0].from), y(1.0)), (x(run[run.len() - 1].to), bottom), SHADES[shade], canvas);
+        let (left, right) = ends(run, ruler);
+        rectangle((left, y(1.0)), (right, bottom), SHADES[shade], canvas);
     }
-    for which in [1, 0] {
-        let runs = strip.slices.chunk_by(|one, next| (one.shares[which] > 0.0) == (next.shares[which] > 0.0));
-        for run in runs.filter(|run| run[0].shares[which] > 0.0) {
-            let mut corners = stairs(run, &|slice| height_of(slice.shares[which]));
-            corners.extend([(x(run[run.len() - 1].to), bottom), (x(run[0].from), bottom)]);
-            canvas.area(&corners, AREAS[which]);
+
+    for harm in [1, 0] {
+        let runs = strip.slices.chunk_by(|slice, next| (slice.shares[harm] > 0.0) == (next.shares[harm] > 0.0));
+        for run in runs.filter(|run| run[0].shares[harm] > 0.0) {
+            let (left, right) = ends(run, ruler);
+            let mut corners = stairs(run, ruler, &|slice| y(height_of(slice.shares[harm])));
+            corners.extend([(right, bottom), (left, bottom)]);
+            canvas.area(&corners, AREAS[harm]);
         }
     }
+
     let (low, high) = layout.latencies;
     let part = |slice: &Slice| ((libm::log10(slice.latency.unwrap_or(0.0)) - low) / (high - low)).clamp(0.0, 1.0);
-    for run in strip.slices.chunk_by(|one, next| one.latency.is_some() == next.latency.is_some()) {
-        if run[0].latency.is_some() {
-            canvas.line(&stairs(run, &part), BLACK, 1.3, WHOLE);
-        }
+    for run in strip.slices.split(|slice| slice.latency.is_none()).filter(|run| !run.is_empty()) {
+        canvas.line(&stairs(run, ruler, &|slice| y(part(slice))), BLACK, 1.3, WHOLE);
     }
+}
+
+fn ends(slices: &[Slice], ruler: &Ruler) -> (f64, f64) {
+    (ruler.place(slices[0].from), ruler.place(slices[slices.len() - 1].to))
+}
+
+fn stairs(slices: &[Slice], ruler: &Ruler, y: &dyn Fn(&Slice) -> f64) -> Vec<At> {
+    let mut corners = Vec::new();
+    for step in slices.chunk_by(|slice, next| y(slice) == y(next)) {
+        let (left, right) = ends(step, ruler);
+        corners.extend([(left, y(&step[0])), (right, y(&step[0]))]);
+    }
+    corners
+}
+
+/// The powers of ten that enclose all latencies.
+fn latency_decades(strips: &[&Strip]) -> (f64, f64) {
+    let slices = strips.iter().flat_map(|strip| &strip.slices);
+    let latencies = slices.filter_map(|slice| slice.latency).filter(|ms| *ms > 0.0);
+    let least = latencies.clone().reduce(f64::min).unwrap_or(1.0);
+    let most = latencies.reduce(f64::max).unwrap_or(1.0);
+    let low = libm::floor(libm::log10(least));
+    (low, libm::ceil(libm::log10(most)).max(low + 1.0))
 }

@@ -63,9 +63,10 @@ impl Svg {
     fn paint(&self, part: &str, color: Color) -> String {
         let (r, g, b) = color.rgb;
         let opacity = if color.alpha < 1.0 { format!(" {part}-opacity=\"{}\"", color.alpha) } else { String::new() };
-        match self.is_in_page && !color.variable.is_empty() {
-            true => format!("{part}=\"var(--{})\"{opacity}", color.variable),
-            false => format!("{part}=\"#{r:02x}{g:02x}{b:02x}\"{opacity}"),
+        if self.is_in_page && !color.variable.is_empty() {
+            format!("{part}=\"var(--{})\"{opacity}", color.variable)
+        } else {
+            format!("{part}=\"#{r:02x}{g:02x}{b:02x}\"{opacity}")
         }
     }
 }
@@ -139,7 +140,9 @@ impl Canvas for Svg {
     }
 
     fn mark(&mut self, (x, y): At, number: usize, is_small: bool, fill: Color, edge: Color) {
-        let (size, x, y) = (if is_small { 's' } else { 'm' }, tenths(x), tenths(y));
+        let size = if is_small { 's' } else { 'm' };
+        let x = tenths(x);
+        let y = tenths(y);
         let paint = [self.paint("fill", fill), self.paint("stroke", edge)].join(" ");
         let _ = writeln!(self.body, "<use xlink:href=\"#{size}{number}\" x=\"{x}\" y=\"{y}\" {paint}/>");
     }
@@ -151,7 +154,8 @@ impl Canvas for Svg {
     }
 
     fn text(&mut self, text: &str, (x, y): At, align: Align, size: f64, color: Color) {
-        let (paint, said) = (self.paint("fill", color), escaped(text));
+        let paint = self.paint("fill", color);
+        let said = escaped(text);
         let (share, anchor) = match align {
             Align::Left => (0.0, "start"),
             Align::Middle => (0.5, "middle"),

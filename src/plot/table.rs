@@ -60,17 +60,18 @@ impl<'a> Placed<'a> {
 
 /// Draws the table, with further columns below it if it is too wide. Returns its bottom edge.
 pub(crate) fn paint(table: &Table, frame: &Frame, canvas: &mut dyn Canvas) -> f64 {
-    let (room, rows) = (frame.width - 2.0 * frame.margin, || table.rows.iter());
-    let key = |(at, key): (usize, &String)| {
-        let labels = rows().map(|row| [&row.labels[at][..], ""]).collect();
-        Placed::new(key, labels, Align::Left, 0.6 * room / table.keys.len() as f64)
-    };
-    let column = |(at, column): (usize, &Column)| {
-        let cells = rows().map(|row| [&row.cells[at].text[..], &row.cells[at].detail]).collect();
-        Placed::new(&column.heading, cells, Align::Right, room)
-    };
-    let keys = Vec::from_iter(table.keys.iter().enumerate().map(key));
-    let columns = Vec::from_iter(table.columns.iter().enumerate().map(column));
+    let room = frame.width - 2.0 * frame.margin;
+    let mut keys = Vec::new();
+    for (index, key) in table.keys.iter().enumerate() {
+        let labels = table.rows.iter().map(|row| [&row.labels[index][..], ""]).collect();
+        keys.push(Placed::new(key, labels, Align::Left, 0.6 * room / table.keys.len() as f64));
+    }
+    let mut columns = Vec::new();
+    for (index, column) in table.columns.iter().enumerate() {
+        let cells = table.rows.iter().map(|row| [&row.cells[index].text[..], &row.cells[index].detail]).collect();
+        columns.push(Placed::new(&column.heading, cells, Align::Right, room));
+    }
+
     let mut blocks: Vec<Vec<&Placed>> = Vec::new();
     for column in &columns {
         match blocks.last_mut().filter(|block| width(block) + GAP + column.width <= room) {
@@ -78,7 +79,11 @@ pub(crate) fn paint(table: &Table, frame: &Frame, canvas: &mut dyn Canvas) -> f6
             None => blocks.push(keys.iter().chain([column]).collect()),
         }
     }
-    blocks.iter().fold(frame.top - GAP, |top, block| draw(block, frame.margin, top + GAP, canvas))
+    let mut bottom = frame.top - GAP;
+    for block in &blocks {
+        bottom = draw(block, frame.margin, bottom + GAP, canvas);
+    }
+    bottom
 }
 
 fn width(block: &[&Placed]) -> f64 {
@@ -88,8 +93,10 @@ fn width(block: &[&Placed]) -> f64 {
 fn draw(block: &[&Placed], left: f64, top: f64, canvas: &mut dyn Canvas) -> f64 {
     let heading = block.iter().map(|column| column.heading.len()).fold(1, usize::max) as f64 * TIGHT_LINE;
     let has_details = block.iter().flat_map(|column| &column.cells).any(|[_, detail]| !detail.is_empty());
-    let (row, rule) = (if has_details { 2.0 } else { 1.0 } * TIGHT_LINE + 4.0, top + heading + 7.0);
-    let (bottom, mut x) = (rule + block[0].cells.len() as f64 * row + 3.0, left);
+    let row = if has_details { 2.0 } else { 1.0 } * TIGHT_LINE + 4.0;
+    let rule = top + heading + 7.0;
+    let bottom = rule + block[0].cells.len() as f64 * row + 3.0;
+    let mut x = left;
     for column in block {
         let anchor = if column.align == Align::Left { x } else { x + column.width };
         let mut write = |text: &str, y: f64, color| {

@@ -20,7 +20,9 @@ pub(crate) fn thinned<'a>(panel: &'a Panel, left: &dyn Fn(f64) -> f64) -> Cow<'a
         return Cow::Borrowed(panel);
     }
     let mut panel = panel.clone();
-    panel.series.iter_mut().filter(|series| is_long(series)).for_each(|line| line.points = outline(&line.points, left));
+    for line in panel.series.iter_mut().filter(|series| is_long(series)) {
+        line.points = outline(&line.points, left);
+    }
     Cow::Owned(panel)
 }
 
@@ -29,21 +31,31 @@ pub(crate) fn thinned<'a>(panel: &'a Panel, left: &dyn Fn(f64) -> f64) -> Cow<'a
 fn outline(points: &[Point], left: &dyn Fn(f64) -> f64) -> Vec<Point> {
     let column = |point: &Point| (left(point.x) / COLUMN).floor();
     let mut kept = Vec::new();
-    for points in points.chunk_by(|one, next| column(one) == column(next)) {
-        let drawn = || (0..points.len()).filter(|&at| points[at].y.is_finite());
-        let heights = |at: usize| {
-            let Point { y, y_interval, .. } = points[at];
-            let (low, high) = y_interval.unwrap_or((y, y));
-            [y, -y, high, -low]
-        };
-        let extreme =
-            |which: usize| drawn().max_by(|&one, &other| heights(one)[which].total_cmp(&heights(other)[which]));
-        let chosen: Vec<usize> =
-            (0..4).filter_map(extreme).chain(drawn().next().or(Some(0))).chain(drawn().next_back()).collect();
-        let stays = |at: &usize| chosen.contains(at) || points[*at].label.is_some();
-        kept.extend((0..points.len()).filter(stays).map(|at| points[at].clone()));
+    for points in points.chunk_by(|point, next| column(point) == column(next)) {
+        let chosen = ends_and_extremes(points);
+        for (index, point) in points.iter().enumerate() {
+            if chosen.contains(&index) || point.label.is_some() {
+                kept.push(point.clone());
+            }
+        }
     }
     kept
+}
+
+/// The indices of the first and the last point with a value, and of those whose value or interval is highest or lowest.
+fn ends_and_extremes(points: &[Point]) -> Vec<usize> {
+    let mut drawn = Vec::new();
+    for (index, point) in points.iter().enumerate().filter(|(_, point)| point.y.is_finite()) {
+        let (low, high) = point.y_interval.unwrap_or((point.y, point.y));
+        drawn.push((index, [point.y, -point.y, high, -low]));
+    }
+    // A column without values keeps its gap in the line.
+    if drawn.is_empty() {
+        return vec![0];
+    }
+    let extremes =
+        (0..4).filter_map(|side| drawn.iter().max_by(|(_, left), (_, right)| left[side].total_cmp(&right[side])));
+    extremes.chain(drawn.first()).chain(drawn.last()).map(|(index, _)| *index).collect()
 }
 
 #[cfg(test)]

@@ -72,16 +72,21 @@ fn y_ruler(figure: &Facets, top: f64, height: f64) -> Ruler {
         // The interval of a rare event spans decades and would squeeze all markers. It is cut off at the edge instead.
         [point.y, if is_log { low.max(point.y / 4.0).min(point.y / 1.6) } else { low }, high.min(ceiling)]
     });
-    let least = figure.y.least.or((!is_log && !figure.shelves.is_empty()).then_some(0.0));
+    let mut least = figure.y.least;
+    if least.is_none() && !is_log && !figure.shelves.is_empty() {
+        least = Some(0.0);
+    }
     let room = Room { before: if least == Some(0.0) { 0.0 } else { INSET }, after: INSET, zeros: 24.0 };
     Ruler::new(&Axis { least, ..figure.y.clone() }, &values.collect::<Vec<_>>(), top + height, top, room)
 }
 
 fn x_ruler(figure: &Facets, number: usize, left: f64, wide: f64) -> Ruler {
-    let (axis, panels) = (&figure.x[number], || figure.panels().filter(|panel| panel.x == number));
+    let axis = &figure.x[number];
+    let panels = || figure.panels().filter(|panel| panel.x == number);
     let strip = panel::strip_width(figure, number);
     // The strip takes its room from the scale, since a name that is cut cannot be read at all.
-    let (for_names, wide) = ((wide * 0.6).min(wide - strip - LEAST_SCALE), wide - strip);
+    let for_names = (wide * 0.6).min(wide - strip - LEAST_SCALE);
+    let wide = wide - strip;
     let mut values: Vec<f64> = panels().flat_map(|panel| &panel.guides).map(|guide| guide.x).collect();
     for point in panels().flat_map(Facet::dots).map(|dot| &dot.point) {
         let (low, high) = point.x_interval.unwrap_or((point.x, point.x));
@@ -90,7 +95,8 @@ fn x_ruler(figure: &Facets, number: usize, left: f64, wide: f64) -> Ruler {
     if axis.scale == Scale::Log && figure.naming == Naming::Start {
         // A round number just beyond the values belongs to the axis, so that the outer marks have a tick near them.
         let finite = || values.iter().copied().filter(|value| value.is_finite());
-        let (least, most) = (finite().fold(f64::INFINITY, f64::min), finite().fold(0.0, f64::max));
+        let least = finite().fold(f64::INFINITY, f64::min);
+        let most = finite().fold(0.0, f64::max);
         let ends = [1.0 / nice_step(1.0 / least), nice_step(most)].into_iter();
         values.extend(ends.filter(|end| most > 3.0 * least && (least / 1.25..most * 1.25).contains(end)));
     }
@@ -125,17 +131,9 @@ fn shelves(figure: &Facets) -> impl Iterator<Item = usize> {
 
 /// The rows of panels, wrapped or joined to fit the width `room`.
 fn bands<'a>(figure: &'a Facets, sheet: &Sheet, room: f64) -> Vec<Band<'a>> {
-    let needed = |panel: &Facet| match figure.naming {
-        Naming::Along => widest(panel.named_lines().map(|line| &line.name).chain([&panel.title]), TEXT) + 38.0,
-        Naming::Start => {
-            (names_width(figure, panel.x) + panel::strip_width(figure, panel.x) + 80.0).max(panel::guides_width(panel))
-        }
-        Naming::Legend => width(&panel.title, TEXT).max(130.0),
-        Naming::End => names_width(figure, panel.x) + 180.0,
-    };
-    let fitting = (((room + GAP) / (figure.panels().map(needed).fold(0.0, f64::max) + GAP)) as usize).max(1);
+    let widest_panel = figure.panels().map(|panel| needed_width(figure, panel)).fold(0.0, f64::max);
+    let fitting = (((room + GAP) / (widest_panel + GAP)) as usize).max(1);
     let longest = figure.rows.iter().map(|row| row.panels.len()).fold(1, usize::max);
-    let balanced = |count: usize, most: usize| count.div_ceil(count.div_ceil(most).max(1)).max(1);
     let is_joined = (sheet.is_wide() || longest == 1) && figure.rows.iter().all(|row| row.title.is_empty());
     if is_joined && fitting >= longest {
         let rows = figure.rows.chunks(balanced(figure.rows.len(), fitting / longest));
@@ -153,6 +151,22 @@ fn bands<'a>(figure: &'a Facets, sheet: &Sheet, room: f64) -> Vec<Band<'a>> {
         bands.sort_by_key(|band| band.panels[0].x);
     }
     bands
+}
+
+fn needed_width(figure: &Facets, panel: &Facet) -> f64 {
+    match figure.naming {
+        Naming::Along => widest(panel.named_lines().map(|line| &line.name).chain([&panel.title]), TEXT) + 38.0,
+        Naming::Start => {
+            (names_width(figure, panel.x) + panel::strip_width(figure, panel.x) + 80.0).max(panel::guides_width(panel))
+        }
+        Naming::Legend => width(&panel.title, TEXT).max(130.0),
+        Naming::End => names_width(figure, panel.x) + 180.0,
+    }
+}
+
+/// The size of equal chunks of at most `most` items, so that the last is not left almost empty.
+fn balanced(count: usize, most: usize) -> usize {
+    count.div_ceil(count.div_ceil(most).max(1)).max(1)
 }
 
 impl<'a> Layout<'a> {
@@ -185,19 +199,22 @@ impl<'a> Layout<'a> {
 
     /// Draws a band from `top` down, and returns where it ends.
     fn band(&self, number: usize, top: f64, canvas: &mut dyn Canvas) -> f64 {
-        let (figure, band) = (self.figure, &self.bands[number]);
+        let figure = self.figure;
+        let band = &self.bands[number];
         // Above a single panel, the labels of guides may also use the room of the vertical axis.
         let overhang = if band.panels.len() == 1 { self.left - self.frame.margin } else { 0.0 };
         let guide_rows =
             band.panels.iter().map(|panel| panel::guide_rows(panel, self.width + overhang)).max().unwrap_or(0);
         let guides = if guide_rows > 0 { guide_rows as f64 * TIGHT_LINE + panel::FAN + 3.0 } else { 4.0 };
         let top = self.titles(band, top, canvas) + guides;
-        let (mut shelf_edges, mut bottom) = (vec![None; figure.shelves.len()], top + self.height);
+        let mut shelf_edges = vec![None; figure.shelves.len()];
+        let mut bottom = top + self.height;
         for shelf in shelves(figure) {
             let high = band.panels.iter().map(|panel| panel::shelf_height(panel, shelf, self.width));
             let end = bottom + high.fold(SHELF, f64::max);
             canvas.text(&figure.shelves[shelf], (self.left - 5.0, bottom + 13.0), Align::Right, SMALL, BLACK);
-            (shelf_edges[shelf], bottom) = (Some((bottom, end)), end);
+            shelf_edges[shelf] = Some((bottom, end));
+            bottom = end;
         }
         let y = y_ruler(figure, top, self.height);
         let mut y_ticks = panel::y_ticks(&y, self.height);
@@ -220,7 +237,7 @@ impl<'a> Layout<'a> {
             );
         }
         let is_named_below = self.bands.get(number + 1).is_some_and(|next| {
-            figure.x.len() == 1 || band.panels.iter().zip(&next.panels).all(|(one, below)| one.x == below.x)
+            figure.x.len() == 1 || band.panels.iter().zip(&next.panels).all(|(panel, below)| panel.x == below.x)
         });
         if is_named_below { bottom + 17.0 } else { self.x_labels(band, bottom + 20.0, canvas) }
     }
@@ -248,9 +265,11 @@ impl<'a> Layout<'a> {
 
     /// Names each horizontal axis once below the neighbours that share it. Returns the last base line.
     fn x_labels(&self, band: &Band, top: f64, canvas: &mut dyn Canvas) -> f64 {
-        let (mut first, mut bottom) = (0, top);
-        for panels in band.panels.chunk_by(|one, next| one.x == next.x) {
-            let (left, mut right) = (self.column(first), self.column(first + panels.len()) - GAP);
+        let mut first = 0;
+        let mut bottom = top;
+        for panels in band.panels.chunk_by(|panel, next| panel.x == next.x) {
+            let left = self.column(first);
+            let mut right = self.column(first + panels.len()) - GAP;
             if self.figure.x.len() == 1 {
                 right = self.frame.width - self.frame.margin;
             }

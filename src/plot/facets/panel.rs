@@ -52,10 +52,12 @@ impl PlacedPanel<'_> {
     }
 
     pub fn guide_at(&self, number: usize) -> f64 {
-        let (guide, earlier) = (&self.panel.guides[number], &self.panel.guides[..number]);
-        match guide.x.is_infinite() {
-            true => self.strip_from() + earlier.iter().map(slot_width).sum::<f64>() + slot_width(guide) / 2.0,
-            false => self.x.extended(guide.x),
+        let guide = &self.panel.guides[number];
+        let earlier = &self.panel.guides[..number];
+        if guide.x.is_infinite() {
+            self.strip_from() + earlier.iter().map(slot_width).sum::<f64>() + slot_width(guide) / 2.0
+        } else {
+            self.x.extended(guide.x)
         }
     }
 
@@ -86,12 +88,16 @@ pub fn guides_width(panel: &Facet) -> f64 {
 
 /// In how many rows the labels of the guides alternate.
 pub fn guide_rows(panel: &Facet, room: f64) -> usize {
-    let fits = |rows: &usize| {
-        let row = |first| panel.guides.iter().skip(first).step_by(*rows);
-        let wide = |first| row(first).map(|guide| width(&guide.label, SMALL) + GUIDE_GAP).sum::<f64>();
-        (0..*rows).all(|first| wide(first) <= room + GAP)
-    };
-    (1..panel.guides.len()).find(fits).unwrap_or(panel.guides.len())
+    for rows in 1..panel.guides.len() {
+        let mut row_widths = vec![0.0; rows];
+        for (number, guide) in panel.guides.iter().enumerate() {
+            row_widths[number % rows] += width(&guide.label, SMALL) + GUIDE_GAP;
+        }
+        if row_widths.iter().all(|width| *width <= room + GAP) {
+            return rows;
+        }
+    }
+    panel.guides.len()
 }
 
 fn remark_lines(panel: &Facet, shelf: usize, room: f64) -> Vec<String> {
@@ -107,7 +113,8 @@ pub fn shelf_height(panel: &Facet, shelf: usize, room: f64) -> f64 {
 
 pub fn draw(place: &PlacedPanel, y_ticks: &[Tick], canvas: &mut dyn Canvas) {
     let Rect { x: left, y: top, width: wide, height } = place.area;
-    let (right, bottom) = (left + wide, top + height);
+    let right = left + wide;
+    let bottom = top + height;
     let mut remarks = Vec::new();
     for (shelf, edges) in place.shelves.iter().enumerate() {
         let Some((from, to)) = *edges else { continue };
@@ -163,7 +170,7 @@ fn x_ticks(place: &PlacedPanel) -> Vec<Tick> {
     let swept = lines.flat_map(|line| &line.dots).map(|dot| dot.point.x).filter(|x| place.x.has(*x));
     let mut swept_ticks: Vec<Tick> =
         swept.map(|x| Tick { at: place.x.place(x), text: apart(&x.to_string()) }).collect();
-    swept_ticks.sort_by(|one, other| one.at.total_cmp(&other.at));
+    swept_ticks.sort_by(|tick, other| tick.at.total_cmp(&other.at));
     swept_ticks.dedup();
     let fit = |two: &[Tick]| two[1].at - two[0].at > length(&two[0].text).max(length(&two[1].text));
     let are_short = swept_ticks.iter().all(|tick| tick.text.len() < 7);
@@ -174,32 +181,55 @@ fn x_ticks(place: &PlacedPanel) -> Vec<Tick> {
 }
 
 fn guides(place: &PlacedPanel, remarks: &[Rect], canvas: &mut dyn Canvas) {
-    let (area, room) = (place.area, place.area.width + place.overhang);
-    let (rows, right) = (guide_rows(place.panel, room), area.x + area.width + GAP / 2.0);
+    let area = place.area;
+    let room = place.area.width + place.overhang;
+    let rows = guide_rows(place.panel, room);
+    let right = area.x + area.width + GAP / 2.0;
     // Rows are drawn from the top, so that the labels of a row cover the guides of the rows above.
     for row in (0..rows).rev() {
-        let in_row = place.panel.guides.iter().enumerate().skip(row).step_by(rows);
-        let in_row = in_row.filter(|(_, guide)| place.x.has(guide.x) || guide.x.is_infinite());
-        let (places, in_row): (Vec<f64>, Vec<&Guide>) = in_row.map(|(at, guide)| (place.guide_at(at), guide)).unzip();
-        // A label such as `R=1` is shifted so that its value is centred above the guide.
-        let shift = |guide: &Guide| guide.label.find('=').map_or(0.0, |at| width(&guide.label[..=at], SMALL) / 2.0);
-        let label = |guide: &Guide| fitting(&guide.label, SMALL, room);
-        let wide = |guide: &Guide| width(&label(guide), SMALL);
-        // Words need more room between them than digits do.
-        let spare = (room + GAP - in_row.iter().map(|guide| wide(guide)).sum::<f64>()) / in_row.len() as f64;
-        let gap = |guide: &Guide| (wide(guide) / 2.0).clamp(GUIDE_GAP, 2.0 * GUIDE_GAP).min(spare);
-        let wanted: Vec<_> =
-            in_row.iter().zip(&places).map(|(one, x)| (x - shift(one), wide(one) + gap(one))).collect();
+        let mut labels = Vec::new();
+        for (number, guide) in place.panel.guides.iter().enumerate().skip(row).step_by(rows) {
+            if place.x.has(guide.x) || guide.x.is_infinite() {
+                labels.push(GuideLabel::new(guide, place.guide_at(number), room));
+            }
+        }
+        let spare = (room + GAP - labels.iter().map(|label| label.width).sum::<f64>()) / labels.len() as f64;
+        let wanted =
+            Vec::from_iter(labels.iter().map(|label| (label.x - label.shift, label.width + label.gap().min(spare))));
+        let middles = spread(&wanted, right - room - GAP, right);
+
         let foot = area.y - FAN - row as f64 * TIGHT_LINE;
-        for ((guide, x), middle) in in_row.into_iter().zip(places).zip(spread(&wanted, right - room - GAP, right)) {
-            let half = wide(guide) / 2.0;
+        for (GuideLabel { text, x, shift, width }, middle) in labels.into_iter().zip(middles) {
+            let half = width / 2.0;
             let crossed = remarks.iter().filter(|remark| x < remark.x + remark.width);
             let end = crossed.map(|remark| remark.y).fold(area.y + area.height, f64::min);
-            canvas.line(&[(middle + shift(guide), foot), (x, area.y), (x, end)], GRAY.clear(0.45), 0.6, WHOLE);
+            canvas.line(&[(middle + shift, foot), (x, area.y), (x, end)], GRAY.clear(0.45), 0.6, WHOLE);
             if row + 1 < rows {
                 rectangle((middle - half, foot - 13.0), (middle + half, foot), PAPER, canvas);
             }
-            canvas.text(&label(guide), (middle, foot - 3.0), Align::Middle, SMALL, GRAY);
+            canvas.text(&text, (middle, foot - 3.0), Align::Middle, SMALL, GRAY);
         }
+    }
+}
+
+struct GuideLabel {
+    text: String,
+    /// The position of its guide.
+    x: f64,
+    /// A label such as `R=1` is shifted so that its value is centred above the guide.
+    shift: f64,
+    width: f64,
+}
+
+impl GuideLabel {
+    fn new(guide: &Guide, x: f64, room: f64) -> GuideLabel {
+        let text = fitting(&guide.label, SMALL, room);
+        let shift = guide.label.find('=').map_or(0.0, |sign| width(&guide.label[..=sign], SMALL) / 2.0);
+        GuideLabel { width: width(&text, SMALL), text, x, shift }
+    }
+
+    /// Words need more room between them than digits do.
+    fn gap(&self) -> f64 {
+        (self.width / 2.0).clamp(GUIDE_GAP, 2.0 * GUIDE_GAP)
     }
 }

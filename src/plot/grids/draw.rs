@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use super::{Cell, Grid, Grids, Section};
+use super::{Grid, Grids, Section};
 use crate::axis::estimate;
 use crate::canvas::{Align, At, Canvas, Color};
 use crate::draw::{BLACK, GRAY, PAPER, WHOLE, rectangle, target};
@@ -32,9 +32,11 @@ struct Block<'a> {
 
 /// Draws the sections and the legend, with rows `stretch` times their usual height. Returns the last base line.
 pub fn paint(figure: &Grids, frame: &Frame, stretch: f64, canvas: &mut dyn Canvas) -> f64 {
-    let (left, room) = (frame.margin, frame.width - 2.0 * frame.margin);
+    let left = frame.margin;
+    let room = frame.width - 2.0 * frame.margin;
     let row = (stretch * if room > 700.0 { 30.0 } else { 22.0 }).max(TIGHT_LINE + 1.0);
-    let mut cells = figure.sections.iter().flat_map(|one| &one.grids).flat_map(|grid| &grid.cells).flatten().flatten();
+    let mut cells =
+        figure.sections.iter().flat_map(|section| &section.grids).flat_map(|grid| &grid.cells).flatten().flatten();
     let row = if cells.any(|cell| !cell.detail.is_empty()) { row + TIGHT_LINE } else { row };
     let lines = |cell: f64| figure.sections.iter().map(|section| flow(section, cell, room).len()).sum::<usize>();
     let fewest = lines(0.0);
@@ -45,7 +47,8 @@ pub fn paint(figure: &Grids, frame: &Frame, stretch: f64, canvas: &mut dyn Canva
 
         for blocks in flow(section, cell, room) {
             let spare = (room - blocks.iter().map(Block::width).sum::<f64>()) / (blocks.len().max(2) - 1) as f64;
-            let (mut x, top) = (left, y);
+            let mut x = left;
+            let top = y;
             for block in blocks {
                 y = y.max(block.draw((x, top), row, figure, canvas) + GAP);
                 x += block.width() + spare.min(3.0 * GAP);
@@ -75,14 +78,9 @@ fn heading(section: &Section, (left, mut y): At, room: f64, canvas: &mut dyn Can
 fn flow(section: &Section, cell: f64, room: f64) -> Vec<Vec<Block<'_>>> {
     let mut lines: Vec<Vec<Block>> = Vec::new();
     for grid in &section.grids {
-        let count = grid.columns.labels.len();
-        let split = |parts: usize| {
-            let block = |part| Block { grid, columns: part * count / parts..(part + 1) * count / parts, cell, room };
-            (0..parts).map(block).collect::<Vec<_>>()
-        };
-        let fitting = (1..count).map(split).find(|blocks| blocks.iter().all(|block| block.width() <= room));
-        for block in fitting.unwrap_or_else(|| split(count)) {
-            let fits = |line: &[Block]| line.iter().map(|one| one.width() + GAP).sum::<f64>() + block.width() <= room;
+        for block in blocks_of(grid, cell, room) {
+            let fits =
+                |line: &[Block]| line.iter().map(|placed| placed.width() + GAP).sum::<f64>() + block.width() <= room;
             match lines.last_mut() {
                 Some(line) if fits(line) => line.push(block),
                 _ => lines.push(vec![block]),
@@ -90,6 +88,20 @@ fn flow(section: &Section, cell: f64, room: f64) -> Vec<Vec<Block<'_>>> {
         }
     }
     lines
+}
+
+/// Splits the columns of a grid evenly into as few blocks as fit `room`, or else into single columns.
+fn blocks_of(grid: &Grid, cell: f64, room: f64) -> Vec<Block<'_>> {
+    let count = grid.columns.labels.len();
+    let mut blocks = Vec::new();
+    for parts in 1..=count {
+        let ranges = (0..parts).map(|part| part * count / parts..(part + 1) * count / parts);
+        blocks = ranges.map(|columns| Block { grid, columns, cell, room }).collect();
+        if blocks.iter().all(|block| block.width() <= room) {
+            break;
+        }
+    }
+    blocks
 }
 
 /// What stands before the first value of a parameter. A user may have taken its name away.
@@ -120,9 +132,13 @@ fn shade(value: Option<f64>, figure: &Grids) -> (Color, Color) {
 
 /// Marks a cell whose value is beyond every shade, and leaves room for a text of width `clear`.
 fn hatch(Rect { x, y, width, height }: Rect, clear: f64, canvas: &mut dyn Canvas) {
-    let (left, top, wide, high) = (x + 1.0, y + 1.0, width - 2.0, height - 2.0);
+    let left = x + 1.0;
+    let top = y + 1.0;
+    let wide = width - 2.0;
+    let high = height - 2.0;
     for diagonal in (1..(wide + high) as u32).step_by(6).map(f64::from) {
-        let (across, down) = (diagonal.min(wide), diagonal.min(high));
+        let across = diagonal.min(wide);
+        let down = diagonal.min(high);
         canvas.line(
             &[(left + across, top + diagonal - across), (left + diagonal - down, top + down)],
             GRAY,
@@ -172,7 +188,9 @@ impl Block<'_> {
         }
         let lines = |texts: &[String]| texts.iter().map(|text| stacked(text).len()).max().unwrap_or(0) as f64;
         top += lines(&columns.labels).max(1.0) * TIGHT_LINE + 3.0;
-        let (mut right, bottom, mut borders) = (left, top + row * cells.len() as f64, Vec::new());
+        let mut right = left;
+        let bottom = top + row * cells.len() as f64;
+        let mut borders = Vec::new();
         for column in self.columns.clone() {
             let wide = self.column_width(column);
             let mut write = |text, y, color| canvas.text(text, (right + wide / 2.0, y), Align::Middle, SMALL, color);
@@ -188,7 +206,9 @@ impl Block<'_> {
             }
             right += wide;
         }
-        borders.iter().for_each(|border| canvas.line(border, BLACK, BORDER_WIDTH, WHOLE));
+        for border in &borders {
+            canvas.line(border, BLACK, BORDER_WIDTH, WHOLE);
+        }
         canvas.text(&keyed(&columns.key), (left - PADDING, top - 5.0), Align::Right, SMALL, BLACK);
         for number in 0..cells.len() {
             let y = top + (number as f64 + 0.5) * row + 4.3;
@@ -215,9 +235,11 @@ impl Block<'_> {
         canvas: &mut dyn Canvas,
     ) -> Vec<[At; 2]> {
         let Grid { rows, columns, cells, .. } = self.grid;
-        let at = |row: usize, column: usize| cells.get(row)?.get(column)?.as_ref();
-        let Some(cell) = at(row, column) else { return Vec::new() };
-        let (right, bottom, (fill, color)) = (area.x + area.width, area.y + area.height, shade(cell.value, figure));
+        let cell_at = |row: usize, column: usize| cells.get(row)?.get(column)?.as_ref();
+        let Some(cell) = cell_at(row, column) else { return Vec::new() };
+        let right = area.x + area.width;
+        let bottom = area.y + area.height;
+        let (fill, color) = shade(cell.value, figure);
         canvas.open(&|| {
             let form = if figure.has_shares { Form::Percent } else { Form::Plain };
             let value = cell.value.map_or("no data".into(), |value| estimate(value, cell.interval, form));
@@ -235,10 +257,15 @@ impl Block<'_> {
             canvas.text(&cell.detail, (x, y + shift), Align::Middle, SMALL, color);
         }
         canvas.close();
-        let differs = |other: Option<&Cell>| other.is_some_and(|other| other.is_beyond != cell.is_beyond);
+
         let half = BORDER_WIDTH / 2.0;
-        let beside = differs(at(row, column + 1)).then_some([(right, area.y - half), (right, bottom + half)]);
-        let below = differs(at(row + 1, column)).then_some([(area.x - half, bottom), (right + half, bottom)]);
-        beside.into_iter().chain(below).collect()
+        let mut borders = Vec::new();
+        if cell_at(row, column + 1).is_some_and(|beside| beside.is_beyond != cell.is_beyond) {
+            borders.push([(right, area.y - half), (right, bottom + half)]);
+        }
+        if cell_at(row + 1, column).is_some_and(|below| below.is_beyond != cell.is_beyond) {
+            borders.push([(area.x - half, bottom), (right + half, bottom)]);
+        }
+        borders
     }
 }

@@ -23,21 +23,8 @@ pub fn figure(card: &Scorecard, layout: &Layout, canvas: &mut dyn Canvas) {
 /// Draws the headings and the rows.
 fn table(card: &Scorecard, layout: &Layout, canvas: &mut dyn Canvas) {
     let (left, right) = (layout.frame.margin, layout.size.0 - layout.frame.margin);
-    let (first, last) = (layout.edges[0], layout.edges[layout.edges.len() - 1]);
-    for (key, (x, wide)) in card.keys.iter().zip(&layout.keys) {
-        canvas.text(&fitting(key, TEXT, *wide), (*x, first - 10.0), Align::Left, TEXT, BLACK);
-    }
-    for place in &layout.columns {
-        let mut y = layout.top - 4.0;
-        for line in &place.title {
-            y += LINE;
-            canvas.text(line, (place.left, y), Align::Left, TEXT, BLACK);
-        }
-        for line in &place.details {
-            y += CELL_LINE;
-            canvas.text(line, (place.left, y), Align::Left, SMALL, GRAY);
-        }
-    }
+    let last = layout.edges[layout.edges.len() - 1];
+    headings(card, layout, canvas);
     for (at, (row, edges)) in card.rows.iter().zip(layout.edges.windows(2)).enumerate() {
         let (top, bottom) = (edges[0], edges[1]);
         // Rows that share their first label form a group.
@@ -52,6 +39,23 @@ fn table(card: &Scorecard, layout: &Layout, canvas: &mut dyn Canvas) {
         canvas.close();
     }
     canvas.line(&[(left, last), (right, last)], GRAY, 1.0, WHOLE);
+}
+
+fn headings(card: &Scorecard, layout: &Layout, canvas: &mut dyn Canvas) {
+    for (key, (x, wide)) in card.keys.iter().zip(&layout.keys) {
+        canvas.text(&fitting(key, TEXT, *wide), (*x, layout.edges[0] - 10.0), Align::Left, TEXT, BLACK);
+    }
+    for place in &layout.columns {
+        let mut y = layout.top - 4.0;
+        for line in &place.title {
+            y += LINE;
+            canvas.text(line, (place.left, y), Align::Left, TEXT, BLACK);
+        }
+        for line in &place.details {
+            y += CELL_LINE;
+            canvas.text(line, (place.left, y), Align::Left, SMALL, GRAY);
+        }
+    }
 }
 
 fn row(card: &Scorecard, row: &Row, layout: &Layout, (top, bottom): (f64, f64), canvas: &mut dyn Canvas) {
@@ -81,7 +85,8 @@ fn row(card: &Scorecard, row: &Row, layout: &Layout, (top, bottom): (f64, f64), 
         }
         let [lines, notes] = cell_lines(cell, place);
         let text = lines.first().cloned().unwrap_or_default();
-        let (x, color) = (place.left, text_color(verdict));
+        let x = place.left;
+        let color = text_color(verdict);
         canvas.text(&text, (x, base), Align::Left, SMALL, color);
         if matches!(verdict, Verdict::Violated | Verdict::Undecided) {
             sign(verdict, (x + width(&text, SMALL) + 4.0, base), canvas);
@@ -133,7 +138,8 @@ fn bar(
         Verdict::Violated => COLORS[RED],
         Verdict::Dominated => GRAY.clear(0.3),
     };
-    let (begin, (top, bottom)) = (place.bar.0, band);
+    let begin = place.bar.0;
+    let (top, bottom) = band;
     let middle = (top + bottom) / 2.0;
     if column.most.is_some_and(|most| value > most) {
         let neck = end - (bottom - top).max(6.0);

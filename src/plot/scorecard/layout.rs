@@ -57,20 +57,25 @@ impl Layout {
 
     fn padded(card: &Scorecard, sheet: &Sheet, padding: f64) -> Layout {
         let frame = Frame::new(&card.title, &card.about, &card.notes, sheet);
-        let (full, margin) = (frame.width, frame.margin);
+        let full = frame.width;
+        let margin = frame.margin;
         let is_wide = full >= REMARKS_FROM;
         let gap = if is_wide { 20.0 } else { 7.0 };
         let keys = label_columns(card, margin + 4.0, LABELS_WIDTH * full, gap * 0.6);
         let left = keys.last().map_or(margin, |(left, width)| left + width + gap);
-        let remarks = card.rows.iter().map(|row| width(&row.remark, SMALL)).fold(0.0, f64::max).min(0.3 * full);
+        let widest_remark = card.rows.iter().map(|row| width(&row.remark, SMALL)).fold(0.0, f64::max).min(0.3 * full);
         let has_signs = card.rows.iter().any(|row| !matches!(row.verdict, Verdict::None | Verdict::Dominated));
-        let verdicts = full - margin - if has_signs { SIGN + 4.0 } else { 0.0 } - if is_wide { remarks } else { 0.0 };
-        let widths = column_widths(card, verdicts - left - card.columns.len() as f64 * gap);
+        let signs_width = if has_signs { SIGN + 4.0 } else { 0.0 };
+        let remarks_width = if is_wide { widest_remark } else { 0.0 };
+        let verdicts_left = full - margin - signs_width - remarks_width;
+
+        let widths = column_widths(card, verdicts_left - left - card.columns.len() as f64 * gap);
         let numbers: Vec<f64> = (0..card.columns.len()).map(|at| number_width(card, at)).collect();
         let is_stacked =
             (0..widths.len()).any(|at| card.columns[at].most.is_some() && widths[at] - numbers[at] < LEAST_BAR);
         let place = |(at, column): (usize, &Column)| {
-            let (left, wide) = (left + widths[..at].iter().sum::<f64>() + at as f64 * gap, widths[at]);
+            let left = left + widths[..at].iter().sum::<f64>() + at as f64 * gap;
+            let wide = widths[at];
             let before = if is_stacked { 0.0 } else { numbers[at] };
             ColumnLayout {
                 left,
@@ -92,7 +97,18 @@ impl Layout {
         let bottom = edges[edges.len() - 1];
         let notes = bottom + 24.0;
         let size = (full, frame.bottom(bottom, notes));
-        Layout { size, frame, keys, columns, verdicts, has_remarks: is_wide, is_stacked, top, edges, notes }
+        Layout {
+            size,
+            frame,
+            keys,
+            columns,
+            verdicts: verdicts_left,
+            has_remarks: is_wide,
+            is_stacked,
+            top,
+            edges,
+            notes,
+        }
     }
 }
 
@@ -135,20 +151,26 @@ fn number_width(card: &Scorecard, column: usize) -> f64 {
 /// The left edge and width of each label column. If they need more than `most`, they are wrapped, and then shrunk in
 /// proportion.
 fn label_columns(card: &Scorecard, mut left: f64, most: f64, gap: f64) -> Vec<(f64, f64)> {
-    let widths = |measure: fn(&str, f64) -> f64| {
-        let widest = |(at, key): (usize, &String)| {
-            let label = |row: &Row| row.labels.get(at).map_or(0.0, |label| measure(label, TEXT));
-            card.rows.iter().map(label).fold(width(key, TEXT), f64::max)
-        };
-        card.keys.iter().enumerate().map(widest).collect::<Vec<f64>>()
-    };
-    let widths =
-        Some(widths(width)).filter(|all| all.iter().sum::<f64>() <= most).unwrap_or_else(|| widths(least_width));
+    let mut widths = label_widths(card, width);
+    if widths.iter().sum::<f64>() > most {
+        widths = label_widths(card, least_width);
+    }
     let shrink = (most / widths.iter().sum::<f64>()).min(1.0);
-    let place = |width: &f64| {
-        let place = (left, width * shrink);
-        left += place.1 + gap;
-        place
-    };
-    widths.iter().map(place).collect()
+    let mut columns = Vec::new();
+    for width in widths {
+        columns.push((left, width * shrink));
+        left += width * shrink + gap;
+    }
+    columns
+}
+
+/// For each key, the width of its heading or of its widest label.
+fn label_widths(card: &Scorecard, measure: fn(&str, f64) -> f64) -> Vec<f64> {
+    let mut widths = Vec::from_iter(card.keys.iter().map(|key| width(key, TEXT)));
+    for Row { labels, .. } in &card.rows {
+        for (widest, label) in widths.iter_mut().zip(labels) {
+            *widest = widest.max(measure(label, TEXT));
+        }
+    }
+    widths
 }

@@ -11,10 +11,12 @@ impl SweepFiles {
     pub(crate) fn axis_varies(&self, axis: &str, field: &str) -> bool {
         let source = Memory::new("scenario.jsonc", &self.scenario);
         let base = Draft::read(&source, self.origin.overrides()).ok().and_then(|draft| draft.base());
-        base.iter().flat_map(|base| &base.sweep.axes).filter(|one| one.name.0 == written_name(axis)).any(|axis| {
-            let of_points = axis.points.iter().flatten().flat_map(|point| point.set.iter()).map(|(path, _)| path);
-            let paths = Vec::from_iter(of_points.chain(axis.path.as_deref()));
-            !paths.is_empty() && paths.iter().all(|path| path.rsplit('.').next() == Some(field))
-        })
+        base.iter().flat_map(|base| &base.sweep.axes).filter(|declared| declared.name.0 == written_name(axis)).any(
+            |axis| {
+                let of_points = axis.points.iter().flatten().flat_map(|point| point.set.iter()).map(|(path, _)| path);
+                let paths = Vec::from_iter(of_points.chain(axis.path.as_deref()));
+                !paths.is_empty() && paths.iter().all(|path| path.rsplit('.').next() == Some(field))
+            },
+        )
     }
 }

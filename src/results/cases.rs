@@ -132,16 +132,28 @@ impl StaleReads {
 /// # Errors
 /// The numbers of the runs cannot be read.
 pub(super) fn tables(loaded: &Loaded, contenders: &[Contender], aggregate: &Aggregate) -> io::Result<Vec<CaseTable>> {
-    let table = |numbers: Vec<usize>| {
+    let mut tables = Vec::new();
+    if !loaded.base.has_cases() {
+        return Ok(tables);
+    }
+    for numbers in candidates(contenders) {
         let settings: Vec<&Setting> = numbers.iter().map(|number| &loaded.settings[*number]).collect();
-        let case = |number: usize| contenders[number].case.clone().unwrap_or_default();
-        let row = |setting: &&Setting| CaseRow::from_runs(setting, &case(setting.number as usize).label, aggregate);
-        let mut rows: Vec<CaseRow> = settings.iter().map(row).collect::<Result<_, _>>()?;
+        let mut rows = Vec::new();
+        for setting in &settings {
+            let case = contenders[setting.number as usize].case.clone().unwrap_or_default();
+            rows.push(CaseRow::from_runs(setting, &case.label, aggregate)?);
+        }
         mark_the_worst(&mut rows);
+
+        let candidate = contenders[numbers[0]].case.clone().unwrap_or_default().name;
         let assumptions = CaseAssumptions::from_cases(&settings, aggregate)?;
-        Ok(CaseTable { candidate: case(numbers[0]).name, rows, assumptions })
-    };
-    candidates(contenders).into_iter().filter(|_| loaded.base.has_cases()).map(table).collect()
+        tables.push(CaseTable { candidate, rows, assumptions });
+    }
+    Ok(tables)
+}
+
+fn seconds(ns: u64) -> f64 {
+    ns as f64 / 1e9
 }
 
 /// The name in the label of a case, which is `NAME` or `NAME:TARGET`.
@@ -166,7 +178,8 @@ fn mark_the_worst(rows: &mut [CaseRow]) {
         let namesakes = || (0..rows.len()).filter(|other| rows[*other].name == rows[at].name);
         // On a tie, take the first row.
         let worst = namesakes().rev().max_by(|a, b| rows[*a].compare_harm(&rows[*b]));
-        (rows[at].tried, rows[at].worst) = (namesakes().count(), worst == Some(at));
+        rows[at].tried = namesakes().count();
+        rows[at].worst = worst == Some(at);
     }
 }
 
@@ -198,11 +211,15 @@ impl CaseRow {
         };
         for run in aggregate.runs_of(setting.number) {
             let numbers = aggregate.row(run)?;
-            (row.seeds, row.sample) = (row.seeds + 1, row.sample.max(numbers.sample()));
+            row.seeds += 1;
+            row.sample = row.sample.max(numbers.sample());
             row.may_converge |=
                 numbers.number(&Metric::DivergentKeysEnd) > numbers.number(&Metric::DivergentKeysLasting);
-            numbers.course.iter().for_each(|timeline| row.add(timeline));
+            if let Some(timeline) = &numbers.course {
+                row.add(timeline);
+            }
         }
+
         let metrics = [
             Metric::MovementBytes,
             Metric::MovementTime,
@@ -214,15 +231,21 @@ impl CaseRow {
         ];
         let [bytes, movement, recovered, hints, divergent, lost, unhinted] =
             greatest(aggregate, setting.number, metrics)?;
-        let count = |number: Option<f64>| number.unwrap_or(0.0) as u64;
-        let time = |ms: Option<f64>| (ms.filter(|ms| ms.is_finite()).map(with_six_decimals), ms == Some(f64::INFINITY));
-        ((row.movement_ms, row.still_moving), (row.recovered_ms, row.not_recovered)) =
-            (time(movement), time(recovered));
+        let [hints, divergent, lost, unhinted] =
+            [hints, divergent, lost, unhinted].map(|count| count.unwrap_or(0.0) as u64);
+
         row.moved_bytes = bytes;
-        row.recovered_is_rough |= row.sample > 1 && count(hints) < SAMPLED_FEW * row.sample;
-        row.waited_s = row.waited_s.filter(|_| spec.after_recovery.is_some());
-        (row.divergent_keys, row.lost_writes) = (count(divergent), count(lost));
-        row.add_repair(spec, count(unhinted));
+        row.movement_ms = movement.filter(|ms| ms.is_finite()).map(with_six_decimals);
+        row.still_moving = movement == Some(f64::INFINITY);
+        row.recovered_ms = recovered.filter(|ms| ms.is_finite()).map(with_six_decimals);
+        row.not_recovered = recovered == Some(f64::INFINITY);
+        row.recovered_is_rough |= row.sample > 1 && hints < SAMPLED_FEW * row.sample;
+        if spec.after_recovery.is_none() {
+            row.waited_s = None;
+        }
+        row.divergent_keys = divergent;
+        row.lost_writes = lost;
+        row.add_repair(spec, unhinted);
         Ok(row)
     }
 
@@ -230,39 +253,57 @@ impl CaseRow {
     fn add(&mut self, timeline: &RegionTimeline) {
         self.recovered_is_rough |=
             timeline.typed_notices().iter().any(|notice| notice.kind == NoticeKind::RoughRecovery);
-        let (outage, seconds) = (timeline.outage(), |ns: u64| ns as f64 / 1e9);
+        let outage = timeline.outage();
+
         let failed = timeline.regions.iter().flat_map(|region| &region.failed).sum();
         self.failed_in_all_regions = self.failed_in_all_regions.max(failed);
         self.regions = self.regions.max(timeline.regions.len());
         if outage.failed > self.failed {
-            (self.failed, self.failed_fraction) = (outage.failed, outage.share);
+            self.failed = outage.failed;
+            self.failed_fraction = outage.share;
             self.outage_s = seconds(outage.buckets.saturating_mul(timeline.bucket));
         }
-        let starts = || timeline.faults.iter().chain(&timeline.recoveries).map(|span| span.0);
-        self.waited_s = Some(seconds(timeline.load_ends.saturating_sub(starts().max().unwrap_or(0))));
-        let first_bucket = (starts().min().unwrap_or(0) / timeline.bucket.max(1)) as usize;
+
+        let starts = timeline.faults.iter().chain(&timeline.recoveries).map(|span| span.0);
+        let first_start = starts.clone().min().unwrap_or(0);
+        let last_start = starts.max().unwrap_or(0);
+        self.waited_s = Some(seconds(timeline.load_ends.saturating_sub(last_start)));
+        let first_bucket = (first_start / timeline.bucket.max(1)) as usize;
         for region in &timeline.regions {
             self.stale_total += region.stale.iter().skip(first_bucket).sum::<u64>();
             self.stale_remote += region.stale_remote.iter().skip(first_bucket).sum::<u64>();
         }
-        let (is_fault_free, few) = (timeline.faults.is_empty(), if self.sample > 1 { SAMPLED_FEW } else { READS_FEW });
-        for one in timeline.windows().filter(|one| is_fault_free || !["all", "before"].contains(&one.window.as_str())) {
-            if one.operations >= READS_FEW || one.window == "during" {
-                for (most, ns) in [(&mut self.read_p99_ms, one.read_p99), (&mut self.write_p99_ms, one.write_p99)] {
-                    *most =
-                        most.iter().copied().chain(ns.map(|ns| with_six_decimals(ns as f64 / 1e6))).reduce(f64::max);
+        self.add_phases(timeline);
+    }
+
+    /// Keeps the highest P99 and the stalest reads of any region from the fault on.
+    fn add_phases(&mut self, timeline: &RegionTimeline) {
+        let is_fault_free = timeline.faults.is_empty();
+        let fault_window = if is_fault_free { "all" } else { "during" };
+        let few = if self.sample > 1 { SAMPLED_FEW } else { READS_FEW };
+        for phase in timeline.windows() {
+            if !is_fault_free && ["all", "before"].contains(&phase.window.as_str()) {
+                continue;
+            }
+            if phase.operations >= READS_FEW || phase.window == "during" {
+                for (most, ns) in [(&mut self.read_p99_ms, phase.read_p99), (&mut self.write_p99_ms, phase.write_p99)] {
+                    let Some(ns) = ns else { continue };
+                    let ms = with_six_decimals(ns as f64 / 1e6);
+                    *most = Some(most.map_or(ms, |most| most.max(ms)));
                 }
             }
-            let worst = match one.window.as_str() {
-                window if window == if is_fault_free { "all" } else { "during" } => &mut self.stale_during,
+            let worst = match phase.window.as_str() {
+                window if window == fault_window => &mut self.stale_during,
                 "recovery" => &mut self.stale_in_recovery,
                 _ => continue,
             };
             // A busy region without stale reads must not hide those of a quiet one.
-            let is_shown = timeline.windows().any(|other| other.window == one.window && other.reads >= few);
-            let counts = one.reads >= few || (is_shown && one.stale > 0);
-            let own = counts.then_some(StaleReads { stale: one.stale, reads: one.reads });
-            *worst = worst.iter().copied().chain(own).max_by(|a, b| a.fraction().total_cmp(&b.fraction()));
+            let is_shown = timeline.windows().any(|other| other.window == phase.window && other.reads >= few);
+            let counts = phase.reads >= few || (is_shown && phase.stale > 0);
+            let reads = StaleReads { stale: phase.stale, reads: phase.reads };
+            if counts && worst.is_none_or(|worst| reads.fraction() >= worst.fraction()) {
+                *worst = Some(reads);
+            }
         }
     }
 

@@ -81,12 +81,12 @@ pub(crate) enum Cause {
         all: usize,
     },
     OtherBuild {
-        own: Build,
+        found: Build,
         first: PathBuf,
         of_first: Build,
     },
     OtherDivision {
-        own: u32,
+        found: u32,
         first: u32,
     },
     SameShard {
@@ -195,13 +195,13 @@ impl fmt::Display for Cause {
             Cause::NoFinishedRun => f.write_str("holds no finished run"),
             Cause::InvalidSeeds { from, to } => write!(f, "has the seeds {from}..{to}, which is not a valid range"),
             Cause::MissingRuns { missing, all } => write!(f, "{missing} of {all} runs are missing"),
-            Cause::OtherBuild { own, first, of_first } => write!(
+            Cause::OtherBuild { found, first, of_first } => write!(
                 f,
-                "it was written by {own}, and {} by {of_first}; runs of different builds cannot be joined",
+                "it was written by {found}, and {} by {of_first}; runs of different builds cannot be joined",
                 first.display()
             ),
-            Cause::OtherDivision { own, first } => {
-                write!(f, "it is one of {own} shards, but the first is one of {first}")
+            Cause::OtherDivision { found, first } => {
+                write!(f, "it is one of {found} shards, but the first is one of {first}")
             }
             Cause::SameShard { as_at } => write!(f, "the same shard as {}", as_at.display()),
             Cause::MissingShards { numbers, of } => {

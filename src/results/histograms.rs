@@ -21,11 +21,13 @@ const COLUMNS: [&str; 5] = ["setting", "op", "from_ms", "to_ms", "count"];
 /// about a hundred bins instead of thousands of cells.
 fn rows(setting: u32, op: &str, cells: &[(u64, u64)]) -> Vec<Vec<String>> {
     let mut left: u64 = cells.iter().map(|(_, count)| count).sum();
-    let (mut rows, mut cells) = (Vec::new(), cells.iter().peekable());
+    let mut rows = Vec::new();
+    let mut cells = cells.iter().peekable();
     while let Some(&(from, mut count)) = cells.next() {
         let mut to = from;
         while let Some((next, more)) = cells.next_if(|(next, _)| count < left / 10 && *next <= from + from / 5) {
-            (to, count) = (*next, count + more);
+            to = *next;
+            count += more;
         }
         left -= count;
         let [from, to] = [from, to].map(|ns| decimal(ns as f64 / 1e6));
@@ -50,7 +52,8 @@ pub(super) fn file(loaded: &Loaded, aggregate: &Aggregate) -> (&'static str, Vec
 
 /// Builds the table of `histograms.csv` for a single run, from the run's stored histograms.
 pub(super) fn of_run(store: &Store) -> Result<Table, StoredError> {
-    let (path, mut all) = (store.path_of(OF_RUN), vec![texts(&COLUMNS)]);
+    let path = store.path_of(OF_RUN);
+    let mut all = vec![texts(&COLUMNS)];
     for (tag, cells) in tagged_cells(&store.text(OF_RUN)?).ok_or_else(|| Cause::Edited.at(&path))? {
         all.extend(tag.strip_suffix(".ok").into_iter().flat_map(|op| rows(0, op, &cells)));
     }

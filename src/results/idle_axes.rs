@@ -7,7 +7,6 @@ use std::io;
 use super::summary::SettingOfSweep;
 use crate::campaign::aggregate::Aggregate;
 use crate::campaign::runs::notices::kind::Notice;
-use crate::campaign::runs::result::RunSummary;
 use crate::scenario::Loaded;
 
 /// A notice for each axis whose values all give the same runs.
@@ -17,7 +16,10 @@ use crate::scenario::Loaded;
 pub(super) fn notices(loaded: &Loaded, aggregate: &Aggregate, settings: &[SettingOfSweep]) -> io::Result<Vec<Notice>> {
     let mut all = Vec::new();
     // The axes of a model of failures change its risks, which no run measures.
-    for (at, axis) in loaded.base.sweep.axes.iter().enumerate().filter(|_| loaded.base.failures.is_none()) {
+    if loaded.base.failures.is_some() {
+        return Ok(all);
+    }
+    for (at, axis) in loaded.base.sweep.axes.iter().enumerate() {
         if is_idle(loaded, aggregate, settings, at)? {
             all.push(format!("the axis {} changes no run with the seeds that ran", axis.name.0).into());
         }
@@ -27,7 +29,8 @@ pub(super) fn notices(loaded: &Loaded, aggregate: &Aggregate, settings: &[Settin
 
 /// Whether some runs differ only on this axis, and all such runs are equal.
 fn is_idle(loaded: &Loaded, aggregate: &Aggregate, settings: &[SettingOfSweep], axis: usize) -> io::Result<bool> {
-    let (mut first, mut pairs) = (BTreeMap::new(), Vec::new());
+    let mut first = BTreeMap::new();
+    let mut pairs = Vec::new();
     for setting in &loaded.settings {
         let others = setting.values.iter().enumerate().filter(|(at, _)| *at != axis);
         let others = Vec::from_iter(others.map(|(_, value)| value.value.label()));
@@ -36,16 +39,21 @@ fn is_idle(loaded: &Loaded, aggregate: &Aggregate, settings: &[SettingOfSweep], 
             if other.digest != run.digest || run.failed.is_some() {
                 return Ok(false);
             }
-            pairs.extend((other.setting != run.setting).then_some([other, run]));
+            if other.setting != run.setting {
+                pairs.push([other, run]);
+            }
         }
     }
+
     // A ring without clients has no events, and neither has a step that inspects it, or expects something else.
-    let steps = |run: &RunSummary| &settings[run.setting as usize].script;
-    let expected = |run: &RunSummary| loaded.settings[run.setting as usize].spec.script.iter().map(|step| &step.expect);
-    for [one, other] in &pairs {
+    for pair @ [first, other] in &pairs {
+        let numbers = pair.map(|run| run.setting as usize);
+        let [first_steps, other_steps] = numbers.map(|number| &settings[number].script);
+        let [first_expected, other_expected] =
+            numbers.map(|number| loaded.settings[number].spec.script.iter().map(|step| &step.expect));
         let do_steps_differ =
-            steps(one) != steps(other) || one.broken_step != other.broken_step || !expected(one).eq(expected(other));
-        if do_steps_differ || aggregate.whole_row(one)? != aggregate.whole_row(other)? {
+            first_steps != other_steps || first.broken_step != other.broken_step || first_expected.ne(other_expected);
+        if do_steps_differ || aggregate.whole_row(first)? != aggregate.whole_row(other)? {
             return Ok(false);
         }
     }

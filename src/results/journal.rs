@@ -56,26 +56,26 @@ struct Checksum(u64);
 const TRAILER_LEN: usize = r#","xxh3":"0123456789abcdef"}"#.len() + 1;
 
 impl Checksum {
-    fn chained(self, own: &[u8]) -> Checksum {
+    fn chained(self, content: &[u8]) -> Checksum {
         let mut hash = Xxh3::new();
         hash.update(&self.0.to_le_bytes());
-        hash.update(own);
+        hash.update(content);
         Checksum(hash.digest())
     }
 
-    /// Appends the trailer with the next checksum to `own`, a JSON object without its closing brace, and advances the
+    /// Appends the trailer with the next checksum to `content`, a JSON object without its closing brace, and advances the
     /// chain.
-    fn line(&mut self, mut own: Vec<u8>) -> Vec<u8> {
-        *self = self.chained(&own);
-        own.extend(format!(",\"xxh3\":\"{:016x}\"}}\n", self.0).bytes());
-        own
+    fn line(&mut self, mut content: Vec<u8>) -> Vec<u8> {
+        *self = self.chained(&content);
+        content.extend(format!(",\"xxh3\":\"{:016x}\"}}\n", self.0).bytes());
+        content
     }
 
     /// Whether `line` has the checksum that must follow this one. If so, advances the chain.
     fn verify_next(&mut self, line: &[u8]) -> bool {
-        let own = &line[..line.len().saturating_sub(TRAILER_LEN)];
+        let content = &line[..line.len().saturating_sub(TRAILER_LEN)];
         let mut checksum = *self;
-        if checksum.line(own.to_vec()) != line {
+        if checksum.line(content.to_vec()) != line {
             return false;
         }
         *self = checksum;
@@ -90,7 +90,7 @@ impl Checksum {
 }
 
 /// Serializes a JSON object without its closing brace, ready for the checksum to be appended.
-fn own(json: &Json) -> Vec<u8> {
+fn line_content(json: &Json) -> Vec<u8> {
     let mut text = json.to_string().into_bytes();
     assert_eq!(text.pop(), Some(b'}'), "a line is an object");
     text
@@ -113,7 +113,9 @@ pub struct Lines {
 
 impl Lines {
     fn new(provenance: &Provenance, first: Vec<u8>) -> Lines {
-        let (header, build, whole) = (provenance.header.clone(), provenance.build(), first.len() as u64);
+        let header = provenance.header.clone();
+        let build = provenance.build();
+        let whole = first.len() as u64;
         Lines { header, runs: Vec::new(), whole, checksum: Checksum::default(), first, build, damaged_line: None }
     }
 
@@ -156,7 +158,8 @@ struct Opened {
 }
 
 fn first_line(path: &Path) -> std::io::Result<(BufReader<File>, Vec<u8>)> {
-    let (mut reader, mut line) = (BufReader::new(untrusted::open(path)?), Vec::new());
+    let mut reader = BufReader::new(untrusted::open(path)?);
+    let mut line = Vec::new();
     reader.by_ref().take(HEAD_LEN_MAX).read_until(b'\n', &mut line)?;
     Ok((reader, line))
 }
@@ -178,7 +181,7 @@ pub(super) fn has_zeroed_header(path: &Path) -> bool {
 }
 
 /// Reads a journal and passes each run to `each`, with the offset of its line. `None` if even the first line is
-/// incomplete. `differs` says why its runs are not the wanted ones.
+/// incomplete. `differs` says why its runs are not the wanted ones. `each` returns false for a run that it has already.
 ///
 /// # Errors
 /// The file cannot be read, or a line is damaged.
@@ -198,34 +201,40 @@ pub(crate) fn read_with(
     let has_checksums = schema.format != Format::One;
     // Line ends are restored only in finished journals, since one that may be continued must have its original bytes.
     let is_finished = !path.to_string_lossy().ends_with(untrusted::PARTIAL);
-    let restore = |line: &mut Vec<u8>| if is_finished { restore_line(line) } else { 0 };
-    let removed = restore(&mut first);
+    let stripped_bytes = if is_finished { restore_line(&mut first) } else { 0 };
     let mut lines = Lines::new(&provenance, first);
-    lines.whole += removed;
+    lines.whole += stripped_bytes;
     if has_checksums && !lines.checksum.verify_next(&lines.first) {
         return Err(Cause::DamagedLine.at_line(path, 1));
     }
+
     let layout = codec.open(schema);
     let mut line = Vec::new();
     loop {
         line.clear();
         let length = reader.read_until(b'\n', &mut line).map_err(system(path))?;
-        restore(&mut line);
+        if is_finished {
+            restore_line(&mut line);
+        }
         let number = lines.runs.len() + 2;
         if !line.ends_with(b"\n") {
             // A truncated last line is normal for a killed sweep, but zero bytes may hide many lost runs.
-            lines.damaged_line = (damage == Damage::Drop && line.contains(&0)).then_some(number);
+            if damage == Damage::Drop && line.contains(&0) {
+                lines.damaged_line = Some(number);
+            }
             return Ok(Some(lines));
         }
         let mut checksum = lines.checksum;
         let is_intact = !has_checksums || checksum.verify_next(&line);
-        let Some(record) = is_intact.then(|| codec.decode(&line, &layout)).flatten() else {
+        let record = if is_intact { codec.decode(&line, &layout) } else { None };
+        let Some(record) = record else {
             return match damage {
                 Damage::Refuse => Err(Cause::DamagedLine.at_line(path, number as u64)),
                 Damage::Drop => Ok(Some(Lines { damaged_line: Some(number), ..lines })),
             };
         };
-        let (setting, seed) = (record.kept.setting, record.kept.seed);
+        let setting = record.kept.setting;
+        let seed = record.kept.seed;
         if !each(record, lines.whole) {
             return Err(Cause::DuplicateRun.at_line(path, number as u64));
         }
@@ -254,7 +263,7 @@ pub(crate) fn write(
     codec: &Codec,
     texts: impl Iterator<Item = std::io::Result<String>>,
 ) -> std::io::Result<()> {
-    let head = Head { provenance: runs.clone(), schema: codec.own.schema.clone() }.json().to_string();
+    let head = Head { provenance: runs.clone(), schema: codec.current.schema.clone() }.json().to_string();
     let mut checksum = Checksum::default();
     std::iter::once(Ok(head)).chain(texts).try_for_each(|text| {
         let line = checksum.line(text?.strip_suffix('}').expect("a line is an object").into());
@@ -284,12 +293,12 @@ impl Journal {
     /// # Errors
     /// The file cannot be written.
     pub(crate) fn begin_for(path: &Path, runs: &Provenance, codec: &Codec) -> Result<Journal, OutputError> {
-        Journal::create(path, &Head { provenance: runs.clone(), schema: codec.own.schema.clone() })
+        Journal::create(path, &Head { provenance: runs.clone(), schema: codec.current.schema.clone() })
     }
 
     fn create(path: &Path, head: &Head) -> Result<Journal, OutputError> {
         let mut checksum = Checksum::default();
-        let first = checksum.line(own(&head.json()));
+        let first = checksum.line(line_content(&head.json()));
         let lines = Lines { checksum, ..Lines::new(&head.provenance, first) };
         let mut journal = Journal::opened(path, files::create(path), lines)?;
         journal.file.write_all(&journal.lines.first).map_err(|error| journal.failed(error))?;
@@ -325,8 +334,8 @@ impl Journal {
     }
 
     /// Writes a line in a single call, so that a killed process leaves at most one truncated line.
-    fn write(&mut self, own: Vec<u8>) -> Result<(), OutputError> {
-        let line = self.lines.checksum.line(own);
+    fn write(&mut self, content: Vec<u8>) -> Result<(), OutputError> {
+        let line = self.lines.checksum.line(content);
         self.file.write_all(&line).map_err(|error| self.failed(error))?;
         self.lines.whole += line.len() as u64;
         Ok(())

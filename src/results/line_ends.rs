@@ -27,7 +27,9 @@ pub(super) fn restore_line(line: &mut Vec<u8>) -> u64 {
 }
 
 fn hash_with(path: &Path, end: &str) -> io::Result<String> {
-    let (mut file, mut hash, mut line) = (BufReader::new(untrusted::reader(path)?), Xxh3::new(), String::new());
+    let mut file = BufReader::new(untrusted::reader(path)?);
+    let mut hash = Xxh3::new();
+    let mut line = String::new();
     while file.read_line(&mut line)? > 0 {
         hash.update(restored(&line, end).as_bytes());
         line.clear();

@@ -192,7 +192,8 @@ impl ManifestFile {
     pub(crate) fn provenance(&self) -> Provenance {
         let Build { program, mark } = self.build();
         let planned = self.sampling.as_ref().and_then(|rule| rule.seeds).or_else(|| self.seeds_run());
-        let (scenario_hash, seeds) = (self.scenario_hash.clone(), planned.unwrap_or_default());
+        let scenario_hash = self.scenario_hash.clone();
+        let seeds = planned.unwrap_or_default();
         Provenance {
             header: Header { scenario_hash, program, seeds, shard: self.shard },
             mark,
@@ -212,7 +213,8 @@ impl ManifestFile {
 
     /// Records the origin of the runs.
     pub(super) fn record(&mut self, runs: &Provenance) {
-        (self.program, self.build) = (runs.header.program.clone(), Some(runs.mark.clone()));
+        self.program = runs.header.program.clone();
+        self.build = Some(runs.mark.clone());
         self.merged_by = (runs.build() != Build::current()).then(|| Build::current().to_string());
         let mut data = DataHashes::new();
         for (name, hash) in runs.data.iter().flatten() {
@@ -221,9 +223,13 @@ impl ManifestFile {
                 None => data.insert(name.clone(), hash.clone()),
             };
         }
-        self.data = if runs.data.is_none() { Some(None) } else { (!data.is_empty()).then_some(Some(data)) };
+        self.data = match runs.data {
+            None => Some(None),
+            Some(_) if data.is_empty() => None,
+            Some(_) => Some(Some(data)),
+        };
         self.recorded.clone_from(&runs.recorded);
-        self.request = Some(runs.options.clone()).filter(|own| *own != SummaryOptions::default());
+        self.request = Some(runs.options.clone()).filter(|options| *options != SummaryOptions::default());
         self.partial = runs.partial.map(|(runs, of)| PartialRuns { runs, of });
         self.sampling = SamplingRule::from_sampling(runs.sampling, Some(runs.header.seeds));
     }
@@ -237,20 +243,25 @@ impl ManifestFile {
 
     /// Describes how the stored results differ from `runs`; `None` if they are the same runs.
     pub(super) fn other_runs(&self, runs: &Provenance) -> Option<String> {
-        let own = self.provenance();
-        Some(if own.build() != runs.build() {
-            format!("results of {}, not of {}", own.build(), runs.build())
-        } else if own.header.scenario_hash != runs.header.scenario_hash {
+        let provenance = self.provenance();
+        let are_more_stored = match (provenance.partial, runs.partial) {
+            (Some((stored, _)), Some((new, _))) => stored > new,
+            (None, Some(_)) => true,
+            (_, None) => false,
+        };
+        Some(if provenance.build() != runs.build() {
+            format!("results of {}, not of {}", provenance.build(), runs.build())
+        } else if provenance.header.scenario_hash != runs.header.scenario_hash {
             "results of another scenario, or with other --set values or bounds".into()
-        } else if let Some(files) = changed_files(own.data.as_ref(), runs.data.as_ref()) {
+        } else if let Some(files) = changed_files(provenance.data.as_ref(), runs.data.as_ref()) {
             format!("results that were run with {files}")
-        } else if own.sampling != runs.sampling {
-            format!("results of {}", described(own.sampling))
-        } else if own.header.seeds != runs.header.seeds {
+        } else if provenance.sampling != runs.sampling {
+            format!("results of {}", described(provenance.sampling))
+        } else if provenance.header.seeds != runs.header.seeds {
             "results of other seeds".into()
-        } else if own.header.shard != runs.header.shard {
+        } else if provenance.header.shard != runs.header.shard {
             "results of another shard".into()
-        } else if runs.partial.is_some_and(|(new, _)| own.partial.is_none_or(|(finished, _)| new < finished)) {
+        } else if are_more_stored {
             "results of more runs".into()
         } else {
             return None;

@@ -56,7 +56,7 @@ pub(crate) fn join(
     coverage: Coverage,
 ) -> Result<MergedRuns, StoredError> {
     let parts: Result<Vec<Part<'_>>, StoredError> =
-        directories.iter().map(|one| part(campaign, one, coverage)).collect();
+        directories.iter().map(|directory| part(campaign, directory, coverage)).collect();
     let parts = parts?;
     let first = parts.first().ok_or_else(|| Cause::NoDirectory.at(""))?;
     let (from, to) = first.provenance.header.seeds;
@@ -66,10 +66,12 @@ pub(crate) fn join(
         return Err(Cause::InvalidSeeds { from, to }.at(&first.path));
     };
     // Judge the runs that exist as a sweep with fixed seeds, whichever rule added them.
-    (campaign.seeds, campaign.sampling) = ((from, to), Sampling::Fixed);
+    campaign.seeds = (from, to);
+    campaign.sampling = Sampling::Fixed;
     let mut provenance = Provenance::of(campaign, None);
     let build = common_build(&parts)?;
-    (provenance.header.program, provenance.mark) = (build.program, build.mark);
+    provenance.header.program = build.program;
+    provenance.mark = build.mark;
     // Without its histogram a number still has the median of the runs.
     let optional = campaign.loaded.shown.histograms();
     provenance
@@ -79,11 +81,15 @@ pub(crate) fn join(
     if coverage == Coverage::Complete {
         check_all_shards_present(&parts)?;
     }
-    let (mut codec, mut aggregate, mut notices) = (Codec::for_campaign(campaign), Aggregate::default(), Vec::new());
+    let mut codec = Codec::for_campaign(campaign);
+    let mut aggregate = Aggregate::default();
+    let mut notices = Vec::new();
     for part in &parts {
         notices.extend(part.read(campaign, &mut codec, &mut aggregate, parts.len() <= OPEN_FILES_MAX)?);
     }
-    campaign.loaded.settings.iter().for_each(|setting| aggregate.add_setting(setting.number));
+    for setting in &campaign.loaded.settings {
+        aggregate.add_setting(setting.number);
+    }
     let seeds = aggregate.seeds();
     let (Some(least), Some(greatest)) = (seeds.first(), seeds.last()) else {
         return Err(Cause::NoFinishedRun.at(&first.path));
@@ -107,7 +113,8 @@ pub(crate) fn join(
 }
 
 fn part<'a>(campaign: &Campaign, directory: &'a Path, coverage: Coverage) -> Result<Part<'a>, StoredError> {
-    let (complete, interrupted) = (directory.join(journal::COMPLETE), directory.join(journal::NAME));
+    let complete = directory.join(journal::COMPLETE);
+    let interrupted = directory.join(journal::NAME);
     let (path, is_complete) = match (complete.is_file(), interrupted.is_file(), coverage) {
         // A shard that was killed before its manifest was written still has its journal.
         (true, true, Coverage::Partial) if !directory.join("manifest.json").is_file() => (interrupted, false),
@@ -151,7 +158,8 @@ impl Part<'_> {
         }
         let (number, of) = self.provenance.header.shard.unwrap_or((1, 1));
         let jobs = campaign.jobs().into_iter().skip(number as usize - 1).step_by(of as usize);
-        let (mut all, mut missing) = (0, 0);
+        let mut all = 0;
+        let mut missing = 0;
         for (setting, seed) in jobs {
             all += 1;
             missing += usize::from(!aggregate.has(campaign.loaded.settings[setting].number, seed));
@@ -169,8 +177,9 @@ fn common_build(parts: &[Part<'_>]) -> Result<Build, StoredError> {
     let build = parts[0].provenance.build();
     match parts.iter().find(|part| part.provenance.build() != build) {
         Some(other) => {
-            let (own, first) = (other.provenance.build(), parts[0].path.clone());
-            Err(Cause::OtherBuild { own, first, of_first: build }.at(&other.path))
+            let found = other.provenance.build();
+            let first = parts[0].path.clone();
+            Err(Cause::OtherBuild { found, first, of_first: build }.at(&other.path))
         }
         None => Ok(build),
     }
@@ -180,13 +189,14 @@ fn common_build(parts: &[Part<'_>]) -> Result<Build, StoredError> {
 fn check_compatible(parts: &[Part<'_>], wanted: &Provenance) -> Result<(), StoredError> {
     let division = |part: &Part<'_>| part.provenance.header.shard.map(|(_, of)| of);
     for (at, part) in parts.iter().enumerate() {
-        let (path, shard) = (&part.path, part.provenance.header.shard);
+        let path = &part.path;
+        let shard = part.provenance.header.shard;
         if let Some(why) = part.provenance.differs(wanted) {
             return Err(Cause::OtherRuns(why).at(path));
         }
         match (division(part), division(&parts[0])) {
-            (Some(own), Some(first)) if own != first => {
-                return Err(Cause::OtherDivision { own, first }.at(path));
+            (Some(found), Some(first)) if found != first => {
+                return Err(Cause::OtherDivision { found, first }.at(path));
             }
             (None, _) if parts.len() > 1 || part.is_complete => return Err(Cause::NotAShard.at(path)),
             _ => {}
@@ -231,7 +241,9 @@ pub fn withdraw_unpaired(campaign: &Campaign, results: &mut Results) {
             .and_then(|index| versus.settings[index])
             .is_some_and(|other| !seeds(other).eq(seeds(judgement.setting)))
         {
-            (judgement.verdict, judgement.value, judgement.broken_by) = (Verdict::NotJudged, None, None);
+            judgement.verdict = Verdict::NotJudged;
+            judgement.value = None;
+            judgement.broken_by = None;
             judgement.because = "the two settings have finished different seeds".into();
         }
     }

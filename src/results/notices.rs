@@ -24,7 +24,7 @@ const LETTERS_MAX: usize = 180;
 /// The notices of all settings of a sweep, grouped by topic.
 pub(super) struct SettingNotices {
     /// The notices of each setting.
-    own: Vec<Vec<Notice>>,
+    by_setting: Vec<Vec<Notice>>,
     /// The settings that the answer names.
     chosen: Vec<usize>,
     /// Whether each fault without an effect had one in another setting.
@@ -76,7 +76,7 @@ impl SettingNotices {
     pub fn collect(campaign: &Campaign, aggregate: &Aggregate, chosen: Vec<usize>) -> io::Result<SettingNotices> {
         let settings = campaign.loaded.settings.len();
         let mut all = SettingNotices {
-            own: vec![Vec::new(); settings],
+            by_setting: vec![Vec::new(); settings],
             chosen,
             idle_only_in_controls: false,
             swept_paths: swept_paths(&campaign.loaded.base),
@@ -85,10 +85,9 @@ impl SettingNotices {
         };
         for setting in 0..settings {
             let of_scenario = &campaign.loaded.typed(&campaign.loaded.settings[setting].notices);
-            group_keys(of_scenario)
-                .into_iter()
-                .zip(of_scenario)
-                .for_each(|(key, notice)| all.add(setting, key, notice, false));
+            for (key, notice) in group_keys(of_scenario).into_iter().zip(of_scenario) {
+                all.add(setting, key, notice, false);
+            }
             // Group configuration notices by their full text, since their numbers, such as the load, are their message.
             for text in campaign.configuration_notices(setting).map_err(io::Error::other)? {
                 all.add(setting, (text.clone(), 0), &text.into(), false);
@@ -100,7 +99,8 @@ impl SettingNotices {
         let mut ineffective = vec![BTreeSet::new(); settings];
         aggregate.visit(|run, row| {
             let Some(timeline) = &row.course else { return };
-            let (notices, setting) = (&timeline.typed_notices(), run.setting as usize);
+            let notices = &timeline.typed_notices();
+            let setting = run.setting as usize;
             ineffective[setting].extend(timeline.ineffective_faults.iter().cloned());
             for (key, notice) in group_keys(notices).into_iter().zip(notices) {
                 // A sweep has one notice of each of these kinds for all its runs.
@@ -129,10 +129,11 @@ impl SettingNotices {
             self.groups.len() - 1
         });
         let group = &mut self.groups[at];
-        (group.varies, group.runs) =
-            (group.varies || group.notice.text != notice.text, group.runs.map(|runs| runs + 1));
+        group.varies |= group.notice.text != notice.text;
+        group.runs = group.runs.map(|runs| runs + 1);
         if !group.is_of_chosen && self.chosen.contains(&setting) {
-            (group.notice, group.is_of_chosen) = (notice.clone(), true);
+            group.notice = notice.clone();
+            group.is_of_chosen = true;
         }
         let is_worse = saturated_resource(&notice.text).is_some() && saturated_resource(&group.notice.text).is_none();
         if is_worse && group.is_of_chosen == self.chosen.contains(&setting) {
@@ -140,7 +141,7 @@ impl SettingNotices {
         }
         if group.settings.last() != Some(&setting) {
             group.settings.push(setting);
-            self.own[setting].push(notice.clone());
+            self.by_setting[setting].push(notice.clone());
         }
     }
 
@@ -153,52 +154,76 @@ impl SettingNotices {
     /// Gives a summary and its settings their notices. Notices in `general` that concern only some settings are qualified with
     /// those settings' `names`. `runs` has the number of runs of each setting.
     pub fn add_to(&self, summary: &mut SummaryOfSweep, general: Vec<Notice>, names: &[String], runs: &[usize]) {
-        for (setting, own) in self.own.iter().enumerate() {
-            summary.settings[setting].notices = summary.texts_for_part(own.clone());
+        for (setting, setting_notices) in self.by_setting.iter().enumerate() {
+            summary.settings[setting].notices = summary.texts_for_part(setting_notices.clone());
         }
-        let is_common = |group: &&Group| group.settings.len() == names.len();
-        let is_own = |notice: &Notice| self.group_indices.contains_key(&(notice.text.clone(), 0));
-        summary.add_notices(general.into_iter().filter(|notice| !is_own(notice)));
-        let (common, mut others): (Vec<&Group>, Vec<&Group>) = self.groups.iter().partition(is_common);
-        let kind = |group: &Group| match group.notice.kind {
-            NoticeKind::IneffectiveFaults if self.idle_only_in_controls && !group.is_of_chosen => {
-                NoticeKind::OfOtherSettings
-            }
+        let ungrouped =
+            general.into_iter().filter(|notice| !self.group_indices.contains_key(&(notice.text.clone(), 0)));
+        summary.add_notices(ungrouped);
+
+        let (common, mut others): (Vec<&Group>, Vec<&Group>) =
+            self.groups.iter().partition(|group| self.is_common(group));
+        sort::by_key(&mut others, |group| self.kind_of(group).weight() as u8);
+        let unlisted = others.split_off(others.len().min(LISTED_MAX));
+        let mut notices = Vec::new();
+        for group in common.into_iter().chain(others) {
+            notices.push(Notice::new(self.kind_of(group), group.sentence(names, runs)));
+        }
+        if let Some(heaviest) = unlisted.first() {
+            let more = counted(unlisted.len(), "more notice");
+            let text = format!("{more} about single settings: see `settings` in summary.json");
+            notices.push(Notice::new(self.kind_of(heaviest), text));
+        }
+        summary.add_notices(notices);
+    }
+
+    fn is_common(&self, group: &Group) -> bool {
+        group.settings.len() == self.by_setting.len()
+    }
+
+    /// The kind of a notice for the whole sweep. It weighs less if it is only about settings that matter less.
+    fn kind_of(&self, group: &Group) -> NoticeKind {
+        match group.notice.kind {
+            kind if group.is_of_chosen => kind,
+            NoticeKind::IneffectiveFaults if self.idle_only_in_controls => NoticeKind::OfOtherSettings,
             // Without the warning, equal rows would say that the mechanism makes no difference.
             NoticeKind::IdleField if self.is_about_swept_field(&group.notice) => NoticeKind::IdleField,
-            NoticeKind::IdleField if !is_common(&group) && !group.is_of_chosen => NoticeKind::OfOtherSettings,
-            kind if self.chosen.is_empty() || group.is_of_chosen || kind.weight() != Weight::Weakens => kind,
+            NoticeKind::IdleField if !self.is_common(group) => NoticeKind::OfOtherSettings,
+            kind if self.chosen.is_empty() || kind.weight() != Weight::Weakens => kind,
             _ => NoticeKind::OfOtherSettings,
-        };
-        sort::by_key(&mut others, |group| kind(group).weight() as u8);
-        let more = others.split_off(others.len().min(LISTED_MAX));
-        let mut sentences =
-            Vec::from_iter(common.into_iter().chain(others).map(|group| (kind(group), group.sentence(names, runs))));
-        sentences.extend(more.first().map(|heaviest| {
-            (
-                kind(heaviest),
-                format!("{} about single settings: see `settings` in summary.json", counted(more.len(), "more notice")),
-            )
-        }));
-        summary.add_notices(sentences.into_iter().map(|(kind, text)| Notice::new(kind, text)));
+        }
     }
 }
 
 impl Group {
     fn sentence(&self, names: &[String], runs: &[usize]) -> String {
-        let mut named: Vec<&str> = self.settings.iter().map(|setting| names[*setting].as_str()).collect();
-        named.dedup();
-        let of: usize = self.settings.iter().map(|setting| runs[*setting]).sum();
-        let some =
-            self.runs.filter(|runs| *runs < of).map(|runs| format!("{} of {}", count(runs as u64), counted(of, "run")));
-        let naming = |most: usize| {
-            let settings = (self.settings.len() < names.len()).then(|| list(named.iter().copied(), most));
-            let parts = [settings, some.clone(), self.varies.then(|| "the numbers vary".into())];
-            match Vec::from_iter(parts.into_iter().flatten()).join("; ") {
-                parts if parts.is_empty() => self.notice.text.clone(),
-                parts => format!("{} ({parts})", self.notice.text),
+        for named_max in (2..=NAMED_MAX).rev() {
+            let text = self.sentence_naming(named_max, names, runs);
+            if text.len() <= LETTERS_MAX {
+                return text;
             }
-        };
-        (2..=NAMED_MAX).rev().map(naming).find(|text| text.len() <= LETTERS_MAX).unwrap_or_else(|| naming(1))
+        }
+        self.sentence_naming(1, names, runs)
+    }
+
+    fn sentence_naming(&self, named_max: usize, names: &[String], runs: &[usize]) -> String {
+        let mut details = Vec::new();
+        if self.settings.len() < names.len() {
+            let mut named: Vec<&str> = self.settings.iter().map(|setting| names[*setting].as_str()).collect();
+            named.dedup();
+            details.push(list(named, named_max));
+        }
+        let all_runs: usize = self.settings.iter().map(|setting| runs[*setting]).sum();
+        if let Some(affected) = self.runs
+            && affected < all_runs
+        {
+            details.push(format!("{} of {}", count(affected as u64), counted(all_runs, "run")));
+        }
+        if self.varies {
+            details.push("the numbers vary".into());
+        }
+
+        let details = details.join("; ");
+        if details.is_empty() { self.notice.text.clone() } else { format!("{} ({details})", self.notice.text) }
     }
 }

@@ -46,7 +46,8 @@ impl Resumption<'_> {
             None => directory.canonicalize().unwrap_or_else(|_| directory.into()),
         };
         let directory = directory.display().to_string();
-        let (file, out) = (quoted(self.file), quoted(&format!("{directory}-partial")));
+        let file = quoted(self.file);
+        let out = quoted(&format!("{directory}-partial"));
         format!("dynamo-sim merge {file} {} --partial --out {out}{}", quoted(&directory), assignments(self.set))
     }
 }
@@ -135,14 +136,18 @@ impl OpenSweep {
         let is_blank = journal::provenance(&journal_path).is_err() && !journal::has_runs(&journal_path);
         let permission = if is_blank { how.permission } else { Permission::Anything };
         let directory = RunDir::prepare_for(path, &runs, permission)?;
-        let (mut codec, mut aggregate) = (Codec::for_campaign(campaign), Aggregate::default());
+        let mut codec = Codec::for_campaign(campaign);
+        let mut aggregate = Aggregate::default();
         let differs = |found: &Provenance| {
-            other_runs(found, &runs).map(|why| match found.build() == Build::current() {
-                true => why,
-                false => format!(
-                    "{why}; only that build can add runs. `{}` writes the finished runs as results",
-                    how.salvage(path)
-                ),
+            other_runs(found, &runs).map(|why| {
+                if found.build() == Build::current() {
+                    why
+                } else {
+                    format!(
+                        "{why}; only that build can add runs. `{}` writes the finished runs as results",
+                        how.salvage(path)
+                    )
+                }
             })
         };
         let lines = fold(&journal_path, &mut codec, differs, how.damage, &mut aggregate, true);
@@ -222,12 +227,20 @@ pub fn read(
 
 /// Why the runs that were found are not the wanted ones.
 fn other_runs(found: &Provenance, wanted: &Provenance) -> Option<String> {
-    let of = |runs: &Provenance| match runs.header.shard {
-        Some((number, of)) => format!("shard {number}/{of}"),
+    if let Some(difference) = found.differs(wanted) {
+        return Some(difference);
+    }
+    if found.header.shard == wanted.header.shard {
+        return None;
+    }
+    Some(format!("it belongs to {}, not to {}", shard_name(found), shard_name(wanted)))
+}
+
+fn shard_name(runs: &Provenance) -> String {
+    match runs.header.shard {
+        Some((number, shards)) => format!("shard {number}/{shards}"),
         None => "a whole sweep".into(),
-    };
-    let shard = || (of(found) != of(wanted)).then(|| format!("it belongs to {}, not to {}", of(found), of(wanted)));
-    found.differs(wanted).or_else(shard)
+    }
 }
 
 /// Aggregates the runs of a journal, unless they differ from the wanted ones.

@@ -144,25 +144,33 @@ impl RunOverview {
         };
         let busiest_cpu = measured.busiest_cpu(&all).map(busiest);
         let in_groups: u64 = config.groups.iter().map(|group| u64::from(group.sessions)).sum();
-        let mut faulty = None;
+        let mut fault_window = None;
         if phases.contains(&Window::During) {
-            faulty = scope(config, &Window::During.narrow(ALL_CLIENTS)).map(|scope| scope.window);
+            fault_window = scope(config, &Window::During.narrow(ALL_CLIENTS)).map(|scope| scope.window);
         }
-        let groups = config.groups.iter().zip(0..).filter(|_| config.groups.len() > 1);
-        let groups = Vec::from_iter(groups.map(|(group, id)| (&group.name, GroupId(id))));
-        let regions =
-            config.region_names.iter().enumerate().filter(|_| config.region_totals && config.region_names.len() > 1);
-        let regions =
-            Vec::from_iter(regions.map(|(at, name)| (name, crate::campaign::runs::names::clients_in(config, at))));
+
+        let mut groups = Vec::new();
+        if config.groups.len() > 1 {
+            for (group, id) in config.groups.iter().zip(0..) {
+                groups.push((&group.name, GroupId(id)));
+            }
+        }
+        let mut regions = Vec::new();
+        if config.region_totals && config.region_names.len() > 1 {
+            for (index, name) in config.region_names.iter().enumerate() {
+                regions.push((name, crate::campaign::runs::names::clients_in(config, index)));
+            }
+        }
+
         RunOverview {
             sessions: in_groups + config.scripted.len() as u64,
             events: measured.end().events,
             sample: measured.sample(),
             operations,
             during: if phases == [Window::Whole] { String::new() } else { during(config, measured) },
-            clients_during: main_metrics(measured, &groups, faulty),
-            regions: main_metrics(measured, &regions, Some(0)),
-            regions_during: main_metrics(measured, &regions, faulty),
+            clients_during: main_metrics(measured, &groups, fault_window),
+            regions: main_metrics(measured, &regions, Some(all.window)),
+            regions_during: main_metrics(measured, &regions, fault_window),
             requests: if measured.has_full_load() { requests(measured) } else { Named::default() },
             siblings: siblings(measured),
             hints: hints(measured),
@@ -176,12 +184,19 @@ impl RunOverview {
 
 fn main_metrics(measured: &Measured, clients: &[(&String, GroupId)], window: Option<u32>) -> Named<Named<Value>> {
     let Some(window) = window else { return Named::default() };
-    let is_main = |metric: &Metric| match metric {
+    let mut by_name = Vec::new();
+    for (name, id) in clients {
+        let scope = Scope { window, client: Some(*id), ..Scope::default() };
+        by_name.push((name.to_string(), metrics(measured, &scope, is_main_metric)));
+    }
+    Named(by_name)
+}
+
+fn is_main_metric(metric: &Metric) -> bool {
+    match metric {
         Metric::LatencyOk(_, stat) => STATS.contains(stat),
         _ => matches!(metric, Metric::Count(_) | Metric::Success(_) | Metric::StaleFraction),
-    };
-    let of = |id| metrics(measured, &Scope { window, client: Some(id), ..Scope::default() }, is_main);
-    clients.iter().map(|(name, id)| (name.to_string(), of(*id))).collect()
+    }
 }
 
 fn during(config: &RunConfig, measured: &Measured) -> String {
@@ -210,24 +225,34 @@ fn rows(config: &RunConfig, measured: &Measured, outcome: &Outcome, op: OpClass)
     let all = STATS.map(|stat| measured.value(&op.latency(stat), &scope));
     let of_successes =
         STATS.map(|stat| operations.of_successes(stat).value.map_or(MetricValue::TooFewSamples, MetricValue::Number));
-    let row = |count: u64, ok_only, latencies: [MetricValue; 4]| {
-        let number = |latency: &MetricValue| match latency {
-            MetricValue::AtLeast(least) => Value::of(Some(*least), Unit::Ms),
-            latency => Value::of(latency.number(), Unit::Ms),
-        };
-        OperationRow {
+
+    let mut variants = vec![(begun, false, all)];
+    // One timeout changes the maximum, so only percentiles decide.
+    let are_percentiles_apart = all[..3].iter().zip(of_successes).any(|(all, ok)| are_apart(*all, ok));
+    if 0 < ok && ok < begun && are_percentiles_apart {
+        variants.push((ok, true, of_successes));
+    }
+
+    let mut rows = Vec::new();
+    for (count, ok_only, latencies) in variants {
+        rows.push(OperationRow {
             op: op.word().into(),
             phase: narrow.window.clone().unwrap_or_default(),
             ok_only,
             count,
             success: ok as f64 / count as f64,
-            latencies_ms: latencies.iter().filter(|_| measured.has_full_load()).map(number).collect(),
+            latencies_ms: if measured.has_full_load() { latencies.map(latency_or_bound).into() } else { Vec::new() },
             lower_bounds: (0..latencies.len()).filter(|at| matches!(latencies[*at], MetricValue::AtLeast(_))).collect(),
-        }
-    };
-    // One timeout changes the maximum, so only percentiles decide.
-    let differs = 0 < ok && ok < begun && all[..3].iter().zip(of_successes).any(|(all, ok)| are_apart(*all, ok));
-    std::iter::once(row(begun, false, all)).chain(differs.then(|| row(ok, true, of_successes))).collect()
+        });
+    }
+    rows
+}
+
+fn latency_or_bound(latency: MetricValue) -> Value {
+    match latency {
+        MetricValue::AtLeast(least) => Value::of(Some(least), Unit::Ms),
+        _ => Value::of(latency.number(), Unit::Ms),
+    }
 }
 
 /// Whether a latency of successes is more than a tenth away from that of all operations, or is known where that is not.
@@ -248,7 +273,8 @@ pub(crate) fn exceeds((share, of): (f64, f64), (other, of_other): (f64, f64)) ->
 }
 
 fn requests(measured: &Measured) -> Named<u64> {
-    let (sent, stats) = (&measured.tally(0, None).resends, measured.stats(&Scope::default()));
+    let sent = &measured.tally(0, None).resends;
+    let stats = measured.stats(&Scope::default());
     let counts = [
         ("retries", sent.further[MetricOp::Ops as usize] - sent.hedges),
         ("retries_denied", sent.denied),
@@ -265,7 +291,10 @@ fn requests(measured: &Measured) -> Named<u64> {
 fn siblings(measured: &Measured) -> Option<SiblingCounts> {
     let siblings = &measured.tally(0, None).siblings;
     let found = siblings.count_from(1);
-    (siblings.max() > 1).then(|| SiblingCounts {
+    if siblings.max() <= 1 {
+        return None;
+    }
+    Some(SiblingCounts {
         mean: with_six_decimals(siblings.sum() as f64 / found as f64),
         max: siblings.max(),
         some_not_found: found < siblings.count(),
@@ -289,8 +318,12 @@ fn hints(measured: &Measured) -> Option<HintAccount> {
 }
 
 fn moved(measured: &Measured) -> Option<MovedCopies> {
-    let (end, real) = (measured.end(), |copies: u64| measured.moved(copies as f64) as u64);
-    (!end.moves.is_empty()).then(|| MovedCopies {
+    let end = measured.end();
+    if end.moves.is_empty() {
+        return None;
+    }
+    let real = |copies: u64| measured.moved(copies as f64) as u64;
+    Some(MovedCopies {
         copies: real(end.nodes.iter().map(|stats| stats.moved_keys).sum()),
         while_measured: real(measured.stats(&Scope::default()).moved_keys),
         reassigned: Some(real(end.moves.iter().map(|change| change.had_to_move).sum())),

@@ -90,8 +90,11 @@ impl Header {
         if self.scenario_hash != other.scenario_hash {
             return Some("it is from another scenario, or has other --set values, --axis values or bounds".into());
         }
-        let seeds = |header: &Header| format!("{}..{}", header.seeds.0, header.seeds.1);
-        (self.seeds != other.seeds).then(|| format!("it has the seeds {}, not {}", seeds(self), seeds(other)))
+        if self.seeds != other.seeds {
+            let [found, wanted] = [self.seeds, other.seeds].map(|(first, last)| format!("{first}..{last}"));
+            return Some(format!("it has the seeds {found}, not {wanted}"));
+        }
+        None
     }
 }
 
@@ -183,10 +186,11 @@ impl From<Header> for Provenance {
 }
 
 /// Which data files or policies differ, if both sides have recorded theirs and any does.
-pub(super) fn changed_files(one: Option<&DataHashes>, other: Option<&DataHashes>) -> Option<String> {
-    let (one, other) = (one?, other?);
-    let names = one.keys().chain(other.keys().filter(|name| !one.contains_key(*name)));
-    let changed: Vec<&str> = names.filter(|name| one.get(*name) != other.get(*name)).map(String::as_str).collect();
+pub(super) fn changed_files(first: Option<&DataHashes>, other: Option<&DataHashes>) -> Option<String> {
+    let first = first?;
+    let other = other?;
+    let names = first.keys().chain(other.keys().filter(|name| !first.contains_key(*name)));
+    let changed: Vec<&str> = names.filter(|name| first.get(*name) != other.get(*name)).map(String::as_str).collect();
     let what = if changed.iter().all(|name| name.starts_with(HASH_PREFIX)) { "code" } else { "data" };
     (!changed.is_empty()).then(|| printable(&format!("other {what} in {}", changed.join(", "))))
 }

@@ -43,7 +43,8 @@ impl Table {
         for row in &rows {
             for (column, cell) in header.iter().zip(row) {
                 if !cell.is_empty() && cell.parse::<f64>().is_err() && !is_text(column) {
-                    let (column, cell) = (column.clone(), cell.chars().take(40).collect());
+                    let column = column.clone();
+                    let cell = cell.chars().take(40).collect();
                     return Err(Cause::NoNumber { column, cell }.at_line(path, line(row.position())));
                 }
             }
@@ -241,7 +242,8 @@ impl Results {
         if written.declared.shard.is_some() {
             return Err(Cause::IsShard.at(path));
         }
-        let (manifest, is_sweep) = (written.declared.clone(), written.declared.is_of_a_sweep());
+        let manifest = written.declared.clone();
+        let is_sweep = written.declared.is_of_a_sweep();
         Results::made(&Store::Directory(Box::new(written)), manifest, is_sweep)
     }
 
@@ -256,22 +258,16 @@ impl Results {
     }
 
     pub(crate) fn made(store: &Store, origin: ManifestFile, is_sweep: bool) -> Result<Results, StoredError> {
-        let table = |name: &str, texts: &[&str]| {
-            let is_text = |column: &str| TEXTS.contains(&column) || texts.contains(&column);
-            Table::parse(&store.path_of(name), &store.bytes(name)?, is_text)
-        };
-        let (path, manifest, summary) =
-            (store.path().unwrap_or(Path::new("")).into(), origin.encode(), store.json(SUMMARY)?);
+        let path = store.path().unwrap_or(Path::new("")).into();
+        let manifest = origin.encode();
+        let summary = store.json(SUMMARY)?;
         if !is_sweep {
             let mut run = RunFiles {
                 values: store.decoded(SUMMARY, &summary)?,
-                timeline: table("timeline.csv", &[])?,
-                latency: table("latency.csv", &[])?,
-                histograms: match store.has(histograms::OF_RUN) {
-                    true => histograms::of_run(store)?,
-                    false => Table::default(),
-                },
-                staleness: table("staleness.csv", &[])?,
+                timeline: read_table(store, "timeline.csv", &[])?,
+                latency: read_table(store, "latency.csv", &[])?,
+                histograms: if store.has(histograms::OF_RUN) { histograms::of_run(store)? } else { Table::default() },
+                staleness: read_table(store, "staleness.csv", &[])?,
                 scenario: store.text("scenario.json")?,
                 store: store.clone(),
                 path,
@@ -282,23 +278,24 @@ impl Results {
             upgrade::run(&mut run);
             return Ok(Results::Run(Box::new(run)));
         }
+
         let values: SummaryOfSweep = store.decoded(SUMMARY, &summary)?;
         let axes: Vec<&str> = values.axes.iter().map(|axis| axis.name.as_str()).collect();
         let has_cases = values.has_cases();
         let mut sweep = SweepFiles {
-            runs: table("runs.csv", &axes)?,
-            settings: table("summary.csv", &axes)?,
-            windows: table("windows.csv", &axes)?,
-            latency: table("latency.csv", &axes)?,
+            runs: read_table(store, "runs.csv", &axes)?,
+            settings: read_table(store, "summary.csv", &axes)?,
+            windows: read_table(store, "windows.csv", &axes)?,
+            latency: read_table(store, "latency.csv", &axes)?,
             histograms: if store.has(histograms::OF_SWEEP) {
-                table(histograms::OF_SWEEP, &[])?
+                read_table(store, histograms::OF_SWEEP, &[])?
             } else {
                 Table::default()
             },
-            staleness: table("staleness.csv", &axes)?,
-            differences: table("differences.csv", &axes)?,
+            staleness: read_table(store, "staleness.csv", &axes)?,
+            differences: read_table(store, "differences.csv", &axes)?,
             timelines: if has_cases {
-                table(super::region_timelines::TIMELINES, &["region", "phase"])?
+                read_table(store, super::region_timelines::TIMELINES, &["region", "phase"])?
             } else {
                 Table::default()
             },
@@ -311,8 +308,9 @@ impl Results {
             values,
             window: None,
         };
-        let lacks = |column| Cause::NoColumn(column).at(store.path_of(super::region_timelines::TIMELINES));
-        super::region_timelines::worst_buckets(&sweep.timelines).map_err(lacks)?;
+        if let Err(column) = super::region_timelines::worst_buckets(&sweep.timelines) {
+            return Err(Cause::NoColumn(column).at(store.path_of(super::region_timelines::TIMELINES)));
+        }
         upgrade::sweep(&mut sweep);
         Ok(Results::Sweep(Box::new(sweep)))
     }
@@ -337,4 +335,11 @@ impl Results {
         }
         finished.iter().map(|directory| Results::of_directory(directory)).collect()
     }
+}
+
+/// Reads a table whose columns hold numbers, except [`TEXTS`] and `text_columns`.
+fn read_table(store: &Store, name: &str, text_columns: &[&str]) -> Result<Table, StoredError> {
+    Table::parse(&store.path_of(name), &store.bytes(name)?, |column| {
+        TEXTS.contains(&column) || text_columns.contains(&column)
+    })
 }

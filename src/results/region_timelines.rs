@@ -78,7 +78,8 @@ pub(crate) fn worst_buckets(timelines: &Table) -> Result<BTreeMap<usize, Vec<Wor
     let mut regions: BTreeMap<(usize, String), RegionCounts> = BTreeMap::new();
     for row in timelines.rows() {
         let number = |column| row.number(column).filter(|number| number.is_finite()).ok_or(column);
-        let (from_ms, to_ms) = (number("at_ms")?, number("to_ms")?);
+        let from_ms = number("at_ms")?;
+        let to_ms = number("to_ms")?;
         let phases = [("fault", Phase::Fault), ("recovery", Phase::Recovery)];
         let phase = phases.into_iter().find(|(word, _)| *word == row.text("phase")).map(|(_, phase)| phase);
         let setting = number("setting")? as usize;
@@ -97,8 +98,8 @@ pub(crate) fn worst_buckets(timelines: &Table) -> Result<BTreeMap<usize, Vec<Wor
         for (at, start) in region.starts.iter().enumerate() {
             let bucket = all.entry(setting).or_default().entry(*start).or_default();
             // Closed-loop clients start few operations while they wait for failures, so repeated failures stand alone.
-            let own = region.failed[at];
-            let failed = if own.events > 1.0 { own.share() } else { pooled_share(&region.failed, at) };
+            let failures = region.failed[at];
+            let failed = if failures.events > 1.0 { failures.share() } else { pooled_share(&region.failed, at) };
             bucket.failed = bucket.failed.max(failed);
             bucket.stale = bucket.stale.max(pooled_share(&region.stale, at));
         }
@@ -111,8 +112,8 @@ pub(crate) fn worst_buckets(timelines: &Table) -> Result<BTreeMap<usize, Vec<Wor
 /// # Errors
 /// The numbers of the runs cannot be read.
 pub(super) fn files(aggregate: &Aggregate) -> io::Result<Vec<(&'static str, Vec<u8>)>> {
-    let (run, counts) =
-        (["setting", "seed", "region"], ["operations", "failed", "reads", "stale", "get.latency_ok.p99_ms"]);
+    let run = ["setting", "seed", "region"];
+    let counts = ["operations", "failed", "reads", "stale", "get.latency_ok.p99_ms"];
     let mut regions = vec![texts(&[&run[..], &["window"], &counts, &["put.latency_ok.p99_ms"]].concat())];
     let mut timelines = vec![texts(&[&run[..], &["at_ms", "to_ms", "phase"], &counts].concat())];
     let mut last_setting = None;
@@ -134,10 +135,14 @@ fn milliseconds(ns: Option<u64>) -> String {
 
 fn window_rows(timeline: &RegionTimeline) -> impl Iterator<Item = Vec<String>> {
     timeline.regions.iter().flat_map(|region| {
-        region.windows.iter().map(|one| {
-            let counts = [one.operations, one.failed, one.reads, one.stale].map(|count| count.to_string());
-            [&[region.name.clone(), one.window.clone()][..], &counts, &[one.read_p99, one.write_p99].map(milliseconds)]
-                .concat()
+        region.windows.iter().map(|phase| {
+            let counts = [phase.operations, phase.failed, phase.reads, phase.stale].map(|count| count.to_string());
+            [
+                &[region.name.clone(), phase.window.clone()][..],
+                &counts,
+                &[phase.read_p99, phase.write_p99].map(milliseconds),
+            ]
+            .concat()
         })
     })
 }

@@ -27,7 +27,10 @@ impl EarlierRuns {
     /// Opens the runs in a directory, if they are intact, have the same origin as the campaign, and the campaign
     /// extends them.
     pub fn open(path: &Path, campaign: &Campaign) -> Option<EarlierRuns> {
-        let stored = StoredResults::read(path).ok().filter(|_| mutant::planted().is_none())?;
+        if mutant::planted().is_some() {
+            return None;
+        }
+        let stored = StoredResults::read(path).ok()?;
         let wanted = Provenance::of(campaign, None);
         let has_all = wanted.recorded.iter().all(|name| stored.declared.recorded.contains(name));
         let earlier = Provenance {
@@ -53,12 +56,15 @@ impl EarlierRuns {
             return None;
         }
         stored.check(journal::FINISHED).ok()?;
-        let (journal_path, mut codec, mut offsets) =
-            (path.join(journal::FINISHED), Codec::for_campaign(campaign), BTreeMap::new());
+        let journal_path = path.join(journal::FINISHED);
+        let mut codec = Codec::for_campaign(campaign);
+        let mut offsets = BTreeMap::new();
         let note = |record: Record, at| offsets.insert((record.kept.setting, record.kept.seed), at).is_none();
         journal::read_with(&journal_path, |_| None, journal::Damage::Refuse, &mut codec, note).ok()?;
         // Runs that lack a number which is now asked for are simulated again.
-        offsets.retain(|_, _| has_all);
+        if !has_all {
+            offsets.clear();
+        }
         Some(EarlierRuns { shelf: Shelf::open(&journal_path, &codec, true).ok()?, offsets })
     }
 

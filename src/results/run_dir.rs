@@ -318,7 +318,8 @@ impl StoredResults {
         }
         let path = self.path.join(name);
         // Piece by piece: the journal of a shard may be larger than memory.
-        let (mut file, mut hash) = (untrusted::reader(&path).map_err(system(&path))?, Xxh3::new());
+        let mut file = untrusted::reader(&path).map_err(system(&path))?;
+        let mut hash = Xxh3::new();
         let mut piece = vec![0; 1 << 16];
         loop {
             match file.read(&mut piece).map_err(system(&path))? {

@@ -141,8 +141,8 @@ impl Column {
 
     /// The cell of a setting. Files have no intervals.
     pub(crate) fn cell(&self, setting: usize) -> Cell {
-        let own = self.cells.get(setting).copied().unwrap_or_default();
-        own.cell(match self.average {
+        let stored = self.cells.get(setting).copied().unwrap_or_default();
+        stored.cell(match self.average {
             Average::Median => Statistic::Median,
             Average::Mean => Statistic::Mean,
             Average::Verdict | Average::Precise | Average::Pooled => Statistic::Pooled,
@@ -152,26 +152,36 @@ impl Column {
 
 impl StoredCell {
     pub(crate) fn from_cell(cell: &Cell) -> StoredCell {
-        let is = |gap| cell.value == Err(gap);
-        let (lowest_seed, highest) = cell.range.filter(|_| cell.are_seeds_apart && cell.value.is_ok()).unzip();
-        StoredCell {
+        let mut stored = StoredCell {
             value: cell.value.ok(),
-            never: is(Gap::Never),
             failed: cell.failures(),
-            reach: None,
-            off: is(Gap::Off),
-            lowest_seed,
-            highest_seed: highest.filter(|value| value.is_finite()),
-            includes_failed: cell.includes_failed.filter(|_| cell.value.is_ok()),
-            runs_without: Some(cell.runs_without).filter(|runs| *runs > 0 && cell.value.is_ok()),
             at_least: cell.least,
-            runs_unfinished: Some(cell.runs_unfinished)
-                .filter(|runs| *runs > 0 && (cell.value.is_ok() || is(Gap::Never))),
-            too_few: is(Gap::TooFewSamples),
-            no_event: is(Gap::NoEvent),
+            never: cell.value == Err(Gap::Never),
+            off: cell.value == Err(Gap::Off),
+            too_few: cell.value == Err(Gap::TooFewSamples),
+            no_event: cell.value == Err(Gap::NoEvent),
             lasted_ms: cell.unfinished.map(|time| time.lasted_ms),
             needs_repair: cell.unfinished.is_some_and(|time| time.needs_repair),
+            ..StoredCell::default()
+        };
+        if cell.runs_unfinished > 0 && (cell.value.is_ok() || stored.never) {
+            stored.runs_unfinished = Some(cell.runs_unfinished);
         }
+        if cell.value.is_err() {
+            return stored;
+        }
+
+        stored.includes_failed = cell.includes_failed;
+        if cell.runs_without > 0 {
+            stored.runs_without = Some(cell.runs_without);
+        }
+        if cell.are_seeds_apart
+            && let Some((lowest, highest)) = cell.range
+        {
+            stored.lowest_seed = Some(lowest);
+            stored.highest_seed = highest.is_finite().then_some(highest);
+        }
+        stored
     }
 
     pub(crate) fn cell(&self, statistic: Statistic) -> Cell {
@@ -239,8 +249,10 @@ pub(super) fn columns(loaded: &Loaded, results: &Results, ranked: Option<&Query>
     }
     all.columns.extend(apart::groups(results)?);
     // The pauses in the script of a fitted scenario are normal operation, so whole runs count.
-    for stat in [Stat::P99, Stat::P50].into_iter().filter(|_| loaded.base.sweep.axes.iter().any(is_of_fits)) {
-        all.latencies(&[MetricOp::Get, MetricOp::Put].map(|op| Metric::Latency(op, stat)), ALL)?;
+    if loaded.base.sweep.axes.iter().any(is_of_fits) {
+        for stat in [Stat::P99, Stat::P50] {
+            all.latencies(&[MetricOp::Get, MetricOp::Put].map(|op| Metric::Latency(op, stat)), ALL)?;
+        }
     }
     if latencies.window != ALL && !loaded.base.has_cases() {
         all.tails_during_faults(latencies.window)?;
@@ -263,8 +275,10 @@ pub(super) fn columns(loaded: &Loaded, results: &Results, ranked: Option<&Query>
         all.columns.extend(apart::outage(results)?);
     }
     // Hide the default metric columns, but keep the shares of harms.
-    for column in all.columns[essential..].iter_mut().filter(|_| loaded.shown.replaces_columns) {
-        column.is_hidden = column.query().is_some();
+    if loaded.shown.replaces_columns {
+        for column in &mut all.columns[essential..] {
+            column.is_hidden = column.query().is_some();
+        }
     }
     let asked = asked::of_sweep(loaded, &loaded.shown.columns, &results.folded)?;
     for column in asked::without_idle(asked, &loaded.shown.columns_by_name) {
@@ -285,7 +299,8 @@ pub(super) fn columns(loaded: &Loaded, results: &Results, ranked: Option<&Query>
 /// The numbers of the runs cannot be read.
 pub(super) fn tail_latencies(loaded: &Loaded, results: &Results) -> io::Result<Vec<Column>> {
     let window = results.advice.latencies.window;
-    let is_known = |metric: &Metric| results.advice.pooled.iter().all(|own| pooled_in(own, window, metric).is_some());
+    let is_known =
+        |metric: &Metric| results.advice.pooled.iter().all(|latencies| pooled_in(latencies, window, metric).is_some());
     let highest = |op| STATS.into_iter().map(|stat| Metric::Latency(op, stat)).find(is_known);
     let mut tails = Columns { loaded, results, columns: Vec::new(), shown: Vec::new(), hidden: Vec::new() };
     let metrics = Vec::from_iter([MetricOp::Get, MetricOp::Put].into_iter().filter_map(highest));
@@ -339,19 +354,14 @@ impl Columns<'_> {
             }
         }
         for (column, window) in keys {
-            let cell = |one: &LatencyEstimate| match one.failed {
-                Some(_) => StoredCell { failed: one.failed, ..StoredCell::default() },
-                None => StoredCell {
-                    reach: Some(one.reach()).filter(|reach| reach.is_finite()),
-                    ..StoredCell::from_value(Some(one.value))
-                },
-            };
-            let is_match = |one: &&LatencyEstimate| one.metric == column && one.window == window;
-            let cells = precision.settings.iter().map(|setting| setting.latencies.iter().find(is_match));
-            if let Some(metric) = column.strip_suffix(Unit::Ms.suffix()).and_then(Metric::from_path) {
-                let cells = cells.map(|one| one.map(cell).unwrap_or_default());
-                self.add(&in_window(&metric, window), Average::Precise, cells.collect());
+            let Some(metric) = column.strip_suffix(Unit::Ms.suffix()).and_then(Metric::from_path) else { continue };
+            let mut cells = Vec::new();
+            for setting in &precision.settings {
+                let estimate =
+                    setting.latencies.iter().find(|latency| latency.metric == column && latency.window == window);
+                cells.push(estimate.map(precise_cell).unwrap_or_default());
             }
+            self.add(&in_window(&metric, window), Average::Precise, cells);
         }
     }
 
@@ -359,19 +369,24 @@ impl Columns<'_> {
         let advice = &self.results.advice;
         let Some(answer) = &advice.answer else { return Ok(()) };
         let bounds = advice.requirements.iter().enumerate();
-        let bounds = bounds.filter_map(|(at, one)| Some((without_all(one.query()?), (at, one.bound.limit?))));
+        let bounds = bounds
+            .filter_map(|(at, requirement)| Some((without_all(requirement.query()?), (at, requirement.bound.limit?))));
         // A count of a harm has the column of its share.
         let (queries, bounds): (Vec<Query>, Vec<_>) =
             bounds.filter(|(query, _)| !is_harm(query) || query.metric.unit() != Unit::Count).unzip();
-        for ((query, (at, limit)), mut own) in queries.iter().zip(bounds).zip(self.columns_of(&queries)?) {
+        for ((query, (at, limit)), mut bound_column) in queries.iter().zip(bounds).zip(self.columns_of(&queries)?) {
             // No run measures nines, and a sampled run knows only its failures.
-            let is_empty = own.cells.iter().all(|cell| StoredCell { too_few: false, ..*cell } == StoredCell::default());
-            for setting in answer.settings.iter().filter(|_| is_empty) {
-                let BoundFit { value, failed, .. } = setting.bounds[at];
-                own.cells[setting.setting] =
-                    StoredCell { failed: failed.filter(|_| value.is_none()), ..StoredCell::from_value(value) };
+            let is_empty =
+                bound_column.cells.iter().all(|cell| StoredCell { too_few: false, ..*cell } == StoredCell::default());
+            if is_empty {
+                bound_column.average = Average::Verdict;
+                for setting in &answer.settings {
+                    let BoundFit { value, failed, .. } = setting.bounds[at];
+                    let failed = if value.is_none() { failed } else { None };
+                    bound_column.cells[setting.setting] = StoredCell { failed, ..StoredCell::from_value(value) };
+                }
             }
-            if let Some(column) = self.add(query, if is_empty { Average::Verdict } else { own.average }, own.cells) {
+            if let Some(column) = self.add(query, bound_column.average, bound_column.cells) {
                 column.limit = Some(limit);
             }
         }
@@ -385,7 +400,9 @@ impl Columns<'_> {
             let harms = || advice.harms.iter().filter(|harm| harm.kind == kind);
             if harms().any(|harm| harm.total > 0) && !self.has(&metric) {
                 let mut cells = vec![StoredCell::default(); advice.contenders.len()];
-                harms().for_each(|harm| cells[harm.setting] = StoredCell::from_value(Some(harm.fraction)));
+                for harm in harms() {
+                    cells[harm.setting] = StoredCell::from_value(Some(harm.fraction));
+                }
                 let of_metric = column(&in_window(&metric, ALL), Average::Pooled, cells);
                 self.columns.push(Column { of: kind.key().into(), narrowed: String::new(), ..of_metric });
             }
@@ -410,7 +427,8 @@ impl Columns<'_> {
         let measured = self.results.folded.metrics();
         for metric in metrics.iter().filter(|metric| measured.contains(metric)) {
             let plain = of_successes(metric);
-            let is_known = self.results.advice.pooled.iter().any(|own| pooled_in(own, window, &plain).is_some());
+            let is_known =
+                self.results.advice.pooled.iter().any(|latencies| pooled_in(latencies, window, &plain).is_some());
             let query = without_all(&in_window(metric, window));
             if !self.shown.contains(&query) {
                 let count = self.columns.len();
@@ -431,9 +449,11 @@ impl Columns<'_> {
     /// Adds the P99 of gets and puts during the faults, where these raise it. The other latencies are of the `usual` window.
     fn tails_during_faults(&mut self, usual: &str) -> io::Result<()> {
         for op in [MetricOp::Get, MetricOp::Put] {
-            let of = |own: &[Latency], window, stat| Some(pooled_in(own, window, &Metric::LatencyOk(op, stat))?.value);
-            let is_raised = self.results.advice.pooled.iter().any(|own| {
-                let both = of(own, DURING, Stat::P99).zip(of(own, usual, Stat::P99));
+            let of = |latencies: &[Latency], window, stat| {
+                Some(pooled_in(latencies, window, &Metric::LatencyOk(op, stat))?.value)
+            };
+            let is_raised = self.results.advice.pooled.iter().any(|latencies| {
+                let both = of(latencies, DURING, Stat::P99).zip(of(latencies, usual, Stat::P99));
                 both.is_some_and(|(during, before)| during >= DISTINCT_RATIO * before)
             });
             let query = in_window(&Metric::LatencyOk(op, Stat::P99), DURING);
@@ -448,8 +468,13 @@ impl Columns<'_> {
     fn columns_of(&self, queries: &[Query]) -> io::Result<Vec<Column>> {
         let pooled = |query: &Query| {
             let wanted = Percentile::from_query(query)?;
-            let all = self.results.advice.pooled.iter().map(|own| own.iter().find(|one| one.percentile == wanted));
-            let all = all.map(|one| one.map(|one| one.cell));
+            let all = self
+                .results
+                .advice
+                .pooled
+                .iter()
+                .map(|latencies| latencies.iter().find(|latency| latency.percentile == wanted));
+            let all = all.map(|latency| latency.map(|latency| latency.cell));
             Some(Column::from_cells(query, &all.collect::<Option<Vec<_>>>()?))
         };
         let others = Vec::from_iter(queries.iter().filter(|query| pooled(query).is_none()).cloned());
@@ -460,9 +485,7 @@ impl Columns<'_> {
     /// Adds the metrics that the settings change, and puts all columns after the first `fixed` into the order in which they
     /// tell the settings apart.
     fn lead_with_what_varies(&mut self, fixed: usize) -> io::Result<()> {
-        let distinguishes = |column: &Column| spread(&column.cells, 0.0) >= DISTINCT_RATIO;
-        let is_harm = |column: &Column| column.query().is_none();
-        for column in self.columns.iter_mut().filter(|column| !is_harm(column)) {
+        for column in self.columns.iter_mut().filter(|column| !is_harm_column(column)) {
             column.leads = distinguishes(column);
         }
         let mut of_axes = Vec::new();
@@ -477,12 +500,15 @@ impl Columns<'_> {
             self.numbers([in_window(&metric, ALL)])?;
             for column in &mut self.columns[known..] {
                 column.leads = !is_equal;
-                of_axes.extend(is_of_an_axis.then(|| column.of.clone()));
+                if is_of_an_axis {
+                    of_axes.push(column.of.clone());
+                }
             }
         }
+
         let mut free = self.columns.split_off(fixed);
         sort::by_key(&mut free, |column| match column {
-            _ if is_harm(column) || column.apart.is_some() => 0,
+            _ if is_harm_column(column) || column.apart.is_some() => 0,
             _ if of_axes.contains(&column.of) => 1,
             _ if column.leads => 2,
             _ => 3,
@@ -515,4 +541,21 @@ fn without_all(query: &Query) -> Query {
 
 pub(super) fn in_window(metric: &Metric, window: &str) -> Query {
     Query { metric: metric.clone(), narrow: Narrow { window: Some(window.into()), ..Narrow::default() } }
+}
+
+/// Whether the values of a column tell the settings apart.
+fn distinguishes(column: &Column) -> bool {
+    spread(&column.cells, 0.0) >= DISTINCT_RATIO
+}
+
+fn is_harm_column(column: &Column) -> bool {
+    column.query().is_none()
+}
+
+fn precise_cell(estimate: &LatencyEstimate) -> StoredCell {
+    if estimate.failed.is_some() {
+        return StoredCell { failed: estimate.failed, ..StoredCell::default() };
+    }
+    let reach = Some(estimate.reach()).filter(|reach| reach.is_finite());
+    StoredCell { reach, ..StoredCell::from_value(Some(estimate.value)) }
 }

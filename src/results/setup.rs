@@ -67,7 +67,9 @@ impl Setup {
         };
         let mut shared = all.next().unwrap_or_default();
         for other in all {
-            shared.iter_mut().zip(other).filter(|(own, other)| **own != *other).for_each(|(own, _)| own.clear());
+            for (part, _) in shared.iter_mut().zip(other).filter(|(part, other)| **part != *other) {
+                part.clear();
+            }
         }
         let [store, nodes, n, r, w, quorum, delays, load, duration] = shared;
         let worker = if loaded.assumes_one_worker { "1 storage worker (default)" } else { "" };
@@ -111,7 +113,8 @@ fn is_random(spec: &Spec) -> bool {
 
 /// The phrases of one setting; those that do not apply are empty.
 fn phrases(spec: &Spec) -> [String; 9] {
-    let (names, levels) = (NameTable::of(spec), ClientLevels::from_spec(spec));
+    let names = NameTable::of(spec);
+    let levels = ClientLevels::from_spec(spec);
     let members = names.nodes.iter().filter(|node| node.member).count();
     let regions = if names.regions.len() > 1 { format!(" in {} regions", names.regions.len()) } else { String::new() };
     let [n, r, w] = levels.labels();
@@ -120,7 +123,8 @@ fn phrases(spec: &Spec) -> [String; 9] {
         (None, Quorum::Strict) => "strict",
         (None, Quorum::Sloppy) => "sloppy",
     };
-    let duration = spec.duration.filter(|_| !spec.clients.is_empty() && spec.after_recovery.is_none());
+    let has_fixed_load = !spec.clients.is_empty() && spec.after_recovery.is_none();
+    let duration = if has_fixed_load { spec.duration } else { None };
     let preposition = if spec.clients.iter().all(|group| group.operations.0.is_some()) { "in" } else { "for" };
     [
         spec.expanded_store.map(|store| store.name()).unwrap_or_default(),
@@ -137,7 +141,8 @@ fn phrases(spec: &Spec) -> [String; 9] {
 
 /// What the latencies rest on that the scenario does not say.
 fn delays(spec: &Spec) -> &'static str {
-    let (assumed, storage) = (spec.assumed_delays(), &spec.cluster.storage);
+    let assumed = spec.assumed_delays();
+    let storage = &spec.cluster.storage;
     let has = |prefix: &str| assumed.iter().any(|path| path.starts_with(prefix));
     let is_instant =
         [&storage.read, &storage.write].iter().all(|time| **time == DistSpec::Constant(Default::default()));
@@ -204,7 +209,7 @@ fn fan_out(spec: &Spec) -> String {
 fn kind(step: &Step, is_of_chaos: bool) -> Option<&str> {
     match &step.action {
         Built::Fault(fault) if is_of_chaos => Some(fault.name()),
-        Built::Fault(_) => Some(step.name.as_ref().filter(|_| step.turn.is_none())?.rsplit_once('-')?.0),
+        Built::Fault(_) if step.turn.is_none() => Some(step.name.as_ref()?.rsplit_once('-')?.0),
         Built::Admin { command: Admin::Join(_), .. } if is_of_chaos => Some("join"),
         Built::Admin { command: Admin::Leave(_), .. } if is_of_chaos => Some("leave"),
         _ => None,
@@ -213,42 +218,64 @@ fn kind(step: &Step, is_of_chaos: bool) -> Option<&str> {
 
 /// `random faults per run: 0–2 crashes (none in 2 of 3 seeds), …`. A class that is on is named even if it drew nothing.
 fn drawn(specs: &[&Spec], seeds: &[u64], files: &Files) -> Option<String> {
-    let (spec, counted_seeds) =
-        (*specs.iter().find(|spec| is_random(spec))?, &seeds[..seeds.len().min(COUNTED_SEEDS_MAX)]);
-    let none = || vec![0u64; counted_seeds.len()];
+    let spec = *specs.iter().find(|spec| is_random(spec))?;
+    let counted_seeds = &seeds[..seeds.len().min(COUNTED_SEEDS_MAX)];
+    let counts = drawn_counts(spec, counted_seeds, files)?;
+    let mut faults = Vec::new();
+    for (kind, singular, plural) in NOUNS {
+        if let Some(by_seed) = counts.get(kind) {
+            faults.extend(count_words(by_seed, singular, plural));
+        }
+    }
+    if faults.is_empty() {
+        faults.push("none".into());
+    }
+
+    let mut subject = String::from("random faults");
+    if seeds.len() > 1 {
+        subject += " per run";
+    }
+    if counted_seeds.len() < seeds.len() {
+        subject += &format!(" in the first {COUNTED_SEEDS_MAX} seeds");
+    }
+    if !specs.iter().all(|other| draw_alike(spec, other)) {
+        subject += ", of the first setting that has any";
+    }
+    Some(format!("{subject}: {}", faults.join(", ")))
+}
+
+/// How many faults of each kind each seed draws.
+fn drawn_counts(spec: &Spec, seeds: &[u64], files: &Files) -> Option<BTreeMap<String, Vec<u64>>> {
     let classes = spec.chaos.iter().flat_map(|chaos| chaos.classes());
-    let mut counts = BTreeMap::from_iter(classes.map(|(class, ..)| (class.to_string(), none())));
-    for (at, seed) in counted_seeds.iter().enumerate() {
+    let mut counts = BTreeMap::from_iter(classes.map(|(class, ..)| (class.to_string(), vec![0; seeds.len()])));
+    for (index, seed) in seeds.iter().enumerate() {
         let built = run_config(spec, *seed, files).ok()?;
         for (number, step) in built.config.steps.iter().enumerate().skip(spec.script.len()) {
             if let Some(kind) = kind(step, number >= built.script_steps as usize) {
-                counts.entry(kind.into()).or_insert_with(none)[at] += 1;
+                counts.entry(kind.into()).or_insert_with(|| vec![0; seeds.len()])[index] += 1;
             }
         }
     }
-    let words = |(key, one, several): (&str, &str, &str)| {
-        let all = counts.get(key)?;
-        let (least, most, with) = (*all.iter().min()?, *all.iter().max()?, all.iter().filter(|it| **it > 0).count());
-        Some(match least {
-            _ if most == 0 => format!("no {several}"),
-            _ if least == most => format!("{} {}", count(most), if most == 1 { one } else { several }),
-            0 => format!("0–{} {several} (in {with} of {} seeds)", count(most), all.len()),
-            _ => format!("{}–{} {several}", count(least), count(most)),
-        })
-    };
-    let draws_alike = |other: &&Spec| {
-        (&other.chaos, &other.failures, other.duration, &other.cluster.nodes)
-            == (&spec.chaos, &spec.failures, spec.duration, &spec.cluster.nodes)
-    };
-    let whose = [
-        if seeds.len() > 1 { " per run" } else { "" }.into(),
-        if counted_seeds.len() < seeds.len() {
-            format!(" in the first {COUNTED_SEEDS_MAX} seeds")
-        } else {
-            String::new()
-        },
-        if specs.iter().all(draws_alike) { "" } else { ", of the first setting that has any" }.into(),
-    ];
-    let all = Vec::from_iter(NOUNS.into_iter().filter_map(words)).join(", ");
-    Some(format!("random faults{}: {}", whose.concat(), if all.is_empty() { "none" } else { &all }))
+    Some(counts)
+}
+
+/// Such as `0–3 crashes (in 4 of 10 seeds)`.
+fn count_words(by_seed: &[u64], singular: &str, plural: &str) -> Option<String> {
+    let least = *by_seed.iter().min()?;
+    let most = *by_seed.iter().max()?;
+    let seeds_with = by_seed.iter().filter(|count| **count > 0).count();
+    Some(match (least, most) {
+        (0, 0) => format!("no {plural}"),
+        (1, 1) => format!("1 {singular}"),
+        (0, _) => format!("0–{} {plural} (in {seeds_with} of {} seeds)", count(most), by_seed.len()),
+        _ if least == most => format!("{} {plural}", count(most)),
+        _ => format!("{}–{} {plural}", count(least), count(most)),
+    })
+}
+
+fn draw_alike(spec: &Spec, other: &Spec) -> bool {
+    spec.chaos == other.chaos
+        && spec.failures == other.failures
+        && spec.duration == other.duration
+        && spec.cluster.nodes == other.cluster.nodes
 }

@@ -69,9 +69,13 @@ impl<'a> SingleRun<'a> {
         let unfinished = times.filter(|(_, value)| matches!(value, MetricValue::AtLeast(_)));
         row.asked.extend(unfinished.map(|(metric, value)| (Query { metric, narrow: Narrow::default() }, value)));
         let table = |kind: TidyTable| kind.of_run(&self.campaign.loaded, self.run.setting, self.run.seed, &row);
-        files.extend((!row.parts.is_empty() || !row.asked.is_empty()).then(|| table(TidyTable::Slices)));
+        if !row.parts.is_empty() || !row.asked.is_empty() {
+            files.push(table(TidyTable::Slices));
+        }
         files.push(super::numbers::distributions::file(self.config, measured, &row));
-        files.extend(row.series.is_some().then(|| table(TidyTable::Series)));
+        if row.series.is_some() {
+            files.push(table(TidyTable::Series));
+        }
         files
     }
 }

@@ -82,11 +82,12 @@ impl Sweep<'_> {
     /// # Errors
     /// Which file cannot be written, and why: perhaps because the numbers of the runs cannot be read again.
     pub fn write(&self, directory: &mut RunDir, long: bool) -> Result<(), OutputError> {
-        let (path, keeps_journal) = (directory.path().to_path_buf(), directory.provenance().keeps_journal());
+        let path = directory.path().to_path_buf();
+        let keeps_journal = directory.provenance().keeps_journal();
         for (name, content) in self.contents(long, keeps_journal) {
             directory.stream(name, |out| content(out).map_err(|error| error.to_string()))?;
         }
-        let files = self.medians().map_err(|error| OutputError { path, reason: error.to_string() })?;
+        let files = self.summary_files().map_err(|error| OutputError { path, reason: error.to_string() })?;
         files.iter().try_for_each(|(name, bytes)| directory.write(name, bytes))
     }
 
@@ -99,7 +100,7 @@ impl Sweep<'_> {
     }
 
     pub(crate) fn in_memory(&self, long: bool) -> io::Result<Vec<(&'static str, Vec<u8>)>> {
-        let mut files = self.medians()?;
+        let mut files = self.summary_files()?;
         for (name, content) in self.contents(long, true) {
             let mut bytes = Vec::new();
             content(&mut bytes)?;
@@ -110,7 +111,8 @@ impl Sweep<'_> {
 
     /// The tables that grow with the number of runs, each with the function that writes it.
     fn contents(&self, long: bool, keeps_journal: bool) -> Vec<(&'static str, Content<'_>)> {
-        let (loaded, Results { folded: aggregate, kept, judgements, .. }) = (&self.campaign.loaded, self.results);
+        let loaded = &self.campaign.loaded;
+        let Results { folded: aggregate, kept, judgements, .. } = self.results;
         let runs: Content =
             Box::new(|out| tables::runs(loaded, aggregate, kept, judgements, out).map_err(io::Error::other));
         let mut all = vec![("runs.csv", runs)];
@@ -126,7 +128,7 @@ impl Sweep<'_> {
     }
 
     /// Builds the files that summarize each setting, whose size does not grow with the number of seeds.
-    fn medians(&self) -> io::Result<Vec<(&'static str, Vec<u8>)>> {
+    fn summary_files(&self) -> io::Result<Vec<(&'static str, Vec<u8>)>> {
         let Results { folded: aggregate, kept, judgements, .. } = self.results;
         let mut settings = tables::summary_rows(&self.campaign.loaded, aggregate, kept, judgements)?;
         tables::append_harms(&mut settings, &self.results.advice.harms);
@@ -157,17 +159,16 @@ impl Sweep<'_> {
     }
 
     fn values(&self) -> io::Result<SummaryOfSweep> {
-        let (loaded, Results { folded: aggregate, kept, judgements, frontier, advice, .. }) =
-            (&self.campaign.loaded, self.results);
-        let own = SettingNotices::collect(self.campaign, aggregate, advice.chosen())?;
+        let loaded = &self.campaign.loaded;
+        let Results { folded: aggregate, kept, judgements, frontier, advice, .. } = self.results;
+        let setting_notices = SettingNotices::collect(self.campaign, aggregate, advice.chosen())?;
         let settings = self.settings()?;
         let runs: Vec<usize> = settings.iter().map(|setting| setting.runs).collect();
-        let violated = |run: &RunSummary| {
-            Some(ViolatedStep { setting: run.setting, seed: run.seed, step: run.broken_step.clone()? })
-        };
+
         let ranked = self.campaign.rank_by.as_ref().and_then(|by| by.query());
         let skipped = loaded.skipped.iter();
-        let skipped = skipped.map(|one| SkippedSetting { values: by_axis(&one.values), because: one.because.clone() });
+        let skipped = skipped
+            .map(|skipped| SkippedSetting { values: by_axis(&skipped.values), because: skipped.because.clone() });
         let failed = |(setting, seed, because, replay)| FailedRun { setting, seed, because, replay };
         let is_choice_wanted =
             advice.sampling == Sampling::Choice || self.campaign.rank_by.is_some() || loaded.has_required_bounds();
@@ -184,7 +185,11 @@ impl Sweep<'_> {
             about: loaded.about.clone(),
             status: self.results.verdict(),
             level: Some(with_six_decimals(level(seeds.len()))),
-            setup: Some(Setup::new(loaded, &Vec::from_iter(loaded.settings.iter().map(|one| &one.spec)), &seeds)),
+            setup: Some(Setup::new(
+                loaded,
+                &Vec::from_iter(loaded.settings.iter().map(|setting| &setting.spec)),
+                &seeds,
+            )),
             phases: phases::phases(&table),
             outcomes: outcomes::sources::as_stored(table),
             mechanisms: settings_table::mechanisms(loaded, aggregate, ranked)?,
@@ -193,13 +198,13 @@ impl Sweep<'_> {
             axes: loaded.base.sweep.axes.iter().map(axis).collect(),
             settings,
             skipped: skipped.collect(),
-            expect: judgements.iter().map(|one| expectation(one, self.campaign, kept)).collect(),
+            expect: judgements.iter().map(|judgement| expectation(judgement, self.campaign, kept)).collect(),
             left_out: self
                 .results
                 .checklist
                 .omissions
                 .iter()
-                .filter(|one| one.excuse != Excuse::Invalid)
+                .filter(|omission| omission.excuse != Excuse::Invalid)
                 .cloned()
                 .collect(),
             frontier: None,
@@ -224,9 +229,9 @@ impl Sweep<'_> {
             cases: cases::tables(loaded, &advice.contenders, aggregate)?,
             totals: totals(aggregate)?,
             has_step_expectations: has_step_expectations(loaded),
-            violated_steps: kept.all().iter().filter_map(|run| violated(run)).collect(),
+            violated_steps: kept.all().iter().filter_map(|run| violated_step(run)).collect(),
         };
-        own.add_to(&mut summary, loaded.typed(self.notices), &short_names(&advice.contenders), &runs);
+        setting_notices.add_to(&mut summary, loaded.typed(self.notices), &short_names(&advice.contenders), &runs);
         summary.add_notices(self.results.typed_notices());
         summary.add_notices(idle_axes::notices(loaded, aggregate, &summary.settings)?);
         summary.set_frontier(frontier.clone());
@@ -236,13 +241,14 @@ impl Sweep<'_> {
     }
 
     fn settings(&self) -> io::Result<Vec<SettingOfSweep>> {
-        let (loaded, Results { folded: aggregate, kept, advice, .. }) = (&self.campaign.loaded, self.results);
+        let loaded = &self.campaign.loaded;
+        let Results { folded: aggregate, kept, advice, .. } = self.results;
         let settings = loaded.settings.iter().zip(self.replication).zip(&advice.contenders);
-        let mut settings = Vec::from_iter(settings.map(|((one, of), contender)| SettingOfSweep {
+        let mut settings = Vec::from_iter(settings.map(|((loaded_setting, replication), contender)| SettingOfSweep {
             name: contender.name.clone(),
-            runs: kept.of_setting(one.number).len(),
-            script: script::of_setting(self.campaign, aggregate, one.number as usize),
-            ..setting(one, of)
+            runs: kept.of_setting(loaded_setting.number).len(),
+            script: script::of_setting(self.campaign, aggregate, loaded_setting.number as usize),
+            ..setting(loaded_setting, replication)
         }));
         add_other_harms(&mut settings, aggregate)?;
         if !loaded.shown.series.is_empty() {
@@ -252,14 +258,19 @@ impl Sweep<'_> {
     }
 
     fn violated_properties(&self) -> io::Result<BTreeSet<(usize, Property)>> {
-        let (mut violated, evidence) = (BTreeSet::new(), Vec::from_iter(evidence()));
+        let mut violated = BTreeSet::new();
+        let evidence = Vec::from_iter(evidence());
         self.results.folded.of_metrics(
             &Vec::from_iter(evidence.iter().map(|(_, metric)| metric.clone())),
             |metric, numbers| {
-                for (setting, _) in numbers.iter().enumerate().filter(|(_, runs)| runs.iter().any(|it| *it > Some(0.0)))
+                for (setting, _) in
+                    numbers.iter().enumerate().filter(|(_, runs)| runs.iter().any(|value| *value > Some(0.0)))
                 {
                     violated.extend(
-                        evidence.iter().filter(|(_, own)| own == metric).map(|(property, _)| (setting, *property)),
+                        evidence
+                            .iter()
+                            .filter(|(_, listed)| listed == metric)
+                            .map(|(property, _)| (setting, *property)),
                     );
                 }
             },
@@ -319,7 +330,9 @@ impl Sweep<'_> {
                 &wanted,
                 |row, (name, metric)| row.number_in(name, metric),
                 |(name, _), numbers| {
-                    for ((setting, _), row) in row_keys.iter().zip(&mut rows[1..]).filter(|((_, own), _)| own == name) {
+                    for ((setting, _), row) in
+                        row_keys.iter().zip(&mut rows[1..]).filter(|((_, row_window), _)| row_window == name)
+                    {
                         row.extend(tables::median_cells(values_of(&numbers, *setting)));
                     }
                 },
@@ -339,7 +352,8 @@ impl Sweep<'_> {
         self.results.folded.visit(|run, row| {
             let all = std::iter::once(("all", &row.columns));
             let windows = all.chain(row.windows.iter().map(|(window, values)| (window.as_str(), values)));
-            for (window, (metric, value)) in windows.flat_map(|(name, all)| all.iter().map(move |one| (name, one))) {
+            for (window, (metric, value)) in windows.flat_map(|(name, all)| all.iter().map(move |entry| (name, entry)))
+            {
                 // A quantile of too few samples has no value.
                 let Some(number) = value.number() else { continue };
                 let cells = [&run.seed.to_string(), window, &metric.to_string(), metric.unit().name()];
@@ -546,4 +560,8 @@ pub fn unfinished(campaign: &Campaign, runs: usize, aggregate: &Aggregate) -> Re
         "seeds": [seeds.0, seeds.1],
         "settings": settings.collect::<Vec<_>>(),
     })))
+}
+
+fn violated_step(run: &RunSummary) -> Option<ViolatedStep> {
+    Some(ViolatedStep { setting: run.setting, seed: run.seed, step: run.broken_step.clone()? })
 }

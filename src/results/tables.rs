@@ -59,7 +59,9 @@ pub(crate) fn csv(rows: Vec<Vec<String>>) -> Vec<u8> {
     let mut text = Vec::new();
     let mut rows = rows.into_iter();
     let mut lines = Lines::new(&mut text, rows.next().unwrap_or_default());
-    rows.for_each(|row| lines.write(row));
+    for row in rows {
+        lines.write(row);
+    }
     lines.finish().expect("rows of one length are written to memory");
     text
 }
@@ -81,7 +83,8 @@ pub fn timeline(config: &RunConfig, measured: &Measured) -> Vec<u8> {
     header.extend(TrafficClass::ALL.iter().map(|class| format!("bytes.{}", class.name())));
     header.extend(texts(&["faults", "get.latency_ok.p99_ms", "put.latency_ok.p99_ms"]));
     let mut rows = vec![header];
-    let (sample, is_full) = (measured.sample(), measured.has_full_load());
+    let sample = measured.sample();
+    let is_full = measured.has_full_load();
     let divergent = measured.judged().map_or(&[][..], |judged| &judged.divergent_by_bucket);
     for (bucket, row) in measured.timeline().iter().enumerate() {
         // No operation can begin in the rest of a bucket in which the load ends.
@@ -90,7 +93,10 @@ pub fn timeline(config: &RunConfig, measured: &Measured) -> Vec<u8> {
         let rate = if seconds > 0.0 { decimal((row.started * sample) as f64 / seconds) } else { String::new() };
         let mut cells = vec![decimal(row.at.as_ms()), rate];
         cells.extend(row.ended.map(|[ended, ok]| share([ok, ended])));
-        let in_ms = |ns: Option<u64>| ns.filter(|_| is_full).map_or(String::new(), |ns| decimal(ns as f64 / 1e6));
+        let in_ms = |ns: Option<u64>| match ns {
+            Some(ns) if is_full => decimal(ns as f64 / 1e6),
+            _ => String::new(),
+        };
         cells.extend(row.p99.map(in_ms));
         let divergent = divergent.get(bucket).map_or(String::new(), u64::to_string);
         cells.extend([share(row.stale), row.hints_pending.to_string(), divergent]);
@@ -194,12 +200,14 @@ pub fn runs(
     judgements: &[Judgement],
     out: &mut dyn Write,
 ) -> Result<(), String> {
-    let (columns, judgements) = (aggregate.metrics(), by_setting(loaded, judgements));
+    let columns = aggregate.metrics();
+    let judgements = by_setting(loaded, judgements);
     let mut header = header(loaded, &["seed", "digest", "status"]);
     header.extend(columns.iter().map(Metric::column));
     header.extend(aggregate.unknown_columns().map(String::from));
     let mut lines = Lines::new(out, header);
-    let mut unread = None;
+
+    let mut read_error = None;
     let visited = aggregate.visit(|run, row| {
         let mut cells = of_setting(&loaded.settings[run.setting as usize]);
         let digest = if run.failed.is_some() { String::new() } else { format!("{:032x}", run.digest) };
@@ -210,13 +218,19 @@ pub fn runs(
         ]);
         push_numbers(&mut cells, &columns, &numbers(&row.columns, &columns));
         match aggregate.unknown_numbers(run) {
-            Ok(numbers) => cells.extend(numbers.into_iter().map(|number| number.map_or(String::new(), decimal))),
-            Err(why) => return unread = Some(why.to_string()),
+            Ok(numbers) => {
+                cells.extend(numbers.into_iter().map(|number| number.map_or(String::new(), decimal)));
+                lines.write(cells);
+            }
+            Err(error) => read_error = Some(error.to_string()),
         }
-        lines.write(cells);
     });
+
     visited.map_err(|error| error.to_string())?;
-    unread.map_or_else(|| lines.finish().map_err(|error| error.to_string()), Err)
+    if let Some(error) = read_error {
+        return Err(error);
+    }
+    lines.finish().map_err(|error| error.to_string())
 }
 
 /// `summary.csv`: one row per setting, with each metric's median over the seeds, and the median's interval and
@@ -240,7 +254,8 @@ pub(super) fn summary_rows(
     kept: &RunSummaries,
     judgements: &[Judgement],
 ) -> io::Result<Vec<Vec<String>>> {
-    let (columns, judgements) = (aggregate.metrics(), by_setting(loaded, judgements));
+    let columns = aggregate.metrics();
+    let judgements = by_setting(loaded, judgements);
     let mut header = header(loaded, &["seeds", "broken"]);
     header.extend(columns.iter().flat_map(median_columns));
     let mut rows = vec![header];
@@ -266,7 +281,9 @@ pub(super) fn append_harms(rows: &mut [Vec<String>], harms: &[Harm]) {
     for kind in HarmKind::ALL {
         let first = header.len();
         header.extend(COLUMNS.map(|column| format!("harms.{}.{column}", kind.key())));
-        rows.iter_mut().for_each(|row| row.resize(header.len(), String::new()));
+        for row in rows.iter_mut() {
+            row.resize(header.len(), String::new());
+        }
         for harm in harms.iter().filter(|harm| harm.kind == kind) {
             let counts = [harm.total, harm.operations, harm.runs_with as u64].map(|count| count.to_string());
             rows[harm.setting][first..]
@@ -292,13 +309,19 @@ pub(super) fn append_pooled(rows: &mut [Vec<String>], of: &[(&[Latency], &str)])
             header.extend(["", ".low", ".high"].map(|end| format!("{POOLED}{}{end}", metric.column())));
             for ((row, latency), failed) in rows.iter_mut().zip(found).zip(&mut failed) {
                 let (low, high) = latency.and_then(|latency| latency.interval).unzip();
-                row.extend([latency.map(|one| one.value), low, high].map(|time| time.map_or(String::new(), decimal)));
+                row.extend(
+                    [latency.map(|latency| latency.value), low, high].map(|time| time.map_or(String::new(), decimal)),
+                );
                 latency.inspect(|latency| *failed = estimate(latency.failed.fraction()));
             }
         }
-        if let Some(op) = failing.filter(|_| failed.iter().any(|share| !share.is_empty())) {
+        if let Some(op) = failing
+            && failed.iter().any(|share| !share.is_empty())
+        {
             header.push(format!("{POOLED}{}.failed.fraction", op.word()));
-            rows.iter_mut().zip(failed).for_each(|(row, share)| row.push(share));
+            for (row, share) in rows.iter_mut().zip(failed) {
+                row.push(share);
+            }
         }
     }
 }
@@ -314,7 +337,9 @@ fn estimate(value: f64) -> String {
 /// Groups the judgements by setting, since scanning all of them for each run would be quadratic in the settings.
 fn by_setting(loaded: &Loaded, judgements: &[Judgement]) -> Vec<Vec<Judgement>> {
     let mut all = vec![Vec::new(); loaded.settings.len()];
-    judgements.iter().for_each(|judgement| all[judgement.setting as usize].push(judgement.clone()));
+    for judgement in judgements {
+        all[judgement.setting as usize].push(judgement.clone());
+    }
     all
 }
 

@@ -49,7 +49,8 @@ pub(super) fn reader(path: &Path) -> io::Result<Take<File>> {
 
 /// The content of a finished file of at most `limit` bytes.
 pub(crate) fn read(path: &Path, limit: usize) -> io::Result<Vec<u8>> {
-    let (mut file, mut bytes) = (reader(path)?, Vec::new());
+    let mut file = reader(path)?;
+    let mut bytes = Vec::new();
     if file.limit() > limit as u64 {
         return Err(io::Error::other(format!("is larger than the limit of {} MiB", limit >> 20)));
     }

@@ -60,14 +60,13 @@ fn with_scenario<T>(text: &str, manifest: &ManifestFile, then: impl FnOnce(Optio
 }
 
 pub(super) fn run(run: &mut RunFiles) {
-    for one in &mut run.values.expect {
-        one.decision.get_or_insert_with(|| decision_from_legacy_text(one.held, &one.because));
+    for verdict in &mut run.values.expect {
+        verdict.decision.get_or_insert_with(|| decision_from_legacy_text(verdict.held, &verdict.because));
     }
     if run.origin.format() < 8 {
-        run.values
-            .expect
-            .iter_mut()
-            .for_each(|one| one.subject = Some(ExpectationSubject::from_legacy_text(&one.text)));
+        for verdict in &mut run.values.expect {
+            verdict.subject = Some(ExpectationSubject::from_legacy_text(&verdict.text));
+        }
         run.values.notice_kinds = kinds_from_legacy_text(&run.values.notices);
     }
     if run.origin.format() < 7 {
@@ -79,7 +78,8 @@ pub(super) fn run(run: &mut RunFiles) {
             let loaded = loaded.filter(|loaded| !numbers.has_chaos && loaded.settings.len() == 1)?;
             Some(super::setup::Setup::new(&loaded, &[&loaded.settings[0].spec], &[run.values.seed]))
         });
-        (run.values.outcomes, run.values.setup) = (numbers.outcomes().unwrap_or_default(), setup);
+        run.values.outcomes = numbers.outcomes().unwrap_or_default();
+        run.values.setup = setup;
     }
     run.values.withdraw_violated_guarantees();
 }
@@ -89,14 +89,17 @@ fn add_from_scenario(run: &mut RunFiles) {
         (draft.and_then(Draft::base).map(|base| base.about), loaded)
     });
     run.values.about = about.unwrap_or_default().replace(char::is_control, " ");
-    if let Some([setting]) = loaded.as_ref().map(|loaded| &loaded.settings[..]).filter(|_| run.origin.format() < 5) {
+    if run.origin.format() < 5
+        && let Some(loaded) = &loaded
+        && let [setting] = &loaded.settings[..]
+    {
         run.values.guarantees = guarantees(&setting.spec);
     }
 }
 
 pub(super) fn sweep(sweep: &mut SweepFiles) {
-    for one in &mut sweep.values.expect {
-        one.decision.get_or_insert_with(|| decision_from_legacy_text(one.held, &one.because));
+    for verdict in &mut sweep.values.expect {
+        verdict.decision.get_or_insert_with(|| decision_from_legacy_text(verdict.held, &verdict.because));
     }
     if sweep.origin.format() < 5 {
         add_guarantees_and_advice(sweep);
@@ -107,11 +110,9 @@ pub(super) fn sweep(sweep: &mut SweepFiles) {
     if sweep.origin.format() < 8 {
         sweep.values.answer.iter_mut().flat_map(|answer| &mut answer.bounds).for_each(add_comparison_and_scope);
         use_levels_of_clients(sweep);
-        sweep
-            .values
-            .expect
-            .iter_mut()
-            .for_each(|one| one.subject = Some(ExpectationSubject::from_legacy_text(&one.text)));
+        for verdict in &mut sweep.values.expect {
+            verdict.subject = Some(ExpectationSubject::from_legacy_text(&verdict.text));
+        }
         for setting in sweep.values.answer.iter_mut().flat_map(|answer| &mut answer.settings) {
             setting.unconfirmed |= setting.text.starts_with("not confirmed");
         }
@@ -132,7 +133,8 @@ pub(super) fn sweep(sweep: &mut SweepFiles) {
         });
         // Without them a screen still has the harms of whole runs, and the stored latencies.
         let outcomes = Numbers::new(Files::Sweep(sweep)).outcomes().unwrap_or_default();
-        (sweep.values.outcomes, sweep.values.setup) = (outcomes, setup);
+        sweep.values.outcomes = outcomes;
+        sweep.values.setup = setup;
     } else if sweep.origin.format() < 14 && !sweep.values.phases.is_empty() {
         add_intervals(sweep);
     }
@@ -186,7 +188,11 @@ fn use_levels_of_clients(sweep: &mut SweepFiles) {
     for (stored, setting) in sweep.values.settings.iter_mut().zip(&loaded.settings) {
         let used = ClientLevels::from_spec(&setting.spec);
         let Replication { n, r, w, quorum, .. } = used.replication(stored.nodes);
-        (stored.n, stored.r, stored.w, stored.quorum, stored.levels) = (n, r, w, quorum, stored_levels(&used));
+        stored.n = n;
+        stored.r = r;
+        stored.w = w;
+        stored.quorum = quorum;
+        stored.levels = stored_levels(&used);
     }
 }
 
@@ -196,11 +202,16 @@ fn add_names_and_cases(sweep: &mut SweepFiles) {
     });
     let axes = base.as_ref().map_or_else(Vec::new, |base| AxisRole::all(&base.sweep.axes));
     for (setting, row) in sweep.values.settings.iter_mut().zip(sweep.settings.rows()) {
-        (setting.name, setting.runs) = (contender(&axes, setting).name, row.number("seeds").unwrap_or(0.0) as usize);
+        setting.name = contender(&axes, setting).name;
+        setting.runs = row.number("seeds").unwrap_or(0.0) as usize;
     }
     // The verdicts of one expectation follow each other, in the order of the settings.
-    let verdicts = sweep.values.expect.chunk_by_mut(|one, next| one.setting < next.setting);
-    verdicts.enumerate().for_each(|(number, all)| all.iter_mut().for_each(|one| one.expectation = number));
+    let verdicts = sweep.values.expect.chunk_by_mut(|verdict, next| verdict.setting < next.setting);
+    for (number, all) in verdicts.enumerate() {
+        for verdict in all.iter_mut() {
+            verdict.expectation = number;
+        }
+    }
     sweep.values.has_step_expectations = loaded.as_ref().is_some_and(has_step_expectations)
         || base.iter().flat_map(|base| &base.script).any(|step| step.expect.is_some());
     if !sweep.values.has_cases() {
@@ -222,7 +233,9 @@ fn add_names_and_cases(sweep: &mut SweepFiles) {
         }
         Some(_) => "",
     };
-    sweep.values.notices.extend((!notice.is_empty()).then(|| notice.into()));
+    if !notice.is_empty() {
+        sweep.values.notices.push(notice.into());
+    }
     sweep.values.cases = cases.unwrap_or_default();
 }
 
@@ -236,8 +249,9 @@ fn contender(axes: &[AxisRole], setting: &SettingOfSweep) -> Contender {
 /// The runs in the journal of a sweep, if it is there and whole.
 fn journal_runs(sweep: &SweepFiles, campaign: &mut Campaign) -> Option<Aggregate> {
     StoredResults::read(&sweep.path).and_then(|stored| stored.check(journal::FINISHED)).ok()?;
-    let (journal_path, mut codec, mut aggregate) =
-        (sweep.path.join(journal::FINISHED), Codec::for_campaign(campaign), Aggregate::default());
+    let journal_path = sweep.path.join(journal::FINISHED);
+    let mut codec = Codec::for_campaign(campaign);
+    let mut aggregate = Aggregate::default();
     ongoing::fold(&journal_path, &mut codec, |_| None, Damage::Refuse, &mut aggregate, true).ok()?;
     codec.assert_only_what_was_checked(campaign);
     Some(aggregate)
@@ -255,10 +269,18 @@ fn add_guarantees_and_advice(sweep: &mut SweepFiles) {
         stored.guarantees = guarantees(&setting.spec);
     }
     let was_chosen = sweep.origin.provenance().sampling == Sampling::Choice;
-    let (answer, precision) = (sweep.values.answer.take(), sweep.values.precision.take());
+    let answer = sweep.values.answer.take();
+    let precision = sweep.values.precision.take();
     let order = answer.as_ref().map_or("", |answer| &answer.order);
-    match loaded.filter(|_| sweep.origin.format() == 4).and_then(|loaded| recomputed_advice(sweep, loaded, order)) {
-        Some(advice) => (sweep.values.answer, sweep.values.precision) = (advice.answer, advice.precision),
+    let recomputed = match loaded {
+        Some(loaded) if sweep.origin.format() == 4 => recomputed_advice(sweep, loaded, order),
+        _ => None,
+    };
+    match recomputed {
+        Some(advice) => {
+            sweep.values.answer = advice.answer;
+            sweep.values.precision = advice.precision;
+        }
         None if sweep.origin.format() < 4 => setup.into_iter().for_each(|setup| add_advice(sweep, setup)),
         None if answer.is_some() || precision.is_some() => sweep.values.notices.push(
             "the verdicts of these results rest on averages of runs, and they lack the journal or the data files that \
@@ -284,10 +306,9 @@ fn recomputed_advice(sweep: &SweepFiles, loaded: Loaded, order: &str) -> Option<
         return None;
     }
     let (direction, metric) = RankBy::direction(rankings_from_legacy_text(order).next().unwrap_or_default());
-    (campaign.sampling, campaign.rank_by) = (
-        origin.sampling,
-        direction.zip(metric.parse().ok()).map(|(prefers_more, query)| RankBy::Metric { query, prefers_more }),
-    );
+    campaign.sampling = origin.sampling;
+    campaign.rank_by =
+        direction.zip(metric.parse().ok()).map(|(prefers_more, query)| RankBy::Metric { query, prefers_more });
     let aggregate = journal_runs(sweep, &mut campaign)?;
     Some(campaign.conclude(aggregate).ok()?.advice)
 }
@@ -302,12 +323,15 @@ fn add_advice(sweep: &mut SweepFiles, Setup { contenders, requirements, checks }
         _ => checks.queries.iter().any(|query| query.metric == *metric),
     };
     let columns: Vec<(String, Metric)> =
-        Metric::all().into_iter().filter(is_needed).map(|one| (one.column(), one)).collect();
+        Metric::all().into_iter().filter(is_needed).map(|metric| (metric.column(), metric)).collect();
     // Findings are not stored per run. Treat a setting's properties as inconclusive if an expectation without a value
     // did not pass, since it may be about a property.
     let mut passed = vec![true; contenders.len()];
-    for judgement in
-        sweep.values.expect.iter().filter(|one| (one.value, one.unit) == (Value::Unknown, Some(Unit::Count)))
+    for judgement in sweep
+        .values
+        .expect
+        .iter()
+        .filter(|verdict| (verdict.value, verdict.unit) == (Value::Unknown, Some(Unit::Count)))
     {
         if let Some(passed) = passed.get_mut(judgement.setting) {
             *passed &= judgement.held == Verdict::Held;
@@ -320,12 +344,14 @@ fn add_advice(sweep: &mut SweepFiles, Setup { contenders, requirements, checks }
     sweep.values.set_frontier(Frontier::of(&contenders, &evidence));
     let trial = Trial::new(&requirements, contenders.len(), Vec::new());
     let advice = Advice::new(contenders, evidence, questions, Sampling::Fixed, &trial);
-    (sweep.values.harms, sweep.values.answer) = (advice.harms, advice.answer);
+    sweep.values.harms = advice.harms;
+    sweep.values.answer = advice.answer;
 }
 
 impl Setup {
     fn from_scenario(loaded: &Loaded) -> Option<Setup> {
-        let (contenders, expectations) = (Contender::all(loaded, loaded.base.seed.0).ok()?, expectations(loaded).ok()?);
+        let contenders = Contender::all(loaded, loaded.base.seed.0).ok()?;
+        let expectations = expectations(loaded).ok()?;
         Some(Setup {
             contenders,
             requirements: requirements(loaded, &expectations),
@@ -351,17 +377,14 @@ fn stored_run(
     passed: &[bool],
 ) -> Option<(RunSummary, Row)> {
     let setting: u32 = cells.text("setting").parse().ok()?;
-    let value =
-        |(column, metric): &(String, Metric)| Some((metric.clone(), MetricValue::Number(cells.number(column)?)));
-    let mut row = Row { columns: columns.iter().filter_map(value).collect(), ..Row::default() };
+    let mut row = Row::default();
+    for (column, metric) in columns {
+        if let Some(number) = cells.number(column) {
+            row.columns.push((metric.clone(), MetricValue::Number(number)));
+        }
+    }
     row.unavailability = row.number(&Metric::Success(MetricOp::Ops)).map(|success| 1.0 - success);
-    let whole_runs = [Narrow::default(), Narrow { window: Some(ALL.into()), ..Narrow::default() }];
-    let answer = |query: &Query| match row.number(&query.metric) {
-        _ if !whole_runs.contains(&query.narrow) => MetricValue::NotJudged,
-        Some(number) => MetricValue::Number(number),
-        None if query.metric.samples_needed() > 1 => MetricValue::TooFewSamples,
-        None => MetricValue::NothingToMeasure,
-    };
+
     let finding = if *passed.get(setting as usize)? { Finding::Held } else { Finding::NotJudged("it is not stored") };
     let run = RunSummary {
         setting,
@@ -369,10 +392,22 @@ fn stored_run(
         digest: 0,
         broken_step: None,
         checks: Arc::clone(checks),
-        answers: checks.queries.iter().map(answer).collect(),
+        answers: checks.queries.iter().map(|query| stored_answer(query, &row)).collect(),
         facts: Vec::new(),
         findings: vec![finding; checks.properties.len()],
         failed: (cells.text("status") == "failed").then(String::new),
     };
     Some((run, row))
+}
+
+fn stored_answer(query: &Query, row: &Row) -> MetricValue {
+    let whole_runs = [Narrow::default(), Narrow { window: Some(ALL.into()), ..Narrow::default() }];
+    if !whole_runs.contains(&query.narrow) {
+        return MetricValue::NotJudged;
+    }
+    match row.number(&query.metric) {
+        Some(number) => MetricValue::Number(number),
+        None if query.metric.samples_needed() > 1 => MetricValue::TooFewSamples,
+        None => MetricValue::NothingToMeasure,
+    }
 }

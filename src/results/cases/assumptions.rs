@@ -40,21 +40,29 @@ impl CaseAssumptions {
         let mut keys: Vec<String> = spec.clients.iter().map(keys).collect();
         keys.dedup();
         let fault_free = cases.iter().find(|case| case.spec.script.is_empty());
-        let shares = fault_free.map(|fault_free| {
-            greatest(aggregate, fault_free.number, [Metric::CpuUtilization, Metric::StorageUtilization])
-        });
-        let actions = || cases.iter().flat_map(|case| &case.spec.script).map(|step| &step.action);
-        let changes_membership = actions().any(|action| action.disturbs() && !action.is_fault());
-        let loses_nodes =
-            actions().any(|action| matches!(action, Action::Crash(_) | Action::Pause(_) | Action::Cut(_)));
-        let loses_tail = |action: &Action| matches!(action, Action::Crash(crash) if crash.disk == DiskFate::TailLost);
+        let mut utilization = None;
+        if let Some(fault_free) = fault_free {
+            let shares = greatest(aggregate, fault_free.number, [Metric::CpuUtilization, Metric::StorageUtilization])?;
+            utilization = Some(shares.into_iter().flatten().fold(0.0, f64::max));
+        }
+
+        let mut changes_membership = false;
+        let mut loses_nodes = false;
+        let mut loses_unflushed_writes = false;
+        for step in cases.iter().flat_map(|case| &case.spec.script) {
+            let action = &step.action;
+            changes_membership |= action.disturbs() && !action.is_fault();
+            loses_nodes |= matches!(action, Action::Crash(_) | Action::Pause(_) | Action::Cut(_));
+            loses_unflushed_writes |= matches!(action, Action::Crash(crash) if crash.disk == DiskFate::TailLost);
+        }
+
         Ok(CaseAssumptions {
             keys,
-            utilization: shares.transpose()?.map(|shares| shares.into_iter().flatten().fold(0.0, f64::max)),
+            utilization,
             closed_clients: spec.clients.iter().any(|group| matches!(group.arrival, Arrival::Closed(_))),
             free_streams: changes_membership && spec.cluster.storage.throughput.0.is_none(),
             failures_known_at_once: loses_nodes && spec.clients.iter().any(ClientGroup::knows_failures_at_once),
-            loses_unflushed_writes: actions().any(loses_tail),
+            loses_unflushed_writes,
         })
     }
 }

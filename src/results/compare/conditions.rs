@@ -115,7 +115,9 @@ impl Conditions {
                 }
                 _ => continue,
             };
-            (measured.row.verdict, measured.row.reason, measured.row.worst_seed) = (Undecided, doubt, None);
+            measured.row.verdict = Undecided;
+            measured.row.reason = doubt;
+            measured.row.worst_seed = None;
         }
     }
 }
@@ -129,9 +131,10 @@ pub(super) fn has_random_faults(spec: &Spec) -> bool {
 /// known to be harmless: even a throttle or a timeout can fill a queue that a sample does not have.
 pub(super) fn undecided_if_sampled(sides: [&Side<'_>; 2], settings: [&StoredSetting; 2]) -> Option<Change> {
     let specs @ [old, new] = [settings[0].spec.as_ref()?, settings[1].spec.as_ref()?];
-    let is_by_user =
-        |side: &Side<'_>| !side.has_cases() || edits::scenario(side).is_some_and(|it| !it["sample"].is_null());
-    (0..2).find(|at| is_sample(specs[*at]) && is_by_user(sides[*at]))?;
+    if !sides.into_iter().zip(specs).any(|(side, spec)| is_sample(spec) && is_sample_chosen_by_user(side)) {
+        return None;
+    }
+
     let Conditions { faults, load, .. } = Conditions::between(old, new);
     let differs = faults
         || load
@@ -139,4 +142,8 @@ pub(super) fn undecided_if_sampled(sides: [&Side<'_>; 2], settings: [&StoredSett
         || !matched_groups(old, new).into_iter().all(|[old, new]| differ_only_in_name(old, new))
         || !edits::changed_files(sides).is_empty();
     differs.then(|| Change { measure: "full load".into(), reason: Doubt::NoQueues.with_advice(), ..Change::default() })
+}
+
+fn is_sample_chosen_by_user(side: &Side<'_>) -> bool {
+    !side.has_cases() || edits::scenario(side).is_some_and(|scenario| !scenario["sample"].is_null())
 }

@@ -82,6 +82,6 @@ impl Drift {
 
     fn largest(&self, counts: impl Fn(&Metric) -> bool) -> Option<&Shift> {
         let shifts = self.0.iter().filter(|shift| counts(&shift.metric));
-        shifts.max_by(|one, other| one.size().total_cmp(&other.size()))
+        shifts.max_by(|left, other| left.size().total_cmp(&other.size()))
     }
 }

@@ -55,8 +55,8 @@ fn differences(path: &str, old: &Json, new: &Json, edits: &mut Vec<String>) {
     for name in BTreeSet::from_iter(old.keys().chain(new.keys())) {
         let [old, new] = [&old, &new].map(|side| side.get(name).copied().unwrap_or(&Json::Null));
         // A member of a list goes by its old name, so that renaming it is one difference.
-        let own = [old, new].into_iter().find_map(|side| side["name"].as_str().or(side["label"].as_str()));
-        let label = name.parse::<usize>().ok().and(own).unwrap_or(name);
+        let member_name = [old, new].into_iter().find_map(|side| side["name"].as_str().or(side["label"].as_str()));
+        let label = name.parse::<usize>().ok().and(member_name).unwrap_or(name);
         differences(format!("{path}.{label}").trim_start_matches('.'), old, new, edits);
     }
 }
@@ -75,18 +75,26 @@ fn are_equal_quantities(old: &Json, new: &Json) -> bool {
 /// Sorts a new list of named objects into the order of the old list. Renamed objects take their old position, and added
 /// ones go last. `None` if the order is already the same.
 fn in_the_order_of(old: &Json, new: &Json) -> Option<Json> {
-    let (old, mut list) = (old.as_array()?, new.as_array()?.clone());
-    let unnamed =
-        |item: &Json| Some(Vec::from_iter(item.as_object()?.clone().into_iter().filter(|(field, _)| field != "name")));
-    let old_index = |item: &Json| {
-        let by_name = old.iter().position(|known| known["name"].is_string() && known["name"] == item["name"]);
-        by_name.or_else(|| old.iter().position(|known| item["name"].is_string() && unnamed(known) == unnamed(item)))
-    };
-    if list.iter().filter_map(old_index).is_sorted() {
+    let old = old.as_array()?;
+    let mut list = new.as_array()?.clone();
+    if list.iter().filter_map(|item| old_index(old, item)).is_sorted() {
         return None;
     }
-    list.sort_by_key(|item| old_index(item).unwrap_or(usize::MAX));
+    list.sort_by_key(|item| old_index(old, item).unwrap_or(usize::MAX));
     Some(list.into())
+}
+
+/// Finds a named item in the old list by its name or, if it was renamed, by its other fields.
+fn old_index(old: &[Json], item: &Json) -> Option<usize> {
+    if !item["name"].is_string() {
+        return None;
+    }
+    let by_name = old.iter().position(|known| known["name"] == item["name"]);
+    by_name.or_else(|| old.iter().position(|known| fields_but_name(known) == fields_but_name(item)))
+}
+
+fn fields_but_name(item: &Json) -> Option<Vec<(&String, &Json)>> {
+    Some(item.as_object()?.iter().filter(|(field, _)| *field != "name").collect())
 }
 
 /// The fields of an object, or the objects of a list by their number.

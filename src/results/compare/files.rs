@@ -63,7 +63,8 @@ impl Differences {
 
     fn tables(&mut self, name: &str, texts: [&[u8]; 2]) -> Result<(), StoredError> {
         let [stored, now] = texts.map(|text| Table::parse(Path::new(name), text, |_| true));
-        let (stored, now) = (stored?, now?);
+        let stored = stored?;
+        let now = now?;
         self.count(name, "columns", [stored.header().len(), now.header().len()]);
         self.count(name, "rows", [stored.rows().count(), now.rows().count()]);
         let columns = Vec::from_iter(stored.header().iter().filter(|column| self.is_exact || now.has(column)));
@@ -108,10 +109,10 @@ impl Differences {
     }
 
     fn text(&mut self, place: impl FnOnce() -> String, stored: &str, now: &str) {
-        let [one, other] = [stored, now].map(|text| text.parse::<f64>().ok());
-        self.numbers += u64::from(one.is_some());
-        let is_same = stored == now || one.is_some() && one == other;
-        if !is_same && (self.is_exact || one.is_some() || other.is_some()) {
+        let [first, other] = [stored, now].map(|text| text.parse::<f64>().ok());
+        self.numbers += u64::from(first.is_some());
+        let is_same = stored == now || first.is_some() && first == other;
+        if !is_same && (self.is_exact || first.is_some() || other.is_some()) {
             self.add(place(), stored, now);
         }
     }

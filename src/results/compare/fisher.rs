@@ -6,7 +6,9 @@ use crate::kernel::math::{exp, ln};
 /// do not differ. Both arrays are `[old, new]`.
 pub(super) fn fisher_p_value(marked: [usize; 2], runs: [usize; 2]) -> f64 {
     let mut ln_factorials = vec![0.0];
-    (1..=runs[0] + runs[1]).for_each(|number| ln_factorials.push(ln_factorials[number - 1] + ln(number as f64)));
+    for number in 1..=runs[0] + runs[1] {
+        ln_factorials.push(ln_factorials[number - 1] + ln(number as f64));
+    }
     let ln_choices = |of: usize, some: usize| ln_factorials[of] - ln_factorials[some] - ln_factorials[of - some];
     let all = marked[0] + marked[1];
     let exactly =

@@ -37,14 +37,19 @@ pub(super) fn matched_groups<'a>(old: &'a Spec, new: &'a Spec) -> Vec<[&'a Clien
         return vec![[old, new]];
     }
     let mut left = BTreeMap::from_iter(old.clients.iter().map(|group| (&*group.name, group)));
-    let unmoved = |group: &ClientGroup| {
-        left.get(&*group.name).is_some_and(|old| have_the_same_work(old, group)).then(|| left.remove(&*group.name))?
-    };
-    let mut partners = Vec::from_iter(new.clients.iter().map(unmoved));
+    let mut partners = Vec::new();
+    for group in &new.clients {
+        let is_unmoved = left.get(&*group.name).is_some_and(|old| have_the_same_work(old, group));
+        partners.push(if is_unmoved { left.remove(&*group.name) } else { None });
+    }
+
     for (is_same, are_interchangeable) in SIGNS {
         for (at, group) in new.clients.iter().enumerate() {
-            let mut candidates = left.values().copied().filter(|old| partners[at].is_none() && is_same(old, group));
-            let Some(first) = partners[at].is_none().then(|| candidates.next()).flatten() else { continue };
+            if partners[at].is_some() {
+                continue;
+            }
+            let mut candidates = left.values().copied().filter(|old| is_same(old, group));
+            let Some(first) = candidates.next() else { continue };
             let rivals = new.clients.iter().zip(&partners).filter(|(new, old)| old.is_none() && is_same(first, new));
             if are_interchangeable || candidates.next().is_none() && rivals.count() == 1 {
                 partners[at] = left.remove(&*first.name);

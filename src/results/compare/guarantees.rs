@@ -76,35 +76,57 @@ pub(super) fn weakening<'a>(
     if !old.guaranteed && old.reasons.is_empty() {
         return None;
     }
-    // Levels and counts are two spellings of the same quorums.
-    let kind = |reason: &Reason| reason.kind.replace(Threat::LevelsMiss.name(), Threat::PartialQuorums.name());
-    let added = || new.reasons.iter().filter(|reason| old.reasons.iter().all(|known| kind(known) != kind(reason)));
-    let relied_on = || RELIED_ON.iter().filter(|(own, _)| *own == property).flat_map(|(_, threats)| *threats);
-    if let Some(reason) = added().find(|reason| relied_on().any(|threat| threat.name() == reason.kind)) {
+    let old_kinds = Vec::from_iter(old.reasons.iter().map(threat_kind));
+    let added = Vec::from_iter(new.reasons.iter().filter(|reason| !old_kinds.contains(&threat_kind(reason))));
+    if let Some(reason) = added.iter().find(|reason| is_relied_on(property, reason)) {
         return Some(Weakening::Lost(&reason.text));
     }
+
     // Ignore the threat of late writes here: it is nearly always present, and would hide the loss of other guarantees.
-    let is_lasting = |reason: &&Reason| Threat::OF_LATE_WRITES.iter().all(|threat| threat.name() != reason.kind);
-    let lasting = || old.reasons.iter().filter(is_lasting);
+    let lasting = Vec::from_iter(old.reasons.iter().filter(|reason| !is_about_late_writes(reason)));
     // The other threats to honest acknowledgements only keep the judge from verifying them.
-    if property == Property::AcksAreHonest || lasting().any(|reason| reason.origin == Origin::Configuration) {
+    if property == Property::AcksAreHonest || lasting.iter().any(|reason| reason.origin == Origin::Configuration) {
         return None;
     }
-    let is_of_the_change = |reason: &&Reason| match reason.origin {
-        Origin::Configuration => true,
-        Origin::Faults => !faults_differ && lasting().next().is_none(),
-        Origin::Settle | Origin::Runs => false,
-    };
-    let lost = added()
-        .filter(|reason| is_lasting(reason) || old.reasons.len() == lasting().count())
-        .find(is_of_the_change)
-        .map(|reason| Weakening::Lost(&reason.text));
-    lost.or_else(|| (old.guaranteed && !new.guaranteed).then_some(Weakening::Untested(&new.because)))
+
+    let had_late_writes = old.reasons.iter().any(is_about_late_writes);
+    for reason in added {
+        if had_late_writes && is_about_late_writes(reason) {
+            continue;
+        }
+        let is_due_to_the_change = match reason.origin {
+            Origin::Configuration => true,
+            Origin::Faults => !faults_differ && lasting.is_empty(),
+            Origin::Settle | Origin::Runs => false,
+        };
+        if is_due_to_the_change {
+            return Some(Weakening::Lost(&reason.text));
+        }
+    }
+    if old.guaranteed && !new.guaranteed {
+        return Some(Weakening::Untested(&new.because));
+    }
+    None
+}
+
+/// Levels and counts are two spellings of the same quorums, so their threats are of one kind.
+fn threat_kind(reason: &Reason) -> String {
+    reason.kind.replace(Threat::LevelsMiss.name(), Threat::PartialQuorums.name())
+}
+
+fn is_relied_on(property: Property, reason: &Reason) -> bool {
+    let entries = RELIED_ON.iter().filter(|(threatened, _)| *threatened == property);
+    entries.flat_map(|(_, threats)| *threats).any(|threat| threat.name() == reason.kind)
+}
+
+fn is_about_late_writes(reason: &Reason) -> bool {
+    Threat::OF_LATE_WRITES.iter().any(|threat| threat.name() == reason.kind)
 }
 
 /// A note for each new or nearer threat that needs more time than the runs have.
 pub(super) fn long_run_threats(old: &Spec, new: &Spec) -> Vec<String> {
-    let (now, [before, later]) = (new.threats(), [old, new].map(|spec| spec.threats().in_the_long_run()));
+    let now = new.threats();
+    let [before, later] = [old, new].map(|spec| spec.threats().in_the_long_run());
     let is_new = |threat: &Threat| {
         later.has(*threat) && !now.has(*threat) && (!before.has(*threat) || has_lower_limit(*threat, [old, new]))
     };
@@ -142,8 +164,8 @@ pub(super) fn fewer_copies(old: &Spec, new: &Spec) -> Option<[u32; 2]> {
 /// repair, so runs without the loss of several disks or of a region would show only gains.
 pub(super) fn fewer_kept(old: &Spec, new: &Spec) -> Option<(&'static str, [u32; 2])> {
     let replicas = [old, new].map(|spec| Replicas::of(spec, &NameTable::of(spec)));
-    let copies = replicas.each_ref().map(|own| own.copies(None).n);
-    let regions = replicas.map(|own| own.per_region.iter().filter(|copies| **copies > 0).count() as u32);
+    let copies = replicas.each_ref().map(|replicas| replicas.copies(None).n);
+    let regions = replicas.map(|replicas| replicas.per_region.iter().filter(|copies| **copies > 0).count() as u32);
     [("copies", copies), ("regions with copies", regions)].into_iter().find(|(_, [old, new])| (1..*old).contains(new))
 }
 

@@ -139,8 +139,11 @@ impl Change {
     fn show(&mut self, cells: [Cell; 2]) {
         let sides = [(&mut self.old, &mut self.old_cell), (&mut self.new, &mut self.new_cell)];
         for ((value, stored), cell) in sides.into_iter().zip(cells) {
-            *value = value.map(|own| cell.value.ok().filter(|_| own.is_finite()).unwrap_or(own));
-            *stored = (*value != cell.value.ok()).then(|| StoredCell::from_cell(&cell));
+            let pooled = cell.value.ok();
+            if pooled.is_some() && value.is_some_and(f64::is_finite) {
+                *value = pooled;
+            }
+            *stored = (*value != pooled).then(|| StoredCell::from_cell(&cell));
         }
     }
 }
@@ -178,6 +181,8 @@ record! {
 /// Maps each note to its position among a setting's notes (most urgent first) and to the settings that have it.
 type Notes = BTreeMap<String, (usize, BTreeSet<String>)>;
 
+const DRILLS_NOTE: &str = "harms count from the fault on, for as long as both drills ran; latencies are of the fault unless they name a window";
+
 impl Changes {
     /// Violated if any row is worse, and otherwise inconclusive if any is undecided.
     pub fn status(&self) -> Status {
@@ -187,7 +192,7 @@ impl Changes {
 
     /// A directory whose results a later sweep was about to replace.
     pub(crate) fn unfinished(&self) -> Option<&Omission> {
-        self.left_out.iter().find(|one| one.excuse == Excuse::None)
+        self.left_out.iter().find(|omission| omission.excuse == Excuse::None)
     }
 
     /// The verdict in words, such as `1 worse, 2 better`.
@@ -257,70 +262,70 @@ impl Changes {
         let Matching { matched, only_old, only_new } = Matching::new(&settings);
         let compared = matched.into_iter().map(|settings| Comparison::new(sides, settings, tolerance));
         let mut compared: Vec<Comparison<'_>> = compared.collect::<Result<_, _>>()?;
-        let seeds = || compared.iter().map(|setting_pair| setting_pair.seeds);
-        let seeds = seeds().min().zip(seeds().max()).ok_or_else(|| no_common_setting_error(&names, &settings))?;
-        rule::judge(compared.iter_mut().flat_map(|setting_pair| &mut setting_pair.rows).collect(), tolerance);
-        let warnings = BTreeSet::from_iter(compared.iter().flat_map(|comparison| comparison.warnings.clone()));
-        let (mut rows, mut notes, common) = (Vec::new(), Notes::new(), compared.len());
-        let tests = [0, 1].map(|client_visible| {
-            compared.iter().map(|setting_pair| setting_pair.second_tier.tests[client_visible]).sum()
-        });
-        let mut also_changed = Vec::new();
-        for mut setting_pair in compared {
-            let (name, number) = (setting_pair.name().to_string(), setting_pair.settings[1].number);
-            setting_pair.conditions.mark_confounded(&mut setting_pair.rows);
-            if let [Some(old), Some(new)] = setting_pair.settings.map(|setting| setting.spec.as_ref()) {
-                setting_pair.notes.splice(..0, crate::scenario::peer_timeout::change([old, new]));
-            }
-            for (position, text) in setting_pair.notes.into_iter().enumerate() {
-                notes.entry(text).or_insert((position, BTreeSet::new())).1.insert(name.clone());
-            }
-            let second = setting_pair.second_tier.rows(tests, &setting_pair.conditions, &setting_pair.rows).into_iter();
-            let (bad, others): (Vec<_>, Vec<_>) = second.partition(|row| row.verdict <= ChangeVerdict::Undecided);
-            let with_setting = |row: Change| Change {
-                setting: name.clone(),
-                replay: row.worst_seed.map(|seed| sides[1].replay(number, seed)),
-                ..row
-            };
-            rows.extend(setting_pair.rows.into_iter().map(|measured| measured.row).chain(bad).map(with_setting));
-            rows.extend(setting_pair.not_compared.into_iter().map(with_setting));
-            also_changed.extend(others.into_iter().map(with_setting));
-            rows.extend(
-                conditions::undecided_if_sampled(sides, setting_pair.settings)
-                    .map(|row| Change { setting: name, ..row }),
-            );
-        }
-        rows.extend(only_old.into_iter().map(|name| missing_runs_row(name, "missing in new".into())));
-        if let failed @ 1.. = sides[1].failed_runs() {
-            rows.push(missing_runs_row(
-                "",
-                format!("the program or a policy failed in {} of new", counted(failed, "run")),
-            ));
-        }
-        let note = |(text, (_, of)): (String, (usize, BTreeSet<String>))| match of.len() < common {
-            true => format!("{text} ({})", list(of.iter().map(String::as_str), 4)),
-            false => text,
+        let seeds = compared.iter().map(|comparison| comparison.seeds);
+        let (Some(fewest_seeds), Some(most_seeds)) = (seeds.clone().min(), seeds.max()) else {
+            return Err(no_common_setting_error(&names, &settings));
         };
-        let mut notes = Vec::from_iter(notes);
-        crate::kernel::sort::by_key(&mut notes, |(_, (position, _))| *position);
-        let mut notes: Vec<String> = notes.into_iter().map(note).collect();
-        let left_out =
-            only_new.into_iter().map(|name| Omission::new(name, "it is only in new", Excuse::User)).collect();
-        let drills = "harms count from the fault on, for as long as both drills ran; latencies are of the fault unless they name a window";
-        notes.extend(sides[1].has_cases().then(|| drills.into()));
+        rule::judge(compared.iter_mut().flat_map(|comparison| &mut comparison.rows).collect(), tolerance);
+
         let [old, new] = names;
-        Ok(Changes {
+        let warnings = BTreeSet::from_iter(compared.iter().flat_map(|comparison| comparison.warnings.clone()));
+        let left_out = only_new.into_iter().map(|name| Omission::new(name, "it is only in new", Excuse::User));
+        let mut changes = Changes {
             old,
             new,
             edits: edits::edits(sides),
-            seeds,
+            seeds: (fewest_seeds, most_seeds),
             tolerance,
-            rows,
-            also_changed,
-            notes,
+            rows: Vec::new(),
+            also_changed: Vec::new(),
+            notes: merged_notes(&compared),
             warnings: Vec::from_iter(warnings),
-            left_out,
-        })
+            left_out: left_out.collect(),
+        };
+        if sides[1].has_cases() {
+            changes.notes.push(DRILLS_NOTE.into());
+        }
+
+        let tests = [0, 1]
+            .map(|client_visible| compared.iter().map(|comparison| comparison.second_tier.tests[client_visible]).sum());
+        for comparison in compared {
+            changes.add_rows(comparison, sides, tests);
+        }
+        for name in only_old {
+            changes.rows.push(missing_runs_row(name, "missing in new".into()));
+        }
+        if let failed @ 1.. = sides[1].failed_runs() {
+            let reason = format!("the program or a policy failed in {} of new", counted(failed, "run"));
+            changes.rows.push(missing_runs_row("", reason));
+        }
+        Ok(changes)
+    }
+
+    /// Adds the rows of one setting. `tests` counts those of the second tier in all settings.
+    fn add_rows(&mut self, mut comparison: Comparison<'_>, sides: [&Side<'_>; 2], tests: [usize; 2]) {
+        let name = comparison.name().to_string();
+        let number = comparison.settings[1].number;
+        let with_setting = |row: Change| Change {
+            setting: name.clone(),
+            replay: row.worst_seed.map(|seed| sides[1].replay(number, seed)),
+            ..row
+        };
+
+        comparison.conditions.mark_confounded(&mut comparison.rows);
+        let second_tier = comparison.second_tier.rows(tests, &comparison.conditions, &comparison.rows);
+        self.rows.extend(comparison.rows.into_iter().map(|measured| with_setting(measured.row)));
+        for row in second_tier {
+            if row.verdict <= ChangeVerdict::Undecided {
+                self.rows.push(with_setting(row));
+            } else {
+                self.also_changed.push(with_setting(row));
+            }
+        }
+        self.rows.extend(comparison.not_compared.into_iter().map(with_setting));
+        if let Some(row) = conditions::undecided_if_sampled(sides, comparison.settings) {
+            self.rows.push(with_setting(row));
+        }
     }
 }
 
@@ -385,4 +390,31 @@ fn no_common_setting_error(names: &[String; 2], settings: &[Vec<StoredSetting>; 
         all => format!("{} has {}", names[at], list(all.iter().map(|setting_pair| &*setting_pair.name), 3)),
     });
     Cause::NoCommonSetting { old, new }.at("")
+}
+
+/// Each note once, with the names of its settings unless all have it.
+fn merged_notes(compared: &[Comparison<'_>]) -> Vec<String> {
+    let mut notes = Notes::new();
+    for comparison in compared {
+        let mut texts = Vec::new();
+        if let [Some(old), Some(new)] = comparison.settings.map(|setting| setting.spec.as_ref()) {
+            texts.extend(crate::scenario::peer_timeout::change([old, new]));
+        }
+        texts.extend_from_slice(&comparison.notes);
+        for (position, text) in texts.into_iter().enumerate() {
+            let (_, settings) = notes.entry(text).or_insert((position, BTreeSet::new()));
+            settings.insert(comparison.name().to_string());
+        }
+    }
+
+    let mut notes = Vec::from_iter(notes);
+    crate::kernel::sort::by_key(&mut notes, |(_, (position, _))| *position);
+    let mut merged = Vec::new();
+    for (mut text, (_, settings)) in notes {
+        if settings.len() < compared.len() {
+            text += &format!(" ({})", list(settings.iter().map(String::as_str), 4));
+        }
+        merged.push(text);
+    }
+    merged
 }

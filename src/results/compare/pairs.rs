@@ -55,14 +55,9 @@ pub(super) struct Pairs<'a> {
 impl<'a> Pairs<'a> {
     /// Pairs equal seeds, and the rest in order. Both sides are sorted by seed.
     pub fn new(old: &'a [StoredRun], new: &'a [StoredRun], are_drills: bool) -> Pairs<'a> {
-        let split = |own: &'a [StoredRun], other: &[StoredRun]| {
-            let is_shared = |run: &&StoredRun| other.binary_search_by_key(&run.seed, |other| other.seed).is_ok();
-            let (shared, rest): (Vec<_>, Vec<_>) = own.iter().partition(is_shared);
-            shared.into_iter().chain(rest)
-        };
         Pairs {
             all: [old, new],
-            pairs: split(old, new).zip(split(new, old)).map(Into::into).collect(),
+            pairs: shared_seeds_first(old, new).zip(shared_seeds_first(new, old)).map(Into::into).collect(),
             are_drills,
             is_unchanged: false,
             have_faults: false,
@@ -72,7 +67,8 @@ impl<'a> Pairs<'a> {
 
     /// A row with an old and a new value, but without per-pair differences to test.
     pub fn values(&self, subject: Subject, measure: &str, unit: &str, [old, new]: [Option<f64>; 2]) -> Measurement {
-        let (measure, unit) = (measure.into(), unit.into());
+        let measure = measure.into();
+        let unit = unit.into();
         Measurement {
             subject,
             row: Change { measure, unit, old, new, seeds: self.pairs.len(), ..Change::default() },
@@ -85,29 +81,23 @@ impl<'a> Pairs<'a> {
     pub fn cells(&self, queries: [&Query; 2]) -> Option<[Cell; 2]> {
         let slices = [0, 1].map(|side| {
             let mut slice = Slice::new(queries[side], &self.parts[side], 1);
-            self.pairs
-                .iter()
-                .map(|pair| pair[side])
-                .for_each(|run| slice.add(0, run.seed, &run.record.0, &run.record.1));
+            for run in self.pairs.iter().map(|pair| pair[side]) {
+                slice.add(0, run.seed, &run.record.0, &run.record.1);
+            }
             slice
         });
         let cells = |medians| {
             slices.each_ref().map(|slice| slice.cells(Rule { medians, skips_intervals: true, tail: None })[0])
         };
-        let own = cells(false);
-        Some(if own[0].statistic == own[1].statistic { own } else { cells(true) })
+        let unforced = cells(false);
+        Some(if unforced[0].statistic == unforced[1].statistic { unforced } else { cells(true) })
             .filter(|both| both.iter().all(|cell| cell.size().is_some()))
     }
 
     /// The rows that need no histograms.
     pub fn harms_and_recovery(&self) -> Vec<Measurement> {
-        let in_family = |metric: Metric| {
-            move |row: Option<Measurement>| {
-                let (row, query) = (row?, Query { metric: metric.clone(), narrow: Default::default() });
-                let cells = (row.subject != Subject::Unrepaired).then(|| self.cells([&query; 2])).flatten();
-                Some(Measurement { family: Family::from_metric(&metric), cells, ..row })
-            }
-        };
+        let mut rows = Vec::from_iter(CheckHarmKind::ALL.into_iter().filter_map(|kind| self.harm(kind)));
+
         let copies = [
             self.never_reached("copies still missing", |run| run.restored_ms),
             self.time_until(Subject::CopiesBack, "all copies back after", |run| run.restored_ms),
@@ -116,17 +106,20 @@ impl<'a> Pairs<'a> {
             self.never_reached("not recovered", |run| run.recovered_ms),
             self.time_until(Subject::Recovered, "recovered after", |run| run.recovered_ms),
         ];
-        let recoveries = copies
-            .map(in_family(Metric::RecoveryTime))
-            .into_iter()
-            .chain(cluster.map(in_family(Metric::RecoveredAfter)));
-        CheckHarmKind::ALL.map(|kind| self.harm(kind)).into_iter().chain(recoveries).flatten().collect()
+        for (metric, recoveries) in [(Metric::RecoveryTime, copies), (Metric::RecoveredAfter, cluster)] {
+            let query = Query { metric, narrow: Default::default() };
+            for row in recoveries.into_iter().flatten() {
+                let cells = if row.subject == Subject::Unrepaired { None } else { self.cells([&query; 2]) };
+                rows.push(Measurement { family: Family::from_metric(&query.metric), cells, ..row });
+            }
+        }
+        rows
     }
 
     fn harm(&self, kind: CheckHarmKind) -> Option<Measurement> {
         // A share of a whole drill would seem to contradict the shares from its fault on.
         let is_count = kind.declaration().among == Among::StoredData || self.are_drills && !kind.is_headline();
-        let stored = |run: &StoredRun| run.harms.get(&kind).copied();
+
         let events_of = |run: &StoredRun| harm_events(run, &[kind], is_count);
         let (unit, shown): (_, fn(f64) -> String) = if is_count { ("count", brief) } else { ("fraction", share) };
         let events = self.paired_events(&[kind], is_count);
@@ -135,13 +128,14 @@ impl<'a> Pairs<'a> {
         let measure = if is_early { "keys that differ at the end" } else { kind.words() };
         let mut found = self.counts(self.values(Subject::Harm(kind), measure, unit, [None; 2]), &events, &events_of)?;
         let [(worst_old, _), (worst, (seed, noun))] = self.worst_runs(&events, &events_of);
-        found.worst =
-            (worst > 0.0).then(|| (seed, format!("{noun} {seed}: {}, worst old {}", shown(worst), shown(worst_old))));
+        if worst > 0.0 {
+            found.worst = Some((seed, format!("{noun} {seed}: {}, worst old {}", shown(worst), shown(worst_old))));
+        }
         found.has_outlier = self.has_harmed_outlier(kind, is_count);
         found.has_other_seeds =
             self.all[0].len() < self.all[1].len() || self.pairs.iter().any(|[old, new]| old.seed != new.seed);
         // A shorter drill must not look better merely because it had fewer operations to harm.
-        let [old, new] = self.all.map(|runs| Events::sum(&Vec::from_iter(runs.iter().filter_map(stored))).fraction());
+        let [old, new] = self.all.map(|runs| harmed_share(runs, kind));
         found.family = Family::from_metric(&kind.declaration().metric);
         found.has_only_higher_share = !is_count && !has_event_count_risen(events.iter().copied());
         found.is_only_shorter = self.are_drills && new >= old;
@@ -168,14 +162,12 @@ impl<'a> Pairs<'a> {
         let events_of = |run: &StoredRun| harm_events(run, kinds, is_count);
         let events = self.paired_events(kinds, is_count);
         let [(worst_old, _), (worst_new, _)] = self.worst_runs(&events, &events_of);
-        let is_harmed = |run: &StoredRun| run.harms.get(&kind).is_some_and(|events| events.count > 0);
 
         // With the same seed on both sides, a harm that is new comes from the change. With others it may be chance.
-        let is_new_for_its_seed =
-            |(pair, events): (&[&StoredRun; 2], &[Events; 2])| pair[0].seed == pair[1].seed && events[1].count > 0;
-        let is_new = worst_old == 0.0 && self.pairs.iter().zip(&events).any(is_new_for_its_seed);
+        let mut same_seeds = self.pairs.iter().zip(&events).filter(|([old, new], _)| old.seed == new.seed);
+        let is_new = worst_old == 0.0 && same_seeds.any(|(_, [_, new])| new.count > 0);
         // Any change of the timing decides anew whether a fault catches an operation in flight.
-        let harmed_runs = self.all[1].iter().filter(|run| is_harmed(run)).count();
+        let harmed_runs = self.all[1].iter().filter(|run| is_harmed(run, kind)).count();
         let is_bad_luck = kind == CheckHarmKind::FailedOperations
             && self.have_faults
             && worst_new < OUTLIER_SHARE_MIN
@@ -190,7 +182,7 @@ impl<'a> Pairs<'a> {
         };
 
         let limit = (OUTLIER_FACTOR * worst_old).max(floor);
-        if self.pairs.iter().zip(&events).any(|([_, run], [_, new])| is_harmed(run) && new.fraction() > limit) {
+        if self.pairs.iter().zip(&events).any(|([_, run], [_, new])| is_harmed(run, kind) && new.fraction() > limit) {
             return true;
         }
         if worst_new <= limit {
@@ -198,7 +190,7 @@ impl<'a> Pairs<'a> {
         }
         // For a permanent harm, even one unpaired run counts, unless the sides differ only in their seeds.
         let exceeds =
-            |run: &StoredRun| is_harmed(run) && events_of(run).is_some_and(|events| events.fraction() > limit);
+            |run: &StoredRun| is_harmed(run, kind) && events_of(run).is_some_and(|events| events.fraction() > limit);
         if is_permanent && !self.is_unchanged { self.all[1].iter().any(exceeds) } else { self.exceed_chance(exceeds) }
     }
 
@@ -214,10 +206,20 @@ impl<'a> Pairs<'a> {
         if self.pairs.iter().flatten().all(|run| events_of(run).is_none()) {
             is_measured = [is_measured.contains(&true); 2];
         }
-        let sides = [0, 1].map(|side| is_measured[side].then(|| Vec::from_iter(events.iter().map(|pair| pair[side]))));
-        [found.row.old, found.row.new] = [0, 1].map(|side| Some(Events::sum(sides[side].as_ref()?).fraction()));
-        [found.row.old_runs_with, found.row.new_runs_with] =
-            sides.map(|runs| Some(runs?.iter().filter(|run| run.count > 0).count()));
+        if is_measured == [false; 2] {
+            return None;
+        }
+
+        let [old_events, new_events] = [0, 1].map(|side| Vec::from_iter(events.iter().map(|pair| pair[side])));
+        if is_measured[0] {
+            found.row.old = Some(Events::sum(&old_events).fraction());
+            found.row.old_runs_with = Some(old_events.iter().filter(|run| run.count > 0).count());
+        }
+        if is_measured[1] {
+            found.row.new = Some(Events::sum(&new_events).fraction());
+            found.row.new_runs_with = Some(new_events.iter().filter(|run| run.count > 0).count());
+        }
+
         if is_measured == [true; 2] {
             found.differences = events.iter().map(|[old, new]| new.fraction() - old.fraction()).collect();
             let mut harmed =
@@ -231,9 +233,11 @@ impl<'a> Pairs<'a> {
             // At equal harm rates, runs with more operations are harmed more often, so skip this test if the new side
             // has over 10 % more operations.
             let [old, new] = [0, 1].map(|side| events.iter().map(|pair| pair[side].operations).sum::<u64>());
-            found.harmed_runs_p_value = (new <= old + old / 10).then(|| fisher_p_value(harmed, runs));
+            if new <= old + old / 10 {
+                found.harmed_runs_p_value = Some(fisher_p_value(harmed, runs));
+            }
         }
-        is_measured.contains(&true).then_some(found)
+        Some(found)
     }
 
     /// The worst fraction on each side, with its seed. Unpaired runs count here, although the paired test ignores them.
@@ -272,20 +276,25 @@ impl<'a> Pairs<'a> {
         let reached = |run: &StoredRun| time(run).filter(|ms| ms.is_finite());
         let mut found = self.means(subject, measure, "ms", &self.each(reached))?;
         found.resolution = RECOVERY_RESOLUTION_MS;
-        let is_open = |run: &StoredRun| time(run).is_some_and(f64::is_infinite);
-        found.has_unfinished = [0, 1].map(|side| self.pairs.iter().any(|pair| is_open(pair[side])));
+
+        found.has_unfinished =
+            [0, 1].map(|side| self.pairs.iter().any(|pair| time(pair[side]).is_some_and(f64::is_infinite)));
+
         let longest_old = self.all[0].iter().filter_map(time).fold(RECOVERY_RESOLUTION_MS, f64::max);
         let outlier = self.outlier(reached, OUTLIER_FACTOR * longest_old);
         found.add_outlier(outlier, |ms| format!("{}, worst old {}", duration(ms), duration(longest_old)));
         // Where few runs have a fault or recover, more seeds would hardly give this row a verdict.
-        (found.has_outlier || found.row.seeds >= SEEDS_MIN.min(self.pairs.len())).then_some(found)
+        let has_enough_seeds = found.row.seeds >= SEEDS_MIN.min(self.pairs.len());
+        (found.has_outlier || has_enough_seeds).then_some(found)
     }
 
     /// A row for successful operations per second. Closed-loop clients send less to a slower cluster, which latencies
     /// do not show.
     pub fn throughput(&self) -> Option<Measurement> {
         let mut found = self.means(Subject::Throughput, "throughput", "per_s", &self.each(|run| run.throughput))?;
-        found.differences.iter_mut().for_each(|difference| *difference = -*difference);
+        for difference in &mut found.differences {
+            *difference = -*difference;
+        }
         let negated = |run: &StoredRun| Some(-run.throughput?);
         found.worst = self.greatest_new(negated).map(|(_, seed)| (seed, format!("seed {seed}")));
         let least_old = self.all[0].iter().filter_map(|run| run.throughput).fold(f64::INFINITY, f64::min);
@@ -296,17 +305,21 @@ impl<'a> Pairs<'a> {
     }
 
     fn means(&self, subject: Subject, measure: &str, unit: &str, pairs: &[(u64, [f64; 2])]) -> Option<Measurement> {
-        let mean = |side: usize| Some(pairs.iter().map(|(_, pair)| pair[side]).sum::<f64>() / pairs.len() as f64);
-        (!pairs.is_empty()).then(|| self.values(subject, measure, unit, [0, 1].map(mean)).with(pairs))
+        if pairs.is_empty() {
+            return None;
+        }
+        let sums = [0, 1].map(|side| pairs.iter().map(|(_, pair)| pair[side]).sum::<f64>());
+        let means = sums.map(|sum| Some(sum / pairs.len() as f64));
+        Some(self.values(subject, measure, unit, means).with(pairs))
     }
 
     /// The latencies of an operation of [`OPS`] in all pairs; `None` for a side that has not stored them.
     pub fn pooled(&self, op: usize) -> [Option<Pool>; 2] {
         [0, 1].map(|side| {
             self.pairs.iter().try_fold(Pool::default(), |mut all, pair| {
-                let own = &pair[side].latencies.as_ref()?[op];
-                all.ok.add(&own.ok);
-                Some(Pool { failed: all.failed + own.failed, ..all })
+                let latencies = &pair[side].latencies.as_ref()?[op];
+                all.ok.add(&latencies.ok);
+                Some(Pool { failed: all.failed + latencies.failed, ..all })
             })
         })
     }
@@ -330,7 +343,11 @@ impl<'a> Pairs<'a> {
         let ranked = pools.map(|pool| Pool { failed: if counts_failures { pool.failed } else { 0 }, ..pool.clone() });
         let [old, new] = [0, 1].map(|side| {
             let Pool { ok, failed } = &ranked[side];
-            let of_successes = quantile_ms(ok, q).or(is_reached[side].then_some(f64::INFINITY))?;
+            let of_successes = match quantile_ms(ok, q) {
+                Some(ms) => ms,
+                None if is_reached[side] => f64::INFINITY,
+                None => return None,
+            };
             Some(Times { ok, failed: *failed }.quantile(q).map_or(of_successes, |ns| ns as f64 / 1e6))
         });
         let values = [old?, new?];
@@ -342,33 +359,39 @@ impl<'a> Pairs<'a> {
         };
         // Rare storms of failures scatter widely, and slower successes show them with fewer seeds.
         let tests_successes = is_reached == [true; 2] && values[1].is_finite() && values[1] > values[0];
-        let slower = |run: &StoredRun, ms: f64| {
-            let own = &run.latencies.as_ref()?[op];
-            let times = Times { ok: &own.ok, failed: if counts_failures && !tests_successes { own.failed } else { 0 } };
-            let count = times.count_from(((1e6 * ms).round() as u64).saturating_add(1), false);
-            Some(Events { count, operations: times.operations() }).filter(|all| all.operations > 0)
-        };
-        let slow = self.each(|run| Some(slower(run, middle)?.fraction()));
-        let mut found = self.values(Subject::Latency, &percentile_name(op, q), "ms", values.map(Some)).with(&slow);
-        let of_pair = |pair: &[&StoredRun; 2]| pair.map(|run| slower(run, middle).unwrap_or_default());
-        found.has_only_higher_share = !has_event_count_risen(self.pairs.iter().map(of_pair));
-        found.cells = counts_failures.then(|| {
-            [0, 1].map(|side| match is_reached[side] {
-                true => Cell::failing(failed[side]),
-                false => Cell { failed: failed[side], ..Cell::new((values[side], None), Statistic::Pooled) },
-            })
-        });
-        let far_slower = |run: &StoredRun| slower(run, FAR_SLOWER * values[0]);
-        let most_old = self.all[0].iter().filter_map(far_slower).map(Events::fraction).fold(0.0, f64::max);
-        let of_many = |run: &StoredRun| Some(far_slower(run).filter(|it| it.count as f64 >= BEYOND_MIN)?.fraction());
-        found.add_outlier(self.outlier(of_many, OUTLIER_FACTOR * most_old.max(1.0 - q)), |most| {
-            format!("{} over {}, worst old {}", share(most), duration(FAR_SLOWER * values[0]), share(most_old))
-        });
+        let slow = SlowOperations { op, above_ms: middle, includes_failed: counts_failures && !tests_successes };
+
+        let shares = self.each(|run| slow.count_in(run).map(Events::fraction));
+        let mut found = self.values(Subject::Latency, &percentile_name(op, q), "ms", values.map(Some)).with(&shares);
+        let counts = self.pairs.iter().map(|pair| pair.map(|run| slow.count_in(run).unwrap_or_default()));
+        found.has_only_higher_share = !has_event_count_risen(counts);
+        if counts_failures {
+            found.cells = Some([0, 1].map(|side| {
+                if is_reached[side] {
+                    Cell::failing(failed[side])
+                } else {
+                    Cell { failed: failed[side], ..Cell::new((values[side], None), Statistic::Pooled) }
+                }
+            }));
+        }
+        self.add_slow_outlier(&mut found, SlowOperations { above_ms: FAR_SLOWER * values[0], ..slow }, q);
+
         Some(Measurement {
             family: Family::from_metric(&OPS[op].latency(Stat::P50)),
             percentile: Some((q, ranked[1].clone())),
             ..found
         })
+    }
+
+    /// Notes a new run that has far more of the `slow` operations than any old run, and than lie above the quantile `q`.
+    fn add_slow_outlier(&self, found: &mut Measurement, slow: SlowOperations, q: f64) {
+        let most_old =
+            self.all[0].iter().filter_map(|run| slow.count_in(run)).map(Events::fraction).fold(0.0, f64::max);
+        let limit = OUTLIER_FACTOR * most_old.max(1.0 - q);
+        let outlier = self.outlier(|run| slow.share_if_many(run), limit);
+        found.add_outlier(outlier, |most| {
+            format!("{} over {}, worst old {}", share(most), duration(slow.above_ms), share(most_old))
+        });
     }
 
     /// The pairs in which both runs have a value, with the new seed.
@@ -380,8 +403,8 @@ impl<'a> Pairs<'a> {
     /// unpaired runs count only if more of them exceed the limit than chance explains.
     fn outlier(&self, value: impl Fn(&StoredRun) -> Option<f64>, limit: f64) -> Option<(f64, u64)> {
         let exceeds = |run: &StoredRun| value(run).is_some_and(|value| value > limit);
-        (self.pairs.iter().any(|[_, new]| exceeds(new)) || self.exceed_chance(exceeds))
-            .then(|| self.greatest_new(&value))?
+        let is_in_a_pair = self.pairs.iter().any(|[_, new]| exceeds(new));
+        if is_in_a_pair || self.exceed_chance(exceeds) { self.greatest_new(&value) } else { None }
     }
 
     /// Whether more new runs satisfy `has_it` than chance explains, given that no old run does.
@@ -400,7 +423,8 @@ impl Measurement {
     fn with(mut self, pairs: &[(u64, [f64; 2])]) -> Measurement {
         self.differences = pairs.iter().map(|(_, [old, new])| new - old).collect();
         let worst = greatest(pairs.iter().map(|(seed, [_, new])| (*new, *seed)));
-        (self.worst, self.row.seeds) = (worst.map(|(_, seed)| (seed, format!("seed {seed}"))), pairs.len());
+        self.worst = worst.map(|(_, seed)| (seed, format!("seed {seed}")));
+        self.row.seeds = pairs.len();
         self
     }
 
@@ -445,4 +469,46 @@ pub(super) fn quantile_ms(all: &Buckets, q: f64) -> Option<f64> {
 /// The item with the greatest value, or the first such item if there is a tie.
 fn greatest<T>(all: impl Iterator<Item = (f64, T)>) -> Option<(f64, T)> {
     all.reduce(|most, next| if next.0 > most.0 { next } else { most })
+}
+
+/// Which operations of a run count as slow.
+#[derive(Clone, Copy)]
+struct SlowOperations {
+    /// An index in [`OPS`].
+    op: usize,
+    above_ms: f64,
+    includes_failed: bool,
+}
+
+impl SlowOperations {
+    fn count_in(self, run: &StoredRun) -> Option<Events> {
+        let pool = &run.latencies.as_ref()?[self.op];
+        let times = Times { ok: &pool.ok, failed: if self.includes_failed { pool.failed } else { 0 } };
+        if times.operations() == 0 {
+            return None;
+        }
+        let from_ns = ((1e6 * self.above_ms).round() as u64).saturating_add(1);
+        Some(Events { count: times.count_from(from_ns, false), operations: times.operations() })
+    }
+
+    fn share_if_many(self, run: &StoredRun) -> Option<f64> {
+        let slow = self.count_in(run)?;
+        (slow.count as f64 >= BEYOND_MIN).then(|| slow.fraction())
+    }
+}
+
+/// The runs of one side, beginning with those whose seed the other side has too.
+fn shared_seeds_first<'a>(runs: &'a [StoredRun], others: &[StoredRun]) -> impl Iterator<Item = &'a StoredRun> {
+    let (shared, rest): (Vec<_>, Vec<_>) =
+        runs.iter().partition(|run| others.binary_search_by_key(&run.seed, |other| other.seed).is_ok());
+    shared.into_iter().chain(rest)
+}
+
+fn is_harmed(run: &StoredRun, kind: CheckHarmKind) -> bool {
+    run.harms.get(&kind).is_some_and(|events| events.count > 0)
+}
+
+fn harmed_share(runs: &[StoredRun], kind: CheckHarmKind) -> f64 {
+    let events = Vec::from_iter(runs.iter().filter_map(|run| run.harms.get(&kind).copied()));
+    Events::sum(&events).fraction()
 }

@@ -71,10 +71,12 @@ pub(super) struct Measurement {
 /// Gives the rows of a whole table their verdicts.
 pub(super) fn judge(table: Vec<&mut Measurement>, tolerance: f64) {
     let tail = TAIL / table.iter().filter(|row| row.differs()).count().max(1) as f64;
-    for one in table {
-        (one.row.verdict, one.row.reason) = one.verdict(tail, tolerance);
-        one.show_unfinished();
-        one.cells.into_iter().for_each(|cells| one.row.show(cells));
+    for measured in table {
+        (measured.row.verdict, measured.row.reason) = measured.verdict(tail, tolerance);
+        measured.show_unfinished();
+        if let Some(cells) = measured.cells {
+            measured.row.show(cells);
+        }
     }
 }
 

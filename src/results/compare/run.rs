@@ -55,14 +55,21 @@ impl StoredRun {
         let differing = number(&Metric::DivergentKeysEnd);
         let compared =
             |metric: &Metric| if *metric == Metric::DivergentKeysLasting { differing } else { number(metric) };
-        let harm = |kind: CheckHarmKind| match (kind.events(&compared)?, kind.declaration().among) {
-            (events, Among::StoredData) => Some((kind, Events { operations: 1, ..events })),
-            (events, _) => (events.operations > 0).then_some((kind, events)),
-        };
+        let mut harms = BTreeMap::new();
+        for kind in CheckHarmKind::ALL {
+            let Some(mut events) = kind.events(&compared) else { continue };
+            if kind.declaration().among == Among::StoredData {
+                events.operations = 1;
+            }
+            if events.operations > 0 {
+                harms.insert(kind, events);
+            }
+        }
+
         StoredRun {
             seed,
             digest: digest.into(),
-            harms: CheckHarmKind::ALL.into_iter().filter_map(harm).collect(),
+            harms,
             violated: evidence()
                 .filter(|(_, metric)| number(metric) > Some(0.0))
                 .map(|(property, _)| property)
@@ -79,7 +86,8 @@ impl StoredRun {
     pub fn from_record(seed: u64, digest: &str, record: (Row, Distributions), is_drill: bool) -> StoredRun {
         let (row, latencies) = &record;
         let mut run = StoredRun::from_metrics(seed, digest, &|metric| row.number(metric));
-        (run.numbers, run.latencies) = (shifts::numbers(row), Some(answered(latencies, None, None)));
+        run.numbers = shifts::numbers(row);
+        run.latencies = Some(answered(latencies, None, None));
         if let Some(timeline) = row.course.as_ref().filter(|timeline| is_drill && !timeline.faults.is_empty()) {
             run.narrow_to_the_fault(timeline, row.sample(), latencies);
         }
@@ -92,23 +100,25 @@ impl StoredRun {
     /// Restricts latencies and throughput to the time of the fault. A drill lasts until it has recovered, so over the
     /// whole run a slower recovery would dilute the fault and look better.
     fn narrow_to_the_fault(&mut self, timeline: &RegionTimeline, sample: u64, latencies: &Distributions) {
-        let during = || timeline.windows().filter(|one| one.window == "during");
+        let during = Vec::from_iter(timeline.windows().filter(|phase| phase.window == "during"));
         self.drill = Some((Box::new(timeline.clone()), sample));
-        if during().next().is_none() {
+        if during.is_empty() {
             return;
         }
         let pools = answered(latencies, Some("during"), None);
         // Version 0.5 measured these latencies, but stored only their P99.
-        let is_lacking = during().any(|one| {
-            one.read_p99.is_some() && pools[0].ok.count == 0 || one.write_p99.is_some() && pools[1].ok.count == 0
+        let is_lacking = during.iter().any(|phase| {
+            phase.read_p99.is_some() && pools[0].ok.count == 0 || phase.write_p99.is_some() && pools[1].ok.count == 0
         });
-        self.latencies = (!is_lacking).then_some(pools);
-        let (mut faulty_ns, mut counted_to) = (0, 0);
+        self.latencies = if is_lacking { None } else { Some(pools) };
+
+        let mut faulty_ns = 0;
+        let mut counted_to = 0;
         for &(from, to) in &timeline.faults {
             faulty_ns += to.min(timeline.load_ends).saturating_sub(from.max(counted_to));
             counted_to = counted_to.max(to);
         }
-        let succeeded: u64 = during().map(|one| one.operations.saturating_sub(one.failed)).sum();
+        let succeeded: u64 = during.iter().map(|phase| phase.operations.saturating_sub(phase.failed)).sum();
         self.throughput = (faulty_ns > 0).then(|| succeeded as f64 * sample as f64 * 1e9 / faulty_ns as f64);
     }
 

@@ -19,7 +19,6 @@ use crate::campaign::runs::names::REGION;
 use crate::campaign::statistics::latencies::Times;
 use crate::kernel::math::sqrt;
 use crate::measure::Metric;
-use crate::measure::buckets::Buckets;
 use crate::measure::metrics::{Direction, Narrowing, OpClass, Unit};
 use crate::measure::share::student;
 use crate::measure::wording::counted;
@@ -52,7 +51,8 @@ impl SecondTier {
     /// window may differ.
     pub fn from_pairs(all: &Pairs<'_>, conditions: &Conditions, are_drills: bool, tolerance: f64) -> SecondTier {
         let pairs = &all.pairs;
-        let (mut tests, mut large) = ([BTreeSet::new(), BTreeSet::new()], Vec::new());
+        let mut tests = [BTreeSet::new(), BTreeSet::new()];
+        let mut large = Vec::new();
         let least = 1.0 + tolerance.max(TOLERANCE_MIN);
         for shift in shifts(pairs, &|name| conditions.old_name_of(name).into()) {
             let has_own_length = are_drills || shift.part.window.is_some();
@@ -117,10 +117,15 @@ impl SecondTier {
     fn row(&self, entry: &Candidate, tail: f64, conditions: &Conditions) -> Option<Change> {
         let Candidate { shift, is_client_visible, cells, .. } = entry;
         let is_bad = *is_client_visible && shift.mean > 0.0 && !self.is_offset_by_related_metric(entry);
-        let (verdict, doubt) = match conditions.confounder_of(&shift.metric) {
-            _ if !is_clear(shift, tail) => {
-                (is_bad && shift.factor() > 2.0 && is_clear(shift, UNDECIDED_TAIL)).then_some((Undecided, None))?
+        let is_unclear = !is_clear(shift, tail);
+        if is_unclear {
+            let is_suspicious = is_bad && shift.factor() > 2.0 && is_clear(shift, UNDECIDED_TAIL);
+            if !is_suspicious {
+                return None;
             }
+        }
+        let (verdict, doubt) = match conditions.confounder_of(&shift.metric) {
+            _ if is_unclear => (Undecided, None),
             None if is_bad => (Worse, None),
             Some(doubt) if is_bad => (Undecided, Some(doubt)),
             None if *is_client_visible && shift.mean < 0.0 && conditions.differences().is_none() => (Better, None),
@@ -129,12 +134,14 @@ impl SecondTier {
         if entry.is_contradicted(verdict) {
             return None;
         }
-        let mean = |side: usize| if shift.never_ended[side] > 0 { Some(f64::INFINITY) } else { shift.means[side] };
+
+        let [old, new] =
+            [0, 1].map(|side| if shift.never_ended[side] > 0 { Some(f64::INFINITY) } else { shift.means[side] });
         let mut row = Change {
             measure: format!("{}{}", shift.metric, words(&shift.part)),
             unit: unit(&shift.metric).into(),
-            old: mean(0),
-            new: mean(1),
+            old,
+            new,
             seeds: shift.pairs,
             verdict,
             reason: Vec::from_iter(size(entry, verdict).into_iter().chain(doubt.map(String::from))).join(", "),
@@ -143,7 +150,9 @@ impl SecondTier {
             worst_seed: (is_bad && doubt.is_none()).then_some(shift.worst_seed),
             ..Change::default()
         };
-        cells.iter().for_each(|cells| row.show(*cells));
+        if let Some(cells) = cells {
+            row.show(*cells);
+        }
         Some(row)
     }
 
@@ -201,7 +210,8 @@ fn needs_settle(shift: &Shift) -> bool {
 /// larger share.
 fn has_only_higher_share(shift: &Shift, pairs: &[[&StoredRun; 2]], least: f64) -> bool {
     let (better, worse) = if shift.mean > 0.0 { (0, 1) } else { (1, 0) };
-    let (metric, length) = (&shift.metric, shift.operations[worse] / shift.operations[better]);
+    let metric = &shift.metric;
+    let length = shift.operations[worse] / shift.operations[better];
     if length >= 1.0 || metric.is_whole() || metric.narrowing() != Narrowing::Client || shift.factor().is_infinite() {
         return false;
     }
@@ -211,12 +221,16 @@ fn has_only_higher_share(shift: &Shift, pairs: &[[&StoredRun; 2]], least: f64) -
     };
     let (Some(op), [Some(old), Some(new)]) = (op, shift.means) else { return shift.factor() * length <= least };
     // A percentile can jump with a small change of a share, so the slow operations of the whole runs are counted.
-    let slower = |ok: &Buckets| Times { ok, failed: 0 }.count_from((1e6 * sqrt(old * new)) as u64, false);
-    let of_run = |run: &StoredRun| {
-        run.record.1.latency.range((op.index(), 0)..(op.index() + 1, 0)).map(|(_, all)| slower(all)).sum::<u64>()
-    };
-    let slow = [0, 1].map(|side| pairs.iter().map(|pair| of_run(pair[side])).sum::<u64>() as f64);
+    let middle_ns = (1e6 * sqrt(old * new)) as u64;
+    let slow =
+        [0, 1].map(|side| pairs.iter().map(|pair| slow_operations(pair[side], op, middle_ns)).sum::<u64>() as f64);
     length * least < 1.0 && slow[worse] <= least * slow[better]
+}
+
+/// How many operations of a run took `from_ns` or longer, whatever their outcome.
+fn slow_operations(run: &StoredRun, op: OpClass, from_ns: u64) -> u64 {
+    let by_outcome = run.record.1.latency.range((op.index(), 0)..(op.index() + 1, 0));
+    by_outcome.map(|(_, buckets)| Times { ok: buckets, failed: 0 }.count_from(from_ns, false)).sum()
 }
 
 fn words(Part { window, clients }: &Part) -> String {

@@ -76,7 +76,9 @@ impl<'a> Comparison<'a> {
         let runs = [sides[0].runs(settings[0].number)?, sides[1].runs(settings[1].number)?];
         let mut pairs = Pairs::new(&runs[0], &runs[1], sides.iter().all(|side| side.has_cases()));
         for (parts, setting) in pairs.parts.iter_mut().zip(settings) {
-            setting.spec.iter().for_each(|spec| parts.add(spec));
+            if let Some(spec) = &setting.spec {
+                parts.add(spec);
+            }
         }
         let specs = settings[0].spec.as_ref().zip(settings[1].spec.as_ref());
         pairs.is_unchanged = specs.is_some_and(|(old, new)| old.single(0) == new.single(0))
@@ -91,7 +93,8 @@ impl<'a> Comparison<'a> {
         }
         let notes =
             conditions.differences().map(|what| format!("the runs differ in {what}, so no row counts as better"));
-        let (seeds, rows) = (pairs.pairs.len(), pairs.harms_and_recovery());
+        let seeds = pairs.pairs.len();
+        let rows = pairs.harms_and_recovery();
         let mut comparison = Comparison {
             sides,
             settings,
@@ -108,17 +111,14 @@ impl<'a> Comparison<'a> {
                 "{side} has more seeds, and those without a partner count only where many are harmed, or data is lost"
             ));
         }
-        comparison.rows.extend(pairs.throughput().filter(|_| has_closed_clients(settings[1], None)));
+
+        if has_closed_clients(settings[1], None) {
+            comparison.rows.extend(pairs.throughput());
+        }
         comparison.add_guarantees(&pairs);
         comparison.notes.extend(comparison.warnings.clone());
         comparison.notes.extend(comparison.caveat());
-        // A sweep says in how many runs a notice arose, unless it did in all.
-        let topic = |notice: &Notice| topic(notice).replace("in  of  runs ", "");
-        let topics = Vec::from_iter(settings[0].notices.iter().map(topic));
-        // Skip the notice about partial quorums, since the comparison of guarantees covers them.
-        let is_news = |notice: &&Notice| notice.kind != NoticeKind::PartialQuorum && !topics.contains(&topic(notice));
-        let warnings = settings[1].notices.iter().filter(is_news);
-        comparison.notes.extend(warnings.map(|notice| format!("only in new: {}", notice.text)));
+        comparison.add_new_notices();
         comparison.add_latencies(&pairs);
         let recounted = comparison.drop_uninformative_rows(&runs);
         comparison.add_groups(&runs);
@@ -126,6 +126,17 @@ impl<'a> Comparison<'a> {
         comparison.rows.retain(|measured| !recounted.contains(&measured.subject));
         comparison.add_second_tier(&pairs, tolerance);
         Ok(comparison)
+    }
+
+    fn add_new_notices(&mut self) {
+        let [old, new] = self.settings;
+        let old_topics = Vec::from_iter(old.notices.iter().map(stored_topic));
+        for notice in &new.notices {
+            // Skip the notice about partial quorums, since the comparison of guarantees covers them.
+            if notice.kind != NoticeKind::PartialQuorum && !old_topics.contains(&stored_topic(notice)) {
+                self.notes.push(format!("only in new: {}", notice.text));
+            }
+        }
     }
 
     /// The name of the setting. For a drill `NAME:PLACE` that is matched with `NAME`, this is the longer name.
@@ -152,7 +163,9 @@ impl<'a> Comparison<'a> {
     }
 
     fn add_latencies(&mut self, pairs: &Pairs<'_>) {
-        let (sides, before, mut too_few) = (self.sides, self.rows.len(), Vec::new());
+        let sides = self.sides;
+        let before = self.rows.len();
+        let mut too_few = Vec::new();
         for (op, kind) in OPS.into_iter().enumerate() {
             let pooled = pairs.pooled(op);
             let lacking = (0..2).filter(|at| pooled[*at].is_none() && matches!(sides[*at].files, Results::Sweep(_)));
@@ -190,7 +203,8 @@ impl<'a> Comparison<'a> {
     /// Compares the guarantees of all clients together, and then those of each group. A group with its own keys can
     /// lose a guarantee that the clients as a whole never had.
     fn add_guarantees(&mut self, pairs: &Pairs<'_>) {
-        let ([old, new], faults_differ) = (self.settings, self.conditions.faults);
+        let [old, new] = self.settings;
+        let faults_differ = self.conditions.faults;
         let specs = old.spec.as_ref().zip(new.spec.as_ref());
         let groups = specs.map_or(Vec::new(), |(old, new)| matched_groups(old, new));
         let names = [0, 1]
@@ -198,10 +212,17 @@ impl<'a> Comparison<'a> {
         let given_up = LazyCell::new(|| specs.map(|(old, new)| given_up([old, new], &names, faults_differ)));
         // `clients` is an index in `names`.
         let loss = |clients: usize, property: Property, old: &PropertyGuarantee, new: &PropertyGuarantee| {
-            (old != new).then_some(())?;
+            if old == new {
+                return None;
+            }
+            if let Some(reason) = given_up.as_ref().and_then(|reasons| reasons.get(&(clients, property))) {
+                return Some(reason.clone());
+            }
             let is_seen = specs.is_none() || pairs.all[1].iter().any(|run| run.violated.contains(&property));
-            let by_speeds = weakening(property, old, new, faults_differ).filter(|_| is_seen).and_then(Weakening::loss);
-            given_up.as_ref().and_then(|all| all.get(&(clients, property)).cloned()).or(by_speeds)
+            if !is_seen {
+                return None;
+            }
+            weakening(property, old, new, faults_differ)?.loss()
         };
         for (property, old, new) in by_property([&old.guarantees, &new.guarantees]) {
             if let Some(reason) = loss(0, property, old, new) {
@@ -212,7 +233,8 @@ impl<'a> Comparison<'a> {
                 self.warnings.push(format!("`{}` is not guaranteed in the new runs: {reason}", old.property));
             }
             if let Some(at) = self.row_of(property) {
-                (self.rows[at].row.old_guaranteed, self.rows[at].row.new_guaranteed) = (old.guaranteed, new.guaranteed);
+                self.rows[at].row.old_guaranteed = old.guaranteed;
+                self.rows[at].row.new_guaranteed = new.guaranteed;
             }
         }
         let Some((old, new)) = specs else { return };
@@ -278,9 +300,13 @@ impl<'a> Comparison<'a> {
     /// A caveat if the new side newly guarantees that no read is stale but can still lose writes.
     fn caveat(&self) -> Option<String> {
         let row = |kind| Some(&self.rows.iter().find(|measured| measured.subject == Subject::Harm(kind))?.row);
-        let (stale, lost) = (row(CheckHarmKind::StaleReads)?, row(CheckHarmKind::LostWrites)?);
-        (stale.new_guaranteed && !stale.old_guaranteed && !lost.new_guaranteed)
-            .then(|| format!("writes can still be lost, and {LOST_IS_NOT_STALE}"))
+        let stale = row(CheckHarmKind::StaleReads)?;
+        let lost = row(CheckHarmKind::LostWrites)?;
+        let are_reads_newly_fresh = stale.new_guaranteed && !stale.old_guaranteed;
+        if !are_reads_newly_fresh || lost.new_guaranteed {
+            return None;
+        }
+        Some(format!("writes can still be lost, and {LOST_IS_NOT_STALE}"))
     }
 
     /// Returns the subjects that the two builds count differently.
@@ -288,9 +314,12 @@ impl<'a> Comparison<'a> {
         let may_still_converge = runs.iter().flatten().any(|run| run.may_still_converge);
         let [old_format, new_format] = self.sides.map(|side| side.files.manifest().format());
         let lacks_by_format = old_format < new_format && self.conditions.differences().is_none();
-        let ([old, new], builds) = (self.settings, self.sides.map(|side| side.files.manifest().build()));
+        let [old, new] = self.settings;
+        let builds = self.sides.map(|side| side.files.manifest().build());
         let only_builds_differ = builds[0] != builds[1] && old.spec == new.spec;
-        let (settle, notes, mut recounted) = (self.conditions.settle, &mut self.notes, Vec::new());
+        let settle = self.conditions.settle;
+        let notes = &mut self.notes;
+        let mut recounted = Vec::new();
         self.rows.retain(|Measurement { subject, row, worst, has_same_events, .. }| {
             let is_zero = row.old.unwrap_or(0.0) == 0.0 && worst.is_none();
             let difference = match subject {
@@ -329,11 +358,12 @@ impl<'a> Comparison<'a> {
         let [Some(old), Some(new)] = self.settings.map(|setting| setting.spec.as_ref()) else { return };
         let has_vacancy = self.conditions.old_names.len() < old.clients.len();
         for name in
-            new.clients.iter().map(|group| &*group.name).filter(|it| !self.conditions.old_names.contains_key(*it))
+            new.clients.iter().map(|group| &*group.name).filter(|name| !self.conditions.old_names.contains_key(*name))
         {
-            match has_vacancy {
-                true => self.not_compared.push(undecided(name, "no old group has its name, or its keys and load")),
-                false => self.notes.push(format!("not compared by themselves: the clients {name}")),
+            if has_vacancy {
+                self.not_compared.push(undecided(name, "no old group has its name, or its keys and load"))
+            } else {
+                self.notes.push(format!("not compared by themselves: the clients {name}"))
             }
         }
     }
@@ -344,8 +374,8 @@ impl<'a> Comparison<'a> {
             .each_ref()
             .map(|runs| Vec::from_iter(runs.iter().take(1).flat_map(|run| &run.groups).map(|(name, _)| name.as_str())));
         let specs = self.settings.map(|setting| setting.spec.as_ref());
-        let has_several = |at: usize| specs[at].is_some_and(|spec| spec.clients.len() > 1);
-        if has_several(0) && old.is_empty() || has_several(1) && new.is_empty() {
+        let [old_has_several, new_has_several] = specs.map(|spec| spec.is_some_and(|spec| spec.clients.len() > 1));
+        if old_has_several && old.is_empty() || new_has_several && new.is_empty() {
             let rule = "sweeps store them since version 0.7, and more than 32 since version 0.9";
             let pairs = specs[0].zip(specs[1]).into_iter().flat_map(|(old, new)| matched_groups(old, new));
             let changed = pairs.filter(|[old, new]| !differ_only_in_name(old, new));
@@ -360,16 +390,20 @@ impl<'a> Comparison<'a> {
                 continue;
             }
             let [old, new] = [(&runs[0], old_name), (&runs[1], name)].map(|(runs, name)| {
-                let own = runs.iter().flat_map(|run| &run.groups).filter(|(own, _)| own == name);
-                Vec::from_iter(own.map(|(_, part)| part.clone()))
+                let group_runs = runs.iter().flat_map(|run| &run.groups).filter(|(group, _)| group == name);
+                Vec::from_iter(group_runs.map(|(_, part)| part.clone()))
             });
             let mut pairs = Pairs::new(&old, &new, false);
             pairs.have_faults = self.settings.into_iter().all(has_faults);
             let mut rows = pairs.harms_and_recovery();
             rows.retain(|measured| measured.row.old.unwrap_or(0.0) > 0.0 || measured.worst.is_some());
-            rows.extend(pairs.throughput().filter(|_| has_closed_clients(self.settings[1], Some(name))));
+            if has_closed_clients(self.settings[1], Some(name)) {
+                rows.extend(pairs.throughput());
+            }
             rows.extend(pairs.latencies());
-            rows.iter_mut().for_each(|measured| measured.row.measure += &format!(" of {name}"));
+            for measured in &mut rows {
+                measured.row.measure += &format!(" of {name}");
+            }
             self.rows.extend(rows);
         }
     }
@@ -386,26 +420,43 @@ fn measure_of(property: Property) -> &'static str {
 /// Narrows the groups that lose a guarantee to those that had its harm in a new run, or else to those that could have
 /// it.
 fn affected<'a>(property: Property, groups: &[&'a ClientGroup], pairs: &Pairs<'_>) -> Vec<&'a str> {
-    let harm = CheckHarmKind::of_property(property).map(CheckHarmKind::declaration);
-    let has_seen = |group: &ClientGroup| {
-        let part = Part { window: None, clients: Some(group.name.to_string()) };
-        let mut numbers = pairs.pairs.iter().filter_map(|[_, new]| new.numbers.get(&part)).flatten();
-        numbers.any(|(metric, value)| {
-            *value > 0.0 && harm.is_some_and(|harm| harm.metric == *metric || harm.related.as_ref() == Some(metric))
-        })
-    };
-    let is_exposed = |group: &ClientGroup| match harm.map(|harm| harm.among) {
-        Some(Among::SuccessfulReads) => group.reads(),
-        Some(Among::AcknowledgedWrites) => group.writes(),
-        _ => true,
-    };
-    let tests: [&dyn Fn(&ClientGroup) -> bool; 3] = [&has_seen, &is_exposed, &|_| true];
-    let names = tests.map(|test| Vec::from_iter(groups.iter().filter(|group| test(group)).map(|group| &*group.name)));
-    names.into_iter().find(|names| !names.is_empty()).unwrap_or_default()
+    let mut harmed = Vec::new();
+    let mut exposed = Vec::new();
+    if let Some(harm) = CheckHarmKind::of_property(property).map(CheckHarmKind::declaration) {
+        for group in groups {
+            let part = Part { window: None, clients: Some(group.name.to_string()) };
+            let numbers = pairs.pairs.iter().filter_map(|[_, new]| new.numbers.get(&part)).flatten();
+            let mut counts =
+                numbers.filter(|(metric, _)| harm.metric == *metric || harm.related.as_ref() == Some(metric));
+            if counts.any(|(_, count)| *count > 0.0) {
+                harmed.push(&*group.name);
+            }
+            let is_exposed = match harm.among {
+                Among::SuccessfulReads => group.reads(),
+                Among::AcknowledgedWrites => group.writes(),
+                _ => true,
+            };
+            if is_exposed {
+                exposed.push(&*group.name);
+            }
+        }
+    }
+    if !harmed.is_empty() {
+        harmed
+    } else if !exposed.is_empty() {
+        exposed
+    } else {
+        groups.iter().map(|group| &*group.name).collect()
+    }
 }
 
 /// Whether any group, or the named one, sends its next request only after an answer.
 fn has_closed_clients(setting: &StoredSetting, name: Option<&str>) -> bool {
     let mut groups = setting.spec.iter().flat_map(|spec| &spec.clients);
     groups.any(|group| matches!(group.arrival, Arrival::Closed(_)) && name.is_none_or(|name| *group.name == *name))
+}
+
+/// Results store a notice as text, which says in how many runs it arose, unless it did in all.
+fn stored_topic(notice: &Notice) -> String {
+    topic(notice).replace("in  of  runs ", "")
 }

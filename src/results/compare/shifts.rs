@@ -19,29 +19,31 @@ const LATENCY_RESOLUTION_MS: f64 = 0.5;
 pub(super) type Numbers = BTreeMap<Part, Vec<(Metric, f64)>>;
 
 pub(super) fn numbers(row: &Row) -> Numbers {
-    let windows = row.windows.iter().map(|(name, values)| (Part { window: Some(name.clone()), clients: None }, values));
-    // Compare only some of the stored parts, since each additional test reduces the statistical power.
-    let is_compared = |part: &Part| match part.window.as_deref() {
-        Some("settle") => false,
-        None | Some("during") => true,
-        Some(_) => part.clients.is_none(),
-    };
-    let client_visible =
-        |values: &Values| Vec::from_iter(values.iter().filter(|(metric, _)| metric.is_stored_by_part()).cloned());
-    let parts = Vec::from_iter(
-        row.parts.iter().filter(|(part, _)| is_compared(part)).map(|(part, all)| (part, client_visible(all))),
-    );
-    let parts = parts.iter().map(|(part, values)| ((*part).clone(), values));
-    let mut all = Numbers::new();
-    for (part, values) in windows.chain(parts).chain([(Part::default(), &row.columns)]) {
-        add(all.entry(part).or_default(), values);
+    let mut numbers = Numbers::new();
+    for (name, values) in &row.windows {
+        let part = Part { window: Some(name.clone()), clients: None };
+        add(numbers.entry(part).or_default(), values);
     }
-    all
+    for (part, values) in &row.parts {
+        // Compare only some of the stored parts, since each additional test reduces the statistical power.
+        let is_compared = match part.window.as_deref() {
+            Some("settle") => false,
+            None | Some("during") => true,
+            Some(_) => part.clients.is_none(),
+        };
+        if is_compared {
+            let client_visible =
+                Vec::from_iter(values.iter().filter(|(metric, _)| metric.is_stored_by_part()).cloned());
+            add(numbers.entry(part.clone()).or_default(), &client_visible);
+        }
+    }
+    add(numbers.entry(Part::default()).or_default(), &row.columns);
+    numbers
 }
 
 fn add(numbers: &mut Vec<(Metric, f64)>, values: &Values) {
     numbers.extend(values.iter().filter_map(|(metric, value)| Some((metric.clone(), value.or_infinite()?))));
-    numbers.sort_by(|one, other| one.0.cmp(&other.0));
+    numbers.sort_by(|left, other| left.0.cmp(&other.0));
 }
 
 /// The change of one metric in one part, over the pairs in which both runs have the metric.
@@ -77,31 +79,39 @@ pub(super) fn shifts(pairs: &[[&StoredRun; 2]], old_name: &dyn Fn(&str) -> Strin
             let Some(of_old) = old.numbers.get(&old_part) else { continue };
             let operations = [of_old, of_new].map(|all| number(all, &Metric::Count(MetricOp::Ops)).unwrap_or(0.0));
             let samples = all.entry(part).or_default();
-            // A cost is zero where its mechanism is off, or had nothing to do.
-            let value = |run: &StoredRun, own: &[(Metric, f64)], metric: &Metric| {
-                let is_absent = || absence(metric, &|it| run.record.0.number(it), &|it| number(own, it)).is_some();
-                number(own, metric)
-                    .or_else(|| (metric.direction() == Direction::Descriptive && is_absent()).then_some(0.0))
-            };
-            for (metric, _) in of_old.iter().chain(of_new.iter().filter(|(metric, _)| number(of_old, metric).is_none()))
-            {
-                let values = value(old, of_old, metric).zip(value(new, of_new, metric));
-                samples.entry(metric).or_default().extend(values.map(|both| Sample {
-                    seed: new.seed,
-                    values: both.into(),
-                    operations,
-                }));
+            let only_new = of_new.iter().filter(|(metric, _)| number(of_old, metric).is_none());
+            for (metric, _) in of_old.iter().chain(only_new) {
+                let samples = samples.entry(metric).or_default();
+                if let (Some(before), Some(after)) =
+                    (compared_value(old, of_old, metric), compared_value(new, of_new, metric))
+                {
+                    samples.push(Sample { seed: new.seed, values: [before, after], operations });
+                }
             }
         }
     }
-    let each = all
-        .iter()
-        .flat_map(|(part, all)| all.iter().map(|(metric, samples)| Shift::from_samples(metric, part, samples)));
-    each.flatten().collect()
+
+    let mut shifts = Vec::new();
+    for (part, by_metric) in &all {
+        for (metric, samples) in by_metric {
+            shifts.extend(Shift::from_samples(metric, part, samples));
+        }
+    }
+    shifts
+}
+
+/// The value of a metric in a part of a run. A cost is zero where its mechanism is off, or had nothing to do.
+fn compared_value(run: &StoredRun, part_numbers: &[(Metric, f64)], metric: &Metric) -> Option<f64> {
+    let value = number(part_numbers, metric);
+    if value.is_some() || metric.direction() != Direction::Descriptive {
+        return value;
+    }
+    let absence = absence(metric, &|needed| run.record.0.number(needed), &|needed| number(part_numbers, needed));
+    absence.map(|_| 0.0)
 }
 
 fn number(numbers: &[(Metric, f64)], metric: &Metric) -> Option<f64> {
-    numbers.binary_search_by(|(own, _)| own.cmp(metric)).ok().map(|at| numbers[at].1)
+    numbers.binary_search_by(|(listed, _)| listed.cmp(metric)).ok().map(|at| numbers[at].1)
 }
 
 /// Transforms `[old, new]` so that the second value is greater if the new side is worse. A success rate becomes a
@@ -144,14 +154,15 @@ impl Sample {
 
 impl Shift {
     fn from_samples(metric: &Metric, part: &Part, samples: &[Sample]) -> Option<Shift> {
-        if samples.len() < SEEDS_MIN || samples.iter().all(|one| one.values[0] == one.values[1]) {
+        if samples.len() < SEEDS_MIN || samples.iter().all(|sample| sample.values[0] == sample.values[1]) {
             return None;
         }
-        let differences = Vec::from_iter(samples.iter().map(|one| one.difference(metric)));
+        let differences = Vec::from_iter(samples.iter().map(|sample| sample.difference(metric)));
         let (mean, error) = mean_and_error(&differences);
-        let worst = samples.iter().zip(&differences).rev().max_by(|one, other| one.1.total_cmp(other.1))?;
-        let ended =
-            [0, 1].map(|side| Vec::from_iter(samples.iter().map(|one| one.values[side]).filter(|it| it.is_finite())));
+        let worst = samples.iter().zip(&differences).rev().max_by(|left, other| left.1.total_cmp(other.1))?;
+        let ended = [0, 1].map(|side| {
+            Vec::from_iter(samples.iter().map(|sample| sample.values[side]).filter(|value| value.is_finite()))
+        });
         Some(Shift {
             metric: metric.clone(),
             part: part.clone(),
@@ -159,7 +170,7 @@ impl Shift {
             means: ended.each_ref().map(|all| (!all.is_empty()).then(|| all.iter().sum::<f64>() / all.len() as f64)),
             never_ended: ended.map(|all| samples.len() - all.len()),
             operations: [0, 1]
-                .map(|side| samples.iter().map(|one| one.operations[side]).sum::<f64>() / samples.len() as f64),
+                .map(|side| samples.iter().map(|sample| sample.operations[side]).sum::<f64>() / samples.len() as f64),
             mean,
             error,
             worst_seed: worst.0.seed,

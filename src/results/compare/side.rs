@@ -41,7 +41,43 @@ pub(super) struct StoredSetting {
     pub notices: Vec<Notice>,
 }
 
+/// The scenario of each setting, if it can be read, by the labels of its values.
+type SpecsByLabels = BTreeMap<Vec<String>, Option<Spec>>;
+
 impl StoredSetting {
+    /// Takes its scenario out of `specs`.
+    fn new(
+        number: usize,
+        values: &[(String, String)],
+        specs: &mut SpecsByLabels,
+        stored: &[PropertyGuarantee],
+        notices: Vec<Notice>,
+    ) -> StoredSetting {
+        let labels = Vec::from_iter(values.iter().map(|(_, label)| label.clone()));
+        let spec = specs.remove(&labels).flatten();
+        // Both sides are judged by this build's assumptions, so that a corrected one is not taken for a change.
+        let mut guarantees = match &spec {
+            Some(spec) => guarantees(spec),
+            None => stored.to_vec(),
+        };
+        withdraw(&mut guarantees, &|property| {
+            stored.iter().any(|guarantee| guarantee.is_withdrawn() && guarantee.property == property.name())
+        });
+
+        let mut words = Vec::new();
+        for (axis, value) in values {
+            words.push(if axis == DRILL { value.clone() } else { format!("{}={value}", written_name(axis)) });
+        }
+        StoredSetting {
+            number,
+            values: values.iter().cloned().collect(),
+            name: words.join(" "),
+            spec,
+            guarantees,
+            notices,
+        }
+    }
+
     /// Whether the results have no copy of a trace that it replays.
     pub fn lacks_a_trace(&self) -> bool {
         self.spec.iter().flat_map(|spec| &spec.clients).any(|group| group.is_trace() && group.trace().is_none())
@@ -76,40 +112,41 @@ impl<'a> Side<'a> {
 
     /// The settings that have runs.
     pub(super) fn settings(&self, reads_traces: bool) -> Vec<StoredSetting> {
-        let (draft, mut data) = (Draft::read(self.source, self.files.manifest().overrides()).ok(), Files::default());
-        let mut spec = |own: Draft<'_>| if reads_traces { own.with_traces(&mut data) } else { own.with_defaults() };
-        let specs = draft.iter().flat_map(Draft::combinations).map(|(labels, own)| (labels, spec(own)));
-        let mut specs = BTreeMap::from_iter(specs);
-        let mut setting = |number, values: &[(String, String)], stored: &[PropertyGuarantee], notices| {
-            let spec = specs.remove(&Vec::from_iter(values.iter().map(|(_, label)| label.clone()))).flatten();
-            // Both sides are judged by this build's assumptions, so that a corrected one is not taken for a change.
-            let mut guarantees = spec.as_ref().map_or_else(|| stored.to_vec(), guarantees);
-            withdraw(&mut guarantees, &|property| {
-                stored.iter().any(|one| one.is_withdrawn() && one.property == property.name())
-            });
-            let word = |(axis, value): &(String, String)| match axis.as_str() {
-                DRILL => value.clone(),
-                _ => format!("{}={value}", written_name(axis)),
-            };
-            let name = values.iter().map(word).collect::<Vec<_>>().join(" ");
-            StoredSetting { number, values: values.iter().cloned().collect(), name, spec, guarantees, notices }
-        };
+        let mut specs = self.specs(reads_traces);
         match self.files {
             Results::Run(run) => {
-                vec![setting(0, &run.values.setting.0, &run.values.guarantees, run.values.typed_notices())]
+                let run = &run.values;
+                vec![StoredSetting::new(0, &run.setting.0, &mut specs, &run.guarantees, run.typed_notices())]
             }
             Results::Sweep(sweep) => {
-                let with_runs = sweep.values.settings.iter().filter(|one| self.rows.contains_key(&one.setting));
-                with_runs
-                    .map(|one| {
-                        // The notices of the whole sweep are those of its setting, if it has only one.
-                        let notices =
-                            if sweep.values.settings.len() == 1 { &sweep.values.notices } else { &one.notices };
-                        setting(one.setting, &one.values.0, &one.guarantees, sweep.values.typed(notices))
-                    })
-                    .collect()
+                let sweep = &sweep.values;
+                let mut settings = Vec::new();
+                for stored in sweep.settings.iter().filter(|stored| self.rows.contains_key(&stored.setting)) {
+                    // The notices of the whole sweep are those of its setting, if it has only one.
+                    let notices = if sweep.settings.len() == 1 { &sweep.notices } else { &stored.notices };
+                    let notices = sweep.typed(notices);
+                    settings.push(StoredSetting::new(
+                        stored.setting,
+                        &stored.values.0,
+                        &mut specs,
+                        &stored.guarantees,
+                        notices,
+                    ));
+                }
+                settings
             }
         }
+    }
+
+    fn specs(&self, reads_traces: bool) -> SpecsByLabels {
+        let mut specs = SpecsByLabels::new();
+        let Ok(draft) = Draft::read(self.source, self.files.manifest().overrides()) else { return specs };
+        let mut data = Files::default();
+        for (labels, setting) in draft.combinations() {
+            let spec = if reads_traces { setting.with_traces(&mut data) } else { setting.with_defaults() };
+            specs.insert(labels, spec);
+        }
+        specs
     }
 
     /// The number of runs in which the simulator or a policy failed. They have no numbers.
@@ -125,23 +162,23 @@ impl<'a> Side<'a> {
                 |metric: &Metric| Some(run.values.metrics.get(&metric.column())?.number().unwrap_or(f64::INFINITY));
             return Ok(vec![StoredRun::from_metrics(run.values.seed, &run.values.digest, &number)]);
         }
-        let metrics = Metric::all().into_iter().filter(|_| self.journal.is_none());
-        let columns = Vec::from_iter(metrics.map(|metric| (metric.column(), metric)));
-        let run = |cells: &reader::Row<'_>| {
-            let (seed, digest) = (cells.text("seed").parse().unwrap_or(0), cells.text("digest"));
-            let Some(journal) = &self.journal else {
-                let mut run = StoredRun::from_metrics(seed, digest, &|metric| cells.number(&metric.column()));
-                let value =
-                    |number: f64| if number.is_finite() { MetricValue::Number(number) } else { MetricValue::Never };
-                let all =
-                    columns.iter().filter_map(|(column, metric)| Some((metric.clone(), value(cells.number(column)?))));
-                let row = Row { columns: all.collect(), ..Row::default() };
-                (run.numbers, run.record) = (shifts::numbers(&row), (row, Default::default()).into());
-                return Ok(run);
-            };
-            Ok(StoredRun::from_record(seed, digest, journal.run(setting, seed)?, self.has_cases()))
+
+        let rows = self.rows.get(&setting).into_iter().flatten();
+        let Some(journal) = &self.journal else {
+            let columns = Vec::from_iter(Metric::all().into_iter().map(|metric| (metric.column(), metric)));
+            return Ok(rows.map(|cells| run_from_table(cells, &columns)).collect());
         };
-        self.rows.get(&setting).into_iter().flatten().map(run).collect()
+        let mut runs = Vec::new();
+        for cells in rows {
+            let seed = cells.text("seed").parse().unwrap_or(0);
+            runs.push(StoredRun::from_record(
+                seed,
+                cells.text("digest"),
+                journal.run(setting, seed)?,
+                self.has_cases(),
+            ));
+        }
+        Ok(runs)
     }
 
     /// A quantile of the answered operations in all whole runs of a setting, in milliseconds.
@@ -150,7 +187,7 @@ impl<'a> Side<'a> {
             Results::Run(run) => &run.latency,
             Results::Sweep(sweep) => &sweep.latency,
         };
-        let mut rows = table.rows().filter(|row| row.number("setting").is_none_or(|own| own == setting as f64));
+        let mut rows = table.rows().filter(|row| row.number("setting").is_none_or(|index| index == setting as f64));
         rows.find(|row| (row.text("op"), row.text("outcome"), row.number("quantile")) == (op.word(), "ok", Some(q)))?
             .number("latency_ms")
     }
@@ -167,4 +204,20 @@ impl<'a> Side<'a> {
             Results::Sweep(sweep) => &sweep.scenario,
         }
     }
+}
+
+/// What a row of `runs.csv` tells of a run, for results without a journal.
+fn run_from_table(cells: &reader::Row<'_>, columns: &[(String, Metric)]) -> StoredRun {
+    let mut row = Row::default();
+    for (column, metric) in columns {
+        let Some(number) = cells.number(column) else { continue };
+        let value = if number.is_finite() { MetricValue::Number(number) } else { MetricValue::Never };
+        row.columns.push((metric.clone(), value));
+    }
+
+    let seed = cells.text("seed").parse().unwrap_or(0);
+    let mut run = StoredRun::from_metrics(seed, cells.text("digest"), &|metric| cells.number(&metric.column()));
+    run.numbers = shifts::numbers(&row);
+    run.record = (row, Default::default()).into();
+    run
 }

@@ -28,7 +28,7 @@ fn row(old: &[StoredRun], new: &[StoredRun], are_drills: bool) -> Change {
 
 fn judged(mut table: Vec<Measurement>) -> Vec<Change> {
     rule::judge(table.iter_mut().collect(), 0.05);
-    table.into_iter().map(|one| one.row).collect()
+    table.into_iter().map(|measured| measured.row).collect()
 }
 
 #[test]
@@ -80,7 +80,7 @@ fn new_failures_pass_only_under_faults_below_a_percent_and_in_one_run_of_twenty(
 fn a_newly_appearing_harm_is_never_reported_as_no_change() {
     let stale = |first_seed, counts: &[u64]| {
         let as_stale = |run: StoredRun| StoredRun {
-            harms: run.harms.values().map(|it| (CheckHarmKind::StaleReads, *it)).collect(),
+            harms: run.harms.values().map(|harm| (CheckHarmKind::StaleReads, *harm)).collect(),
             ..run
         };
         Vec::from_iter(losing(first_seed, counts, 1_000).into_iter().map(as_stale))
@@ -123,7 +123,7 @@ fn rates(settings: &[[&[StoredRun]; 2]], seeds: usize, resamples: usize) -> [f64
         });
         let pairs = Pairs::new(&old, &new, false);
         let harms = pairs.harms_and_recovery().into_iter();
-        let harms = harms.filter(|one| one.subject != rule::Subject::Harm(CheckHarmKind::Divergence));
+        let harms = harms.filter(|measured| measured.subject != rule::Subject::Harm(CheckHarmKind::Divergence));
         (Vec::from_iter(harms.chain(pairs.latencies())), SecondTier::from_pairs(&pairs, &conditions, false, 0.05))
     };
     let table = |_| {
@@ -134,7 +134,7 @@ fn rates(settings: &[[&[StoredRun]; 2]], seeds: usize, resamples: usize) -> [f64
     };
     let verdicts: Vec<_> = (0..resamples).flat_map(table).collect();
     [Worse, Undecided]
-        .map(|wanted| 100.0 * verdicts.iter().filter(|one| **one == wanted).count() as f64 / resamples as f64)
+        .map(|wanted| 100.0 * verdicts.iter().filter(|verdict| **verdict == wanted).count() as f64 / resamples as f64)
 }
 
 const READ: &str = "cluster.storage.read.exponential.mean";

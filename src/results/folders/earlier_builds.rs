@@ -17,7 +17,8 @@ const EARLIER: &str = "earlier";
 pub(super) fn keep(path: &Path, manifest: &ManifestFile) -> io::Result<PathBuf> {
     let path = if path.file_name().is_some() { path.to_path_buf() } else { path.canonicalize()? };
     let name = format!("{}{}", path.file_name().unwrap_or_default().to_string_lossy(), suffix(manifest));
-    let (earlier, text) = (path.with_file_name(EARLIER), read_description(&path.join(MANIFEST))?);
+    let earlier = path.with_file_name(EARLIER);
+    let text = read_description(&path.join(MANIFEST))?;
     create_directory(&earlier)?;
     let mut backup = earlier.join(&name);
     for number in 2.. {

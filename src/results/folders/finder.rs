@@ -32,17 +32,27 @@ impl Found {
         let mut found = Found::default();
         sorted_entries(path).map_err(system(path))?;
         found.search(path, &mut Vec::new()).map_err(|cause| cause.at(path))?;
-        // Shards usually lie beside the results that they were merged into.
-        let manifest = |path: &PathBuf| StoredResults::read(path).ok().map(|stored| stored.declared);
-        let whole = found.finished.iter().filter(|_| !found.shards.is_empty()).filter_map(manifest);
-        let whole = Vec::from_iter(whole.map(|it| (it.scenario_hash, BTreeSet::from_iter(it.digests))));
-        let is_merged = |shard: ManifestFile| {
-            let has_its_runs = |digests: &BTreeSet<String>| shard.digests.iter().all(|it| digests.contains(it));
-            whole.iter().any(|(hash, digests)| *hash == shard.scenario_hash && has_its_runs(digests))
-        };
-        let unmerged = found.shards.iter().filter(|shard| !manifest(shard).is_some_and(is_merged));
-        found.unfinished.extend(unmerged.map(|shard| (shard.clone(), Cause::IsShard)));
+        if !found.shards.is_empty() {
+            found.add_unmerged_shards();
+        }
         Ok(found)
+    }
+
+    /// A shard counts as unfinished, unless it lies beside the results that it was merged into.
+    fn add_unmerged_shards(&mut self) {
+        let mut finished = Vec::new();
+        for manifest in self.finished.iter().filter_map(|path| manifest_in(path)) {
+            finished.push((manifest.scenario_hash, BTreeSet::from_iter(manifest.digests)));
+        }
+        for path in &self.shards {
+            let is_merged = manifest_in(path).is_some_and(|shard| {
+                let shard_digests = BTreeSet::from_iter(shard.digests);
+                finished.iter().any(|(hash, digests)| *hash == shard.scenario_hash && shard_digests.is_subset(digests))
+            });
+            if !is_merged {
+                self.unfinished.push((path.clone(), Cause::IsShard));
+            }
+        }
     }
 
     /// `above` has the real paths of the directories that lead here, since a link may lead back to one of them.
@@ -64,7 +74,8 @@ impl Found {
         above.push(real);
         // Results may come from a stranger, whose links may lead anywhere.
         let has_results = path.join(MANIFEST).exists();
-        let is_searched = |it: &PathBuf| it.is_dir() && !it.ends_with(".git") && !(has_results && it.is_symlink());
+        let is_searched =
+            |child: &PathBuf| child.is_dir() && !child.ends_with(".git") && !(has_results && child.is_symlink());
         for below in names.iter().map(|name| path.join(name)).filter(is_searched) {
             if !is_named_by_user && is_backup(&below) {
                 self.with_backups.insert(path.into());
@@ -78,17 +89,19 @@ impl Found {
 
     fn classify(&mut self, path: &Path) {
         let has = |name: &str| path.join(name).is_file();
-        let cause = match has(MANIFEST) {
-            true if has(COMPLETE) => return self.shards.push(path.into()),
-            true => {
-                self.finished.push(path.into());
-                // A sweep keeps the earlier results until it has finished.
-                has(journal::NAME).then_some(Cause::UnfinishedSweep)
+        if has(MANIFEST) && has(COMPLETE) {
+            self.shards.push(path.into());
+        } else if has(MANIFEST) {
+            self.finished.push(path.into());
+            // A sweep keeps the earlier results until it has finished.
+            if has(journal::NAME) {
+                self.unfinished.push((path.into(), Cause::UnfinishedSweep));
             }
-            false => stopped_in(path)
-                .or((has(SUMMARY) && has("scenario.json") || has(COMPLETE)).then_some(Cause::NoManifest)),
-        };
-        self.unfinished.extend(cause.map(|cause| (path.into(), cause)));
+        } else if let Some(cause) = stopped_in(path) {
+            self.unfinished.push((path.into(), cause));
+        } else if has(COMPLETE) || (has(SUMMARY) && has("scenario.json")) {
+            self.unfinished.push((path.into(), Cause::NoManifest));
+        }
     }
 }
 
@@ -97,4 +110,8 @@ impl Found {
 pub(crate) fn has_results_nearby(path: &Path) -> bool {
     let below = sorted_entries(path).unwrap_or_default();
     path.join(MANIFEST).exists() || below.iter().any(|name| path.join(name).join(MANIFEST).exists())
+}
+
+fn manifest_in(path: &Path) -> Option<ManifestFile> {
+    Some(StoredResults::read(path).ok()?.declared)
 }

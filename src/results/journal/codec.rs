@@ -64,7 +64,7 @@ impl StoredRow {
 pub struct Codec {
     vocabulary: Arc<Vocabulary>,
     /// The layout of the lines that this build writes.
-    pub(super) own: Arc<Layout>,
+    pub(super) current: Arc<Layout>,
     /// The layout of the journal that was opened last, cached because the shards of a sweep share it.
     last: Arc<Layout>,
     /// The names that were met and that this build has no metric for.
@@ -84,11 +84,11 @@ impl Codec {
     }
 
     fn with_checks(checks: Arc<Checks>, settings: usize, seeds: (u64, u64)) -> Codec {
-        let own = Arc::new(Layout::new(Schema::current(Some(&checks))));
+        let current = Arc::new(Layout::new(Schema::current(Some(&checks))));
         Codec {
             vocabulary: Arc::new(Vocabulary { all: Metric::all(), windows: window_vocabulary() }),
-            last: Arc::clone(&own),
-            own,
+            last: Arc::clone(&current),
+            current,
             unknown: BTreeSet::new(),
             unknown_in_windows: BTreeSet::new(),
             checks,
@@ -113,7 +113,9 @@ impl Codec {
     pub(in crate::results) fn assert_only_what_was_checked(&self, campaign: &mut Campaign) {
         for expectation in &mut campaign.expectations {
             if let Subject::Property { properties, is_all: true, .. } = &mut expectation.subject {
-                properties.iter_mut().for_each(|asserted| asserted.retain(|property| self.last.may_have(*property)));
+                for asserted in properties.iter_mut() {
+                    asserted.retain(|property| self.last.may_have(*property));
+                }
             }
         }
         campaign.renew_requirements();
@@ -138,74 +140,58 @@ impl Codec {
     /// Encodes a run as a journal line without its checksum. Empty fields are left out.
     pub(crate) fn encode(&self, record: &Record) -> String {
         let Record { kept, row, distributions } = record;
-        let packed = |pack: &dyn Fn(&mut Packer)| {
-            let mut packer = Packer::default();
-            pack(&mut packer);
-            packer.text()
-        };
-        let mut line = Map::new();
-        let mut put = |name: &str, value: Json| {
-            if !matches!(&value, Json::Null) && value != "" && value != json!([]) {
-                line.insert(name.into(), value);
-            }
-        };
-        put("setting", json!(kept.setting));
-        put("seed", json!(kept.seed));
-        put("digest", json!(format!("{:032x}", kept.digest)));
-        put("broken_step", json!(kept.broken_step));
-        put("failed", json!(kept.failed));
-        put("answers", packed(&|to| kept.answers.iter().for_each(|value| to.value(*value))).into());
-        put("facts", kept.facts.iter().map(facts::encode).collect());
-        put("findings", kept.findings.iter().map(finding).collect());
-        let columns = packed(&|to| to.values(&self.vocabulary.all, &row.columns));
-        put("columns", if row.columns.is_empty() { Json::Null } else { columns.into() });
-        let windows = row.windows.iter();
-        let window = |(name, values): &(String, Values)| {
-            json!([name, packed(&|to| to.values(&self.vocabulary.windows, values))])
-        };
-        put("windows", windows.map(window).collect());
-        let unavailability = row.unavailability.map(MetricValue::Number);
-        put("unavailability", unavailability.map(|share| packed(&|to| to.value(share))).into());
-        put("latency", packed(&|to| distributions.latency.iter().for_each(|one| pack_latency(to, one))).into());
-        put("fresh", packed(&|to| pack_freshness(to, &distributions.freshness)).into());
-        let pool = |(population, pool): (&Population, &Pool)| {
-            let Population { window, client, from_sent, .. } = population;
-            json!([
-                window,
-                client,
-                from_sent,
-                pool.failed,
-                packed(&|to| pack_latency(to, (&(population.class().index(), 0), &pool.ok)))
-            ])
-        };
-        put("pools", distributions.pools.iter().map(pool).collect());
-        put("groups", row.groups.encode());
-        let part = |(part, values): &(Part, Values)| {
-            json!([part.window, part.clients, packed(&|to| to.values(&self.vocabulary.all, values))])
-        };
-        put("parts", row.parts.iter().map(part).collect());
-        put("weights", row.weights.iter().map(part).collect());
-        for (name, all) in [("asked", &row.asked), ("single_weights", &row.single_weights)] {
-            put(
-                name,
-                all.iter().map(|(query, value)| json!([query.to_string(), packed(&|to| to.value(*value))])).collect(),
-            );
+        let vocabulary = &self.vocabulary;
+        let mut line = Fields::default();
+
+        line.put("setting", json!(kept.setting));
+        line.put("seed", json!(kept.seed));
+        line.put("digest", json!(format!("{:032x}", kept.digest)));
+        line.put("broken_step", json!(kept.broken_step));
+        line.put("failed", json!(kept.failed));
+        line.put("answers", packed(&|to| kept.answers.iter().for_each(|value| to.value(*value))));
+        line.put("facts", kept.facts.iter().map(facts::encode).collect());
+        line.put("findings", kept.findings.iter().map(finding).collect());
+
+        if !row.columns.is_empty() {
+            line.put("columns", packed(&|to| to.values(&vocabulary.all, &row.columns)));
         }
-        put("samples", row.samples.iter().map(|(query, packed)| json!([query.to_string(), packed])).collect());
-        if let Some(RunSeries { bucket_ns, until_ns, faults, values }) = row.series.as_deref() {
-            let values =
-                values.iter().map(|(query, all)| json!([query.to_string(), packed(&|to| pack_series(to, all))]));
-            put("series", json!([bucket_ns, until_ns, faults.encode(), Json::from_iter(values)]));
+        let windows = row
+            .windows
+            .iter()
+            .map(|(name, values)| json!([name, packed(&|to| to.values(&vocabulary.windows, values))]));
+        line.put("windows", windows.collect());
+        if let Some(share) = row.unavailability {
+            line.put("unavailability", packed(&|to| to.value(MetricValue::Number(share))));
         }
-        put("unrecovered", json!(row.unrecovered));
-        put("unfinished_times", row.unfinished_times.encode());
-        put("course", row.course.as_ref().map_or(Json::Null, |timeline| timeline.encode()));
-        Json::Object(line).to_string()
+
+        line.put("latency", packed(&|to| distributions.latency.iter().for_each(|latency| pack_latency(to, latency))));
+        line.put("fresh", packed(&|to| pack_freshness(to, &distributions.freshness)));
+        line.put("pools", distributions.pools.iter().map(encode_pool).collect());
+
+        line.put("groups", row.groups.encode());
+        line.put("parts", row.parts.iter().map(|part| self.encode_part(part)).collect());
+        line.put("weights", row.weights.iter().map(|part| self.encode_part(part)).collect());
+        line.put("asked", row.asked.iter().map(encode_answer).collect());
+        line.put("single_weights", row.single_weights.iter().map(encode_answer).collect());
+        line.put("samples", row.samples.iter().map(|(query, packed)| json!([query.to_string(), packed])).collect());
+        if let Some(series) = &row.series {
+            line.put("series", encode_series(series));
+        }
+        line.put("unrecovered", json!(row.unrecovered));
+        line.put("unfinished_times", row.unfinished_times.encode());
+        if let Some(timeline) = &row.course {
+            line.put("course", timeline.encode());
+        }
+        Json::Object(line.0).to_string()
+    }
+
+    fn encode_part(&self, (part, values): &(Part, Values)) -> Json {
+        json!([part.window, part.clients, packed(&|to| to.values(&self.vocabulary.all, values))])
     }
 
     /// Decodes a run that `encode` encoded; `None` if it is not a run of this campaign.
     pub(crate) fn decode_own(&mut self, text: &[u8]) -> Option<Record> {
-        self.decode(text, &Arc::clone(&self.own))
+        self.decode(text, &Arc::clone(&self.current))
     }
 
     /// The run in a line of a journal with this layout.
@@ -330,8 +316,9 @@ pub(super) fn whole_row_of(json: &Json, layout: &Layout) -> Option<Row> {
     row.expected =
         layout.answered.iter().zip(answers).filter_map(|(query, value)| Some((query.clone()?, value))).collect();
     if let series @ Json::Array(_) = &json["series"] {
-        let (bucket_ns, until_ns, faults) =
-            (series[0].as_u64()?, series[1].as_u64()?, Encoded::decode(&series[2]).ok()?);
+        let bucket_ns = series[0].as_u64()?;
+        let until_ns = series[1].as_u64()?;
+        let faults = Encoded::decode(&series[2]).ok()?;
         let values = named(&series[3], |text| unpack_series(text, layout.schema.format != Format::Twelve))?;
         row.series = Some(Box::new(RunSeries { bucket_ns, until_ns, faults, values }));
     }
@@ -350,25 +337,61 @@ pub(super) fn latencies_of(json: &Json, layout: &Layout, row: &Row) -> Option<Di
     if layout.schema.format == Format::One {
         return format1::distributions(json);
     }
-    let pool = |json: &Json| {
-        let ((kind, _), ok) = unpack_latency(json[4].as_str()?)?.pop_first()?;
-        let [window, client] = [0, 1].map(|at| json[at].as_str().map(String::from));
-        let population = Population {
-            window,
-            client,
-            from_sent: json[2].as_bool()?,
-            ..Population::for_all_clients(OpClass::ALL[kind], None)
-        };
-        Some((population, Pool { ok, failed: json[3].as_u64().filter(|failed| is_count(*failed))? }))
-    };
+
     let count = |metric: Metric| row.number(&metric).map_or(0, |count| u64::from(count as u32));
     Some(Distributions {
         latency: unpack_latency(json["latency"].as_str().unwrap_or_default())?,
         freshness: Freshness::default(),
         unfinished: std::array::from_fn(|kind| count(Metric::Unfinished(MetricOp::ALL[kind]))),
         unfinished_multi_gets: count(Metric::MultiGetUnfinished),
-        pools: json["pools"].as_array().into_iter().flatten().map(pool).collect::<Option<_>>()?,
+        pools: json["pools"].as_array().into_iter().flatten().map(decode_pool).collect::<Option<_>>()?,
     })
+}
+
+/// The fields of a line. Empty ones are left out.
+#[derive(Default)]
+struct Fields(Map<String, Json>);
+
+impl Fields {
+    fn put(&mut self, name: &str, value: Json) {
+        let is_empty = value.is_null() || value == "" || value == json!([]);
+        if !is_empty {
+            self.0.insert(name.into(), value);
+        }
+    }
+}
+
+fn packed(pack: &dyn Fn(&mut Packer)) -> Json {
+    let mut packer = Packer::default();
+    pack(&mut packer);
+    packer.text().into()
+}
+
+fn encode_answer((query, value): &(Query, MetricValue)) -> Json {
+    json!([query.to_string(), packed(&|to| to.value(*value))])
+}
+
+fn encode_series(series: &RunSeries) -> Json {
+    let RunSeries { bucket_ns, until_ns, faults, values } = series;
+    let values = values.iter().map(|(query, points)| json!([query.to_string(), packed(&|to| pack_series(to, points))]));
+    json!([bucket_ns, until_ns, faults.encode(), Json::from_iter(values)])
+}
+
+fn encode_pool((population, pool): (&Population, &Pool)) -> Json {
+    let successes = packed(&|to| pack_latency(to, (&(population.class().index(), 0), &pool.ok)));
+    json!([population.window, population.client, population.from_sent, pool.failed, successes])
+}
+
+fn decode_pool(json: &Json) -> Option<(Population, Pool)> {
+    let ((kind, _), ok) = unpack_latency(json[4].as_str()?)?.pop_first()?;
+    let [window, client] = [0, 1].map(|at| json[at].as_str().map(String::from));
+    let population = Population {
+        window,
+        client,
+        from_sent: json[2].as_bool()?,
+        ..Population::for_all_clients(OpClass::ALL[kind], None)
+    };
+    Some((population, Pool { ok, failed: json[3].as_u64().filter(|failed| is_count(*failed))? }))
 }
 
 #[cfg(test)]
@@ -387,10 +410,14 @@ mod tests {
 
     fn extreme_distributions() -> Distributions {
         let mut spread = DurationStats::<11>::default();
-        [1, 2_000, 2_000, 5_000_000_000, u64::MAX].into_iter().for_each(|ns| spread.record(ns));
+        for ns in [1, 2_000, 2_000, 5_000_000_000, u64::MAX] {
+            spread.record(ns);
+        }
         let mut freshness = Freshness::default();
         freshness.record(Span(70), SimTime::ZERO, true);
-        (0..3).for_each(|read| freshness.record(Span(u64::MAX), SimTime::ZERO, read == 1));
+        for read in 0..3 {
+            freshness.record(Span(u64::MAX), SimTime::ZERO, read == 1);
+        }
         freshness.tried(Threshold::From(Span(1_234_567)), 3);
         freshness.tried(Threshold::Never, 2);
         let of_ann = Population {

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use dynamo_sim_data::packed_run::Column;
 use dynamo_sim_data::packed_run::is_count;
 use serde_json::Value as Json;
 
@@ -26,16 +27,19 @@ fn value(json: &Json) -> Option<MetricValue> {
 }
 
 pub(super) fn row(json: &Json, layout: &Layout) -> Option<StoredRow> {
-    let values = |json: &Json| -> Option<Vec<_>> {
-        json.as_object()?.iter().map(|(name, text)| Some((layout.column(name), value(text)?))).collect()
-    };
-    let window = |window: &Json| Some((window[0].as_str()?.to_string(), values(&window[1])?));
-    let windows = json["windows"].as_array()?.iter().map(window).collect::<Option<_>>()?;
+    let mut windows = Vec::new();
+    for window in json["windows"].as_array()? {
+        windows.push((window[0].as_str()?.to_string(), values(&window[1], layout)?));
+    }
     let unavailability = match &json["unavailability"] {
         Json::Null => None,
         share => value(share)?.number(),
     };
-    Some(StoredRow::new(values(&json["columns"])?, windows, unavailability))
+    Some(StoredRow::new(values(&json["columns"], layout)?, windows, unavailability))
+}
+
+fn values(json: &Json, layout: &Layout) -> Option<Vec<(Column, MetricValue)>> {
+    json.as_object()?.iter().map(|(name, text)| Some((layout.column(name), value(text)?))).collect()
 }
 
 pub(super) fn answers(json: &Json) -> Option<Vec<MetricValue>> {
@@ -63,7 +67,8 @@ fn groups<const N: usize>(json: &Json) -> Option<Vec<[u64; N]>> {
 /// Decodes a latency histogram. Each cell is stored as its greatest value. The overall minimum is not stored, so the
 /// lower edge of the first cell is used.
 fn latency(json: &Json) -> Option<((usize, usize), Buckets)> {
-    let (kind, outcome) = (json["kind"].as_u64()? as usize, json["outcome"].as_u64()? as usize);
+    let kind = json["kind"].as_u64()? as usize;
+    let outcome = json["outcome"].as_u64()? as usize;
     let cell = |[greatest, count]: [u64; 2]| (Histogram::<11>::cell(greatest.min(LARGEST)), count);
     let cells: Vec<(usize, u64)> = groups(&json["cells"])?.into_iter().map(cell).collect();
     let max = json["max"].as_u64()?;

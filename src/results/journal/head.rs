@@ -68,7 +68,7 @@ impl Schema {
             window_columns: window_vocabulary().iter().map(Metric::column).collect(),
             answers: checks.map(|checks| checks.queries.iter().map(query_name).collect()),
             facts: checks.map(|checks| checks.facts.iter().map(fact_name).collect()),
-            findings: checks.map(|checks| checks.properties.iter().map(|one| one.name().into()).collect()),
+            findings: checks.map(|checks| checks.properties.iter().map(|property| property.name().into()).collect()),
         }
     }
 

@@ -9,7 +9,7 @@ use serde_json::Value as Json;
 use super::formats_to_13::is_fact;
 use super::head::{Schema, fact_name, parse_query_name, query_name};
 use crate::campaign::aggregate::Row;
-use crate::campaign::runs::facts::{Fact, FactValue};
+use crate::campaign::runs::facts::FactValue;
 use crate::campaign::runs::result::Checks;
 use crate::check::expectation::{Narrow, Query};
 use crate::check::{Finding, Property};
@@ -55,52 +55,63 @@ impl Layout {
 
     /// The stored answers in the order of `wanted`; `None` if they cannot be those of this journal.
     pub fn answers(&self, wanted: &BTreeSet<Query>, stored: Vec<MetricValue>, row: &Row) -> Option<Vec<MetricValue>> {
-        let of_row = |query: &Query| {
-            let found = row.columns.iter().find(|(metric, _)| *metric == query.metric);
-            found.filter(|_| query.narrow == Narrow::default()).map_or(MetricValue::NotJudged, |(_, value)| *value)
-        };
-        match &self.schema.answers {
-            Some(names) => {
-                let answer = |query: &Query| {
-                    let at = |query: &Query| {
-                        let name = query_name(query);
-                        names.iter().position(|known| *known == name)
-                    };
-                    // Builds before format 13 ignored the window of a level.
-                    let of_run = || Query { narrow: Narrow { window: None, ..query.narrow.clone() }, ..query.clone() };
-                    let was_ignored = (self.schema.format as u8) < 13 && query.metric.has_windows_on_request();
-                    at(query)
-                        .or_else(|| at(&of_run()).filter(|_| was_ignored))
-                        .map_or_else(|| of_row(query), |at| stored[at])
-                };
-                (names.len() == stored.len()).then(|| wanted.iter().map(answer).collect())
-            }
+        let Some(names) = &self.schema.answers else {
             // Queries are sorted, and the metrics of the releases keep their order.
-            None if stored.len() == wanted.len() => Some(stored),
-            None => self.released_properties.is_some().then(|| wanted.iter().map(of_row).collect()),
+            if stored.len() == wanted.len() {
+                return Some(stored);
+            }
+            let is_released = self.released_properties.is_some();
+            return is_released.then(|| wanted.iter().map(|query| answer_from_row(query, row)).collect());
+        };
+        if names.len() != stored.len() {
+            return None;
         }
+        let answers = wanted.iter().map(|query| match self.answer_index(names, query) {
+            Some(index) => stored[index],
+            None => answer_from_row(query, row),
+        });
+        Some(answers.collect())
+    }
+
+    fn answer_index(&self, names: &[String], query: &Query) -> Option<usize> {
+        let index = index_of(names, &query_name(query));
+        // Builds before format 13 ignored the window of a level.
+        if index.is_none() && (self.schema.format as u8) < 13 && query.metric.has_windows_on_request() {
+            let whole_run = Query { narrow: Narrow { window: None, ..query.narrow.clone() }, ..query.clone() };
+            return index_of(names, &query_name(&whole_run));
+        }
+        index
     }
 
     /// The facts in a line, in the order of `wanted`; `None` if they cannot be those of this journal.
     pub fn facts(&self, wanted: &Checks, line: &Json) -> Option<Vec<FactValue>> {
         let stored = line["facts"].as_array().map_or(&[][..], Vec::as_slice);
         let names = self.schema.facts.as_ref();
-        let value = |(own, fact): (usize, &Fact)| {
-            let name = fact_name(fact);
-            let at = names.map_or(Some(own), |names| names.iter().position(|known| *known == name));
-            at.map_or(Some(FactValue::NotStored), |at| super::facts::decode(fact, &stored[at]))
-        };
-        (names.map_or(wanted.facts.len(), Vec::len) == stored.len()).then_some(())?;
-        wanted.facts.iter().enumerate().map(value).collect()
+        if names.map_or(wanted.facts.len(), Vec::len) != stored.len() {
+            return None;
+        }
+
+        let mut values = Vec::new();
+        for (position, fact) in wanted.facts.iter().enumerate() {
+            let index = match names {
+                Some(names) => index_of(names, &fact_name(fact)),
+                None => Some(position),
+            };
+            values.push(match index {
+                Some(index) => super::facts::decode(fact, &stored[index])?,
+                None => FactValue::NotStored,
+            });
+        }
+        Some(values)
     }
 
     /// The stored findings in the order of `wanted`; `None` if they cannot be those of this journal.
     pub fn findings(&self, wanted: &Checks, stored: Vec<Finding>) -> Option<Vec<Finding>> {
         match (&self.schema.findings, &self.released_properties) {
+            (Some(names), _) if names.len() != stored.len() => None,
             (Some(names), _) => {
-                let at = |property: &Property| names.iter().position(|name| name == property.name());
-                let finding = |property| at(property).map_or(NOT_CHECKED, |at| stored[at].clone());
-                (names.len() == stored.len()).then(|| wanted.properties.iter().map(finding).collect())
+                let indices = wanted.properties.iter().map(|property| index_of(names, property.name()));
+                Some(indices.map(|index| index.map_or(NOT_CHECKED, |index| stored[index].clone())).collect())
             }
             (None, Some(all)) => {
                 let wanted: Vec<&str> = wanted.properties.iter().map(|property| property.name()).collect();
@@ -124,7 +135,8 @@ impl Layout {
 fn unnamed_findings(all: &[String], wanted: &[&str], stored: &[Finding]) -> Vec<Finding> {
     let shared: Vec<usize> = (0..all.len()).filter(|at| wanted.contains(&all[*at].as_str())).collect();
     let positions = |rank: usize| -> RangeInclusive<usize> {
-        let (more, fewer) = (stored.len().saturating_sub(shared.len()), shared.len().saturating_sub(stored.len()));
+        let more = stored.len().saturating_sub(shared.len());
+        let fewer = shared.len().saturating_sub(stored.len());
         let others_before = shared[rank] - rank;
         let others_after = (all.len() - shared.len()) - others_before;
         (rank + more.saturating_sub(others_after)).saturating_sub(fewer)..=rank + more.min(others_before)
@@ -140,6 +152,18 @@ fn unnamed_findings(all: &[String], wanted: &[&str], stored: &[Finding]) -> Vec<
         }
     };
     wanted.iter().map(finding).collect()
+}
+
+fn index_of(names: &[String], name: &str) -> Option<usize> {
+    names.iter().position(|known| known == name)
+}
+
+/// The columns of a row answer only queries about the whole run.
+fn answer_from_row(query: &Query, row: &Row) -> MetricValue {
+    match row.columns.iter().find(|(metric, _)| *metric == query.metric) {
+        Some((_, value)) if query.narrow == Narrow::default() => *value,
+        _ => MetricValue::NotJudged,
+    }
 }
 
 #[cfg(test)]

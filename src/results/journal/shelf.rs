@@ -41,16 +41,17 @@ impl Shelf {
     /// The file cannot be opened.
     pub fn open(path: &Path, codec: &Codec, stays_open: bool) -> Result<Arc<Shelf>, OutputError> {
         let fail = |error: std::io::Error| OutputError { path: path.to_path_buf(), reason: error.to_string() };
-        let file = stays_open.then(|| untrusted::open(path)).transpose().map_err(fail)?;
+        let medium = if stays_open { Medium::Open(untrusted::open(path).map_err(fail)?) } else { Medium::Closed };
         // A journal without a readable first line has no rows, and reading it says why.
         let schema = open(path).ok().flatten().map(|opened| opened.head.schema);
-        let layout = schema.map_or_else(|| Arc::clone(&codec.own), |schema| codec.layout(schema));
-        Ok(Arc::new(Shelf { path: path.to_path_buf(), medium: file.map_or(Medium::Closed, Medium::Open), layout }))
+        let layout = schema.map_or_else(|| Arc::clone(&codec.current), |schema| codec.layout(schema));
+        Ok(Arc::new(Shelf { path: path.to_path_buf(), medium, layout }))
     }
 
     /// Keeps one run in memory as a journal would, so that it reads back as it does from disk.
     pub(crate) fn in_memory(record: &Record, codec: &Codec) -> Arc<Shelf> {
-        let (medium, layout) = (Medium::Memory(codec.encode(record)), Arc::clone(&codec.own));
+        let medium = Medium::Memory(codec.encode(record));
+        let layout = Arc::clone(&codec.current);
         Arc::new(Shelf { path: super::FINISHED.into(), medium, layout })
     }
 
@@ -93,13 +94,16 @@ impl Rows for Shelf {
         if let Medium::Memory(text) = &self.medium {
             return Ok(text.clone());
         }
-        let read = |at| self.line(at).map_err(system(&self.path));
-        let mut line = read(at)?;
-        let mut before = read(at.saturating_sub(TRAILER_LEN as u64 + restore_line(&mut line)))?;
+        let mut line = self.line(at).map_err(system(&self.path))?;
+        let removed = restore_line(&mut line);
+        let trailer_before = at.saturating_sub(TRAILER_LEN as u64 + removed);
+        let mut before = self.line(trailer_before).map_err(system(&self.path))?;
         restore_line(&mut before);
         // Verify the line first, since the text gets a new checksum that would otherwise hide damage.
         let is_intact = Checksum::read(&before).is_some_and(|mut before| before.verify_next(&line));
-        let own = is_intact.then(|| std::str::from_utf8(&line[..line.len() - TRAILER_LEN]).ok()).flatten();
-        Ok(own.map(|own| format!("{own}}}")).ok_or_else(|| Cause::DamagedAt { byte: at }.at(&self.path))?)
+        if is_intact && let Ok(content) = std::str::from_utf8(&line[..line.len() - TRAILER_LEN]) {
+            return Ok(format!("{content}}}"));
+        }
+        Err(Cause::DamagedAt { byte: at }.at(&self.path).into())
     }
 }

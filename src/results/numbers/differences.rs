@@ -39,10 +39,10 @@ impl Differences<'_> {
         // Files have six decimals.
         const ROUNDING: f64 = 2e-6;
         let agrees = |&(setting, versus, _, low, high): &Paired| {
-            let (own, other) = cells.get(setting).zip(cells.get(versus))?;
-            let difference = own.value.ok()? - other.value.ok()?;
-            Some(own.statistic == Statistic::Median || (low - ROUNDING..=high + ROUNDING).contains(&difference))
+            let (cell, other) = cells.get(setting).zip(cells.get(versus))?;
+            let difference = cell.value.ok()? - other.value.ok()?;
+            Some(cell.statistic == Statistic::Median || (low - ROUNDING..=high + ROUNDING).contains(&difference))
         };
-        self.0.get(column).into_iter().flatten().filter(|one| agrees(one) == Some(true)).copied().collect()
+        self.0.get(column).into_iter().flatten().filter(|pair| agrees(pair) == Some(true)).copied().collect()
     }
 }

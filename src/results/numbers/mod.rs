@@ -116,14 +116,15 @@ impl<'a> Numbers<'a> {
             Files::Run(run) => (&run.scenario, &run.origin, &run.store),
             Files::Sweep(sweep) => (&sweep.scenario, &sweep.origin, &sweep.store),
         };
-        let (source, mut parts, mut written_series) =
-            (Memory::new("scenario.jsonc", text), Parts::default(), Vec::new());
+        let source = Memory::new("scenario.jsonc", text);
+        let mut parts = Parts::default();
+        let mut written_series = Vec::new();
         let draft = Draft::read(&source, manifest.overrides());
         let mut has_references = false;
         parts.axis_paths = draft.iter().filter_map(Draft::base).flat_map(|base| axis_paths(&base)).collect();
-        for spec in draft.iter().flat_map(Draft::combinations).filter_map(|(_, own)| own.base()) {
+        for spec in draft.iter().flat_map(Draft::combinations).filter_map(|(_, draft)| draft.base()) {
             parts.add(&spec);
-            has_references |= spec.show.iter().flat_map(|show| &show.figures).any(|one| one.reference.is_some());
+            has_references |= spec.show.iter().flat_map(|show| &show.figures).any(|figure| figure.reference.is_some());
             written_series = spec.series;
         }
         // The manifest does not name `--chaos`, but its hash covers what was drawn.
@@ -212,23 +213,15 @@ impl<'a> Numbers<'a> {
 
     /// The samples behind each of these statistics, by setting.
     pub fn samples(&self, queries: &[Query]) -> Result<BTreeMap<Query, Vec<Samples>>, Unanswered> {
-        let pooled = |own: &SliceOfSetting| {
-            let runs = own.runs.iter().filter(|run| run.has_data()).map(|run| Some((run.seed, run.samples.as_ref()?)));
-            Some(Samples::pooled(&runs.collect::<Option<Vec<_>>>().filter(|_| own.stored_median.is_none())?))
-        };
-        let lack = |query: &Query| {
-            self.not_stored_error(
-                &format!("the histogram of `{query}`").replacen(".p99", "", 1),
-                &show_options(queries),
-            )
-        };
-        let of = |slice: Slice| {
-            Ok((
-                slice.query.clone(),
-                slice.settings.iter().map(pooled).collect::<Option<_>>().ok_or_else(|| lack(&slice.query))?,
-            ))
-        };
-        self.slices(queries)?.into_iter().map(of).collect()
+        let mut samples = BTreeMap::new();
+        for slice in self.slices(queries)? {
+            let Some(pooled) = slice.settings.iter().map(pooled_samples).collect() else {
+                let what = format!("the histogram of `{}`", slice.query).replacen(".p99", "", 1);
+                return Err(self.not_stored_error(&what, &show_options(queries)).into());
+            };
+            samples.insert(slice.query, pooled);
+        }
+        Ok(samples)
     }
 
     /// Reduces numbers for [`Numbers::cell`] in one pass over the runs. If those cannot be read, the tables of medians
@@ -244,7 +237,13 @@ impl<'a> Numbers<'a> {
     pub fn cells(&self, slice: &Slice) -> Vec<Cell> {
         let cells = slice.cells(self.rule);
         let Files::Sweep(sweep) = self.files else { return cells };
-        sweep.values.settings.iter().zip(cells).map(|(own, cell)| own.with_zero(&slice.query.metric, cell)).collect()
+        sweep
+            .values
+            .settings
+            .iter()
+            .zip(cells)
+            .map(|(setting, cell)| setting.with_zero(&slice.query.metric, cell))
+            .collect()
     }
 
     /// A number that runs store unasked, in one setting.
@@ -278,8 +277,8 @@ impl<'a> Numbers<'a> {
                 continue;
             };
             let medians = self.column(&metric.column(), window.as_deref().unwrap_or("all"));
-            for (own, median) in slice.settings.iter_mut().zip(medians.iter()) {
-                own.stored_median = Some(*median).filter(|median| median.size().is_some());
+            for (setting_slice, median) in slice.settings.iter_mut().zip(medians.iter()) {
+                setting_slice.stored_median = Some(*median).filter(|median| median.size().is_some());
             }
         }
         slices
@@ -287,9 +286,10 @@ impl<'a> Numbers<'a> {
 
     /// An error that says `what` was not stored, with the command that would store it using the additional `options`.
     pub fn not_stored_error(&self, what: &str, options: &str) -> InputError {
-        let which = match self.manifest.has_current_format() {
-            true => "these results".into(),
-            false => format!("results of {}", self.manifest.build()),
+        let which = if self.manifest.has_current_format() {
+            "these results".into()
+        } else {
+            format!("results of {}", self.manifest.build())
         };
         InputError::new(format!("{which} lack {what}")).hint(format!("to store it: {}", self.command(options)))
     }
@@ -304,10 +304,10 @@ impl<'a> Numbers<'a> {
         };
         let directory =
             self.store.path().map(|path| path.to_string_lossy().trim_end_matches(std::path::is_separator).to_string());
-        let file = directory
-            .as_ref()
-            .filter(|_| self.is_self_contained)
-            .map_or("SCENARIO".into(), |path| quoted(&format!("{path}/scenario.json")));
+        let file = match &directory {
+            Some(path) if self.is_self_contained => quoted(&format!("{path}/scenario.json")),
+            _ => "SCENARIO".into(),
+        };
         let out_dirs =
             directory.iter().flat_map(|path| (1..).map(move |more| format!("{path}{}", "-more".repeat(more))));
         let out: String = out_dirs
@@ -336,7 +336,9 @@ impl<'a> Numbers<'a> {
         if kind == TidyTable::Series && self.has(kind.file()) {
             return self.store.bytes(kind.file());
         }
-        let (mut text, settings, path) = (Vec::new(), self.settings(), self.store.path_of(kind.file()));
+        let mut text = Vec::new();
+        let settings = self.settings();
+        let path = self.store.path_of(kind.file());
         let axes = Vec::from_iter(settings.iter().take(1).flat_map(|values| *values).map(|(axis, _)| axis.clone()));
         let mut table = kind.begin(&mut text, &axes).map_err(system(&path))?;
         self.each_run(&mut |setting, seed, row, _| {
@@ -349,4 +351,16 @@ impl<'a> Numbers<'a> {
 }
 fn show_options(queries: &[Query]) -> String {
     queries.iter().map(|query| format!(" --show {}", quoted(&query.to_string()))).collect()
+}
+
+/// The samples of all runs of a setting, unless those of a run are not stored.
+fn pooled_samples(setting: &SliceOfSetting) -> Option<Samples> {
+    if setting.stored_median.is_some() {
+        return None;
+    }
+    let mut runs = Vec::new();
+    for run in setting.runs.iter().filter(|run| run.has_data()) {
+        runs.push((run.seed, run.samples.as_ref()?));
+    }
+    Some(Samples::pooled(&runs))
 }

@@ -131,8 +131,9 @@ fn of_summary(run: &SummaryOfRun, columns: &BTreeMap<String, Metric>) -> Row {
             Some((metric, value.number().map_or(none, MetricValue::Number)))
         }))
     };
-    let during = run.overview.iter().flat_map(|all| &all.clients_during.0).map(|one| (Some("during".into()), one));
-    let of_clients = run.clients.0.iter().map(|one| (None, one)).chain(during);
+    let during =
+        run.overview.iter().flat_map(|all| &all.clients_during.0).map(|client| (Some("during".into()), client));
+    let of_clients = run.clients.0.iter().map(|client| (None, client)).chain(during);
     let of_nodes = run.nodes.0.iter().flat_map(|(node, all)| {
         let narrow = Narrow { nodes: Some(vec![node.clone()]), ..Narrow::default() };
         values(all).into_iter().map(move |(metric, value)| (Query { metric, narrow: narrow.clone() }, value))
@@ -151,8 +152,8 @@ fn of_summary(run: &SummaryOfRun, columns: &BTreeMap<String, Metric>) -> Row {
 
 /// Results before format 12 omit hints and gossip that were still under way when a run ended.
 fn with_unfinished_times(mut row: Row) -> Row {
-    let (pending, settle) =
-        (Metric::Hints(HintCount::Pending), Narrow { window: Some("settle".into()), ..Narrow::default() });
+    let pending = Metric::Hints(HintCount::Pending);
+    let settle = Narrow { window: Some("settle".into()), ..Narrow::default() };
     let hints = row.value(&pending, &settle).and_then(MetricValue::number).or(row.number(&pending));
     let has_rings = row.number(&Metric::GossipSplitRings) > Some(1.0);
     for (metric, is_unfinished) in [
@@ -169,19 +170,20 @@ fn with_unfinished_times(mut row: Row) -> Row {
 
 /// Journals before format 12 have some numbers of groups and regions only as the counts that drills and tables need.
 fn with_counts_of_clients(mut row: Row) -> Row {
-    let groups = row
-        .groups
+    let groups = row.groups.iter().map(|group| {
+        (group.window.clone(), group.name.clone(), [group.operations, group.failed, group.reads, group.stale])
+    });
+    let regions = row
+        .course
         .iter()
-        .map(|one| (one.window.clone(), one.name.clone(), [one.operations, one.failed, one.reads, one.stale]));
-    let regions =
-        row.course.iter().flat_map(|course| &course.regions).filter(|region| !region.name.is_empty()).flat_map(
-            |region| {
-                region.windows.iter().map(|one| {
-                    let window = Some(one.window.clone()).filter(|name| name != "all");
-                    (window, format!("{REGION}{}", region.name), [one.operations, one.failed, one.reads, one.stale])
-                })
-            },
-        );
+        .flat_map(|course| &course.regions)
+        .filter(|region| !region.name.is_empty())
+        .flat_map(|region| {
+            region.windows.iter().map(|phase| {
+                let window = Some(phase.window.clone()).filter(|name| name != "all");
+                (window, format!("{REGION}{}", region.name), [phase.operations, phase.failed, phase.reads, phase.stale])
+            })
+        });
     let sample = row.sample() as f64;
     for (window, clients, counts) in groups.chain(regions) {
         let [operations, failed, reads, stale] = counts.map(|count| count as f64 * sample);
@@ -191,7 +193,10 @@ fn with_counts_of_clients(mut row: Row) -> Row {
             (Metric::StaleReads, if reads > 0.0 { stale } else { f64::NAN }),
             (Metric::StaleFraction, stale / reads),
         ];
-        let values = numbers.into_iter().filter(|it| it.1.is_finite()).map(|it| (it.0, MetricValue::Number(it.1)));
+        let values = numbers
+            .into_iter()
+            .filter(|entry| entry.1.is_finite())
+            .map(|entry| (entry.0, MetricValue::Number(entry.1)));
         row.parts.push((Part { window, clients: Some(clients) }, values.collect()));
     }
     row

@@ -77,25 +77,31 @@ impl Numbers<'_> {
         queries.iter().try_for_each(|query| self.parts.check(query).and_then(|()| check_series(query)))?;
         let mut all = AllSeries::from_iter(queries.iter().map(|query| (self.series_name(query), Vec::new())));
         let first = 1 + self.settings().first().map_or(0, |axes| axes.len());
-        let (mut current, mut runs) = (None, BTreeSet::new());
+        let mut current = None;
+        let mut runs = BTreeSet::new();
         self.each_line(TidyTable::Series.file(), &mut |cells| {
             let &[seed, group, region, nodes, metric, _, at, to, value, samples, ref later @ ..] =
                 cells.get(first..)?
             else {
                 return None;
             };
-            let (setting, seed, at_ms) = (cells[0].parse().ok()?, seed.parse().ok()?, at.parse().ok()?);
+            let setting = cells[0].parse().ok()?;
+            let seed = seed.parse().ok()?;
+            let at_ms = at.parse().ok()?;
             if at_ms == 0.0 {
                 runs.insert((setting, seed));
                 current = query_of(metric, ["", group, region, nodes, ""]).map(|query| self.series_name(&query));
                 // A run may have recorded one series under two names.
                 current.take_if(|query| {
-                    all.get(query)
-                        .is_none_or(|own| own.last().is_some_and(|it| (it.setting, it.seed) == (setting, seed)))
+                    all.get(query).is_none_or(|points| {
+                        points.last().is_some_and(|point| (point.setting, point.seed) == (setting, seed))
+                    })
                 });
             }
             if let Some(points) = current.as_ref().and_then(|query| all.get_mut(query)) {
-                let (to_ms, value, samples) = (to.parse().ok()?, value.parse().ok(), samples.parse().unwrap_or(0));
+                let to_ms = to.parse().ok()?;
+                let value = value.parse().ok();
+                let samples = samples.parse().unwrap_or(0);
                 let [weight, failed, with_failures_last] = [0, 1, 2].map(|at| later.get(at)?.parse::<f64>().ok());
                 let failed = failed.unwrap_or(0.0) as u64;
                 points.push(SeriesPoint {
@@ -114,10 +120,10 @@ impl Numbers<'_> {
         })?;
         // In format 10, runs that a sweep took over may have series that the others lack.
         let is_partial = |points: &[SeriesPoint]| {
-            let mut settings = points.chunk_by(|one, next| one.setting == next.setting);
-            settings.any(|own| {
-                own.iter().filter(|it| it.at_ms == 0.0).count()
-                    < runs.range((own[0].setting, 0)..=(own[0].setting, u64::MAX)).count()
+            let mut settings = points.chunk_by(|point, next| point.setting == next.setting);
+            settings.any(|setting_points| {
+                setting_points.iter().filter(|point| point.at_ms == 0.0).count()
+                    < runs.range((setting_points[0].setting, 0)..=(setting_points[0].setting, u64::MAX)).count()
             })
         };
         let lacking = Vec::from_iter(

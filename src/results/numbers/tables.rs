@@ -64,8 +64,10 @@ pub(super) fn rows(files: Files<'_>) -> Vec<Vec<(&str, Row<'_>)>> {
     let Files::Sweep(sweep) = files else { return Vec::new() };
     let mut all = Vec::from_iter(sweep.settings.rows().map(|row| vec![(ALL, row)]));
     for row in sweep.windows.rows() {
-        let own = row.number("setting").and_then(|setting| all.get_mut(setting as usize));
-        own.into_iter().for_each(|own| own.push((row.text("window"), row)));
+        let setting_rows = row.number("setting").and_then(|setting| all.get_mut(setting as usize));
+        if let Some(setting_rows) = setting_rows {
+            setting_rows.push((row.text("window"), row));
+        }
     }
     all
 }
@@ -73,7 +75,7 @@ pub(super) fn rows(files: Files<'_>) -> Vec<Vec<(&str, Row<'_>)>> {
 impl<'a> Numbers<'a> {
     /// The windows that the runs of a setting had, without `all` and `settle`.
     pub fn windows(&self, setting: usize) -> impl Iterator<Item = &'a str> {
-        self.rows.get(setting).into_iter().flat_map(|own| &own[1..]).map(|(name, _)| *name)
+        self.rows.get(setting).into_iter().flat_map(|rows| &rows[1..]).map(|(name, _)| *name)
     }
 
     /// The seeds of a setting that have numbers.
@@ -88,16 +90,19 @@ impl<'a> Numbers<'a> {
 
     /// A column of a sweep in a window, by setting.
     pub fn column(&self, column: &str, window: &str) -> Rc<[Cell]> {
-        let read = || {
-            let Files::Sweep(sweep) = self.files else { return Rc::default() };
-            let place = Place::new(if window == ALL { &sweep.settings } else { &sweep.windows }, column);
-            let cell = |own: &Vec<(&str, Row<'_>)>| match own.iter().find(|(name, _)| *name == window) {
-                Some((_, row)) => place.cell(*row),
-                None => Cell::gap(Gap::NoData, place.statistic),
-            };
-            self.rows.iter().map(cell).collect()
-        };
-        Rc::clone(self.columns.borrow_mut().entry((column.into(), window.into())).or_insert_with(read))
+        let mut cache = self.columns.borrow_mut();
+        let cells = cache.entry((column.into(), window.into())).or_insert_with(|| self.read_column(column, window));
+        Rc::clone(cells)
+    }
+
+    fn read_column(&self, column: &str, window: &str) -> Rc<[Cell]> {
+        let Files::Sweep(sweep) = self.files else { return Rc::default() };
+        let place = Place::new(if window == ALL { &sweep.settings } else { &sweep.windows }, column);
+        let cells = self.rows.iter().map(|rows| match rows.iter().find(|(name, _)| *name == window) {
+            Some((_, row)) => place.cell(*row),
+            None => Cell::gap(Gap::NoData, place.statistic),
+        });
+        cells.collect()
     }
 
     /// The cell of one setting in such a column.

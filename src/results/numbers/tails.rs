@@ -31,10 +31,11 @@ impl Numbers<'_> {
 fn by_setting(table: &Table, settings: usize) -> Vec<Vec<Row<'_>>> {
     let mut all = vec![Vec::new(); settings];
     for row in table.rows() {
-        row.number("setting")
-            .and_then(|setting| all.get_mut(setting as usize))
-            .into_iter()
-            .for_each(|own| own.push(row));
+        if let Some(setting) = row.number("setting")
+            && let Some(rows) = all.get_mut(setting as usize)
+        {
+            rows.push(row);
+        }
     }
     all
 }
@@ -51,7 +52,8 @@ fn points(bins: &[Row<'_>], quantiles: &[Row<'_>], op: &str) -> Vec<[f64; 2]> {
         return quantile_points(quantiles, op);
     }
     let total: f64 = bins.iter().map(|[.., count]| count).sum();
-    let (mut points, mut slower) = (Vec::<[f64; 2]>::new(), total);
+    let mut points = Vec::<[f64; 2]>::new();
+    let mut slower = total;
     for [from, to, count] in bins {
         if slower <= SLOWER_OPERATIONS_MIN {
             break;
@@ -69,11 +71,14 @@ fn points(bins: &[Row<'_>], quantiles: &[Row<'_>], op: &str) -> Vec<[f64; 2]> {
 /// The quantiles of one kind of operation that succeeded; those without enough samples are left out.
 fn quantile_points(rows: &[Row<'_>], op: &str) -> Vec<[f64; 2]> {
     let successes = rows.iter().copied().filter(|row| row.text("op") == op && row.text("outcome") == "ok");
-    let point = |row: Row<'_>| {
-        let slower = 1.0 - finite(&row, "quantile")?;
-        let x = finite(&row, "latency_ms")?;
+    let mut points = Vec::new();
+    for row in successes {
+        let (Some(quantile), Some(ms)) = (finite(&row, "quantile"), finite(&row, "latency_ms")) else { continue };
+        let slower = 1.0 - quantile;
         // The maximum has a share of 0, which a logarithmic axis cannot show.
-        (slower > 1e-9).then_some([x, slower])
-    };
-    successes.filter_map(point).collect()
+        if slower > 1e-9 {
+            points.push([ms, slower]);
+        }
+    }
+    points
 }

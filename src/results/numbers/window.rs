@@ -25,24 +25,35 @@ fn metrics() -> Vec<Metric> {
 /// The cells of a setting, under the names that `windows.csv` has for them.
 fn cells(numbers: &[(&Metric, Vec<Cell>)], setting: usize) -> BTreeMap<String, String> {
     let mut cells = BTreeMap::new();
-    let mut put = |column: String, estimate: Option<Estimate>| {
-        let (low, high) = estimate.and_then(|(_, interval)| interval).unzip();
-        for (end, number) in [("", estimate.map(|(value, _)| value)), (".low", low), (".high", high)] {
-            let cell: &mut String = cells.entry(format!("{column}{end}")).or_default();
-            number.inspect(|number| *cell = number.to_string());
-        }
-    };
     for (metric, settings) in numbers {
-        let own = &settings[setting];
-        let is_pooled = own.statistic == Statistic::Pooled && metric.quantile().is_some();
-        let estimate = own.estimate().or((own.value == Err(Gap::Failures)).then_some((f64::INFINITY, None)));
-        put(format!("{POOLED}{}", metric.column()), estimate.filter(|_| is_pooled));
-        put(metric.column(), estimate.filter(|_| !is_pooled));
+        let cell = &settings[setting];
+        let estimate = if cell.value == Err(Gap::Failures) {
+            cell.estimate().or(Some((f64::INFINITY, None)))
+        } else {
+            cell.estimate()
+        };
+        let is_pooled = cell.statistic == Statistic::Pooled && metric.quantile().is_some();
+        let (pooled, plain) = if is_pooled { (estimate, None) } else { (None, estimate) };
+        add_estimate(&mut cells, &format!("{POOLED}{}", metric.column()), pooled);
+        add_estimate(&mut cells, &metric.column(), plain);
         if let Some((op, _)) = OpClass::of_latency(metric) {
-            put(format!("{POOLED}{}.failed.fraction", op.word()), estimate.and(Some((own.failed, None))));
+            let failed = estimate.map(|_| (cell.failed, None));
+            add_estimate(&mut cells, &format!("{POOLED}{}.failed.fraction", op.word()), failed);
         }
     }
     cells
+}
+
+/// Adds a column and those of its interval. They exist even without a value.
+fn add_estimate(cells: &mut BTreeMap<String, String>, column: &str, estimate: Option<Estimate>) {
+    let (value, interval) = estimate.unzip();
+    let (low, high) = interval.flatten().unzip();
+    for (suffix, number) in [("", value), (".low", low), (".high", high)] {
+        let cell = cells.entry(format!("{column}{suffix}")).or_default();
+        if let Some(number) = number {
+            *cell = number.to_string();
+        }
+    }
 }
 
 impl Numbers<'_> {
@@ -53,7 +64,8 @@ impl Numbers<'_> {
         let narrow = Narrow { window: Some(window.into()), ..Narrow::default() };
         let slices =
             self.gather(&Vec::from_iter(metrics().into_iter().map(|metric| Query { metric, narrow: narrow.clone() })))?;
-        let (mut sweep, mut rows) = (sweep.clone(), Vec::new());
+        let mut sweep = sweep.clone();
+        let mut rows = Vec::new();
         let values = &mut sweep.values;
         let settings = 0..values.settings.len();
         values.harms =
@@ -61,12 +73,16 @@ impl Numbers<'_> {
         if values.harms.is_empty() && slices[1].is_stored() {
             return Err(self.not_stored_error(&format!("the counts of operations in `{window}`"), "").into());
         }
-        (values.answer, values.frontier, values.columns) = (None, None, Vec::new());
+        values.answer = None;
+        values.frontier = None;
+        values.columns = Vec::new();
         let numbers = Vec::from_iter(slices.iter().map(|slice| (&slice.query.metric, slice.cells(Rule::default()))));
         for setting in settings {
             let mut cells = cells(&numbers, setting);
             cells.extend([("setting".into(), setting.to_string()), ("window".into(), window.into())]);
-            rows.extend(rows.is_empty().then(|| cells.keys().cloned().collect()));
+            if rows.is_empty() {
+                rows.push(cells.keys().cloned().collect());
+            }
             rows.push(cells.into_values().collect());
         }
         sweep.windows = Table::parse(&sweep.path, &csv(rows), |_| true)?;

@@ -12,12 +12,15 @@ const OTHER_WINDOWS: [&str; 6] = ["all", "before", "after", "settle", "during", 
 impl<'a> Numbers<'a> {
     /// The windows of a setting's faults and of its recovery. Random faults have none of their own, so `during` stands for them.
     pub fn fault_windows(&self, setting: usize) -> impl Iterator<Item = &'a str> {
-        let own = |window: &str| self.parts.own_windows.iter().any(|name| name == window);
-        let is_fault = move |window: &str| !OTHER_WINDOWS.contains(&window) && !own(window);
-        let are_named = self.windows(setting).any(|name| is_fault(name) && name != "recovery");
+        let are_named = self.windows(setting).any(|name| self.is_fault_window(name) && name != "recovery");
         // A sweep that was narrowed to one window has only that.
         let is_alone = matches!(self.files, Files::Sweep(sweep) if sweep.window.is_some());
-        self.windows(setting).filter(move |window| is_alone || is_fault(window) || *window == "during" && !are_named)
+        self.windows(setting)
+            .filter(move |window| is_alone || self.is_fault_window(window) || *window == "during" && !are_named)
+    }
+
+    fn is_fault_window(&self, window: &str) -> bool {
+        !OTHER_WINDOWS.contains(&window) && !self.parts.own_windows.iter().any(|name| name == window)
     }
 
     /// Reduces the success rates in all such windows, in one pass over the runs.
@@ -33,6 +36,8 @@ impl<'a> Numbers<'a> {
         let with_rate =
             self.fault_windows(setting).filter(|window| self.cell_in(&rate.column(), window, setting).value.is_ok());
         let all = with_rate.map(|window| (window, self.cell(&in_window(rate, window), setting)));
-        all.filter_map(|one| Some((one.1.value.ok()?, one))).min_by(|a, b| a.0.total_cmp(&b.0)).map(|(_, one)| one)
+        all.filter_map(|entry| Some((entry.1.value.ok()?, entry)))
+            .min_by(|a, b| a.0.total_cmp(&b.0))
+            .map(|(_, entry)| entry)
     }
 }

@@ -51,13 +51,16 @@ impl TidyTable {
             let setting = of_setting(&loaded.settings[run.setting as usize]);
             let mut row = aggregate.whole_row(run)?.into_owned();
             // A run of an earlier sweep may have recorded more than the others.
-            row.series.iter_mut().for_each(|all| all.values.retain(|(query, _)| loaded.shown.series.contains(query)));
+            if let Some(all) = &mut row.series {
+                all.values.retain(|(query, _)| loaded.shown.series.contains(query));
+            }
             self.add(&mut table, setting, run.seed, &row)
         })
     }
 
     pub fn of_run(self, loaded: &Loaded, setting: u32, seed: u64, row: &Row) -> (&'static str, Vec<u8>) {
-        let (mut text, setting) = (Vec::new(), of_setting(&loaded.settings[setting as usize]));
+        let mut text = Vec::new();
+        let setting = of_setting(&loaded.settings[setting as usize]);
         let written =
             self.begin(&mut text, &axes(loaded)).and_then(|mut table| self.add(&mut table, setting, seed, row));
         written.expect("memory can be written");
@@ -71,13 +74,16 @@ pub(in crate::results) fn add_faults(settings: &mut [SettingOfSweep], aggregate:
         let mut common: Option<Vec<FaultSpan>> = None;
         for run in aggregate.runs_of(setting.setting as u32) {
             let Some(series) = aggregate.whole_row(run)?.into_owned().series else { continue };
-            let (common, near) = (common.get_or_insert_with(|| series.faults.clone()), series.bucket_ns);
-            let own = BTreeMap::from_iter(series.faults.iter().map(|one| ((one.step.clone(), one.from_ns), one.to_ns)));
+            let common = common.get_or_insert_with(|| series.faults.clone());
+            let near = series.bucket_ns;
+            let run_faults = BTreeMap::from_iter(
+                series.faults.iter().map(|fault| ((fault.step.clone(), fault.from_ns), fault.to_ns)),
+            );
             let before = common.len();
             common.retain(|FaultSpan { step, from_ns, to_ns }| {
                 let begins =
                     (step.clone(), from_ns.saturating_sub(near))..=(step.clone(), from_ns.saturating_add(near));
-                own.range(begins).any(|(_, to)| to.abs_diff(*to_ns) <= near)
+                run_faults.range(begins).any(|(_, to)| to.abs_diff(*to_ns) <= near)
             });
             setting.has_other_faults |= common.len() < before.max(series.faults.len());
         }

@@ -57,9 +57,10 @@ pub(crate) fn needs_maximum(table: &[Outcome], outcome: &Outcome, class: OpClass
 /// The highest percentile with failures among those that the most of these outcomes have the samples for. They are compared,
 /// so they share one.
 pub(crate) fn common_percentile(outcomes: &[&Outcome], class: OpClass) -> Option<Stat> {
-    let measured = || outcomes.iter().filter_map(|outcome| outcome.of(class)).filter(|own| own.has_latencies());
+    let measured =
+        || outcomes.iter().filter_map(|outcome| outcome.of(class)).filter(|operations| operations.has_latencies());
     let with_samples =
-        |stat: &Stat| measured().filter(|own| own.count >= class.latency(*stat).samples_needed()).count();
+        |stat: &Stat| measured().filter(|operations| operations.count >= class.latency(*stat).samples_needed()).count();
     PERCENTILES.into_iter().filter(|stat| with_samples(stat) > 0).max_by_key(with_samples)
 }
 

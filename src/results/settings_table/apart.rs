@@ -53,43 +53,67 @@ impl Place {
 /// Columns with the P50 and P99 of gets or puts in the window and clients where the settings differ most, the larger
 /// difference first. Empty if the window of the other columns shows nearly as much.
 pub(super) fn latencies(results: &Results) -> io::Result<Vec<Column>> {
-    let settings = || (0..results.advice.contenders.len() as u32).map(|setting| results.folded.distributions(setting));
-    let of = |subset: &Place, op, stat| {
-        let metric = Metric::LatencyOk(op, stat);
-        let percentile = Percentile::from_query(&subset.query(metric.clone())).expect("it is one");
-        let with_failures = Percentile::from_query(&subset.query(Metric::Latency(op, stat))).expect("it is one");
-        let cells = settings().map(|all| {
-            let failed = all?.times(&with_failures).map(|times| times.failed as f64 / times.operations() as f64);
-            // If most operations fail, show the failure rate, since the few successes are not representative.
-            if failed? > 0.5 {
-                return Some(StoredCell { failed, ..StoredCell::default() });
-            }
-            Latency::cell_of(&percentile, all?).as_ref().map(StoredCell::from_cell)
-        });
-        subset.column(metric.clone(), cells.map(Option::unwrap_or_default).collect())
-    };
-    let populations = settings().flatten().flat_map(|all| all.pools.keys());
+    /// Each operation with the percentile that is compared, and the one that is shown beside it.
+    const CANDIDATES: [(MetricOp, [Stat; 2]); 4] = [
+        (MetricOp::Get, [Stat::P50, Stat::P99]),
+        (MetricOp::Put, [Stat::P50, Stat::P99]),
+        (MetricOp::Get, [Stat::P99, Stat::P50]),
+        (MetricOp::Put, [Stat::P99, Stat::P50]),
+    ];
+
     let step = only_step(results)?;
-    let populations = populations.filter(|one| step.is_none() || one.window != step);
-    let subsets = BTreeSet::from_iter(populations.map(|one| Place::new(one.window.as_deref(), one.client.as_deref())));
-    let kinds = [[Stat::P50, Stat::P99], [Stat::P99, Stat::P50]];
-    let kinds = || kinds.into_iter().flat_map(|stats| [MetricOp::Get, MetricOp::Put].map(|op| (op, stats)));
-    let usual = Place::new(Some(results.advice.latencies.window), None);
-    let mut widest = kinds().map(|(op, stats)| spread_of_values(of(&usual, op, stats[0]))).fold(1.0, f64::max);
-    let mut found = None;
-    // Prefer all clients to a subset, and medians to tails: a later candidate must show a clearly larger difference.
-    for (subset, (op, stats)) in subsets.iter().flat_map(|subset| kinds().map(move |kind| (subset, kind))) {
-        let own = spread_of_values(of(subset, op, stats[0]));
-        if own > DISTINCT_RATIO * widest {
-            (widest, found) = (own, Some((subset.clone(), op, stats)));
+    let mut subsets = BTreeSet::new();
+    for setting in 0..results.advice.contenders.len() as u32 {
+        let Some(distributions) = results.folded.distributions(setting) else { continue };
+        for population in distributions.pools.keys() {
+            if step.is_none() || population.window != step {
+                subsets.insert(Place::new(population.window.as_deref(), population.client.as_deref()));
+            }
         }
     }
+
+    let usual = Place::new(Some(results.advice.latencies.window), None);
+    let usual_spreads =
+        CANDIDATES.map(|(op, [compared, _])| spread_of_values(latency_column(results, &usual, op, compared)));
+    let mut widest = usual_spreads.into_iter().fold(1.0, f64::max);
+    let mut found = None;
+    // Prefer all clients to a subset, and medians to tails: a later candidate must show a clearly larger difference.
+    for subset in &subsets {
+        for (op, stats) in CANDIDATES {
+            let spread = spread_of_values(latency_column(results, subset, op, stats[0]));
+            if spread > DISTINCT_RATIO * widest {
+                widest = spread;
+                found = Some((subset.clone(), op, stats));
+            }
+        }
+    }
+
     let Some((mut subset, op, stats)) = found else { return Ok(Vec::new()) };
     if subset.window == DURING {
         subset.step = step;
     }
-    let columns = stats.into_iter().map(|stat| of(&subset, op, stat));
+    let columns = stats.into_iter().map(|stat| latency_column(results, &subset, op, stat));
     Ok(columns.filter(|column| column.cells.iter().any(|cell| cell.value.is_some())).collect())
+}
+
+fn latency_column(results: &Results, subset: &Place, op: MetricOp, stat: Stat) -> Column {
+    let metric = Metric::LatencyOk(op, stat);
+    let of_successes = Percentile::from_query(&subset.query(metric.clone())).expect("it is a percentile");
+    let with_failures = Percentile::from_query(&subset.query(Metric::Latency(op, stat))).expect("it is a percentile");
+
+    let mut cells = vec![StoredCell::default(); results.advice.contenders.len()];
+    for (setting, cell) in (0..).zip(&mut cells) {
+        let Some(distributions) = results.folded.distributions(setting) else { continue };
+        let Some(times) = distributions.times(&with_failures) else { continue };
+        let failed = times.failed as f64 / times.operations() as f64;
+        // If most operations fail, show the failure rate, since the few successes are not representative.
+        if failed > 0.5 {
+            cell.failed = Some(failed);
+        } else if let Some(latency) = Latency::cell_of(&of_successes, distributions) {
+            *cell = StoredCell::from_cell(&latency);
+        }
+    }
+    subset.column(metric, cells)
 }
 
 /// The ratio between a column's greatest and least value, ignoring failed cells, since failures have their own columns.
@@ -105,8 +129,8 @@ fn only_step(results: &Results) -> io::Result<Option<String>> {
     };
     // Counts of operations would differ, since `during` also has the last ones before the fault.
     let messages = Metric::Messages(MessageClass::All);
-    let [own, during] = [step, DURING].map(|window| results.folded.column(|row| row.number_in(window, &messages)));
-    Ok((own? == during?).then(|| step.into()))
+    let [in_step, during] = [step, DURING].map(|window| results.folded.column(|row| row.number_in(window, &messages)));
+    Ok((in_step? == during?).then(|| step.into()))
 }
 
 /// The failures in the window in which a setting had the greatest share of them, unless whole runs show nearly as much.
@@ -132,19 +156,27 @@ pub(super) fn outage(results: &Results) -> io::Result<Option<Column>> {
             ]);
         }
     })?;
-    let greatest = |sums: &[Events]| sums.iter().map(|events| events.fraction()).fold(0.0, f64::max);
+
     let whole = results.advice.harms.iter().filter(|harm| harm.kind == HarmKind::FailedOperations);
     let least = whole.map(|harm| DISTINCT_RATIO * harm.fraction).fold(OUTAGE_MIN, f64::max);
-    let worst = names.iter().zip(&sums).max_by(|a, b| greatest(a.1).total_cmp(&greatest(b.1)));
-    Ok(worst.filter(|(_, sums)| greatest(sums) > least).map(|(name, sums)| {
-        let cells =
-            sums.iter().map(|events| StoredCell::from_value((events.operations > 0).then(|| events.fraction())));
-        let subset = Place { step: (*name != DURING).then(|| name.to_string()), ..Place::new(Some(name), None) };
-        Column {
-            of: HarmKind::FailedOperations.key().into(),
-            ..subset.column(Metric::Count(MetricOp::Ops), cells.collect())
-        }
-    }))
+    let worst = names.iter().zip(&sums).max_by(|a, b| greatest_share(a.1).total_cmp(&greatest_share(b.1)));
+    let Some((name, sums)) = worst.filter(|(_, sums)| greatest_share(sums) > least) else { return Ok(None) };
+
+    let mut subset = Place::new(Some(name), None);
+    if *name != DURING {
+        subset.step = Some(name.to_string());
+    }
+    Ok(Some(harm_column(HarmKind::FailedOperations, &subset, sums)))
+}
+
+fn greatest_share(by_setting: &[Events]) -> f64 {
+    by_setting.iter().map(|events| events.fraction()).fold(0.0, f64::max)
+}
+
+fn harm_column(kind: HarmKind, subset: &Place, by_setting: &[Events]) -> Column {
+    let shares = by_setting.iter().map(|events| (events.operations > 0).then(|| events.fraction()));
+    let cells = shares.map(StoredCell::from_value).collect();
+    Column { of: kind.key().into(), ..subset.column(Metric::Count(MetricOp::Ops), cells) }
 }
 
 /// The failures, or else the stale reads, of the two groups of clients that fare most differently in one setting.
@@ -153,34 +185,38 @@ pub(super) fn groups(results: &Results) -> io::Result<Vec<Column>> {
         return Ok(Vec::new());
     }
     let settings = results.advice.contenders.len();
-    let mut all: BTreeMap<Place, Vec<[Events; 2]>> = BTreeMap::new();
+    let mut failed = BTreeMap::new();
+    let mut stale = BTreeMap::new();
     results.folded.visit(|run, row| {
         for group in &row.groups {
-            let own = all.entry(Place::new(group.window.as_deref(), Some(&group.name)));
-            let sums = &mut own.or_insert_with(|| vec![Default::default(); settings])[run.setting as usize];
-            let counts = [(group.failed, group.operations), (group.stale, group.reads)];
-            for (sum, (count, operations)) in sums.iter_mut().zip(counts) {
+            let subset = Place::new(group.window.as_deref(), Some(&group.name));
+            for (sums, count, operations) in
+                [(&mut failed, group.failed, group.operations), (&mut stale, group.stale, group.reads)]
+            {
+                let by_setting = sums.entry(subset.clone()).or_insert_with(|| vec![Events::default(); settings]);
+                let sum = &mut by_setting[run.setting as usize];
                 *sum = Events::sum(&[*sum, Events { count, operations }]);
             }
         }
     })?;
-    let of_kind = |(at, kind): (usize, HarmKind)| {
-        let share = |subset: &Place, setting: usize| {
-            let events = all[subset][setting][at];
-            (events.operations > 0).then(|| (events.fraction(), events.operations as f64))
-        };
-        let gaps = (0..settings).filter_map(|setting| {
-            let shares = || all.keys().filter_map(|subset| Some((share(subset, setting)?, subset)));
-            let (most, worst) = shares().max_by(|a, b| a.0.0.total_cmp(&b.0.0))?;
-            let (least, best) = shares().min_by(|a, b| a.0.0.total_cmp(&b.0.0))?;
-            exceeds(most, least).then_some((most.0 - least.0, [worst, best]))
-        });
-        Some(gaps.max_by(|a, b| a.0.total_cmp(&b.0))?.1.map(|subset| {
-            let cells =
-                (0..settings).map(|setting| StoredCell::from_value(share(subset, setting).map(|(share, _)| share)));
-            Column { of: kind.key().into(), ..subset.column(Metric::Count(MetricOp::Ops), cells.collect()) }
-        }))
-    };
-    let found = [HarmKind::FailedOperations, HarmKind::StaleReads].into_iter().enumerate().find_map(of_kind);
-    Ok(found.map_or_else(Vec::new, Vec::from))
+
+    for (kind, sums) in [(HarmKind::FailedOperations, failed), (HarmKind::StaleReads, stale)] {
+        let gaps = (0..settings).filter_map(|setting| gap_between_groups(&sums, setting));
+        if let Some((_, subsets)) = gaps.max_by(|a, b| a.0.total_cmp(&b.0)) {
+            return Ok(subsets.map(|subset| harm_column(kind, subset, &sums[subset])).into());
+        }
+    }
+    Ok(Vec::new())
+}
+
+/// How far apart the most and the least harmed clients of a setting are, and who they are, if they clearly differ.
+fn gap_between_groups(sums: &BTreeMap<Place, Vec<Events>>, setting: usize) -> Option<(f64, [&Place; 2])> {
+    let groups = sums.iter().map(|(subset, by_setting)| (by_setting[setting], subset));
+    let active = groups.filter(|(events, _)| events.operations > 0);
+    let (most, worst) = active.clone().max_by(|a, b| a.0.fraction().total_cmp(&b.0.fraction()))?;
+    let (least, best) = active.min_by(|a, b| a.0.fraction().total_cmp(&b.0.fraction()))?;
+    if !exceeds((most.fraction(), most.operations as f64), (least.fraction(), least.operations as f64)) {
+        return None;
+    }
+    Some((most.fraction() - least.fraction(), [worst, best]))
 }

@@ -30,7 +30,7 @@ impl Column {
     }
 
     pub(crate) fn from_cells(query: &Query, settings: &[Cell]) -> Column {
-        let average = match settings.iter().map(|one| one.statistic).max() {
+        let average = match settings.iter().map(|cell| cell.statistic).max() {
             Some(Statistic::Pooled) => Average::Pooled,
             Some(Statistic::Mean) => Average::Mean,
             Some(Statistic::Median) | None => Average::Median,
@@ -64,9 +64,11 @@ pub(super) fn of_sweep(loaded: &Loaded, queries: &[Query], aggregate: &Aggregate
     let mut slices = empty_slices(loaded, queries, loaded.settings.len());
     let needs_samples = queries.iter().any(|query| query.metric.pooled_from().is_some());
     for run in aggregate.summaries() {
-        let (row, latencies) =
-            (aggregate.whole_row(run)?, if needs_samples { aggregate.latencies(run)? } else { Default::default() });
-        slices.iter_mut().for_each(|slice| slice.add(run.setting as usize, run.seed, &row, &latencies));
+        let row = aggregate.whole_row(run)?;
+        let latencies = if needs_samples { aggregate.latencies(run)? } else { Default::default() };
+        for slice in &mut slices {
+            slice.add(run.setting as usize, run.seed, &row, &latencies);
+        }
     }
     Ok(slices.iter().map(Column::of_slice).collect())
 }
@@ -90,7 +92,9 @@ pub(super) fn note_settle(loaded: &Loaded, columns: &mut [Column], aggregate: &A
 
 pub(in crate::results) fn of_run(loaded: &Loaded, run: &Record) -> Vec<Column> {
     let mut slices = empty_slices(loaded, &loaded.shown.columns, 1);
-    slices.iter_mut().for_each(|slice| slice.add(0, 0, &run.row, &run.distributions));
+    for slice in &mut slices {
+        slice.add(0, 0, &run.row, &run.distributions);
+    }
     without_idle(slices.iter().map(Column::of_slice).collect(), &loaded.shown.columns_by_name)
 }
 

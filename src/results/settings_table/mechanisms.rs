@@ -20,31 +20,39 @@ pub(in crate::results) fn mechanisms(
     ranked: Option<&Query>,
 ) -> io::Result<Vec<Column>> {
     // The table of cases has their recovery.
-    let (of_axes, of_steps) = match loaded.base.has_cases() {
-        true => Default::default(),
-        false => (varying::of_axes(loaded, aggregate)?, of_steps(loaded, aggregate)),
+    let (of_axes, of_steps) = if loaded.base.has_cases() {
+        Default::default()
+    } else {
+        (varying::of_axes(loaded, aggregate)?, of_steps(loaded, aggregate))
     };
     let mut queries = Vec::from_iter(ranked.cloned());
     for metric in of_axes.iter().chain(&of_steps) {
         let query = Query { metric: metric.clone(), narrow: Narrow::default() };
-        queries.extend((!queries.contains(&query)).then_some(query));
+        if !queries.contains(&query) {
+            queries.push(query);
+        }
     }
-    let columns =
-        queries.iter().zip(asked::of_sweep(loaded, &queries, aggregate)?).filter_map(|(query, mut column)| {
-            // Runs count attempts only if their clients can make several.
-            if query.metric == Metric::Tries(MetricOp::Ops) {
-                let uncounted = column.cells.iter_mut().filter(|cell| cell.value.is_none());
-                uncounted.for_each(|cell| *cell = StoredCell::from_value(Some(1.0)));
+
+    let mut columns = Vec::new();
+    for (query, mut column) in queries.iter().zip(asked::of_sweep(loaded, &queries, aggregate)?) {
+        // Runs count attempts only if their clients can make several.
+        if query.metric == Metric::Tries(MetricOp::Ops) {
+            for cell in column.cells.iter_mut().filter(|cell| cell.value.is_none()) {
+                *cell = StoredCell::from_value(Some(1.0));
             }
-            let is_needed = Some(query) == ranked || query.metric == varying::FALSE_ALARMS;
-            (is_needed || column.has_news()).then_some(Column { asked: false, ..column })
-        });
-    Ok(columns.collect())
+        }
+        let is_needed = Some(query) == ranked || query.metric == varying::FALSE_ALARMS;
+        if is_needed || column.has_news() {
+            columns.push(Column { asked: false, ..column });
+        }
+    }
+    Ok(columns)
 }
 
 /// A fault names the recovery from it, and a change of the members the data that moves.
 fn of_steps(loaded: &Loaded, aggregate: &Aggregate) -> Vec<Metric> {
-    let (measured, steps) = (aggregate.metrics(), || loaded.settings.iter().flat_map(|setting| &setting.spec.script));
+    let measured = aggregate.metrics();
+    let steps = || loaded.settings.iter().flat_map(|setting| &setting.spec.script);
     let all = [Metric::RecoveryTime, Metric::MovementTime, Metric::MovementReassigned].into_iter();
     all.filter(|metric| measured.contains(metric) && steps().any(|step| step.action.disturbs())).collect()
 }

@@ -104,19 +104,22 @@ impl Difference {
     pub fn of(metric: &Metric, mut numbers: Numbers) -> Difference {
         // Runs have no count of a mechanism that is off.
         if metric.is_additive() {
-            numbers.iter_mut().flatten().for_each(|number| *number = number.or(Some(0.0)));
+            for number in numbers.iter_mut().flatten() {
+                *number = number.or(Some(0.0));
+            }
         }
         let any_has_all =
-            |is_known: bool| numbers.iter().any(|seeds| seeds.iter().all(|one| one.is_some() == is_known));
+            |is_known: bool| numbers.iter().any(|seeds| seeds.iter().all(|number| number.is_some() == is_known));
         let is_partial = any_has_all(true) && any_has_all(false);
         Difference { metric: metric.clone(), spread: spread_beyond_seeds(metric, &numbers), is_partial }
     }
 
     fn is_telling(&self, is_of_an_axis: bool) -> bool {
-        match is_of_an_axis {
-            true => self.spread >= DISTINCT_RATIO_OF_AN_AXIS || self.is_partial,
+        if is_of_an_axis {
+            self.spread >= DISTINCT_RATIO_OF_AN_AXIS || self.is_partial
+        } else {
             // A time that does not end may only lack `settle`, which is no answer to a question about something else.
-            false => self.spread >= DISTINCT_RATIO && (self.spread.is_finite() || self.metric.unit() != Unit::Ms),
+            self.spread >= DISTINCT_RATIO && (self.spread.is_finite() || self.metric.unit() != Unit::Ms)
         }
     }
 }
@@ -135,15 +138,19 @@ pub(super) fn words_of_axes(loaded: &Loaded) -> Vec<&str> {
 
 /// The greatest value of a setting over the least; 1 unless all seeds of one setting lie below all seeds of another.
 fn spread_beyond_seeds(metric: &Metric, numbers: &Numbers) -> f64 {
-    let ends =
-        |end: fn(f64, f64) -> f64| numbers.iter().filter_map(move |seeds| seeds.iter().copied().flatten().reduce(end));
-    if ends(f64::max).reduce(f64::min) >= ends(f64::min).reduce(f64::max) {
+    let highest = numbers.iter().filter_map(|seeds| seeds.iter().copied().flatten().reduce(f64::max));
+    let lowest = numbers.iter().filter_map(|seeds| seeds.iter().copied().flatten().reduce(f64::min));
+    let do_all_ranges_overlap = highest.reduce(f64::min) >= lowest.reduce(f64::max);
+    if do_all_ranges_overlap {
         return 1.0;
     }
     // The runs' values alone suffice to choose a column.
-    let run = |number: &Option<f64>| RunPart::new(0, number.map_or(MetricValue::NothingToMeasure, MetricValue::Number));
-    let cell = numbers.iter().map(|seeds| reduce(metric, &Vec::from_iter(seeds.iter().map(run)), Rule::default()));
-    let cells = Vec::from_iter(cell.map(|one| StoredCell::from_cell(&one)));
+    let mut cells = Vec::new();
+    for seeds in numbers {
+        let values = seeds.iter().map(|number| number.map_or(MetricValue::NothingToMeasure, MetricValue::Number));
+        let runs = Vec::from_iter(values.map(|value| RunPart::new(0, value)));
+        cells.push(StoredCell::from_cell(&reduce(metric, &runs, Rule::default())));
+    }
     let is_event_count = metric.unit() == Unit::Count && metric.is_additive();
     spread(&cells, if is_event_count { COUNT_FLOOR } else { 0.0 })
 }

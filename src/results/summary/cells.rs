@@ -26,8 +26,9 @@ impl SettingOfSweep {
     /// Tells a cell of this setting what its zero means, if the metric is a harm or a success rate.
     pub(crate) fn with_zero(&self, metric: &Metric, cell: Cell) -> Cell {
         let needed = guarantees_of_zero(metric);
-        let is_kept =
-            |property: &Property| self.guarantees.iter().any(|it| it.guaranteed && it.property == property.name());
+        let is_kept = |property: &Property| {
+            self.guarantees.iter().any(|guarantee| guarantee.guaranteed && guarantee.property == property.name())
+        };
         let is_harm = !needed.is_empty()
             || CheckHarmKind::of_metric(metric).is_some()
             || matches!(metric, Metric::Success(_) | Metric::MultiGetSuccess);
@@ -41,11 +42,12 @@ impl SettingOfSweep {
 impl SummaryOfSweep {
     /// The cell of a setting in one of its columns.
     pub(crate) fn cell(&self, column: &Column, setting: usize) -> Cell {
-        let (cell, metric) = (column.cell(setting), Metric::from_path(&column.of));
+        let cell = column.cell(setting);
+        let metric = Metric::from_path(&column.of);
         let kind = HarmKind::ALL.into_iter().find(|kind| kind.key() == column.of);
         match (self.settings.get(setting), metric, kind) {
-            (Some(own), Some(metric), _) => own.with_zero(&metric, cell),
-            (Some(own), None, Some(kind)) => own.with_zero_of(kind, cell),
+            (Some(setting), Some(metric), _) => setting.with_zero(&metric, cell),
+            (Some(setting), None, Some(kind)) => setting.with_zero_of(kind, cell),
             _ => cell,
         }
     }

@@ -24,7 +24,7 @@ impl ExpectationSubject {
         let (metric, property, must_break) = match &expectation.subject {
             Subject::Metric { query, .. } => (Some(query.metric.to_string()), None, false),
             Subject::Property { properties, is_all, must_break } => {
-                let named = properties.iter().flatten().next().filter(|_| !is_all);
+                let named = if *is_all { None } else { properties.iter().flatten().next() };
                 (None, Some(named.map_or(ALL, |property| property.name()).into()), *must_break)
             }
         };

@@ -40,25 +40,32 @@ record! {
 impl SeedValue {
     /// The lowest and the highest. Empty if the judgement shows what it judged: a mean or a median.
     pub fn range(judgement: &Judgement, campaign: &Campaign, runs: &dyn RunsWithFacts) -> Vec<SeedValue> {
-        let expectation = campaign.expectations.get(judgement.expectation as usize);
-        let lower_bounds = expectation.and_then(|one| bound_rule::lower_bounds(one, judgement.setting, runs));
-        let end = |(at, value): (usize, f64)| {
-            let least = lower_bounds.filter(|_| value == f64::INFINITY).map(|ends| ends[at]);
-            let judged = Judgement { value: least.or(Some(value)), ..judgement.clone() };
-            let words = ExpectationWords::from_judgement(&judged, campaign)?.measured;
-            let words = if least.is_some() { format!("≥ {words}") } else { words };
-            Some(SeedValue { value: value.is_finite().then_some(value), words })
+        let Some(expectation) = campaign.expectations.get(judgement.expectation as usize) else { return Vec::new() };
+        let Some([mut low, mut high]) = bound_rule::range_of_seeds(expectation, judgement.setting, runs) else {
+            return Vec::new();
         };
         // One region may have violated it, with a value beyond those of all clients.
-        let worst = judgement.broken_by.and(judgement.value);
-        expectation
-            .and_then(|one| bound_rule::range_of_seeds(one, judgement.setting, runs))
-            .map(|[low, high]| worst.map_or([low, high], |worst| [low.min(worst), high.max(worst)]))
-            .into_iter()
-            .flatten()
-            .enumerate()
-            .filter_map(end)
-            .collect()
+        if let Some(worst) = judgement.broken_by.and(judgement.value) {
+            low = low.min(worst);
+            high = high.max(worst);
+        }
+
+        let lower_bounds = bound_rule::lower_bounds(expectation, judgement.setting, runs);
+        let mut ends = Vec::new();
+        for (end, value) in [low, high].into_iter().enumerate() {
+            let (sign, shown) = match lower_bounds {
+                Some(bounds) if value == f64::INFINITY => ("≥ ", bounds[end]),
+                _ => ("", value),
+            };
+            let judged = Judgement { value: Some(shown), ..judgement.clone() };
+            if let Some(words) = ExpectationWords::from_judgement(&judged, campaign) {
+                ends.push(SeedValue {
+                    value: value.is_finite().then_some(value),
+                    words: format!("{sign}{}", words.measured),
+                });
+            }
+        }
+        ends
     }
 }
 
@@ -69,7 +76,7 @@ impl ExpectationWords {
         let Subject::Metric { query, versus, bounds, within } = &expectation.subject else { return None };
         let index = expectation.settings.binary_search(&judgement.setting).ok()?;
         let bounds =
-            Vec::from_iter(bounds.iter().filter_map(|one| Some((one.kind, expectation.bound_at(one, index)?))));
+            Vec::from_iter(bounds.iter().filter_map(|bound| Some((bound.kind, expectation.bound_at(bound, index)?))));
         let mut words = ExpectationWords {
             measure: query.to_string(),
             compared_axes: Vec::new(),
@@ -88,17 +95,20 @@ impl ExpectationWords {
         Some(words)
     }
 
-    fn name_baseline(&mut self, queries: [&Query; 2], [own, other]: [&Setting; 2], comparison: Comparison) {
+    fn name_baseline(&mut self, queries: [&Query; 2], [judged, other]: [&Setting; 2], comparison: Comparison) {
         let sign = if comparison == Comparison::Ratio { "/" } else { "−" };
         if queries[0] != queries[1] {
             self.measure += &format!(" {sign} {}", queries[1]);
         }
-        let pairs =
-            own.values.iter().zip(&other.values).filter(|(own, other)| own.value.label() != other.value.label());
-        for (own, other) in pairs {
+        let pairs = judged
+            .values
+            .iter()
+            .zip(&other.values)
+            .filter(|(judged, other)| judged.value.label() != other.value.label());
+        for (judged, other) in pairs {
             self.measure +=
-                &format!(", {}={} {sign} {}", written_name(&own.axis), own.value.label(), other.value.label());
-            self.compared_axes.push(own.axis.clone());
+                &format!(", {}={} {sign} {}", written_name(&judged.axis), judged.value.label(), other.value.label());
+            self.compared_axes.push(judged.axis.clone());
         }
     }
 }
@@ -125,7 +135,7 @@ fn measured(value: f64, bounds: &[(BoundKind, f64)], within: Option<Within>, uni
 }
 
 fn target(bounds: &[(BoundKind, f64)], within: Option<Within>, unit: Unit) -> String {
-    let one = |(kind, at): &(BoundKind, f64)| match (kind, within, exact(*at, unit)) {
+    let bound_words = |(kind, at): &(BoundKind, f64)| match (kind, within, exact(*at, unit)) {
         (BoundKind::CloseTo, Some(Within::Absolute(far)), at) => format!("{at} ± {}", exact(far, unit)),
         // For a share, print an absolute tolerance, since a relative percentage would be read as percentage points.
         (BoundKind::CloseTo, Some(Within::Relative(far)), text) if unit == Unit::Fraction => {
@@ -134,13 +144,15 @@ fn target(bounds: &[(BoundKind, f64)], within: Option<Within>, unit: Unit) -> St
         (BoundKind::CloseTo, Some(Within::Relative(far)), at) => format!("{at} ± {}", exact(far, Unit::Fraction)),
         (BoundKind::CloseTo, Some(Within::StandardErrors(far)), at) => format!("{at} ± {} standard errors", brief(far)),
         (BoundKind::CloseTo | BoundKind::Equals, _, at) => at,
-        (_, _, at) => format!("{} {at}", COMPARISONS.iter().find(|(own, _)| own == kind).map_or("", |(_, sign)| sign)),
+        (_, _, at) => {
+            format!("{} {at}", COMPARISONS.iter().find(|(listed, _)| listed == kind).map_or("", |(_, sign)| sign))
+        }
     };
     match bounds {
         [(BoundKind::AtLeast, least), (BoundKind::AtMost, most)] => {
             format!("{} to {}", exact(*least, unit), exact(*most, unit))
         }
-        _ => Vec::from_iter(bounds.iter().map(one)).join(" and "),
+        _ => Vec::from_iter(bounds.iter().map(bound_words)).join(" and "),
     }
 }
 

@@ -452,7 +452,7 @@ impl SummaryOfRun {
         let mut guarantees = std::mem::take(&mut self.guarantees);
         let notices = withdraw(&mut guarantees, &|property| {
             is_refuted(property, &|metric| self.metric(metric))
-                || self.properties.iter().any(|one| one.name == property.name() && one.violations > Some(0))
+                || self.properties.iter().any(|checked| checked.name == property.name() && checked.violations > Some(0))
         });
         self.guarantees = guarantees;
         self.add_notices(notices);
@@ -482,13 +482,15 @@ impl SettingOfSweep {
     /// Whether the configuration rules a harm out.
     pub(crate) fn rules_out(&self, kind: CheckHarmKind) -> bool {
         let property = kind.declaration().ruled_out_by.map(|property| property.name());
-        self.guarantees.iter().any(|one| one.guaranteed && Some(&*one.property) == property)
+        self.guarantees.iter().any(|guarantee| guarantee.guaranteed && Some(&*guarantee.property) == property)
     }
 
     /// The caveat to add when reporting that this harm is ruled out, if any.
     pub(crate) fn caveat(&self, kind: CheckHarmKind) -> Option<String> {
-        (kind == CheckHarmKind::StaleReads && self.rules_out(kind) && !self.rules_out(CheckHarmKind::LostWrites))
-            .then(|| format!("writes can still be lost, and {LOST_IS_NOT_STALE}"))
+        if kind != CheckHarmKind::StaleReads || !self.rules_out(kind) || self.rules_out(CheckHarmKind::LostWrites) {
+            return None;
+        }
+        Some(format!("writes can still be lost, and {LOST_IS_NOT_STALE}"))
     }
 }
 
@@ -524,15 +526,20 @@ impl SummaryOfSweep {
     /// Takes the properties that runs have violated, each with its setting. Returns whether any was guaranteed.
     pub(crate) fn withdraw_guarantees(&mut self, violated: &BTreeSet<(usize, Property)>) -> bool {
         let mut notices: BTreeMap<String, Vec<String>> = BTreeMap::new();
-        for one in &mut self.settings {
-            for notice in withdraw(&mut one.guarantees, &|property| violated.contains(&(one.setting, property))) {
-                notices.entry(notice.text).or_default().push(one.name.clone());
+        for described in &mut self.settings {
+            for notice in
+                withdraw(&mut described.guarantees, &|property| violated.contains(&(described.setting, property)))
+            {
+                notices.entry(notice.text).or_default().push(described.name.clone());
             }
         }
         let is_single = self.settings.len() == 1;
-        self.add_notices(notices.iter().map(|(text, names)| match is_single {
-            true => text.clone().into(),
-            false => format!("{text} ({})", list(names.iter().map(String::as_str), 2)).into(),
+        self.add_notices(notices.iter().map(|(text, names)| {
+            if is_single {
+                text.clone().into()
+            } else {
+                format!("{text} ({})", list(names.iter().map(String::as_str), 2)).into()
+            }
         }));
         !notices.is_empty()
     }
@@ -548,8 +555,8 @@ impl SummaryOfSweep {
 
     /// Whether all operations of the sweep are steps in the stored scripts of its settings.
     pub(crate) fn is_script(&self) -> bool {
-        let steps = |setting: usize| self.settings.get(setting).map_or(0, |one| one.script.len() as u64);
-        self.settings.iter().all(|one| !one.script.is_empty())
+        let steps = |setting: usize| self.settings.get(setting).map_or(0, |setting| setting.script.len() as u64);
+        self.settings.iter().all(|setting| !setting.script.is_empty())
             && self.harms.iter().all(|harm| harm.operations <= steps(harm.setting))
     }
 
@@ -575,7 +582,9 @@ impl SummaryOfSweep {
     pub(crate) fn assumed_delays(&self) -> Vec<String> {
         let mut all: Vec<String> = Vec::new();
         for path in self.settings.iter().flat_map(|setting| &setting.assumed_delays) {
-            all.extend((!all.contains(path)).then(|| path.clone()));
+            if !all.contains(path) {
+                all.push(path.clone());
+            }
         }
         all
     }
@@ -583,10 +592,11 @@ impl SummaryOfSweep {
     /// Sets the frontier with its sentences.
     pub(super) fn set_frontier(&mut self, frontier: Option<Frontier>) {
         let sentences = |frontier: &Frontier| {
-            let dominated = frontier.dominated.iter().map(|one| &one.text);
+            let dominated = frontier.dominated.iter().map(|entry| &entry.text);
             frontier.statements.iter().chain(dominated).chain(&frontier.notes).cloned().collect()
         };
-        (self.statements, self.frontier) = (frontier.as_ref().map_or_else(Vec::new, sentences), frontier);
+        self.statements = frontier.as_ref().map_or_else(Vec::new, sentences);
+        self.frontier = frontier;
     }
 }
 

@@ -119,14 +119,14 @@ pub(crate) fn of_campaign(
         RunDescription { scenario: &loaded.name, setting: &values, status: "", judgements, properties, notices };
     let tested = Tested { expectations, of_setting: &|_| run.opportunities() };
     let measured = of_run(&about, config, run);
-    let with_subject = |one: &Judgement| ExpectationOfRun {
-        subject: expectations.get(one.expectation as usize).map(ExpectationSubject::from_expectation),
-        words: expectation_words(one, campaign, &measured),
-        decision: Some(tested.decision(one)),
-        ..expectation(one)
+    let with_subject = |judgement: &Judgement| ExpectationOfRun {
+        subject: expectations.get(judgement.expectation as usize).map(ExpectationSubject::from_expectation),
+        words: expectation_words(judgement, campaign, &measured),
+        decision: Some(tested.decision(judgement)),
+        ..expectation(judgement)
     };
     let mut summary = SummaryOfRun {
-        expect: judgements.iter().filter(|one| one.setting == run.setting).map(with_subject).collect(),
+        expect: judgements.iter().filter(|judgement| judgement.setting == run.setting).map(with_subject).collect(),
         notices: Vec::new(),
         columns: match loaded.shown.columns[..] {
             [] => Vec::new(),
@@ -146,7 +146,8 @@ pub(crate) fn of_campaign(
     // One run of a sweep answers only a part of what the sweep was asked.
     if let [_] = loaded.settings[..] {
         let checklist = campaign.checklist(judgements);
-        (summary.status, summary.left_out) = (checklist.status(summary.status), checklist.omissions);
+        summary.status = checklist.status(summary.status);
+        summary.left_out = checklist.omissions;
     }
     let kept = RunSummaries::collect(&campaign.checks, [run.kept()]);
     let of_bounds = under_way::notices(loaded, expectations, &kept, judgements);
@@ -192,7 +193,7 @@ pub(crate) fn of_run(about: &RunDescription<'_>, config: &RunConfig, run: &RunRe
         let scope = Scope { nodes: Some(vec![NodeId(number as u32)]), ..Scope::default() };
         (name.clone(), metrics(measured, &scope, is_of_a_node))
     });
-    let own = || about.judgements.iter().filter(|judgement| judgement.setting == run.setting);
+    let judgements = || about.judgements.iter().filter(|judgement| judgement.setting == run.setting);
     let recoveries = if config.awaits_recovery() { &measured.end().recoveries[..] } else { &[] };
     let table = sources::run_table(config, measured);
     SummaryOfRun {
@@ -200,7 +201,7 @@ pub(crate) fn of_run(about: &RunDescription<'_>, config: &RunConfig, run: &RunRe
         scenario: about.scenario.into(),
         seed: run.seed,
         digest: format!("{:032x}", run.end.digest),
-        status: Status::of(own(), run.has_broken_step()),
+        status: Status::of(judgements(), run.has_broken_step()),
         virtual_ms: with_six_decimals(run.end.ended_at.as_ms()),
         setting: Named(about.setting.to_vec()),
         metrics: metrics(measured, &all, |_| true),
@@ -208,9 +209,9 @@ pub(crate) fn of_run(about: &RunDescription<'_>, config: &RunConfig, run: &RunRe
         clients: clients.collect(),
         nodes: nodes.collect(),
         samples: Named(measured.samples(&all)),
-        faults: run.end.faults.iter().map(|one| fault(config, one, measured, recoveries)).collect(),
-        steps: run.end.steps.iter().map(|one| step(config, one)).collect(),
-        expect: own().map(expectation).collect(),
+        faults: run.end.faults.iter().map(|span| fault(config, span, measured, recoveries)).collect(),
+        steps: run.end.steps.iter().map(|result| step(config, result)).collect(),
+        expect: judgements().map(expectation).collect(),
         left_out: Vec::new(),
         properties: about.properties.iter().map(property).collect(),
         notices: [about.notices, &run.end.notices].concat(),
@@ -264,7 +265,8 @@ fn fault(config: &RunConfig, fault: &FaultResult, measured: &Measured, recoverie
         failures: Some(measured.failures_during(fault) * measured.sample()),
         recovery_ms: measured.recovery_from(fault).map(|took| Value::of(took.number(), Unit::Ms)),
         cut_short: is_cut_short(config, measured, fault),
-        recovered_ms: recovery.map(|one| Value::of(one.to.map(|to| to.since(one.from).as_ms()), Unit::Ms)),
+        recovered_ms: recovery
+            .map(|recovery| Value::of(recovery.to.map(|to| to.since(recovery.from).as_ms()), Unit::Ms)),
         nodes: nodes.iter().map(|node| config.node_names[node.index()].clone()).collect(),
         failures_begun_before: measured.failures_begun_before(fault) * measured.sample(),
         in_warmup: fault.from < config.warmup,

@@ -36,44 +36,59 @@ record! {
 }
 
 pub(super) fn of_run(config: &RunConfig, end: &RunEnd) -> Vec<ScriptLine> {
+    end.transcript.iter().map(|entry| script_line(config, end, entry)).collect()
+}
+
+fn script_line(config: &RunConfig, end: &RunEnd, entry: &TranscriptEntry) -> ScriptLine {
+    let TranscriptEntry { step, at, seen, .. } = entry;
     let names = Names { config };
-    let line = |TranscriptEntry { step, at, seen, .. }: &TranscriptEntry| {
-        let own = end.steps.iter().find(|result| result.step == *step);
-        let found = || if seen.is_empty() { "no copy".into() } else { seen.clone() };
-        let (action, result) = match &config.steps[*step as usize].action {
-            Action::Operation(operation) => (request(names, operation, own), response(operation, own, seen)),
-            Action::Inspect(Inspect::Key(key)) => (format!("inspect {}", names.key(*key)), found()),
-            Action::Inspect(Inspect::Node(node)) => (format!("inspect {}", names.node(*node)), found()),
-            other => {
-                let to = end.faults.iter().find(|fault| fault.step == *step).and_then(|fault| fault.to);
-                let until = to.filter(|to| to > at).map(|to| format!(", until {}", instant(to)));
-                (names.action(other) + &until.unwrap_or_default(), String::new())
-            }
-        };
-        ScriptLine {
-            step: names.step(*step),
-            at_ms: with_six_decimals(at.as_ms()),
-            action,
-            result: printable(&result).into(),
-            held: own.and_then(|result| result.broken.as_ref()).map(Vec::is_empty),
+    let step_result = end.steps.iter().find(|result| result.step == *step);
+    let found = if seen.is_empty() { "no copy".into() } else { seen.clone() };
+    let (action, result) = match &config.steps[*step as usize].action {
+        Action::Operation(operation) => {
+            (request(names, operation, step_result), response(operation, step_result, seen))
+        }
+        Action::Inspect(Inspect::Key(key)) => (format!("inspect {}", names.key(*key)), found),
+        Action::Inspect(Inspect::Node(node)) => (format!("inspect {}", names.node(*node)), found),
+        other => {
+            let to = end.faults.iter().find(|fault| fault.step == *step).and_then(|fault| fault.to);
+            let until = to.filter(|to| to > at).map(|to| format!(", until {}", instant(to)));
+            (names.action(other) + &until.unwrap_or_default(), String::new())
         }
     };
-    end.transcript.iter().map(line).collect()
+    ScriptLine {
+        step: names.step(*step),
+        at_ms: with_six_decimals(at.as_ms()),
+        action,
+        result: printable(&result).into(),
+        held: step_result.and_then(|result| result.broken.as_ref()).map(Vec::is_empty),
+    }
 }
 
 /// The transcript of a setting's script. Journals do not store it, since it would be most of a small run's line, so the
 /// run is repeated. Empty if the repeated run has another digest, as with another build.
 pub(in crate::results) fn of_setting(campaign: &Campaign, aggregate: &Aggregate, setting: usize) -> Vec<ScriptLine> {
     let settings = &campaign.loaded.settings;
-    let repeated = || {
-        let run = aggregate.runs_of(setting as u32).next()?;
-        aggregate.whole_row(run).ok()?.number(&Metric::RunEvents).filter(|events| *events <= EVENTS_MAX)?;
-        let (config, _) = campaign.config(setting, run.seed).ok().filter(|(config, _)| transcript::is_kept(config))?;
-        let end = crate::cluster::run(&config, &mut []);
-        (end.digest == run.digest).then(|| of_run(&config, &end))
-    };
     let is_small = settings.len() <= SETTINGS_MAX && aggregate.count() == settings.len();
-    (is_small && !settings[setting].spec.script.is_empty()).then(repeated).flatten().unwrap_or_default()
+    if !is_small || settings[setting].spec.script.is_empty() {
+        return Vec::new();
+    }
+    repeated_lines(campaign, aggregate, setting).unwrap_or_default()
+}
+
+/// Repeats the only run of a setting for its transcript, if that is cheap and gives the same run.
+fn repeated_lines(campaign: &Campaign, aggregate: &Aggregate, setting: usize) -> Option<Vec<ScriptLine>> {
+    let run = aggregate.runs_of(setting as u32).next()?;
+    let events = aggregate.whole_row(run).ok()?.number(&Metric::RunEvents)?;
+    if events > EVENTS_MAX {
+        return None;
+    }
+    let (config, _) = campaign.config(setting, run.seed).ok()?;
+    if !transcript::is_kept(&config) {
+        return None;
+    }
+    let end = crate::cluster::run(&config, &mut []);
+    (end.digest == run.digest).then(|| of_run(&config, &end))
 }
 
 /// `ann: put K = v1 via A`

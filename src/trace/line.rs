@@ -78,7 +78,7 @@ impl Line {
                     ("event", json!(self.event)),
                 ];
                 // The operation column of a fault holds its step, which has its own field in JSON.
-                let op = self.op.filter(|_| self.kind != Kind::Faults).map(|op| ("op", json!(op)));
+                let op = if self.kind == Kind::Faults { None } else { self.op.map(|op| ("op", json!(op))) };
                 let ends = op.into_iter().chain([("text", json!(self.text))]);
                 begins.into_iter().chain(self.fields).chain(ends).collect::<Json>().to_string()
             }

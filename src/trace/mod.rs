@@ -116,7 +116,8 @@ impl<'a> Trace<'a> {
     /// # Errors
     /// The first error of `each`, which ends the run.
     pub fn simulate<E>(mut self, until: SimTime, mut each: impl FnMut(String) -> Result<(), E>) -> Result<(), E> {
-        let (config, lines) = (self.names.config, self.lines.clone());
+        let config = self.names.config;
+        let lines = self.lines.clone();
         let mut say = || std::iter::from_fn(|| lines.take()).try_for_each(&mut each);
         let end = {
             let mut observers: [&mut dyn Observer; 1] = [&mut self];
@@ -279,7 +280,8 @@ impl<'a> Trace<'a> {
         if !self.wants(now, &about) {
             return;
         }
-        let (who, next) = (self.names.session(put.session()), self.names.op(get, None));
+        let who = self.names.session(put.session());
+        let next = self.names.op(get, None);
         let text = format!("put refused: the update begins again as {next}, after {}", length(after));
         let fields = vec![("client", json!(who)), ("key", json!(self.names.key(key)))];
         self.emit_line(now, &about, who, self.op_name(&about), (text, fields));
@@ -330,7 +332,8 @@ impl<'a> Trace<'a> {
             return;
         }
         let latency = finished.ended_at.since(finished.intended_at);
-        let (who, key) = (self.names.session(finished.session), self.names.key(finished.key));
+        let who = self.names.session(finished.session);
+        let key = self.names.key(finished.key);
         let mut text = format!("{} {key}: ", verb(finished.kind));
         let mut fields = self.style.fields(|| {
             vec![

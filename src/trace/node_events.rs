@@ -41,16 +41,18 @@ impl Trace<'_> {
                 self.on_hint_stored(at, (*owner, *key), version, *replaced, *by_read_repair);
             }
             NodeEvent::HintDelivered { owner, key, redirected, .. } => {
-                let how = match redirected {
-                    true => "delivers its hint to the current owners instead of",
-                    false => "has delivered its hint to",
+                let how = if *redirected {
+                    "delivers its hint to the current owners instead of"
+                } else {
+                    "has delivered its hint to"
                 };
                 self.on_hint_gone(at, (*owner, *key), ("hint_delivered", how), ("redirected", json!(redirected)));
             }
             NodeEvent::HintDropped { owner, key, expired, .. } => {
-                let (how, why) = match expired {
-                    true => ("DROPS an expired hint for", "expired"),
-                    false => ("DROPS a hint (the hint store is full) for", "full"),
+                let (how, why) = if *expired {
+                    ("DROPS an expired hint for", "expired")
+                } else {
+                    ("DROPS a hint (the hint store is full) for", "full")
                 };
                 self.on_hint_gone(at, (*owner, *key), ("hint_dropped", how), ("why", json!(why)));
             }
@@ -113,7 +115,8 @@ impl Trace<'_> {
             let about = LineTags::new(Kind::Messages, "own_ack").detail(true).op(Some(op));
             return self.emit_node_line(at, about, |_| ("counts its own copy".into(), Vec::new()));
         };
-        let (about, style) = (LineTags::new(Kind::Messages, "own_answer").key(key).op(Some(op)), self.style);
+        let about = LineTags::new(Kind::Messages, "own_answer").key(key).op(Some(op));
+        let style = self.style;
         self.emit_node_line(at, about, |names| {
             let hints = node.hints().iter_key(key).next().map_or("", |_| ", and its hints");
             let versions = || node.versions(key).iter().map(|version| names.version_as_data(version)).collect();
@@ -143,7 +146,8 @@ impl Trace<'_> {
     fn on_shed(&mut self, at: At, (op, key): (OpId, KeyId), from: NodeId, expired_after: Option<Span>) {
         let event = if expired_after.is_some() { "expired_in_queue" } else { "queue_full" };
         self.emit_node_line(at, LineTags::new(Kind::Storage, event).key(key).op(Some(op)), |names| {
-            let (from, key) = (names.node(from), names.key(key));
+            let from = names.node(from);
+            let key = names.key(key);
             let text = match expired_after {
                 Some(Span::ZERO) => format!("drops the request of {from} for {key}: its deadline has passed"),
                 Some(waited) => format!("drops the request of {from} for {key} after {} in its queue", length(waited)),
@@ -182,9 +186,11 @@ impl Trace<'_> {
     }
 
     fn on_coordinated(&mut self, at: At, (op, key): (OpId, KeyId), version: &Version, context: &[Version]) {
-        let (about, style) = (LineTags::new(Kind::Storage, "coordinated").key(key).op(Some(op)), self.style);
+        let about = LineTags::new(Kind::Storage, "coordinated").key(key).op(Some(op));
+        let style = self.style;
         self.emit_node_line(at, about, |names| {
-            let (name, is) = (names.key(key), names.version(version));
+            let name = names.key(key);
+            let is = names.version(version);
             let replaces = names.context(context, "replaces");
             (
                 format!("coordinates the write: {name} = {is}{replaces}"),
@@ -222,7 +228,9 @@ impl Trace<'_> {
             self.recent.stored(op, at.1);
         }
         self.emit_node_line(at, LineTags::new(Kind::Hints, "hint_stored").key(key).op(op).node(owner), |names| {
-            let (name, is, owner) = (names.key(key), names.version(version), names.node(owner));
+            let name = names.key(key);
+            let is = names.version(version);
+            let owner = names.node(owner);
             let older = match replaced {
                 0 => String::new(),
                 replaced => format!(", replacing {}", counted(replaced, "older one")),
@@ -247,7 +255,8 @@ impl Trace<'_> {
         field: (&'static str, Json),
     ) {
         self.emit_node_line(at, LineTags::new(Kind::Hints, event).key(key).node(owner), |names| {
-            let (name, owner) = (names.key(key), names.node(owner));
+            let name = names.key(key);
+            let owner = names.node(owner);
             (format!("{how} {owner}: {name}"), vec![("owner", json!(owner)), field])
         });
     }
@@ -256,7 +265,9 @@ impl Trace<'_> {
         // A repair of another node is a message, with a line of its own.
         let about = LineTags::new(Kind::Repair, "repair_sent").detail(to != at.1).key(key).node(to);
         self.emit_node_line(at, about.op(op_of(version)), |names| {
-            let (name, is, to) = (names.key(key), names.version(version), names.node(to));
+            let name = names.key(key);
+            let is = names.version(version);
+            let to = names.node(to);
             (
                 format!("repairs {to}: {name} = {is}"),
                 vec![("to", json!(to)), ("version", json!(names.version_as_data(version)))],
@@ -287,7 +298,8 @@ impl Trace<'_> {
         if !self.wants(now, &about) {
             return;
         }
-        let (who, peer) = (self.names.node(node), self.names.node(peer));
+        let who = self.names.node(node);
+        let peer = self.names.node(peer);
         let text = if suspects { format!("suspects {peer}") } else { format!("trusts {peer} again") };
         let fields = vec![("node", json!(who)), ("peer", json!(peer))];
         if !self.gathers {
@@ -313,7 +325,8 @@ impl Trace<'_> {
         }
         let style = self.style;
         self.emit_node_line(at, LineTags::new(Kind::Storage, "applied").key(key).op(op), |names| {
-            let (name, is) = (names.key(key), names.version(version));
+            let name = names.key(key);
+            let is = names.version(version);
             let held = nodes.get(at.1).map_or(&[][..], |node| node.versions(key));
             let beside: Vec<Version> = held.iter().filter(|held| *held != version).cloned().collect();
             let (word, how) = by(applied_by);
@@ -337,7 +350,9 @@ impl Trace<'_> {
             return;
         }
         let initial = self.names.config.ring.initial_members.len() as u32;
-        let (mut news, mut announces, mut members) = (Vec::new(), false, 0);
+        let mut news = Vec::new();
+        let mut announces = false;
+        let mut members = 0;
         for number in view.numbers().filter(|number| !old.contains(*number)) {
             if number < initial {
                 members += 1;

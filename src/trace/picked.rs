@@ -68,7 +68,8 @@ impl TraceFilter {
         config: &RunConfig,
     ) -> Result<Option<String>, InputError> {
         let filter = Filter::new(self, config)?;
-        let (from, to) = (self.from.take().unwrap_or_default(), self.to.take().unwrap_or(SimTime::MAX));
+        let from = self.from.take().unwrap_or_default();
+        let to = self.to.take().unwrap_or(SimTime::MAX);
         let is_asked = |key, at| filter.has_key(key) && (from..=to).contains(&at);
         let finds =
             recording.finds.iter().filter(|find| find_filter.kinds.contains(&find.kind) && is_asked(find.key, find.at));

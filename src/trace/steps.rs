@@ -73,7 +73,8 @@ impl Trace<'_> {
         let Some(state) = nodes.get(at.1) else { return };
         self.views[at.1.index()] = state.view().clone();
         self.emit_node_line(at, LineTags::new(Kind::Faults, "data_lost").frame(), |_| {
-            let (keys, hints) = (state.table().len(), state.hints().len());
+            let keys = state.table().len();
+            let hints = state.hints().len();
             let text = format!("has {} and {} left", counted(keys, "key"), counted(hints, "hint"));
             (text, vec![("keys_left", json!(keys)), ("hints_left", json!(hints))])
         });

@@ -90,7 +90,8 @@ impl<'a> Layout<'a> {
         let apart = (right - left) / diagram.participants.len() as f64;
         if apart < COLUMN {
             let least = (COLUMN * diagram.participants.len() as f64 + width - (right - left)) * sheet.scale();
-            let (count, mm) = (diagram.participants.len(), (least * 25.4 / 96.0).ceil());
+            let count = diagram.participants.len();
+            let mm = (least * 25.4 / 96.0).ceil();
             return Err(InputError::new(format!("{count} columns need {mm}mm with this size of text")).field("--width"));
         }
         let columns = (0..diagram.participants.len()).map(|number| left + apart * (number as f64 + 0.5)).collect();
@@ -118,7 +119,8 @@ impl<'a> Layout<'a> {
     fn draw(&self, canvas: &mut dyn Canvas) {
         self.draw_columns(canvas);
         for outage in &self.diagram.outages {
-            let (x, to) = (self.columns[outage.column], outage.to.map_or(self.height - MARGIN, |to| self.rows[to].at));
+            let x = self.columns[outage.column];
+            let to = outage.to.map_or(self.height - MARGIN, |to| self.rows[to].at);
             canvas.line(&[(x, self.rows[outage.from].at), (x, to)], GRID, 7.0, WHOLE);
         }
         // Texts are drawn after all lines, so that no line covers a text.
@@ -172,10 +174,12 @@ impl<'a> Layout<'a> {
     }
 
     fn draw_arrow(&self, arrow: &Arrow, from_y: f64, to_y: f64, canvas: &mut dyn Canvas) {
-        let (from, to) = ((self.columns[arrow.from], from_y), (self.columns[arrow.to], to_y));
+        let from = (self.columns[arrow.from], from_y);
+        let to = (self.columns[arrow.to], to_y);
         let (dx, dy) = (to.0 - from.0, to.1 - from.1);
         let length = (dx * dx + dy * dy).sqrt();
-        let (ux, uy) = (dx / length, dy / length);
+        let ux = dx / length;
+        let uy = dy / length;
         let dashes = if arrow.is_answer { DASHED } else { WHOLE };
         if arrow.fate == Fate::Lost {
             // A lost message ends just before its receiver. Ending halfway would leave the receiver unclear.

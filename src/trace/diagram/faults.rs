@@ -65,7 +65,7 @@ pub(super) fn incidents(
     for span in recording.spans.iter().filter(|span| span.from <= scope.to && span.to >= scope.from) {
         collector.add_span(span);
     }
-    for change in moves.iter().filter(|one| one.from <= scope.to && one.to.is_none_or(|to| to >= scope.from)) {
+    for change in moves.iter().filter(|change| change.from <= scope.to && change.to.is_none_or(|to| to >= scope.from)) {
         if let Action::Admin { command, .. } = config.steps[change.step as usize].action {
             collector.add_rules(change.from, change.to, &names.command(command));
         }

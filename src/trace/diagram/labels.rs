@@ -32,8 +32,12 @@ pub fn is_answer(recording: &Recording, message: &Message) -> bool {
         Leg::ClientResponse | Leg::WriteAck | Leg::ReadResponse => true,
         // Each message of an exchange causes the next. Messages to the node that began the exchange count as responses.
         Leg::AntiEntropy => {
-            let causes = std::iter::successors(Some(message), |one| Some(&recording.messages[one.cause? as usize]));
-            causes.take_while(|one| one.leg == Leg::AntiEntropy).last().is_some_and(|first| first.from == message.to)
+            let causes =
+                std::iter::successors(Some(message), |effect| Some(&recording.messages[effect.cause? as usize]));
+            causes
+                .take_while(|cause| cause.leg == Leg::AntiEntropy)
+                .last()
+                .is_some_and(|first| first.from == message.to)
         }
         leg => message.cause.is_some_and(|cause| {
             let cause = &recording.messages[cause as usize];
@@ -156,8 +160,8 @@ pub fn verdict(recording: &Recording, names: Names<'_>, operation: &Operation) -
         let missed: Vec<Version> = missed.cloned().collect();
         let missed = match missed.as_slice() {
             [] => counted(operation.missed, "acknowledged write"),
-            [one] => version(names, one),
-            several => listed(several.iter().map(|one| names.identity(one)), ", "),
+            [only] => version(names, only),
+            several => listed(several.iter().map(|missed| names.identity(missed)), ", "),
         };
         return Some(format!("STALE: misses {missed}"));
     }

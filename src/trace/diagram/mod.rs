@@ -226,7 +226,8 @@ impl<'a> Draft<'a> {
         for index in made {
             let made = &self.recording.versions[index as usize];
             let Some(maker) = self.maker(made).filter(|maker| self.takes_part(*maker)) else { continue };
-            let (version, unseen) = (labels::version(self.names, &made.version), self.concurrent_predecessor(index));
+            let version = labels::version(self.names, &made.version);
+            let unseen = self.concurrent_predecessor(index);
             if let Some(lost) = made.lost {
                 self.add(lost, VIOLATIONS, Item::Violation(None, format!("{version} is LOST")));
             }
@@ -287,7 +288,8 @@ impl<'a> Draft<'a> {
         }
         for stored in shown {
             if self.takes_part(Endpoint::node(stored.node)) {
-                let values: Vec<String> = stored.versions.iter().map(|one| labels::value(self.names, one)).collect();
+                let values: Vec<String> =
+                    stored.versions.iter().map(|version| labels::value(self.names, version)).collect();
                 let text = format!("keeps {}", values.join(" | "));
                 self.add(stored.at, NOTES, Item::Note(Endpoint::node(stored.node), text));
             }
@@ -340,7 +342,9 @@ impl<'a> Draft<'a> {
     }
 
     fn is_out_of_order(&self, flight: &DrawnMessage<'_>) -> bool {
-        let (sender, sent, slot) = (flight.message.from, flight.message.sent, flight.sending());
+        let sender = flight.message.from;
+        let sent = flight.message.sent;
+        let slot = flight.sending();
         if flight.is_late || flight.is_lost() {
             return false;
         }
@@ -361,20 +365,52 @@ impl<'a> Draft<'a> {
         for end in self.flights.iter().flat_map(|flight| [flight.message.from, flight.message.to]) {
             diagram.column(end, self.names);
         }
-        // A horizontal arrow is in the row of its arrival, but the message was sent earlier.
-        let begins = |slot: &Slot, item: &Item| match item {
+        let row_of = self.add_rows(&mut diagram);
+
+        for (from, to, why) in &self.brackets {
+            diagram.brackets.push(Bracket { rows: (row_of[from], row_of[to]), why: *why });
+        }
+        for (from, to) in &self.outages {
+            let Row::Note(column, _) = diagram.rows[row_of[from]] else { unreachable!("an outage begins at a note") };
+            diagram.outages.push(Outage { column, from: row_of[from], to: to.map(|to| row_of[&to]) });
+        }
+        if self.flights.is_empty() {
+            for node in &self.scope.nodes {
+                diagram.column(Endpoint::node(*node), self.names);
+            }
+        }
+        if self.scope.omitted_count > 0 {
+            diagram
+                .rows
+                .push(Row::Rule(format!("not shown: {}", counted(self.scope.omitted_count, "background message"))));
+        }
+        diagram
+    }
+
+    /// A horizontal arrow is in the row of its arrival, but the message was sent earlier.
+    fn begin_of(&self, slot: &Slot, item: &Item) -> SimTime {
+        match item {
             Item::Sending(number) => self.flights[*number].message.sent,
             _ => slot.0,
-        };
+        }
+    }
+
+    /// Adds a row for each item, and the time after each pause. Returns the row of each slot.
+    fn add_rows(&self, diagram: &mut Diagram) -> BTreeMap<Slot, usize> {
         let is_dated = |slot: &Slot| matches!(slot.1, RULES | VIOLATIONS);
-        let times: Vec<SimTime> =
-            self.items.iter().filter(|(slot, _)| !is_dated(slot)).map(|(slot, item)| begins(slot, item)).collect();
+        let times: Vec<SimTime> = self
+            .items
+            .iter()
+            .filter(|(slot, _)| !is_dated(slot))
+            .map(|(slot, item)| self.begin_of(slot, item))
+            .collect();
         let steps = TimeStepLimits::from_times(&times);
+
         let mut row_of: BTreeMap<Slot, usize> = BTreeMap::new();
         let mut sent_in = vec![0; self.flights.len()];
         let mut before = None;
         for (slot, item) in &self.items {
-            let begin = begins(slot, item);
+            let begin = self.begin_of(slot, item);
             let longest = match item {
                 // A reader looks up faults and violations by their times.
                 _ if is_dated(slot) => Span::ZERO,
@@ -384,17 +420,16 @@ impl<'a> Draft<'a> {
             if before.is_none_or(|before| begin.since(before) > longest) {
                 diagram.rows.push(Row::Time(begin));
             }
+
             let is_same_instant = before.replace(slot.0) == Some(begin);
             row_of.insert(*slot, diagram.rows.len());
             let row = match item {
                 Item::Rule(text) => Row::Rule(text.clone()),
                 Item::Note(at, text) => Row::Note(diagram.column(*at, self.names), text.clone()),
                 Item::Violation(at, text) => Row::Violation(at.map(|at| diagram.column(at, self.names)), text.clone()),
-                Item::Arrival(number) => {
-                    Row::Arrival(sent_in[*number], self.arrow(&self.flights[*number], &mut diagram))
-                }
+                Item::Arrival(number) => Row::Arrival(sent_in[*number], self.arrow(&self.flights[*number], diagram)),
                 Item::Sending(number) => {
-                    let arrow = self.arrow(&self.flights[*number], &mut diagram);
+                    let arrow = self.arrow(&self.flights[*number], diagram);
                     sent_in[*number] = diagram.rows.len();
                     // A message that goes to several receivers at the same time is labelled only once.
                     if let Some(Row::Message(last)) = diagram.rows.last()
@@ -410,22 +445,7 @@ impl<'a> Draft<'a> {
             };
             diagram.rows.push(row);
         }
-        let bracket =
-            |(one, other, why): &(Slot, Slot, BracketKind)| Bracket { rows: (row_of[one], row_of[other]), why: *why };
-        diagram.brackets = self.brackets.iter().map(bracket).collect();
-        for (from, to) in &self.outages {
-            let Row::Note(column, _) = diagram.rows[row_of[from]] else { unreachable!("an outage begins at a note") };
-            diagram.outages.push(Outage { column, from: row_of[from], to: to.map(|to| row_of[&to]) });
-        }
-        if self.flights.is_empty() {
-            self.scope.nodes.iter().for_each(|node| _ = diagram.column(Endpoint::node(*node), self.names));
-        }
-        if self.scope.omitted_count > 0 {
-            diagram
-                .rows
-                .push(Row::Rule(format!("not shown: {}", counted(self.scope.omitted_count, "background message"))));
-        }
-        diagram
+        row_of
     }
 
     fn arrow(&self, flight: &DrawnMessage<'_>, diagram: &mut Diagram) -> Arrow {
@@ -447,7 +467,10 @@ impl<'a> Draft<'a> {
 
     /// The name by which a violation refers to this request's operation, so that a reader can find the arrow.
     fn name_in_violations(&self, message: &Message) -> Option<String> {
-        let index = message.operation.filter(|_| message.leg == Leg::ClientRequest)?;
+        if message.leg != Leg::ClientRequest {
+            return None;
+        }
+        let index = message.operation?;
         let operation = &self.recording.operations[index as usize];
         self.scope.violations.iter().find_map(|violation| violation.name_of(operation, self.names))
     }

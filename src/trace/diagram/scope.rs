@@ -87,7 +87,8 @@ impl Scope {
         };
         if !asked.ops.is_empty() {
             // The time range starts empty, and is then widened to cover the selected operations.
-            (scope.from, scope.to) = (SimTime::MAX, SimTime::ZERO);
+            scope.from = SimTime::MAX;
+            scope.to = SimTime::ZERO;
         }
         scope.cover_messages(recording);
         scope.select_violations();
@@ -126,7 +127,9 @@ impl Scope {
 
     fn select_violations(&mut self) {
         let mut violations = std::mem::take(&mut self.violations);
-        violations.retain(|one| self.covers(one.at) && (self.is_unfiltered || !one.keys.is_disjoint(&self.keys)));
+        violations.retain(|violation| {
+            self.covers(violation.at) && (self.is_unfiltered || !violation.keys.is_disjoint(&self.keys))
+        });
         if self.is_unfiltered {
             self.keys.extend(violations.iter().flat_map(|violation| &violation.keys));
         }
@@ -141,25 +144,7 @@ impl Scope {
         config: &RunConfig,
         asked: &TraceFilter,
     ) -> Result<(), InputError> {
-        let kinds = vec![Kind::Background, Kind::Hints, Kind::Repair];
-        let background = TraceFilter { kinds, ops: Vec::new(), ..asked.clone() };
-        let key_of = |message: &Message| message.keys().find(|key| self.keys.contains(key));
-        let carries_own_write = |message: &Message| {
-            self.versions(recording).any(|made| message.versions_of(made.key).any(|one| one.same(&made.version)))
-        };
-        let mut candidates: Vec<Candidate<'_>> = Vec::new();
-        for index in background.messages(recording, config)? {
-            let message = &recording.messages[index as usize];
-            let is_repair = message.leg == Leg::ReadRepair && !is_answer(recording, message);
-            if (is_repair || matches!(message.leg, Leg::AntiEntropy | Leg::Transfer | Leg::Hint))
-                && message.from != message.to
-                && !self.messages.contains(&index)
-                && let Some(key) = key_of(message)
-                && (self.covers(message.sent) || carries_own_write(message))
-            {
-                candidates.push(Candidate { index, message, key });
-            }
-        }
+        let mut candidates = self.background_candidates(recording, config, asked)?;
         let losses = self.versions(recording).filter_map(|made| made.lost);
         let focus = self.violations.iter().map(|violation| violation.at).chain(losses).min().unwrap_or(self.from);
         let is_empty = |message: &Message, key| message.versions_of(key).next().is_none();
@@ -167,11 +152,13 @@ impl Scope {
             (is_empty(message, *key), message.end.is_lost(), message.sent.0.abs_diff(focus.0))
         });
         let count = candidates.len();
+
         // Every anti-entropy round lists a key again, and every retry is lost again, so only the first of each is
         // drawn.
         let mut seen = BTreeSet::new();
         candidates.retain(|Candidate { message, key, .. }| {
-            let (is_empty, is_lost) = (is_empty(message, *key), message.end.is_lost());
+            let is_empty = is_empty(message, *key);
+            let is_lost = message.end.is_lost();
             let purpose = message.listing.as_ref().map(|listing| listing.purpose);
             !(is_empty || is_lost) || seen.insert((message.from.0, message.to.0, message.leg, *key, purpose, is_lost))
         });
@@ -179,6 +166,34 @@ impl Scope {
         self.omitted_count = count - candidates.len();
         self.messages.extend(candidates.iter().map(|candidate| candidate.index));
         Ok(())
+    }
+
+    fn background_candidates<'r>(
+        &self,
+        recording: &'r Recording,
+        config: &RunConfig,
+        asked: &TraceFilter,
+    ) -> Result<Vec<Candidate<'r>>, InputError> {
+        let kinds = vec![Kind::Background, Kind::Hints, Kind::Repair];
+        let background = TraceFilter { kinds, ops: Vec::new(), ..asked.clone() };
+        let mut candidates = Vec::new();
+        for index in background.messages(recording, config)? {
+            let message = &recording.messages[index as usize];
+            let is_repair = message.leg == Leg::ReadRepair && !is_answer(recording, message);
+            let moves_data = is_repair || matches!(message.leg, Leg::AntiEntropy | Leg::Transfer | Leg::Hint);
+            if !moves_data || message.from == message.to || self.messages.contains(&index) {
+                continue;
+            }
+            let Some(key) = message.keys().find(|key| self.keys.contains(key)) else { continue };
+            if self.covers(message.sent) || self.has_a_write_in(message, recording) {
+                candidates.push(Candidate { index, message, key });
+            }
+        }
+        Ok(candidates)
+    }
+
+    fn has_a_write_in(&self, message: &Message, recording: &Recording) -> bool {
+        self.versions(recording).any(|made| message.versions_of(made.key).any(|carried| carried.same(&made.version)))
     }
 
     /// Selects the senders and receivers of the messages, the nodes that a violation names, and the nodes that own or
@@ -190,12 +205,13 @@ impl Scope {
             self.nodes.insert(names.node_named(name)?);
         }
         let all = (0..names.config.node_names.len() as u32).map(NodeId);
-        let is_named = |node: &NodeId| self.violations.iter().any(|one| one.nodes.contains(node));
+        let is_named = |node: &NodeId| self.violations.iter().any(|violation| violation.nodes.contains(node));
         self.nodes.extend(all.filter(is_named));
         let is_shown = |at, key| at <= self.to && self.keys.contains(&key);
-        let holders = recording.stored.iter().filter(|one| is_shown(one.at, one.key)).map(|one| one.node);
-        let stand_ins = recording.hints.iter().filter(|one| is_shown(one.at, one.key)).map(|one| one.holder);
-        let lists = recording.lists.iter().filter(|one| is_shown(one.at, one.key));
+        let holders =
+            recording.stored.iter().filter(|stored| is_shown(stored.at, stored.key)).map(|stored| stored.node);
+        let stand_ins = recording.hints.iter().filter(|hint| is_shown(hint.at, hint.key)).map(|hint| hint.holder);
+        let lists = recording.lists.iter().filter(|list| is_shown(list.at, list.key));
         let owners = lists.flat_map(|list| list.nodes.iter().copied().take(list.owners.into()));
         let wider: BTreeSet<NodeId> = holders.chain(stand_ins).chain(owners).chain(self.nodes.clone()).collect();
         if asked.nodes.is_empty() && wider.len() <= NODES_MAX {

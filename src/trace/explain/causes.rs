@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use super::tracker::{Fate, Operation, WriteTracker};
 use crate::check::Property;
 use crate::kernel::ids::NodeId;
+use crate::kernel::time::SimTime;
 use crate::protocol::disk::DiskFate;
 use crate::protocol::operation::operation_of;
 use crate::version::{Scheme, Version};
@@ -47,15 +48,16 @@ impl WriteTracker<'_> {
     /// returned it, if that is what binds this one.
     pub(super) fn missed_by(&self, read: &Operation, property: Property) -> Option<(&Operation, Option<&Operation>)> {
         let is_of_session = matches!(property, Property::ReadYourWrites | Property::MonotonicReads);
-        let binds = |it: &Operation| {
-            it.is_acknowledged_by(read.began) && (!is_of_session || it.id.session() == read.id.session())
+        let binds = |earlier: &Operation| {
+            earlier.is_acknowledged_by(read.began) && (!is_of_session || earlier.id.session() == read.id.session())
         };
-        let bound = self.of_key(Some(read.key)).rev().filter(|it| binds(it)).flat_map(|earlier| {
+        let bound = self.of_key(Some(read.key)).rev().filter(|earlier| binds(earlier)).flat_map(|earlier| {
             let is_read = earlier.kind == OpKind::Get;
-            let own = (!is_read && property != Property::MonotonicReads).then_some((earlier, None));
+            let written = (!is_read && property != Property::MonotonicReads).then_some((earlier, None));
             let follows_reads = matches!(property, Property::MonotonicReads | Property::Linearizable);
-            let returned = earlier.read.iter().filter(move |_| follows_reads).filter_map(|it| self.write_of(it));
-            returned.map(move |write| (write, Some(earlier))).chain(own)
+            let versions: &[_] = if follows_reads { &earlier.read } else { &[] };
+            let returned = versions.iter().filter_map(|version| self.write_of(version));
+            returned.map(move |write| (write, Some(earlier))).chain(written)
         });
         // Whatever lies further back, one of these has replaced or hidden it.
         bound.take(64).find(|(write, _)| write.version.is_some() && !self.shows(read, write))
@@ -67,23 +69,34 @@ impl WriteTracker<'_> {
 
     /// Whether a read returns a write, or something newer.
     fn shows(&self, read: &Operation, write: &Operation) -> bool {
-        let is_newer = |other: &Operation| match self.has_timestamps() {
-            true => rank(other) > rank(write) && other.ended_at() > write.began,
-            false => self.has_seen(other, write),
-        };
-        let is_deleted = |other: &Operation| other.is_delete() && (other.id == write.id || is_newer(other));
-        read.returns(write)
-            || read.read.iter().filter_map(|version| self.write_of(version)).any(is_newer)
-            || read.read.is_empty() && self.of_key(Some(read.key)).any(is_deleted)
+        if read.returns(write) {
+            return true;
+        }
+        if read.read.is_empty() {
+            let mut deletes = self.of_key(Some(read.key)).filter(|other| other.is_delete());
+            return deletes.any(|delete| delete.id == write.id || self.supersedes(delete, write));
+        }
+        read.read.iter().filter_map(|version| self.write_of(version)).any(|other| self.supersedes(other, write))
+    }
+
+    fn supersedes(&self, later: &Operation, write: &Operation) -> bool {
+        if self.has_timestamps() {
+            rank(later) > rank(write) && later.ended_at() > write.began
+        } else {
+            self.has_seen(later, write)
+        }
     }
 
     /// Whether a write descends from another by the contexts of clients, whatever its clock says.
     fn has_seen(&self, later: &Operation, earlier: &Operation) -> bool {
-        let (mut open, mut seen) = (later.parents.clone(), BTreeSet::new());
-        while let Some(parent) = open.pop().filter(|_| !seen.contains(&earlier.id)) {
+        let mut open = later.parents.clone();
+        let mut seen = BTreeSet::new();
+        while !seen.contains(&earlier.id)
+            && let Some(parent) = open.pop()
+        {
             let is_new = seen.insert(parent);
-            let may_lead_there = self.operation(parent).filter(|it| is_new && it.began >= earlier.began);
-            open.extend(may_lead_there.iter().flat_map(|it| &it.parents));
+            let may_lead_there = self.operation(parent).filter(|write| is_new && write.began >= earlier.began);
+            open.extend(may_lead_there.iter().flat_map(|write| &write.parents));
         }
         seen.contains(&earlier.id)
     }
@@ -97,7 +110,8 @@ impl WriteTracker<'_> {
     pub(super) fn rival_of(&self, write: &Operation) -> Option<&Operation> {
         let rivals = write.fates.iter().enumerate().filter_map(|(at, (_, node, fate))| {
             let Fate::Displaced(by) = fate else { return None };
-            let before = write.fates[..at].iter().rfind(|(_, own, fate)| own == node && !fate.is_of_a_message());
+            let before =
+                write.fates[..at].iter().rfind(|(_, replica, fate)| replica == node && !fate.is_of_a_message());
             Some((self.operation(*by)?, matches!(before, Some((.., Fate::Stored | Fate::Hinted(_))))))
         });
         let is_successor = |rival: &Operation| rival.began > write.began && self.replaces(rival, write);
@@ -115,38 +129,45 @@ impl WriteTracker<'_> {
     }
 
     pub(super) fn cause(&self, read: &Operation, write: &Operation) -> Cause {
-        let in_both = || read.counted.iter().filter(|node| write.counted.contains(node));
+        if self.hider(read, write).is_some() {
+            return Cause::Hidden;
+        }
+        if !write.is_acknowledged_by(read.began) {
+            return Cause::NotAcknowledged;
+        }
+        let overlap = Vec::from_iter(read.counted.iter().copied().filter(|node| write.counted.contains(node)));
+        if let Some(loss) = overlap.iter().find_map(|node| self.loss_at(write, *node, read.answered_at(*node))) {
+            return loss;
+        }
+
+        let has_new_owner = read.owners.iter().any(|owner| !write.owners.contains(owner));
+        if has_new_owner || counts_a_former_owner(read) || counts_a_former_owner(write) {
+            return Cause::OwnersChanged;
+        }
+        let are_too_small = overlap.is_empty() && read.counted.len() + write.counted.len() <= write.owners.len();
+        if !are_too_small && (read.has_stand_in() || write.has_stand_in()) { Cause::StandIn } else { Cause::NoOverlap }
+    }
+
+    /// How a node has lost a write by a time, if it has.
+    fn loss_at(&self, write: &Operation, node: NodeId, until: SimTime) -> Option<Cause> {
+        let mut fate = write.fate_at(node, until)?;
         // A later write may have replaced this one before the fault, and the two are lost together.
-        let loss = |node: &NodeId| {
-            let mut fate = write.fate_at(*node, read.answered_at(*node))?;
-            while let (at, Fate::Displaced(by)) = fate {
-                fate = self.operation(by)?.fate_at(*node, read.answered_at(*node)).filter(|(next, _)| *next > at)?;
-            }
-            match fate.1 {
-                Fate::Destroyed(DiskFate::Lost) => Some(Cause::LostDisk),
-                Fate::Destroyed(_) => Some(Cause::Unflushed),
-                Fate::Discarded | Fate::HintDropped | Fate::CleanedUp => Some(Cause::Discarded),
-                _ => None,
-            }
-        };
-        let has_former_owner = |it: &Operation| it.counted.iter().any(|node| it.former_owners.contains(node));
-        let have_moved = !read.owners.iter().all(|owner| write.owners.contains(owner))
-            || has_former_owner(read)
-            || has_former_owner(write);
-        match in_both().find_map(loss) {
-            _ if self.hider(read, write).is_some() => Cause::Hidden,
-            _ if !write.is_acknowledged_by(read.began) => Cause::NotAcknowledged,
-            Some(loss) => loss,
-            None if have_moved => Cause::OwnersChanged,
-            None if in_both().next().is_none() && read.counted.len() + write.counted.len() <= write.owners.len() => {
-                Cause::NoOverlap
-            }
-            None if read.has_stand_in() || write.has_stand_in() => Cause::StandIn,
-            None => Cause::NoOverlap,
+        while let (displaced_at, Fate::Displaced(by)) = fate {
+            fate = self.operation(by)?.fate_at(node, until).filter(|(next, _)| *next > displaced_at)?;
+        }
+        match fate.1 {
+            Fate::Destroyed(DiskFate::Lost) => Some(Cause::LostDisk),
+            Fate::Destroyed(_) => Some(Cause::Unflushed),
+            Fate::Discarded | Fate::HintDropped | Fate::CleanedUp => Some(Cause::Discarded),
+            _ => None,
         }
     }
 }
 
 fn rank(write: &Operation) -> Option<impl Ord> {
     write.version.as_ref().map(Version::rank)
+}
+
+fn counts_a_former_owner(operation: &Operation) -> bool {
+    operation.counted.iter().any(|node| operation.former_owners.contains(node))
 }

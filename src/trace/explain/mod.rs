@@ -50,59 +50,66 @@ impl WriteTracker<'_> {
     /// Explains a violation at the watched key; `None` if no missing write was found.
     pub fn explain(&self, property: Property, site: &ViolationSite) -> Option<Explanation> {
         use Property::*;
-        let (write, at) = (site.write.and_then(|write| self.operation(write)), site.at.unwrap_or(SimTime::MAX));
+        let write = site.write.and_then(|write| self.operation(write));
+        let time = site.at.unwrap_or(SimTime::MAX);
         match property {
-            Regular | ReadYourWrites | MonotonicReads | Linearizable => {
-                let is_meant = |read: &&Operation| property == Linearizable || read.ended_at() == at;
-                let missed = self.reads().filter(is_meant).find_map(|read| self.explain_read(read, property));
-                missed.or_else(|| {
-                    self.reads().filter(|_| property == Linearizable).find_map(|it| self.explain_return(it))
-                })
+            Regular | ReadYourWrites | MonotonicReads => {
+                self.reads().filter(|read| read.ended_at() == time).find_map(|read| self.explain_read(read, property))
+            }
+            Linearizable => {
+                let missed = self.reads().find_map(|read| self.explain_read(read, property));
+                missed.or_else(|| self.reads().find_map(|read| self.explain_return(read)))
             }
             NoLostAcknowledgedWrites | RecreatedKeysSurvive | PruningIsSafe => Some(self.explain_loss(write?)),
-            MonotonicWrites | WritesFollowReads => self.explain_order(write?, property, (*site.nodes.first()?, at)),
-            Convergence | NewestWriteWins => {
-                let lacking = |write: &Operation| site.nodes.iter().copied().find(|node| !write.is_on(*node, at));
-                let is_held = |write: &&Operation| write.nodes().any(|node| write.is_on(node, at));
-                let (write, node) = self.writes().rev().filter(is_held).find_map(|it| Some((it, lacking(it)?)))?;
-                let events = vec![self.write_event(write), self.absence(write, node, at)];
-                Some(Explanation::new(
-                    events,
-                    "no hint, read repair or anti-entropy has brought the write to that replica by the end".into(),
-                ))
-            }
-            NoResurrectedDeletes => {
-                let delete = self.writes().rfind(|write| write.is_delete() && write.is_acknowledged_by(at))?;
-                if self.rival_of(delete).is_some_and(|rival| rival.began < delete.began) {
-                    return Some(self.explain_loss(delete));
-                }
-                let events =
-                    delete.nodes().map(|node| self.absence(delete, node, at)).chain([self.write_event(delete)]);
-                Some(Explanation::new(
-                    events.collect(),
-                    "the tombstones were discarded while a replica still had the old value, which then spreads again"
-                        .into(),
-                ))
-            }
+            MonotonicWrites | WritesFollowReads => self.explain_order(write?, property, (*site.nodes.first()?, time)),
+            Convergence | NewestWriteWins => self.explain_divergence(&site.nodes, time),
+            NoResurrectedDeletes => self.explain_resurrection(time),
             _ => None,
         }
+    }
+
+    /// The last write that some node holds, and one of `replicas` lacks.
+    fn explain_divergence(&self, replicas: &[NodeId], time: SimTime) -> Option<Explanation> {
+        for write in self.writes().rev() {
+            let is_held = write.nodes().any(|node| write.is_on(node, time));
+            if is_held && let Some(node) = replicas.iter().find(|node| !write.is_on(**node, time)) {
+                let events = vec![self.write_event(write), self.absence(write, *node, time)];
+                let cause = "no hint, read repair or anti-entropy has brought the write to that replica by the end";
+                return Some(Explanation::new(events, cause.into()));
+            }
+        }
+        None
+    }
+
+    fn explain_resurrection(&self, time: SimTime) -> Option<Explanation> {
+        let delete = self.writes().rfind(|write| write.is_delete() && write.is_acknowledged_by(time))?;
+        if self.rival_of(delete).is_some_and(|rival| rival.began < delete.began) {
+            return Some(self.explain_loss(delete));
+        }
+        let mut events = Vec::from_iter(delete.nodes().map(|node| self.absence(delete, node, time)));
+        events.push(self.write_event(delete));
+        let cause = "the tombstones were discarded while a replica still had the old value, which then spreads again";
+        Some(Explanation::new(events, cause.into()))
     }
 
     /// Why a read that has just ended is stale, in one line.
     pub fn why_stale(&self, read: OpId) -> Option<String> {
         let read = self.operation(read)?;
         let (write, _) = self.missed_by(read, Property::Regular)?;
-        let (acked, answered) = (self.quorum(write), self.quorum(read));
+        let acked = self.quorum(write);
+        let answered = self.quorum(read);
         Some(format!("{acked} acknowledged it and {answered} answered; {}", self.cause_in_words(read, write)))
     }
 
     fn explain_read(&self, read: &Operation, property: Property) -> Option<Explanation> {
         let Some((write, earlier)) = self.missed_by(read, property) else {
-            return self.explain_missing_initial_value(read).filter(|_| property != Property::Linearizable);
+            return if property == Property::Linearizable { None } else { self.explain_missing_initial_value(read) };
         };
         let mut events = vec![self.write_event(write)];
         events.extend(self.hider(read, write).map(|rival| self.write_event(rival)));
-        events.extend(earlier.map(|it| (it.ended_at(), format!("{}, and returns the write", self.clause(it)))));
+        events.extend(
+            earlier.map(|earlier| (earlier.ended_at(), format!("{}, and returns the write", self.clause(earlier)))),
+        );
         let lacking = read.counted.iter().filter(|node| !write.is_on(**node, read.answered_at(**node)));
         events.extend(lacking.map(|node| self.absence(write, *node, read.answered_at(*node))));
         events.push((read.ended_at(), format!("{}, and misses the write", self.clause(read))));
@@ -116,13 +123,15 @@ impl WriteTracker<'_> {
             let is_successor =
                 |successor: &&Operation| successor.began > write.began && self.replaces(successor, write);
             let mut successors = self.writes().filter(is_successor);
-            Some((
-                write,
-                successors.find(|successor| successor.is_acknowledged_by(read.began) || read.returns(successor))?,
-            ))
+            let successor =
+                successors.find(|successor| successor.is_acknowledged_by(read.began) || read.returns(successor))?;
+            Some((write, successor))
         })?;
-        let again = |(at, node): &(SimTime, NodeId)| (*at, format!("{} coordinates the write again", self.name(*node)));
-        let mut events = Vec::from_iter([self.write_event(write)].into_iter().chain(write.made[1..].iter().map(again)));
+
+        let mut events = vec![self.write_event(write)];
+        for (at, node) in &write.made[1..] {
+            events.push((*at, format!("{} coordinates the write again", self.name(*node))));
+        }
         events.push((
             successor.began,
             format!("{}; it replaces the first version of the write", self.write_event(successor).1),
@@ -166,14 +175,16 @@ impl WriteTracker<'_> {
         property: Property,
         (node, at): (NodeId, SimTime),
     ) -> Option<Explanation> {
-        let is_own = |it: &&Operation| it.id.session() == later.id.session() && it.ended_at() <= later.began;
-        let read = self.reads().rfind(is_own).filter(|_| property == Property::WritesFollowReads);
+        let is_own = |operation: &&Operation| {
+            operation.id.session() == later.id.session() && operation.ended_at() <= later.began
+        };
+        let read = if property == Property::WritesFollowReads { self.reads().rfind(is_own) } else { None };
         let earlier = match read {
             Some(read) => self.writes().rfind(|write| read.returns(write) && !write.is_on(node, at))?,
             None => self.writes().filter(is_own).rfind(|write| write.outcome() == Some(Outcome::Ok))?,
         };
         let mut events = vec![self.write_event(earlier), self.absence(earlier, node, at)];
-        events.extend(read.map(|it| (it.ended_at(), format!("{}, and returns the write", self.clause(it)))));
+        events.extend(read.map(|read| (read.ended_at(), format!("{}, and returns the write", self.clause(read)))));
         events.push((at, format!("{} stores {}", self.name(node), self.subject(later))));
         Some(Explanation::new(
             events,

@@ -26,16 +26,19 @@ impl WriteTracker<'_> {
 
     /// What each operation on the watched key has done, with the values, in the order in which they began.
     pub fn told(&self) -> Vec<String> {
-        let told = self.all().filter(|it| it.id == whole(it.id)).map(|first| {
+        let told = self.all().filter(|operation| operation.id == whole(operation.id)).map(|first| {
             let values = Vec::from_iter(first.read.iter().map(|version| self.names.value(version.value())));
             let values = if values.is_empty() { "nothing".into() } else { with_and(values) };
-            let Some(put) = self.all().find(|it| it.id != first.id && whole(it.id) == first.id) else {
+            let Some(put) = self.all().find(|other| other.id != first.id && whole(other.id) == first.id) else {
                 let is_read = first.kind == OpKind::Get && first.outcome() == Some(Outcome::Ok);
                 let result = if is_read { format!(", and returns {values}") } else { String::new() };
                 return self.clause(first) + &result + &self.suspicions(first);
             };
-            let (client, key) = (self.names.session(first.id.session()), self.names.key(first.key));
-            let (quorum, value, end) = (self.quorum(first), self.value(put), self.end(put));
+            let client = self.names.session(first.id.session());
+            let key = self.names.key(first.key);
+            let quorum = self.quorum(first);
+            let value = self.value(put);
+            let end = self.end(put);
             format!(
                 "{client}'s update reads {key} = {values} from {quorum}, and its write of {key}{value}{end}{}",
                 self.suspicions(put)
@@ -47,8 +50,12 @@ impl WriteTracker<'_> {
     /// Why stand-ins have counted, if the coordinator has suspected owners.
     fn suspicions(&self, operation: &Operation) -> String {
         let suspects = Vec::from_iter(operation.suspected.iter().map(|node| self.name(*node)));
-        let coordinator = operation.coordinator.filter(|_| !suspects.is_empty() && operation.has_stand_in());
-        coordinator.map_or(String::new(), |node| format!("; {} suspects {}", self.name(node), with_and(suspects)))
+        match operation.coordinator {
+            Some(node) if !suspects.is_empty() && operation.has_stand_in() => {
+                format!("; {} suspects {}", self.name(node), with_and(suspects))
+            }
+            _ => String::new(),
+        }
     }
 
     /// The values of groups of clients are only numbers, which say nothing.
@@ -60,7 +67,8 @@ impl WriteTracker<'_> {
 
     /// `ann's put of K = v1`
     pub(super) fn subject(&self, operation: &Operation) -> String {
-        let (client, key) = (self.names.session(operation.id.session()), self.names.key(operation.key));
+        let client = self.names.session(operation.id.session());
+        let key = self.names.key(operation.key);
         let value = self.value(operation);
         match operation.kind {
             OpKind::Get if operation.is_part => format!("the read in {client}'s update of {key}"),
@@ -70,11 +78,17 @@ impl WriteTracker<'_> {
     }
 
     pub(super) fn quorum(&self, operation: &Operation) -> String {
-        let name = |(place, node): (usize, &NodeId)| match operation.is_stand_in(place) {
-            true if operation.owners.contains(node) => format!("a stand-in on {}", self.name(*node)),
-            true => format!("the stand-in {}", self.name(*node)),
-            false if operation.pending.contains(node) => format!("the pending replica {}", self.name(*node)),
-            false => self.name(*node),
+        let name = |(place, node): (usize, &NodeId)| {
+            let name = self.name(*node);
+            if operation.is_stand_in(place) && operation.owners.contains(node) {
+                format!("a stand-in on {name}")
+            } else if operation.is_stand_in(place) {
+                format!("the stand-in {name}")
+            } else if operation.pending.contains(node) {
+                format!("the pending replica {name}")
+            } else {
+                name
+            }
         };
         let (stand_ins, owners): (Vec<_>, Vec<_>) =
             operation.counted.iter().enumerate().partition(|(place, _)| operation.is_stand_in(*place));
@@ -113,7 +127,8 @@ impl WriteTracker<'_> {
             };
             return (write.began, format!("{name} does not get the write, since {why}"));
         };
-        let later = write.fates.iter().find(|(at, own, fate)| *own == node && *at > until && *fate == Fate::Stored);
+        let later =
+            write.fates.iter().find(|(at, replica, fate)| *replica == node && *at > until && *fate == Fate::Stored);
         let later = later.map_or(String::new(), |(at, ..)| format!("; it has it only at {}", instant(*at)));
         let clause = match fate {
             Fate::Sent => format!("the write to {name} is still on its way"),
@@ -152,7 +167,9 @@ impl WriteTracker<'_> {
 
     pub(super) fn cause_in_words(&self, read: &Operation, write: &Operation) -> String {
         let cause = self.cause(read, write);
-        let (r, w, n) = (read.counted.len(), write.counted.len(), write.owners.len());
+        let r = read.counted.len();
+        let w = write.counted.len();
+        let n = write.owners.len();
         match self.hider(read, write) {
             Some(rival) => self.why_hidden(write, rival),
             None if cause == Cause::OwnersChanged && read.owners.iter().all(|node| write.owners.contains(node)) => {
@@ -170,8 +187,9 @@ impl WriteTracker<'_> {
 
     /// Why replicas prefer a write that had no right to replace another.
     pub(super) fn why_hidden(&self, write: &Operation, rival: &Operation) -> String {
-        let (winner, loser) = (self.subject(rival), self.subject(write));
-        let stamps = [write, rival].map(|it| it.version.as_ref().map(Version::stamp));
+        let winner = self.subject(rival);
+        let loser = self.subject(write);
+        let stamps = [write, rival].map(|operation| operation.version.as_ref().map(Version::stamp));
         let skews = [write.skew.filter(|skew| !skew.has_ended), rival.skew];
         let skew = skews.into_iter().flatten().max_by_key(|skew| !skew.has_ended).map(|skew| {
             let words = self.names.action(&self.names.config.steps[skew.step as usize].action);
@@ -181,7 +199,8 @@ impl WriteTracker<'_> {
                 words
             }
         });
-        let is_truncated = [write, rival].iter().any(|it| it.version.as_ref().is_some_and(Version::is_truncated));
+        let is_truncated =
+            [write, rival].iter().any(|operation| operation.version.as_ref().is_some_and(Version::is_truncated));
         match self.names.config.node.versioning.scheme {
             Scheme::LastWriteWins if stamps[0] == stamps[1] => {
                 format!("both writes have the same timestamp, and {winner} wins the tie")

@@ -147,7 +147,7 @@ impl<'a> WriteTracker<'a> {
 
     /// The key of an operation, if that is a read.
     pub fn key_of_read(&self, id: OpId) -> Option<KeyId> {
-        self.operation(id).filter(|it| it.kind == OpKind::Get).map(|it| it.key)
+        self.operation(id).filter(|operation| operation.kind == OpKind::Get).map(|read| read.key)
     }
 
     pub(super) fn of_key(&self, key: Option<KeyId>) -> impl DoubleEndedIterator<Item = &Operation> {
@@ -160,15 +160,15 @@ impl<'a> WriteTracker<'a> {
     }
 
     pub(super) fn writes(&self) -> impl DoubleEndedIterator<Item = &Operation> {
-        self.all().filter(|it| it.version.is_some())
+        self.all().filter(|operation| operation.version.is_some())
     }
 
     pub(super) fn reads(&self) -> impl DoubleEndedIterator<Item = &Operation> {
-        self.all().filter(|it| it.kind == OpKind::Get && it.outcome() == Some(Outcome::Ok))
+        self.all().filter(|operation| operation.kind == OpKind::Get && operation.outcome() == Some(Outcome::Ok))
     }
 
     pub(super) fn disk_lost_at(&self, node: NodeId, before: SimTime) -> Option<SimTime> {
-        self.lost_disks.iter().rfind(|(at, own)| *own == node && *at <= before).map(|(at, _)| *at)
+        self.lost_disks.iter().rfind(|(at, loser)| *loser == node && *at <= before).map(|(at, _)| *at)
     }
 
     fn on_started(&mut self, began: SimTime, (id, kind, is_part): (OpId, OpKind, bool), key: KeyId) {
@@ -193,10 +193,12 @@ impl<'a> WriteTracker<'a> {
     }
 
     fn on_finished(&mut self, now: SimTime, finished: &Finished<'_>) {
-        let Some(operation) = self.operations.get_mut(&finished.op).filter(|it| it.kind == finished.kind) else {
+        let Some(operation) = self.operations.get_mut(&finished.op).filter(|operation| operation.kind == finished.kind)
+        else {
             return;
         };
-        (operation.ended, operation.read) = (Some((now, finished.outcome)), finished.read.to_vec());
+        operation.ended = Some((now, finished.outcome));
+        operation.read = finished.read.to_vec();
         if finished.kind != OpKind::Get {
             return;
         }
@@ -208,7 +210,8 @@ impl<'a> WriteTracker<'a> {
         if finished.verdict.is_some_and(|verdict| verdict.is_stale()) {
             let Some(read) = self.operation(finished.op) else { return };
             let cause = |property| self.missed_by(read, property).map(|(write, _)| self.cause(read, write));
-            let (of_any, of_own) = (cause(Property::Regular), cause(Property::ReadYourWrites));
+            let of_any = cause(Property::Regular);
+            let of_own = cause(Property::ReadYourWrites);
             *self.stale_reads.entry(of_any).or_default() += 1;
             *self.own_writes_missed.entry(of_own).or_default() += u64::from(of_own.is_some());
         }
@@ -217,63 +220,90 @@ impl<'a> WriteTracker<'a> {
     /// An answer does not say which vnode of a node has given it. It was a fallback if the owner has a write of which the
     /// read has learnt nothing.
     fn find_fallbacks(&mut self, id: OpId) {
-        let has_vnodes = self.names.config.ring.has_vnodes();
-        let Some(read) = self.operation(id).filter(|_| has_vnodes) else { return };
-        let is_unknown = |write: &&Operation| {
-            let is_as_new = |version: &Version| {
-                self.operation(operation_of(version.write())).is_some_and(|own| own.ended_at() > write.began)
-                    || self.has_timestamps() && write.version.as_ref().is_some_and(|own| version.rank() >= own.rank())
-            };
-            write.version.is_some() && !write.is_delete() && !read.read.iter().any(is_as_new)
-        };
-        let finds_nothing = read.read.is_empty() && !self.of_key(Some(read.key)).any(Operation::is_delete);
-        let has_one = |node: &NodeId| {
-            finds_nothing && read.is_on(*node, read.ended_at())
-                || self.of_key(Some(read.key)).filter(is_unknown).any(|it| it.is_on(*node, read.answered_at(*node)))
-        };
-        let stood_in = |node: &NodeId| !read.suspected.is_empty() && read.owners.contains(node) && has_one(node);
-        let fallbacks = read.counted.iter().copied().filter(stood_in).collect();
+        if !self.names.config.ring.has_vnodes() {
+            return;
+        }
+        let Some(read) = self.operation(id) else { return };
+        let mut fallbacks = Vec::new();
+        for &node in &read.counted {
+            if !read.suspected.is_empty() && read.owners.contains(&node) && self.holds_more_than(node, read) {
+                fallbacks.push(node);
+            }
+        }
         self.operations.get_mut(&id).expect("it was found").fallbacks = fallbacks;
     }
 
+    /// Whether a node had a value that a read has not returned, although the node answered it.
+    fn holds_more_than(&self, node: NodeId, read: &Operation) -> bool {
+        let finds_nothing = read.read.is_empty() && !self.of_key(Some(read.key)).any(Operation::is_delete);
+        if finds_nothing && read.is_on(node, read.ended_at()) {
+            return true;
+        }
+        let mut puts = self.of_key(Some(read.key)).filter(|write| write.version.is_some() && !write.is_delete());
+        puts.any(|put| {
+            put.is_on(node, read.answered_at(node)) && !read.read.iter().any(|version| self.may_be_as_new(version, put))
+        })
+    }
+
+    fn may_be_as_new(&self, version: &Version, write: &Operation) -> bool {
+        self.operation(operation_of(version.write())).is_some_and(|source| source.ended_at() > write.began)
+            || self.has_timestamps() && write.version.as_ref().is_some_and(|written| version.rank() >= written.rank())
+    }
+
     fn note(&mut self, op: OpId, event: (SimTime, NodeId, Fate)) {
-        self.operations.get_mut(&op).into_iter().for_each(|operation| operation.fates.push(event));
+        if let Some(operation) = self.operations.get_mut(&op) {
+            operation.fates.push(event);
+        }
     }
 
     fn on_write_request(&mut self, now: SimTime, header: Header, fate: Fate) {
-        if let Some(to) = header.to.as_node().filter(|_| header.leg == Leg::WriteRequest) {
+        if header.leg == Leg::WriteRequest
+            && let Some(to) = header.to.as_node()
+        {
             self.note(header.op, (now, to, fate));
         }
     }
 
     /// Compares what a node holds of a key with what it held. `gone` is the fate of writes that nothing has replaced.
     fn poll(&mut self, (now, node): (SimTime, NodeId), key: KeyId, gone: Fate, nodes: Inspector<'_>) {
-        let Some(state) = nodes.get(node).filter(|_| self.by_key.contains_key(&key)) else { return };
+        if !self.by_key.contains_key(&key) {
+            return;
+        }
+        let Some(state) = nodes.get(node) else { return };
         let stored = state.versions(key).iter().map(|version| (operation_of(version.write()), None));
         let hints = state.hints().iter_key(key).map(|(at, hint)| (operation_of(hint.version.write()), Some(at.owner)));
         let held = Vec::from_iter(stored.chain(hints));
         let before = self.held.insert((key, node), held.clone()).unwrap_or_default();
-        let mut new = held.iter().filter(|it| !before.contains(it));
-        let winner = new.clone().next().filter(|_| !matches!(gone, Fate::Destroyed(_)));
+        let mut new = held.iter().filter(|version| !before.contains(version));
+        let winner = if matches!(gone, Fate::Destroyed(_)) { None } else { new.clone().next() };
         for (write, _) in before.iter().filter(|(write, _)| held.iter().all(|(other, _)| other != write)) {
             self.note(*write, (now, node, winner.map_or(gone, |(winner, _)| Fate::Displaced(*winner))));
         }
-        new.by_ref()
-            .for_each(|(write, owner)| self.note(*write, (now, node, owner.map_or(Fate::Stored, Fate::Hinted))));
+        for (write, owner) in new.by_ref() {
+            self.note(*write, (now, node, owner.map_or(Fate::Stored, Fate::Hinted)));
+        }
     }
 
     /// Notes who coordinates an operation, and who owns its key now.
     fn on_coordinator(&mut self, op: OpId, node: NodeId, nodes: Inspector<'_>) -> Option<&mut Operation> {
-        let (operation, ring) = (self.operations.get_mut(&op)?, &self.placement.as_ref()?.ring);
+        let operation = self.operations.get_mut(&op)?;
+        let ring = &self.placement.as_ref()?.ring;
         if operation.ended.is_none() && operation.coordinator.replace(node) != Some(node) {
             operation.owners = ring.replicas_of(nodes.keys.segment(operation.key), ring.replicas()).to_vec();
-            let (segment, former) =
-                (nodes.keys.segment(operation.key), self.former_placement.iter().map(|it| &it.ring));
+            let segment = nodes.keys.segment(operation.key);
+            let former = self.former_placement.iter().map(|placement| &placement.ring);
             let former = former.flat_map(|ring| ring.replicas_of(segment, ring.replicas())).copied();
             operation.former_owners = former.filter(|node| !operation.owners.contains(node)).collect();
-            let pending = self.changing_placement.iter().filter_map(|it| it.gaining.get(&segment)).flatten().copied();
+            let pending = self
+                .changing_placement
+                .iter()
+                .filter_map(|placement| placement.gaining.get(&segment))
+                .flatten()
+                .copied();
             operation.pending = pending
-                .filter(|node| ![&operation.owners, &operation.former_owners].iter().any(|it| it.contains(node)))
+                .filter(|node| {
+                    ![&operation.owners, &operation.former_owners].iter().any(|owners| owners.contains(node))
+                })
                 .collect();
             let suspects = nodes.get(node).into_iter().flat_map(|state| state.suspects());
             operation.suspected = suspects.filter(|peer| operation.owners.contains(peer)).collect();
@@ -291,12 +321,15 @@ impl<'a> WriteTracker<'a> {
                 let skew = self.skews.iter().copied().filter(is_of_it).max_by_key(|skew| !skew.has_ended);
                 let Some(write) = self.on_coordinator(*op, node, nodes) else { return };
                 write.parents = context.iter().map(|parent| operation_of(parent.write())).collect();
-                (write.version, write.skew) = (Some(version.clone()), skew);
+                write.version = Some(version.clone());
+                write.skew = skew;
                 write.made.push((now, node));
             }
             NodeEvent::Counted { op, from, .. } => {
-                let operation = self.on_coordinator(*op, node, nodes).filter(|it| it.ended.is_none());
-                operation.into_iter().for_each(|operation| operation.counted = from.to_vec());
+                let operation = self.on_coordinator(*op, node, nodes).filter(|operation| operation.ended.is_none());
+                if let Some(operation) = operation {
+                    operation.counted = from.to_vec();
+                }
             }
             NodeEvent::Replied { op, .. } => self.on_reply(at, *op, nodes),
             NodeEvent::Shed { op, .. } => self.note(*op, (now, node, Fate::Shed)),
@@ -314,9 +347,10 @@ impl<'a> WriteTracker<'a> {
 
     /// A replica also acknowledges a write that loses to the version which it holds.
     fn on_reply(&mut self, (now, node): (SimTime, NodeId), op: OpId, nodes: Inspector<'_>) {
-        let Some((kind, key)) = self.operation(op).map(|it| (it.kind, it.key)) else { return };
+        let Some((kind, key)) = self.operation(op).map(|operation| (operation.kind, operation.key)) else { return };
         if kind == OpKind::Get {
-            let has_value = nodes.get(node).is_some_and(|it| it.versions(key).iter().any(|own| !own.is_tombstone()));
+            let has_value =
+                nodes.get(node).is_some_and(|state| state.versions(key).iter().any(|version| !version.is_tombstone()));
             return self.note(op, (now, node, if has_value { Fate::Stored } else { Fate::Arrives }));
         }
         self.poll((now, node), key, Fate::Discarded, nodes);
@@ -327,17 +361,26 @@ impl<'a> WriteTracker<'a> {
     }
 
     fn on_data_lost(&mut self, at: (SimTime, NodeId), disk: DiskFate, nodes: Inspector<'_>) {
-        self.lost_disks.extend((disk == DiskFate::Lost).then_some(at));
-        Vec::from_iter(self.by_key.keys().copied())
-            .into_iter()
-            .for_each(|key| self.poll(at, key, Fate::Destroyed(disk), nodes));
+        if disk == DiskFate::Lost {
+            self.lost_disks.push(at);
+        }
+        for key in Vec::from_iter(self.by_key.keys().copied()) {
+            self.poll(at, key, Fate::Destroyed(disk), nodes);
+        }
     }
 }
 
 impl Observer for WriteTracker<'_> {
     fn interest(&self) -> Interest {
-        let (operations, notes, changes, messages, faults, answers) = (true, true, true, true, true, true);
-        Interest { operations, notes, changes, messages, faults, answers, ..Interest::default() }
+        Interest {
+            operations: true,
+            notes: true,
+            changes: true,
+            messages: true,
+            faults: true,
+            answers: true,
+            ..Interest::default()
+        }
     }
 
     fn wants_first_values(&self) -> bool {
@@ -379,10 +422,14 @@ impl Observer for WriteTracker<'_> {
             Observation::FaultBegins { step } => {
                 let is_skew =
                     matches!(self.names.config.steps[step as usize].action, Action::Fault(Fault::Skew { .. }));
-                self.skews.extend(is_skew.then_some(Skew { step, has_ended: false }));
+                if is_skew {
+                    self.skews.push(Skew { step, has_ended: false });
+                }
             }
             Observation::FaultEnds { step, .. } => {
-                self.skews.iter_mut().filter(|skew| skew.step == step).for_each(|skew| skew.has_ended = true);
+                for skew in self.skews.iter_mut().filter(|skew| skew.step == step) {
+                    skew.has_ended = true;
+                }
             }
             _ => {}
         }
@@ -424,7 +471,7 @@ impl Operation {
 
     /// When a replica answered this read.
     pub fn answered_at(&self, node: NodeId) -> SimTime {
-        let answer = self.fates.iter().rfind(|(at, own, _)| *own == node && *at <= self.ended_at());
+        let answer = self.fates.iter().rfind(|(at, replica, _)| *replica == node && *at <= self.ended_at());
         answer.map_or(self.ended_at(), |(at, ..)| *at)
     }
 
@@ -432,16 +479,21 @@ impl Operation {
     pub fn nodes(&self) -> impl Iterator<Item = NodeId> + use<> {
         let mut all = Vec::new();
         for node in self.owners.iter().copied().chain(self.fates.iter().map(|(_, node, _)| *node)) {
-            all.extend((!all.contains(&node)).then_some(node));
+            if !all.contains(&node) {
+                all.push(node);
+            }
         }
         all.into_iter()
     }
 
     /// What has happened last to this write at a node. Once it is stored, further messages say nothing new.
     pub fn fate_at(&self, node: NodeId, until: SimTime) -> Option<(SimTime, Fate)> {
-        let own =
-            self.fates.iter().filter(|(at, own, _)| *own == node && *at <= until).map(|(at, _, fate)| (*at, *fate));
-        own.clone().rfind(|(_, fate)| !fate.is_of_a_message()).or_else(|| own.clone().next_back())
+        let fates = self
+            .fates
+            .iter()
+            .filter(|(at, replica, _)| *replica == node && *at <= until)
+            .map(|(at, _, fate)| (*at, *fate));
+        fates.clone().rfind(|(_, fate)| !fate.is_of_a_message()).or_else(|| fates.clone().next_back())
     }
 
     pub fn is_on(&self, node: NodeId, at: SimTime) -> bool {

@@ -264,7 +264,8 @@ impl Writer<'_> {
     }
 
     fn write_counter(&mut self, at: SimTime, node: NodeId, name: &str, value: f64) {
-        let (process, at) = (self.process_of_node(node), us(at.0));
+        let process = self.process_of_node(node);
+        let at = us(at.0);
         let _ = writeln!(
             self.text,
             "{{\"ph\":\"C\",\"pid\":{process},\"ts\":{at},\"name\":\"{name}\",\"args\":{{\"value\":{value}}}}},"
@@ -275,7 +276,9 @@ impl Writer<'_> {
     fn write_end(&mut self, at: SimTime, index: u32, is_sender: bool) {
         let message = &self.recording.messages[index as usize];
         let (process, thread) = self.ids(Track::from_endpoint(if is_sender { message.from } else { message.to }));
-        let (at, length, leg) = (us(at.0), us(INSTANT.0), message.leg.name());
+        let at = us(at.0);
+        let length = us(INSTANT.0);
+        let leg = message.leg.name();
         let arrives = matches!(message.end, MessageEnd::Arrived(Reception::Taken));
         let fate = match message.end {
             _ if !is_sender => "taken",
@@ -312,7 +315,9 @@ impl Writer<'_> {
             );
         }
         // As in Linux, threads and processes share one range of ids: a thread with the id of a process is its main thread.
-        self.threads.values_mut().zip(ids).for_each(|(thread, id)| *thread = id);
+        for (thread, id) in self.threads.values_mut().zip(ids) {
+            *thread = id;
+        }
         for &track in self.threads.keys() {
             let (process, thread) = self.ids(track);
             let name = quoted(&match track {

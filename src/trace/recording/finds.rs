@@ -11,7 +11,7 @@ use crate::kernel::sort;
 use crate::kernel::time::{SimTime, Span};
 use crate::protocol::operation::Outcome;
 use crate::staleness::{MISSED_SHOWN, ReadVerdict};
-use crate::version::{Scheme, Siblings};
+use crate::version::Scheme;
 use crate::workload::OpKind;
 
 /// How many of the slowest operations are among the finds.
@@ -143,7 +143,9 @@ impl Recording {
                 until[before] = until[before].max(last);
             }
         }
-        overwrites.into_iter().for_each(|overwrites| overwrites.prolong(self, &mut until));
+        if let Some(overwrites) = overwrites {
+            overwrites.prolong(self, &mut until);
+        }
         for index in 0..self.versions.len() as u32 {
             let last = until[first_of(self, index) as usize];
             let made = &mut self.versions[index as usize];
@@ -153,20 +155,23 @@ impl Recording {
 
     /// Finds the writes that were stored or read as siblings. Each set of siblings is represented by its latest write.
     fn conflicts(&self) -> Vec<Find> {
-        let latest = |siblings: &Siblings| {
-            let last = siblings.iter().filter_map(|version| self.index_of(version)).max()?;
-            (siblings.len() > 1).then_some(last)
-        };
-        let stored = self.stored.iter().filter_map(|stored| Some((latest(&stored.versions)?, stored.at)));
-        let reads = self.operations.iter().filter(|of| of.kind == OpKind::Get);
-        let read = reads.filter_map(|read| Some((latest(&read.read)?, read.ends?)));
-        let mut first: BTreeMap<u32, SimTime> = BTreeMap::new();
-        for (version, at) in stored.chain(read) {
-            first.entry(version).and_modify(|first| *first = at.min(*first)).or_insert(at);
+        let stored = self.stored.iter().map(|stored| (&stored.versions, stored.at));
+        let reads = self.operations.iter().filter(|operation| operation.kind == OpKind::Get);
+        let returned = reads.filter_map(|read| Some((&read.read, read.ends?)));
+        let mut first_seen: BTreeMap<u32, SimTime> = BTreeMap::new();
+        for (siblings, time) in stored.chain(returned).filter(|(siblings, _)| siblings.len() > 1) {
+            if let Some(latest) = siblings.iter().filter_map(|version| self.index_of(version)).max() {
+                let first = first_seen.entry(latest).or_insert(time);
+                *first = time.min(*first);
+            }
         }
-        let to_find = |(version, at): (u32, SimTime)| {
-            Some(self.find(FindKind::Conflict, self.versions[version as usize].operation?, Some(at)))
-        };
-        first.into_iter().filter_map(to_find).collect()
+
+        let mut finds = Vec::new();
+        for (version, time) in first_seen {
+            if let Some(operation) = self.versions[version as usize].operation {
+                finds.push(self.find(FindKind::Conflict, operation, Some(time)));
+            }
+        }
+        finds
     }
 }

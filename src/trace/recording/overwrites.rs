@@ -31,7 +31,9 @@ impl Overwrites {
 
     /// Records that a replica dropped a version without replacing it by a newer one.
     pub fn discard(&mut self, recording: &Recording, version: &Version) {
-        if let Some(operation) = operation_of(recording, version).filter(|_| version.is_tombstone()) {
+        if version.is_tombstone()
+            && let Some(operation) = operation_of(recording, version)
+        {
             self.discarded.insert(operation, recording.operations.len() as u32);
         }
     }

@@ -152,7 +152,9 @@ impl<'a> Recorder<'a> {
         if !is_update && let Some(written) = finished.written {
             self.on_acked(now, written);
         }
-        finished.read.iter().for_each(|version| self.overwrites.settle(&self.recording, version));
+        for version in finished.read.iter() {
+            self.overwrites.settle(&self.recording, version);
+        }
     }
 
     fn on_acked(&mut self, now: SimTime, version: &Version) {
@@ -328,7 +330,9 @@ impl<'a> Recorder<'a> {
         }
         let keys: Vec<KeyId> =
             self.held.range((node, KeyId(0))..=(node, KeyId(u32::MAX))).map(|((_, key), _)| *key).collect();
-        keys.into_iter().for_each(|key| self.poll_key(at, key, None, nodes));
+        for key in keys {
+            self.poll_key(at, key, None, nodes);
+        }
         self.poll_hints(at, None, HintEnd::Lost, nodes);
         self.poll_suspects(at, nodes);
     }
@@ -343,10 +347,9 @@ impl<'a> Recorder<'a> {
             }
             NodeEvent::Reaped { key } => {
                 let before = self.held.get(&(at.1, *key)).map(|last| &self.recording.stored[*last as usize].versions);
-                before
-                    .iter()
-                    .flat_map(|held| held.iter())
-                    .for_each(|old| self.overwrites.discard(&self.recording, old));
+                for old in before.iter().flat_map(|held| held.iter()) {
+                    self.overwrites.discard(&self.recording, old);
+                }
                 self.poll_key(at, *key, None, nodes);
             }
             NodeEvent::Removed { key } | NodeEvent::CleanedUp { key } => self.poll_key(at, *key, None, nodes),
@@ -358,7 +361,9 @@ impl<'a> Recorder<'a> {
             NodeEvent::HintDropped { owner, key, expired: false, version } => {
                 let (now, holder) = at;
                 let ends = Some((now, HintEnd::Full));
-                let (owner, key, version) = (*owner, *key, version.clone());
+                let owner = *owner;
+                let key = *key;
+                let version = version.clone();
                 self.recording.hints.push(Hint { at: now, holder, owner, key, version, ends });
             }
             NodeEvent::Waited { waited } => self.recording.waits.push((at.0, at.1, *waited)),
@@ -521,38 +526,41 @@ fn role(message: &Sent) -> Option<Role> {
 
 /// The versions of a key that a message carries, and those of the other keys of a batch.
 fn contents(message: &Sent, key: Option<KeyId>) -> (Siblings, Option<Batch>) {
-    let batch = |items: &[(KeyId, Siblings)]| {
-        let first = items.first().map_or(Siblings::new(), |(_, versions)| versions.clone());
-        (first, items.get(1..).filter(|further| !further.is_empty()).map(Box::from))
-    };
-    let single = |version: &Version| (Siblings::one(version.clone()), None);
     match message {
         Sent::GetReply { siblings, .. } | Sent::ReadReply { siblings: Some(siblings), .. } => (siblings.clone(), None),
         Sent::Repair { several: Some(versions), .. } => ((**versions).clone(), None),
         Sent::PutReply { version: Some(version), .. }
         | Sent::Write { version, .. }
         | Sent::Repair { version, .. }
-        | Sent::RepairAck { version, .. } => single(version),
-        Sent::Relay(relay) => single(&relay.version),
+        | Sent::RepairAck { version, .. } => (Siblings::one(version.clone()), None),
+        Sent::Relay(relay) => (Siblings::one(relay.version.clone()), None),
         Sent::Hints { hints, .. } | Sent::HintsOffer { hints, .. } => {
             // Each sibling of a key is a separate hint.
-            let (own, further): (Vec<_>, Vec<_>) = hints.iter().partition(|(of, _)| Some(*of) == key);
-            let own: Vec<Version> = own.into_iter().map(|(_, version)| version.clone()).collect();
+            let (of_key, further): (Vec<_>, Vec<_>) = hints.iter().partition(|(of, _)| Some(*of) == key);
+            let versions: Vec<Version> = of_key.into_iter().map(|(_, version)| version.clone()).collect();
             let further = further.into_iter().map(|(key, version)| (*key, Siblings::one(version.clone())));
             let further: Box<[_]> = further.collect();
-            (Siblings::from(&own[..]), (!further.is_empty()).then_some(further))
+            (Siblings::from(&versions[..]), (!further.is_empty()).then_some(further))
         }
         Sent::Exchange(exchange) => match &**exchange {
-            ExchangeMessage::Keys { items, .. } => batch(items),
-            _ => batch(&[]),
+            ExchangeMessage::Keys { items, .. } => split_batch(items),
+            _ => (Siblings::new(), None),
         },
         Sent::Transfer(transfer) => match &**transfer {
             TransferMessage::Batch { keys, .. } | TransferMessage::Leftover(LeftoverMessage::Give { keys, .. }) => {
-                batch(keys)
+                split_batch(keys)
             }
-            _ => batch(&[]),
+            _ => (Siblings::new(), None),
         },
-        _ => batch(&[]),
+        _ => (Siblings::new(), None),
+    }
+}
+
+fn split_batch(items: &[(KeyId, Siblings)]) -> (Siblings, Option<Batch>) {
+    match items {
+        [] => (Siblings::new(), None),
+        [(_, versions)] => (versions.clone(), None),
+        [(_, versions), further @ ..] => (versions.clone(), Some(further.into())),
     }
 }
 
@@ -573,7 +581,8 @@ impl Observer for Recorder<'_> {
     fn observe(&mut self, now: SimTime, observation: &Observation<'_>) {
         match *observation {
             Observation::FirstValue { key, version } => {
-                let (version, parents) = (version.clone(), SmallVec::new());
+                let version = version.clone();
+                let parents = SmallVec::new();
                 let first = CreatedVersion { at: now, key, version, operation: None, parents, acked: None, lost: None };
                 self.recording.add_version(first);
             }

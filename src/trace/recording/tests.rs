@@ -40,9 +40,10 @@ impl Snapshot {
     fn of_recording(recording: &Recording, at: SimTime) -> Snapshot {
         let mut snapshot = Snapshot::default();
         for stored in recording.stored.iter().take_while(|stored| stored.at <= at) {
-            match stored.versions.is_empty() {
-                true => _ = snapshot.stored.remove(&(stored.node, stored.key)),
-                false => _ = snapshot.stored.insert((stored.node, stored.key), names(&stored.versions)),
+            if stored.versions.is_empty() {
+                _ = snapshot.stored.remove(&(stored.node, stored.key))
+            } else {
+                _ = snapshot.stored.insert((stored.node, stored.key), names(&stored.versions))
             }
         }
         for hint in recording.hints.iter().filter(|hint| hint.at <= at && hint.ends.is_none_or(|(end, _)| end > at)) {
@@ -70,9 +71,10 @@ fn record_with_snapshots(config: &RunConfig, count: u64) -> (Recording, Vec<(Sim
         let mut pending: Option<(SimTime, Snapshot)> = None;
         while simulation.step() {
             if let Some((at, snapshot)) = pending.take() {
-                match at == simulation.now() {
-                    true => pending = Some((at, Snapshot::of_nodes(&simulation))),
-                    false => worst_buckets.push((at, snapshot)),
+                if at == simulation.now() {
+                    pending = Some((at, Snapshot::of_nodes(&simulation)))
+                } else {
+                    worst_buckets.push((at, snapshot))
                 }
             } else if simulation.events() * count / events > worst_buckets.len() as u64 {
                 pending = Some((simulation.now(), Snapshot::of_nodes(&simulation)));

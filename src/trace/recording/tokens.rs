@@ -36,7 +36,8 @@ impl Tokens {
             RingKind::Modulo => return None,
             // Strategy 1 draws the same tokens.
             RingKind::RandomTokensOverPartitions { per_node, .. } => {
-                let (kind, boundary) = (RingKind::RandomTokens { per_node }, Boundary::AtOrAfter);
+                let kind = RingKind::RandomTokens { per_node };
+                let boundary = Boundary::AtOrAfter;
                 let layout = Layout::new(Config { kind, boundary, ..config.ring.clone() });
                 (layout.with_copies_per_region(&config.node.per_region), Some(config.layout()))
             }
@@ -70,7 +71,7 @@ impl Tokens {
         // differ.
         let rebuilt = self.layout.initial_ring(ring.members());
         let agrees = |segment| ring.list(segment) == rebuilt.list(self.first_for(partitions.middle_of(segment)));
-        primaries(&rebuilt).filter(|_| (0..ring.segments()).map(SegmentId).all(agrees))
+        if (0..ring.segments()).map(SegmentId).all(agrees) { primaries(&rebuilt) } else { None }
     }
 }
 
@@ -78,6 +79,8 @@ impl Tokens {
 /// owner is first in no list, as happens when the owner's region keeps no replicas.
 fn primaries(ring: &Ring) -> Option<Vec<Option<NodeId>>> {
     let mut owners = vec![None; ring.segments() as usize];
-    ring.range_ends().iter().for_each(|&end| owners[end.index()] = Some(ring.primary(end)));
+    for &end in ring.range_ends() {
+        owners[end.index()] = Some(ring.primary(end));
+    }
     (owners.iter().flatten().collect::<BTreeSet<_>>().len() == ring.holders().len()).then_some(owners)
 }

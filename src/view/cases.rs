@@ -65,10 +65,10 @@ impl CaseSheet {
         let losses = sentences::losses(&tables, &super::harm_words::loss_causes(|metric| sweep.total(metric)));
         let more = shown.split_off(shown.len().min(most)).len();
         let noun = if sweep.axes.iter().any(|axis| axis.cases && axis.name == "drill") { "drill" } else { "case" };
-        let counts_failures = shown.iter().all(|one| one.row.failures() < EVENTS_FEW);
+        let counts_failures = shown.iter().all(|named| named.row.failures() < EVENTS_FEW);
         Some(CaseSheet {
             assumptions: sentences::assumptions(&tables.first()?.assumptions),
-            rows: shown.iter().map(|one| (one.row.setting, cells(one, selection, counts_failures))).collect(),
+            rows: shown.iter().map(|named| (named.row.setting, cells(named, selection, counts_failures))).collect(),
             more,
             losses,
             findings: sentences::findings(&shown),

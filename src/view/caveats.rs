@@ -34,21 +34,22 @@ impl Caveats {
         let has_latencies = run.overview.as_ref().is_none_or(|overview| overview.sessions > 0 && overview.sample == 1);
         let assumed =
             if has_latencies { assumption_notices(&run.assumed_delays, run.assumes_one_worker) } else { Vec::new() };
-        let total = |kind| run.harm(kind).unwrap_or(0);
-        let mut passed = run
-            .expect
-            .iter()
-            .filter(|one| one.held == Verdict::Held && one.value.and_then(|it| it.number()) == Some(0.0));
-        let losses = passed
-            .find_map(|one| uncounted_losses(&Metric::from_path(one.subject.as_ref()?.metric.as_ref()?)?, &total));
-        let is_left_out = |notice: &Notice| notice.kind == NoticeKind::Skipped && !run.left_out.is_empty();
+
+        let mut notices = run.typed_notices();
+        if !run.left_out.is_empty() {
+            notices.retain(|notice| notice.kind != NoticeKind::Skipped);
+        }
         let has_questions = !run.expect.is_empty() || !run.columns.is_empty();
-        let (aside, others): (Vec<Notice>, Vec<Notice>) = (run.typed_notices().into_iter())
-            .filter(|notice| !is_left_out(notice))
-            .partition(|notice| is_said_by_a_count(notice, has_questions));
+        let (aside, others): (Vec<Notice>, Vec<Notice>) =
+            notices.into_iter().partition(|notice| is_said_by_a_count(notice, has_questions));
         let mut weighed = Caveats::from_notices(others.into_iter());
         weighed.informing.extend(aside);
-        Caveats { left_out: sentences(&run.left_out), assumed, warnings: Vec::from_iter(losses), ..weighed }
+        Caveats {
+            left_out: sentences(&run.left_out),
+            assumed,
+            warnings: Vec::from_iter(losses_beside_a_passed_run(run)),
+            ..weighed
+        }
     }
 
     pub fn of_sweep(sweep: &SummaryOfSweep) -> Caveats {
@@ -123,18 +124,19 @@ fn losses_beside_a_pass(sweep: &SummaryOfSweep) -> Option<String> {
     let chosen = sweep.answer.iter().flat_map(|answer| {
         answer.bounds.iter().filter_map(|bound| Some((*answer.best.first()?, bound.metric.as_ref()?)))
     });
-    let passed = sweep
-        .expect
-        .iter()
-        .filter(|one| sweep.answer.is_none() && one.held == Verdict::Held && one.value.number() == Some(0.0));
-    let passed = passed.filter_map(|one| Some((one.setting, one.subject.as_ref()?.metric.as_ref()?)));
+    let passed = sweep.expect.iter().filter(|verdict| {
+        sweep.answer.is_none() && verdict.held == Verdict::Held && verdict.value.number() == Some(0.0)
+    });
+    let passed = passed.filter_map(|verdict| Some((verdict.setting, verdict.subject.as_ref()?.metric.as_ref()?)));
     chosen.chain(passed).find_map(|(setting, metric)| {
         let common = sweep.harms.iter().filter(|harm| harm.setting == setting);
         let all = common
             .map(|harm| (harm.kind.in_catalogue(), harm.total))
             .chain(sweep.settings.get(setting)?.other_damage());
         let all = Vec::from_iter(all);
-        uncounted_losses(&Metric::from_path(metric)?, &|kind| all.iter().find(|it| it.0 == kind).map_or(0, |it| it.1))
+        uncounted_losses(&Metric::from_path(metric)?, &|kind| {
+            all.iter().find(|damage| damage.0 == kind).map_or(0, |damage| damage.1)
+        })
     })
 }
 
@@ -144,4 +146,12 @@ fn is_beside_the_cases(sweep: &SummaryOfSweep, notice: &Notice) -> bool {
     let is_only_a_table = sweep.has_cases() && sweep.expect.is_empty() && sweep.answer.is_none();
     is_only_a_table
         && ["sample: ", "violations of session guarantees"].iter().any(|start| notice.text.starts_with(start))
+}
+
+/// Names the losses that a metric does not count, if an expectation passed because that metric is zero.
+fn losses_beside_a_passed_run(run: &SummaryOfRun) -> Option<String> {
+    let passed = run.expect.iter().filter(|verdict| verdict.held == Verdict::Held);
+    let zeros = passed.filter(|verdict| verdict.value.and_then(|value| value.number()) == Some(0.0));
+    let mut metrics = zeros.filter_map(|verdict| Metric::from_path(verdict.subject.as_ref()?.metric.as_ref()?));
+    metrics.find_map(|metric| uncounted_losses(&metric, &|kind| run.harm(kind).unwrap_or(0)))
 }

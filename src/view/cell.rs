@@ -41,15 +41,22 @@ pub(super) fn text(cell: &Cell, number: &dyn Fn(f64) -> String) -> String {
 
 /// What the text would hide.
 pub(super) fn remarks(cell: &Cell, number: &dyn Fn(f64) -> String) -> Vec<String> {
-    let has_value = cell.value.is_ok();
-    let runs = |runs: usize| (runs > 0).then(|| counted(runs, "run"));
-    let all = [
-        seeds_apart(cell, number).filter(|_| has_value).map(|range| format!("seeds {range}")),
-        cell.includes_failed.filter(|_| has_value).map(|failed| text(&Cell::failing(failed), number)),
-        runs(cell.runs_without).filter(|_| has_value).map(|runs| format!("none in {runs}")),
-        runs(cell.runs_unfinished).map(|runs| format!("not over in {runs}")),
-    ];
-    all.into_iter().flatten().collect()
+    let mut remarks = Vec::new();
+    if cell.value.is_ok() {
+        if let Some(range) = seeds_apart(cell, number) {
+            remarks.push(format!("seeds {range}"));
+        }
+        if let Some(failed) = cell.includes_failed {
+            remarks.push(text(&Cell::failing(failed), number));
+        }
+        if cell.runs_without > 0 {
+            remarks.push(format!("none in {}", counted(cell.runs_without, "run")));
+        }
+    }
+    if cell.runs_unfinished > 0 {
+        remarks.push(format!("not over in {}", counted(cell.runs_unfinished, "run")));
+    }
+    remarks
 }
 
 /// The remarks in brackets, after a blank; empty if there are none.
@@ -60,7 +67,10 @@ pub(super) fn in_brackets(cell: &Cell, number: &dyn Fn(f64) -> String) -> String
 
 /// The range of the seeds, if some lie far from the value.
 pub(super) fn seeds_apart(cell: &Cell, number: &dyn Fn(f64) -> String) -> Option<String> {
-    let (lowest, highest) = cell.range.filter(|_| cell.are_seeds_apart)?;
+    if !cell.are_seeds_apart {
+        return None;
+    }
+    let (lowest, highest) = cell.range?;
     Some(format!("{} to {}", number(lowest), if highest.is_finite() { number(highest) } else { "failures".into() }))
 }
 

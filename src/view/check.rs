@@ -101,7 +101,8 @@ impl Report<'_> {
                 let set: Json = set.iter().cloned().collect();
                 json!({ "set": set, "runs": runs, "before": before, "after": after })
             });
-            let (runs, amount) = (harm.without_faults.runs, harm.without_faults.amount);
+            let runs = harm.without_faults.runs;
+            let amount = harm.without_faults.amount;
             let operations = harm.operations.map(|_| amount.operations);
             json!({
                 "kind": harm.kind.key(), "setting": harm.setting, "runs_with": harm.runs_with, "runs": harm.runs,
@@ -112,7 +113,10 @@ impl Report<'_> {
         });
         to["faults_added"] = self.has_added_faults.into();
         to["harms"] = harms.collect();
-        to["explanation"] = self.explanation.map(|it| json!({ "events": it.events, "cause": it.cause })).into();
+        to["explanation"] = self
+            .explanation
+            .map(|explanation| json!({ "events": explanation.events, "cause": explanation.cause }))
+            .into();
         to["experiment_runs"] = self.experiment_runs.into();
         to["harms_not_tested"] = survey.untested().into_iter().map(CheckHarmKind::key).collect();
         to["unsettled_runs"] = survey.unsettled_runs().into();
@@ -156,16 +160,17 @@ impl Report<'_> {
     /// Lists the harms that did not occur, and the harms that could not have occurred.
     fn absent_harms(&self) -> Vec<String> {
         let Some(survey) = &self.seeds.survey else { return Vec::new() };
-        let (mut untested, unsettled) = (survey.untested(), survey.unsettled_runs());
+        let mut untested = survey.untested();
+        let unsettled = survey.unsettled_runs();
         let is_unseen = |kind: &CheckHarmKind| {
             !untested.contains(kind) && !self.harms.iter().any(|harm| is_subsumed_by(harm.kind, *kind))
         };
         let mut unseen: Vec<CheckHarmKind> = CheckHarmKind::usual().filter(is_unseen).collect();
         let mut lines = Vec::new();
         if unsettled > 0 {
-            [&mut unseen, &mut untested]
-                .into_iter()
-                .for_each(|kinds| kinds.retain(|kind| *kind != CheckHarmKind::Divergence));
+            for kinds in [&mut unseen, &mut untested] {
+                kinds.retain(|kind| *kind != CheckHarmKind::Divergence);
+            }
             let runs = counted(unsettled, "run");
             lines.push(format!("Whether replicas converge needs a longer `settle` in {runs}: add --set settle=10min"));
         }
@@ -177,64 +182,91 @@ impl Report<'_> {
 
     /// The properties that are named by expectations which apply to each seed.
     fn named_properties(&self) -> BTreeSet<Property> {
-        let named = self.expectations.iter().filter(|one| !is_over_seeds(one)).filter_map(|one| match &one.subject {
-            Subject::Property { properties, is_all: false, .. } => Some(properties.iter().flatten().copied()),
-            _ => None,
-        });
+        let named =
+            self.expectations.iter().filter(|expectation| !is_over_seeds(expectation)).filter_map(|expectation| {
+                match &expectation.subject {
+                    Subject::Property { properties, is_all: false, .. } => Some(properties.iter().flatten().copied()),
+                    _ => None,
+                }
+            });
         named.flatten().collect()
     }
 
     pub(in crate::view) fn explanation_lines(&self) -> Vec<String> {
-        let lines = |it: &Explanation| [numbered(&it.events), wrapped("    cause   ", &it.cause)].concat();
+        let lines = |explanation: &Explanation| {
+            [numbered(&explanation.events), wrapped("    cause   ", &explanation.cause)].concat()
+        };
         self.explanation.map_or_else(Vec::new, lines)
     }
 
     /// Lists the violations with all their seeds, then the inconclusive checks, then the checks that passed.
     fn verdicts(&self) -> Vec<String> {
-        let (by_what, mut lines) = (self.seeds.violations(), Vec::new());
+        let by_what = self.seeds.violations();
+        let mut lines = Vec::new();
         for (what, runs) in &by_what {
             let among = counted(self.seeds.runs, "run");
             lines.push(format!("✗ {what}: violated in {} of {among}", count(runs.len() as u64)));
             // The failing seeds of the built-in profile were already printed during the check.
-            let runs = runs.iter().filter(|_| !self.is_built_in);
-            for (number, (failure, one)) in runs.enumerate() {
-                lines.push(line_of(failure, one, "", &(self.replay)(failure.seed)));
-                lines.extend(self.explanation_lines().into_iter().filter(|_| number == 0 && *what == by_what[0].0));
+            if self.is_built_in {
+                continue;
+            }
+            for (number, (failure, violation)) in runs.iter().enumerate() {
+                lines.push(line_of(failure, violation, "", &(self.replay)(failure.seed)));
+                let is_first_failure = number == 0 && *what == by_what[0].0;
+                if is_first_failure {
+                    lines.extend(self.explanation_lines());
+                }
             }
         }
-        let unpassed = self.outcome.rulings.iter().filter(|ruling| !has_passed(ruling));
-        lines.extend(unpassed.map(|ruling| {
+
+        for ruling in self.outcome.rulings.iter().filter(|ruling| !has_passed(ruling)) {
             let sign = if ruling.decision.verdict() == Verdict::Broken { '✗' } else { '?' };
-            format!("{sign} {}", ruling_line(ruling))
-        }));
+            lines.push(format!("{sign} {}", ruling_line(ruling)));
+        }
         lines.extend(inconclusive(self.seeds));
-        let is_open =
-            |what: &str| by_what.iter().any(|(own, _)| *own == what) || self.seeds.unjudged.contains_key(what);
+
+        let is_open = |what: &str| {
+            by_what.iter().any(|(violated, _)| *violated == what) || self.seeds.unjudged.contains_key(what)
+        };
         let passed = self.passed(&is_open);
         if !passed.is_empty() {
             lines.push(format!("✓ passed: {}", Vec::from_iter(passed).join(", ")));
         }
         let (bugs, held) = self.self_check_lines(&is_open);
         lines.extend(bugs);
-        lines.extend((held > 0).then(|| format!("✓ the simulator's own checks: {held} passed")));
+        if held > 0 {
+            lines.push(format!("✓ the simulator's own checks: {held} passed"));
+        }
         lines
     }
 
     /// The expectations of the scenario that passed wherever they apply.
     fn passed(&self, is_open: &dyn Fn(&str) -> bool) -> BTreeSet<String> {
-        let is_asserted = |property: &Property| self.seeds.rows.get(property).is_some_and(|row| row.held > 0);
-        let properties = self.named_properties().into_iter().filter(is_asserted).map(|property| property.name().into());
-        let of_metrics =
-            self.expectations.iter().filter(|one| !is_over_seeds(one) && matches!(one.subject, Subject::Metric { .. }));
-        let of_metrics = of_metrics
-            .filter(|one| !is_about_nines(one))
-            .flat_map(|one| (0..one.settings.len()).map(|place| one.text(place)));
-        let rulings = &self.outcome.rulings;
-        let mut passed: BTreeSet<String> = properties.chain(of_metrics).filter(|what| !is_open(what)).collect();
-        passed.extend(rulings.iter().map(|ruling| ruling.text.clone()));
-        passed.retain(|what| rulings.iter().all(|one| one.text != *what || has_passed(one)));
+        let mut passed = BTreeSet::<String>::new();
         // A run in which the simulator panicked has checked nothing, so no expectation counts as passed.
-        passed.retain(|_| self.outcome.verdict != Status::Failed);
+        if self.outcome.verdict == Status::Failed {
+            return passed;
+        }
+
+        for property in self.named_properties() {
+            if self.seeds.rows.get(&property).is_some_and(|row| row.held > 0) {
+                passed.insert(property.name().into());
+            }
+        }
+        for expectation in self.expectations {
+            let is_judged_in_each_run = !is_over_seeds(expectation) && !is_about_nines(expectation);
+            if is_judged_in_each_run && matches!(expectation.subject, Subject::Metric { .. }) {
+                passed.extend((0..expectation.settings.len()).map(|place| expectation.text(place)));
+            }
+        }
+        passed.retain(|what| !is_open(what));
+
+        // Several rulings may have the same text, which passes only if all of them do.
+        let rulings = &self.outcome.rulings;
+        passed.extend(rulings.iter().map(|ruling| ruling.text.clone()));
+        for ruling in rulings.iter().filter(|ruling| !has_passed(ruling)) {
+            passed.remove(&ruling.text);
+        }
         passed
     }
 
@@ -314,12 +346,14 @@ fn unit(kind: CheckHarmKind) -> &'static str {
 }
 
 fn fix_line(Fix { set, runs, before, after }: &Fix) -> String {
-    let (gone, runs) = (if *after == 0 { "gone" } else { "mostly gone" }, counted(*runs, "run"));
+    let gone = if *after == 0 { "gone" } else { "mostly gone" };
+    let runs = counted(*runs, "run");
     format!("{gone} with{} ({} → {} in {runs})", assignments(set), count(*before), count(*after))
 }
 
 fn without_faults(harm: &CheckHarm) -> String {
-    let (runs, amount) = (harm.without_faults.runs, harm.without_faults.amount);
+    let runs = harm.without_faults.runs;
+    let amount = harm.without_faults.amount;
     match (runs, amount.events, amount.operations) {
         (0, ..) => String::new(),
         (_, 0, _) => format!("; none in {} without faults", counted(runs, "run")),
@@ -361,7 +395,8 @@ pub(super) fn wrapped_list(heading: &str, items: Vec<String>) -> Vec<String> {
 
 /// Writes a text after its label, wrapped to the width of the screen.
 pub(super) fn wrapped(label: &str, text: &str) -> Vec<String> {
-    let (mut lines, mut line) = (Vec::new(), label.to_string());
+    let mut lines = Vec::new();
+    let mut line = label.to_string();
     for word in text.split(' ') {
         if line.chars().count() + word.chars().count() > WIDTH {
             lines.push(std::mem::replace(&mut line, " ".repeat(label.chars().count().max(2))));

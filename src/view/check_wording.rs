@@ -31,9 +31,10 @@ pub(crate) fn so_far(seeds: &Seeds, last: u64, replay: &dyn Fn(u64) -> String) -
     const SHOWN: usize = 3;
     let shown = seeds.failures.iter().take(SHOWN);
     let failures = shown.map(|failure| line_of(failure, &failure.broken[0], "", &replay(failure.seed)) + "\n");
-    let left = match seeds.last_seed < last {
-        true => format!("; continue with --seeds {}..{last}", seeds.last_seed + 1),
-        false => String::new(),
+    let left = if seeds.last_seed < last {
+        format!("; continue with --seeds {}..{last}", seeds.last_seed + 1)
+    } else {
+        String::new()
     };
     format!(
         "{}{} so far, {} failing{left}",
@@ -47,7 +48,9 @@ pub(crate) fn so_far(seeds: &Seeds, last: u64, replay: &dyn Fn(u64) -> String) -
 pub(super) fn line_of(failure: &Failure, violation: &Violation, more: &str, replay: &str) -> String {
     let setting = if failure.setting.is_empty() { String::new() } else { format!(" ({})", failure.setting) };
     let times = violation.violations.map_or(String::new(), |count| format!(" violated {}", times(count)));
-    let (seed, what, example) = (failure.seed, &violation.what, short(&violation.example));
+    let seed = failure.seed;
+    let what = &violation.what;
+    let example = short(&violation.example);
     format!("seed {seed}{setting}: {what}{times}: {example}{more}; {replay}")
 }
 
@@ -99,7 +102,8 @@ pub(super) fn inconclusive(seeds: &Seeds) -> Option<String> {
 
 pub(super) fn coverage(seeds: &Seeds, outcome: &Outcome) -> Option<String> {
     const SHOWN: usize = 8;
-    let (all, missing) = (seeds.marks.len(), &outcome.missing);
+    let all = seeds.marks.len();
+    let missing = &outcome.missing;
     let mut line = format!("{} of {all} coverage points reached", all - missing.len());
     if !missing.is_empty() {
         let names: Vec<&str> = missing.iter().take(SHOWN).map(|mark| mark.name()).collect();

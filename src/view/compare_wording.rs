@@ -11,30 +11,37 @@ use crate::results::settings_table::StoredCell;
 
 /// The verdict in one sentence.
 pub(super) fn answer(changes: &Changes) -> String {
-    let with = |verdict| changes.rows.iter().filter(move |row| row.verdict == verdict);
-    let names = |verdict| list(Vec::from_iter(with(verdict).map(name)).iter().map(String::as_str), 3);
-    let losses = || changes.rows.iter().filter(|row| row.lost_guarantee.is_some());
-    let lost = losses().find(|row| has_seen_more_harm(row)).or_else(|| losses().next()).and_then(|row| {
-        let seen = Vec::from_iter(
-            changed_and_unchanged_rows(changes).0.into_iter().filter(|row| has_seen_more_harm(row)).map(name),
-        );
-        let possible = row.lost_guarantee.as_ref()?;
-        Some(match has_seen_more_harm(row) || seen.is_empty() {
-            true => possible.clone(),
-            false => format!("the new runs had more {}; and {possible}", list(seen.iter().map(String::as_str), 2)),
-        })
-    });
-    match changes.rows.iter().map(|row| row.verdict).min() {
-        Some(verdict @ ChangeVerdict::Worse) => format!("Worse: {}.", lost.unwrap_or_else(|| names(verdict))),
-        Some(verdict @ ChangeVerdict::Undecided) => format!("Undecided: {}.", names(verdict)),
+    let worst = changes.rows.iter().map(|row| row.verdict).min();
+    let names = row_names(changes.rows.iter().filter(|row| Some(row.verdict) == worst), 3);
+    match worst {
+        Some(ChangeVerdict::Worse) => format!("Worse: {}.", lost_guarantee(changes).unwrap_or(names)),
+        Some(ChangeVerdict::Undecided) => format!("Undecided: {names}."),
         _ if changes.unfinished().is_some() => format!("{}.", changes.statement()),
-        Some(verdict @ ChangeVerdict::Better) => format!("Better: {}. Nothing was seen to be worse.", names(verdict)),
+        Some(ChangeVerdict::Better) => format!("Better: {names}. Nothing was seen to be worse."),
         _ if changes.also_changed.is_empty() => format!("{}.", changes.statement()),
-        _ => {
-            let names = Vec::from_iter(changes.also_changed.iter().map(name));
-            format!("{}. Also changed: {}.", changes.statement(), list(names.iter().map(String::as_str), 2))
-        }
+        _ => format!("{}. Also changed: {}.", changes.statement(), row_names(&changes.also_changed, 2)),
     }
+}
+
+/// Tells of a lost guarantee. A harm that the runs showed comes before one that is only possible.
+fn lost_guarantee(changes: &Changes) -> Option<String> {
+    let mut seen = changes.rows.iter().filter(|row| has_seen_more_harm(row));
+    if let Some(loss) = seen.find_map(|row| row.lost_guarantee.clone()) {
+        return Some(loss);
+    }
+
+    let possible = changes.rows.iter().find_map(|row| row.lost_guarantee.clone())?;
+    let (mut harms, _) = changed_and_unchanged_rows(changes);
+    harms.retain(|row| has_seen_more_harm(row));
+    if harms.is_empty() {
+        return Some(possible);
+    }
+    Some(format!("the new runs had more {}; and {possible}", row_names(harms, 2)))
+}
+
+fn row_names<'a>(rows: impl IntoIterator<Item = &'a Change>, most: usize) -> String {
+    let names = Vec::from_iter(rows.into_iter().map(name));
+    list(names.iter().map(String::as_str), most)
 }
 
 /// Whether the new runs had more of a harm, as opposed to only allowing it.

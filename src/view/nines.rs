@@ -46,7 +46,8 @@ pub fn json(name: &str, hash: &str, goal: &Goal, rows: &[Row], notices: &[String
         let mut setting = json!({ "setting": row.setting, "values": values, "status": row.status().key() });
         for &kind in RiskKind::ALL {
             setting[kind.word()] = row.risk(kind).map_or(Json::Null, |risk| {
-                let (mut json, cause) = (of_risk(kind, risk), row.causes[kind as usize].as_ref());
+                let mut json = of_risk(kind, risk);
+                let cause = row.causes[kind as usize].as_ref();
                 json["bias"] =
                     risk.bias.map(|bias| if bias == Bias::MayBeLow { "may_be_low" } else { "upper_bound" }).into();
                 json["cause"] = cause.map(|cause| json!({ "name": cause.name, "share": rounded(cause.share) })).into();

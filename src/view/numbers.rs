@@ -21,7 +21,7 @@ pub(super) fn bytes<T: std::fmt::Display>(bytes: f64, rounded: fn(f64) -> T) -> 
 /// The least and the greatest of some numbers in two digits, such as `57–58`, or one if these are equal.
 pub(super) fn range(numbers: impl Iterator<Item = f64> + Clone) -> Option<String> {
     let [least, most] =
-        [f64::min, f64::max].map(|end| numbers.clone().reduce(end).map(|one| brief(significant(one, 2))));
+        [f64::min, f64::max].map(|end| numbers.clone().reduce(end).map(|value| brief(significant(value, 2))));
     Some(if least == most { most? } else { format!("{}–{}", least?, most?) })
 }
 

@@ -15,7 +15,7 @@ impl Omission {
             (Excuse::Invalid, _) => format!("skipped: {}", self.because),
             (_, []) => format!("not judged, since {}", self.because),
             (_, settings) => {
-                let separator = if settings.iter().any(|one| one.contains(',')) { "; " } else { ", " };
+                let separator = if settings.iter().any(|setting| setting.contains(',')) { "; " } else { ", " };
                 let named = settings[..settings.len().min(SETTINGS_MAX)].join(separator);
                 let more = settings.len().saturating_sub(SETTINGS_MAX);
                 let more = if more > 0 { format!(" and {} more", count(more as u64)) } else { String::new() };
@@ -27,12 +27,14 @@ impl Omission {
 
 /// A sentence for each reason. One sentence stands for all invalid combinations.
 pub(crate) fn sentences<'a>(omissions: impl IntoIterator<Item = &'a Omission>) -> Vec<String> {
-    let (invalid, others): (Vec<_>, Vec<_>) = omissions.into_iter().partition(|one| one.excuse == Excuse::Invalid);
+    let (invalid, others): (Vec<_>, Vec<_>) =
+        omissions.into_iter().partition(|omission| omission.excuse == Excuse::Invalid);
     let mut by_predicate: Vec<((String, Excuse), Vec<&str>)> = Vec::new();
     for omission in others {
         let predicate = (omission.predicate(), omission.excuse);
         match by_predicate.iter_mut().find(|(known, _)| *known == predicate) {
-            Some((_, all)) => all.extend((!all.contains(&&*omission.what)).then_some(&*omission.what)),
+            Some((_, all)) if all.contains(&omission.what.as_str()) => {}
+            Some((_, all)) => all.push(&omission.what),
             None => by_predicate.push((predicate, vec![&omission.what])),
         }
     }
@@ -48,9 +50,9 @@ pub(crate) fn sentences<'a>(omissions: impl IntoIterator<Item = &'a Omission>) -
 
 /// What a first line adds to a pass, as in `; 2 not judged`.
 pub(in crate::view) fn reservation(omissions: &[Omission]) -> String {
-    let unexcused = omissions.iter().filter(|one| one.excuse <= Excuse::Design);
-    let (whole, partly): (Vec<_>, Vec<_>) = unexcused.partition(|one| one.settings.is_empty());
-    let partly = std::collections::BTreeSet::from_iter(partly.iter().map(|one| &one.what));
+    let unexcused = omissions.iter().filter(|omission| omission.excuse <= Excuse::Design);
+    let (whole, partly): (Vec<_>, Vec<_>) = unexcused.partition(|omission| omission.settings.is_empty());
+    let partly = std::collections::BTreeSet::from_iter(partly.iter().map(|omission| &omission.what));
     let parts = [(whole.len(), "not judged"), (partly.len(), "not judged in some settings")];
     let parts = parts.into_iter().filter(|(number, _)| *number > 0);
     parts.map(|(number, words)| format!("; {} {words}", counted(number, "expectation"))).collect()
@@ -58,7 +60,7 @@ pub(in crate::view) fn reservation(omissions: &[Omission]) -> String {
 
 /// The verdict of a command that is inconclusive only for what it has left out.
 pub(in crate::view) fn inconclusive(omissions: &[Omission]) -> Option<&'static str> {
-    match omissions.iter().map(|one| one.excuse).min()? {
+    match omissions.iter().map(|omission| omission.excuse).min()? {
         Excuse::None => Some("something that was asked was not judged"),
         Excuse::Design => Some("nothing that the scenario expects was judged"),
         Excuse::User | Excuse::Invalid => None,

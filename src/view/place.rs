@@ -42,8 +42,8 @@ pub(super) fn narrow_words(narrow: &Narrow) -> Vec<String> {
 /// A note that a count leaves out many events of the `settle` period.
 pub(super) fn settle_note(column: &Column) -> Option<String> {
     let mut query = column.query()?;
-    let (amount, up_to) =
-        (quantity(column.in_settle?, query.metric.unit()), if column.cells.len() > 1 { "up to " } else { "" });
+    let amount = quantity(column.in_settle?, query.metric.unit());
+    let up_to = if column.cells.len() > 1 { "up to " } else { "" };
     query.narrow.window = Some("settle".into());
     Some(format!("{} ends with the load; `{query}` has {up_to}{amount} more", query.metric))
 }

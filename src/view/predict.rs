@@ -135,7 +135,9 @@ fn numbers(out: &mut String, row: &Row, options: &PredictionOptions) {
     let mut header = vec!["", "predicted", "±"];
     if row.simulated.is_some() {
         header.push("simulated");
-        header.extend(has_errors.then_some("±"));
+        if has_errors {
+            header.push("±");
+        }
         header.push("difference");
     }
     let mut rows = table(&header.iter().map(ToString::to_string).collect::<Vec<_>>());
@@ -146,7 +148,9 @@ fn numbers(out: &mut String, row: &Row, options: &PredictionOptions) {
         if let Some(simulated) = &row.simulated {
             let simulated = simulated[at];
             cells.push(value(simulated, unit));
-            cells.extend(has_errors.then(|| error(simulated)));
+            if has_errors {
+                cells.push(error(simulated));
+            }
             cells.push(difference(predicted, simulated, unit));
         }
         rows.add_row(cells);
@@ -233,8 +237,9 @@ pub fn json(name: &str, rows: &[Row], options: &PredictionOptions, notices: &[St
     let settings = rows.iter().map(|row| {
         let values: Json = row.values.iter().cloned().collect();
         let Question { n, r, w, .. } = row.question;
-        let all = row.all.iter().map(|(r, w, own)| json!({ "r": r, "w": w, "predicted": numbers(own) }));
-        let ladder = row.ladder.iter().map(|(brings, own)| json!({ "adds": brings, "simulated": numbers(own) }));
+        let all = row.all.iter().map(|(r, w, predicted)| json!({ "r": r, "w": w, "predicted": numbers(predicted) }));
+        let ladder =
+            row.ladder.iter().map(|(brings, simulated)| json!({ "adds": brings, "simulated": numbers(simulated) }));
         json!({
             "setting": row.setting, "values": values, "client": row.client, "n": n, "r": r, "w": w,
             "predicted": row.predicted.as_ref().map(numbers), "simulated": row.simulated.as_ref().map(numbers),
@@ -252,35 +257,44 @@ pub fn csv(axes: &[String], rows: &[Row], options: &PredictionOptions) -> Vec<u8
     let head = ["client", "n", "r", "w", "source", "metric", "value", "error"];
     // An axis that has the name of a fixed column is renamed, as in the tables of a sweep.
     let is_taken = |name: &str| head.contains(&name) || axes.iter().any(|axis| axis == name);
-    let column = |axis: &String| if head.contains(&axis.as_str()) { renamed(axis, is_taken) } else { axis.clone() };
-    let mut lines = vec![[texts(&["setting"]), axes.iter().map(column).collect(), texts(&head)].concat()];
+    let columns =
+        axes.iter().map(|axis| if head.contains(&axis.as_str()) { renamed(axis, is_taken) } else { axis.clone() });
+    let mut lines = vec![[texts(&["setting"]), columns.collect(), texts(&head)].concat()];
+
     for row in rows {
-        let Question { n, r, w, .. } = row.question;
-        let mut write = |r: usize, w: usize, source: &str, numbers: &Numbers| {
+        for ([r, w], source, numbers) in numbers_by_source(row) {
             for (metric, estimate) in options.metrics.iter().zip(numbers) {
                 let Some(estimate) = estimate else { continue };
                 let mut record = vec![row.setting.to_string()];
                 record.extend(row.values.iter().map(|(_, value)| value.clone()));
                 record.push(row.client.clone().unwrap_or_default());
-                record.extend([usize::from(n), r, w].map(|number| number.to_string()));
+                record.extend([usize::from(row.question.n), r, w].map(|number| number.to_string()));
                 record.extend([source.to_string(), metric.column()]);
                 record.extend([estimate.value, estimate.error].map(decimal));
                 lines.push(record);
             }
-        };
-        let own = (usize::from(r), usize::from(w));
-        if let Some(numbers) = &row.predicted {
-            write(own.0, own.1, "predicted", numbers);
-        }
-        for (r, w, numbers) in row.all.iter().filter(|(r, w, _)| (*r, *w) != own) {
-            write(*r, *w, "predicted", numbers);
-        }
-        if let Some(numbers) = &row.simulated {
-            write(own.0, own.1, "simulated", numbers);
-        }
-        for (brings, numbers) in &row.ladder {
-            write(own.0, own.1, brings, numbers);
         }
     }
     tables::csv(lines)
+}
+
+/// All numbers of a row, each with its R and W and the name of its source.
+fn numbers_by_source(row: &Row) -> Vec<([usize; 2], &str, &Numbers)> {
+    let asked = [row.question.r, row.question.w].map(usize::from);
+    let mut sources = Vec::new();
+    if let Some(numbers) = &row.predicted {
+        sources.push((asked, "predicted", numbers));
+    }
+    for (r, w, numbers) in &row.all {
+        if [*r, *w] != asked {
+            sources.push(([*r, *w], "predicted", numbers));
+        }
+    }
+    if let Some(numbers) = &row.simulated {
+        sources.push((asked, "simulated", numbers));
+    }
+    for (step, numbers) in &row.ladder {
+        sources.push((asked, step, numbers));
+    }
+    sources
 }

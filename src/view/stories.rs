@@ -108,28 +108,40 @@ impl Report {
         self.stories += searched.stories;
         self.digest.update(&searched.digest.to_le_bytes());
         self.allowed.retain(|kind| scope.kinds().has(*kind));
-        (self.had, self.is_interrupted) = (self.had.with(searched.tried), self.is_interrupted || searched.is_stopped);
+        self.had = self.had.with(searched.tried);
+        self.is_interrupted |= searched.is_stopped;
         self.beyond.extend(&scope.beyond);
-        for (number, case) in scope.cases.iter().enumerate().filter(|_| self.has_one_setting) {
-            self.keys.insert(case.owners().map(|place| scope.name(number, place).into()).collect());
+        if self.has_one_setting {
+            for (number, case) in scope.cases.iter().enumerate() {
+                self.keys.insert(case.owners().map(|place| scope.name(number, place).into()).collect());
+            }
         }
         self.handlings.insert(setting.number, scope.handlings.clone());
-        self.untried_classes
-            .extend(scope.untried_classes(setting.spec.chaos.as_ref()).into_iter().filter(|_| self.limits.faults > 0));
-        for notice in notices(&setting.spec, scope.inherits_clients) {
-            self.notices.extend((!self.notices.contains(&notice)).then_some(notice));
+        if self.limits.faults > 0 {
+            self.untried_classes.extend(scope.untried_classes(setting.spec.chaos.as_ref()));
         }
+        for notice in notices(&setting.spec, scope.inherits_clients) {
+            if !self.notices.contains(&notice) {
+                self.notices.push(notice);
+            }
+        }
+
         for (goal, answer) in scope.goals.iter().zip(searched.answers) {
             let mut finding = self.finding(setting, goal, &answer);
             // A scenario that writes nothing has not passed, although it names no property.
-            finding.status = if searched.stories == 0 { Status::Inconclusive } else { finding.status };
+            if searched.stories == 0 {
+                finding.status = Status::Inconclusive;
+            }
             if let Answer::Violated { story, spec, example } = answer {
                 let (steps, cause) = telling::told(scope, &story, &spec, goal)?;
                 let about = about_a_story(&finding.property, story.faults);
                 finding.story = Some(scope.file_of(&spec, goal, &about));
-                let controlled = goal.is_asserted().then(|| with_control(&spec)).flatten();
-                finding.with_control = controlled.map(|spec| scope.file_of(&spec, goal, &about));
-                (finding.steps, finding.cause) = (steps, Some(cause.unwrap_or(example)));
+                if goal.is_asserted() {
+                    finding.with_control =
+                        with_control(&spec).map(|controlled| scope.file_of(&controlled, goal, &about));
+                }
+                finding.steps = steps;
+                finding.cause = Some(cause.unwrap_or(example));
             }
             self.findings.push(finding);
         }
@@ -172,9 +184,10 @@ impl Report {
 
     /// Makes the list of what was asked, once all settings were added. `expectations` are the user's own.
     pub fn finish(&mut self, loaded: &Loaded, expectations: &[Expectation]) {
-        let (because, classes) = ("stories have no such fault, and `chaos` has no other", &self.untried_classes);
+        let because = "stories have no such fault, and `chaos` has no other";
+        let classes = &self.untried_classes;
         let removed =
-            Vec::from_iter(classes.iter().map(|it| Omission::new(&format!("chaos.{it}"), because, Excuse::None)));
+            Vec::from_iter(classes.iter().map(|class| Omission::new(&format!("chaos.{class}"), because, Excuse::None)));
         let handling = |number: usize, setting: u32| self.handlings[&setting][number];
         let without_steps = Some("stories take the place of the script; `run` judges it");
         self.checklist =
@@ -199,7 +212,7 @@ impl Report {
 
     /// What no story has had. A slow node is tried as far as late messages go.
     fn untried(&self) -> Vec<&'static str> {
-        let kinds = FaultKind::ALL.into_iter().filter(|kind| self.tried().all(|own| own != *kind));
+        let kinds = FaultKind::ALL.into_iter().filter(|kind| self.tried().all(|tried| tried != *kind));
         let words = kinds.map(|kind| match kind {
             FaultKind::Slow if !self.had.has(kind) => "late messages",
             FaultKind::Slow => "delays beyond a timeout",
@@ -210,12 +223,12 @@ impl Report {
     }
 
     pub fn json(&self) -> Json {
-        let findings = self.findings.iter().map(|it| {
+        let findings = self.findings.iter().map(|finding| {
             json!({
-                "property": it.property, "setting": it.setting, "values": it.values, "status": it.status.key(),
-                "faults": it.faults, "survives": it.survives, "not_tested": it.not_tested, "steps": it.steps,
-                "cause": it.cause, "command": it.command,
-                "story": it.story.as_ref().and_then(|text| serde_json::from_str::<Json>(text).ok()),
+                "property": finding.property, "setting": finding.setting, "values": finding.values, "status": finding.status.key(),
+                "faults": finding.faults, "survives": finding.survives, "not_tested": finding.not_tested, "steps": finding.steps,
+                "cause": finding.cause, "command": finding.command,
+                "story": finding.story.as_ref().and_then(|text| serde_json::from_str::<Json>(text).ok()),
             })
         });
         json!({

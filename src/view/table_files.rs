@@ -7,23 +7,35 @@ pub(crate) use latex::latex;
 use super::ci::markdown::literal;
 use crate::measure::wording::significant;
 use crate::plot::grids::Cell;
-use crate::plot::table::{Row, Table};
+use crate::plot::table::Table;
 
 /// The header and the rows of the CSV file. Each number has three columns, and shares are fractions.
 pub(crate) fn rows(table: &Table) -> Vec<Vec<String>> {
     let has_settings = table.rows.iter().any(|row| row.setting.is_some());
-    let names = table.columns.iter().flat_map(|column| ["", ".low", ".high"].map(|end| column.name.clone() + end));
-    let key = |key: &String| if has_settings && key == "setting" { format!("{key}_axis") } else { key.clone() };
-    let header = has_settings.then(|| "setting".into()).into_iter().chain(table.keys.iter().map(key)).chain(names);
-    let numbers = |cell: &Cell| {
-        let (low, high) = cell.interval.unzip();
-        [cell.value, low, high].map(|value| value.map_or(String::new(), |value| significant(value, 6).to_string()))
-    };
-    let row = |row: &Row| {
-        let setting = row.setting.map(|number| number.to_string());
-        setting.into_iter().chain(row.labels.clone()).chain(row.cells.iter().flat_map(numbers)).collect()
-    };
-    std::iter::once(header.collect()).chain(table.rows.iter().map(row)).collect()
+    let mut header = Vec::new();
+    if has_settings {
+        header.push("setting".into());
+    }
+    for key in &table.keys {
+        header.push(if has_settings && key == "setting" { format!("{key}_axis") } else { key.clone() });
+    }
+    for column in &table.columns {
+        header.extend(["", ".low", ".high"].map(|suffix| format!("{}{suffix}", column.name)));
+    }
+
+    let mut records = vec![header];
+    for row in &table.rows {
+        let mut record = Vec::from_iter(row.setting.map(|number| number.to_string()));
+        record.extend_from_slice(&row.labels);
+        for cell in &row.cells {
+            let (low, high) = cell.interval.unzip();
+            for number in [cell.value, low, high] {
+                record.push(number.map_or(String::new(), |number| significant(number, 6).to_string()));
+            }
+        }
+        records.push(record);
+    }
+    records
 }
 
 /// The two lines of the header, and a line for each row.
@@ -49,9 +61,13 @@ pub(crate) fn markdown_lines(table: &Table) -> (String, Vec<String>) {
 /// The table, followed by the paragraphs of its caption if that is wanted.
 pub(crate) fn markdown(table: &Table, has_caption: bool) -> String {
     let (head, rows) = markdown_lines(table);
-    let caption =
-        caption(table).filter(|_| has_caption).map(|text| format!("\n{}\n", super::ci::markdown::line(&text)));
-    format!("{head}{}\n{}", rows.join("\n"), String::from_iter(caption))
+    let mut text = format!("{head}{}\n", rows.join("\n"));
+    if has_caption {
+        for paragraph in caption(table) {
+            text += &format!("\n{}\n", super::ci::markdown::line(&paragraph));
+        }
+    }
+    text
 }
 
 fn caption(table: &Table) -> impl Iterator<Item = String> {

@@ -156,7 +156,9 @@ pub(super) fn head(out: &mut String, title: &Title<'_>) {
 /// Writes notices one below the other, with `before` in front of the first.
 pub(super) fn notices<'a>(out: &mut String, before: &str, all: impl Iterator<Item = &'a String>, width: usize) {
     for (number, notice) in all.enumerate() {
-        out.push_str(if number == 0 { before } else { "" });
+        if number == 0 {
+            out.push_str(before);
+        }
         paragraph(out, &format!("  {YELLOW}note{RESET} "), 7, notice, width, DIM);
     }
 }
@@ -189,9 +191,9 @@ fn sign(verdict: Verdict) -> (&'static str, &'static str) {
 /// Writes a warning for what has no verdict.
 pub(crate) fn omissions(out: &mut String, omissions: &[Omission], width: usize) {
     let mark = format!("  {YELLOW}!{RESET} ");
-    super::omissions::sentences(omissions)
-        .iter()
-        .for_each(|text| paragraph(out, &mark, 4, &printable(text), width, ""));
+    for text in &super::omissions::sentences(omissions) {
+        paragraph(out, &mark, 4, &printable(text), width, "");
+    }
 }
 #[cfg(test)]
 mod tests {

@@ -30,21 +30,21 @@ pub(super) fn losses(tables: &[&CaseTable], causes: &str) -> Option<String> {
 }
 
 pub(super) fn findings(rows: &[NamedRow<'_>]) -> Vec<String> {
-    let differing = rows.iter().filter(|one| one.row.divergent_keys > 0);
+    let differing = rows.iter().filter(|named| named.row.divergent_keys > 0);
     let is_recovering =
-        differing.clone().any(|one| one.row.may_converge || one.row.not_recovered || one.row.still_moving);
+        differing.clone().any(|named| named.row.may_converge || named.row.not_recovered || named.row.still_moving);
     let subject = if is_recovering { "Keys that differ at the end" } else { "Keys that differ until a repair" };
     let differing: Vec<String> = differing
-        .map(|one| format!("{} in {}", amount(one.row.divergent_keys, one.row), unique_name(one, rows)))
+        .map(|named| format!("{} in {}", amount(named.row.divergent_keys, named.row), unique_name(named, rows)))
         .collect();
     let differing = list_sentence(subject, &differing);
     rows.iter().filter_map(repair).chain(differing).chain(remote_writes(rows)).collect()
 }
 
 /// The name of a row, with its target if other rows have the same name.
-fn unique_name(one: &NamedRow<'_>, rows: &[NamedRow<'_>]) -> String {
-    let namesakes = rows.iter().filter(|other| other.name == one.name).count();
-    if namesakes > 1 { format!("{} {}", one.name, printable(&one.row.target)) } else { one.name.clone() }
+fn unique_name(named: &NamedRow<'_>, rows: &[NamedRow<'_>]) -> String {
+    let namesakes = rows.iter().filter(|other| other.name == named.name).count();
+    if namesakes > 1 { format!("{} {}", named.name, printable(&named.row.target)) } else { named.name.clone() }
 }
 
 fn repair(NamedRow { name, row }: &NamedRow<'_>) -> Option<String> {
@@ -61,8 +61,8 @@ fn repair(NamedRow { name, row }: &NamedRow<'_>) -> Option<String> {
 fn remote_writes(rows: &[NamedRow<'_>]) -> Option<String> {
     const WHAT: &str = "missed only writes from another region";
     const NEARLY_ALL: f64 = 0.9;
-    let stale = rows.iter().filter(|one| one.row.stale_total > 0);
-    let shares: Vec<(&str, f64)> = stale.map(|one| (&one.name[..], one.row.remote_fraction())).collect();
+    let stale = rows.iter().filter(|named| named.row.stale_total > 0);
+    let shares: Vec<(&str, f64)> = stale.map(|named| (&named.name[..], named.row.remote_fraction())).collect();
     match shares.iter().map(|(_, share)| *share).reduce(f64::min)? {
         1.0 => Some(format!("All stale reads {WHAT}")),
         only if shares.len() == 1 && only > 0.0 => {
@@ -89,10 +89,10 @@ fn remote_writes(rows: &[NamedRow<'_>]) -> Option<String> {
 /// `noun` is what a row is, such as `drill`.
 pub(super) fn legend(rows: &[NamedRow<'_>], noun: &str) -> String {
     const OF_A_SAMPLE: &str = "counts are rough, latencies unknown and brief failures missed";
-    let seeds = rows.iter().map(|one| one.row.seeds).max().unwrap_or(0);
+    let seeds = rows.iter().map(|named| named.row.seeds).max().unwrap_or(0);
     let seeds = if seeds > 1 { format!("and the worst of {seeds} seeds") } else { "in one run".into() };
-    let sampled = rows.iter().filter(|one| one.row.sample > 1).count();
-    let are_last = rows.iter().rev().take(sampled).all(|one| one.row.sample > 1);
+    let sampled = rows.iter().filter(|named| named.row.sample > 1).count();
+    let are_last = rows.iter().rev().take(sampled).all(|named| named.row.sample > 1);
     let sampled = match sampled {
         0 => String::new(),
         1 if are_last => {

@@ -18,7 +18,7 @@ const RISE_MIN: f64 = 1.25;
 pub(crate) fn headline(sweep: &SummaryOfSweep) -> Option<String> {
     let kinds = CheckHarmKind::others().filter(|kind| kind.declaration().is_permanent && sweep.has_cases());
     let damage = kinds.filter_map(|kind| {
-        let totals = sweep.settings.iter().filter_map(|one| Some((one, *one.other_harms.get(kind.key())?)));
+        let totals = sweep.settings.iter().filter_map(|setting| Some((setting, *setting.other_harms.get(kind.key())?)));
         let (worst, total) = totals.max_by_key(|(_, total)| *total)?;
         Some(format!("With {}, {}.", worst.name, per_run_sentence(worst, kind, total)))
     });
@@ -37,41 +37,70 @@ fn worst_group(sweep: &SummaryOfSweep) -> Option<String> {
 
 /// Describes the worst case, ranked by lost writes, then failures, stale reads and P99.
 fn worst(sweep: &SummaryOfSweep) -> Option<String> {
-    let rows = || sweep.cases.iter().flat_map(|table| table.rows.iter().map(move |row| (table, row)));
-    let has_faults = rows().any(|(_, row)| row.name != BASELINE);
+    let all = Vec::from_iter(sweep.cases.iter().flat_map(|table| table.rows.iter().map(move |row| (table, row))));
+    let has_faults = all.iter().any(|(_, row)| row.name != BASELINE);
     // `max` returns the last of equal items, so the order is reversed to get the first.
-    let faults = || rows().filter(|(_, row)| row.name != BASELINE || !has_faults).rev();
-    let name = |table: &CaseTable, row: &CaseRow| match sweep.cases.len() {
-        1 => printable(&row.name).into_owned(),
-        _ => printable(&format!("{} with {}", row.name, table.candidate)).into_owned(),
-    };
-    let (table, row) = faults().max_by(|(_, a), (_, b)| a.lost_writes.cmp(&b.lost_writes).then(a.compare_harm(b)))?;
-    let lost = match row.lost_writes {
-        0 => None,
-        1 => Some("1 acknowledged write is lost".into()),
-        lost => Some(format!("{} acknowledged writes are lost", sentences::amount(lost, row))),
-    };
-    let effects = [Some(failures(row)), lost, stalest(row).map(|reads| stale(reads, row)), slowdown(table, row)];
-    let effects = match Vec::from_iter(effects.into_iter().flatten()).split_last()? {
-        (only, []) => only.clone(),
-        (last, others) => format!("{}, and {last}", others.join(", ")),
-    };
-    let subject = if has_faults { format!("Worst: {}.", name(table, row)) } else { "Only the baseline ran.".into() };
-    // A single failure outranks any number of stale reads, so the case with most stale reads is reported as well.
-    let shown = faults().filter(|(_, row)| row.worst).filter_map(|(table, row)| Some((table, row, stalest(row)?)));
-    let most_stale =
-        shown.filter(|one| one.2.stale >= EVENTS_FEW).max_by(|a, b| a.2.fraction().total_cmp(&b.2.fraction()));
-    let most_stale = most_stale.filter(|(.., reads)| stalest(row).is_none_or(|own| own.fraction() < reads.fraction()));
-    let most_stale = most_stale.map(|(table, row, reads)| format!(" In {}, {}.", name(table, row), stale(reads, row)));
-    // A single lost write outranks an outage, so the worst outage is reported as well.
-    let failed = |row: &CaseRow| row.failures().saturating_mul(row.sample);
-    let outage = faults().max_by_key(|(_, row)| failed(row)).filter(|(_, most_stale)| failed(most_stale) > failed(row));
-    let outage = outage.map(|(table, row)| format!(" Greatest outage: {}. {}.", name(table, row), failures(row)));
+    let faults = all.iter().filter(|(_, row)| row.name != BASELINE || !has_faults).rev();
+    let (table, worst) =
+        faults.clone().max_by(|(_, a), (_, b)| a.lost_writes.cmp(&b.lost_writes).then(a.compare_harm(b)))?;
+    let mut sentences = Vec::new();
+
     // Deleted data that returns is permanent damage, so the risk is reported even if no run showed it.
-    let too_late = rows().find(|(_, row)| row.unhinted_writes > 0 && row.repair_within_s == Some(0.0));
-    let too_late =
-        too_late.map_or(String::new(), |(table, row)| format!("Deleted data can return after {}. ", name(table, row)));
-    Some(format!("{too_late}{subject} {effects}.{}{}", outage.unwrap_or_default(), most_stale.unwrap_or_default()))
+    if let Some((table, row)) = all.iter().find(|(_, row)| row.unhinted_writes > 0 && row.repair_within_s == Some(0.0))
+    {
+        sentences.push(format!("Deleted data can return after {}.", case_name(sweep, table, row)));
+    }
+
+    if has_faults {
+        sentences.push(format!("Worst: {}.", case_name(sweep, table, worst)));
+    } else {
+        sentences.push("Only the baseline ran.".into());
+    }
+    sentences.push(effects_sentence(table, worst));
+
+    // A single lost write outranks an outage, so the worst outage is reported as well.
+    if let Some((table, row)) = faults.clone().max_by_key(|(_, row)| failures_at_full_load(row))
+        && failures_at_full_load(row) > failures_at_full_load(worst)
+    {
+        sentences.push(format!("Greatest outage: {}. {}.", case_name(sweep, table, row), failures(row)));
+    }
+
+    // A single failure outranks any number of stale reads, so the case with most stale reads is reported as well.
+    let shown = faults.filter(|(_, row)| row.worst).filter_map(|(table, row)| Some((table, row, stalest(row)?)));
+    let with_many = shown.filter(|(.., reads)| reads.stale >= EVENTS_FEW);
+    if let Some((table, row, reads)) = with_many.max_by(|(.., a), (.., b)| a.fraction().total_cmp(&b.fraction()))
+        && stalest(worst).is_none_or(|in_worst| in_worst.fraction() < reads.fraction())
+    {
+        sentences.push(format!("In {}, {}.", case_name(sweep, table, row), stale(reads, row)));
+    }
+    Some(sentences.join(" "))
+}
+
+fn case_name(sweep: &SummaryOfSweep, table: &CaseTable, row: &CaseRow) -> String {
+    let name = if sweep.cases.len() == 1 { row.name.clone() } else { format!("{} with {}", row.name, table.candidate) };
+    printable(&name).into_owned()
+}
+
+fn failures_at_full_load(row: &CaseRow) -> u64 {
+    row.failures().saturating_mul(row.sample)
+}
+
+fn effects_sentence(table: &CaseTable, row: &CaseRow) -> String {
+    let mut effects = vec![failures(row)];
+    match row.lost_writes {
+        0 => {}
+        1 => effects.push("1 acknowledged write is lost".into()),
+        lost => effects.push(format!("{} acknowledged writes are lost", sentences::amount(lost, row))),
+    }
+    if let Some(reads) = stalest(row) {
+        effects.push(stale(reads, row));
+    }
+    effects.extend(slowdown(table, row));
+
+    if let [_, .., last] = &mut effects[..] {
+        last.insert_str(0, "and ");
+    }
+    effects.join(", ") + "."
 }
 
 fn failures(row: &CaseRow) -> String {

@@ -35,7 +35,8 @@ impl Report<'_> {
             let first = format!("  {}{healthy}", amount(harm));
             Vec::from_iter([first].into_iter().chain(cause_lines(harm)))
         }));
-        let (verdicts, limits) = (self.short_verdicts(), self.coverage_limits());
+        let verdicts = self.short_verdicts();
+        let limits = self.coverage_limits();
         let screen = |others: &[Vec<String>]| {
             let heading = "Seen, but no expectation forbids it (--details has the lines to add to \"expect\"):";
             let heading = if self.seeds.failures.is_empty() { heading } else { "Also seen:" };
@@ -54,8 +55,9 @@ impl Report<'_> {
 
     /// The verdict in one sentence.
     pub(in crate::view) fn answer(&self) -> String {
-        let (left_out, answer) = (self.outcome.omissions(), self.answer_of_the_runs());
-        let is_judged = |one: &Ruling| one.decision != Decision::Inconclusive;
+        let left_out = self.outcome.omissions();
+        let answer = self.answer_of_the_runs();
+        let is_judged = |ruling: &Ruling| ruling.decision != Decision::Inconclusive;
         let are_judged = self.seeds.unjudged.is_empty() && self.outcome.rulings.iter().all(is_judged);
         match (self.outcome.verdict, omissions::inconclusive(left_out)) {
             (Status::Inconclusive, Some(why)) if are_judged => format!("Inconclusive: {why}."),
@@ -66,7 +68,8 @@ impl Report<'_> {
 
     fn answer_of_the_runs(&self) -> String {
         let runs = counted(self.seeds.runs, "run");
-        let untested = self.outcome.rulings.iter().filter(|one| !has_passed(one)).map(|one| one.text.as_str());
+        let untested =
+            self.outcome.rulings.iter().filter(|ruling| !has_passed(ruling)).map(|ruling| ruling.text.as_str());
         let untested = BTreeSet::from_iter(untested);
         match self.outcome.verdict {
             Status::Passed if !untested.is_empty() => {
@@ -120,37 +123,43 @@ impl Report<'_> {
     fn caveat_of_losses(&self) -> Option<String> {
         let total =
             |kind: CheckHarmKind| self.harms.iter().filter(|harm| harm.kind == kind).map(|harm| harm.total).sum();
-        let uncounted = self.expectations.iter().find_map(|one| match &one.subject {
+        let uncounted = self.expectations.iter().find_map(|expectation| match &expectation.subject {
             Subject::Metric { query, .. } => uncounted_losses(&query.metric, &total),
             Subject::Property { .. } => None,
         });
-        uncounted.filter(|_| self.outcome.verdict == Status::Passed).or_else(|| self.no_disk_was_lost())
+        if uncounted.is_some() && self.outcome.verdict == Status::Passed { uncounted } else { self.no_disk_was_lost() }
     }
 
     /// While all disks survive, even a single copy loses no write.
     fn no_disk_was_lost(&self) -> Option<String> {
-        let is_about_losses = |one: &Expectation| match &one.subject {
+        let is_about_losses = |expectation: &Expectation| match &expectation.subject {
             Subject::Metric { query, .. } => CheckHarmKind::of_metric(&query.metric) == Some(CheckHarmKind::LostWrites),
             Subject::Property { properties, must_break, .. } => {
-                !must_break && properties.iter().flatten().any(|one| *one == Property::NoLostAcknowledgedWrites)
+                !must_break
+                    && properties.iter().flatten().any(|property| *property == Property::NoLostAcknowledgedWrites)
             }
         };
         let untried = self.untried.iter().find(|fault| fault.key == FaultKind::LostDisk.key())?;
         let has_passed = self.outcome.verdict == Status::Passed && !self.is_untested() && !self.is_built_in;
-        (has_passed && self.expectations.iter().take(self.own_expectations).any(is_about_losses))
-            .then(|| format!("No disk was lost, so durability is not tested ({}).", super::remedy(&untried.remedy)))
+        if !has_passed || !self.expectations.iter().take(self.own_expectations).any(is_about_losses) {
+            return None;
+        }
+        Some(format!("No disk was lost, so durability is not tested ({}).", super::remedy(&untried.remedy)))
     }
 
     /// Each kind of harm in its worst setting.
     fn worst_harms(&self) -> impl Iterator<Item = &CheckHarm> {
-        let by_kind = self.harms.chunk_by(|one, other| one.kind == other.kind);
+        let by_kind = self.harms.chunk_by(|harm, other| harm.kind == other.kind);
         by_kind.filter_map(|of_kind| of_kind.iter().rev().max_by_key(|harm| harm.severity()))
     }
 
     /// The harm that a violated property or expectation is about.
     fn harm_of_violation(&self, what: &str) -> Option<&CheckHarm> {
-        let mut named = self.expectations.iter().filter(|one| (0..one.settings.len()).any(|at| one.text(at) == what));
-        let of_metric = named.find_map(|one| match &one.subject {
+        let mut named = self
+            .expectations
+            .iter()
+            .filter(|expectation| (0..expectation.settings.len()).any(|at| expectation.text(at) == what));
+        let of_metric = named.find_map(|expectation| match &expectation.subject {
             Subject::Metric { query, .. } => CheckHarmKind::of_metric(&query.metric),
             Subject::Property { .. } => None,
         });
@@ -161,12 +170,16 @@ impl Report<'_> {
     }
 
     fn short_verdicts(&self) -> Vec<String> {
-        let (mut lines, violations) = (wrapped("", &self.signed_answer()), self.seeds.violations());
+        let mut lines = wrapped("", &self.signed_answer());
+        let violations = self.seeds.violations();
         lines.extend(self.caveats().iter().flat_map(|text| wrapped("  ! ", text)));
         for (number, (what, runs)) in violations.iter().take(VIOLATIONS_SHOWN).enumerate() {
-            let (failure, harm) = (runs[0].0, self.harm_of_violation(what));
+            let failure = runs[0].0;
+            let harm = self.harm_of_violation(what);
             if number > 0 {
-                let (runs, among, seed) = (count(runs.len() as u64), counted(self.seeds.runs, "run"), failure.seed);
+                let runs = count(runs.len() as u64);
+                let among = counted(self.seeds.runs, "run");
+                let seed = failure.seed;
                 lines.push(format!("✗ {what}: violated in {runs} of {among}, first with seed {seed}"));
             }
             // The failing seeds of the built-in profile were already printed during the check.
@@ -176,7 +189,7 @@ impl Report<'_> {
                 _ => lines.extend(harm.into_iter().flat_map(cause_lines).chain([self.repeat_line(failure.seed)])),
             }
         }
-        let unpassed = Vec::from_iter(self.outcome.rulings.iter().filter(|one| !has_passed(one)));
+        let unpassed = Vec::from_iter(self.outcome.rulings.iter().filter(|ruling| !has_passed(ruling)));
         for ruling in unpassed.iter().take(VIOLATIONS_SHOWN) {
             lines.extend(wrapped(
                 if ruling.decision.verdict() == Verdict::Broken { "✗ " } else { "? " },
@@ -187,8 +200,9 @@ impl Report<'_> {
             lines.push("  and more, with --details".into());
         }
         lines.extend(inconclusive(self.seeds).iter().flat_map(|text| wrapped("? ", text)));
-        let is_open =
-            |what: &str| violations.iter().any(|(own, _)| *own == what) || self.seeds.unjudged.contains_key(what);
+        let is_open = |what: &str| {
+            violations.iter().any(|(violated, _)| *violated == what) || self.seeds.unjudged.contains_key(what)
+        };
         let passed = self.passed(&is_open);
         if self.outcome.verdict != Status::Passed && !passed.is_empty() {
             lines.extend(wrapped("✓ passed: ", &list(passed.iter().map(String::as_str), VIOLATIONS_SHOWN)));
@@ -229,11 +243,13 @@ impl Report<'_> {
             }
             lines.extend(wrapped_list("Not tried:", self.untried.iter().map(|fault| fault.words.clone()).collect()));
         }
-        lines.extend(coverage(self.seeds, self.outcome).filter(|_| self.is_built_in));
+        if self.is_built_in {
+            lines.extend(coverage(self.seeds, self.outcome));
+        }
         let has_passed = self.outcome.verdict == Status::Passed && !self.is_built_in;
-        lines.extend(
-            has_passed.then(|| "Random faults seldom meet at one key; --exhaustive tries up to three there.".into()),
-        );
+        if has_passed {
+            lines.push("Random faults seldom meet at one key; --exhaustive tries up to three there.".into());
+        }
         lines.push(last_line(self.seeds));
         lines
     }

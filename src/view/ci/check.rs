@@ -65,7 +65,9 @@ pub(crate) fn markdown(report: &Report<'_>) -> String {
     } else {
         Markdown::new(report.outcome.verdict, &heading)
     };
-    report.caveats().iter().for_each(|text| page.paragraph(text));
+    for text in &report.caveats() {
+        page.paragraph(text);
+    }
     if report.has_added_faults {
         page.paragraph(&format!("{}.", capitalized(ADDED_FAULTS)));
     }
@@ -100,8 +102,8 @@ fn cases(seeds: &Seeds, expectations: &[Expectation], outcome: &Outcome, replay:
     for (property, _) in seeds.rows.iter().filter(|(_, row)| row.asserted > 0) {
         cases.entry(property.name().into()).or_default();
     }
-    let of_metrics = expectations.iter().filter(|one| matches!(one.subject, Subject::Metric { .. }));
-    for expectation in of_metrics.filter(|one| !is_over_seeds(one) && !is_about_nines(one)) {
+    let of_metrics = expectations.iter().filter(|expectation| matches!(expectation.subject, Subject::Metric { .. }));
+    for expectation in of_metrics.filter(|expectation| !is_over_seeds(expectation) && !is_about_nines(expectation)) {
         (0..expectation.settings.len()).for_each(|place| _ = cases.entry(expectation.text(place)).or_default());
     }
     for (what, (runs, because)) in &seeds.unjudged {

@@ -73,9 +73,9 @@ impl Suite {
     /// Adds what has no verdict. If that alone makes the `status` inconclusive, it is an error.
     pub(super) fn with_omissions(mut self, omissions: &[Omission], status: Status) -> Suite {
         let is_the_cause = status == Status::Inconclusive && self.count("error") == 0;
-        self.cases.extend(omissions.iter().map(|one| match one.excuse {
-            Excuse::Design if is_the_cause => Case { status: Some(status), ..Case::omitted(one) },
-            _ => Case::omitted(one),
+        self.cases.extend(omissions.iter().map(|omission| match omission.excuse {
+            Excuse::Design if is_the_cause => Case { status: Some(status), ..Case::omitted(omission) },
+            _ => Case::omitted(omission),
         }));
         self
     }
@@ -89,7 +89,9 @@ impl Suite {
     }
 
     fn element(&self) -> String {
-        let (suite, totals, skipped) = (escaped(&self.name), totals(&[self]), self.count("skipped"));
+        let suite = escaped(&self.name);
+        let totals = totals(&[self]);
+        let skipped = self.count("skipped");
         let mut out = String::new();
         // The schema of Jenkins' xUnit allows `skipped` only on a single suite.
         let _ = writeln!(out, "  <testsuite name=\"{suite}\" {totals} skipped=\"{skipped}\">\n    <properties>");
@@ -99,7 +101,8 @@ impl Suite {
         out.push_str("    </properties>\n");
         for case in &self.cases {
             let _ = write!(out, r#"    <testcase classname="{suite}" name="{}" time="0""#, escaped(&case.name));
-            let (message, text) = (escaped(case.text.lines().next().unwrap_or("")), escaped(&case.text));
+            let message = escaped(case.text.lines().next().unwrap_or(""));
+            let text = escaped(&case.text);
             let body = match case.element() {
                 None if text.is_empty() => None,
                 None => Some(format!("<system-out>{text}</system-out>")),
@@ -123,6 +126,7 @@ pub(super) fn document(suites: &[&Suite]) -> String {
 
 fn totals(suites: &[&Suite]) -> String {
     let case_count: usize = suites.iter().map(|suite| suite.cases.len()).sum();
-    let [failures, errors] = ["failure", "error"].map(|kind| suites.iter().map(|one| one.count(kind)).sum::<usize>());
+    let [failures, errors] =
+        ["failure", "error"].map(|kind| suites.iter().map(|suite| suite.count(kind)).sum::<usize>());
     format!(r#"tests="{case_count}" failures="{failures}" errors="{errors}" time="0""#)
 }

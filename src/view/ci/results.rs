@@ -55,44 +55,44 @@ impl Report<'_> {
         };
         let sweep = if let Summary::Sweep(sweep) = self.summary { Some(&**sweep) } else { None };
         let answer = sweep.and_then(|sweep| sweep.answer.as_ref());
-        if let Some(answer) = answer.filter(|_| self.is_choice) {
+        if let Some(answer) = answer
+            && self.is_choice
+        {
             page.paragraph(&answer.statement);
             page.list(answer.bounds.iter().map(|bound| &bound.text));
         }
-        sweep.filter(|_| !self.is_choice).and_then(cases::headline).iter().for_each(|worst| page.paragraph(worst));
+        if !self.is_choice
+            && let Some(worst) = sweep.and_then(cases::headline)
+        {
+            page.paragraph(&worst);
+        }
+
         let (ran, seen) = match self.summary {
             Summary::Run(run) => (setup::run_lines(run), seen_in_run(run, WIDTH)),
             Summary::Sweep(sweep) => (setup::sweep_lines(sweep), seen_in_sweep(sweep, self.is_choice, WIDTH)),
         };
         page.paragraph(&ran.join("; "));
         let selection = if self.is_choice { Selection::WorstOfTheAnswer } else { Selection::Worst };
-        let notes = match sweep.and_then(|sweep| CaseSheet::from_sweep(sweep, selection, usize::MAX)) {
-            Some(sheet) => {
-                let header = [
-                    "case",
-                    "target",
-                    "failed",
-                    "stale during",
-                    "stale in recovery",
-                    "read P99 ms",
-                    "write P99 ms",
-                    "recovered after",
-                ];
-                page.table(header, sheet.rows.into_iter().map(|(_, cells)| cells));
-                sheet.losses.into_iter().chain(sheet.findings).chain([sheet.legend, sheet.assumptions]).collect()
-            }
-            None => Vec::new(),
-        };
-        page.list(notes);
+        if let Some(sheet) = sweep.and_then(|sweep| CaseSheet::from_sweep(sweep, selection, usize::MAX)) {
+            add_cases(&mut page, sheet);
+        }
         page.code(seen.trim_end());
         if !self.is_choice || self.status == Status::Failed {
             page.problems(&cases);
             page.code(&self.repeats.join("\n"));
         }
         let caveats = Caveats { left_out: omissions::sentences(&self.summary.omissions()), ..self.caveats() };
-        page.list(caveats.affecting_answer().cloned().chain((!has_verdict).then(|| self.verdict(&cases))));
-        if !self.is_choice && sweep.is_some_and(|sweep| sweep.settings.len() > 1 && !sweep.has_cases()) {
-            (self.table)().iter().for_each(|table| page.numbers(table));
+        let mut notes = Vec::from_iter(caveats.affecting_answer().cloned());
+        if !has_verdict {
+            notes.push(self.verdict(&cases));
+        }
+        page.list(notes);
+
+        if !self.is_choice
+            && sweep.is_some_and(|sweep| sweep.settings.len() > 1 && !sweep.has_cases())
+            && let Some(table) = &(self.table)()
+        {
+            page.numbers(table);
         }
         page.collapsible("Numbers and notes", |page| page.code(&self.screen));
         page.finish()
@@ -112,16 +112,20 @@ impl Report<'_> {
 
     /// Why what has no verdict may have made the result inconclusive.
     fn open_omissions(&self) -> Option<&'static str> {
-        omissions::inconclusive(&self.summary.omissions()).filter(|_| self.status == Status::Inconclusive)
+        if self.status != Status::Inconclusive {
+            return None;
+        }
+        omissions::inconclusive(&self.summary.omissions())
     }
 
     pub(super) fn verdict(&self, cases: &[Case]) -> String {
-        match self.open_omissions().filter(|_| cases.iter().all(|case| case.status != Some(self.status))) {
-            Some(why) => why.into(),
-            None if self.status == Status::Passed => {
+        let is_explained_by_a_case = cases.iter().any(|case| case.status == Some(self.status));
+        match self.open_omissions() {
+            Some(why) if !is_explained_by_a_case => why.into(),
+            _ if self.status == Status::Passed => {
                 self.of_cases(cases) + &omissions::reservation(&self.summary.omissions())
             }
-            None => self.of_cases(cases),
+            _ => self.of_cases(cases),
         }
     }
 
@@ -174,7 +178,8 @@ impl Report<'_> {
             }
             Summary::Sweep(sweep) => {
                 let headline = sweep.harms.iter().filter(|harm| harm.total > 0).map(|harm| {
-                    let (total, runs) = (harm.kind.counted(harm.total), counted(harm.runs, "run"));
+                    let total = harm.kind.counted(harm.total);
+                    let runs = counted(harm.runs, "run");
                     (
                         harm.kind.in_catalogue(),
                         harm.setting,
@@ -182,9 +187,11 @@ impl Report<'_> {
                     )
                 });
                 let others = sweep.settings.iter();
-                let others = others
-                    .flat_map(|one| one.other_damage().map(|(kind, total)| (kind, one.setting, kind.sentence(total))));
-                let is_shown = |setting| !self.is_choice || sweep.answer.iter().any(|one| one.best.contains(&setting));
+                let others = others.flat_map(|setting| {
+                    setting.other_damage().map(|(kind, total)| (kind, setting.setting, kind.sentence(total)))
+                });
+                let is_shown =
+                    |setting| !self.is_choice || sweep.answer.iter().any(|answer| answer.best.contains(&setting));
                 let mut seen = Vec::from_iter(headline.chain(others).filter(|(_, setting, _)| is_shown(*setting)));
                 seen.sort();
                 seen.iter()
@@ -200,7 +207,9 @@ fn of_run(run: &SummaryOfRun) -> Vec<Case> {
         let status = if step.held? { Status::Passed } else { Status::Violated };
         Some(Case::new(&format!("step {}", step.step), status, &step.broken.join("; ")))
     });
-    steps.chain(run.expect.iter().map(|one| Case::judged(&one.text, one.decision, &one.because))).collect()
+    steps
+        .chain(run.expect.iter().map(|verdict| Case::judged(&verdict.text, verdict.decision, &verdict.because)))
+        .collect()
 }
 
 fn of_sweep(sweep: &SummaryOfSweep, is_choice: bool, replay: &dyn Fn(usize, u64) -> Option<String>) -> Vec<Case> {
@@ -211,22 +220,31 @@ fn of_sweep(sweep: &SummaryOfSweep, is_choice: bool, replay: &dyn Fn(usize, u64)
     let mut cases: Vec<Case> = failed.collect();
     if is_choice {
         cases.extend(
-            sweep.answer.iter().map(|one| Case::new("a setting meets the bounds", one.status(), &one.statement)),
+            sweep
+                .answer
+                .iter()
+                .map(|answer| Case::new("a setting meets the bounds", answer.status(), &answer.statement)),
         );
         return cases;
     }
-    for one in &sweep.expect {
-        let text = match one.seed {
-            Some(seed) => format!("seed {seed}: {}\n{}", one.because, replay(one.setting, seed).unwrap_or_default()),
-            None => one.because.clone(),
+    for verdict in &sweep.expect {
+        let text = match verdict.seed {
+            Some(seed) => {
+                format!("seed {seed}: {}\n{}", verdict.because, replay(verdict.setting, seed).unwrap_or_default())
+            }
+            None => verdict.because.clone(),
         };
-        cases.push(Case::judged(&in_setting(&one.text, sweep, one.setting), one.decision, text.trim_end()));
+        cases.push(Case::judged(&in_setting(&verdict.text, sweep, verdict.setting), verdict.decision, text.trim_end()));
     }
     if sweep.has_step_expectations {
-        let lines = sweep.violated_steps.iter().map(|one| {
-            let command = replay(one.setting as usize, one.seed).map_or(String::new(), |command| command + "\n");
-            in_setting(&format!("step {} with seed {}", one.step, one.seed), sweep, one.setting as usize)
-                + "\n"
+        let lines = sweep.violated_steps.iter().map(|violation| {
+            let command =
+                replay(violation.setting as usize, violation.seed).map_or(String::new(), |command| command + "\n");
+            in_setting(
+                &format!("step {} with seed {}", violation.step, violation.seed),
+                sweep,
+                violation.setting as usize,
+            ) + "\n"
                 + &command
         });
         let status = if sweep.violated_steps.is_empty() { Status::Passed } else { Status::Violated };
@@ -237,4 +255,19 @@ fn of_sweep(sweep: &SummaryOfSweep, is_choice: bool, replay: &dyn Fn(usize, u64)
 
 fn in_setting(text: &str, sweep: &SummaryOfSweep, setting: usize) -> String {
     if sweep.settings.len() > 1 { format!("{text} ({})", sweep.name_of(setting)) } else { text.into() }
+}
+
+fn add_cases(page: &mut Markdown, sheet: CaseSheet) {
+    let header = [
+        "case",
+        "target",
+        "failed",
+        "stale during",
+        "stale in recovery",
+        "read P99 ms",
+        "write P99 ms",
+        "recovered after",
+    ];
+    page.table(header, sheet.rows.into_iter().map(|(_, cells)| cells));
+    page.list(sheet.losses.into_iter().chain(sheet.findings).chain([sheet.legend, sheet.assumptions]));
 }

@@ -90,7 +90,8 @@ impl ScenarioReport {
     }
 
     pub fn of_check(file: &str, report: &crate::view::check::Report<'_>) -> ScenarioReport {
-        let seed = report.seeds.failures.first().map_or(String::new(), |one| format!("; see seed {}", one.seed));
+        let seed =
+            report.seeds.failures.first().map_or(String::new(), |failure| format!("; see seed {}", failure.seed));
         let added = if report.has_added_faults { " (random faults were added)" } else { "" };
         let verdict = format!("{}{added}{seed}", report.answer().trim_end_matches('.'));
         let whole = Self::new(file, report.outcome.verdict, &verdict, check::suite(report), check::markdown(report));
@@ -117,7 +118,8 @@ impl ScenarioReport {
     }
 
     pub fn of_changes(name: &str, found: &Changes) -> ScenarioReport {
-        let (status, answer) = (found.status(), answer(found));
+        let status = found.status();
+        let answer = answer(found);
         let counted_as = match status {
             Status::Passed => "with nothing seen to be worse",
             Status::Inconclusive => "undecided",
@@ -138,8 +140,10 @@ impl ScenarioReport {
 
     /// A directory of results that has no verdict.
     pub fn of_omission(omission: &Omission) -> ScenarioReport {
-        let (case, is_open) = (Case::omitted(omission), omission.excuse == Excuse::None);
-        let (status, verdict) = (case.status.unwrap_or(Status::Passed), case.text.clone());
+        let case = Case::omitted(omission);
+        let is_open = omission.excuse == Excuse::None;
+        let status = case.status.unwrap_or(Status::Passed);
+        let verdict = case.text.clone();
         let report = Self::new(&omission.what, status, &verdict, Suite::new("", vec![case]), String::new());
         let counted_as = if is_open { "unfinished" } else { "not judged" }.into();
         let json = json!({ "left_out": [omission.encode()] }).to_string();
@@ -148,13 +152,10 @@ impl ScenarioReport {
 
     /// A scenario that only one of two suites has. One that went missing may hide a regression.
     pub fn of_one_side(name: &str, is_missing: bool) -> ScenarioReport {
-        let (status, counted_as, verdict) = match is_missing {
-            true => (
-                Status::Inconclusive,
-                "missing in new",
-                "missing in new: it was removed, renamed, or ended with an error",
-            ),
-            false => (Status::Passed, "only in new", "only in new, so nothing was compared"),
+        let (status, counted_as, verdict) = if is_missing {
+            (Status::Inconclusive, "missing in new", "missing in new: it was removed, renamed, or ended with an error")
+        } else {
+            (Status::Passed, "only in new", "only in new, so nothing was compared")
         };
         let case = Case { status: is_missing.then_some(status), ..Case::new("compare", status, verdict) };
         let report = Self::new(name, status, verdict, Suite::new(name, vec![case]), String::new());
@@ -189,7 +190,8 @@ impl ScenarioReport {
     }
 
     fn with_omissions(self, omissions: &[Omission]) -> ScenarioReport {
-        let is_partly = self.status == Status::Passed && omissions.iter().any(|one| one.excuse == Excuse::Design);
+        let is_partly =
+            self.status == Status::Passed && omissions.iter().any(|omission| omission.excuse == Excuse::Design);
         let counted_as = if is_partly { PASSED_IN_PART.into() } else { self.counted_as };
         ScenarioReport { left_out: sentences(omissions), counted_as, ..self }
     }
@@ -200,7 +202,8 @@ impl ScenarioReport {
 
     pub fn of_error(file: &str, command: &str, exit_status: u8, why: &str) -> ScenarioReport {
         let suite = Suite::new(file, vec![Case::new(command, Status::Inconclusive, why)]);
-        let (verdict, markdown) = (why.lines().next().unwrap_or(""), markdown_of_error(file, command, why));
+        let verdict = why.lines().next().unwrap_or("");
+        let markdown = markdown_of_error(file, command, why);
         let verdict = verdict.strip_prefix(&format!("{file}: ")).unwrap_or(verdict);
         ScenarioReport { exit_status, ..Self::new(file, Status::Failed, verdict, suite, markdown) }
     }
@@ -217,7 +220,8 @@ impl ScenarioReport {
             Status::Passed if !harms.is_empty() => format!("{verdict}; seen: {}", list(harms.iter().copied(), 2)),
             _ => verdict.into(),
         };
-        let (junit, exit_status) = (Suite { name: file.into(), ..suite }, status.exit_code());
+        let junit = Suite { name: file.into(), ..suite };
+        let exit_status = status.exit_code();
         let (directory, left_out, json, details) = Default::default();
         let counted_as = if status == Status::Failed { WITH_ERROR.into() } else { status.to_string() };
         ScenarioReport {
@@ -256,17 +260,17 @@ impl SuiteReport {
 
     /// The worst exit status: an error outranks a violation, which outranks an inconclusive result.
     pub fn exit_status(&self) -> u8 {
-        self.0.iter().map(|one| (one.status, one.exit_status)).max().map_or(0, |(_, exit_status)| exit_status)
+        self.0.iter().map(|report| (report.status, report.exit_status)).max().map_or(0, |(_, exit_status)| exit_status)
     }
 
     fn status(&self) -> Status {
-        self.0.iter().map(|one| one.status).max().unwrap_or(Status::Passed)
+        self.0.iter().map(|report| report.status).max().unwrap_or(Status::Passed)
     }
 
     fn verdict(&self) -> String {
         let mut counts = BTreeMap::new();
-        for one in &self.0 {
-            *counts.entry((Reverse(one.status), one.is_untested, &one.counted_as)).or_insert(0) += 1;
+        for report in &self.0 {
+            *counts.entry((Reverse(report.status), report.is_untested, &report.counted_as)).or_insert(0) += 1;
         }
         let parts = counts.iter().map(|((.., counted_as), count)| format!("{count} {counted_as}"));
         format!("{}: {}.", counted(self.0.len(), "scenario"), Vec::from_iter(parts).join(", "))
@@ -274,7 +278,7 @@ impl SuiteReport {
 
     pub fn text(&self, has_details: bool) -> String {
         let mark = crate::view::check::mark;
-        let width = self.0.iter().map(|one| one.junit.name.chars().count()).max().unwrap_or(0);
+        let width = self.0.iter().map(|report| report.junit.name.chars().count()).max().unwrap_or(0);
         let mut text = format!("{} {}\n", mark(self.status()), self.verdict());
         for report in &self.0 {
             let place = report.directory.as_ref().map_or(String::new(), |path| format!(" → {path}"));
@@ -295,29 +299,34 @@ impl SuiteReport {
     }
 
     pub fn json(&self) -> String {
-        let scenarios = self.0.iter().map(|one| {
+        let scenarios = self.0.iter().map(|report| {
             json!({
-                "file": one.junit.name, "exit_status": one.exit_status, "verdict": one.verdict,
-                "directory": one.directory, "result": serde_json::from_str::<Json>(&one.json).ok(),
+                "file": report.junit.name, "exit_status": report.exit_status, "verdict": report.verdict,
+                "directory": report.directory, "result": serde_json::from_str::<Json>(&report.json).ok(),
             })
         });
         pretty(&json!({ "exit_status": self.exit_status(), "scenarios": scenarios.collect::<Json>() }))
     }
 
     pub fn junit(&self) -> String {
-        junit::document(&Vec::from_iter(self.0.iter().map(|one| &one.junit)))
+        junit::document(&Vec::from_iter(self.0.iter().map(|report| &report.junit)))
     }
 
     /// A table, and the reports of the scenarios that did not pass. The worst come first, since the output may be
     /// truncated.
     pub fn markdown(&self) -> String {
         let mut reports = Vec::from_iter(&self.0);
-        reports.sort_by_key(|one| Reverse(one.status));
+        reports.sort_by_key(|report| Reverse(report.status));
         let mut page = Markdown::new(self.status(), &self.verdict());
-        let rows = reports.iter().map(|one| [format!("{} {}", one.marked(sign), one.junit.name), one.verdict.clone()]);
+        let rows = reports
+            .iter()
+            .map(|report| [format!("{} {}", report.marked(sign), report.junit.name), report.verdict.clone()]);
         page.table(["scenario", "verdict"], rows);
-        let passed = reports.iter().filter(|one| one.status == Status::Passed);
-        page.list(passed.flat_map(|one| one.left_out.iter().map(|sentence| format!("{}: {sentence}", one.junit.name))));
+        let passed = reports.iter().filter(|report| report.status == Status::Passed);
+        page.list(
+            passed
+                .flat_map(|report| report.left_out.iter().map(|sentence| format!("{}: {sentence}", report.junit.name))),
+        );
         let mut text = page.finish();
         for report in reports.iter().filter(|report| report.status != Status::Passed) {
             if text.len() + report.markdown.len() > MARKDOWN_MAX {

@@ -42,7 +42,7 @@ pub(crate) fn markdown(report: &Report) -> String {
     let first = report.violations().into_iter().find(|finding| finding.status == Status::Violated);
     first.inspect(|finding| page.code(&finding.story_lines().join("\n")));
     let shown = report.findings.iter().filter(|finding| finding.is_of_interest);
-    page.table(["property", "fewest faults that violate it"], shown.map(|it| [it.subject(), it.cell()]));
+    page.table(["property", "fewest faults that violate it"], shown.map(|finding| [finding.subject(), finding.cell()]));
     page.collapsible("What was tried", |page| page.code(&report.scope().join("\n")));
     page.finish()
 }

@@ -32,7 +32,7 @@ pub fn worst_failures<'a>(setting: &Setting<'a>) -> Option<Failures<'a>> {
 
 /// A scenario may name windows, and have no fault.
 fn worst_words<'a>(settings: impl IntoIterator<Item = &'a Setting<'a>>) -> &'static str {
-    if settings.into_iter().any(|one| one.windows.contains(&"during") || one.numbers.parts.is_disturbed) {
+    if settings.into_iter().any(|setting| setting.windows.contains(&"during") || setting.numbers.parts.is_disturbed) {
         "during the worst fault"
     } else {
         "in the worst window"
@@ -41,9 +41,9 @@ fn worst_words<'a>(settings: impl IntoIterator<Item = &'a Setting<'a>>) -> &'sta
 
 /// A phrase that says when the [`worst_failures`] of these settings happen.
 pub fn fault_words(settings: &[&Setting]) -> String {
-    let failing = settings.iter().filter_map(|setting| worst_failures(setting)).filter(|one| one.share > 0.0);
-    match &distinct(failing.map(|one| one.window))[..] {
-        [one] => window_words(one),
+    let failing = settings.iter().filter_map(|setting| worst_failures(setting)).filter(|worst| worst.share > 0.0);
+    match &distinct(failing.map(|worst| worst.window))[..] {
+        [only] => window_words(only),
         _ => worst_words(settings.iter().copied()).into(),
     }
 }
@@ -51,10 +51,12 @@ pub fn fault_words(settings: &[&Setting]) -> String {
 /// A figure of each setting's success rate in its worst window.
 pub fn availability(settings: &Settings) -> Option<Figure> {
     let y = settings.as_axis()?;
-    let windows = distinct(settings.list.iter().flat_map(|one| settings.numbers.fault_windows(one.number)));
+    let windows = distinct(settings.list.iter().flat_map(|setting| settings.numbers.fault_windows(setting.number)));
     let faults: Vec<&String> = windows.iter().filter(|window| *window != RECOVERY).collect();
-    let only_fault = if let [one] = faults[..] { Some(one.as_str()) } else { None };
-    let (mut has_recovery, mut rates) = (false, Vec::new());
+    let only_fault = if let [only] = faults[..] { Some(only.as_str()) } else { None };
+
+    let mut has_recovery = false;
+    let mut rates = Vec::new();
     let mut drawn: Vec<Series> = Vec::new();
     for (color, op) in OPERATIONS.iter().enumerate() {
         let column = format!("{op}.success");
@@ -85,6 +87,7 @@ pub fn availability(settings: &Settings) -> Option<Figure> {
     if drawn.is_empty() {
         return None;
     }
+
     let title = match only_fault {
         Some(fault) if has_recovery => {
             format!("Success rate {}, or in the recovery if that is worse", window_words(fault))
@@ -97,8 +100,16 @@ pub fn availability(settings: &Settings) -> Option<Figure> {
     let failures = settings.list.iter().filter_map(|setting| setting.harm(HarmKind::FailedOperations));
     let rare = rates.iter().any(|rate| rate.statistic == Statistic::Median)
         && failures.into_iter().any(|harm| harm.total > 0 && 2 * harm.runs_with <= harm.runs);
-    let shared = only_fault.is_none().then(|| take_shared_label(&mut drawn)).flatten();
-    let shared = shared.map(|window| format!("All marks below 99.9% are of the time {}.", window_words(&window)));
+    let mut notes = Vec::new();
+    if only_fault.is_none()
+        && let Some(window) = take_shared_label(&mut drawn)
+    {
+        notes.push(format!("All marks below 99.9% are of the time {}.", window_words(&window)));
+    }
+    if rare {
+        notes.push(RARE.into());
+    }
+
     let x = axis("Success rate", Scale::Linear, Form::Percent);
     Some(Figure {
         name: "availability".into(),
@@ -107,7 +118,7 @@ pub fn availability(settings: &Settings) -> Option<Figure> {
         x: Axis { most: Some(1.0), ..x },
         panels: vec![Panel { title: String::new(), y, series: drawn }],
         shades: Vec::new(),
-        notes: shared.into_iter().chain(rare.then(|| RARE.to_string())).collect(),
+        notes,
     })
 }
 
@@ -115,7 +126,9 @@ pub fn availability(settings: &Settings) -> Option<Figure> {
 fn take_shared_label(drawn: &mut [Series]) -> Option<String> {
     let labels = drawn.iter().flat_map(|series| &series.points).filter_map(|point| point.label.as_deref());
     let [shared] = <[String; 1]>::try_from(distinct(labels)).ok()?;
-    drawn.iter_mut().flat_map(|series| &mut series.points).for_each(|point| point.label = None);
+    for point in drawn.iter_mut().flat_map(|series| &mut series.points) {
+        point.label = None;
+    }
     Some(shared)
 }
 

@@ -17,25 +17,37 @@ pub fn cases(sweep: &SweepFiles, request: &super::Request) -> Option<Strips> {
     let best = values.answer.iter().flat_map(|answer| &answer.best).filter_map(|best| values.settings.get(*best));
     let first = best.chain(&values.settings).find(|setting| request.chooses(setting))?;
     let has_chosen_cases =
-        values.axes.iter().any(|axis| axis.cases && request.only.iter().any(|one| one.0 == axis.name));
-    let (choice, mut worst_buckets) = (labels(values, first, false), worst_buckets(&sweep.timelines).ok()?);
+        values.axes.iter().any(|axis| axis.cases && request.only.iter().any(|filter| filter.0 == axis.name));
+    let choice = labels(values, first, false);
+    let mut worst_buckets = worst_buckets(&sweep.timelines).ok()?;
     let shown =
         values.settings.iter().filter(|setting| labels(values, setting, false) == choice && request.chooses(setting));
-    let strips = shown.filter_map(|setting| {
+
+    let mut strips = Vec::new();
+    let mut empty = Vec::new();
+    for setting in shown {
         let label = match values.cases.iter().flat_map(|table| &table.rows).find(|row| row.setting == setting.setting) {
-            Some(row) if !row.worst && !has_chosen_cases => return None,
+            Some(row) if !row.worst && !has_chosen_cases => continue,
             Some(row) if row.tried > 1 => format!("{} {}", row.name, row.target),
             _ => labels(values, setting, true),
         };
-        let slices = worst_buckets.remove(&setting.setting)?.iter().map(slice).collect();
-        Some(Strip { label, setting: setting.setting as u64, slices })
-    });
-    let shows_anything = |strip: &Strip| strip.slices.iter().any(|one| one.shares != [0.0; 2] || one.latency.is_some());
-    let (mut strips, mut empty): (Vec<Strip>, Vec<Strip>) = strips.partition(shows_anything);
+        let Some(buckets) = worst_buckets.remove(&setting.setting) else { continue };
+        let strip = Strip { label, setting: setting.setting as u64, slices: buckets.iter().map(slice).collect() };
+        let shows_anything = strip.slices.iter().any(|slice| slice.shares != [0.0; 2] || slice.latency.is_some());
+        if shows_anything {
+            strips.push(strip);
+        } else {
+            empty.push(strip);
+        }
+    }
     // Empty strips are drawn only if there are no others, since they at least show when the faults were.
     if strips.is_empty() {
         std::mem::swap(&mut strips, &mut empty);
     }
+    if strips.is_empty() {
+        return None;
+    }
+
     let more = strips.split_off(strips.len().min(MOST_STRIPS)).len();
     let mut notes = vec![
         "Shares use a square-root scale, and P99 a logarithmic one. Each P99 pools enough time to cover 1,000 answered reads."
@@ -45,10 +57,14 @@ pub fn cases(sweep: &SweepFiles, request: &super::Request) -> Option<Strips> {
         notes.push("Strips without P99 have too few reads, or simulate a sample, which misses brief failures.".into());
     }
     let empty = list(empty.iter().map(|strip| strip.label.as_str()), 8);
-    notes.extend((!empty.is_empty()).then(|| format!("No failures, stale reads or P99 to draw: {empty}.")));
-    notes.extend((more > 0).then(|| format!("Not drawn: {more} more.")));
+    if !empty.is_empty() {
+        notes.push(format!("No failures, stale reads or P99 to draw: {empty}."));
+    }
+    if more > 0 {
+        notes.push(format!("Not drawn: {more} more."));
+    }
     let choice = if choice.is_empty() { choice } else { format!(", {choice}") };
-    (!strips.is_empty()).then_some(Strips {
+    Some(Strips {
         name: "drills".into(),
         title: format!("What clients get in each {}", values.axes.iter().find(|axis| axis.cases)?.name),
         about: format!("{}{choice}, seed {}. The worst region at each moment.", values.scenario, values.seeds.first()?),
@@ -60,9 +76,10 @@ pub fn cases(sweep: &SweepFiles, request: &super::Request) -> Option<Strips> {
 
 /// A setting's labels on the axes of cases if `of_cases` is set, otherwise on the other axes.
 fn labels(sweep: &SummaryOfSweep, setting: &SettingOfSweep, of_cases: bool) -> String {
-    let own = sweep.axes.iter().zip(&setting.values.0).filter(|(axis, _)| axis.cases == of_cases);
-    let own = own.map(|(axis, (_, value))| if of_cases { value.clone() } else { format!("{}={value}", axis.name) });
-    own.collect::<Vec<_>>().join(" ")
+    let values = sweep.axes.iter().zip(&setting.values.0).filter(|(axis, _)| axis.cases == of_cases);
+    let labels =
+        values.map(|(axis, (_, value))| if of_cases { value.clone() } else { format!("{}={value}", axis.name) });
+    labels.collect::<Vec<_>>().join(" ")
 }
 
 fn slice(bucket: &WorstBucket) -> Slice {

@@ -42,25 +42,19 @@ fn has_harm(settings: &Settings, kind: HarmKind) -> bool {
 
 /// A dot for each setting: its latency against its stale reads, and against its failures if there are any.
 fn trade_off(settings: &Settings, side: Parameter, name: &str) -> Option<Figure> {
+    if settings.list.len() < 2 {
+        return None;
+    }
     let latencies = Latencies::from_settings(settings);
-    let panel = |label: &str, height: fn(&Setting) -> Option<Estimate>| {
-        let point = |setting: &Setting| {
-            let (x, x_interval) = latencies.tail(setting, side)?.estimate()?;
-            let (y, y_interval) = height(setting)?;
-            Some(Point { x, y, x_interval, y_interval, label: Some(settings.label(setting)), ..setting.point() })
-        };
-        let mut series = Vec::from([true, false].map(|pale| {
-            let own = settings.list.iter().filter(|setting| setting.dominated_by.is_some() == pale);
-            Series { pale, ..series("", 0, SeriesStyle::Dots, own.filter_map(point).collect()) }
-        }));
-        series.retain(|series| !series.points.is_empty());
-        let has_harm = series.iter().flat_map(|series| &series.points).any(|point| point.y > 0.0);
-        has_harm.then(|| Panel { title: String::new(), y: axis(label, Scale::Log, Form::Percent), series })
-    };
-    let stale = panel("Stale reads", |setting| setting.harm_cell(HarmKind::StaleReads)?.estimate())?;
-    let failed = panel("Failures during the worst fault", |setting| Some((worst_failures(setting)?.share, None)));
+    let stale = harm_panel(settings, &latencies, side, "Stale reads", |setting| {
+        setting.harm_cell(HarmKind::StaleReads)?.estimate()
+    })?;
+    let failed = harm_panel(settings, &latencies, side, "Failures during the worst fault", |setting| {
+        Some((worst_failures(setting)?.share, None))
+    });
+
     let operation = if side == Parameter::R { "Read" } else { "Write" };
-    (settings.list.len() > 1).then(|| Figure {
+    Some(Figure {
         name: name.into(),
         title: format!("{operation} latency against stale reads"),
         about: settings.subtitle_with_keys("Dominated settings are pale."),
@@ -69,4 +63,35 @@ fn trade_off(settings: &Settings, side: Parameter, name: &str) -> Option<Figure>
         shades: Vec::new(),
         notes: latencies.notes(settings, &settings.list.iter().collect::<Vec<_>>(), &[side]),
     })
+}
+
+/// A harm against the latency of one side, unless no setting has that harm.
+fn harm_panel(
+    settings: &Settings,
+    latencies: &Latencies,
+    side: Parameter,
+    label: &str,
+    harm: fn(&Setting) -> Option<Estimate>,
+) -> Option<Panel> {
+    let mut frontier = series("", 0, SeriesStyle::Dots, Vec::new());
+    let mut dominated = Series { pale: true, ..frontier.clone() };
+    let mut has_harm = false;
+    for setting in &settings.list {
+        let Some((x, x_interval)) = latencies.tail(setting, side).and_then(|tail| tail.estimate()) else { continue };
+        let Some((y, y_interval)) = harm(setting) else { continue };
+        has_harm |= y > 0.0;
+        let point = Point { x, y, x_interval, y_interval, label: Some(settings.label(setting)), ..setting.point() };
+        if setting.dominated_by.is_some() {
+            dominated.points.push(point);
+        } else {
+            frontier.points.push(point);
+        }
+    }
+    if !has_harm {
+        return None;
+    }
+
+    let mut series = vec![dominated, frontier];
+    series.retain(|series| !series.points.is_empty());
+    Some(Panel { title: String::new(), y: axis(label, Scale::Log, Form::Percent), series })
 }

@@ -69,8 +69,14 @@ pub(super) fn tail<'a>(settings: &Settings, op: &'a str, window: &str, with_fail
     let mut kinds = Percentile::by_preference(op, "").into_iter().filter(|kind| kind.has_failures || !with_failures);
     kinds.find_map(|kind| {
         let all = quantiles.map(|quantile| Percentile { digits: &quantile[1..], ..kind });
-        let counted = all.map(|one| (settings.list.iter().filter(|setting| has(setting, &one.column())).count(), one));
-        counted.into_iter().max_by_key(|(count, _)| *count).filter(|(count, _)| *count > 0).map(|(_, one)| one)
+        let counted = all.map(|percentile| {
+            (settings.list.iter().filter(|setting| has(setting, &percentile.column())).count(), percentile)
+        });
+        counted
+            .into_iter()
+            .max_by_key(|(count, _)| *count)
+            .filter(|(count, _)| *count > 0)
+            .map(|(_, percentile)| percentile)
     })
 }
 
@@ -85,13 +91,14 @@ pub fn failing_settings_note(settings: &Settings, window: &str, column: &str) ->
         Some(format!("{} ({})", settings.label(setting), share(setting.column(column, window).failures()?)))
     });
     let failing: Vec<String> = failing.collect();
-    (!failing.is_empty()).then(|| {
-        format!(
-            "Not drawn, because failures reach the {}: {}.",
-            metric_words(column).replace(&format!(" {WITH_FAILURES}"), ""),
-            listed(&failing)
-        )
-    })
+    if failing.is_empty() {
+        return None;
+    }
+    Some(format!(
+        "Not drawn, because failures reach the {}: {}.",
+        metric_words(column).replace(&format!(" {WITH_FAILURES}"), ""),
+        listed(&failing)
+    ))
 }
 
 /// An axis without fixed limits, which spans the plotted values.
@@ -144,7 +151,9 @@ pub fn metric_name(column: &str) -> (String, &'static str) {
         word if OPERATIONS.contains(&word) => plural(word),
         other => other.to_string(),
     };
-    if let Some(percentile) = Percentile::in_file(column).filter(|_| unit == "ms") {
+    if let Some(percentile) = Percentile::in_file(column)
+        && unit == "ms"
+    {
         return (percentile.label(&format!(" of {}", ops(percentile.op))), unit);
     }
     let metric = metric_of(column);

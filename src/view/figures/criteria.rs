@@ -98,63 +98,83 @@ pub struct Criterion {
 /// The scorecard's columns for the `drawn` settings. A bound that no run came near is uninformative and gets no column.
 pub fn all(settings: &Settings, drawn: &[&Setting]) -> Vec<Criterion> {
     let bounds = settings.answer.as_ref().map_or(&[][..], |answer| &answer.bounds);
-    let concern = |bound: &Bound| Concern::from_column(bound.metric.as_ref()?);
-    let bounded = |wanted: Option<Concern>| {
-        let on_concern = bounds.iter().enumerate().filter(move |(_, bound)| concern(bound) == wanted);
-        on_concern.filter_map(move |(at, bound)| bound_criterion(drawn, at, bound, wanted))
-    };
-    // Extra columns are added only without bounds, since bounds say which metrics matter to the user.
-    let columns = || settings.files.values.columns.iter().filter(|_| bounds.is_empty());
-    let apart = |concern: Concern| {
-        columns().find_map(|column| {
-            stored_column_criterion(
-                settings,
-                drawn,
-                column,
-                concern,
-                &place_words(column.apart.as_ref()?, "\"").join(" "),
-            )
-        })
-    };
-    // If the settings differ nowhere in particular, there is room for the reads that faults have slowed down.
-    let slowed = |concern: Concern| {
-        (matches!(concern, Concern::ReadLatency) && CONCERNS.into_iter().all(|other| apart(other).is_none()))
-            .then_some(())?;
-        let mut during = columns().filter(|one| one.narrowed == "in during" && !one.is_hidden && !one.asked);
-        during.find_map(|column| stored_column_criterion(settings, drawn, column, concern, &window_words("during")))
-    };
-    let place = |concern: Concern| apart(concern).or_else(|| slowed(concern));
-    // A narrow figure has no room for two extra columns, so each then replaces the default column of its concern.
-    let is_crowded = CONCERNS.into_iter().filter_map(place).count() > 1;
+    if bounds.is_empty() {
+        return criteria_without_bounds(settings, drawn);
+    }
+
+    // Bounds say which metrics matter to the user, so no extra columns are added.
     let mut criteria = Vec::new();
     for concern in CONCERNS {
-        let before = criteria.len();
-        criteria.extend(bounded(Some(concern)));
-        if criteria.len() == before {
-            criteria.extend(match concern {
-                Concern::MultiGetLatency => latency_criterion(settings, drawn, "multi_get", concern),
-                Concern::ReadLatency => latency_criterion(settings, drawn, "get", concern),
-                Concern::WriteLatency => latency_criterion(settings, drawn, "put", concern),
-                Concern::Harm(kind) => harm_criterion(drawn, kind, settings.harm_window()),
-            });
-        }
-        if let Some(place) = place(concern) {
-            if is_crowded {
-                criteria.truncate(before);
-            }
-            criteria.push(place);
+        let bounded = bound_criteria(drawn, bounds, Some(concern));
+        if bounded.is_empty() {
+            criteria.extend(default_criterion(settings, drawn, concern));
+        } else {
+            criteria.extend(bounded);
         }
     }
-    criteria.extend(bounded(None));
-    if bounds.is_empty() {
-        let mut named = named_columns(&settings.files.values);
-        // Any fault brings this time, and a narrow figure has no room for it beside all that the clients saw.
-        if criteria.len() >= NARROW_COLUMNS_MAX {
-            named.retain(|column| {
-                column.asked || column.query().is_none_or(|query| query.metric != Metric::RecoveryTime)
-            });
+    criteria.extend(bound_criteria(drawn, bounds, None));
+    criteria
+}
+
+fn criteria_without_bounds(settings: &Settings, drawn: &[&Setting]) -> Vec<Criterion> {
+    let mut extras = CONCERNS.map(|concern| criterion_where_settings_differ(settings, drawn, concern));
+    // If the settings differ nowhere in particular, there is room for the reads that faults have slowed down.
+    if extras.iter().all(Option::is_none) {
+        extras = CONCERNS
+            .map(|concern| if concern == Concern::ReadLatency { reads_during_faults(settings, drawn) } else { None });
+    }
+
+    // A narrow figure has no room for two extra columns, so each then replaces the default column of its concern.
+    let is_crowded = extras.iter().flatten().count() > 1;
+    let mut criteria = Vec::new();
+    for (concern, extra) in CONCERNS.into_iter().zip(extras) {
+        if extra.is_none() || !is_crowded {
+            criteria.extend(default_criterion(settings, drawn, concern));
         }
-        criteria.extend(named.into_iter().filter_map(|column| named_criterion(settings, drawn, column)));
+        criteria.extend(extra);
+    }
+
+    let mut named = named_columns(&settings.files.values);
+    // Any fault brings this time, and a narrow figure has no room for it beside all that the clients saw.
+    if criteria.len() >= NARROW_COLUMNS_MAX {
+        named.retain(|column| column.asked || column.query().is_none_or(|query| query.metric != Metric::RecoveryTime));
+    }
+    criteria.extend(named.into_iter().filter_map(|column| named_criterion(settings, drawn, column)));
+    criteria
+}
+
+fn default_criterion(settings: &Settings, drawn: &[&Setting], concern: Concern) -> Option<Criterion> {
+    match concern {
+        Concern::MultiGetLatency => latency_criterion(settings, drawn, "multi_get", concern),
+        Concern::ReadLatency => latency_criterion(settings, drawn, "get", concern),
+        Concern::WriteLatency => latency_criterion(settings, drawn, "put", concern),
+        Concern::Harm(kind) => harm_criterion(drawn, kind, settings.harm_window()),
+    }
+}
+
+/// A column for the window or the clients in which the settings differ most.
+fn criterion_where_settings_differ(settings: &Settings, drawn: &[&Setting], concern: Concern) -> Option<Criterion> {
+    settings.files.values.columns.iter().find_map(|column| {
+        let place = place_words(column.apart.as_ref()?, "\"").join(" ");
+        stored_column_criterion(settings, drawn, column, concern, &place)
+    })
+}
+
+fn reads_during_faults(settings: &Settings, drawn: &[&Setting]) -> Option<Criterion> {
+    let columns = settings.files.values.columns.iter();
+    let mut during = columns.filter(|column| column.narrowed == "in during" && !column.is_hidden && !column.asked);
+    during.find_map(|column| {
+        stored_column_criterion(settings, drawn, column, Concern::ReadLatency, &window_words("during"))
+    })
+}
+
+/// The columns of the bounds on one concern, or on none.
+fn bound_criteria(drawn: &[&Setting], bounds: &[Bound], concern: Option<Concern>) -> Vec<Criterion> {
+    let mut criteria = Vec::new();
+    for (index, bound) in bounds.iter().enumerate() {
+        if bound.metric.as_deref().and_then(Concern::from_column) == concern {
+            criteria.extend(bound_criterion(drawn, index, bound, concern));
+        }
     }
     criteria
 }
@@ -224,7 +244,8 @@ fn latency_criterion(settings: &Settings, drawn: &[&Setting], op: &str, concern:
     let window = settings.latency_window();
     let percentile = tail(settings, op, window, false)?;
     let metric = percentile.column();
-    let cells = Vec::from_iter(drawn.iter().map(|one| bar(&one.column(&metric, window), &|ms| quantity(ms, Unit::Ms))));
+    let cells =
+        Vec::from_iter(drawn.iter().map(|setting| bar(&setting.column(&metric, window), &|ms| quantity(ms, Unit::Ms))));
     let details = vec![format!("{} {}", percentile.label(""), window_words(window))];
     let column = Column { title: concern.title(), details, bounds: Vec::new(), most: full_bar(&cells, None, Unit::Ms) };
     let source = if percentile.is_median_of_runs { Source::Medians } else { Source::Pooled };
@@ -240,15 +261,16 @@ fn stored_column_criterion(
     place: &str,
 ) -> Option<Criterion> {
     let (detail, unit) = match (concern, Percentile::in_table(stored)) {
-        (Concern::ReadLatency, Some(one @ Percentile { op: "get", .. }))
-        | (Concern::WriteLatency, Some(one @ Percentile { op: "put", .. })) => {
-            (format!("{} {place}", one.label("")), Unit::Ms)
+        (Concern::ReadLatency, Some(percentile @ Percentile { op: "get", .. }))
+        | (Concern::WriteLatency, Some(percentile @ Percentile { op: "put", .. })) => {
+            (format!("{} {place}", percentile.label("")), Unit::Ms)
         }
         (Concern::Harm(kind), _) if kind.key() == stored.of => (place.into(), Unit::Fraction),
         _ => return None,
     };
     let number = |value: f64| if unit == Unit::Fraction { share_text(value) } else { quantity(value, unit) };
-    let cells = Vec::from_iter(drawn.iter().map(|one| bar(&settings.files.values.cell(stored, one.number), &number)));
+    let cells =
+        Vec::from_iter(drawn.iter().map(|setting| bar(&settings.files.values.cell(stored, setting.number), &number)));
     let most = full_bar(&cells, None, unit);
     let column = Column { title: concern.title(), details: vec![detail], bounds: Vec::new(), most };
     Some(Criterion { column, cells, source: Source::Pooled, is_latency: unit == Unit::Ms, complaint: String::new() })
@@ -269,7 +291,8 @@ fn harm_criterion(drawn: &[&Setting], kind: HarmKind, window: &str) -> Option<Cr
         Some(Bar { note, ..bar(&setting.stored.harm_cell(harm), &share_text) })
     };
     let cells: Vec<Bar> = drawn.iter().map(|setting| cell(setting).unwrap_or_else(empty_cell)).collect();
-    let (title, details) = (Concern::Harm(kind).title(), vec![window_words(window)]);
+    let title = Concern::Harm(kind).title();
+    let details = vec![window_words(window)];
     let column = Column { title, details, bounds: Vec::new(), most: full_bar(&cells, None, Unit::Fraction) };
     Some(Criterion { column, cells, source: Source::Harm(kind), is_latency: false, complaint: String::new() })
 }
@@ -323,7 +346,7 @@ impl Display {
         let is_on_average = fit.fit == Fit::Meets && fit.violated_runs > 0 && !has_failed;
         Bar {
             value: Some(value),
-            interval: ends.map(|(a, b)| (a.min(b), a.max(b))).filter(|_| self.limit.is_some()),
+            interval: if self.limit.is_some() { ends.map(|(a, b)| (a.min(b), a.max(b))) } else { None },
             text,
             note: if is_on_average { format!("violated {runs}") } else { String::new() },
             verdict,
@@ -332,28 +355,31 @@ impl Display {
 }
 
 fn bound_criterion(drawn: &[&Setting], at: usize, bound: &Bound, concern: Option<Concern>) -> Option<Criterion> {
-    let fits = || drawn.iter().map(|setting| setting.fit.as_ref()?.bounds.get(at));
-    let is_quiet = |fit: Option<&BoundFit>| fit.is_some_and(|fit| fit.fit != Fit::Fails && fit.value == Some(0.0));
-    if matches!(concern, None | Some(Concern::Harm(HarmKind::LostWrites))) && bound.is_upper && fits().all(is_quiet) {
+    let fits = Vec::from_iter(drawn.iter().map(|setting| setting.fit.as_ref()?.bounds.get(at)));
+    let is_zero_everywhere =
+        fits.iter().all(|fit| fit.is_some_and(|fit| fit.fit != Fit::Fails && fit.value == Some(0.0)));
+    if matches!(concern, None | Some(Concern::Harm(HarmKind::LostWrites))) && bound.is_upper && is_zero_everywhere {
         return None;
     }
+
     let metric = bound.metric.as_deref().unwrap_or_default();
     let known = Metric::from_column(metric);
     let unit = known.as_ref().map_or(Unit::Ratio, Metric::unit);
     let display =
         Display { unit, is_inverted: concern == Some(Concern::Harm(HarmKind::FailedOperations)), limit: None };
     let display = Display { limit: bound.limit.map(|limit| display.value(limit)), ..display };
-    let cell = |(setting, fit): (&&Setting, Option<&BoundFit>)| match (
-        fit.map_or_else(empty_cell, |fit| display.cell(setting, fit, bound)),
-        concern,
-    ) {
-        (cell @ Bar { value: Some(0.0), .. }, Some(Concern::Harm(kind))) => {
+    let mut cells = Vec::new();
+    for (setting, fit) in drawn.iter().zip(fits) {
+        let mut cell = fit.map_or_else(empty_cell, |fit| display.cell(setting, fit, bound));
+        if let Some(Concern::Harm(kind)) = concern
+            && cell.value == Some(0.0)
+        {
             let zero = setting.harm_cell(kind).and_then(|whole| whole.zero()).unwrap_or(Zero::Unseen { runs: 0 });
-            Bar { text: ZERO_LABELS[shelf(zero)].into(), ..cell }
+            cell.text = ZERO_LABELS[shelf(zero)].into();
         }
-        (cell, _) => cell,
-    };
-    let cells: Vec<Bar> = drawn.iter().zip(fits()).map(cell).collect();
+        cells.push(cell);
+    }
+
     let name = known.as_ref().map_or_else(|| bound.text.clone(), Metric::to_string);
     let scope = match (&bound.window, &bound.scope) {
         _ if unit == Unit::Risk => "from the failure rates".into(),
@@ -375,6 +401,7 @@ fn bound_criterion(drawn: &[&Setting], at: usize, bound: &Bound, concern: Option
         None if bound.metric.is_none() => (name.replace('_', " "), "violations".into()),
         None => (metric_words(&format!("{POOLED}{metric}")), scope),
     };
+
     let sign = bound.sign(display.is_inverted).unwrap_or_default();
     let said = display.limit.map(|value| format!("bound {sign}\u{a0}{}", limit(value, unit).replace(' ', "\u{a0}")));
     let column = Column {

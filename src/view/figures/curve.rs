@@ -33,21 +33,21 @@ struct Lines<'a> {
 
 impl Lines<'_> {
     fn series(&self, estimate: impl Fn(&Setting) -> Option<Estimate>) -> Vec<Series> {
-        let point = |setting: &&Setting| {
-            let (y, y_interval) = estimate(setting)?;
-            Some(Point {
-                x: self.load.position(setting)?,
-                y,
-                y_interval: y_interval.filter(|_| self.has_bands),
-                ..setting.point()
-            })
-        };
-        let line = |(name, style, settings): &(String, usize, Vec<&Setting>)| {
-            let mut points: Vec<Point> = settings.iter().filter_map(point).collect();
+        let mut drawn = Vec::new();
+        for (name, style, settings) in &self.lines {
+            let mut points = Vec::new();
+            for setting in settings {
+                let Some((y, interval)) = estimate(setting) else { continue };
+                let Some(x) = self.load.position(setting) else { continue };
+                let y_interval = if self.has_bands { interval } else { None };
+                points.push(Point { x, y, y_interval, ..setting.point() });
+            }
             sort::by(&mut points, |a, b| a.x.total_cmp(&b.x));
-            (!points.is_empty()).then(|| series(name.clone(), *style, SeriesStyle::Line, points))
-        };
-        self.lines.iter().filter_map(line).collect()
+            if !points.is_empty() {
+                drawn.push(series(name.clone(), *style, SeriesStyle::Line, points));
+            }
+        }
+        drawn
     }
 }
 
@@ -65,53 +65,46 @@ fn load_axis(settings: &Settings) -> Option<NumericAxis> {
 pub fn curve(settings: &Settings) -> Option<Figure> {
     let load = load_axis(settings)?;
     let others: Vec<String> = settings.axes.iter().filter(|axis| **axis != load.name).cloned().collect();
-    let name = |setting: &Setting| if others.is_empty() { String::new() } else { settings.label_on(setting, &others) };
-    let names: Vec<String> = settings.list.iter().map(name).collect();
+    let mut names = vec![String::new(); settings.list.len()];
+    if !others.is_empty() {
+        names = settings.list.iter().map(|setting| settings.label_on(setting, &others)).collect();
+    }
     let line_names = distinct(names.iter().map(String::as_str));
-    let members = |line: &String| {
-        let on_line = settings.list.iter().zip(&names).filter(|(_, name)| *name == line);
-        let on_line = Vec::from_iter(on_line.map(|(setting, _)| setting));
-        (line.clone(), settings.style_on(on_line[0], &others), on_line)
-    };
-    let lines = Lines {
-        load,
-        lines: line_names.iter().take(LINES_MAX).map(members).collect(),
-        has_bands: settings.seeds.0 >= SEEDS_MIN as u64,
-    };
+    let mut lines = Lines { load, lines: Vec::new(), has_bands: settings.seeds.0 >= SEEDS_MIN as u64 };
+    for line_name in line_names.iter().take(LINES_MAX) {
+        let members = settings.list.iter().zip(&names).filter(|(_, name)| *name == line_name);
+        let members = Vec::from_iter(members.map(|(setting, _)| setting));
+        lines.lines.push((line_name.clone(), settings.style_on(members[0], &others), members));
+    }
+
     let Latencies { mut panels, failures, are_pooled } = latencies(settings, &lines);
-    let is_median = |one: &Setting| one.cell(Metric::Throughput(MetricOp::Ops), "all").statistic == Statistic::Median;
-    let values = match are_pooled {
-        true if !settings.list.iter().any(is_median) => "Pooled over the seeds",
-        true => "Percentiles are pooled, throughput is the median",
-        false => "Medians over the seeds",
-    };
-    let about = match (settings.seeds.1, lines.has_bands) {
-        (0 | 1, _) => settings.median_description(),
-        (_, true) => format!("{values}; bands are confidence intervals, left out where they are unbounded."),
-        (_, false) => format!("{values}; bands need {SEEDS_MIN} seeds."),
-    };
+
     if panels.is_empty() {
         return None;
     }
     let (throughput, doubt) = throughput(settings, &lines);
     panels.push(throughput);
+
     let mut limits: Vec<_> = settings.answer.iter().flat_map(|answer| &answer.load_limits).collect();
-    limits.retain(|one| one.within.iter().chain(&one.beyond).all(|number| settings.numbered(*number).is_some()));
-    let place = |number: Option<usize>| lines.load.position(settings.numbered(number?)?);
-    let shade = limits.first().filter(|_| line_names.len() == 1).and_then(|first| {
-        Some(Shade { from: place(first.within)?, to: place(first.beyond)?, label: "breaks here".into() })
-    });
-    let mut notes: Vec<String> = limits.iter().take(2 * LINES_MAX).map(|one| format!("{}.", one.text)).collect();
-    let title = match limits.first().filter(|_| line_names.len() == 1) {
-        Some(first) => {
-            notes.remove(0);
-            first.text.clone()
+    limits.retain(|limit| limit.within.iter().chain(&limit.beyond).all(|number| settings.numbered(*number).is_some()));
+    let mut notes: Vec<String> = limits.iter().take(2 * LINES_MAX).map(|limit| format!("{}.", limit.text)).collect();
+    let mut title = String::from("Latency and throughput against load");
+    let mut shades = Vec::new();
+    // The limit of a single line is the answer, so it becomes the title.
+    if line_names.len() == 1
+        && let Some(limit) = limits.first()
+    {
+        notes.remove(0);
+        title.clone_from(&limit.text);
+        let ends = [limit.within, limit.beyond].map(|number| lines.load.position(settings.numbered(number?)?));
+        if let [Some(from), Some(to)] = ends {
+            shades.push(Shade { from, to, label: "breaks here".into() });
         }
-        None => "Latency and throughput against load".into(),
-    };
+    }
     notes.extend(
         failures.into_iter().chain(doubt).chain(not_drawn_note(&line_names, LINES_MAX)).chain(settings.warnings()),
     );
+
     let label = match lines.load.unit {
         AxisUnit::PerSecond => format!("Offered load: {}", lines.load.label()),
         _ => format!("Load: {}", lines.load.label()),
@@ -120,12 +113,29 @@ pub fn curve(settings: &Settings) -> Option<Figure> {
     Some(Figure {
         name: "throughput-latency".into(),
         title,
-        about: settings.about(&about),
+        about: settings.about(&statistics_note(settings, are_pooled, lines.has_bands)),
         x: axis(label, scale, Form::Plain),
         panels,
-        shades: shade.into_iter().collect(),
+        shades,
         notes,
     })
+}
+
+/// Says how the seeds are combined.
+fn statistics_note(settings: &Settings, are_pooled: bool, has_bands: bool) -> String {
+    let mut throughputs = settings.list.iter().map(|setting| setting.cell(Metric::Throughput(MetricOp::Ops), "all"));
+    let values = if !are_pooled {
+        "Medians over the seeds"
+    } else if throughputs.any(|cell| cell.statistic == Statistic::Median) {
+        "Percentiles are pooled, throughput is the median"
+    } else {
+        "Pooled over the seeds"
+    };
+    match (settings.seeds.1, has_bands) {
+        (0 | 1, _) => settings.median_description(),
+        (_, true) => format!("{values}; bands are confidence intervals, left out where they are unbounded."),
+        (_, false) => format!("{values}; bands need {SEEDS_MIN} seeds."),
+    }
 }
 
 fn panel(label: String, series: Vec<Series>) -> Panel {
@@ -175,8 +185,9 @@ fn latencies(settings: &Settings, lines: &Lines<'_>) -> Latencies {
 /// A note that names the settings which cannot be plotted because their bounded percentile falls among failed
 /// operations.
 fn failing_bound_note(settings: &Settings, at: usize, bound: &Bound) -> Option<String> {
-    let failing =
-        |one: &Setting| Some(format!("{} ({})", settings.label(one), share(one.fit.as_ref()?.bounds.get(at)?.failed?)));
+    let failing = |setting: &Setting| {
+        Some(format!("{} ({})", settings.label(setting), share(setting.fit.as_ref()?.bounds.get(at)?.failed?)))
+    };
     let failing: Vec<String> = settings.list.iter().filter_map(failing).collect();
     (!failing.is_empty()).then(|| format!("Not drawn, because failures violate {}: {}.", bound.text, listed(&failing)))
 }

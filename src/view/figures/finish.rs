@@ -29,7 +29,8 @@ impl AxisChange {
 /// The length of `old` if it occurs at byte `at` of a label, as the whole label or as a part such as `quorum` in
 /// `R=quorum`. Words within a sentence do not match, since consistency levels are called `one`, `any` and `all`.
 fn part_at(label: &str, at: usize, old: &str) -> Option<usize> {
-    let (before, after) = (&label[..at], label[at..].strip_prefix(old)?);
+    let before = &label[..at];
+    let after = label[at..].strip_prefix(old)?;
     let begins =
         before.is_empty() || ["=", "/", ", ", ": ", "; ", &RELATIVE[2..]].iter().any(|mark| before.ends_with(mark));
     let ends = after.is_empty() || ["=", "/", ", ", ": ", "†"].iter().any(|mark| after.starts_with(mark));
@@ -83,7 +84,8 @@ pub fn restyle(drawing: &mut Drawing, change: &StyleChange) -> bool {
 /// Replaces labels and their parts. Inserted text is not replaced again.
 pub fn rename(drawing: &mut Drawing, rules: &[(String, String)]) {
     for label in drawing.labels_mut() {
-        let (mut renamed, mut at) = (String::new(), 0);
+        let mut renamed = String::new();
+        let mut at = 0;
         while let Some(next) = label[at..].chars().next() {
             let found = rules.iter().filter_map(|(old, new)| Some((part_at(label, at, old)?, new.as_str())));
             let same = (next.len_utf8(), &label[at..at + next.len_utf8()]);

@@ -36,7 +36,7 @@ pub fn share_column(kind: HarmKind) -> String {
 
 /// The cells of these harms in the whole runs of some settings.
 fn cells(settings: &[&Setting], kinds: &[HarmKind]) -> Vec<Cell> {
-    settings.iter().flat_map(|one| kinds.iter().filter_map(|kind| one.harm_cell(*kind))).collect()
+    settings.iter().flat_map(|setting| kinds.iter().filter_map(|kind| setting.harm_cell(*kind))).collect()
 }
 
 /// A note that a possible harm which was not seen is not ruled out.
@@ -55,8 +55,9 @@ pub fn never_note(settings: &[&Setting], kinds: &[HarmKind]) -> Option<String> {
 /// What the guaranteed zeros of these harms rest on, and what they do not cover.
 pub fn assumptions(settings: &[&Setting], kinds: &[HarmKind]) -> String {
     let note = "Never: the configuration rules it out, with the faults of this scenario";
-    let caveat = settings.iter().find_map(|one| kinds.iter().find_map(|kind| one.stored.caveat(kind.in_catalogue())));
-    caveat.map_or(format!("{note}."), |it| format!("{note}; {it}."))
+    let caveat =
+        settings.iter().find_map(|setting| kinds.iter().find_map(|kind| setting.stored.caveat(kind.in_catalogue())));
+    caveat.map_or(format!("{note}."), |caveat| format!("{note}; {caveat}."))
 }
 
 /// A cell of a scorecard. What lies beyond all values has the longest bar.
@@ -98,10 +99,12 @@ pub fn figure(settings: &Settings, kind: HarmKind, name: &str) -> Option<Scoreca
         count(harmed as u64),
         counted(harms.len(), "setting")
     );
+
     let causes = harm_words::loss_causes(|metric| settings.files.values.total(metric));
-    let mut notes = Vec::from_iter(
-        (kind == HarmKind::LostWrites && !causes.is_empty()).then(|| format!("Writes were lost{causes}.")),
-    );
+    let mut notes = Vec::new();
+    if kind == HarmKind::LostWrites && !causes.is_empty() {
+        notes.push(format!("Writes were lost{causes}."));
+    }
     if harms.len() > NAMES_MAX {
         notes.push(format!("Not drawn: {} with a smaller share.", counted(harms.len() - NAMES_MAX, "setting")));
         harms.truncate(NAMES_MAX);
@@ -119,9 +122,12 @@ pub fn figure(settings: &Settings, kind: HarmKind, name: &str) -> Option<Scoreca
         some if some == harmed => notes.push("The intervals are rough, because fewer than 10 runs had any.".into()),
         _ => notes.push(format!("Rough intervals, because fewer than 10 runs had any: {}.", listed(&rough))),
     }
-    let reach =
-        |harm: &Harm| harm.cell(false).interval.map_or(harm.fraction, |(_, high)| high.min(2.0 * most.fraction));
-    let longest = harms.iter().map(|(_, harm)| reach(harm)).fold(0.0, f64::max);
+
+    let mut longest = 0.0_f64;
+    for (_, harm) in &harms {
+        let reach = harm.cell(false).interval.map_or(harm.fraction, |(_, high)| high.min(2.0 * most.fraction));
+        longest = longest.max(reach);
+    }
     let column = |title: String, most| Column { title, most, ..Column::default() };
     Some(Scorecard {
         name: name.into(),

@@ -3,7 +3,7 @@
 use super::common::{LINES_MAX, OPERATIONS, PANELS_MAX, axis, distinct, plural, run_subtitle};
 use super::common::{listed, not_drawn_note, series, value_label};
 use super::settings::{Setting, Settings};
-use crate::plot::figure::{Figure, Form, Panel, Point, Scale, SeriesStyle};
+use crate::plot::figure::{Axis, Figure, Form, Panel, Point, Scale, SeriesStyle};
 use crate::results::reader::RunFiles;
 
 const ENDS: &str = "a line ends where fewer than ten are slower";
@@ -40,63 +40,82 @@ pub fn of_run(run: &RunFiles) -> Option<Figure> {
 /// another the colour, which is `by` if that names an axis. With a single axis, each panel holds the next few settings.
 pub fn of_sweep(settings: &Settings, op: &str, by: &str) -> Option<Figure> {
     let tails = settings.numbers.tails(op);
-    let points = |one: &Setting| Vec::from_iter(tails[one.number].iter().map(|&[x, y]| Point { x, y, ..one.point() }));
-    let curves =
-        Vec::from_iter(settings.list.iter().map(|one| (one, points(one))).filter(|(_, points)| !points.is_empty()));
+    let mut curves = Vec::new();
+    for setting in &settings.list {
+        let points = Vec::from_iter(tails[setting.number].iter().map(|&[x, y]| Point { x, y, ..setting.point() }));
+        if !points.is_empty() {
+            curves.push(Curve { setting, points });
+        }
+    }
     if curves.is_empty() {
         return None;
     }
-    let y = || axis(format!("Share of {} that are slower", plural(op)), Scale::Log, Form::Percent);
+
     let mut notes = Vec::new();
-    let mut panels = Vec::new();
     if settings.numbers.are_tails_coarse() {
         notes.push("These results have no histograms, so lines join a few quantiles.".into());
     }
+    let y = axis(format!("Share of {} that are slower", plural(op)), Scale::Log, Form::Percent);
     let about = format!("Successful operations, pooled over all seeds; {ENDS}.");
-    let about = if curves.len() <= LINES_MAX || settings.axes.len() < 2 {
-        settings.subtitle_with_keys(&about)
+    let (about, panels) = if curves.len() <= LINES_MAX || settings.axes.len() < 2 {
+        (settings.subtitle_with_keys(&about), panels_in_order(settings, &curves, &y, &mut notes))
     } else {
-        settings.about(&about)
+        (settings.about(&about), panels_by_axis(settings, &curves, by, &y, &mut notes))
     };
-    if curves.len() <= LINES_MAX || settings.axes.len() < 2 {
-        let count = curves.len().div_ceil(LINES_MAX);
-        for few in curves.chunks(curves.len().div_ceil(count)).take(PANELS_MAX) {
-            let line = |(setting, points): &(&Setting, Vec<Point>)| {
-                series(settings.label(setting), settings.style(setting), SeriesStyle::Line, points.clone())
-            };
-            panels.push(Panel { title: String::new(), y: y(), series: few.iter().map(line).collect() });
-        }
-        let labels: Vec<String> = curves.iter().map(|(setting, _)| settings.label(setting)).collect();
-        notes.extend(not_drawn_note(&labels, panels.iter().map(|panel| panel.series.len()).sum()));
-    } else {
-        let is_axis = |axis: &str| settings.axes.iter().any(|known| known == axis);
-        let last = settings.axes.last().map_or("", String::as_str);
-        let by = if is_axis(by) { by } else { last };
-        let rest = settings.axes.iter().find(|axis| *axis != by).map_or("", String::as_str);
-        let n = super::levels::Parameter::N.axis(settings);
-        let panel_axis = if by != n && is_axis(n) { n } else { rest };
-        let groups = distinct(curves.iter().map(|(setting, _)| setting.value(panel_axis)));
-        let colors = thinned(distinct(curves.iter().map(|(setting, _)| setting.value(by))), &mut notes);
-        for group in groups.iter().take(PANELS_MAX) {
-            let mut lines = Vec::new();
-            for value in &colors {
-                let color = settings.styles.of(&[(by, value)]);
-                let own = |setting: &Setting| setting.value(panel_axis) == group && setting.value(by) == value;
-                let own = curves.iter().filter(|(setting, _)| own(setting));
-                lines.extend(
-                    own.map(|(_, points)| series(value_label(by, value), color, SeriesStyle::Line, points.clone())),
-                );
-            }
-            let title = if panel_axis.is_empty() { String::new() } else { value_label(panel_axis, group) };
-            panels.push(Panel { title, y: y(), series: lines });
-        }
-        notes.extend(not_drawn_note(&groups, PANELS_MAX));
-        if settings.axes.len() > 2 {
-            notes.push(format!("Lines of one colour are settings that differ in axes other than {by}."));
-        }
-    }
     let title = format!("Latency distribution of {}", plural(op));
     Some(figure(&format!("latency-{}", op.replace('_', "-")), title, about, panels, notes))
+}
+
+struct Curve<'a> {
+    setting: &'a Setting<'a>,
+    points: Vec<Point>,
+}
+
+/// A named line for each setting, spread evenly over as few panels as hold them.
+fn panels_in_order(settings: &Settings, curves: &[Curve], y: &Axis, notes: &mut Vec<String>) -> Vec<Panel> {
+    let panels_needed = curves.len().div_ceil(LINES_MAX);
+    let mut panels = Vec::new();
+    for members in curves.chunks(curves.len().div_ceil(panels_needed)).take(PANELS_MAX) {
+        let lines = members.iter().map(|Curve { setting, points }| {
+            series(settings.label(setting), settings.style(setting), SeriesStyle::Line, points.clone())
+        });
+        panels.push(Panel { title: String::new(), y: y.clone(), series: lines.collect() });
+    }
+    let labels: Vec<String> = curves.iter().map(|curve| settings.label(curve.setting)).collect();
+    notes.extend(not_drawn_note(&labels, panels.iter().map(|panel| panel.series.len()).sum()));
+    panels
+}
+
+/// A colour for each value of `by`, or else of the last axis, and a panel for each N, or else for each value of another axis.
+fn panels_by_axis(settings: &Settings, curves: &[Curve], by: &str, y: &Axis, notes: &mut Vec<String>) -> Vec<Panel> {
+    let mut axes = Vec::from_iter(settings.axes.iter().map(String::as_str));
+    let color_axis = if axes.contains(&by) { by } else { axes[axes.len() - 1] };
+    axes.retain(|axis| *axis != color_axis);
+    let n = super::levels::Parameter::N.axis(settings);
+    let panel_axis = if axes.contains(&n) { n } else { axes.first().copied().unwrap_or_default() };
+    let groups = distinct(curves.iter().map(|curve| curve.setting.value(panel_axis)));
+    let colors = thinned(distinct(curves.iter().map(|curve| curve.setting.value(color_axis))), notes);
+
+    let mut panels = Vec::new();
+    for group in groups.iter().take(PANELS_MAX) {
+        let mut lines = Vec::new();
+        for value in &colors {
+            let color = settings.styles.of(&[(color_axis, value)]);
+            for Curve { setting, points } in curves {
+                if setting.value(panel_axis) == group && setting.value(color_axis) == value {
+                    lines.push(series(value_label(color_axis, value), color, SeriesStyle::Line, points.clone()));
+                }
+            }
+        }
+        let title = if panel_axis.is_empty() { String::new() } else { value_label(panel_axis, group) };
+        panels.push(Panel { title, y: y.clone(), series: lines });
+    }
+
+    notes.extend(not_drawn_note(&groups, PANELS_MAX));
+    if settings.axes.len() > 2 {
+        notes.push(format!("Lines of one colour are settings that differ in axes other than {color_axis}."));
+    }
+    panels
 }
 
 /// Picks at most [`LINES_MAX`] values, evenly spaced and including the first and the last.

@@ -165,24 +165,33 @@ pub struct Latencies {
 impl Latencies {
     /// Chooses the requested percentile, or else the highest whose intervals all span less than a factor of 2.
     pub fn from_settings(settings: &Settings) -> Latencies {
-        let is_stored = |kind: &Percentile| {
-            let has =
-                |one: &Setting, op| one.column(&Percentile { op, ..*kind }.column(), settings.latency_window()).size();
-            settings.list.iter().any(|one| has(one, "get").or(has(one, "put")).is_some())
-        };
         let kinds = Percentile::by_preference("", "50");
-        let kind = kinds.into_iter().find(is_stored).unwrap_or(kinds[3]);
-        let at = |percentile| Latencies { percentile, window: settings.latency_window().into(), kind };
-        let estimates = |percentile| {
-            let both = |setting| [Parameter::R, Parameter::W].map(|side| at(percentile).cell(setting, side).estimate());
-            settings.list.iter().flat_map(both).flatten().collect::<Vec<Estimate>>()
-        };
-        let all = PERCENTILES.map(|percentile| (percentile, estimates(percentile)));
-        let most = all.iter().map(|(_, estimates)| estimates.len()).max();
-        let complete = || all.iter().filter(|(_, estimates)| Some(estimates.len()) == most);
-        let is_narrow = |(_, interval): &Estimate| interval.is_none_or(|(low, high)| high < 2.0 * low || high == low);
-        let best = complete().find(|(_, estimates)| estimates.iter().all(is_narrow)).or(complete().next_back());
-        at(settings.request.percentile.or(best.map(|(percentile, _)| *percentile)).unwrap_or(PERCENTILES[2]))
+        let kind = kinds.into_iter().find(|kind| is_stored(settings, *kind)).unwrap_or(kinds[3]);
+        let window = settings.latency_window();
+        if let Some(percentile) = settings.request.percentile {
+            return Latencies { percentile, window: window.into(), kind };
+        }
+
+        // Of the percentiles that most settings have, take the highest whose intervals are narrow, or else the lowest.
+        let estimates =
+            PERCENTILES.map(|percentile| Latencies { percentile, window: window.into(), kind }.estimates(settings));
+        let most = estimates.iter().map(Vec::len).max().unwrap_or(0);
+        let mut percentile = PERCENTILES[0];
+        for (candidate, estimates) in PERCENTILES.into_iter().zip(estimates) {
+            if estimates.len() == most {
+                percentile = candidate;
+                if estimates.iter().all(is_narrow) {
+                    break;
+                }
+            }
+        }
+        Latencies { percentile, window: window.into(), kind }
+    }
+
+    fn estimates(&self, settings: &Settings) -> Vec<Estimate> {
+        let cells =
+            settings.list.iter().flat_map(|setting| [Parameter::R, Parameter::W].map(|side| self.cell(setting, side)));
+        cells.filter_map(|cell| cell.estimate()).collect()
     }
 
     fn of(&self, side: Parameter) -> Percentile<'static> {
@@ -201,7 +210,8 @@ impl Latencies {
     /// Notes that define the latencies and name the settings that lack them.
     pub fn notes(&self, settings: &Settings, drawn: &[&Setting], sides: &[Parameter]) -> Vec<String> {
         let of = if self.kind.is_median_of_runs { "" } else { ", pooled" };
-        let (name, window) = (self.name(), window_words(&self.window));
+        let name = self.name();
+        let window = window_words(&self.window);
         let of_harms = if settings.harm_window() == "all" { "whole runs" } else { "the same window" };
         let mut notes = vec![format!("Latency is the {name}{of}, {window}. Stale reads are pooled over {of_harms}.")];
         for &side in sides {
@@ -215,4 +225,16 @@ impl Latencies {
         }
         notes
     }
+}
+
+/// Whether any setting has this kind of percentile, for reads or writes.
+fn is_stored(settings: &Settings, kind: Percentile<'static>) -> bool {
+    ["get", "put"].into_iter().any(|op| {
+        let column = Percentile { op, ..kind }.column();
+        settings.list.iter().any(|setting| setting.column(&column, settings.latency_window()).size().is_some())
+    })
+}
+
+fn is_narrow((_, interval): &Estimate) -> bool {
+    interval.is_none_or(|(low, high)| high < 2.0 * low || high == low)
 }

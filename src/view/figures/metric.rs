@@ -80,15 +80,21 @@ pub fn by_setting(settings: &Settings, column: &str) -> Option<Figure> {
 
 /// `is_explained` tells the settings on which the figure may have a note.
 fn rows(settings: &Settings, column: &str, is_explained: fn(&Setting, &Cell) -> bool) -> Option<Figure> {
-    let (y, number) = (settings.as_axis()?, Plotted::named(column, &[]).ok()?);
+    let y = settings.as_axis()?;
+    let number = Plotted::named(column, &[]).ok()?;
     let metric = number.metric()?;
-    let all = Vec::from_iter(settings.list.iter().map(|one| (one, one.cell(metric.clone(), "all"))));
+    let all = Vec::from_iter(settings.list.iter().map(|setting| (setting, setting.cell(metric.clone(), "all"))));
     let points = Vec::from_iter(all.iter().enumerate().filter_map(|(at, (setting, cell))| {
         let (x, x_interval) = cell.estimate()?;
         Some(Point { x, y: at as f64, x_interval, ..setting.point() })
     }));
-    (!points.is_empty() || all.iter().any(|(_, own)| own.value == Err(Gap::Failures))).then_some(())?;
-    let marks = all.iter().filter(|(one, own)| is_explained(one, own)).map(|(one, own)| (settings.label(one), *own));
+    if points.is_empty() && !all.iter().any(|(_, cell)| cell.value == Err(Gap::Failures)) {
+        return None;
+    }
+    let marks = all
+        .iter()
+        .filter(|(setting, cell)| is_explained(setting, cell))
+        .map(|(setting, cell)| (settings.label(setting), *cell));
     let mut notes = sliced::notes::of_marks(&number, &Vec::from_iter(marks));
     if points.iter().any(|point| point.x_interval.is_some_and(|(_, high)| high.is_infinite())) {
         notes
@@ -98,7 +104,7 @@ fn rows(settings: &Settings, column: &str, is_explained: fn(&Setting, &Cell) -> 
     Some(Figure {
         name: file_name(column),
         title: format!("{} by {}", number.axis().label, settings.axis_title()),
-        about: settings.subtitle_with_keys(&settings.description(all.iter().map(|(_, own)| own))),
+        about: settings.subtitle_with_keys(&settings.description(all.iter().map(|(_, cell)| cell))),
         x: Axis { scale: scale_of_steps(points.iter().map(|point| point.x)), ..number.axis() },
         panels: vec![Panel { title: String::new(), y, series: vec![series("", 0, SeriesStyle::Dots, points)] }],
         shades: Vec::new(),
@@ -111,12 +117,14 @@ pub fn convergence(settings: &Settings) -> Option<Figure> {
     const TIME: &str = "convergence.time_ms";
     // A run without writes after a fault has a convergence time of 0, which is not worth a figure.
     settings.numbers.column(TIME, "all").iter().find(|time| time.size() > Some(0.0))?;
-    fn is_cut_short(one: &Setting, time: &Cell) -> bool {
-        one.stored.lacks_settle && time.value == Err(Gap::Never)
+    fn is_cut_short(setting: &Setting, time: &Cell) -> bool {
+        setting.stored.lacks_settle && time.value == Err(Gap::Never)
     }
-    let mut figure = rows(settings, TIME, |one, time| !is_cut_short(one, time))?;
-    if settings.list.iter().any(|one| is_cut_short(one, &one.cell(Metric::ConvergenceTime, "all"))) {
-        settings.request.includes_sparse.then_some(())?;
+    let mut figure = rows(settings, TIME, |setting, time| !is_cut_short(setting, time))?;
+    if settings.list.iter().any(|setting| is_cut_short(setting, &setting.cell(Metric::ConvergenceTime, "all"))) {
+        if !settings.request.includes_sparse {
+            return None;
+        }
         figure
             .notes
             .insert(0, "A run without `settle` cannot tell: it ends while its last writes are under way.".into());
@@ -138,7 +146,8 @@ pub fn balance(settings: &Settings) -> Option<Figure> {
     if !settings.has(BALANCE) || !settings.list.iter().all(is_numeric) {
         return None;
     }
-    let (mut figure, mut sizes) = (sliced::chart(settings, BALANCE, axis, None).ok()?, Vec::new());
+    let mut figure = sliced::chart(settings, BALANCE, axis, None).ok()?;
+    let mut sizes = Vec::new();
     for panel in &mut figure.panels {
         panel.y = Axis { most: Some(1.0), ..metric_axis(BALANCE, Scale::Linear) };
         for point in panel.series.iter_mut().flat_map(|series| &mut series.points) {
@@ -155,37 +164,24 @@ pub fn balance(settings: &Settings) -> Option<Figure> {
 /// Metrics that another figure already shows, or that are always 0, are left out.
 pub fn expectation_figures(settings: &Settings, others: &[Drawing]) -> Vec<Figure> {
     let sweep = settings.files;
-    let words = sweep.values.expect.iter().filter_map(|one| one.subject.as_ref()?.metric.as_deref());
-    let is_shown = |metric: &str| {
-        let is_drawn = |name: &str| others.iter().any(|figure| figure.caption().name.starts_with(name));
-        (is_drawn("trade-off")
-            && (metric.starts_with("stale.") || metric.contains("latency.p999") && !metric.starts_with("multi_get")))
-            || (is_drawn("throughput-latency") && metric.contains(".latency."))
-            || (is_drawn("stale-reads") && kind_of(metric).is_some() && metric.starts_with("stale."))
-            || (is_drawn("availability") && metric.ends_with(".success"))
-            || (is_drawn("lost-writes") && metric == "lost.writes")
-            || (is_drawn("balance") && metric == "ring.efficiency")
-            || (is_drawn("convergence") && metric == "convergence.time_ms")
-    };
-    let is_something = |column: &str| {
-        let is_harmed = |kind| settings.list.iter().any(|one| one.harm(kind).is_some_and(|harm| harm.total > 0));
-        let totals = settings.numbers.totals(|name| name == column);
-        let is_above_zero = |one: &Setting| {
-            one.column(column, "all").size() > Some(0.0)
-                || totals.get(&one.number).is_some_and(|own| own.values().any(|sum| *sum != 0.0))
-        };
-        kind_of(column).is_some_and(is_harmed) || settings.list.iter().any(is_above_zero)
-    };
+    let words = sweep.values.expect.iter().filter_map(|verdict| verdict.subject.as_ref()?.metric.as_deref());
     let columns: Vec<String> = words.filter_map(|word| Some(Metric::from_column(word)?.column())).collect();
-    let wanted = columns.iter().map(String::as_str).filter(|column| !is_shown(column) && is_something(column));
+    let wanted = columns
+        .iter()
+        .map(String::as_str)
+        .filter(|column| !is_shown(column, others) && is_ever_above_zero(settings, column));
     let columns = distinct(wanted);
     let longest = longest_numeric_axis(settings);
     let make = |column: &String| of_column(settings, column, longest.as_deref());
     let mut figures: Vec<Figure> = columns.iter().filter_map(make).take(EXPECTATION_FIGURES_MAX).collect();
+
     // A user who sweeps over a number wants to see that number on an axis.
-    let has_axis = others.iter().any(|one| ["throughput-latency", "balance"].contains(&one.caption().name));
+    let has_axis = others.iter().any(|drawing| ["throughput-latency", "balance"].contains(&drawing.caption().name));
     if figures.is_empty() && longest.is_some() && !has_axis {
-        let harms = HarmKind::ALL.into_iter().map(super::harms::share_column).filter(|column| is_something(column));
+        let harms = HarmKind::ALL
+            .into_iter()
+            .map(super::harms::share_column)
+            .filter(|column| is_ever_above_zero(settings, column));
         let tails =
             ["get", "put"].into_iter().filter_map(|op| Some(common::tail(settings, op, "all", false)?.column()));
         figures.extend(harms.chain(tails).filter_map(|column| make(&column)));
@@ -193,11 +189,34 @@ pub fn expectation_figures(settings: &Settings, others: &[Drawing]) -> Vec<Figur
     figures
 }
 
+/// Whether one of the other figures shows a metric already.
+fn is_shown(metric: &str, others: &[Drawing]) -> bool {
+    let is_drawn = |name: &str| others.iter().any(|figure| figure.caption().name.starts_with(name));
+    (is_drawn("trade-off")
+        && (metric.starts_with("stale.") || metric.contains("latency.p999") && !metric.starts_with("multi_get")))
+        || (is_drawn("throughput-latency") && metric.contains(".latency."))
+        || (is_drawn("stale-reads") && kind_of(metric).is_some() && metric.starts_with("stale."))
+        || (is_drawn("availability") && metric.ends_with(".success"))
+        || (is_drawn("lost-writes") && metric == "lost.writes")
+        || (is_drawn("balance") && metric == "ring.efficiency")
+        || (is_drawn("convergence") && metric == "convergence.time_ms")
+}
+
+fn is_ever_above_zero(settings: &Settings, column: &str) -> bool {
+    let totals = settings.numbers.totals(|name| name == column);
+    let kind = kind_of(column);
+    settings.list.iter().any(|setting| {
+        let is_harmed = kind.and_then(|kind| setting.harm(kind)).is_some_and(|harm| harm.total > 0);
+        let has_total = totals.get(&setting.number).is_some_and(|sums| sums.values().any(|sum| *sum != 0.0));
+        is_harmed || has_total || setting.column(column, "all").size() > Some(0.0)
+    })
+}
+
 /// Adds figures of the first metrics that the settings change. The curves over R and W or over the load need none, since they
 /// show what their axis changes.
 pub fn add_what_varies(settings: &Settings, drawings: &mut Vec<Drawing>) {
     if !super::levels::groups(settings).is_empty()
-        || drawings.iter().any(|one| one.caption().name == "throughput-latency")
+        || drawings.iter().any(|drawing| drawing.caption().name == "throughput-latency")
     {
         return;
     }

@@ -164,16 +164,25 @@ pub(crate) fn requested(results: &Results, request: &Request) -> Vec<Drawing> {
             let mut makers = of_sweep(sweep).to_vec();
             // Named consistency levels have no natural order, so their grid is easier to read than their curves.
             let are_named = levels::has_named_levels(&settings.list.iter().collect::<Vec<_>>());
-            for curves in [CURVES, FAULT_CURVES].into_iter().filter(|_| are_named) {
-                makers.iter().position(|(name, _)| *name == curves).into_iter().for_each(|at| makers.swap(at, at + 1));
+            if are_named {
+                for curves in [CURVES, FAULT_CURVES] {
+                    if let Some(index) = makers.iter().position(|(name, _)| *name == curves) {
+                        makers.swap(index, index + 1);
+                    }
+                }
             }
             let mut drawings: Vec<Drawing> = makers.iter().flat_map(|(_, make)| make(&settings)).collect();
             if !sweep.values.has_cases() {
                 drawings.extend(metric::expectation_figures(&settings, &drawings).into_iter().map(Drawing::Chart));
                 metric::add_what_varies(&settings, &mut drawings);
             }
-            let mixed = levels::mixed_note(&settings).filter(|_| !levels::groups(&settings).is_empty());
-            drawings.iter_mut().for_each(|drawing| drawing.notes_mut().extend(mixed.clone()));
+            if let Some(note) = levels::mixed_note(&settings)
+                && !levels::groups(&settings).is_empty()
+            {
+                for drawing in &mut drawings {
+                    drawing.notes_mut().push(note.clone());
+                }
+            }
             drawings
         }
     }

@@ -5,7 +5,7 @@ use super::units::NumericAxis;
 use crate::campaign::nines::{Bias, Finding, Row};
 use crate::kernel::sort;
 use crate::measure::metrics::RiskKind;
-use crate::plot::figure::{Figure, Form, Panel, Point, Scale, SeriesStyle};
+use crate::plot::figure::{Axis, Figure, Form, Panel, Point, Scale, SeriesStyle};
 
 /// A figure for each axis that has several values.
 pub fn all(scenario: &str, rows: &[Row]) -> Vec<Figure> {
@@ -13,41 +13,53 @@ pub fn all(scenario: &str, rows: &[Row]) -> Vec<Figure> {
     let varied: Vec<usize> = (0..rows[0].values.len()).filter(|&axis| labels(axis).len() > 1).collect();
     let figures = varied.iter().map(|&axis| {
         let others: Vec<usize> = varied.iter().copied().filter(|&other| other != axis).collect();
-        against(scenario, rows, axis, &labels(axis), &others)
+        risk_figure(scenario, rows, axis, &labels(axis), &others)
     });
     figures.filter(|figure| !figure.panels.is_empty()).collect()
 }
 
 /// A panel for each harm, and a line for each combination of the other axes.
-fn against(scenario: &str, rows: &[Row], along: usize, labels: &[String], others: &[usize]) -> Figure {
+fn risk_figure(scenario: &str, rows: &[Row], along: usize, labels: &[String], others: &[usize]) -> Figure {
     let name = &rows[0].values[along].0;
-    let numeric = NumericAxis::of_labels(name, labels);
-    let place = |label: &String| match &numeric {
-        Some(numeric) => numeric.position_of_label(label).expect("all labels are numbers"),
-        None => labels.iter().position(|known| known == label).expect("it is one of the labels") as f64,
-    };
-    let line_of = |row: &Row| {
-        let parts = others.iter().map(|&other| value_label(&row.values[other].0, &row.values[other].1));
-        parts.collect::<Vec<_>>().join(", ")
-    };
-    let lines: Vec<String> = rows.iter().map(line_of).collect();
-    let names = distinct(lines.iter().map(String::as_str));
-    let panel = |(harm, label): (RiskKind, &str)| {
-        let drawn = names.iter().take(SERIES_MAX).enumerate().filter_map(|(color, name)| {
-            let own = rows.iter().zip(&lines).filter(|(_, line)| *line == name);
-            let point = |(row, _): (&Row, _)| {
-                let (risk, x) = (row.risk(harm).filter(|risk| risk.value > 0.0)?, place(&row.values[along].1));
-                let y_interval = (risk.high > risk.low).then(|| risk.nines_interval());
-                let label = numeric.is_none().then(|| format!("{:.1}", risk.nines()));
-                Some(Point { x, y: risk.nines(), y_interval, label, ..Point::default() })
-            };
-            let mut points: Vec<Point> = own.filter_map(point).collect();
-            sort::by(&mut points, |one, other| one.x.total_cmp(&other.x));
-            let mark = if numeric.is_some() && points.len() > 1 { SeriesStyle::Line } else { SeriesStyle::Dots };
-            (!points.is_empty()).then(|| series(name, color, mark, points))
-        });
-        Panel { title: label.into(), y: axis("nines", Scale::Linear, Form::Plain), series: drawn.collect() }
-    };
+    let swept = SweptAxis { index: along, labels, numeric: NumericAxis::of_labels(name, labels) };
+    let row_lines: Vec<String> = rows.iter().map(|row| line_name(row, others)).collect();
+    let names = distinct(row_lines.iter().map(String::as_str));
+
+    let mut panels = Vec::new();
+    for (kind, title) in drawn_risks(rows) {
+        let mut lines = Vec::new();
+        for (color, name) in names.iter().take(SERIES_MAX).enumerate() {
+            let members = rows.iter().zip(&row_lines).filter(|(_, line)| *line == name);
+            let mut points: Vec<Point> = members.filter_map(|(row, _)| swept.point(row, kind)).collect();
+            sort::by(&mut points, |a, b| a.x.total_cmp(&b.x));
+            let mark = if swept.numeric.is_some() && points.len() > 1 { SeriesStyle::Line } else { SeriesStyle::Dots };
+            if !points.is_empty() {
+                lines.push(series(name, color, mark, points));
+            }
+        }
+        if !lines.is_empty() {
+            panels.push(Panel { title: title.into(), y: axis("nines", Scale::Linear, Form::Plain), series: lines });
+        }
+    }
+
+    Figure {
+        name: format!("nines-against-{name}"),
+        title: format!("Nines against {name}"),
+        about: format!("{scenario}: higher is safer, and 3 nines are a risk of 0.001."),
+        x: swept.axis(name),
+        panels,
+        shades: Vec::new(),
+        notes: not_drawn_note(&names, SERIES_MAX).into_iter().chain(notes(rows)).collect(),
+    }
+}
+
+fn line_name(row: &Row, axes: &[usize]) -> String {
+    let values = axes.iter().map(|&axis| &row.values[axis]);
+    Vec::from_iter(values.map(|(axis, value)| value_label(axis, value))).join(", ")
+}
+
+/// The risk and the title of each panel. Risks that are equal in all rows share one.
+fn drawn_risks(rows: &[Row]) -> Vec<(RiskKind, &'static str)> {
     let is_alike = rows.iter().all(|row| row.risk(RiskKind::Reads) == row.risk(RiskKind::Writes));
     let mut harms = vec![
         (RiskKind::AnyLoss, "Chance of any loss in a year"),
@@ -63,37 +75,74 @@ fn against(scenario: &str, rows: &[Row], along: usize, labels: &[String], others
         harms.push((RiskKind::Reads, "Share of time in which reads lack their quorum"));
         harms.push((RiskKind::Writes, "Share of time in which writes lack their quorum"));
     }
-    let places = || labels.iter().map(place);
-    let (least, most) = (places().fold(f64::INFINITY, f64::min), places().fold(0.0, f64::max));
-    let x = match &numeric {
-        Some(numeric) if least > 0.0 && most >= 10.0 * least => axis(numeric.label(), Scale::Log, Form::Plain),
-        Some(numeric) => axis(numeric.label(), Scale::Linear, Form::Plain),
-        None => axis(name, Scale::Names(labels.iter().map(|label| shortened(label)).collect()), Form::Plain),
-    };
-    Figure {
-        name: format!("nines-against-{name}"),
-        title: format!("Nines against {name}"),
-        about: format!("{scenario}: higher is safer, and 3 nines are a risk of 0.001."),
-        x,
-        panels: harms.into_iter().map(panel).filter(|panel| !panel.series.is_empty()).collect(),
-        shades: Vec::new(),
-        notes: not_drawn_note(&names, SERIES_MAX).into_iter().chain(notes(rows)).collect(),
+    harms
+}
+
+/// The axis of the sweep that a figure has horizontally.
+struct SweptAxis<'a> {
+    index: usize,
+    labels: &'a [String],
+    numeric: Option<NumericAxis>,
+}
+
+impl SweptAxis<'_> {
+    fn position(&self, label: &str) -> f64 {
+        match &self.numeric {
+            Some(numeric) => numeric.position_of_label(label).expect("all labels are numbers"),
+            None => self.labels.iter().position(|known| known == label).expect("it is one of the labels") as f64,
+        }
+    }
+
+    fn point(&self, row: &Row, kind: RiskKind) -> Option<Point> {
+        let risk = row.risk(kind).filter(|risk| risk.value > 0.0)?;
+        let mut point = Point { x: self.position(&row.values[self.index].1), y: risk.nines(), ..Point::default() };
+        if risk.high > risk.low {
+            point.y_interval = Some(risk.nines_interval());
+        }
+        if self.numeric.is_none() {
+            point.label = Some(format!("{:.1}", risk.nines()));
+        }
+        Some(point)
+    }
+
+    fn axis(&self, name: &str) -> Axis {
+        let Some(numeric) = &self.numeric else {
+            return axis(name, Scale::Names(self.labels.iter().map(|label| shortened(label)).collect()), Form::Plain);
+        };
+        let positions = self.labels.iter().map(|label| self.position(label));
+        let least = positions.clone().fold(f64::INFINITY, f64::min);
+        let most = positions.fold(0.0, f64::max);
+        let scale = if least > 0.0 && most >= 10.0 * least { Scale::Log } else { Scale::Linear };
+        axis(numeric.label(), scale, Form::Plain)
     }
 }
 
 /// Notes on what the plotted points do not show.
-fn notes(rows: &[Row]) -> impl Iterator<Item = String> {
-    let drawn = || RiskKind::ALL.iter().filter(|kind| !kind.is_count());
-    let findings = || rows.iter().flat_map(|row| drawn().map(|&kind| &row.findings[kind as usize]));
-    let leans = |bias| findings().any(|finding| matches!(finding, Finding::Known(risk) if risk.bias == Some(bias)));
-    let notes = [
-        (findings().any(|finding| *finding == Finding::Inconclusive), "Inconclusive estimates are not drawn."),
-        (leans(Bias::MayBeLow), "Some nines may be too high; nines.json says which."),
-        (leans(Bias::UpperBound), "Some nines are lower bounds; nines.json says which."),
-        (
-            rows.iter().any(|row| row.check.is_some()),
-            "Intervals reach over the sum and the 95 % interval of the episodes.",
-        ),
-    ];
-    notes.into_iter().filter(|(applies, _)| *applies).map(|(_, note)| note.into())
+fn notes(rows: &[Row]) -> Vec<String> {
+    let mut has_inconclusive = false;
+    let mut biases = Vec::new();
+    for kind in RiskKind::ALL.iter().filter(|kind| !kind.is_count()) {
+        for row in rows {
+            let finding = &row.findings[*kind as usize];
+            has_inconclusive |= *finding == Finding::Inconclusive;
+            if let Finding::Known(risk) = finding {
+                biases.extend(risk.bias);
+            }
+        }
+    }
+
+    let mut notes = Vec::new();
+    if has_inconclusive {
+        notes.push("Inconclusive estimates are not drawn.".into());
+    }
+    if biases.contains(&Bias::MayBeLow) {
+        notes.push("Some nines may be too high; nines.json says which.".into());
+    }
+    if biases.contains(&Bias::UpperBound) {
+        notes.push("Some nines are lower bounds; nines.json says which.".into());
+    }
+    if rows.iter().any(|row| row.check.is_some()) {
+        notes.push("Intervals reach over the sum and the 95 % interval of the episodes.".into());
+    }
+    notes
 }

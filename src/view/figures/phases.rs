@@ -81,11 +81,11 @@ fn fails_writes_with_reads(outcome: &Outcome) -> bool {
 fn fault_axis<'a>(settings: &'a Settings<'a>) -> Option<&'a str> {
     let decides = |axis: &&String| {
         let mut by_value = BTreeMap::new();
-        let is_consistent = settings.list.iter().all(|one| {
-            let own = is_healthy(&settings.files.values.outcomes, one);
-            *by_value.entry(one.value(axis)).or_insert(own) == own
+        let is_consistent = settings.list.iter().all(|setting| {
+            let healthy = is_healthy(&settings.files.values.outcomes, setting);
+            *by_value.entry(setting.value(axis)).or_insert(healthy) == healthy
         });
-        is_consistent && [true, false].iter().all(|kind| by_value.values().any(|own| own == kind))
+        is_consistent && [true, false].iter().all(|kind| by_value.values().any(|healthy| healthy == kind))
     };
     settings.axes.iter().find(decides).map(String::as_str)
 }

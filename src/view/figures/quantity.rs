@@ -50,7 +50,7 @@ impl Plotted {
         let [op, kind @ ("latency" | "latency_ok"), ref stat @ ..] = Vec::from_iter(path.splitn(3, '.'))[..] else {
             return self.label();
         };
-        let stat = Percentile::of_metric(&path).map_or(stat.concat(), |one| one.lines("").remove(0));
+        let stat = Percentile::of_metric(&path).map_or(stat.concat(), |percentile| percentile.lines("").remove(0));
         let name = if stat.is_empty() { plural(op) } else { format!("{op} {stat}") };
         self.narrowed(if kind == "latency" { name } else { format!("successful {name}") })
     }
@@ -63,10 +63,10 @@ impl Plotted {
 
 /// The label of an axis that several numbers with the same unit share.
 pub fn shared_label(numbers: &[&Plotted]) -> String {
-    let are_latencies = numbers.iter().all(|one| one.column.contains(".latency"));
+    let are_latencies = numbers.iter().all(|number| number.column.contains(".latency"));
     match numbers[0].unit() {
         _ if numbers.len() == 1 => numbers[0].axis().label,
-        _ if numbers.iter().all(|one| one.column == numbers[0].column) => with_unit(numbers[0].name()),
+        _ if numbers.iter().all(|number| number.column == numbers[0].column) => with_unit(numbers[0].name()),
         Unit::Ms if are_latencies => "Latency (ms)".into(),
         Unit::Ms => "Time (ms)".into(),
         Unit::Count => "Count".into(),
@@ -82,6 +82,8 @@ pub fn shared_label(numbers: &[&Plotted]) -> String {
 pub fn labels_of(text: &str) -> Vec<String> {
     let of_medians = text.parse::<Query>().ok().filter(|query| query.narrow == Narrow::default());
     let of_medians = of_medians.map(|query| with_unit(metric_name(&query.metric.column())));
-    let own = Plotted::named(text, &[]).into_iter().flat_map(|one| [one.axis().label, one.line_label(), one.label()]);
-    of_medians.into_iter().chain(own).collect()
+    let labels = Plotted::named(text, &[])
+        .into_iter()
+        .flat_map(|plotted| [plotted.axis().label, plotted.line_label(), plotted.label()]);
+    of_medians.into_iter().chain(labels).collect()
 }

@@ -4,7 +4,7 @@ use super::availability::{fault_words, worst_failures};
 use super::common::{Estimate, capital, distinct};
 use super::harms::zero_note;
 use super::levels::{self, Group, Latencies, Measures, Parameter, has_named_levels};
-use super::phases::{self, Stages};
+use super::phases::{self, Stage, Stages};
 use super::settings::{Setting, Settings};
 use crate::campaign::harms::HarmKind;
 use crate::check::evaluate::median;
@@ -28,62 +28,67 @@ pub fn grids(settings: &Settings) -> Vec<Grids> {
         return Vec::new();
     }
     let latencies = Latencies::from_settings(settings);
-    let figure_of = |(group, name, note)| {
-        let mut figure = figure(settings, &latencies, group)?;
-        figure.notes.extend(note);
-        Some(Grids { name, ..figure })
-    };
-    with_shared_shades(levels::files("quorums", &groups).into_iter().filter_map(figure_of).collect())
+    let mut figures = Vec::new();
+    for (group, name, note) in levels::files("quorums", &groups) {
+        let Some(mut grids) = figure(settings, &latencies, group) else { continue };
+        grids.notes.extend(note);
+        figures.push(Grids { name, ..grids });
+    }
+    with_shared_shades(figures)
 }
 
 /// The grids before, during and after a fault.
 pub fn under_faults(settings: &Settings, name: &str) -> Vec<Grids> {
-    let figure_of = |file: Stages| {
-        let mut sections = Vec::new();
-        for (stage, kind) in
-            file.rows.iter().flat_map(|row| [HarmKind::StaleReads, HarmKind::FailedOperations].map(|kind| (row, kind)))
-        {
-            let margins = (kind == HarmKind::StaleReads).then_some(stage as &dyn Measures);
-            if margins.is_none()
-                && stage.settings.iter().filter_map(|one| stage.harm(one, kind)).all(|harm| harm.zero().is_some())
-            {
-                continue;
-            }
-            let cell = |setting: &Setting| harm_cell(setting, stage.harm(setting, kind));
-            let [reads, writes] = [Parameter::R, Parameter::W].map(|side| stage.percentile(side));
-            let names =
-                if reads == writes { format!("{reads} latency") } else { format!("read {reads}, write {writes}") };
-            sections.push(Section {
-                title: format!("{}: {} (%)", stage.title, kind.words()),
-                aside: margins.map_or(String::new(), |_| format!("Margins: {names} (ms)")),
-                grids: Parameter::N.split(&stage.settings).iter().map(|(_, own)| grid(own, margins, &cell)).collect(),
-            });
+    with_shared_shades(phases::files(settings, name).into_iter().map(|file| stages_figure(settings, file)).collect())
+}
+
+fn stages_figure(settings: &Settings, file: Stages) -> Grids {
+    let mut sections = Vec::new();
+    for stage in &file.rows {
+        let [reads, writes] = [Parameter::R, Parameter::W].map(|side| stage.percentile(side));
+        let names = if reads == writes { format!("{reads} latency") } else { format!("read {reads}, write {writes}") };
+        let stale = stage_section(stage, HarmKind::StaleReads, Some(stage));
+        sections.push(Section { aside: format!("Margins: {names} (ms)"), ..stale });
+
+        let mut failures = stage.settings.iter().filter_map(|setting| stage.harm(setting, HarmKind::FailedOperations));
+        if failures.any(|harm| harm.zero().is_none()) {
+            sections.push(stage_section(stage, HarmKind::FailedOperations, None));
         }
-        let lost = |setting: &Setting| setting.harm_cell(HarmKind::LostWrites);
-        let last = &file.rows[file.rows.len() - 1].settings;
-        if last.iter().filter_map(|one| lost(one)).any(|harm| harm.zero().is_none()) {
-            let cell = |setting: &Setting| harm_cell(setting, lost(setting));
-            let grids = Parameter::N.split(last).iter().map(|(_, own)| grid(own, None, &cell)).collect();
-            sections.push(Section { title: "Whole runs: lost writes (%)".into(), aside: String::new(), grids });
-        }
-        Grids {
-            name: file.name,
-            darkest: 0.0,
-            lightest: 0.0,
-            has_shares: true,
-            title: format!("Stale reads by R and W, without and with the fault{}", file.with),
-            about: settings.about("Darker is worse."),
-            legend: legend(&file.settings, &sections),
-            sections,
-            notes: [
-                file.notes,
-                vec![margin_note()],
-                Vec::from_iter(zero_note(&file.settings, &[HarmKind::StaleReads])),
-            ]
-            .concat(),
-        }
-    };
-    with_shared_shades(phases::files(settings, name).into_iter().map(figure_of).collect())
+    }
+
+    let last = &file.rows[file.rows.len() - 1].settings;
+    let mut losses = last.iter().filter_map(|setting| setting.harm_cell(HarmKind::LostWrites));
+    if losses.any(|harm| harm.zero().is_none()) {
+        let grids = grids_by_n(last, None, &|setting| harm_cell(setting, setting.harm_cell(HarmKind::LostWrites)));
+        sections.push(Section { title: "Whole runs: lost writes (%)".into(), aside: String::new(), grids });
+    }
+
+    let mut notes = file.notes;
+    notes.push(margin_note());
+    notes.extend(zero_note(&file.settings, &[HarmKind::StaleReads]));
+    Grids {
+        name: file.name,
+        darkest: 0.0,
+        lightest: 0.0,
+        has_shares: true,
+        title: format!("Stale reads by R and W, without and with the fault{}", file.with),
+        about: settings.about("Darker is worse."),
+        legend: legend(&file.settings, &sections),
+        sections,
+        notes,
+    }
+}
+
+fn stage_section(stage: &Stage, kind: HarmKind, margins: Option<&dyn Measures>) -> Section {
+    Section {
+        title: format!("{}: {} (%)", stage.title, kind.words()),
+        aside: String::new(),
+        grids: grids_by_n(&stage.settings, margins, &|setting| harm_cell(setting, stage.harm(setting, kind))),
+    }
+}
+
+fn grids_by_n(settings: &[&Setting], margins: Option<&dyn Measures>, cell: &dyn Fn(&Setting) -> GridCell) -> Vec<Grid> {
+    Parameter::N.split(settings).iter().map(|(_, members)| grid(members, margins, cell)).collect()
 }
 
 fn margin_note() -> String {
@@ -93,11 +98,13 @@ fn margin_note() -> String {
 fn with_shared_shades(mut figures: Vec<Grids>) -> Vec<Grids> {
     let cells = figures
         .iter()
-        .flat_map(|figure_of| &figure_of.sections)
+        .flat_map(|figure| &figure.sections)
         .flat_map(|section| &section.grids)
         .flat_map(|grid| &grid.cells);
     let darkest = cells.flatten().flatten().filter_map(|cell| cell.value).fold(0.0, f64::max);
-    figures.iter_mut().for_each(|figure_of| figure_of.darkest = darkest);
+    for figure in &mut figures {
+        figure.darkest = darkest;
+    }
     figures
 }
 
@@ -105,26 +112,27 @@ fn figure(settings: &Settings, latencies: &Latencies, group: &Group) -> Option<G
     let all = &group.settings[..];
     let mut kinds = HarmKind::in_grids();
     kinds.retain(|&kind| {
-        all.iter().filter_map(|one| one.harm(kind)).any(|harm| harm.total > 0 || kind == HarmKind::StaleReads)
+        all.iter().filter_map(|setting| setting.harm(kind)).any(|harm| harm.total > 0 || kind == HarmKind::StaleReads)
     });
-    let failures = || all.iter().filter_map(|setting| worst_failures(setting));
+    let failures = Vec::from_iter(all.iter().filter_map(|setting| worst_failures(setting)));
     let mut notes = latencies.notes(settings, all, &[Parameter::R, Parameter::W]);
     notes.push(margin_note());
     let mut sections: Vec<Section> = Vec::new();
     for &kind in &kinds {
-        let is_of_faults = kind == HarmKind::FailedOperations && failures().any(|worst| worst.share > 0.0);
-        let cell = |setting: &Setting| {
-            if is_of_faults { failures_cell(setting) } else { harm_cell(setting, setting.harm_cell(kind)) }
-        };
+        // Only the first section has the latencies in its margins.
         let margins = sections.is_empty().then_some(latencies as &dyn Measures);
-        let when = if is_of_faults { format!(" {}", fault_words(all)) } else { String::new() };
-        let run = if is_of_faults && failures().any(|worst| !worst.is_pooled) { ", median run" } else { "" };
-        sections.push(Section {
-            title: format!("{}{when}{run} (%)", capital(kind.words())),
-            aside: margins.map_or(String::new(), |_| format!("Margins: {} latency (ms)", latencies.name())),
-            grids: Parameter::N.split(all).iter().map(|(_, own)| grid(own, margins, &cell)).collect(),
-        });
+        let aside = margins.map_or(String::new(), |_| format!("Margins: {} latency (ms)", latencies.name()));
+        let harm = capital(kind.words());
+        if kind == HarmKind::FailedOperations && failures.iter().any(|worst| worst.share > 0.0) {
+            let run = if failures.iter().all(|worst| worst.is_pooled) { "" } else { ", median run" };
+            let title = format!("{harm} {}{run} (%)", fault_words(all));
+            sections.push(Section { title, aside, grids: grids_by_n(all, margins, &failures_cell) });
+        } else {
+            let grids = grids_by_n(all, margins, &|setting| harm_cell(setting, setting.harm_cell(kind)));
+            sections.push(Section { title: format!("{harm} (%)"), aside, grids });
+        }
     }
+
     notes.extend(zero_note(all, &kinds));
     let with = if group.label.is_empty() { String::new() } else { format!(", {}", group.label) };
     Some(Grids {
@@ -141,34 +149,31 @@ fn figure(settings: &Settings, latencies: &Latencies, group: &Group) -> Option<G
 }
 
 fn grid(settings: &[&Setting], margins: Option<&dyn Measures>, cell: &dyn Fn(&Setting) -> GridCell) -> Grid {
-    let side = |parameter: Parameter, operation: &str| {
-        let margin = |measures: &dyn Measures| {
-            let tails = |own: &[&Setting]| {
-                Vec::from_iter(
-                    own.iter().filter_map(|one| measures.tail(one, parameter)).filter(|cell| cell.size().is_some()),
-                )
-            };
-            parameter.split(settings).iter().map(|(_, own)| margin(&tails(own))).collect()
-        };
-        Side {
-            key: parameter.letter().into(),
-            labels: parameter.values(settings),
-            margin_title: operation.into(),
-            margin: margins.map_or_else(Vec::new, margin),
-        }
-    };
-    let (rows, columns) = (side(Parameter::R, "read"), side(Parameter::W, "write"));
-    let row = |(_, own): &(String, Vec<&Setting>)| {
-        let find =
-            |w: &String| own.iter().find(|setting| Parameter::W.value_in(setting) == w).map(|setting| cell(setting));
-        columns.labels.iter().map(find).collect()
-    };
-    Grid {
-        title: settings[0].stored.n_label(),
-        cells: Parameter::R.split(settings).iter().map(row).collect(),
-        rows,
-        columns,
+    let rows = side(settings, Parameter::R, "read", margins);
+    let columns = side(settings, Parameter::W, "write", margins);
+    let mut cells = Vec::new();
+    for (_, members) in Parameter::R.split(settings) {
+        let by_w = columns.labels.iter().map(|w| members.iter().find(|setting| Parameter::W.value_in(setting) == w));
+        cells.push(by_w.map(|setting| setting.copied().map(cell)).collect());
     }
+    Grid { title: settings[0].stored.n_label(), cells, rows, columns }
+}
+
+fn side(settings: &[&Setting], parameter: Parameter, operation: &str, margins: Option<&dyn Measures>) -> Side {
+    let mut side = Side {
+        key: parameter.letter().into(),
+        labels: parameter.values(settings),
+        margin_title: operation.into(),
+        margin: Vec::new(),
+    };
+    if let Some(measures) = margins {
+        for (_, members) in parameter.split(settings) {
+            let tails = members.iter().filter_map(|setting| measures.tail(setting, parameter));
+            let known = Vec::from_iter(tails.filter(|cell| cell.size().is_some()));
+            side.margin.push(margin(&known));
+        }
+    }
+    side
 }
 
 /// If failures reach the percentile in any setting of a row or column, their share stands in the place of its times.
@@ -229,22 +234,29 @@ fn failures_cell(setting: &Setting) -> GridCell {
 }
 
 fn legend(settings: &[&Setting], sections: &[Section]) -> Vec<Key> {
-    let cells = || sections.iter().flat_map(|section| &section.grids).flat_map(|grid| &grid.cells).flatten().flatten();
+    let grids = sections.iter().flat_map(|section| &section.grids);
+    let cells = Vec::from_iter(grids.flat_map(|grid| &grid.cells).flatten().flatten());
     let rule = if has_named_levels(settings) { "reads and writes always overlap" } else { "R+W>N" };
-    let mut keys = vec![match [true, false].map(|is_beyond| cells().any(|cell| cell.is_beyond == is_beyond)) {
-        [true, true] => Sign::Border.means(format!("beyond it, {rule}")),
-        [true, false] => Sign::None.means(format!("{rule} in every cell")),
-        [false, _] => Sign::None.means("in every cell, a read may miss a write's replicas"),
-    }];
+    let overlap = match cells.iter().filter(|cell| cell.is_beyond).count() {
+        0 => Sign::None.means("in every cell, a read may miss a write's replicas"),
+        beyond if beyond == cells.len() => Sign::None.means(format!("{rule} in every cell")),
+        _ => Sign::Border.means(format!("beyond it, {rule}")),
+    };
+
+    let mut keys = vec![overlap];
     for (text, meaning) in [
         (GUARANTEED, "never (guaranteed)"),
         (NONE_SEEN, "none seen"),
         (MEDIAN_ZERO, "some failed, but at other times or in few runs"),
     ] {
-        keys.extend(cells().any(|cell| cell.text == text).then(|| Sign::None.means(format!("{text}: {meaning}"))));
+        if cells.iter().any(|cell| cell.text == text) {
+            keys.push(Sign::None.means(format!("{text}: {meaning}")));
+        }
     }
     let overlapping = settings.iter().filter(|setting| setting.overlaps());
     let reasons = distinct(overlapping.filter_map(|setting| setting.guarantee(HarmKind::StaleReads)?.err())).join("; ");
-    keys.extend((!reasons.is_empty()).then(|| Sign::None.means(format!("Overlap is no guarantee here: {reasons}."))));
+    if !reasons.is_empty() {
+        keys.push(Sign::None.means(format!("Overlap is no guarantee here: {reasons}.")));
+    }
     keys
 }

@@ -22,7 +22,8 @@ pub struct Request {
 
 /// A setting's value on an axis. N, R and W have a value even if the sweep has no axis of that name.
 pub fn value_on(setting: &SettingOfSweep, axis: &str) -> Option<String> {
-    let (lower, levels) = (axis.to_lowercase(), setting.levels.as_ref());
+    let lower = axis.to_lowercase();
+    let levels = setting.levels.as_ref();
     let called = [axis, &lower].into_iter().find_map(|name| axis_called(name, setting.values.names()));
     match (called, lower.as_str()) {
         (Some(axis), _) => setting.values.get(axis).cloned(),
@@ -36,8 +37,8 @@ pub fn value_on(setting: &SettingOfSweep, axis: &str) -> Option<String> {
 impl Request {
     pub fn chooses(&self, setting: &SettingOfSweep) -> bool {
         self.only.iter().all(|(axis, _)| {
-            let own = value_on(setting, axis);
-            self.only.iter().any(|(other, value)| other == axis && own.as_ref() == Some(value))
+            let actual = value_on(setting, axis);
+            self.only.iter().any(|(other, value)| other == axis && actual.as_ref() == Some(value))
         })
     }
 

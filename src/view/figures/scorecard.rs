@@ -63,9 +63,12 @@ fn row(settings: &Settings, setting: &Setting, criteria: &[Criterion], at: usize
             (Verdict::Undecided, "not confirmed".into())
         }
         (Some(Fit::Undecided), _) => (Verdict::Undecided, "undecided".into()),
-        (Some(Fit::Fails), _) => (Verdict::Violated, distinct(broken.map(|one| one.complaint.as_str())).join(", ")),
+        (Some(Fit::Fails), _) => {
+            (Verdict::Violated, distinct(broken.map(|criterion| criterion.complaint.as_str())).join(", "))
+        }
         (None, Some(other)) => {
-            let name = settings.numbered(other.setting).map_or_else(|| other.name.clone(), |one| settings.label(one));
+            let name =
+                settings.numbered(other.setting).map_or_else(|| other.name.clone(), |better| settings.label(better));
             // A bare value such as `nothing` would read as a part of the sentence.
             let name = match &settings.keys()[..] {
                 [axis] if !name.contains('=') => format!("{axis}={name}"),
@@ -86,42 +89,24 @@ fn row(settings: &Settings, setting: &Setting, criteria: &[Criterion], at: usize
 }
 
 fn notes(settings: &Settings, drawn: &[&Setting], criteria: &[Criterion]) -> Vec<String> {
-    let times = || criteria.iter().filter(|criterion| criterion.is_latency);
-    let has_pooled_times = times().any(|criterion| criterion.source != Source::Medians);
-    let times = match [true, false].map(|is| times().any(|criterion| (criterion.source == Source::Medians) == is)) {
-        [true, true] => "Times without a bound are medians over the seeds. ",
-        [true, false] => "Times are medians over the seeds. ",
-        [false, true] => "Percentiles are pooled, and of successful requests only unless marked. ",
-        [false, false] => "",
-    };
-    let has_bounds = criteria.iter().any(|criterion| !criterion.column.bounds.is_empty());
-    let lines = if has_bounds { "Vertical lines are bounds, thin lines" } else { "Thin lines are" };
-    let is_open = criteria.iter().flat_map(|criterion| &criterion.cells).any(|cell| cell.verdict == Verdict::Undecided);
-    let open = if is_open { " A ? marks a value that the seeds do not decide." } else { "" };
-    let mut notes =
-        vec![
-            settings.about(&match settings.seeds.1 {
-                0 | 1 if has_pooled_times => {
-                    "One run per setting, so no intervals. Percentiles are of successful requests only unless marked."
-                        .into()
-                }
-                0 | 1 => "One run per setting, so no intervals.".into(),
-                _ => format!("{times}Shares are pooled. {lines} confidence intervals.{open}"),
-            }),
-        ];
+    let mut notes = vec![settings.about(&statistics_note(settings, criteria))];
     notes.extend(settings.warnings());
     if settings.answer.is_none() && drawn.iter().any(|setting| setting.dominated_by.is_some()) {
         notes.push("Pale: another setting Pareto-dominates it and has at least as many copies.".into());
     }
-    let lost = || drawn.iter().filter_map(|setting| setting.harm(HarmKind::LostWrites));
-    let has_lost = lost().any(|harm| harm.total > 0);
+
+    let losses = Vec::from_iter(drawn.iter().filter_map(|setting| setting.harm(HarmKind::LostWrites)));
+    let has_lost = losses.iter().any(|harm| harm.total > 0);
     let shown = if has_lost { &HarmKind::ALL[..] } else { &[HarmKind::StaleReads] };
     notes.extend(never_note(drawn, shown));
     // The notes explain the zeros of the recommended setting, since a reader relies on those zeros most.
     let answer: Vec<&Setting> = drawn.iter().copied().filter(|setting| setting.is_answer).collect();
     let zeros = zero_note(&answer, &HarmKind::ALL);
-    notes.extend((lost().next().is_some() && !has_lost).then(|| "No acknowledged write was lost.".into()));
+    if !losses.is_empty() && !has_lost {
+        notes.push("No acknowledged write was lost.".into());
+    }
     notes.extend(zeros.or_else(|| zero_note(drawn, &HarmKind::ALL)));
+
     let bounds = settings.answer.iter().flat_map(|answer| answer.bounds.iter().enumerate());
     let quiet = bounds.filter(|(at, _)| criteria.iter().all(|criterion| criterion.source != Source::Bound(*at)));
     let quiet: Vec<String> = quiet.map(|(_, bound)| bound.text.clone()).collect();
@@ -135,4 +120,26 @@ fn notes(settings: &Settings, drawn: &[&Setting], criteria: &[Criterion]) -> Vec
         ));
     }
     notes
+}
+
+/// Says how the seeds are combined, and what the marks mean.
+fn statistics_note(settings: &Settings, criteria: &[Criterion]) -> String {
+    let has_medians = criteria.iter().any(|criterion| criterion.is_latency && criterion.source == Source::Medians);
+    let has_pooled = criteria.iter().any(|criterion| criterion.is_latency && criterion.source != Source::Medians);
+    if settings.seeds.1 <= 1 {
+        let percentiles = if has_pooled { " Percentiles are of successful requests only unless marked." } else { "" };
+        return format!("One run per setting, so no intervals.{percentiles}");
+    }
+
+    let times = match (has_medians, has_pooled) {
+        (true, true) => "Times without a bound are medians over the seeds. ",
+        (true, false) => "Times are medians over the seeds. ",
+        (false, true) => "Percentiles are pooled, and of successful requests only unless marked. ",
+        (false, false) => "",
+    };
+    let has_bounds = criteria.iter().any(|criterion| !criterion.column.bounds.is_empty());
+    let lines = if has_bounds { "Vertical lines are bounds, thin lines" } else { "Thin lines are" };
+    let is_open = criteria.iter().flat_map(|criterion| &criterion.cells).any(|cell| cell.verdict == Verdict::Undecided);
+    let open = if is_open { " A ? marks a value that the seeds do not decide." } else { "" };
+    format!("{times}Shares are pooled. {lines} confidence intervals.{open}")
 }

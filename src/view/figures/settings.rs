@@ -102,7 +102,7 @@ pub fn overlaps(setting: &SettingOfSweep) -> bool {
 /// `Ok` if the configuration rules a harm out, otherwise the reason why it does not; `None` if the results do not say.
 pub fn guarantee(setting: &SettingOfSweep, kind: HarmKind) -> Option<Result<(), &str>> {
     let property = kind.in_catalogue().declaration().ruled_out_by?.name();
-    let found = setting.guarantees.iter().find(|one| one.property == property)?;
+    let found = setting.guarantees.iter().find(|guarantee| guarantee.property == property)?;
     Some(if found.guaranteed { Ok(()) } else { Err(&found.because) })
 }
 
@@ -128,14 +128,17 @@ pub struct Settings<'a> {
 /// The rows of a table by setting. Searching the table for each setting would take quadratic time.
 fn by_setting(table: &Table) -> BTreeMap<&str, Vec<Row<'_>>> {
     let mut rows: BTreeMap<&str, Vec<Row<'_>>> = BTreeMap::new();
-    table.rows().for_each(|row| rows.entry(row.text("setting")).or_default().push(row));
+    for row in table.rows() {
+        rows.entry(row.text("setting")).or_default().push(row);
+    }
     rows
 }
 
 /// N, R and W as clients use them. A word that the user has given to a value of such an axis is kept.
 fn quorum(setting: &SettingOfSweep, levels: &[String; 3]) -> [String; 3] {
     std::array::from_fn(|at| {
-        let (label, level) = (setting.values.get(QUORUM_AXES[at]).map_or("", String::as_str), &levels[at]);
+        let label = setting.values.get(QUORUM_AXES[at]).map_or("", String::as_str);
+        let level = &levels[at];
         let is_word = !label.is_empty() && label.parse::<u8>().is_err() && !level.contains(Levels::SEPARATOR);
         if is_word { label.into() } else { level.clone() }
     })
@@ -143,24 +146,26 @@ fn quorum(setting: &SettingOfSweep, levels: &[String; 3]) -> [String; 3] {
 
 /// What figures name lines by besides the axes: the R and W that clients use, and `N/R/W`.
 fn quorum_dimensions(all: &[Setting]) -> Vec<(String, Vec<String>)> {
-    let (all, triples) = (Vec::from_iter(all), Vec::from_iter(all.iter().map(|setting| setting.quorum.join("/"))));
+    let triples = Vec::from_iter(all.iter().map(|setting| setting.quorum.join("/")));
+    let all = Vec::from_iter(all);
     let levels = [Parameter::R, Parameter::W].map(|parameter| (parameter.letter().into(), parameter.values(&all)));
     levels.into_iter().chain([(QUORUMS.into(), distinct(triples.iter().map(String::as_str)))]).collect()
 }
 
 impl<'a> Settings<'a> {
     pub fn new(files: &'a SweepFiles, request: &'a Request) -> Settings<'a> {
-        let answer = files.values.answer.as_ref().filter(|_| !files.values.is_answer_hidden);
-        let all_axes: Vec<String> = files.values.axes.iter().map(|axis| axis.name.clone()).collect();
+        let answer = if files.values.is_answer_hidden { None } else { files.values.answer.as_ref() };
+
         let mut numbers = Numbers::new(Files::Sweep(files));
         numbers.rule.medians = request.medians;
         let numbers = Rc::new(numbers);
         let mut staleness = by_setting(&files.staleness);
-        let setting = |about: &'a SettingOfSweep| {
+        let mut list = Vec::new();
+        for about in &files.values.settings {
             let named = about.levels.as_ref().map(|levels| (levels.r.clone(), levels.w.clone()));
             let (r, w) = named.unwrap_or_else(|| (about.r.to_string(), about.w.to_string()));
             let levels = [about.n.to_string(), r, w];
-            Setting {
+            list.push(Setting {
                 number: about.setting,
                 values: about.values.0.iter().map(|(axis, value)| (axis.clone(), value.as_str())).collect(),
                 quorum: quorum(about, &levels),
@@ -169,26 +174,26 @@ impl<'a> Settings<'a> {
                 windows: numbers.windows(about.setting).collect(),
                 staleness: staleness.remove(&*about.setting.to_string()).unwrap_or_default(),
                 harms: Vec::new(),
-
                 fit: None,
                 rank: 0,
                 is_answer: false,
                 dominated_by: None,
                 numbers: Rc::clone(&numbers),
-            }
-        };
-        let all = files.values.settings.iter().map(setting);
-        let mut list: Vec<Setting> = all.collect();
+            });
+        }
         let styles = Styles::new(&numbers, quorum_dimensions(&list));
         list.retain(|setting| request.chooses(setting.stored));
-        let varies = |axis: &&String| list.iter().any(|setting| setting.value(axis) != list[0].value(axis));
-        let axes: Vec<String> = all_axes.iter().filter(varies).cloned().collect();
-        let is_of_quorums = |axis: &String| QUORUM_AXES.contains(&axis.as_str()) || axis == CANDIDATES;
+
+        let mut axes: Vec<String> = files.values.axes.iter().map(|axis| axis.name.clone()).collect();
+        axes.retain(|axis| list.iter().any(|setting| setting.value(axis) != list[0].value(axis)));
+        let vary_only_quorums = axes.iter().all(|axis| QUORUM_AXES.contains(&axis.as_str()) || axis == CANDIDATES);
         // Settings have equal levels if an axis varies a level of the cluster that no client uses.
-        let have_distinct_levels = list.iter().map(|one| &one.levels).collect::<BTreeSet<_>>().len() == list.len();
-        let are_quorums = !axes.is_empty() && have_distinct_levels && axes.iter().all(is_of_quorums);
-        let seeds = || list.iter().filter_map(|setting| numbers.seeds(setting.number));
-        let seeds = (seeds().min().unwrap_or(0), seeds().max().unwrap_or(0));
+        let have_distinct_levels =
+            list.iter().map(|setting| &setting.levels).collect::<BTreeSet<_>>().len() == list.len();
+        let are_quorums = !axes.is_empty() && have_distinct_levels && vary_only_quorums;
+
+        let seeds = list.iter().filter_map(|setting| numbers.seeds(setting.number));
+        let seeds = (seeds.clone().min().unwrap_or(0), seeds.max().unwrap_or(0));
         let frontier = files.values.frontier.as_ref();
         let mut settings =
             Settings { files, request, list, axes, are_quorums, seeds, answer, frontier, styles, numbers };
@@ -198,9 +203,10 @@ impl<'a> Settings<'a> {
 
     /// Gives each setting its harms and verdicts.
     fn add_advice(&mut self) {
-        let mut settings: BTreeMap<usize, &mut Setting> = self.list.iter_mut().map(|one| (one.number, one)).collect();
+        let mut settings: BTreeMap<usize, &mut Setting> =
+            self.list.iter_mut().map(|setting| (setting.number, setting)).collect();
         let mut change =
-            |number: usize, change: &dyn Fn(&mut Setting)| settings.get_mut(&number).map(|one| change(one));
+            |number: usize, change: &dyn Fn(&mut Setting)| settings.get_mut(&number).map(|setting| change(setting));
         for &harm in &self.files.values.harms {
             change(harm.setting, &|setting| setting.harms.push(harm));
         }
@@ -224,7 +230,7 @@ impl<'a> Settings<'a> {
 
     /// Whether any of the selected settings has a column for its whole runs.
     pub fn has(&self, column: &str) -> bool {
-        self.list.iter().any(|one| one.column(column, "all").size().is_some())
+        self.list.iter().any(|setting| setting.column(column, "all").size().is_some())
     }
 
     /// Warnings that the answer may be too optimistic.
@@ -270,10 +276,13 @@ impl<'a> Settings<'a> {
 
     /// An axis with the name of each setting; `None` for a single setting or for too many.
     pub fn as_axis(&self) -> Option<Axis> {
+        if !(2..=NAMES_MAX).contains(&self.list.len()) {
+            return None;
+        }
         // The names hold only values, since the title of the axis names the parameters.
-        let name = |setting: &Setting| self.parts(setting).join(if self.are_quorums { "/" } else { ", " });
-        let names = || Scale::Names(self.list.iter().map(name).collect());
-        (2..=NAMES_MAX).contains(&self.list.len()).then(|| axis(self.axis_title(), names(), Form::Plain))
+        let separator = if self.are_quorums { "/" } else { ", " };
+        let names = self.list.iter().map(|setting| self.parts(setting).join(separator));
+        Some(axis(self.axis_title(), Scale::Names(names.collect()), Form::Plain))
     }
 
     /// The headings of the [`parts`](Settings::parts) of a label.
@@ -287,9 +296,10 @@ impl<'a> Settings<'a> {
 
     /// N, R and W of a setting, or its values on the axes that vary.
     pub fn parts(&self, setting: &Setting) -> Vec<String> {
-        match self.are_quorums {
-            true => setting.quorum.iter().map(|part| shortened(part)).collect(),
-            false => self.axes.iter().map(|axis| shortened(setting.value(axis))).collect(),
+        if self.are_quorums {
+            setting.quorum.iter().map(|part| shortened(part)).collect()
+        } else {
+            self.axes.iter().map(|axis| shortened(setting.value(axis))).collect()
         }
     }
 
@@ -323,9 +333,10 @@ impl<'a> Settings<'a> {
 
     /// The style of the line that has the [`label`](Settings::label) of a setting.
     pub(super) fn style(&self, setting: &Setting) -> usize {
-        match self.are_quorums {
-            true => self.styles.of(&[(QUORUMS, &setting.quorum.join("/"))]),
-            false => self.style_on(setting, &self.axes),
+        if self.are_quorums {
+            self.styles.of(&[(QUORUMS, &setting.quorum.join("/"))])
+        } else {
+            self.style_on(setting, &self.axes)
         }
     }
 
@@ -361,7 +372,7 @@ impl<'a> Settings<'a> {
         match (self.seeds, &seeds[..]) {
             ((least, most), _) if least < most => format!("{least} to {most} seeds each"),
             (_, []) => "no seed".into(),
-            (_, [one]) => format!("seed {one}"),
+            (_, [only]) => format!("seed {only}"),
             (_, [first, .., last]) if last - first + 1 == seeds.len() as u64 => format!("seeds {first}–{last}"),
             _ => format!("{} seeds", seeds.len()),
         }
@@ -370,14 +381,16 @@ impl<'a> Settings<'a> {
     /// Describes the points and intervals of some numbers of one metric.
     pub(super) fn description<'r>(&self, numbers: impl IntoIterator<Item = &'r Cell>) -> String {
         let known = Vec::from_iter(
-            numbers.into_iter().filter(|one| !matches!(one.value, Err(Gap::NoData | Gap::NoEvent)) && self.seeds.1 > 1),
+            numbers
+                .into_iter()
+                .filter(|cell| !matches!(cell.value, Err(Gap::NoData | Gap::NoEvent)) && self.seeds.1 > 1),
         );
-        match known.iter().map(|one| (one.statistic, one.interval.is_some())).max() {
+        match known.iter().map(|cell| (cell.statistic, cell.interval.is_some())).max() {
             Some((Statistic::Pooled, true)) => "Pooled, with 95 % confidence intervals.".into(),
             Some((Statistic::Pooled, false)) => "Pooled over the seeds.".into(),
             Some((Statistic::Mean, _)) => "Means, with the range of the seeds.".into(),
             Some((Statistic::Median, _)) | None => {
-                self.of_medians(known.iter().map(|one| one.runs_without).max().unwrap_or(0))
+                self.of_medians(known.iter().map(|cell| cell.runs_without).max().unwrap_or(0))
             }
         }
     }
@@ -388,7 +401,8 @@ impl<'a> Settings<'a> {
     }
 
     fn of_medians(&self, omitted_runs: usize) -> String {
-        let (least, most) = (self.seeds.0.saturating_sub(omitted_runs as u64), self.seeds.1);
+        let least = self.seeds.0.saturating_sub(omitted_runs as u64);
+        let most = self.seeds.1;
         let levels = (least..=most).map(|seeds| level(seeds.max(2) as usize));
         let level = percent(levels.fold(1.0, f64::min));
         match most {

@@ -28,9 +28,10 @@ fn label(dimension: &str, value: &str) -> String {
 impl Styles {
     /// `derived` are further dimensions with their values, such as the R that clients use.
     pub fn new(numbers: &Numbers, derived: Vec<(String, Vec<String>)>) -> Styles {
-        let (settings, parts) = (numbers.settings(), &numbers.parts);
-        let axes = settings.iter().take(1).flat_map(|own| own.iter().enumerate()).map(|(at, (axis, _))| {
-            (axis.clone(), distinct(settings.iter().filter_map(|own| Some(own.get(at)?.1.as_str()))))
+        let settings = numbers.settings();
+        let parts = &numbers.parts;
+        let axes = settings.iter().take(1).flat_map(|labels| labels.iter().enumerate()).map(|(at, (axis, _))| {
+            (axis.clone(), distinct(settings.iter().filter_map(|labels| Some(labels.get(at)?.1.as_str()))))
         });
         let of_runs = [
             (Dimension::Region, parts.regions.clone()),
@@ -40,14 +41,15 @@ impl Styles {
         ];
         let of_runs = of_runs.map(|(dimension, values)| (dimension.key(), values));
         // Dimensions that share a label share one numbering, or two values of one of them could get the same style.
-        let (mut pools, mut first_labels) = (Vec::<Vec<String>>::new(), Vec::new());
+        let mut pools = Vec::<Vec<String>>::new();
+        let mut first_labels = Vec::new();
         for (name, values) in axes.chain(derived).chain(of_runs) {
-            let mut own = Vec::from_iter(values.iter().map(|value| label(&name, value)));
-            first_labels.extend(own.first().map(|first| (name, first.clone())));
-            let known = std::collections::BTreeSet::from_iter(own.clone());
+            let mut labels = Vec::from_iter(values.iter().map(|value| label(&name, value)));
+            first_labels.extend(labels.first().map(|first| (name, first.clone())));
+            let known = std::collections::BTreeSet::from_iter(labels.clone());
             let joined = pools.extract_if(.., |pool| pool.iter().any(|label| known.contains(label)));
-            own = joined.flatten().chain(own).collect();
-            pools.push(distinct(own.iter().map(String::as_str)));
+            labels = joined.flatten().chain(labels).collect();
+            pools.push(distinct(labels.iter().map(String::as_str)));
         }
         let size = |label: &String| pools.iter().find(|pool| pool.contains(label)).map_or(1, Vec::len);
         let dimensions = first_labels.into_iter().map(|(name, first)| (name, size(&first))).collect();
@@ -75,9 +77,9 @@ impl Styles {
     /// As [`Styles::of`], for the metric with this number among several in one panel.
     pub fn of_metric(&self, metric: usize, values: &[(&str, &str)]) -> usize {
         self.dimensions.iter().fold(metric, |number, (name, size)| {
-            let own = values.iter().find(|(dimension, _)| dimension == name);
-            let own = own.and_then(|(_, value)| self.by_label.get(&label(name, value)));
-            own.map_or(number, |own| number.wrapping_mul(*size).wrapping_add(*own))
+            let entry = values.iter().find(|(dimension, _)| dimension == name);
+            let position = entry.and_then(|(_, value)| self.by_label.get(&label(name, value)));
+            position.map_or(number, |position| number.wrapping_mul(*size).wrapping_add(*position))
         })
     }
 
@@ -86,6 +88,6 @@ impl Styles {
         let operations = OPERATIONS.map(plural);
         let known = if labels.iter().all(|label| operations.contains(label)) { &operations[..] } else { &self.metrics };
         let all = distinct(known.iter().chain(labels).map(String::as_str));
-        labels.iter().filter_map(|label| all.iter().position(|own| own == label)).collect()
+        labels.iter().filter_map(|label| all.iter().position(|known| known == label)).collect()
     }
 }

@@ -26,9 +26,12 @@ pub fn rows(drawing: &Drawing, settings: &[SettingOfSweep]) -> Vec<Vec<String>> 
     let row = |datum: Datum| {
         let setting = datum.setting.and_then(|number| settings.get(number as usize));
         let mut row = vec![datum.panel, datum.series, datum.setting.map_or(String::new(), |number| number.to_string())];
-        row.extend(axes.iter().map(|axis| setting.and_then(|one| one.values.get(axis)).cloned().unwrap_or_default()));
+        row.extend(
+            axes.iter().map(|axis| setting.and_then(|setting| setting.values.get(axis)).cloned().unwrap_or_default()),
+        );
         row.extend([&datum.x, &datum.y].into_iter().flat_map(cells));
-        let guaranteed = setting.and_then(|one| guarantee(one, HarmKind::StaleReads)).map(|verdict| verdict.is_ok());
+        let guaranteed =
+            setting.and_then(|setting| guarantee(setting, HarmKind::StaleReads)).map(|verdict| verdict.is_ok());
         row.extend(
             [setting.map(overlaps), guaranteed].map(|is| is.map_or(String::new(), |is| u8::from(is).to_string())),
         );

@@ -22,9 +22,10 @@ const P99_OF_SUCCESSES: [(&str, &str); 2] = [("get.latency_ok.p99_ms", "get"), (
 const P99_OF_ALL: [(&str, &str); 2] = [("get.latency.p99_ms", "get"), ("put.latency.p99_ms", "put")];
 
 fn strips(run: &RunFiles) -> Vec<Strip> {
-    let (p99, p99_columns) = match run.timeline.has(P99_OF_SUCCESSES[0].0) {
-        true => ("P99 of successes (ms)", &P99_OF_SUCCESSES),
-        false => ("P99, failures included (ms)", &P99_OF_ALL),
+    let (p99, p99_columns) = if run.timeline.has(P99_OF_SUCCESSES[0].0) {
+        ("P99 of successes (ms)", &P99_OF_SUCCESSES)
+    } else {
+        ("P99, failures included (ms)", &P99_OF_ALL)
     };
     let percent = |label: &str, least, most| Axis { least, most, ..axis(label, Scale::Linear, Form::Percent) };
     let count = |label: &str| Axis { least: Some(0.0), ..axis(label, Scale::Linear, Form::Plain) };
@@ -50,7 +51,8 @@ pub fn timeline(run: &RunFiles) -> Option<Figure> {
         notes.push(format!("Not drawn: the idle end of the run, up to {} s.", apart(&plain(whole))));
     }
     if let Some(from) = drain_bucket_start(&rows, end) {
-        (end, _) = (Some(from), rows.pop());
+        end = Some(from);
+        rows.pop();
     }
     for (y, columns) in strips(run) {
         let mut drawn = Vec::new();
@@ -72,9 +74,10 @@ pub fn timeline(run: &RunFiles) -> Option<Figure> {
             {
                 points.push(Point { x: end, ..last });
             }
-            drawn.push(match STATES.contains(column) {
-                true => series(*name, color, SeriesStyle::Line, at_the_ends(&points)),
-                false => series(*name, color, SeriesStyle::Step, points),
+            drawn.push(if STATES.contains(column) {
+                series(*name, color, SeriesStyle::Line, at_the_ends(&points))
+            } else {
+                series(*name, color, SeriesStyle::Step, points)
             });
         }
         let is_count = y.least == Some(0.0);
@@ -133,12 +136,12 @@ fn drain_bucket_start(rows: &[Row<'_>], end: Option<f64>) -> Option<f64> {
 /// changes. A few idle buckets are kept to show the final state.
 fn bucket_count_without_idle_tail(rows: &[Row<'_>]) -> Option<usize> {
     let last = rows.last()?;
-    let is_final = |row: &Row<'_>, column: &&str| row.text(column) == last.text(column);
-    let is_idle = |row: &Row<'_>| {
-        row.number("ops.rate_per_s").is_none_or(|rate| rate == 0.0)
-            && STATES.iter().chain(&["faults"]).all(|column| is_final(row, column))
-    };
-    let busy = rows.iter().rposition(|row| !is_idle(row))? + 1;
+    let last_busy = rows.iter().rposition(|row| {
+        let has_load = row.number("ops.rate_per_s").is_some_and(|rate| rate != 0.0);
+        let changes_later = STATES.iter().chain(&["faults"]).any(|column| row.text(column) != last.text(column));
+        has_load || changes_later
+    });
+    let busy = last_busy? + 1;
     let shown = busy + 1 + busy / 30;
     (shown * 10 < rows.len() * 9).then_some(shown)
 }

@@ -4,7 +4,7 @@ use super::availability::{fault_words, worst_failures};
 use super::common::axis;
 use super::harms::zero_notes;
 use super::levels::{self, Group, Latencies, Measures, Parameter, has_named_levels};
-use super::phases::{self, Stage, Stages};
+use super::phases::{self, Stages};
 use super::settings::{Setting, Settings};
 use super::styles::Styles;
 use crate::campaign::harms::HarmKind::StaleReads;
@@ -60,35 +60,39 @@ fn has_stale_reads(group: &Group) -> bool {
 
 /// The curves before, during and after a fault, as rows on shared axes.
 pub fn under_faults(settings: &Settings, name: &str) -> Vec<Facets> {
-    let figure_of = |file: Stages| {
-        let mut sides = vec![Parameter::R, Parameter::W];
-        sides.retain(|side| side.values(&file.settings).len() > 1);
-        let row = |stage: &Stage| {
-            let by_n = Parameter::N.split(&stage.settings);
-            let builder =
-                PanelBuilder { styles: &settings.styles, measures: stage, all: &file.settings, flags_failures: false };
-            let panels =
-                Vec::from_iter(by_n.iter().flat_map(|(_, own)| builder.panels(own, &sides, &own[0].stored.n_label())));
-            Row { title: stage.title.clone(), panels }
-        };
-        let label = |side: Parameter| format!("{} latency, {} (ms)", operation(side), file.rows[0].percentile(side));
-        let labels = (Vec::from_iter(sides.iter().copied().map(label)), "Stale reads".into());
-        let figure = frame(settings, &file.settings, file.rows.iter().map(row).collect(), labels)?;
-        Some(Facets {
-            name: file.name,
-            title: format!("Stale reads against latency, without and with the fault{}", file.with),
-            notes: [file.notes, figure.notes.clone()].concat(),
-            ..figure
-        })
-    };
-    phases::files(settings, name).into_iter().filter_map(figure_of).collect()
+    phases::files(settings, name).into_iter().filter_map(|file| stages_figure(settings, file)).collect()
+}
+
+fn stages_figure(settings: &Settings, file: Stages) -> Option<Facets> {
+    let mut sides = vec![Parameter::R, Parameter::W];
+    sides.retain(|side| side.values(&file.settings).len() > 1);
+    let mut rows = Vec::new();
+    for stage in &file.rows {
+        let by_n = Parameter::N.split(&stage.settings);
+        let builder =
+            PanelBuilder { styles: &settings.styles, measures: stage, all: &file.settings, flags_failures: false };
+        let panels = Vec::from_iter(
+            by_n.iter().flat_map(|(_, members)| builder.panels(members, &sides, &members[0].stored.n_label())),
+        );
+        rows.push(Row { title: stage.title.clone(), panels });
+    }
+
+    let x_labels =
+        sides.iter().map(|&side| format!("{} latency, {} (ms)", operation(side), file.rows[0].percentile(side)));
+    let figure = frame(settings, &file.settings, rows, x_labels.collect(), "Stale reads".into())?;
+    Some(Facets {
+        name: file.name,
+        title: format!("Stale reads against latency, without and with the fault{}", file.with),
+        notes: [file.notes, figure.notes.clone()].concat(),
+        ..figure
+    })
 }
 
 /// The failed shares of a guide's settings. A tick has little room, so similar ones are given by their median.
 fn foot(shares: &[f64]) -> Option<String> {
-    let are_similar = shares.iter().all(|one| shares.iter().all(|other| *one <= SIMILAR_SHARES * other));
+    let are_similar = shares.iter().all(|share| shares.iter().all(|other| *share <= SIMILAR_SHARES * other));
     let typical = (are_similar && !shares.is_empty()).then(|| [median(shares)]);
-    failed_range(typical.as_ref().map_or(shares, |one| one).iter().copied())
+    failed_range(typical.as_ref().map_or(shares, |median| median).iter().copied())
 }
 
 fn operation(side: Parameter) -> &'static str {
@@ -103,13 +107,13 @@ fn figure(
     name: String,
 ) -> Option<Facets> {
     let all: Vec<&Setting> = groups.iter().flat_map(|group| group.settings.clone()).collect();
-    let (builder, mut rows) =
-        (PanelBuilder { styles: &settings.styles, measures: latencies, all: &all, flags_failures: true }, Vec::new());
+    let builder = PanelBuilder { styles: &settings.styles, measures: latencies, all: &all, flags_failures: true };
+    let mut rows = Vec::new();
     for group in groups {
-        for (_, own) in Parameter::N.split(&group.settings) {
-            let n = own[0].stored.n_label();
+        for (_, members) in Parameter::N.split(&group.settings) {
+            let n = members[0].stored.n_label();
             let title = if groups.len() > 1 { format!("{}, {n}", group.label) } else { n };
-            rows.push(Row { title: String::new(), panels: builder.panels(&own, sides, &title) });
+            rows.push(Row { title: String::new(), panels: builder.panels(&members, sides, &title) });
         }
     }
     let x = |side: &Parameter| {
@@ -117,7 +121,7 @@ fn figure(
         Settings::in_window_of(&all, &label, settings.latency_window())
     };
     let y = Settings::in_window_of(&all, "Stale reads", settings.harm_window());
-    let mut figure = frame(settings, &all, rows, (sides.iter().map(x).collect(), y))?;
+    let mut figure = frame(settings, &all, rows, sides.iter().map(x).collect(), y)?;
     if figure.panels().flat_map(|panel| &panel.guides).any(|guide| guide.label.ends_with('†')) {
         figure.legend.push(Sign::None.means(format!("† over {}% fail {}", MANY_FAILURES * 100.0, fault_words(&all))));
     }
@@ -132,36 +136,50 @@ fn figure(
     })
 }
 
-/// A figure without name and title around some panels; `None` if no read was stale. `labels` are those of the horizontal
-/// axes and of the vertical one.
-fn frame(settings: &Settings, all: &[&Setting], mut rows: Vec<Row>, labels: (Vec<String>, String)) -> Option<Facets> {
+/// A figure without name and title around some panels; `None` if no read was stale.
+fn frame(
+    settings: &Settings,
+    all: &[&Setting],
+    mut rows: Vec<Row>,
+    x_labels: Vec<String>,
+    y_label: String,
+) -> Option<Facets> {
     rows.retain(|row| !row.panels.is_empty());
-    let panels = || rows.iter().flat_map(|row| &row.panels);
-    let shares = || panels().flat_map(Facet::dots).map(|dot| dot.point.y).filter(|share| *share > 0.0);
-    let span = shares().reduce(f64::max)? / shares().reduce(f64::min)?;
+    let panels = rows.iter().flat_map(|row| &row.panels);
+    let shares = panels.clone().flat_map(Facet::dots).map(|dot| dot.point.y).filter(|share| *share > 0.0);
+    let shares = Vec::from_iter(shares);
+    let span = shares.iter().copied().reduce(f64::max)? / shares.iter().copied().reduce(f64::min)?;
     let [apart, overlap] =
         if has_named_levels(all) { ["may not overlap", "always overlap"] } else { ["R+W≤N", "R+W>N"] };
-    let x = |(number, label): (usize, String)| {
-        let has = |x: f64| panels().filter(|panel| panel.x == number).flat_map(Facet::dots).any(|dot| dot.point.x == x);
-        let label = if has(f64::INFINITY) { format!("{label}, or share that fails") } else { label };
-        axis(label, if has(0.0) { Scale::Linear } else { Scale::Log }, Form::Plain)
-    };
-    let has_strip = panels().flat_map(Facet::dots).any(|dot| dot.point.x.is_infinite());
-    let strip = has_strip.then(|| {
-        "In the grey strip, failures reach the tail of the latency. Dotted lines lead off a scale.".to_string()
-    });
+
+    let mut x_axes = Vec::new();
+    for (number, mut label) in x_labels.into_iter().enumerate() {
+        let dots = panels.clone().filter(|panel| panel.x == number).flat_map(Facet::dots);
+        let latencies = Vec::from_iter(dots.map(|dot| dot.point.x));
+        if latencies.contains(&f64::INFINITY) {
+            label += ", or share that fails";
+        }
+        let scale = if latencies.contains(&0.0) { Scale::Linear } else { Scale::Log };
+        x_axes.push(axis(label, scale, Form::Plain));
+    }
+
+    let mut notes = Vec::new();
+    if panels.flat_map(Facet::dots).any(|dot| dot.point.x.is_infinite()) {
+        notes.push("In the grey strip, failures reach the tail of the latency. Dotted lines lead off a scale.".into());
+    }
+    notes.extend(zero_notes(all, &[StaleReads]));
     let bars = if settings.seeds.1 > 1 { "Bars are 95 % confidence intervals." } else { "One run per setting." };
     Some(Facets {
         name: String::new(),
         title: String::new(),
         about: settings.about(bars),
-        x: labels.0.into_iter().enumerate().map(x).collect(),
-        y: axis(labels.1, if span > LINEAR_SPAN { Scale::Log } else { Scale::Linear }, Form::Percent),
+        x: x_axes,
+        y: axis(y_label, if span > LINEAR_SPAN { Scale::Log } else { Scale::Linear }, Form::Percent),
         rows,
         shelves: ZERO_LABELS.map(String::from).into(),
         naming: Naming::Start,
         legend: vec![Sign::Hollow.means(apart), Sign::Filled.means(overlap)],
-        notes: strip.into_iter().chain(zero_notes(all, &[StaleReads])).collect(),
+        notes,
     })
 }
 
@@ -190,20 +208,22 @@ impl PanelBuilder<'_> {
         let steps = self.steps(settings, raised);
         let mut lines = Vec::new();
         for value in &fixed.values(self.all) {
-            let dots = steps.iter().enumerate().filter_map(|(guide, (_, own))| {
-                let setting = own.iter().find(|setting| fixed.value_in(setting) == value)?;
+            let dots = steps.iter().enumerate().filter_map(|(guide, (_, members))| {
+                let setting = members.iter().find(|setting| fixed.value_in(setting) == value)?;
                 Some(Dot { guide: Some(guide), ..self.dot(setting, raised)? })
             });
             let dots: Vec<Dot> = dots.collect();
-            lines.extend((!dots.is_empty()).then(|| Line {
-                name: fixed.label(value),
-                style: self.styles.of(&[(fixed.letter(), value)]),
-                stroke: Stroke::Joined,
-                dots,
-            }));
+            if !dots.is_empty() {
+                lines.push(Line {
+                    name: fixed.label(value),
+                    style: self.styles.of(&[(fixed.letter(), value)]),
+                    stroke: Stroke::Joined,
+                    dots,
+                });
+            }
         }
         let mut guides: Vec<Guide> = steps.into_iter().map(|(guide, _)| guide).collect();
-        if let Some(leftmost) = guides.iter_mut().min_by(|one, other| one.x.total_cmp(&other.x)) {
+        if let Some(leftmost) = guides.iter_mut().min_by(|left, other| left.x.total_cmp(&other.x)) {
             leftmost.label = raised.label(&leftmost.label);
         }
         Facet { guides, lines, ..Facet::default() }
@@ -212,28 +232,36 @@ impl PanelBuilder<'_> {
     /// A vertical guide line for each value of R or W, at the median latency of its settings. Those whose failures reach the
     /// percentile have one beyond the axis. Named levels are ordered by their latency.
     fn steps<'a>(&self, settings: &[&'a Setting<'a>], raised: Parameter) -> Vec<(Guide, Vec<&'a Setting<'a>>)> {
-        let tail = |one: &&Setting| self.measures.tail(one, raised);
-        let (mut steps, mut beyond) = (Vec::new(), Vec::new());
-        for (value, own) in raised.split(settings) {
-            let (failing, own): (Vec<_>, Vec<_>) =
-                own.into_iter().partition(|one| tail(one).is_some_and(|cell| cell.failures().is_some()));
-            let times = Vec::from_iter(own.iter().filter_map(|one| tail(one)?.value.ok()));
-            let fails = |one: &&Setting| worst_failures(one).is_some_and(|worst| worst.share > MANY_FAILURES);
-            let label =
-                if self.flags_failures && own.iter().all(fails) { format!("{value}†") } else { value.clone() };
-            steps.extend((!times.is_empty()).then(|| (Guide { x: median(&times), label, foot: String::new() }, own)));
-            let foot = foot(&Vec::from_iter(failing.iter().filter_map(|one| tail(one)?.failures())));
-            beyond.extend(foot.map(|foot| (Guide { x: f64::INFINITY, label: value, foot }, failing)));
+        let tail = |setting: &&Setting| self.measures.tail(setting, raised);
+        let mut steps = Vec::new();
+        let mut beyond = Vec::new();
+        for (value, members) in raised.split(settings) {
+            let (failing, members): (Vec<_>, Vec<_>) =
+                members.into_iter().partition(|setting| tail(setting).is_some_and(|cell| cell.failures().is_some()));
+            let times = Vec::from_iter(members.iter().filter_map(|setting| tail(setting)?.value.ok()));
+            let label = if self.flags_failures && members.iter().all(has_many_failures) {
+                format!("{value}†")
+            } else {
+                value.clone()
+            };
+            if !times.is_empty() {
+                steps.push((Guide { x: median(&times), label, foot: String::new() }, members));
+            }
+            let foot = foot(&Vec::from_iter(failing.iter().filter_map(|setting| tail(setting)?.failures())));
+            if let Some(foot) = foot {
+                beyond.push((Guide { x: f64::INFINITY, label: value, foot }, failing));
+            }
         }
         if has_named_levels(settings) {
-            sort::by(&mut steps, |(one, _), (other, _)| one.x.total_cmp(&other.x));
+            sort::by(&mut steps, |(left, _), (other, _)| left.x.total_cmp(&other.x));
         }
         steps.extend(beyond);
         steps
     }
 
     fn dot(&self, setting: &Setting, raised: Parameter) -> Option<Dot> {
-        let (tail, stale) = (self.measures.tail(setting, raised)?, self.measures.harm(setting, StaleReads)?);
+        let tail = self.measures.tail(setting, raised)?;
+        let stale = self.measures.harm(setting, StaleReads)?;
         let (x, x_interval) = tail.estimate().or(tail.failures().map(|_| (f64::INFINITY, None)))?;
         let (y, y_interval) = stale.estimate()?;
         let label = Some(raised.label(raised.value_in(setting)));
@@ -244,4 +272,8 @@ impl PanelBuilder<'_> {
             guide: None,
         })
     }
+}
+
+fn has_many_failures(setting: &&Setting) -> bool {
+    worst_failures(setting).is_some_and(|worst| worst.share > MANY_FAILURES)
 }

@@ -60,6 +60,7 @@ fn multiples(unit: AxisUnit) -> &'static [(&'static str, f64)] {
 pub fn unit_size_on_axis(axis: &Axis, unit: AxisUnit) -> Option<f64> {
     let stated = |unit| multiples(unit).iter().find(|(name, _)| axis.label.contains(&format!("({name})")));
     let all = [AxisUnit::Ms, AxisUnit::PerSecond, AxisUnit::Bytes, AxisUnit::BytesPerSecond];
-    let (own, size) = all.into_iter().find_map(|unit| Some((unit, stated(unit)?.1))).unwrap_or((AxisUnit::None, 1.0));
-    (own == unit).then_some(size)
+    let (stated_unit, size) =
+        all.into_iter().find_map(|unit| Some((unit, stated(unit)?.1))).unwrap_or((AxisUnit::None, 1.0));
+    (stated_unit == unit).then_some(size)
 }

@@ -35,7 +35,7 @@ pub const ADVICE: &str = "curves need ten stale reads at five times after a writ
 
 fn points<'a>(rows: impl Iterator<Item = Row<'a>>) -> Vec<Point> {
     let point = |row: Row<'_>| {
-        let interval = Option::zip(finite(&row, "low"), finite(&row, "high")).filter(|_| has_band(&row));
+        let interval = if has_band(&row) { Option::zip(finite(&row, "low"), finite(&row, "high")) } else { None };
         Some(Point {
             x: finite(&row, "after_ms")?,
             y: finite(&row, "fresh")?,
@@ -75,8 +75,10 @@ pub fn as_chart(settings: &Settings) -> Option<Figure> {
             lines.push(series(settings.label(setting), lines.len(), SeriesStyle::Line, points));
         }
     }
-    (!lines.is_empty())
-        .then(|| chart(settings.subtitle_with_keys(&band(settings.files.staleness.rows(), "Band")), lines))
+    if lines.is_empty() {
+        return None;
+    }
+    Some(chart(settings.subtitle_with_keys(&band(settings.files.staleness.rows(), "Band")), lines))
 }
 
 fn chart(about: String, lines: Vec<Series>) -> Figure {
@@ -98,20 +100,26 @@ type Curves = BTreeMap<usize, Vec<Dot>>;
 
 /// The curves from the first to the last time with at least `least` stale reads.
 fn curves(settings: &Settings, least: f64) -> Curves {
-    let stale = |row: &Row<'_>| Some(((1.0 - finite(row, "fresh")?) * finite(row, "reads")?).round());
-    let has_enough = |row: &Row<'_>| stale(row) >= Some(least);
-    let curve = |setting: &Setting| {
+    let mut curves = Curves::new();
+    for setting in &settings.list {
         let rows = &setting.staleness;
-        let rows = &rows[rows.iter().position(has_enough)?..=rows.iter().rposition(has_enough)?];
-        let stale = points(rows.iter().copied()).into_iter().filter(|fresh| fresh.y < 1.0);
-        Some((setting.number, stale.map(|fresh| dot(setting, &fresh)).collect()))
-    };
-    settings.list.iter().filter_map(curve).collect()
+        let first = rows.iter().position(|row| stale_reads(row) >= Some(least));
+        let last = rows.iter().rposition(|row| stale_reads(row) >= Some(least));
+        if let (Some(first), Some(last)) = (first, last) {
+            let stale = points(rows[first..=last].iter().copied()).into_iter().filter(|fresh| fresh.y < 1.0);
+            curves.insert(setting.number, stale.map(|fresh| dot(setting, &fresh)).collect());
+        }
+    }
+    curves
+}
+
+fn stale_reads(row: &Row<'_>) -> Option<f64> {
+    Some(((1.0 - finite(row, "fresh")?) * finite(row, "reads")?).round())
 }
 
 fn dot(setting: &Setting, fresh: &Point) -> Dot {
     let shelf = (fresh.y >= 1.0).then_some(UNSEEN);
-    let y_interval = fresh.y_interval.filter(|_| shelf.is_none()).map(|(low, high)| (1.0 - high, 1.0 - low));
+    let y_interval = if shelf.is_none() { fresh.y_interval.map(|(low, high)| (1.0 - high, 1.0 - low)) } else { None };
     Dot { shelf, ..Point { x: fresh.x, y: 1.0 - fresh.y, y_interval, ..setting.point() }.into() }
 }
 
@@ -133,35 +141,33 @@ pub fn of_sweep(settings: &Settings) -> Option<Facets> {
     let mut lines_by_setting = curves(settings, STALE_READS_MIN);
     let is_sparse = lines_by_setting.values().all(|dots| dots.len() < POINTS_MIN);
     if is_sparse {
-        lines_by_setting = settings.request.includes_sparse.then(|| curves(settings, 1.0))?;
+        if !settings.request.includes_sparse {
+            return None;
+        }
+        lines_by_setting = curves(settings, 1.0);
     }
     extend_high_curves(settings, &mut lines_by_setting);
     let mut rows = rows(settings, &lines_by_setting, if is_sparse { Stroke::Joined } else { Stroke::Band });
     let more = rows.split_off(rows.len().min(MOST_ROWS));
-    let end = |Line { dots, .. }: &Line| {
-        let fallen = dots[0].point.y / FALL;
-        let Some([above, below]) =
-            dots.windows(2).map(|two| [&two[0].point, &two[1].point]).find(|two| two[1].y <= fallen)
-        else {
-            return dots.last().map(|dot| dot.point.x);
-        };
-        if below.y == 0.0 {
-            // The margin leaves room for the point's marker.
-            return Some(below.x * 1.04);
-        }
-        Some(above.x + (below.x - above.x) * ln(above.y / fallen) / ln(above.y / below.y))
-    };
-    let most = lines(&rows).filter_map(end).reduce(f64::max)?;
-    let mut notes = vec![match is_sparse {
-        true => format!("Only single points: {ADVICE}."),
-        false => "A line ends once it has dropped and fewer than ten reads are stale.".into(),
+    let most = lines(&rows).filter_map(time_of_fall).reduce(f64::max)?;
+
+    let mut notes = vec![if is_sparse {
+        format!("Only single points: {ADVICE}.")
+    } else {
+        "A line ends once it has dropped and fewer than ten reads are stale.".into()
     }];
     let more = lines(&more).filter_map(|line| settings.numbered(line.dots[0].point.setting? as usize));
     let more: Vec<String> = more.map(|setting| settings.label(setting)).collect();
-    notes.extend((!more.is_empty()).then(|| format!("Not drawn: {}. --where chooses them.", listed(&more))));
+    if !more.is_empty() {
+        notes.push(format!("Not drawn: {}. --where chooses them.", listed(&more)));
+    }
     notes.extend(zero_note(&settings.list.iter().collect::<Vec<_>>(), &[StaleReads]));
     let has_bands = !is_sparse && lines(&rows).flat_map(|line| &line.dots).any(|dot| dot.point.y_interval.is_some());
-    let simulated = has_bands.then(|| Sign::Band.means("simulated, 95% CI"));
+    let mut legend = missing_line_keys(settings, &lines_by_setting);
+    if has_bands {
+        legend.insert(0, Sign::Band.means("simulated, 95% CI"));
+    }
+
     let band = band(settings.files.staleness.rows(), if is_sparse { "Bars" } else { "Band" });
     let time = axis("Time since the write was acknowledged (ms)", Scale::Linear, Form::Plain);
     let highest = lines(&rows).flat_map(|line| &line.dots).map(|dot| dot.point.y).fold(0.0, f64::max);
@@ -177,9 +183,23 @@ pub fn of_sweep(settings: &Settings) -> Option<Facets> {
         rows,
         shelves: ZERO_LABELS.map(String::from).into(),
         naming: Naming::Along,
-        legend: simulated.into_iter().chain(missing_line_keys(settings, &lines_by_setting)).collect(),
+        legend,
         notes,
     })
+}
+
+/// The time at which a line has fallen by the factor [`FALL`], or ends.
+fn time_of_fall(Line { dots, .. }: &Line) -> Option<f64> {
+    let fallen = dots[0].point.y / FALL;
+    let Some([above, below]) = dots.windows(2).map(|two| [&two[0].point, &two[1].point]).find(|two| two[1].y <= fallen)
+    else {
+        return dots.last().map(|dot| dot.point.x);
+    };
+    if below.y == 0.0 {
+        // The margin leaves room for the point's marker.
+        return Some(below.x * 1.04);
+    }
+    Some(above.x + (below.x - above.x) * ln(above.y / fallen) / ln(above.y / below.y))
 }
 
 fn lines(rows: &[facets::Row]) -> impl Iterator<Item = &Line> {
@@ -188,56 +208,73 @@ fn lines(rows: &[facets::Row]) -> impl Iterator<Item = &Line> {
 
 /// A row for each N, a panel for each W and a line for each R. Without such axes, a panel has the next few settings.
 fn rows<'a>(settings: &'a Settings<'a>, curves: &Curves, stroke: Stroke) -> Vec<facets::Row> {
-    let line = |name, style, setting: &Setting| Line { name, style, stroke, dots: curves[&setting.number].clone() };
     let has_curve = |setting: &&Setting| curves.get(&setting.number).is_some_and(|dots| !dots.is_empty());
-    let (groups, drawn) = (levels::groups(settings), settings.list.iter().filter(has_curve).collect::<Vec<_>>());
-    let mut rows = Vec::new();
-    for few in drawn.chunks(LINES_MAX).filter(|_| groups.is_empty()) {
-        let name =
-            |setting| if settings.axes.is_empty() { String::new() } else { settings.label_on(setting, &settings.axes) };
-        let lines = few
-            .iter()
-            .map(|setting| line(name(setting), settings.style_on(setting, &settings.axes), setting))
-            .collect();
-        rows.push(facets::Row { title: String::new(), panels: vec![Facet { lines, ..Facet::default() }] });
+    let drawn = Vec::from_iter(settings.list.iter().filter(has_curve));
+    let groups = levels::groups(settings);
+    if groups.is_empty() {
+        return drawn.chunks(LINES_MAX).map(|members| plain_row(settings, members, curves, stroke)).collect();
     }
+
     let reads = Parameter::R.values(&drawn);
-    let panel = |(w, own): (String, Vec<&Setting>)| {
-        let lines = reads.iter().filter_map(|r| {
-            let style = settings.styles.of(&[(Parameter::R.letter(), r)]);
-            Some(line(Parameter::R.label(r), style, own.iter().find(|setting| Parameter::R.value_in(setting) == r)?))
-        });
-        Facet { title: Parameter::W.label(&w), lines: lines.collect(), ..Facet::default() }
-    };
-    for group in groups {
-        for (_, own) in Parameter::N.split(&group.settings.into_iter().filter(has_curve).collect::<Vec<_>>()) {
-            let n = own[0].stored.n_label();
+    let mut rows = Vec::new();
+    for mut group in groups {
+        group.settings.retain(has_curve);
+        for (_, with_n) in Parameter::N.split(&group.settings) {
+            let mut panels = Vec::new();
+            for (w, with_w) in Parameter::W.split(&with_n) {
+                let lines = reads.iter().filter_map(|r| {
+                    let setting = with_w.iter().find(|setting| Parameter::R.value_in(setting) == r)?;
+                    let style = settings.styles.of(&[(Parameter::R.letter(), r)]);
+                    Some(Line { name: Parameter::R.label(r), style, stroke, dots: curves[&setting.number].clone() })
+                });
+                panels.push(Facet { title: Parameter::W.label(&w), lines: lines.collect(), ..Facet::default() });
+            }
+            let n = with_n[0].stored.n_label();
             let title = if group.label.is_empty() { n } else { format!("{}, {n}", group.label) };
-            rows.push(facets::Row { title, panels: Parameter::W.split(&own).into_iter().map(panel).collect() });
+            rows.push(facets::Row { title, panels });
         }
     }
     rows
 }
 
+/// One panel with a line for each member.
+fn plain_row(settings: &Settings, members: &[&Setting], curves: &Curves, stroke: Stroke) -> facets::Row {
+    let lines = members.iter().map(|setting| Line {
+        name: if settings.axes.is_empty() { String::new() } else { settings.label_on(setting, &settings.axes) },
+        style: settings.style_on(setting, &settings.axes),
+        stroke,
+        dots: curves[&setting.number].clone(),
+    });
+    facets::Row { title: String::new(), panels: vec![Facet { lines: lines.collect(), ..Facet::default() }] }
+}
+
 /// Legend entries that explain why some settings have no line.
 fn missing_line_keys(settings: &Settings, curves: &Curves) -> Vec<Key> {
     let measured: Vec<&Setting> = settings.list.iter().filter(|setting| setting.harm(StaleReads).is_some()).collect();
-    let key = |(zero, words): (Option<usize>, &str)| {
-        let is_such = |setting: &Setting| {
-            setting.harm_cell(StaleReads).and_then(|cell| cell.zero()).map(shelf) == zero
-                && !curves.contains_key(&setting.number)
-        };
-        let such: Vec<String> = measured.iter().filter(|one| is_such(one)).map(|one| settings.label(one)).collect();
-        let which = match measured.iter().all(|setting| is_such(setting) == setting.overlaps()) {
-            true if has_named_levels(&measured) => "if reads and writes overlap".into(),
-            true => "if R+W>N".into(),
-            false if settings.are_quorums => format!("with N/R/W = {}", listed(&such)),
-            false => format!("with {}", listed(&such)),
-        };
-        (!such.is_empty()).then(|| Sign::None.means(format!("{words} {which}")))
-    };
     let kinds = [(Some(GUARANTEED), "never stale"), (Some(UNSEEN), "none seen"), (None, "too few to draw")];
-    kinds.into_iter().filter_map(key).collect()
+    let mut keys = Vec::new();
+    for (zero, words) in kinds {
+        let (members, others): (Vec<&Setting>, Vec<&Setting>) = measured.iter().partition(|setting| {
+            let its_zero = setting.harm_cell(StaleReads).and_then(|cell| cell.zero()).map(shelf);
+            its_zero == zero && !curves.contains_key(&setting.number)
+        });
+        if members.is_empty() {
+            continue;
+        }
+
+        let labels = Vec::from_iter(members.iter().map(|setting| settings.label(setting)));
+        let does_overlap_decide =
+            members.iter().all(|setting| setting.overlaps()) && !others.iter().any(|setting| setting.overlaps());
+        let which = if does_overlap_decide {
+            if has_named_levels(&measured) { "if reads and writes overlap".into() } else { "if R+W>N".into() }
+        } else if settings.are_quorums {
+            format!("with N/R/W = {}", listed(&labels))
+        } else {
+            format!("with {}", listed(&labels))
+        };
+        keys.push(Sign::None.means(format!("{words} {which}")));
+    }
+    keys
 }
 
 /// Adds predictions as crosses to the figure `visibility`, within the time range of each line. `predicted` maps the

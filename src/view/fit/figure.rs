@@ -10,12 +10,14 @@ fn point(fraction: f64, ms: f64) -> Point {
 
 /// A panel for each operation, with a colour for each of its series.
 pub fn figure(name: &str, fitted: &Fitted) -> Figure {
-    let (mut panels, mut notes) = (Vec::new(), Vec::new());
+    let mut panels = Vec::new();
+    let mut notes = Vec::new();
     for operation in distinct(fitted.series.iter().map(|series| series.operation)).iter().take(PANELS_MAX) {
-        let own: Vec<&ComparedSeries> = fitted.series.iter().filter(|series| series.operation == operation).collect();
+        let of_operation: Vec<&ComparedSeries> =
+            fitted.series.iter().filter(|series| series.operation == operation).collect();
         let mut lines = Vec::new();
-        for (number, compared) in own.iter().enumerate().take(LINES_MAX) {
-            let (names, colors) = match own.len() {
+        for (number, compared) in of_operation.iter().enumerate().take(LINES_MAX) {
+            let (names, colors) = match of_operation.len() {
                 1 => (["simulated", "measured"], [0, 1]),
                 _ => ([compared.name.as_str(); 2], [number; 2]),
             };
@@ -26,10 +28,15 @@ pub fn figure(name: &str, fitted: &Fitted) -> Figure {
             let dots = compared.quantiles.iter().map(|quantile| point(quantile.fraction, quantile.measured_ms));
             lines.push(series(names[0], colors[0], SeriesStyle::Line, curve(&|at| at <= last)));
             let beyond = curve(&|at| at >= last);
-            lines.extend((beyond.len() > 1).then(|| series(names[0], colors[0], SeriesStyle::Dashed, beyond)));
+            if beyond.len() > 1 {
+                lines.push(series(names[0], colors[0], SeriesStyle::Dashed, beyond));
+            }
             lines.push(series(names[1], colors[1], SeriesStyle::Dots, dots.collect()));
         }
-        notes.extend(not_drawn_note(&own.iter().map(|series| series.name.clone()).collect::<Vec<_>>(), LINES_MAX));
+        notes.extend(not_drawn_note(
+            &of_operation.iter().map(|series| series.name.clone()).collect::<Vec<_>>(),
+            LINES_MAX,
+        ));
         let y = axis(format!("{}s that are slower", capital(operation)), Scale::Log, Form::Percent);
         panels.push(Panel { title: String::new(), y, series: lines });
     }

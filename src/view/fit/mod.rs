@@ -23,54 +23,63 @@ fn ends((low, high): (f64, f64)) -> [f64; 2] {
 
 /// The result of a fit as JSON, without the fitted scenario.
 pub fn json(name: &str, fitted: &Fitted) -> Json {
-    let delay = |delay: &FittedDelay| {
-        let FittedDelay { path, p50_ms, p99_ms, uncertainty, p50_range_ms, .. } = delay;
-        json!({
-            "path": path,
-            "p50_ms": rounded(*p50_ms),
-            "p99_ms": rounded(*p99_ms),
-            "uncertainty": rounded(*uncertainty),
-            "p50_range_ms": p50_range_ms.map(ends),
-        })
-    };
-    let quantile = |quantile: &ComparedQuantile| {
-        let ComparedQuantile { fraction, measured_ms, bucket_ms, simulated_ms } = quantile;
-        json!({
-            "quantile": fraction,
-            "measured_ms": rounded(*measured_ms),
-            "bucket_ms": bucket_ms.map(ends),
-            "simulated_ms": simulated_ms,
-            "error": rounded(quantile.error()),
-        })
-    };
-    let mean = |mean: ComparedMean| {
-        let [measured_ms, simulated_ms, error] = [mean.measured_ms, mean.simulated_ms, mean.error()].map(rounded);
-        json!({ "measured_ms": measured_ms, "simulated_ms": simulated_ms, "error": error })
-    };
-    let series = |series: &ComparedSeries| {
-        json!({
-            "name": series.name,
-            "op": series.operation,
-            "client": series.client,
-            "level": series.level,
-            "rate": series.rate,
-            "timed_at": if series.is_at_coordinator { "coordinator" } else { "client" },
-            "quantiles": Json::from_iter(series.quantiles.iter().map(quantile)),
-            "mean": series.mean.map(mean),
-        })
-    };
-    let forecast = |&Forecast { level, operation, fraction, best_ms, range_ms }: &Forecast| json!({ "level": level, "op": operation, "quantile": fraction, "best_ms": best_ms, "range_ms": ends(range_ms) });
-    let warning =
-        |warning: &Warning| json!({ "kind": warning.kind.name(), "level": warning.level, "text": warning.text });
     json!({
         "scenario": name,
-        "delays": Json::from_iter(fitted.delays.iter().map(delay)),
-        "series": Json::from_iter(fitted.series.iter().map(series)),
-        "forecasts": Json::from_iter(fitted.forecasts.iter().map(forecast)),
+        "delays": Json::from_iter(fitted.delays.iter().map(delay_json)),
+        "series": Json::from_iter(fitted.series.iter().map(series_json)),
+        "forecasts": Json::from_iter(fitted.forecasts.iter().map(forecast_json)),
         "advice": fitted.advice,
-        "warnings": Json::from_iter(fitted.warnings.iter().map(warning)),
+        "warnings": Json::from_iter(fitted.warnings.iter().map(warning_json)),
         "notes": fitted.notes,
     })
+}
+
+fn delay_json(delay: &FittedDelay) -> Json {
+    let FittedDelay { path, p50_ms, p99_ms, uncertainty, p50_range_ms, .. } = delay;
+    json!({
+        "path": path,
+        "p50_ms": rounded(*p50_ms),
+        "p99_ms": rounded(*p99_ms),
+        "uncertainty": rounded(*uncertainty),
+        "p50_range_ms": p50_range_ms.map(ends),
+    })
+}
+
+fn series_json(series: &ComparedSeries) -> Json {
+    json!({
+        "name": series.name,
+        "op": series.operation,
+        "client": series.client,
+        "level": series.level,
+        "rate": series.rate,
+        "timed_at": if series.is_at_coordinator { "coordinator" } else { "client" },
+        "quantiles": Json::from_iter(series.quantiles.iter().map(quantile_json)),
+        "mean": series.mean.map(mean_json),
+    })
+}
+
+fn quantile_json(quantile: &ComparedQuantile) -> Json {
+    let ComparedQuantile { fraction, measured_ms, bucket_ms, simulated_ms } = quantile;
+    json!({
+        "quantile": fraction,
+        "measured_ms": rounded(*measured_ms),
+        "bucket_ms": bucket_ms.map(ends),
+        "simulated_ms": simulated_ms,
+        "error": rounded(quantile.error()),
+    })
+}
+
+fn mean_json(mean: ComparedMean) -> Json {
+    let [measured_ms, simulated_ms, error] = [mean.measured_ms, mean.simulated_ms, mean.error()].map(rounded);
+    json!({ "measured_ms": measured_ms, "simulated_ms": simulated_ms, "error": error })
+}
+
+fn forecast_json(&Forecast { level, operation, fraction, best_ms, range_ms }: &Forecast) -> Json {
+    json!({ "level": level, "op": operation, "quantile": fraction, "best_ms": best_ms, "range_ms": ends(range_ms) })
+}
+
+fn warning_json(warning: &Warning) -> Json {
+    json!({ "kind": warning.kind.name(), "level": warning.level, "text": warning.text })
 }
 
 /// A row for each measured quantile. Names of operations, groups and levels need no quotes, but a rate may have a comma.

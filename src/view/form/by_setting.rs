@@ -82,12 +82,13 @@ impl<'a> Layout<'a> {
     fn add_windows(&self, sheet: &mut Sheet) {
         let shown = Vec::from_iter(self.windows.iter().flat_map(|window| self.outcomes(*window)));
         let mut all_measures = Vec::new();
-        let mut left_out = None;
+        let mut note_on_unchanged = None;
         for &window in &self.windows {
             let unchanged = self.unchanged_classes(window);
             let measures = self.measures(window, &unchanged, &shown);
             if !unchanged.is_empty() {
-                left_out = Some(if measures.is_empty() { legend::CALM.into() } else { legend::as_before(&unchanged) });
+                note_on_unchanged =
+                    Some(if measures.is_empty() { legend::CALM.into() } else { legend::as_before(&unchanged) });
             }
             let phase = if window == Window::Whole { "" } else { window_label(window, self.sweep.setup.as_ref()) };
             let rows = self.rows(window);
@@ -95,7 +96,7 @@ impl<'a> Layout<'a> {
             all_measures.extend(measures);
         }
         sheet.legend = legend::cell_notes(&self.sweep.outcomes, &sheet.columns, &all_measures, &shown);
-        sheet.legend.extend(left_out);
+        sheet.legend.extend(note_on_unchanged);
     }
 
     /// The operations whose latencies may be left out, since all settings are known to have those of `before`.

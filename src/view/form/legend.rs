@@ -109,12 +109,13 @@ pub(in crate::view) fn despite_overlap(sweep: &SummaryOfSweep) -> Option<String>
 
 pub(super) fn sample_note(run: &SummaryOfRun) -> Option<String> {
     let sample = run.overview.as_ref()?.sample;
-    (sample > 1).then(|| {
-        format!(
-            "1 in {} keys and operations is simulated: counts are multiplied, and latency is unknown",
-            count(sample)
-        )
-    })
+    if sample <= 1 {
+        return None;
+    }
+    Some(format!(
+        "1 in {} keys and operations is simulated: counts are multiplied, and latency is unknown",
+        count(sample)
+    ))
 }
 
 pub(super) fn seeds_note(sweep: &SummaryOfSweep, runs: usize) -> Option<String> {

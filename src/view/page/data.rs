@@ -59,7 +59,7 @@ fn of_sweep(sweep: &SweepFiles) -> Result<Json, StoredError> {
         "name": sweep.values.scenario,
         "title": "sweep",
         "about": sweep.values.about,
-        "headline": crate::view::cases::headline(&shown).filter(|_| shown.answer.is_none()),
+        "headline": if shown.answer.is_none() { crate::view::cases::headline(&shown) } else { None },
         "ran": form::setup::sweep_lines(&shown),
         "seen": seen_in_sweep(&shown, sweep.origin.is_choice()).map(sheet),
         "one_worker": sweep.values.assumes_one_worker.then_some(ONE_WORKER),
@@ -83,8 +83,11 @@ fn of_sweep(sweep: &SweepFiles) -> Result<Json, StoredError> {
 
 /// Of a choice, what the clients of its first setting saw. Cases have a table of their own.
 fn seen_in_sweep(sweep: &SummaryOfSweep, is_choice: bool) -> Option<Sheet> {
-    let first = sweep.answer.iter().flat_map(|answer| &answer.settings).next().map_or(0, |one| one.setting);
-    (!sweep.has_cases()).then(|| match sweep.settings.len() {
+    let first = sweep.answer.iter().flat_map(|answer| &answer.settings).next().map_or(0, |fit| fit.setting);
+    if sweep.has_cases() {
+        return None;
+    }
+    Some(match sweep.settings.len() {
         1 => form::by_phase::setting_sheet(sweep, 0, Contents::Usual),
         _ if is_choice => Sheet {
             labels: vec![sweep.name_of(first).into()],
@@ -119,7 +122,7 @@ fn notices(Caveats { left_out, voiding, warnings, weakening, informing, .. }: Ca
 /// The table of cases as the terminal words it, plus the full table if the short one leaves rows out.
 fn cases(sweep: &SummaryOfSweep, is_choice: bool) -> Option<Json> {
     let sheet = |selection| CaseSheet::from_sweep(sweep, selection, usize::MAX);
-    let chosen = sheet(Selection::WorstOfTheAnswer).filter(|_| is_choice);
+    let chosen = if is_choice { sheet(Selection::WorstOfTheAnswer) } else { None };
     let CaseSheet { rows, losses, findings, legend, assumptions, .. } = chosen.or_else(|| sheet(Selection::Worst))?;
     let full = sheet(Selection::All).map(|all_rows| all_rows.rows).filter(|all_rows| all_rows.len() > rows.len());
     Some(json!({

@@ -64,9 +64,10 @@ pub(crate) fn page_of(
     data["playback"] = playback.into();
     let title = format!("{} – {}", data["name"].as_str().unwrap_or("results"), data["title"].as_str().unwrap_or(""));
     let [mut all, others] = [leading, figures].map(|some| some.iter().map(chart).collect::<String>());
-    all += &match leading.is_empty() || figures.is_empty() {
-        true => others,
-        false => format!("<details id=\"more-figures\"><summary>More figures</summary>\n{others}</details>\n"),
+    all += &if leading.is_empty() || figures.is_empty() {
+        others
+    } else {
+        format!("<details id=\"more-figures\"><summary>More figures</summary>\n{others}</details>\n")
     };
     data["figures_lead"] = (!leading.is_empty()).into();
     let body = fill_template(BODY, &[("marks", marks()), ("figures", all)]);

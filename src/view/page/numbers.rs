@@ -43,7 +43,8 @@ pub(super) fn add(data: &mut Json, results: &Results) {
 /// A plain value is a list with the ends of its interval, since a large sweep has very many.
 fn encoded(cell: &Cell, unit: Unit) -> Json {
     let number = &|value| quantity(value, unit);
-    let (ends, remarks) = (cell.estimate().and_then(|(_, ends)| ends), remarks(cell, number));
+    let ends = cell.estimate().and_then(|(_, ends)| ends);
+    let remarks = remarks(cell, number);
     match (cell.value, ends) {
         (Err(Gap::NoData), _) => Json::Null,
         (Ok(value), None) if remarks.is_empty() && cell.zero().is_none() => json!([value]),
@@ -61,7 +62,8 @@ fn encoded(cell: &Cell, unit: Unit) -> Json {
 
 /// The cells of a number, and what its label must add unless they are pooled.
 fn entry(cells: &[Cell], unit: Unit, files: Files<'_>) -> Json {
-    let statistic = match cells.iter().map(|cell| cell.statistic).max().filter(|_| files.has_seeds()) {
+    let statistic = match cells.iter().map(|cell| cell.statistic).max() {
+        _ if !files.has_seeds() => "",
         Some(Statistic::Median) => ", median of runs",
         Some(Statistic::Mean) => ", mean of runs",
         Some(Statistic::Pooled) | None => "",
@@ -88,7 +90,10 @@ fn asked(column: &Column, files: Files<'_>) -> Json {
 
 /// The latencies in each window. The files count a failure with the time that it took.
 fn of_run(run: &RunFiles, numbers: &Numbers) -> Map<String, Json> {
-    let classes = OpClass::ALL.iter().filter(|_| numbers.files.has_failures());
+    if !numbers.files.has_failures() {
+        return Map::new();
+    }
+    let classes = OpClass::ALL.iter();
     let metrics = Vec::from_iter(classes.flat_map(|class| Stat::ALL.iter().map(|stat| class.latency(*stat))));
     let windows = ["all"].into_iter().chain(run.values.windows.names());
     let all = Vec::from_iter(
@@ -106,21 +111,35 @@ fn of_run(run: &RunFiles, numbers: &Numbers) -> Map<String, Json> {
 
 /// The labels and columns of a run's percentiles: of successes, and then with failures if there were any.
 fn percentiles_of_run(run: &RunFiles, op: &str) -> Json {
-    let of = |has_failures| DIGITS.map(|digits| Percentile { op, digits, has_failures, is_median_of_runs: false });
-    let column = |one: Percentile| one.column().replace(POOLED, "");
-    let has_succeeded = run.values.metrics.get(&format!("{op}.success")).and_then(|rate| rate.number()) == Some(1.0)
-        && run.values.metrics.get(&column(of(false)[0])).is_some();
-    let all = of(false).into_iter().chain(of(true).into_iter().filter(|_| !has_succeeded));
-    all.map(|one| json!({ "column": column(one), "label": format!("{op} {}", one.label("")) })).collect()
+    let [of_successes, with_failures] = [false, true]
+        .map(|has_failures| DIGITS.map(|digits| Percentile { op, digits, has_failures, is_median_of_runs: false }));
+    let metrics = &run.values.metrics;
+    let have_all_succeeded = metrics.get(&format!("{op}.success")).and_then(|rate| rate.number()) == Some(1.0);
+    let are_successes_stored = metrics.get(&column_of_run(of_successes[0])).is_some();
+
+    let mut percentiles = Vec::from(of_successes);
+    if !have_all_succeeded || !are_successes_stored {
+        percentiles.extend(with_failures);
+    }
+    let entries = percentiles.into_iter().map(
+        |percentile| json!({ "column": column_of_run(percentile), "label": format!("{op} {}", percentile.label("")) }),
+    );
+    entries.collect()
+}
+
+fn column_of_run(percentile: Percentile) -> String {
+    percentile.column().replace(POOLED, "")
 }
 
 fn add_sweep(data: &mut Json, sweep: &SweepFiles, numbers: &Numbers) {
-    let (files, settings) = (numbers.files, &sweep.values.settings);
+    let files = numbers.files;
+    let settings = &sweep.values.settings;
     let mut names = numbers.column_names();
     data["is_pooled"] = names.iter().any(|name| name.starts_with(POOLED)).into();
     let header = BTreeSet::from_iter(sweep.settings.header());
     names.retain(|name| !name.starts_with(POOLED) && header.contains(&format!("{name}.low")));
-    let (shown, differences) = (shown_queries(sweep, &names), numbers.differences());
+    let shown = shown_queries(sweep, &names);
+    let differences = numbers.differences();
     numbers.prepare(shown.iter().cloned());
     let mut all = Map::new();
     for name in &names {
@@ -129,60 +148,71 @@ fn add_sweep(data: &mut Json, sweep: &SweepFiles, numbers: &Numbers) {
             Some(query) => (0..settings.len()).map(|setting| numbers.cell(query, setting)).collect(),
             None => numbers.column(name, "all"),
         };
-        let mut own = entry(&cells, query.map_or(Unit::Ratio, |query| query.metric.unit()), files);
-        own["paired"] = json!(differences.agreeing(name, &cells));
-        all.insert(name.clone(), own);
+        let mut json = entry(&cells, query.map_or(Unit::Ratio, |query| query.metric.unit()), files);
+        json["paired"] = json!(differences.agreeing(name, &cells));
+        all.insert(name.clone(), json);
     }
-    for (kind, name) in HarmKind::ALL.into_iter().zip(["lost.fraction", "stale.fraction", ""]) {
+    all.extend(harm_entries(sweep, numbers));
+
+    let mut windows = distinct(["all"].into_iter().chain((0..settings.len()).flat_map(|at| numbers.windows(at))));
+    windows.retain(|window| window == "all" || has_latencies(numbers, window));
+    for (op, digits) in OPERATIONS.into_iter().flat_map(|op| DIGITS.map(|digits| (op, digits))) {
+        let name = format!("{op}.latency.p{digits}_ms");
+        if !names.contains(&name) {
+            continue;
+        }
+        for (window, with_failures) in windows.iter().flat_map(|window| [(window, false), (window, true)]) {
+            let mut kinds = Vec::from(Percentile::by_preference(op, digits));
+            let mut key = format!("{name} in {window}");
+            if with_failures {
+                kinds.retain(|kind| kind.has_failures);
+                key += &format!(" {WITH_FAILURES}");
+            }
+            let kind = kinds.iter().find(|kind| has_values(numbers, &kind.column(), window)).unwrap_or(&kinds[0]);
+            let cells = numbers.column(&kind.column(), window);
+            let mut json = entry(&cells, Unit::Ms, files);
+            json["label"] = format!("{op} {}", kind.label("")).into();
+            // Files pair the latencies of whole runs, and of all their operations.
+            let is_paired = window == "all" && (with_failures || !files.has_failures());
+            json["paired"] = json!(if is_paired { differences.agreeing(&name, &cells) } else { Vec::new() });
+            all.insert(key, json);
+        }
+    }
+
+    all.extend(worst_success_rates(numbers, settings.len()));
+    data["counts"] = json!(numbers.totals(|name| {
+        name.starts_with("lost.") && name != "lost.fraction" || name.starts_with("ops.failures.") || name == "ops.count"
+    }));
+    data["numbers"] = all.into();
+    data["metrics"] = json!(names);
+    data["latency_windows"] = json!(windows);
+    data["has_faults"] = (0..settings.len()).any(|at| numbers.windows(at).any(|name| name == "during")).into();
+}
+
+fn has_values(numbers: &Numbers, column: &str, window: &str) -> bool {
+    numbers.column(column, window).iter().any(|cell| cell.size().is_some())
+}
+
+fn has_latencies(numbers: &Numbers, window: &str) -> bool {
+    OPERATIONS.into_iter().any(|op| has_values(numbers, &format!("{op}.latency.p50_ms"), window))
+}
+
+/// The pooled share of each harm, under its key and under the name of its metric.
+fn harm_entries(sweep: &SweepFiles, numbers: &Numbers) -> Vec<(String, Json)> {
+    let settings = &sweep.values.settings;
+    let mut entries = Vec::new();
+    for (kind, metric) in HarmKind::ALL.into_iter().zip([Some("lost.fraction"), Some("stale.fraction"), None]) {
         let mut cells = vec![Cell::gap(Gap::NoData, Statistic::Pooled); settings.len()];
         for harm in sweep.values.harms.iter().filter(|harm| harm.kind == kind && harm.setting < settings.len()) {
             cells[harm.setting] = settings[harm.setting].harm_cell(harm);
         }
         if cells.iter().any(|cell| cell.value.is_ok()) {
-            all.extend(
-                [kind.key(), name]
-                    .into_iter()
-                    .filter(|key| !key.is_empty())
-                    .map(|key| (key.into(), entry(&cells, Unit::Fraction, files))),
-            );
+            for name in [kind.key()].into_iter().chain(metric) {
+                entries.push((name.into(), entry(&cells, Unit::Fraction, numbers.files)));
+            }
         }
     }
-    let windows = distinct(["all"].into_iter().chain((0..settings.len()).flat_map(|at| numbers.windows(at))));
-    let has_latency = |window: &String| {
-        let has = |op| numbers.column(&format!("{op}.latency.p50_ms"), window).iter().any(|cell| cell.size().is_some());
-        window == "all" || OPERATIONS.into_iter().any(has)
-    };
-    let windows = Vec::from_iter(windows.into_iter().filter(has_latency));
-    for (op, digits) in OPERATIONS.into_iter().flat_map(|op| DIGITS.map(|digits| (op, digits))) {
-        let name = format!("{op}.latency.p{digits}_ms");
-        for (window, with_failures) in
-            windows.iter().filter(|_| names.contains(&name)).flat_map(|window| [(window, false), (window, true)])
-        {
-            let kinds =
-                Percentile::by_preference(op, digits).into_iter().filter(|one| one.has_failures || !with_failures);
-            let kinds = Vec::from_iter(kinds.map(|one| (one, numbers.column(&one.column(), window))));
-            let (kind, cells) =
-                kinds.iter().find(|(_, cells)| cells.iter().any(|cell| cell.size().is_some())).unwrap_or(&kinds[0]);
-            let mut own = entry(cells, Unit::Ms, files);
-            own["label"] = format!("{op} {}", kind.label("")).into();
-            // Files pair the latencies of whole runs, and of all their operations.
-            let is_paired = window == "all" && (with_failures || !files.has_failures());
-            own["paired"] = json!(if is_paired { differences.agreeing(&name, cells) } else { Vec::new() });
-            all.insert(
-                format!(
-                    "{name} in {window}{}",
-                    if with_failures { format!(" {WITH_FAILURES}") } else { String::new() }
-                ),
-                own,
-            );
-        }
-    }
-    all.extend(worst_success_rates(numbers, settings.len()));
-    data["counts"] = json!(numbers.totals(|name| {
-        name.starts_with("lost.") && name != "lost.fraction" || name.starts_with("ops.failures.") || name == "ops.count"
-    }));
-    (data["numbers"], data["metrics"], data["latency_windows"]) = (all.into(), json!(names), json!(windows));
-    data["has_faults"] = (0..settings.len()).any(|at| numbers.windows(at).any(|name| name == "during")).into();
+    entries
 }
 
 /// The numbers that screens and figures have too. Other metrics are shown with the medians of the files.
@@ -202,9 +232,9 @@ fn worst_success_rates(numbers: &Numbers, settings: usize) -> impl Iterator<Item
     numbers.prepare_success_rates();
     OpClass::ALL.iter().map(move |class| {
         let all = Vec::from_iter((0..settings).map(|at| numbers.worst_window(&class.success(), at)));
-        let cells = all.iter().map(|one| one.map_or(Cell::gap(Gap::NoData, Statistic::Median), |(_, cell)| cell));
-        let mut own = entry(&Vec::from_iter(cells), Unit::Fraction, numbers.files);
-        own["windows"] = all.iter().map(|one| one.map(|(window, _)| window)).collect();
-        (format!("worst.{}", class.word()), own)
+        let cells = all.iter().map(|worst| worst.map_or(Cell::gap(Gap::NoData, Statistic::Median), |(_, cell)| cell));
+        let mut json = entry(&Vec::from_iter(cells), Unit::Fraction, numbers.files);
+        json["windows"] = all.iter().map(|worst| worst.map(|(window, _)| window)).collect();
+        (format!("worst.{}", class.word()), json)
     })
 }

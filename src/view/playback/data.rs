@@ -45,8 +45,12 @@ pub(super) struct Numbers<'a> {
 impl<'a> Numbers<'a> {
     pub fn new(config: &'a RunConfig, recording: &'a Recording) -> Numbers<'a> {
         let mut keys: BTreeMap<KeyId, i64> = BTreeMap::new();
-        let named = recording.operations.iter().map(|one| one.key).chain(recording.versions.iter().map(|one| one.key));
-        keys.extend(named.chain(recording.stored.iter().map(|one| one.key)).map(|key| (key, 0)));
+        let named = recording
+            .operations
+            .iter()
+            .map(|operation| operation.key)
+            .chain(recording.versions.iter().map(|version| version.key));
+        keys.extend(named.chain(recording.stored.iter().map(|stored| stored.key)).map(|key| (key, 0)));
         for (number, (_, key)) in keys.iter_mut().enumerate() {
             *key = number as i64;
         }
@@ -124,10 +128,10 @@ impl<'a> Numbers<'a> {
 
     fn messages(&self, kept: &[usize]) -> Json {
         let Recording { messages, operations, .. } = self.recording;
-        let all = || kept.iter().map(|at| (*at, &messages[*at]));
+        let shown = Vec::from_iter(kept.iter().map(|index| &messages[*index]));
         let mut begun = 0;
-        let rows = all().map(|(_, message)| {
-            while operations.get(begun).is_some_and(|one| self.at(one.begins) <= self.at(message.sent)) {
+        let rows = shown.iter().map(|message| {
+            while operations.get(begun).is_some_and(|operation| self.at(operation.begins) <= self.at(message.sent)) {
                 begun += 1;
             }
             // The operation is encoded as a distance from the latest operation, since most messages belong to a recent
@@ -136,7 +140,7 @@ impl<'a> Numbers<'a> {
                 let back = begun as i64 - 1 - i64::from(of);
                 1 + if back < 0 { -2 * back - 1 } else { 2 * back }
             });
-            let key = message.key.filter(|_| message.operation.is_none());
+            let key = if message.operation.is_none() { message.key } else { None };
             [
                 self.at(message.sent),
                 self.at(message.arrives) - self.at(message.sent),
@@ -161,16 +165,18 @@ impl<'a> Numbers<'a> {
             ("owner", Plain),
         ];
         let mut json = table(columns, rows);
-        if all().any(|(_, message)| message.role.is_some()) {
-            let role = |(_, message): (usize, &Message)| [message.role.map_or(0, |role| role as i64 + 1)];
-            json["role"] = table([("role", Plain)], all().map(role))["role"].take();
+        if shown.iter().any(|message| message.role.is_some()) {
+            let roles = shown.iter().map(|message| [message.role.map_or(0, |role| role as i64 + 1)]);
+            json["role"] = table([("role", Plain)], roles)["role"].take();
         }
         let abouts = Vec::from_iter(operations.iter().map(|operation| self.reference_version(operation)));
-        json["carries"] = lists(Signed, all().map(|(_, message)| self.carried_version_offsets(message, &abouts)));
+        json["carries"] = lists(Signed, shown.iter().map(|message| self.carried_version_offsets(message, &abouts)));
         let mut kept_indices = vec![None; messages.len()];
-        kept.iter().zip(0..).for_each(|(at, index)| kept_indices[*at] = Some(index));
-        json["cause"] =
-            table([("cause", Plain)], all().map(|(at, message)| [cause(&kept_indices, at, message)]))["cause"].take();
+        for (original, index) in kept.iter().zip(0..) {
+            kept_indices[*original] = Some(index);
+        }
+        let causes = kept.iter().map(|&original| [cause(&kept_indices, original, &messages[original])]);
+        json["cause"] = table([("cause", Plain)], causes)["cause"].take();
         json
     }
 
@@ -193,22 +199,23 @@ impl<'a> Numbers<'a> {
 
     fn operations(&self) -> Json {
         let operations = &self.recording.operations;
-        let rows = operations.iter().map(|one| {
-            let Operation { key, session, written, .. } = one;
-            let first = self.config.groups.get(one.group.index()).map_or(session.0, |group| group.first_session.0);
+        let rows = operations.iter().map(|operation| {
+            let Operation { key, session, written, .. } = operation;
+            let first =
+                self.config.groups.get(operation.group.index()).map_or(session.0, |group| group.first_session.0);
             [
-                self.at(one.begins),
-                self.duration_plus_one(one.begins, one.ends),
-                self.at(one.begins) - self.at(one.intended),
+                self.at(operation.begins),
+                self.duration_plus_one(operation.begins, operation.ends),
+                self.at(operation.begins) - self.at(operation.intended),
                 self.lanes.session(*session),
                 i64::from(session.0 - first),
-                one.kind as i64,
+                operation.kind as i64,
                 self.keys[key],
-                one.outcome.map_or(0, |outcome| 1 + outcome_number(outcome)),
-                i64::from(one.part),
-                one.step.map_or(0, |step| i64::from(step) + 1),
-                i64::from(one.missed),
-                self.at(SimTime(one.missed_for.0)),
+                operation.outcome.map_or(0, |outcome| 1 + outcome_number(outcome)),
+                i64::from(operation.part),
+                operation.step.map_or(0, |step| i64::from(step) + 1),
+                i64::from(operation.missed),
+                self.at(SimTime(operation.missed_for.0)),
                 written
                     .as_ref()
                     .and_then(|version| self.versions.get(*key, version))
@@ -231,36 +238,39 @@ impl<'a> Numbers<'a> {
             ("written", Plain),
         ];
         let mut json = table(columns, rows);
-        let read = |one: &Operation| self.versions.counted_from(self.first_version_of(one.key), one.key, &one.read);
+        let read = |operation: &Operation| {
+            self.versions.counted_from(self.first_version_of(operation.key), operation.key, &operation.read)
+        };
         json["read"] = lists(Plain, operations.iter().map(read));
-        let counted = |one: &Operation| one.counted.iter().map(|node| self.lanes.node(*node)).collect::<Vec<_>>();
+        let counted =
+            |operation: &Operation| operation.counted.iter().map(|node| self.lanes.node(*node)).collect::<Vec<_>>();
         json["counted"] = lists(Plain, operations.iter().map(counted));
         json
     }
 
     fn stored(&self) -> Json {
         let mut entries: Vec<&Stored> = self.recording.stored.iter().collect();
-        sort::by_key(&mut entries, |one| (one.key, one.at));
-        let rows = entries.iter().map(|one| {
+        sort::by_key(&mut entries, |entry| (entry.key, entry.at));
+        let rows = entries.iter().map(|entry| {
             [
-                self.keys[&one.key],
-                self.at(one.at),
-                self.lanes.node(one.node),
-                one.by.map_or(0, |by| 1 + applied_by_number(by)),
+                self.keys[&entry.key],
+                self.at(entry.at),
+                self.lanes.node(entry.node),
+                entry.by.map_or(0, |by| 1 + applied_by_number(by)),
             ]
         });
         let mut json = table([("key", Rising), ("at", Walking), ("lane", Plain), ("by", Plain)], rows);
         json["versions"] =
-            lists(Walking, entries.iter().map(|one| self.versions.counted_from(0, one.key, &one.versions)));
+            lists(Walking, entries.iter().map(|entry| self.versions.counted_from(0, entry.key, &entry.versions)));
         json
     }
 
     fn hints(&self) -> Json {
         let mut hints: Vec<&Hint> =
-            self.recording.hints.iter().filter(|one| self.keys.contains_key(&one.key)).collect();
-        sort::by_key(&mut hints, |one| (one.key, one.at));
-        let rows = hints.iter().map(|one| {
-            let end = match one.ends.map(|(_, how)| how) {
+            self.recording.hints.iter().filter(|hint| self.keys.contains_key(&hint.key)).collect();
+        sort::by_key(&mut hints, |hint| (hint.key, hint.at));
+        let rows = hints.iter().map(|hint| {
+            let end = match hint.ends.map(|(_, how)| how) {
                 None => 0,
                 Some(HintEnd::Delivered) => 1,
                 Some(HintEnd::Replaced) => 2,
@@ -269,12 +279,12 @@ impl<'a> Numbers<'a> {
                 Some(HintEnd::Lost) => 5,
             };
             [
-                self.keys[&one.key],
-                self.at(one.at),
-                self.duration_plus_one(one.at, one.ends.map(|(at, _)| at)),
-                self.lanes.node(one.holder),
-                self.lanes.node(one.owner),
-                self.versions.get(one.key, &one.version).map_or(0, |version| version + 1),
+                self.keys[&hint.key],
+                self.at(hint.at),
+                self.duration_plus_one(hint.at, hint.ends.map(|(at, _)| at)),
+                self.lanes.node(hint.holder),
+                self.lanes.node(hint.owner),
+                self.versions.get(hint.key, &hint.version).map_or(0, |version| version + 1),
                 end,
             ]
         });
@@ -291,11 +301,11 @@ impl<'a> Numbers<'a> {
     }
 
     fn lists(&self) -> Json {
-        let mut all: Vec<_> = self.recording.lists.iter().filter(|one| self.keys.contains_key(&one.key)).collect();
-        sort::by_key(&mut all, |one| (one.key, one.at));
-        let rows = all.iter().map(|one| [self.keys[&one.key], self.at(one.at), i64::from(one.owners)]);
+        let mut all: Vec<_> = self.recording.lists.iter().filter(|list| self.keys.contains_key(&list.key)).collect();
+        sort::by_key(&mut all, |list| (list.key, list.at));
+        let rows = all.iter().map(|list| [self.keys[&list.key], self.at(list.at), i64::from(list.owners)]);
         let mut json = table([("key", Rising), ("at", Walking), ("owners", Plain)], rows);
-        let nodes = all.iter().map(|one| one.nodes.iter().map(|node| self.lanes.node(*node)).collect::<Vec<_>>());
+        let nodes = all.iter().map(|list| list.nodes.iter().map(|node| self.lanes.node(*node)).collect::<Vec<_>>());
         json["nodes"] = lists(Plain, nodes);
         json
     }
@@ -342,7 +352,8 @@ impl<'a> Numbers<'a> {
                         Action::Fault(Fault::Cut(cuts)) if cuts.len() == 1 => Some(self.lanes.cut(&cuts[0])),
                         _ => None,
                     };
-                    let (name, text) = (self.names.step(step), self.names.action(action));
+                    let name = self.names.step(step);
+                    let text = self.names.action(action);
                     Some(json!({ "from": from, "to": to, "name": name, "text": text, "sides": sides }))
                 }
             }

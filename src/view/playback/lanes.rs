@@ -37,12 +37,10 @@ pub(super) struct Lanes<'a> {
 impl<'a> Lanes<'a> {
     pub fn new(config: &'a RunConfig, operations: &[Operation]) -> Lanes<'a> {
         let sessions: u32 = config.groups.iter().map(|group| group.sessions).sum();
-        // With client-driven routing, all sessions of a group share one embedded coordinator, and therefore one lane.
-        let is_shared =
-            |group: &GroupConfig| group.sessions > 1 && matches!(group.routing, Routing::ClientDriven { .. });
-        let apart = sessions <= SESSION_LANES_MAX && !config.groups.iter().any(is_shared);
+        let apart = sessions <= SESSION_LANES_MAX && !config.groups.iter().any(shares_a_lane);
         let mut lanes =
             Lanes { config, order: Vec::new(), lane_by_owner: BTreeMap::new(), of_nodes: Vec::new(), apart };
+
         let mut nodes: Vec<NodeId> = (0..config.node_names.len() as u32).map(NodeId).collect();
         let sides = first_cut(config).map(|cut| lanes.sides(cut)).unwrap_or_default();
         // Nodes on neither side of the cut go between the first side and the others.
@@ -56,6 +54,7 @@ impl<'a> Lanes<'a> {
         for (position, node) in nodes.iter().enumerate() {
             positions[node.index()] = position;
         }
+
         let mut served: BTreeMap<LaneOwner, BTreeMap<usize, usize>> = BTreeMap::new();
         for operation in operations {
             let by = operation.coordinator.and_then(|by| positions.get(by.index()).copied());
@@ -64,17 +63,21 @@ impl<'a> Lanes<'a> {
                 *counts.entry(by).or_default() += 1;
             }
         }
-        let home = |counts: &BTreeMap<usize, usize>| {
-            let most = counts.iter().max_by_key(|(position, count)| (**count, usize::MAX - **position));
-            most.map_or(0, |(position, _)| *position)
-        };
-        let mut clients: Vec<(usize, LaneOwner)> = served.iter().map(|(who, counts)| (home(counts), *who)).collect();
+        let mut clients: Vec<(usize, LaneOwner)> =
+            served.iter().map(|(who, counts)| (usual_coordinator(counts), *who)).collect();
         sort::ascending(&mut clients);
         // Lanes of several sessions go above all nodes, as do clients whose coordinator is in the upper half.
-        let is_above = |(home, who): &(usize, LaneOwner)| lanes.count(*who) > 1 || 2 * home < nodes.len();
-        let (above, below): (Vec<_>, Vec<_>) = clients.into_iter().partition(is_above);
-        let owners = |clients: Vec<(usize, LaneOwner)>| clients.into_iter().map(|(_, who)| who);
-        lanes.order = owners(above).chain(nodes.into_iter().map(LaneOwner::Node)).chain(owners(below)).collect();
+        let mut above = Vec::new();
+        let mut below = Vec::new();
+        for (coordinator, client) in clients {
+            if lanes.count(client) > 1 || 2 * coordinator < nodes.len() {
+                above.push(client);
+            } else {
+                below.push(client);
+            }
+        }
+
+        lanes.order = above.into_iter().chain(nodes.into_iter().map(LaneOwner::Node)).chain(below).collect();
         lanes.lane_by_owner = lanes.order.iter().enumerate().map(|(position, who)| (*who, position as i64)).collect();
         lanes.of_nodes =
             (0..positions.len() as u32).map(|node| lanes.lane_by_owner[&LaneOwner::Node(NodeId(node))]).collect();
@@ -165,7 +168,7 @@ impl<'a> Lanes<'a> {
         let describe = |who: &LaneOwner| match *who {
             LaneOwner::Node(node) => {
                 let region = self.config.network.nodes[node.index()].region as usize;
-                let region = regions.get(region).filter(|_| regions.len() > 1);
+                let region = if regions.len() > 1 { regions.get(region) } else { None };
                 json!({ "name": names.node(node), "node": node.0, "region": region })
             }
             LaneOwner::Clients(group, session) => {
@@ -188,4 +191,15 @@ fn first_cut(config: &RunConfig) -> Option<&CutSpec> {
         Action::Fault(Fault::Cut(cuts)) => cuts.first(),
         _ => None,
     })
+}
+
+/// With client-driven routing, all sessions of a group share one embedded coordinator, and therefore one lane.
+fn shares_a_lane(group: &GroupConfig) -> bool {
+    group.sessions > 1 && matches!(group.routing, Routing::ClientDriven { .. })
+}
+
+/// The position of the node that coordinated most requests. `counts` are by position.
+fn usual_coordinator(counts: &BTreeMap<usize, usize>) -> usize {
+    let most = counts.iter().max_by_key(|(position, count)| (**count, usize::MAX - **position));
+    most.map_or(0, |(position, _)| *position)
 }

@@ -81,7 +81,8 @@ impl Recorder<'_> {
     fn stored(&mut self, now: SimTime, node: Inspected<'_>, keys: &Directory) {
         let held = node.table().keys_sorted();
         if self.stored.get(&node.id()) != Some(&held) {
-            let (numbers, tree) = (Vec::from_iter(held.iter().map(|key| key.0)), self.tree(node, keys));
+            let numbers = Vec::from_iter(held.iter().map(|key| key.0));
+            let tree = self.tree(node, keys);
             self.add(now, json!({ "is": "stored", "node": node.id().index(), "keys": numbers, "tree": tree }));
             self.stored.insert(node.id(), held);
         }
@@ -90,14 +91,18 @@ impl Recorder<'_> {
     /// The hashes of the range of the first key, level by level from the root.
     fn tree(&self, node: Inspected<'_>, keys: &Directory) -> Option<Vec<Vec<String>>> {
         let depth = u32::from(self.config.node.anti_entropy?.depth);
-        let ring = self.ring.as_ref().filter(|_| depth <= DEPTH_MAX && !keys.is_empty())?;
+        if depth > DEPTH_MAX || keys.is_empty() {
+            return None;
+        }
+        let ring = self.ring.as_ref()?;
         let tree = merkle_tree(node.table(), &self.layout, keys, ring, ring.range_of(keys.segment(KeyId(0))), depth);
         let level = |level: u32| (0..1 << level).map(|index| format!("{:016x}", tree.hash(level, index))).collect();
         Some((0..=depth).map(level).collect())
     }
 
     fn view(&mut self, now: SimTime, step: &NodeStep<'_>) {
-        let (node, view) = (step.here.id(), step.here.view());
+        let node = step.here.id();
+        let view = step.here.view();
         if self.views.insert(node, view.hash()) == Some(view.hash()) {
             return;
         }
@@ -109,7 +114,8 @@ impl Recorder<'_> {
 
     fn sent(&mut self, now: SimTime, header: Header, message: &Message, fate: MessageFate) {
         let Some(mut event) = content(message) else { return };
-        (event["from"], event["to"]) = (json!(header.from.0), json!(header.to.0));
+        event["from"] = json!(header.from.0);
+        event["to"] = json!(header.to.0);
         if let MessageFate::Deliver(at) | MessageFate::Twice(at, _) = fate {
             event["arrives"] = json!(ms(at));
         }
@@ -165,7 +171,9 @@ impl Observer for Recorder<'_> {
         match *observation {
             Observation::Placed { placement, nodes } => {
                 self.placed(now, &placement.ring, nodes.keys);
-                nodes.iter().for_each(|node| self.stored(now, node, nodes.keys));
+                for node in nodes.iter() {
+                    self.stored(now, node, nodes.keys);
+                }
             }
             Observation::DataLost { nodes, .. } => nodes.iter().for_each(|node| self.stored(now, node, nodes.keys)),
             Observation::Handled(step) => {

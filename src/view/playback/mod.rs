@@ -86,7 +86,7 @@ pub(crate) fn data(
     };
     let find = violation.map_or_else(|| opening::first_find(recording), |found| opening::find_of(recording, found));
     // The page opens at an anomaly and its key, unless the caller gave a key or a time range.
-    let violated = violation.filter(|_| find.is_none() || opening.stretch.is_some());
+    let violated = if find.is_none() || opening.stretch.is_some() { violation } else { None };
     let key = opening.key.map(number_of).transpose()?.or_else(|| numbers.key(*violated?.keys.first()?));
     let mut data = numbers.data(&kept);
     data["opens"] = json!({
@@ -123,7 +123,8 @@ pub(crate) struct Runs<'a> {
 impl Runs<'_> {
     /// The whole page.
     pub fn page(self) -> String {
-        let values = |of: &&[AxisValue]| of.iter().map(|one| json!([one.axis, one.value.label()])).collect::<Json>();
+        let values =
+            |of: &&[AxisValue]| of.iter().map(|choice| json!([choice.axis, choice.value.label()])).collect::<Json>();
         let data = json!({
             "name": self.name, "about": self.about, "seeds": self.seeds.iter().map(u64::to_string).collect::<Vec<_>>(),
             "settings": self.settings.iter().map(values).collect::<Json>(), "runs": self.runs,

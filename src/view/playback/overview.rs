@@ -41,7 +41,8 @@ pub(super) fn overview(recording: &Recording) -> Json {
         lost[buckets.index_at(message.sent)] += u32::from(message.end.is_lost());
     }
     let mut latencies: Vec<Vec<Span>> = vec![Vec::new(); BUCKETS];
-    let (mut stale, mut failed) = ([0_u32; BUCKETS], [0_u32; BUCKETS]);
+    let mut stale = [0_u32; BUCKETS];
+    let mut failed = [0_u32; BUCKETS];
     for operation in &recording.operations {
         let Some(ends) = operation.ends else { continue };
         let bucket = buckets.index_at(ends);

@@ -10,7 +10,10 @@ use dynamo_sim_data::page_columns::table;
 impl Numbers<'_> {
     pub(super) fn tokens(&self) -> Json {
         let Some(tokens) = &self.recording.tokens else { return json!({ "kind": "modulo" }) };
-        let changes = tokens.changes.iter().map(|one| [self.at(one.at), i64::from(one.token.0), self.node(one.owner)]);
+        let changes = tokens
+            .changes
+            .iter()
+            .map(|change| [self.at(change.at), i64::from(change.token.0), self.node(change.owner)]);
         let mut json = table([("at", Rising), ("token", Walking), ("owner", Plain)], changes);
         json["angle"] = table([("angle", Walking)], tokens.positions().map(|at| [angle(at)]))["angle"].take();
         let keys = self.keys.keys().map_while(|key| tokens.keys.get(key.index()));

@@ -84,7 +84,7 @@ impl<'a> Numbers<'a> {
         let scheme = self.config.node.versioning.scheme;
         let made: Vec<&CreatedVersion> = self.made().collect();
         let mut all = Vec::with_capacity(made.len());
-        for (at, one) in made.iter().enumerate() {
+        for (at, version) in made.iter().enumerate() {
             // A chain of ancestry between two versions passes only through versions created between them.
             let mut seen = [false; COMPARED];
             for back in 0..=COMPARED {
@@ -98,9 +98,9 @@ impl<'a> Numbers<'a> {
                     }
                 }
             }
-            let before = (1..=COMPARED.min(at)).take_while(|back| made[at - back].key == one.key);
+            let before = (1..=COMPARED.min(at)).take_while(|back| made[at - back].key == version.key);
             let judged = before.map(|back| {
-                let says = match order(&made[at - back].version, &one.version, scheme) {
+                let says = match order(&made[at - back].version, &version.version, scheme) {
                     Order::Equal => 0,
                     Order::Before => 1,
                     Order::After => 2,

@@ -47,7 +47,7 @@ impl Visibility {
                 continue;
             };
             let is_of_write = matches!(&config.steps[*write as usize].action,
-                Action::Operation(one) if one.kind != ScriptedKind::Get && one.key == read.key);
+                Action::Operation(operation) if operation.kind != ScriptedKind::Get && operation.key == read.key);
             if read.kind != ScriptedKind::Get || read.draws.is_none() || !is_of_write {
                 continue;
             }
@@ -93,7 +93,8 @@ impl Visibility {
             Action::Operation(operation) => Some(config.node.profiles[usize::from(operation.profile.0)]),
             _ => None,
         };
-        let (write, read) = (profile(self.write)?, profile(self.reads[0].0)?);
+        let write = profile(self.write)?;
+        let read = profile(self.reads[0].0)?;
         // The model covers only one write and its reads, each coordinated by the node that the client contacts, without
         // scripted message fates or faults.
         let is_known = |(number, step): (u32, &Step)| match &step.action {
@@ -109,7 +110,8 @@ impl Visibility {
             return None;
         }
         let setup = trial_setup(config, &Question { client: None, n: write.n, r: read.r, w: write.w }).ok()?;
-        let (r, w) = (usize::from(read.r), usize::from(write.w));
+        let r = usize::from(read.r);
+        let w = usize::from(write.w);
         let outcome = simulate(&setup.deployment, &[(r, w)], TRIALS, 1);
         Some(self.reads.iter().map(|(_, after)| 1.0 - outcome.waits(r, w).share_up_to(after.0).value).collect())
     }

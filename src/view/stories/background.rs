@@ -75,8 +75,13 @@ impl<'a> Background<'a> {
 
     /// What happens to several nodes between two steps is one sentence.
     fn note(&mut self, (at, node): (SimTime, NodeId), before: String, after: [String; 2]) {
-        let (name, last_step) = (self.names.node(node), self.steps.iter().copied().max().unwrap_or(SimTime::ZERO));
-        match self.happenings.iter_mut().find(|it| it.at >= last_step && it.before == before && it.after == after) {
+        let name = self.names.node(node);
+        let last_step = self.steps.iter().copied().max().unwrap_or(SimTime::ZERO);
+        match self
+            .happenings
+            .iter_mut()
+            .find(|happening| happening.at >= last_step && happening.before == before && happening.after == after)
+        {
             Some(same) if same.nodes.contains(&name) => {}
             Some(same) => same.nodes.push(name),
             None => self.happenings.push(Happening { at, before, nodes: vec![name], after }),
@@ -118,9 +123,12 @@ impl<'a> Background<'a> {
                     AppliedBy::AntiEntropy => "anti-entropy",
                     AppliedBy::Transfer => "the transfer of a range",
                 };
-                let (what, known) = (self.value(version), self.happenings.len());
+                let what = self.value(version);
+                let known = self.happenings.len();
                 self.note(at, String::new(), ["s", ""].map(|ending| format!(" store{ending} {what} from {how}")));
-                if *by == AppliedBy::ReadRepair && self.operations.last().is_some_and(|it| it.ended.is_none()) {
+                if *by == AppliedBy::ReadRepair
+                    && self.operations.last().is_some_and(|operation| operation.ended.is_none())
+                {
                     self.repairs.extend(known..self.happenings.len());
                 }
             }
@@ -130,8 +138,8 @@ impl<'a> Background<'a> {
 
     /// Whether a later write was coordinated in a later step. Concurrent updates reach their replicas in any order.
     fn is_outdated(&self, version: &Version) -> bool {
-        let of = |write: OpId| self.operations.iter().find(|it| it.op == whole(write));
-        let ended = of(operation_of(version.write())).map_or(Some(SimTime::ZERO), |it| it.ended);
+        let of = |write: OpId| self.operations.iter().find(|operation| operation.op == whole(write));
+        let ended = of(operation_of(version.write())).map_or(Some(SimTime::ZERO), |operation| operation.ended);
         self.writes.last().and_then(|last| of(*last)).is_some_and(|last| ended.is_some_and(|ended| ended < last.began))
     }
 
@@ -139,9 +147,11 @@ impl<'a> Background<'a> {
     fn on_forward(&mut self, now: SimTime, header: Header, is_again: bool) {
         let (Some(from), Some(to)) = (header.from.as_node(), header.to.as_node()) else { return };
         if !is_again {
-            return self.first_forward = Some(to);
+            self.first_forward = Some(to);
+            return;
         }
-        let (from, first) = (self.names.node(from), self.first_forward.map_or(String::new(), |it| self.names.node(it)));
+        let from = self.names.node(from);
+        let first = self.first_forward.map_or(String::new(), |node| self.names.node(node));
         let before = format!("{from} has forwarded the write to {first}, gets no confirmation, and turns to ");
         self.note((now, to), before, Default::default());
     }
@@ -160,7 +170,7 @@ impl<'a> Background<'a> {
             _ => "answer",
         };
         let [from, to] =
-            [header.from, header.to].map(|end| end.as_node().map_or(String::new(), |it| self.names.node(it)));
+            [header.from, header.to].map(|end| end.as_node().map_or(String::new(), |node| self.names.node(node)));
         self.losses.push((whole(header.op), format!("the {what} from {from} to {to} is lost")));
     }
 }
@@ -176,9 +186,13 @@ impl Observer for Background<'_> {
                 self.operations.push(Timed { op, began: now, ended: None })
             }
             Observation::Finished(finished) => {
-                self.operations.iter_mut().filter(|it| it.op == whole(finished.op)).for_each(|it| it.ended = Some(now));
+                for operation in self.operations.iter_mut().filter(|operation| operation.op == whole(finished.op)) {
+                    operation.ended = Some(now);
+                }
                 // A repair follows from the answers of a read, so it is told after them.
-                self.repairs.drain(..).for_each(|place| self.happenings[place].at = now);
+                for place in self.repairs.drain(..) {
+                    self.happenings[place].at = now;
+                }
             }
             Observation::StepBegins { step } => self.steps[step as usize] = now,
             Observation::Node { node, note, .. } => self.on_node_event((now, node), note),

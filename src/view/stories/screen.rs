@@ -56,9 +56,12 @@ impl StoryFinding {
 impl Report {
     /// The verdict in one sentence.
     pub(in crate::view) fn answer(&self) -> String {
-        let (status, left_out) = (self.status(), self.omissions());
+        let status = self.status();
+        let left_out = self.omissions();
         match omissions::inconclusive(left_out) {
-            Some(why) if status == Status::Inconclusive && self.findings.iter().all(|it| it.status != status) => {
+            Some(why)
+                if status == Status::Inconclusive && self.findings.iter().all(|finding| finding.status != status) =>
+            {
                 format!("Inconclusive: {why}.")
             }
             _ if status == Status::Passed => {
@@ -70,9 +73,12 @@ impl Report {
 
     fn answer_of_the_stories(&self) -> String {
         let status = self.status();
-        let worst =
-            self.findings.iter().filter(|it| it.status == status).min_by_key(|it| it.faults.unwrap_or(u32::MAX));
-        let named = Vec::from_iter(self.findings.iter().filter(|it| it.is_named));
+        let worst = self
+            .findings
+            .iter()
+            .filter(|finding| finding.status == status)
+            .min_by_key(|finding| finding.faults.unwrap_or(u32::MAX));
+        let named = Vec::from_iter(self.findings.iter().filter(|finding| finding.is_named));
         let had_faults = self.limits.faults > 0 && self.tried().next().is_some();
         let up_to = if had_faults {
             format!("with up to {}", counted(self.limits.faults, "fault"))
@@ -116,17 +122,21 @@ impl Report {
 
     /// The violating stories: those that fail the check first, and among them those with the fewest faults.
     pub(in crate::view) fn violations(&self) -> Vec<&StoryFinding> {
-        let mut all = Vec::from_iter(self.findings.iter().filter(|it| it.faults.is_some()));
-        crate::kernel::sort::by_key(&mut all, |it| (it.status != Status::Violated, !it.is_named, it.faults));
+        let mut all = Vec::from_iter(self.findings.iter().filter(|finding| finding.faults.is_some()));
+        crate::kernel::sort::by_key(&mut all, |finding| {
+            (finding.status != Status::Violated, !finding.is_named, finding.faults)
+        });
         all
     }
 
     pub fn text(&self, has_details: bool) -> String {
-        let (answer, all) = (self.answer(), self.violations());
+        let answer = self.answer();
+        let all = self.violations();
         let mut lines = wrapped("", &format!("{} {answer}", mark(self.status())));
         lines.extend(omissions::sentences(self.omissions()).iter().flat_map(|text| wrapped("  ! ", text)));
-        let is_due =
-            |it: &&&StoryFinding| has_details || it.status == Status::Violated || it.is_named && all.len() == 1;
+        let is_due = |finding: &&&StoryFinding| {
+            has_details || finding.status == Status::Violated || finding.is_named && all.len() == 1
+        };
         let told = Vec::from_iter(all.iter().take_while(is_due).take(if has_details { usize::MAX } else { TOLD }));
         for finding in &told {
             if !answer.contains(&finding.sentence()) {
@@ -136,33 +146,44 @@ impl Report {
             lines.extend(finding.story_lines());
         }
         let mut table = self.table();
-        table.extend((told.len() < all.len()).then(|| "--details tells each story.".into()));
+        if told.len() < all.len() {
+            table.push("--details tells each story.".into());
+        }
         let text = paragraphs([lines, table, self.scope()]);
         text.lines().map(|line| format!("{}\n", printable(line))).collect()
     }
 
     /// The fewest faults, with a row for each setting and a column for each property if that fits.
     fn table(&self) -> Vec<String> {
-        let shown = Vec::from_iter(self.findings.iter().filter(|it| it.is_of_interest));
+        let shown = Vec::from_iter(self.findings.iter().filter(|finding| finding.is_of_interest));
         if shown.len() < 2 {
             return Vec::new();
         }
         let mut properties: Vec<&str> = Vec::new();
-        shown.iter().for_each(|it| properties.extend((!properties.contains(&&*it.property)).then_some(&*it.property)));
-        let row = |of_setting: &[&StoryFinding]| {
-            let cell = |property: &&str| of_setting.iter().find(|it| it.property == *property).map(|it| it.cell());
-            Vec::from_iter(
-                [of_setting[0].setting.clone()]
-                    .into_iter()
-                    .chain(properties.iter().map(|it| cell(it).unwrap_or_default())),
-            )
-        };
+        for finding in &shown {
+            if !properties.contains(&finding.property.as_str()) {
+                properties.push(&finding.property);
+            }
+        }
+
         let head = Vec::from_iter([""].iter().chain(&properties).map(ToString::to_string));
-        let grid = aligned(
-            [head].into_iter().chain(shown.chunk_by(|one, other| one.setting == other.setting).map(row)).collect(),
-        );
+        let mut rows = vec![head];
+        for findings in shown.chunk_by(|finding, next| finding.setting == next.setting) {
+            let mut row = vec![findings[0].setting.clone()];
+            for property in &properties {
+                let finding = findings.iter().find(|finding| finding.property == *property);
+                row.push(finding.map_or(String::new(), |finding| finding.cell()));
+            }
+            rows.push(row);
+        }
+
+        let grid = aligned(rows);
         let fits = !self.has_one_setting && grid.iter().all(|line| line.chars().count() <= WIDTH);
-        let lines = if fits { grid } else { aligned(shown.iter().map(|it| vec![it.subject(), it.cell()]).collect()) };
+        let lines = if fits {
+            grid
+        } else {
+            aligned(shown.iter().map(|finding| vec![finding.subject(), finding.cell()]).collect())
+        };
         [vec!["The fewest faults that violate each property (✗ if that fails the check):".into()], lines].concat()
     }
 
@@ -176,7 +197,9 @@ impl Report {
         let late = self.had.has(FaultKind::Slow).then_some("late messages");
         let mut tried =
             Vec::from_iter(late.into_iter().chain(self.tried().map(FaultKind::in_stories)).map(String::from));
-        tried.extend(tried.is_empty().then(|| "no fault".into()));
+        if tried.is_empty() {
+            tried.push("no fault".into());
+        }
         let mut lines = wrapped_list(&format!("Tried on {keys}:"), tried);
         lines.extend(wrapped_list("Not tried:", self.untried().into_iter().map(String::from).collect()));
         lines.push(format!("{}; digest {}", stories(self.stories), self.digest()));

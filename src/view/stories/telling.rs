@@ -27,16 +27,23 @@ pub(super) fn told(
     let property = goal.property;
     let config = scope.config_of(spec)?;
     let key = config.keys.id(KEY);
-    let (mut tracker, mut background) = (WriteTracker::new(&config, key), Background::new(&config, key));
+    let mut tracker = WriteTracker::new(&config, key);
+    let mut background = Background::new(&config, key);
     let checks = Arc::new(Checks { properties: [property].into(), omits_notices: true, ..Checks::default() });
     let run = simulate_observed(&config, 0, &checks, false, vec![&mut tracker, &mut background]);
     let site = run.end.violations.get(property.name());
     let cause = site.and_then(|site| tracker.explain(property, site));
     let mut steps = own_steps(scope, story, spec, &background, tracker.told());
     // What follows a stale read does not explain it.
-    let last_read = background.operations.last().filter(|_| goal.is_of_reads()).map(|it| it.began);
+    let last_read = if goal.is_of_reads() { background.operations.last().map(|read| read.began) } else { None };
     let until = last_read.or(site.and_then(|site| site.at)).unwrap_or(SimTime::MAX);
-    steps.extend(background.happenings.iter().filter(|it| it.at <= until).map(|it| (it.at, it.sentence())));
+    steps.extend(
+        background
+            .happenings
+            .iter()
+            .filter(|happening| happening.at <= until)
+            .map(|happening| (happening.at, happening.sentence())),
+    );
     sort::by_key(&mut steps, |(at, _)| *at);
     Ok((steps.into_iter().map(|(_, step)| step).collect(), cause.map(|explanation| explanation.cause)))
 }
@@ -52,13 +59,15 @@ fn own_steps(
     let mut faults =
         spec.script.iter().zip(&seen.steps).filter(|(step, _)| !step.action.is_operation()).map(|(_, at)| *at);
     let mut operations = operations.into_iter().zip(&seen.operations);
-    let (mut steps, mut now, mut meanwhile) = (Vec::new(), SimTime::ZERO, "");
+    let mut steps = Vec::new();
+    let mut now = SimTime::ZERO;
+    let mut meanwhile = "";
     let participants = &scope.cases[story.case].participants;
-    let copies: usize = participants.iter().map(|it| it.copies).sum();
-    for (place, own) in participants.iter().enumerate().filter(|(_, it)| it.copies > 1) {
+    let copies: usize = participants.iter().map(|participant| participant.copies).sum();
+    for (place, participant) in participants.iter().enumerate().filter(|(_, participant)| participant.copies > 1) {
         steps.push((
             now,
-            format!("{} has {} of the {copies} replicas of {KEY}.", scope.name(story.case, place), own.copies),
+            format!("{} has {} of the {copies} replicas of {KEY}.", scope.name(story.case, place), participant.copies),
         ));
     }
     for (number, phase) in story.phases.iter().enumerate() {
@@ -71,11 +80,11 @@ fn own_steps(
         let Some((operation, via)) = phase.operation else { continue };
         let Some((told, &Timed { op, began, ended })) = operations.next() else { break };
         now = now.max(began);
-        let lost = Vec::from_iter(seen.losses.iter().filter(|(own, _)| *own == op).map(|(_, words)| words.clone()));
-        steps.extend(
-            (!lost.is_empty())
-                .then(|| (now, format!("During the following {}, {}.", verb(operation.kind), with_and(lost)))),
-        );
+        let lost =
+            Vec::from_iter(seen.losses.iter().filter(|(lost_op, _)| *lost_op == op).map(|(_, words)| words.clone()));
+        if !lost.is_empty() {
+            steps.push((now, format!("During the following {}, {}.", verb(operation.kind), with_and(lost))));
+        }
         // What happens during an operation comes before its result.
         now = if operation.next == Next::AfterIt { ended.unwrap_or(now) } else { now };
         let remarks = remarks(scope, story, phase);
@@ -97,37 +106,43 @@ fn own_steps(
 }
 
 fn names(scope: &Scope, story: &Story, phase: &Phase, test: impl Fn(Choice) -> bool) -> Vec<String> {
-    let mut nodes = Vec::from_iter(phase.choices.iter().filter(|it| test(**it)).filter_map(|it| it.node()));
+    let mut nodes =
+        Vec::from_iter(phase.choices.iter().filter(|choice| test(**choice)).filter_map(|choice| choice.node()));
     sort::ascending(&mut nodes);
     nodes.into_iter().map(|node| scope.name(story.case, node).into()).collect()
 }
 
 /// The choices of an operation that are no faults, as further clauses.
 fn remarks(scope: &Scope, story: &Story, phase: &Phase) -> String {
-    let of_leg = |(leg, words): (Leg, &str)| {
-        let nodes = names(scope, story, phase, |choice| matches!(choice, Choice::Late(own, _) if own == leg));
-        (!nodes.is_empty()).then(|| format!("; the {words} {} is late", with_and(nodes)))
-    };
     let legs =
         [(Leg::WriteRequest, "write to"), (Leg::ReadResponse, "answer from"), (Leg::ReadRepair, "read repair of")];
-    let no_repair = phase.choices.contains(&Choice::NoRepair).then(|| "; by chance, it repairs no replica".into());
-    legs.into_iter().filter_map(of_leg).chain(no_repair).collect()
+    let mut remarks = String::new();
+    for (leg, words) in legs {
+        let nodes = names(scope, story, phase, |choice| matches!(choice, Choice::Late(late_leg, _) if late_leg == leg));
+        if !nodes.is_empty() {
+            remarks += &format!("; the {words} {} is late", with_and(nodes));
+        }
+    }
+    if phase.choices.contains(&Choice::NoRepair) {
+        remarks += "; by chance, it repairs no replica";
+    }
+    remarks
 }
 
 fn sentence(scope: &Scope, story: &Story, phase: usize, choice: Choice) -> Option<String> {
     let name = choice.node().map_or("", |node| scope.name(story.case, node));
-    let own = story.phases[phase].operation.map(|(own, _)| own);
-    let operation = own.map_or("", |own| verb(own.kind));
+    let scripted = story.phases[phase].operation.map(|(operation, _)| operation);
+    let operation = scripted.map_or("", |operation| verb(operation.kind));
     Some(match choice {
         Choice::Asks(_) | Choice::ForwardsTo(_) | Choice::NoRepair => return None,
         Choice::Late(..) | Choice::Lost(..) | Choice::Unconfirmed(_) | Choice::StaysOut(_) => return None,
         Choice::Out { node, how, onset } => {
             let end = story.end_of_outage(phase, node).map(|gap| gap.at);
-            let word = |it: &Arc<Phase>| match it.operation {
-                Some((own, _)) => Some(verb(own.kind).to_string()),
-                None => it.choices.iter().any(|choice| matches!(choice, Choice::Wait(_))).then(|| "wait".into()),
+            let word = |later: &Arc<Phase>| match later.operation {
+                Some((operation, _)) => Some(verb(operation.kind).to_string()),
+                None => later.choices.iter().any(|choice| matches!(choice, Choice::Wait(_))).then(|| "wait".into()),
             };
-            let during = story.phases[phase..].iter().filter(|it| end.is_none_or(|end| it.at < end));
+            let during = story.phases[phase..].iter().filter(|later| end.is_none_or(|end| later.at < end));
             let during = with_and(during.filter_map(word).collect());
             let (state, after) = match how {
                 Outage::Down(DiskFate::Kept) => (format!("{name} is down"), ""),
@@ -151,7 +166,7 @@ fn sentence(scope: &Scope, story: &Story, phase: usize, choice: Choice) -> Optio
             format!("{state} during the following {during}{after}{noticed}.")
         }
         Choice::Skew { node, is_ahead } => {
-            let whose = node.map_or(own?.client.name(), |_| name);
+            let whose = node.map_or(scripted?.client.name(), |_| name);
             format!(
                 "The clock of {whose} is {} {} during the following {operation}, and is then set right.",
                 length(scope.pace.skew),

@@ -72,18 +72,34 @@ fn blocks_of_columns(table: &Table, room: f64, is_stacked: bool) -> Vec<Range<us
 
 /// About how wide the labels and these columns are in a text of 10 pt.
 fn width_pt(table: &Table, columns: Range<usize>, is_stacked: bool) -> f64 {
-    // Our font is wider than LaTeX's, whose intervals have 7 pt.
-    let (normal, small) = (|text: &str| plot::width(text, 8.8), |text: &str| plot::width(text, 6.6));
-    let widest = |heading: &str, of_row: &dyn Fn(&Row) -> f64| {
-        let lines = heading_lines(heading);
-        COLUMN_GAP_PT + lines.iter().map(|line| normal(line)).chain(table.rows.iter().map(of_row)).fold(0.0, f64::max)
-    };
-    let of_cell = |cell: &Cell| match is_stacked {
-        true => normal(&cell.text).max(small(&cell.detail)),
-        false => normal(&cell.text) + small(&format!("  ({})", cell.detail)),
-    };
-    let keys = table.keys.iter().enumerate().map(|(at, key)| widest(key, &|row| normal(&row.labels[at])));
-    keys.chain(columns.map(|at| widest(&table.columns[at].heading, &|row| of_cell(&row.cells[at])))).sum()
+    let mut width = 0.0;
+    for (index, key) in table.keys.iter().enumerate() {
+        width += column_width_pt(key, table.rows.iter().map(|row| plot::width(&row.labels[index], NORMAL_FONT_PT)));
+    }
+    for index in columns {
+        let cells = table.rows.iter().map(|row| cell_width_pt(&row.cells[index], is_stacked));
+        width += column_width_pt(&table.columns[index].heading, cells);
+    }
+    width
+}
+
+// Our font is wider than LaTeX's, whose intervals have 7 pt.
+const NORMAL_FONT_PT: f64 = 8.8;
+const SMALL_FONT_PT: f64 = 6.6;
+
+fn column_width_pt(heading: &str, cells: impl Iterator<Item = f64>) -> f64 {
+    let lines = heading_lines(heading);
+    let widths = lines.iter().map(|line| plot::width(line, NORMAL_FONT_PT)).chain(cells);
+    COLUMN_GAP_PT + widths.fold(0.0, f64::max)
+}
+
+fn cell_width_pt(cell: &Cell, is_stacked: bool) -> f64 {
+    let value = plot::width(&cell.text, NORMAL_FONT_PT);
+    if is_stacked {
+        value.max(plot::width(&cell.detail, SMALL_FONT_PT))
+    } else {
+        value + plot::width(&format!("  ({})", cell.detail), SMALL_FONT_PT)
+    }
 }
 
 /// `is_stacked` puts the intervals below the values.
@@ -100,8 +116,8 @@ fn tabular(table: &Table, rows: &[Row], columns: Range<usize>, is_stacked: bool)
     text += &(line(keys.chain(headings).collect()) + "\\midrule\n");
     for Row { labels, cells, .. } in rows {
         let cells = &cells[columns.clone()];
-        let (labels, values) =
-            (labels.iter().map(|label| escaped(label)), cells.iter().map(|cell| escaped(&cell.text)));
+        let labels = labels.iter().map(|label| escaped(label));
+        let values = cells.iter().map(|cell| escaped(&cell.text));
         if !is_stacked {
             let both =
                 values.zip(cells).map(|(value, cell)| format!("{value} {}", small(cell, ["(", ")"])).trim().into());
@@ -151,13 +167,16 @@ const SYMBOLS: [(&str, &str); 2] = [
 
 /// Escapes a text for any engine and font encoding of LaTeX.
 fn escaped(text: &str) -> String {
-    let symbol = |own: char| {
-        let name =
-            |(all, names): &(&str, &'static str)| all.chars().zip(names.split(' ')).find(|(known, _)| *known == own);
-        Some(format!("$\\{}$", SYMBOLS.iter().find_map(name)?.1))
-    };
-    let escape = |own: char| match own {
-        '%' | '&' | '_' | '#' | '$' | '{' | '}' => format!("\\{own}"),
+    // Two hyphens would become one dash.
+    String::from_iter(printable(text).chars().map(escaped_character))
+        .replace("--", "-{}-")
+        .replace("--", "-{}-")
+        .replace('–', "--")
+}
+
+fn escaped_character(character: char) -> String {
+    match character {
+        '%' | '&' | '_' | '#' | '$' | '{' | '}' => format!("\\{character}"),
         '\\' => "\\textbackslash{}".into(),
         '~' => "\\textasciitilde{}".into(),
         '^' => "\\textasciicircum{}".into(),
@@ -167,12 +186,13 @@ fn escaped(text: &str) -> String {
         '"' => "\\texttt{\\char34}".into(),
         '`' => "\\textasciigrave{}".into(),
         // At the start of a row, these would be arguments of the line break before it.
-        '[' | ']' | '*' => format!("{{{own}}}"),
-        _ => symbol(own).unwrap_or(own.into()),
-    };
-    // Two hyphens would become one dash.
-    String::from_iter(printable(text).chars().map(escape))
-        .replace("--", "-{}-")
-        .replace("--", "-{}-")
-        .replace('–', "--")
+        '[' | ']' | '*' => format!("{{{character}}}"),
+        _ => symbol(character).unwrap_or(character.into()),
+    }
+}
+
+fn symbol(character: char) -> Option<String> {
+    let mut symbols = SYMBOLS.iter().flat_map(|(characters, names)| characters.chars().zip(names.split(' ')));
+    let (_, name) = symbols.find(|(known, _)| *known == character)?;
+    Some(format!("$\\{name}$"))
 }

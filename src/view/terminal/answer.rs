@@ -41,8 +41,10 @@ pub(super) fn bounds(
     {
         paragraph(out, &format!("  {GREEN}▸{RESET} "), 4, &limit.text, width, "");
     }
-    match answer.choice().filter(|_| is_choice && answer.best.len() == 1) {
-        Some(choice) if !has_several_cases(sweep) => chosen(out, answer, choice, width),
+    match answer.choice() {
+        Some(choice) if is_choice && answer.best.len() == 1 && !has_several_cases(sweep) => {
+            chosen(out, answer, choice, width)
+        }
         _ => {
             let bounds: Vec<String> =
                 answer.bounds.iter().map(|bound| bound.text.replace(' ', NO_BREAK_SPACE)).collect();
@@ -66,33 +68,41 @@ pub(super) fn others(
     width: usize,
 ) {
     let firsts: Vec<usize> = sweep.cases.iter().filter_map(|table| Some(table.rows.first()?.setting)).collect();
-    // The table of a sweep shows the verdicts, but cannot explain why a verdict is missing.
-    let has_gap =
-        |one: &&SettingFit| one.bounds.iter().any(|bound| bound.fit == Fit::Undecided && !bound.note.is_empty());
-    let listed: Vec<&SettingFit> = match is_choice || verbosity == Verbosity::Details {
-        _ if has_several_cases(sweep) => {
-            answer.settings.iter().filter(|one| firsts.binary_search(&one.setting).is_ok()).collect()
-        }
-        true => answer.settings.iter().collect(),
-        false => answer.with(Fit::Undecided).find(has_gap).into_iter().collect(),
+    let lists_all = is_choice || verbosity == Verbosity::Details;
+    let listed: Vec<&SettingFit> = if has_several_cases(sweep) {
+        answer.settings.iter().filter(|fit| firsts.binary_search(&fit.setting).is_ok()).collect()
+    } else if lists_all {
+        answer.settings.iter().collect()
+    } else {
+        // The table of a sweep shows the verdicts, but cannot explain why a verdict is missing.
+        answer.with(Fit::Undecided).filter(|setting| has_gap(setting)).take(1).collect()
     };
     settings(out, &listed, verbosity, width);
-    if is_choice || verbosity == Verbosity::Details {
-        let order =
-            (!answer.order.is_empty()).then(|| format!("{} by {}", counted(listed.len(), "setting"), answer.order));
-        let needs_seeds = answer.best.is_empty() && answer.with(Fit::Undecided).any(|one| !has_gap(&one));
-        let more = needs_seeds.then(|| "more seeds (--budget) may decide, and reuse these runs".to_string());
-        let missed = answer
-            .with(Fit::Meets)
-            .map(|one| one.seeds)
-            .min()
-            .filter(|_| verbosity == Verbosity::Details)
-            .map(missed_problem_note);
-        let notes: Vec<String> =
-            order.into_iter().chain(answer.notes.iter().cloned()).chain(more).chain(missed).collect();
+
+    if lists_all {
+        let mut notes = Vec::new();
+        if !answer.order.is_empty() {
+            notes.push(format!("{} by {}", counted(listed.len(), "setting"), answer.order));
+        }
+        notes.extend_from_slice(&answer.notes);
+        if answer.best.is_empty() && answer.with(Fit::Undecided).any(|setting| !has_gap(setting)) {
+            notes.push("more seeds (--budget) may decide, and reuse these runs".into());
+        }
+        if verbosity == Verbosity::Details
+            && let Some(seeds) = answer.with(Fit::Meets).map(|setting| setting.seeds).min()
+        {
+            notes.push(missed_problem_note(seeds));
+        }
         paragraph(out, "  ", 2, &notes.join("; "), width, DIM);
     }
-    out.push_str(if listed.is_empty() { "" } else { "\n" });
+    if !listed.is_empty() {
+        out.push('\n');
+    }
+}
+
+/// Whether a bound is undecided for another reason than too few seeds.
+fn has_gap(setting: &SettingFit) -> bool {
+    setting.bounds.iter().any(|bound| bound.fit == Fit::Undecided && !bound.note.is_empty())
 }
 
 /// Writes the recommended setting's value for each bound.
@@ -122,41 +132,41 @@ fn measured(bound: &Bound, fit: &BoundFit) -> String {
 
 /// Writes a line for each setting. The short output has only the first few of each verdict, with one reason each.
 fn settings(out: &mut String, all: &[&SettingFit], verbosity: Verbosity, width: usize) {
-    let shown = |fit: Fit| {
-        let with_fit = all.iter().filter(move |setting| setting.fit == fit);
-        with_fit.take(verbosity.item_limit(if fit == Fit::Fails { 4 } else { 3 }))
-    };
-    let number = |setting: &SettingFit| format!("#{}", setting.setting);
-    let widest =
-        |of: &dyn Fn(&SettingFit) -> usize| Fit::ALL.into_iter().flat_map(shown).map(|one| of(one)).max().unwrap_or(0);
-    let (numbers, names) = (widest(&|one| number(one).len()), widest(&|one| columns(&one.name)));
-    for fit in Fit::ALL {
+    let shown = Fit::ALL.map(|fit| {
+        let most = verbosity.item_limit(if fit == Fit::Fails { 4 } else { 3 });
+        Vec::from_iter(all.iter().filter(|setting| setting.fit == fit).take(most))
+    });
+    let number_width = shown.iter().flatten().map(|fit| fit.setting.to_string().len()).max().unwrap_or(0);
+    let name_width = shown.iter().flatten().map(|fit| columns(&fit.name)).max().unwrap_or(0);
+
+    for (fit, shown) in Fit::ALL.into_iter().zip(shown) {
         let (color, sign) = sign(fit);
-        for setting in shown(fit) {
-            let begins = format!(
-                "  {color}{sign}{RESET} {DIM}{:numbers$}{RESET} {}{}  ",
-                number(setting),
-                setting.name,
-                padding(&setting.name, names)
-            );
-            let text = match setting.first_reason.as_ref().filter(|_| verbosity == Verbosity::Answer) {
-                Some(first) => format!("{first}; …"),
-                None => setting.text.clone(),
+        for setting in &shown {
+            let name = format!("{}{}", setting.name, padding(&setting.name, name_width));
+            let label = format!("  {color}{sign}{RESET} {DIM}#{:<number_width$}{RESET} {name}  ", setting.setting);
+            let text = match &setting.first_reason {
+                Some(first) if verbosity == Verbosity::Answer => format!("{first}; …"),
+                _ => setting.text.clone(),
             };
-            let indent = columns(&begins);
-            if text.is_empty() || indent > width / 2 {
-                let _ = writeln!(out, "{}", begins.trim_end());
-            }
-            match indent > width / 2 {
-                _ if text.is_empty() => {}
-                true => paragraph_keeping_units(out, &" ".repeat(6), 6, &text, width),
-                false => paragraph_keeping_units(out, &begins, indent, &text, width),
-            }
+            labelled_paragraph(out, &label, &text, width);
         }
-        let more = all.iter().filter(|setting| setting.fit == fit).count() - shown(fit).count();
+        let more = all.iter().filter(|setting| setting.fit == fit).count() - shown.len();
         if more > 0 {
             let _ = writeln!(out, "  {color}{sign}{RESET} {DIM}{}{RESET}", counted(more, "more setting"));
         }
+    }
+}
+
+/// Writes a text beside its label, or below a long one.
+fn labelled_paragraph(out: &mut String, label: &str, text: &str, width: usize) {
+    let indent = columns(label);
+    if text.is_empty() {
+        let _ = writeln!(out, "{}", label.trim_end());
+    } else if indent > width / 2 {
+        let _ = writeln!(out, "{}", label.trim_end());
+        paragraph_keeping_units(out, &" ".repeat(6), 6, text, width);
+    } else {
+        paragraph_keeping_units(out, label, indent, text, width);
     }
 }
 
@@ -169,7 +179,8 @@ fn paragraph_keeping_units(out: &mut String, begins: &str, indent: usize, text: 
 
 /// Writes whether the requested precision was reached.
 pub(super) fn precision(out: &mut String, precision: &Precision, width: usize) {
-    let (target, all) = (limit(precision.target, Unit::Fraction), precision.settings.len());
+    let target = limit(precision.target, Unit::Fraction);
+    let all = precision.settings.len();
     let short: Vec<_> = precision.settings.iter().filter(|setting| !setting.reached).collect();
     let latencies = || short.iter().flat_map(|setting| &setting.latencies);
     let which = if all == 1 { String::new() } else { format!(" in {} of {all} settings", short.len()) };
@@ -179,7 +190,7 @@ pub(super) fn precision(out: &mut String, precision: &Precision, width: usize) {
     let text = match (failed, latencies().map(|latency| latency.reach()).reduce(f64::max)) {
         _ if short.is_empty() => {
             let mut latencies = precision.settings.iter().flat_map(|setting| &setting.latencies);
-            let place = if latencies.all(|one| one.window == BEFORE) { " before the first fault" } else { "" };
+            let place = if latencies.all(|latency| latency.window == BEFORE) { " before the first fault" } else { "" };
             format!("the headline latencies{place} are known to within {target}")
         }
         (Some((failed, metric)), _) => {

@@ -22,9 +22,15 @@ pub(super) fn cases(out: &mut String, sweep: &SummaryOfSweep, is_choice: bool, v
     ];
     lines(out, header.into_iter().chain(sheet.rows.into_iter().map(|(_, cells)| cells)).collect(), width);
     out.push('\n');
-    sheet.losses.iter().for_each(|text| paragraph(out, "  ", 4, text, width, RED));
-    sheet.findings.iter().for_each(|text| paragraph(out, "  ", 4, text, width, ""));
-    [sheet.legend, sheet.assumptions].iter().for_each(|text| paragraph(out, "  ", 2, text, width, DIM));
+    if let Some(text) = &sheet.losses {
+        paragraph(out, "  ", 4, text, width, RED);
+    }
+    for text in &sheet.findings {
+        paragraph(out, "  ", 4, text, width, "");
+    }
+    for text in &[sheet.legend, sheet.assumptions] {
+        paragraph(out, "  ", 2, text, width, DIM);
+    }
     if sheet.more > 0 {
         let _ = writeln!(out, "  {DIM}--details prints {}{RESET}", counted(sheet.more, "more setting"));
     }
@@ -32,21 +38,18 @@ pub(super) fn cases(out: &mut String, sweep: &SummaryOfSweep, is_choice: bool, v
 
 /// Writes the rows with numbers aligned right. A recovery text that does not fit into its row goes below the table.
 fn lines(out: &mut String, mut rows: Vec<[String; 8]>, width: usize) {
-    const GAPS: [usize; 7] = [2, 1, 2, 2, 2, 2, 1];
-    let widths = |rows: &[[String; 8]]| -> [usize; 7] {
-        std::array::from_fn(|at| rows.iter().map(|row| columns(&row[at])).max().unwrap_or(0))
-    };
-    let room = |rows: &[[String; 8]]| {
-        width.saturating_sub(
-            widths(rows).iter().zip(GAPS).filter(|(own, _)| **own > 0).map(|(own, gap)| own + gap).sum::<usize>() + 2,
-        )
-    };
     let names = Vec::from_iter(rows.iter().map(|row| row[0].clone()));
     // If the table is too wide, the columns of the name and the target are merged.
-    if rows.iter().map(|row| columns(&row[7])).max() > Some(room(&rows)) {
-        rows.iter_mut().for_each(|row| row[0] = [std::mem::take(&mut row[0]), std::mem::take(&mut row[1])].join(" "));
+    if rows.iter().map(|row| columns(&row[7])).max() > Some(room_for_last_column(&rows, width)) {
+        for [name, target, ..] in &mut rows {
+            *name = format!("{name} {target}");
+            target.clear();
+        }
     }
-    let (widths, room, mut below) = (widths(&rows), room(&rows), Vec::new());
+
+    let widths = column_widths(&rows);
+    let room = room_for_last_column(&rows, width);
+    let mut below = Vec::new();
     let has_last = columns(&rows[0][7]) <= room;
     for (row, name) in rows.iter().zip(names) {
         let mut line = String::new();
@@ -56,7 +59,9 @@ fn lines(out: &mut String, mut rows: Vec<[String; 8]>, width: usize) {
             let _ = if at < 2 { write!(line, "{cell}{blanks}") } else { write!(line, "{blanks}{cell}") };
         }
         let fits = has_last && columns(&row[7]) <= room;
-        below.extend((!fits && !name.is_empty() && !row[7].is_empty()).then(|| format!("{name}: {}", row[7])));
+        if !fits && !name.is_empty() && !row[7].is_empty() {
+            below.push(format!("{name}: {}", row[7]));
+        }
         let last = if fits {
             &row[7]
         } else if has_last {
@@ -69,4 +74,21 @@ fn lines(out: &mut String, mut rows: Vec<[String; 8]>, width: usize) {
     if !below.is_empty() {
         paragraph(out, "  ", 4, &format!("Recovery of {}", below.join("; ")), width, "");
     }
+}
+
+/// The blanks before each column but the last.
+const GAPS: [usize; 7] = [2, 1, 2, 2, 2, 2, 1];
+
+fn column_widths(rows: &[[String; 8]]) -> [usize; 7] {
+    std::array::from_fn(|at| rows.iter().map(|row| columns(&row[at])).max().unwrap_or(0))
+}
+
+fn room_for_last_column(rows: &[[String; 8]], width: usize) -> usize {
+    let mut used = 2;
+    for (column, gap) in column_widths(rows).into_iter().zip(GAPS) {
+        if column > 0 {
+            used += gap + column;
+        }
+    }
+    width.saturating_sub(used)
 }

@@ -22,7 +22,9 @@ pub(super) fn of_run(run: &SummaryOfRun, verbosity: Verbosity) -> Facts {
             Some(format!("{} at {}", percent(run.metric(&Metric::LevelShare(side, *level))?), level.word()))
         };
         let shares: Vec<String> = LevelName::ALL.iter().filter_map(share).collect();
-        facts.extend((!shares.is_empty()).then(|| (name.into(), shares.join(", "))));
+        if !shares.is_empty() {
+            facts.push((name.into(), shares.join(", ")));
+        }
     }
     if let Some(overview) = &run.overview {
         facts.extend(further_requests(overview, verbosity));
@@ -81,24 +83,25 @@ pub(super) fn lost_writes(of: impl Fn(Metric) -> Option<f64>) -> String {
 
 /// Failures, lost writes and stale reads, with their reasons.
 fn losses(run: &SummaryOfRun) -> Facts {
-    let (mut facts, of) = (Facts::new(), |metric: Metric| run.metric(&metric));
+    let mut facts = Facts::new();
+    let of = |metric: Metric| run.metric(&metric);
     if of(Metric::Count(MetricOp::Ops)) > Some(0.0) {
         let applied = of(Metric::PhantomWrites).filter(|writes| *writes > 0.0);
         let applied = applied.map(|writes| format!("; {} took effect", counted(writes, "failed write")));
         facts.push(("failed".into(), failures(of) + &applied.unwrap_or_default()));
     }
-    let harm = |name: &str, number: Option<f64>, meaning: &str| {
-        let number = number.filter(|number| *number > 0.0)?;
-        Some((name.to_string(), format!("{RED}{}{RESET}{meaning}", brief(number))))
-    };
-    facts.extend(harm("unfinished", of(Metric::Unfinished(MetricOp::Ops)), " had neither a response nor a timeout"));
+    facts.extend(harm_fact(
+        "unfinished",
+        of(Metric::Unfinished(MetricOp::Ops)),
+        " had neither a response nor a timeout",
+    ));
     // Lost writes are not measured without a judge or without an acknowledged write, so the line is then omitted.
     facts.extend(of(Metric::LostWrites).map(|_| ("lost writes".into(), lost_writes(of))));
     for kind in CheckHarmKind::others() {
-        facts.extend(harm(kind.declaration().noun[1], kind.total(&|metric| of(metric.clone())), ""));
+        facts.extend(harm_fact(kind.declaration().noun[1], kind.total(&|metric| of(metric.clone())), ""));
     }
     if of(Metric::DivergentKeysLasting).is_none() {
-        facts.extend(harm("divergent keys", of(Metric::DivergentKeysEnd), " at the end of the run"));
+        facts.extend(harm_fact("divergent keys", of(Metric::DivergentKeysEnd), " at the end of the run"));
     }
     if let (Some(stale), Some(share)) = (of(Metric::StaleReads), of(Metric::StaleFraction)) {
         let age = of(Metric::StaleAge(Stat::Max))
@@ -108,6 +111,12 @@ fn losses(run: &SummaryOfRun) -> Facts {
         facts.push(("stale reads".into(), format!("{}{share}", brief(stale))));
     }
     facts
+}
+
+/// A red line for a harm, if it occurred.
+fn harm_fact(name: &str, number: Option<f64>, meaning: &str) -> Option<(String, String)> {
+    let number = number.filter(|number| *number > 0.0)?;
+    Some((name.to_string(), format!("{RED}{}{RESET}{meaning}", brief(number))))
 }
 
 /// The requests that were sent in addition. The details also have those of coordinators, and those that were shed.
@@ -144,18 +153,21 @@ pub(super) fn recovery(run: &SummaryOfRun) -> Option<String> {
     if !run.script.is_empty() {
         return None;
     }
-    let slowest = |time: fn(&FaultOutcome) -> Option<Value>| {
-        let timed = run.faults.iter().filter_map(|one| Some((time(one)?.number().unwrap_or(f64::INFINITY), one)));
-        timed.max_by(|a, b| a.0.total_cmp(&b.0).then(b.1.cut_short.cmp(&a.1.cut_short))).map(|(_, one)| one)
-    };
     let mut in_sync = None;
     if !is_asked(run, "recovery.time") {
-        in_sync = slowest(time_to_sync).map(|fault| sync_words(run, fault));
+        in_sync = slowest(run, time_to_sync).map(|fault| sync_words(run, fault));
     }
-    let trusted = slowest(|one| one.recovered_ms).map(|one| recovered(one).trim_start_matches(", ").into());
+    let trusted =
+        slowest(run, |fault| fault.recovered_ms).map(|fault| recovered(fault).trim_start_matches(", ").into());
     let clauses: String = [trusted, in_sync].into_iter().flatten().reduce(|text, next| format!("{text}; {next}"))?;
     let color = [RED, YELLOW].into_iter().find(|color| clauses.starts_with(color)).unwrap_or_default();
     Some(format!("{color}{}.", capitalized(&clauses[color.len()..])))
+}
+
+/// The fault with the longest `time`. One that has not ended is longer than all others.
+fn slowest(run: &SummaryOfRun, time: fn(&FaultOutcome) -> Option<Value>) -> Option<&FaultOutcome> {
+    let timed = run.faults.iter().filter_map(|fault| Some((time(fault)?.number().unwrap_or(f64::INFINITY), fault)));
+    timed.max_by(|a, b| a.0.total_cmp(&b.0).then(b.1.cut_short.cmp(&a.1.cut_short))).map(|(_, fault)| fault)
 }
 
 /// `None` if the fault left no replica behind.
@@ -236,7 +248,8 @@ fn fault(run: &SummaryOfRun, fault: &FaultOutcome) -> String {
         (_, hits) => format!("affected {}", counted(hits, "request")),
     };
     let whom = if fault.nodes.is_empty() { String::new() } else { format!("{}, ", fault.nodes.join(", ")) };
-    let (from, to) = (duration(fault.from_ms), fault.to_ms.map_or("the end".into(), duration));
+    let from = duration(fault.from_ms);
+    let to = fault.to_ms.map_or("the end".into(), duration);
     let when = if fault.to_ms == Some(fault.from_ms) { format!("at {from}") } else { format!("{from} to {to}") };
     format!("{whom}{when}, {effect}{}{}{}", failed_during(fault), recovered(fault), restored(run, fault))
 }

@@ -2,6 +2,8 @@
 //!
 //! With a fault there are grids for the time before it, during it and after it.
 
+use std::collections::BTreeSet;
+
 use super::harms::{caveat, is_guaranteed};
 use super::{align, columns, table};
 use crate::campaign::harms::HarmKind;
@@ -11,7 +13,7 @@ use crate::measure::metrics::{OpClass, Stat};
 use crate::measure::wording::share;
 use crate::results::numbers::Cell;
 use crate::results::outcomes::evidence::Counted;
-use crate::results::outcomes::{self, ALL_CLIENTS, OperationOutcome, Outcome, SIDES, Window, evidence, windows};
+use crate::results::outcomes::{self, ALL_CLIENTS, Outcome, SIDES, Window, evidence, windows};
 use crate::results::summary::{AxisOfSweep, SettingOfSweep, SkippedSetting, SummaryOfSweep};
 use crate::scenario::sweep::written_name;
 use crate::view::cell::legend::NEVER;
@@ -28,6 +30,7 @@ use crate::view::percentile::{name_of, p999_hint};
 const PANELS_MAX: usize = 6;
 
 /// The grids of a sweep.
+#[derive(Clone)]
 pub(super) struct Grids<'a> {
     sweep: &'a SummaryOfSweep,
     r: &'a AxisOfSweep,
@@ -56,44 +59,44 @@ impl<'a> Grids<'a> {
         let w = axis_of(sweep, Quorum::W)?;
         let is_flat = r.name == w.name || r.values.len().min(w.values.len()) < 2;
         let is_long = sweep.settings.len() > SETTINGS_ON_A_SCREEN && !sweep.harms.is_empty();
-        let is_a_side = |own: &OperationOutcome| SIDES.iter().any(|op| op.word() == own.op);
-        let needs_rows = |one: &Outcome| {
-            !one.clients.is_empty() && !one.clients.starts_with(REGION) || !one.operations.iter().all(is_a_side)
-        };
-        let needs_a_table = sweep.outcomes.iter().any(needs_rows);
-        let has_latencies = sweep
-            .outcomes
-            .iter()
-            .any(|outcome| SIDES.iter().any(|class| outcome.latency(*class, Stat::P50).value.is_ok()));
-        let takes_all = |side: fn(&SettingOfSweep) -> u8| {
-            let has = |n: u8, value: u8| sweep.settings.iter().any(|one| one.n == n && side(one) == value);
-            sweep.settings.iter().all(|one| (1..=one.n).all(|value| has(one.n, value)))
-        };
-        let is_square = || has_latencies && takes_all(|one| one.r) && takes_all(|one| one.w);
-        if is_flat || sweep.has_cases() || needs_a_table || sweep.outcomes.is_empty() || !is_long && !is_square() {
+        if is_flat || sweep.has_cases() || sweep.outcomes.is_empty() || sweep.outcomes.iter().any(needs_rows) {
             return None;
         }
-        let (empty, n) = (
-            || Grids { sweep, r, w, panels: Vec::new(), is_narrow: false, counts_runs: true },
-            axis_of(sweep, Quorum::N),
-        );
-        let mut grids = empty().with(|_| true).or_else(|| {
+        if !is_long && !has_latencies_for_all_quorums(sweep) {
+            return None;
+        }
+
+        let empty = Grids { sweep, r, w, panels: Vec::new(), is_narrow: false, counts_runs: true };
+        let mut grids = match empty.clone().with(|_| true) {
+            Some(grids) => grids,
             // A grid for each N says more than a few rows of a very long table.
-            let (n, first) =
-                (n.filter(|n| n.values.len() > 1 && is_long && sweep.answer.is_none())?, &sweep.settings[0]);
-            empty().with(|one| {
-                empty().other_axes().all(|axis| axis == n.name || one.values.get(axis) == first.values.get(axis))
-            })
-        })?;
-        let fits = |grids: &Grids<'_>| grids.text().lines().all(|line| columns(line) <= width);
-        grids.is_narrow = !fits(&grids);
-        grids.counts_runs = fits(&grids);
-        Some(grids).filter(fits)
+            None if is_long && sweep.answer.is_none() => empty.with_each_n()?,
+            None => return None,
+        };
+        if !grids.fit_into(width) {
+            grids.is_narrow = true;
+        }
+        if !grids.fit_into(width) {
+            grids.counts_runs = false;
+        }
+        grids.fit_into(width).then_some(grids)
+    }
+
+    /// Adds the settings that differ from the first only in N, R and W.
+    fn with_each_n(self) -> Option<Grids<'a>> {
+        let n = axis_of(self.sweep, Quorum::N).filter(|n| n.values.len() > 1)?;
+        let first = &self.sweep.settings[0];
+        let fixed_axes = Vec::from_iter(self.other_axes().filter(|axis| *axis != n.name).map(String::from));
+        self.with(|setting| fixed_axes.iter().all(|axis| setting.values.get(axis) == first.values.get(axis)))
+    }
+
+    fn fit_into(&self, width: usize) -> bool {
+        self.text().lines().all(|line| columns(line) <= width)
     }
 
     /// Keeps only the settings that `is_shown` accepts. Returns `None` if they need too many panels.
     fn with(mut self, is_shown: impl Fn(&SettingOfSweep) -> bool) -> Option<Grids<'a>> {
-        for setting in self.sweep.settings.iter().filter(|one| is_shown(one)) {
+        for setting in self.sweep.settings.iter().filter(|setting| is_shown(setting)) {
             match self.panel_of(&setting.values) {
                 Some(at) => self.panels[at].push(setting),
                 None if self.panels.len() == PANELS_MAX => return None,
@@ -129,8 +132,8 @@ impl<'a> Grids<'a> {
             .sweep
             .settings
             .iter()
-            .find(|one| self.other_axes().all(|axis| one.values.get(axis) == skipped.values.get(axis)));
-        beside.is_some_and(|one| count(self.r).max(count(self.w)) > Some(one.n.into()))
+            .find(|setting| self.other_axes().all(|axis| setting.values.get(axis) == skipped.values.get(axis)));
+        beside.is_some_and(|setting| count(self.r).max(count(self.w)) > Some(setting.n.into()))
     }
 
     /// All grids, without styles.
@@ -198,9 +201,9 @@ impl<'a> Grids<'a> {
 
     /// The windows of a panel. One without a fault has only whole runs.
     fn windows_of(&self, panel: &[&'a SettingOfSweep]) -> Vec<Window> {
-        let mut own = windows(&self.sweep.outcomes);
-        own.retain(|window| panel.iter().any(|one| self.outcome(one.setting, *window).is_some()));
-        if own.len() > 1 { own } else { vec![Window::Whole] }
+        let mut shown = windows(&self.sweep.outcomes);
+        shown.retain(|window| panel.iter().any(|setting| self.outcome(setting.setting, *window).is_some()));
+        if shown.len() > 1 { shown } else { vec![Window::Whole] }
     }
 
     /// Whether the time after the fault is known to be as before in every setting, and so needs no grids.
@@ -212,35 +215,50 @@ impl<'a> Grids<'a> {
 
     /// The grids of a panel, row by row: in each window the stale reads and any failures, and at last any lost writes.
     fn rows_of(&self, panel: &[&'a SettingOfSweep]) -> Vec<Vec<Block>> {
-        let occurs = |block: Block| {
-            panel.iter().any(|one| self.harm(one.setting, block).is_some_and(|harm| harm.share.size() > Some(0.0)))
-        };
-        let has_reads = self.sweep.outcomes.iter().any(|one| one.reads > 0);
-        let of_window = |window| {
-            let [stale, failed] = [HarmKind::StaleReads, HarmKind::FailedOperations].map(|kind| Block { kind, window });
-            Vec::from_iter(
-                has_reads.then_some(stale).into_iter().chain((!has_reads || occurs(failed)).then_some(failed)),
-            )
-        };
+        let has_reads = self.sweep.outcomes.iter().any(|outcome| outcome.reads > 0);
+        let mut rows = Vec::new();
+        for window in self.windows_of(panel) {
+            if window == Window::After && self.is_calm_after() {
+                continue;
+            }
+            let stale = Block { kind: HarmKind::StaleReads, window };
+            let failed = Block { kind: HarmKind::FailedOperations, window };
+            if !has_reads {
+                rows.push(vec![failed]);
+            } else if self.occurs(panel, failed) {
+                rows.push(vec![stale, failed]);
+            } else {
+                rows.push(vec![stale]);
+            }
+        }
+
         let lost = Block { kind: HarmKind::LostWrites, window: Window::Whole };
-        let shown =
-            self.windows_of(panel).into_iter().filter(|window| *window != Window::After || !self.is_calm_after());
-        shown.map(of_window).chain(occurs(lost).then(|| vec![lost])).collect()
+        if self.occurs(panel, lost) {
+            rows.push(vec![lost]);
+        }
+        rows
+    }
+
+    fn occurs(&self, panel: &[&SettingOfSweep], block: Block) -> bool {
+        panel.iter().any(|setting| self.harm(setting.setting, block).is_some_and(|harm| harm.share.size() > Some(0.0)))
     }
 
     fn panel(&self, panel: &[&'a SettingOfSweep]) -> String {
-        let (all, mut rows) = (self.rows_of(panel), Vec::<Vec<String>>::new());
+        let all = self.rows_of(panel);
+        let mut rows = Vec::<Vec<String>>::new();
         // The verdicts are of whole runs, so they do not stand in the grid before the fault.
-        let with_verdicts = all.iter().position(|own| own[0].window != Window::Before).unwrap_or(0);
+        let with_verdicts = all.iter().position(|blocks| blocks[0].window != Window::Before).unwrap_or(0);
         for (at, beside) in all.iter().enumerate() {
-            let mut own = self.block(panel, beside[0], beside[0].kind != HarmKind::LostWrites, at == with_verdicts);
+            let mut block_lines =
+                self.block(panel, beside[0], beside[0].kind != HarmKind::LostWrites, at == with_verdicts);
             for more in beside[1..].iter().map(|block| self.block(panel, *block, false, false)) {
-                match self.is_narrow {
-                    true => own.extend(more),
-                    false => own.iter_mut().zip(more).for_each(|(row, more)| row.extend_from_slice(&more[1..])),
+                if self.is_narrow {
+                    block_lines.extend(more)
+                } else {
+                    block_lines.iter_mut().zip(more).for_each(|(row, more)| row.extend_from_slice(&more[1..]))
                 }
             }
-            rows.extend(own);
+            rows.extend(block_lines);
         }
         let longest = rows.iter().map(Vec::len).max().unwrap_or(0);
         rows[0].resize(longest, String::new());
@@ -256,14 +274,12 @@ impl<'a> Grids<'a> {
         has_margins: bool,
         has_verdicts: bool,
     ) -> Vec<Vec<String>> {
-        let lines = |axis: &'a AxisOfSweep| -> Vec<(&String, Vec<usize>)> {
-            let with = |label| panel.iter().filter(move |one| one.values.get(&axis.name) == Some(label));
-            let all = axis.values.iter().map(|label| (label, Vec::from_iter(with(label).map(|one| one.setting))));
-            all.filter(|(_, settings)| !settings.is_empty()).collect()
-        };
-        let (by_r, by_w, title) = (lines(self.r), lines(self.w), self.title(panel[0]));
+        let by_r = settings_by_value(panel, self.r);
+        let by_w = settings_by_value(panel, self.w);
+        let title = self.title(panel[0]);
         let [reads, writes] =
             SIDES.map(|op| if has_margins { self.margins(panel, op, block.window) } else { Vec::new() });
+
         let is_first = has_margins || block.kind == HarmKind::LostWrites || self.is_narrow;
         let (separator, subject) = match block.window {
             Window::Whole => (":", block.kind.words()),
@@ -272,17 +288,22 @@ impl<'a> Grids<'a> {
         let mut header =
             vec![if self.has_short_titles() { subject.into() } else { format!("{title}{separator} {subject}") }];
         header.extend(by_w.iter().map(|(w, _)| format!("W={w}")));
-        if let Some(adjective) =
-            block.kind.words().split(' ').next().filter(|_| block.window != Window::Whole || !is_first)
+        if let Some(adjective) = block.kind.words().split(' ').next()
+            && (block.window != Window::Whole || !is_first)
         {
             header[1].insert_str(0, &format!("{adjective}: "));
         }
         header.extend(reads.iter().map(|margin| margin.name.clone()));
+
         let mut rows = vec![header];
         for (r, in_row) in &by_r {
-            let settings = by_w.iter().map(|(_, in_column)| in_row.iter().find(|one| in_column.contains(one)));
+            let settings = by_w.iter().map(|(_, in_column)| in_row.iter().find(|setting| in_column.contains(setting)));
             let mut row = vec![format!("  R={r}")];
-            row.extend(settings.map(|one| one.map_or("skipped".into(), |one| self.cell(*one, block, has_verdicts))));
+            row.extend(
+                settings.map(|setting| {
+                    setting.map_or("skipped".into(), |setting| self.cell(*setting, block, has_verdicts))
+                }),
+            );
             row.extend(reads.iter().map(|margin| margin.text(in_row)));
             rows.push(row);
         }
@@ -394,4 +415,34 @@ impl Margin {
             .reduce(|time, failed| format!("{time} or {failed}"))
             .unwrap_or_else(|| cells().next().map_or(NO_DATA.into(), |cell| text(&cell, &share)))
     }
+}
+
+/// A grid has no place for a group of clients, or for other operations than reads and writes.
+fn needs_rows(outcome: &Outcome) -> bool {
+    let is_of_a_group = !outcome.clients.is_empty() && !outcome.clients.starts_with(REGION);
+    let sides = SIDES.map(|class| class.word());
+    is_of_a_group || outcome.operations.iter().any(|operations| !sides.contains(&operations.op.as_str()))
+}
+
+/// Whether a sweep has latencies, and takes every R and every W from 1 to N.
+fn has_latencies_for_all_quorums(sweep: &SummaryOfSweep) -> bool {
+    let mut medians = sweep.outcomes.iter().flat_map(|outcome| SIDES.map(|class| outcome.latency(class, Stat::P50)));
+    let reads = BTreeSet::from_iter(sweep.settings.iter().map(|setting| (setting.n, setting.r)));
+    let writes = BTreeSet::from_iter(sweep.settings.iter().map(|setting| (setting.n, setting.w)));
+    let mut quorums = sweep.settings.iter().flat_map(|setting| (1..=setting.n).map(|size| (setting.n, size)));
+    medians.any(|median| median.value.is_ok())
+        && quorums.all(|quorum| reads.contains(&quorum) && writes.contains(&quorum))
+}
+
+/// Each value of an axis that occurs in a panel, with the numbers of its settings.
+fn settings_by_value<'a>(panel: &[&SettingOfSweep], axis: &'a AxisOfSweep) -> Vec<(&'a String, Vec<usize>)> {
+    let mut groups = Vec::new();
+    for value in &axis.values {
+        let members = panel.iter().filter(|setting| setting.values.get(&axis.name) == Some(value));
+        let numbers = Vec::from_iter(members.map(|setting| setting.setting));
+        if !numbers.is_empty() {
+            groups.push((value, numbers));
+        }
+    }
+    groups
 }

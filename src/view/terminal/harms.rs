@@ -11,6 +11,7 @@ use crate::results::summary::SummaryOfSweep;
 
 /// Writes a table for each kind of harm, then their causes.
 pub(super) fn write_details(out: &mut String, sweep: &SummaryOfSweep, width: usize) {
+    const GUARANTEED_ZERO: &str = "0, as the configuration guarantees";
     let mut lines: Vec<String> = Vec::new();
     let mut unseen: Vec<&Harm> = Vec::new();
     for kind in HarmKind::ALL {
@@ -20,21 +21,25 @@ pub(super) fn write_details(out: &mut String, sweep: &SummaryOfSweep, width: usi
         // bound.
         let has_zeros = !none.is_empty();
         let weakest = none.into_iter().filter(|harm| !is_guaranteed(harm, sweep)).min_by_key(|harm| harm.runs);
-        let guaranteed = (has_zeros && weakest.is_none()).then_some("0, as the configuration guarantees");
+        let are_zeros_guaranteed = has_zeros && weakest.is_none();
         if some.is_empty() {
-            lines.extend(guaranteed.map(|zero| format!("{}: {zero}", kind.words())));
+            if are_zeros_guaranteed {
+                lines.push(format!("{}: {GUARANTEED_ZERO}", kind.words()));
+            }
             unseen.extend(weakest);
             continue;
         }
         out.push('\n');
         out.push_str(&table_of_kind(kind, &some, sweep));
-        let rough = some
-            .iter()
-            .any(|harm| harm.is_rough() && harm.runs > 1)
-            .then(|| "~ rough: it rests on fewer than 10 runs".into());
-        let others = weakest.map(|harm| zero(harm, sweep)).or(guaranteed.map(String::from));
-        let others = others.map(|zero| format!("others: {zero}"));
-        let notes: Vec<String> = others.into_iter().chain(rough).collect();
+        let mut notes = Vec::new();
+        if let Some(harm) = weakest {
+            notes.push(format!("others: {}", zero(harm, sweep)));
+        } else if are_zeros_guaranteed {
+            notes.push(format!("others: {GUARANTEED_ZERO}"));
+        }
+        if some.iter().any(|harm| harm.is_rough() && harm.runs > 1) {
+            notes.push("~ rough: it rests on fewer than 10 runs".into());
+        }
         if !notes.is_empty() {
             paragraph(out, "  ", 2, &notes.join("; "), width, DIM);
         }
@@ -45,8 +50,12 @@ pub(super) fn write_details(out: &mut String, sweep: &SummaryOfSweep, width: usi
     }
     lines.extend(caveat(sweep));
     lines.extend(causes(sweep));
-    out.push_str(if lines.is_empty() { "" } else { "\n" });
-    lines.iter().for_each(|line| paragraph(out, "  ", 2, line, width, ""));
+    if !lines.is_empty() {
+        out.push('\n');
+    }
+    for line in &lines {
+        paragraph(out, "  ", 2, line, width, "");
+    }
 }
 
 /// Whether the configuration rules this harm out.
@@ -109,13 +118,19 @@ fn causes(sweep: &SummaryOfSweep) -> Vec<String> {
 
 /// A sentence such as `1 removed item came back, over 5 runs with R=1.` Returns `None` for a single setting.
 fn in_worst_setting(sweep: &SummaryOfSweep, kind: CheckHarmKind) -> Option<String> {
-    let some = || sweep.settings.iter().filter_map(|one| Some((one, *one.other_harms.get(kind.key())?)));
-    let (worst, total) = some().max_by_key(|(_, total)| *total).filter(|_| sweep.settings.len() > 1)?;
+    if sweep.settings.len() < 2 {
+        return None;
+    }
+    let harmed = sweep.settings.iter().filter_map(|setting| Some((setting, *setting.other_harms.get(kind.key())?)));
+    let (worst, total) = harmed.clone().max_by_key(|(_, total)| *total)?;
     let tied = Vec::from_iter(
-        some().filter(|(one, own)| (*own, one.runs) == (total, worst.runs)).map(|(one, _)| one.name.as_str()),
+        harmed
+            .clone()
+            .filter(|(setting, count)| (*count, setting.runs) == (total, worst.runs))
+            .map(|(setting, _)| setting.name.as_str()),
     );
-    let others = if some().count() > tied.len() {
-        format!(" (worst of {})", counted(some().count(), "setting"))
+    let others = if harmed.clone().count() > tied.len() {
+        format!(" (worst of {})", counted(harmed.count(), "setting"))
     } else {
         String::new()
     };

@@ -23,7 +23,8 @@ pub(super) struct Headings<'a> {
 
 fn statistic(column: &Column) -> &'static str {
     let is_pooled = || {
-        Percentile::in_table(column).is_some() || column.query().is_some_and(|one| one.metric.unit() == Unit::Fraction)
+        Percentile::in_table(column).is_some()
+            || column.query().is_some_and(|query| query.metric.unit() == Unit::Fraction)
     };
     match column.average {
         Average::Median => "median",
@@ -36,10 +37,11 @@ fn statistic(column: &Column) -> &'static str {
 impl<'a> Headings<'a> {
     /// `has_outcomes` says that the table has further columns, which are pooled.
     pub fn new(sweep: &'a SummaryOfSweep, columns: &[&Column], has_outcomes: bool) -> Headings<'a> {
-        let count = |own: &&str| columns.iter().filter(|column| statistic(column) == *own).count();
+        let count = |name: &&str| columns.iter().filter(|column| statistic(column) == *name).count();
         let most = columns.iter().rev().map(|column| statistic(column)).max_by_key(count);
         let usual = if has_outcomes || count(&POOLED) > 0 { Some(POOLED) } else { most };
-        Headings { sweep, usual: usual.filter(|_| sweep.settings.iter().any(|setting| setting.runs > 1)) }
+        let has_seeds = sweep.settings.iter().any(|setting| setting.runs > 1);
+        Headings { sweep, usual: if has_seeds { usual } else { None } }
     }
 
     /// The lines of a heading: its label and unit, its window or clients, and its statistic unless the note names that.
@@ -49,9 +51,9 @@ impl<'a> Headings<'a> {
             (None, _) => None,
             // The mean of a count says that it is no total. Any other mean is as good as pooled.
             (Some(POOLED), "mean") => {
-                query.as_ref().filter(|one| one.metric.kind() == Kind::Count).map(|_| "per run".into())
+                query.as_ref().filter(|query| query.metric.kind() == Kind::Count).map(|_| "per run".into())
             }
-            (Some(_), own) => Some(format!("({own})")),
+            (Some(_), name) => Some(format!("({name})")),
         };
         // Beside the phases, an average over all of them would be taken for that of the fault.
         let blends_phases = |query: &Query| {
@@ -61,14 +63,14 @@ impl<'a> Headings<'a> {
             mark.get_or_insert_with(|| "(whole run)".into());
         }
         let mut lines = match (Percentile::in_table(column), &query) {
-            (Some(one), _) => {
-                let one = Percentile {
+            (Some(percentile), _) => {
+                let percentile = Percentile {
                     is_median_of_runs: false,
-                    has_failures: one.has_failures && self.sweep.has_failures(),
-                    ..one
+                    has_failures: percentile.has_failures && self.sweep.has_failures(),
+                    ..percentile
                 };
-                let mut lines = one.lines(" ms");
-                lines[0].insert_str(0, &format!("{} ", one.op.replace('_', "-")));
+                let mut lines = percentile.lines(" ms");
+                lines[0].insert_str(0, &format!("{} ", percentile.op.replace('_', "-")));
                 lines
             }
             (None, Some(query)) => {
@@ -92,22 +94,30 @@ impl<'a> Headings<'a> {
 
     pub fn note(&self, shown: &[&Column]) -> Vec<String> {
         let runs = self.sweep.settings.first().map_or(0, |setting| setting.runs);
-        let seeds = if self.sweep.settings.iter().all(|one| one.runs == runs) {
+        let seeds = if self.sweep.settings.iter().all(|setting| setting.runs == runs) {
             counted(runs, "seed")
         } else {
             "all seeds".into()
         };
-        let average = self
-            .usual
-            .map(|usual| if usual == POOLED { format!("{seeds} combined") } else { format!("{usual} of {seeds}") });
-        let has = |failures: bool| {
-            shown.iter().filter_map(|one| Percentile::in_table(one)).any(|one| one.has_failures == failures)
-        };
-        let unless = if has(true) { format!(", unless {WITH_FAILURES}") } else { String::new() };
-        let successes = (self.sweep.has_failures() && has(false))
-            .then(|| format!("percentiles of successful requests only{unless}"));
-        let interval = shown.iter().any(|column| column.average == Average::Precise).then(|| "± 95 % interval".into());
-        [average, successes, interval].into_iter().flatten().collect()
+        let mut notes = Vec::new();
+        match self.usual {
+            Some(POOLED) => notes.push(format!("{seeds} combined")),
+            Some(statistic) => notes.push(format!("{statistic} of {seeds}")),
+            None => {}
+        }
+
+        let percentiles = Vec::from_iter(shown.iter().filter_map(|column| Percentile::in_table(column)));
+        if self.sweep.has_failures() && percentiles.iter().any(|percentile| !percentile.has_failures) {
+            let mut note = String::from("percentiles of successful requests only");
+            if percentiles.iter().any(|percentile| percentile.has_failures) {
+                note += &format!(", unless {WITH_FAILURES}");
+            }
+            notes.push(note);
+        }
+        if shown.iter().any(|column| column.average == Average::Precise) {
+            notes.push("± 95 % interval".into());
+        }
+        notes
     }
 }
 

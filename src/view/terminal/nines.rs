@@ -51,14 +51,22 @@ pub fn nines(title: &Title<'_>, goal: &Goal, rows: &[Row]) -> String {
 
 /// Writes the legend for the symbols in the tables.
 fn remarks(out: &mut String, rows: &[Row], width: usize) {
-    let doubts =
-        distinct_messages(rows, |row| row.doubts.clone()).into_iter().map(|why| ("?", format!("inconclusive: {why}")));
-    let too_low = distinct_messages(rows, Row::biases).into_iter().map(|why| ("*", why));
-    let risks = || rows.iter().flat_map(|row| RiskKind::ALL.iter().filter_map(|kind| row.risk(*kind)));
-    let at_most = risks().any(|risk| risk.bias == Some(Bias::UpperBound));
-    let at_most = at_most.then(|| ("≤", "at most: failures overlap so often that some events count twice".into()));
-    for (number, (sign, text)) in doubts.chain(too_low).chain(at_most).enumerate() {
-        out.push_str(if number == 0 { "\n" } else { "" });
+    let mut remarks = Vec::new();
+    for doubt in distinct_messages(rows, |row| row.doubts.clone()) {
+        remarks.push(("?", format!("inconclusive: {doubt}")));
+    }
+    for bias in distinct_messages(rows, Row::biases) {
+        remarks.push(("*", bias));
+    }
+    let mut risks = rows.iter().flat_map(|row| RiskKind::ALL.iter().filter_map(|kind| row.risk(*kind)));
+    if risks.any(|risk| risk.bias == Some(Bias::UpperBound)) {
+        remarks.push(("≤", "at most: failures overlap so often that some events count twice".into()));
+    }
+
+    if !remarks.is_empty() {
+        out.push('\n');
+    }
+    for (sign, text) in remarks {
         paragraph(out, &format!("  {YELLOW}{sign}{RESET} "), 4, &text, width, "");
     }
 }
@@ -68,13 +76,21 @@ fn section(out: &mut String, heading: &str, header: &[&str], rows: &[Row], cells
     let is_last_empty = rows.iter().all(|row| cells(row)[header.len() - 1] == NONE);
     let header = &header[..header.len() - usize::from(is_last_empty)];
     let has_axes = !rows[0].values.is_empty();
-    let axes = has_axes.then_some("#").into_iter().chain(rows[0].values.iter().map(|(axis, _)| axis.as_str()));
-    let left = axes.clone().count();
-    let mut shown = table(&axes.chain(header.iter().copied()).map(String::from).collect::<Vec<_>>());
+    let mut headings = Vec::from_iter(rows[0].values.iter().map(|(axis, _)| axis.clone()));
+    if has_axes {
+        headings.insert(0, "#".into());
+    }
+    let left = headings.len();
+    headings.extend(header.iter().copied().map(String::from));
+
+    let mut shown = table(&headings);
     for row in rows {
-        let values = row.values.iter().map(|(_, value)| value.clone());
-        let cells = cells(row).into_iter().take(header.len());
-        shown.add_row(has_axes.then(|| row.setting.to_string()).into_iter().chain(values).chain(cells));
+        let mut line = Vec::from_iter(row.values.iter().map(|(_, value)| value.clone()));
+        if has_axes {
+            line.insert(0, row.setting.to_string());
+        }
+        line.extend(cells(row).into_iter().take(header.len()));
+        shown.add_row(line);
     }
     let _ = write!(out, "\n  {BOLD}{heading}{RESET}\n{}", align(&mut shown, left));
 }

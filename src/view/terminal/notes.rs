@@ -11,12 +11,14 @@ use crate::view::omissions::sentences;
 /// the scenario was understood.
 pub(super) fn write(out: &mut String, caveats: &Caveats, verbosity: Verbosity, width: usize) {
     let mark = format!("  {YELLOW}!{RESET} ");
-    caveats.affecting_answer().for_each(|text| paragraph(out, &mark, 4, text, width, ""));
+    for text in caveats.affecting_answer() {
+        paragraph(out, &mark, 4, text, width, "");
+    }
     let is_shown =
         |kind| verbosity == Verbosity::Details || matches!(kind, NoticeKind::Remark | NoticeKind::DerivedDefault);
-    let assumed = caveats.assumed.iter().filter(|_| verbosity == Verbosity::Details);
+    let assumed = if verbosity == Verbosity::Details { &caveats.assumed[..] } else { &[] };
     let shown = caveats.informing.iter().filter(|notice| is_shown(notice.kind)).map(|notice| &notice.text);
-    notices(out, "", assumed.chain(shown), width);
+    notices(out, "", assumed.iter().chain(shown), width);
 }
 
 /// The caveats of a sweep, including its skipped combinations. The short output merges those into one notice.
@@ -32,6 +34,6 @@ pub(super) fn of_sweep(sweep: &SummaryOfSweep, grids: Option<&Grids<'_>>, verbos
 
 /// A notice about skipped combinations. Those with R or W above N are omitted if a grid makes that obvious.
 fn skipped(sweep: &SummaryOfSweep, grids: Option<&Grids<'_>>) -> Vec<String> {
-    let unexpected = sweep.skipped.iter().filter(|one| grids.is_none_or(|grids| !grids.exceeds_n(one)));
-    sentences(&Vec::from_iter(unexpected.map(|one| one.omission())))
+    let unexpected = sweep.skipped.iter().filter(|skipped| grids.is_none_or(|grids| !grids.exceeds_n(skipped)));
+    sentences(&Vec::from_iter(unexpected.map(|skipped| skipped.omission())))
 }

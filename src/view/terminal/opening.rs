@@ -16,8 +16,8 @@ type Ruling = Option<(Verdict, String)>;
 
 pub(super) fn of_run(out: &mut String, run: &SummaryOfRun, width: usize) {
     let steps = run.steps.iter().filter_map(|step| step.held).map(of_step);
-    let verdicts: Vec<Verdict> = steps.chain(run.expect.iter().map(|one| one.held)).collect();
-    let untested = run.expect.iter().filter(|one| one.decision == Some(Decision::NotTested)).count();
+    let verdicts: Vec<Verdict> = steps.chain(run.expect.iter().map(|expectation| expectation.held)).collect();
+    let untested = run.expect.iter().filter(|expectation| expectation.decision == Some(Decision::NotTested)).count();
     let only = only_property_of_run(run).map(|name| not_violated(name, 1));
     let ruling =
         with_omissions(only.or_else(|| verdict(run.status, &verdicts, untested)), run.status, &verdicts, &run.left_out);
@@ -30,16 +30,19 @@ pub(super) fn of_run(out: &mut String, run: &SummaryOfRun, width: usize) {
 pub(super) fn of_sweep(out: &mut String, sweep: &SummaryOfSweep, lead: &str, width: usize) {
     let runs: usize = sweep.settings.iter().map(|setting| setting.runs).sum();
     let expectations = sweep.expect.chunk_by(|a, b| a.expectation == b.expectation);
-    let untested =
-        expectations.clone().filter(|all| all.iter().any(|one| one.decision == Some(Decision::NotTested))).count();
-    let verdicts: Vec<Verdict> = expectations.filter_map(|all| all.iter().map(|one| one.held).max()).collect();
+    let untested = expectations
+        .clone()
+        .filter(|all| all.iter().any(|verdict| verdict.decision == Some(Decision::NotTested)))
+        .count();
+    let verdicts: Vec<Verdict> = expectations.filter_map(|all| all.iter().map(|verdict| verdict.held).max()).collect();
     let mut ruling = match (sweep.status, sweep.violated_steps.len(), only_property_of_sweep(sweep)) {
         (_, _, Some(name)) => Some(not_violated(name, runs)),
         (Status::Passed, ..) if sweep.has_step_expectations && untested == 0 => {
             Some((Verdict::Held, "all expectations passed".into()))
         }
         (Status::Violated, violated @ 1.., _) => {
-            let (violated, all) = (count(violated as u64), counted(runs, "run"));
+            let violated = count(violated as u64);
+            let all = counted(runs, "run");
             Some((Verdict::Broken, format!("a step did not come out as expected in {violated} of {all}")))
         }
         (status, ..) => verdict(status, &verdicts, untested),
@@ -48,10 +51,12 @@ pub(super) fn of_sweep(out: &mut String, sweep: &SummaryOfSweep, lead: &str, wid
     if sweep.answer.is_some()
         && matches!(sweep.status, Status::Violated | Status::Inconclusive)
         && sweep.violated_steps.is_empty()
+        && let Some((_, text)) = &mut ruling
     {
-        ruling.iter_mut().for_each(|(_, text)| *text += " in at least one setting");
+        *text += " in at least one setting";
     }
-    let (ruling, ran) = (with_omissions(ruling, sweep.status, &verdicts, &sweep.left_out), setup::sweep_lines(sweep));
+    let ruling = with_omissions(ruling, sweep.status, &verdicts, &sweep.left_out);
+    let ran = setup::sweep_lines(sweep);
     let printed = first_line(out, &sweep.scenario, ruling, &ran, width);
     out.push_str(lead);
     what_ran(out, about(sweep), &ran, printed, width);
@@ -61,33 +66,41 @@ pub(super) fn of_sweep(out: &mut String, sweep: &SummaryOfSweep, lead: &str, wid
 fn with_omissions(ruling: Ruling, status: Status, verdicts: &[Verdict], left_out: &[Omission]) -> Ruling {
     let (sign, text) = ruling?;
     let is_open = status == Status::Inconclusive && !verdicts.contains(&Verdict::NotJudged);
-    Some(match omissions::inconclusive(left_out).filter(|_| is_open) {
-        Some(why) => (sign, why.into()),
-        None if status == Status::Passed => (sign, text + &omissions::reservation(left_out)),
-        None => (sign, text),
+    Some(match omissions::inconclusive(left_out) {
+        Some(why) if is_open => (sign, why.into()),
+        _ if status == Status::Passed => (sign, text + &omissions::reservation(left_out)),
+        _ => (sign, text),
     })
 }
 
 /// The `about` of drills is generated, and its first sentence has the facts of the line that says what ran.
 pub(super) fn about(sweep: &SummaryOfSweep) -> &str {
-    let rest = sweep.about.split_once(" operations a second.").filter(|_| sweep.has_cases());
-    rest.map_or(&sweep.about, |(_, rest)| rest.trim_start())
+    match sweep.about.split_once(" operations a second.") {
+        Some((_, rest)) if sweep.has_cases() => rest.trim_start(),
+        _ => &sweep.about,
+    }
 }
 
 /// The property that the first line names, because it passed and nothing else is expected.
 pub(super) fn only_property_of_run(run: &SummaryOfRun) -> Option<&str> {
     let [only] = &run.expect[..] else { return None };
     let is_alone = run.status == Status::Passed && run.steps.iter().all(|step| step.held.is_none());
-    property(only.subject.as_ref(), only.decision).filter(|_| is_alone)
+    if is_alone { property(only.subject.as_ref(), only.decision) } else { None }
 }
 
 pub(super) fn only_property_of_sweep(sweep: &SummaryOfSweep) -> Option<&str> {
     let is_alone = sweep.status == Status::Passed && !sweep.has_step_expectations;
-    let first = sweep.expect.first().filter(|_| is_alone && sweep.expect.len() == sweep.settings.len())?;
-    let names = sweep
-        .expect
-        .iter()
-        .map(|one| property(one.subject.as_ref(), one.decision).filter(|_| one.expectation == first.expectation));
+    let first = sweep.expect.first()?;
+    if !is_alone || sweep.expect.len() != sweep.settings.len() {
+        return None;
+    }
+    let names = sweep.expect.iter().map(|verdict| {
+        if verdict.expectation == first.expectation {
+            property(verdict.subject.as_ref(), verdict.decision)
+        } else {
+            None
+        }
+    });
     names.reduce(Option::and)?
 }
 
@@ -117,7 +130,8 @@ fn verdict(status: Status, all: &[Verdict], untested: usize) -> Ruling {
             } else {
                 String::new()
             };
-            let (untested, all) = (count(untested as u64), counted(all.len(), "expectation"));
+            let untested = count(untested as u64);
+            let all = counted(all.len(), "expectation");
             return Some((Verdict::NotJudged, format!("{untested} of {all} not tested{rest}")));
         }
         Status::Passed => Verdict::Held,
@@ -135,7 +149,9 @@ fn verdict(status: Status, all: &[Verdict], untested: usize) -> Ruling {
 /// Without a verdict, the first line of `ran` takes its place. Returns how many lines of `ran` it has printed.
 fn first_line(out: &mut String, name: &str, ruling: Ruling, ran: &[String], width: usize) -> usize {
     let Some((verdict, text)) = ruling else {
-        ran.iter().take(1).for_each(|facts| phrases(out, "", &format!("{name}: {facts}"), width, BOLD));
+        if let Some(facts) = ran.first() {
+            phrases(out, "", &format!("{name}: {facts}"), width, BOLD);
+        }
         return 1;
     };
     let (color, mark) = sign(verdict);
@@ -149,8 +165,14 @@ pub(super) fn what_ran(out: &mut String, about: &str, ran: &[String], printed: u
     if !about.is_empty() {
         paragraph(out, "  ", 2, about, width, "");
     }
-    ran.iter().take(1).skip(printed).for_each(|facts| phrases(out, "  ", facts, width, ""));
-    ran.iter().skip(1).for_each(|faults| paragraph(out, "  ", 2, faults, width, ""));
+    if printed == 0
+        && let Some(facts) = ran.first()
+    {
+        phrases(out, "  ", facts, width, "");
+    }
+    for faults in ran.iter().skip(1) {
+        paragraph(out, "  ", 2, faults, width, "");
+    }
 }
 
 /// Writes a paragraph whose lines end between its short phrases.

@@ -55,13 +55,18 @@ fn lines(run: &SummaryOfRun, row: &OperationRow, ok_only: Option<&OperationRow>)
     let op = MetricOp::ALL.iter().find(|op| op.word() == row.op);
     let measured = |stat| metrics?.get(&Metric::LatencyOk(*op?, stat).column())?.number();
     let all = latencies(row);
-    let plain = match ok_only.or((row.success == 1.0).then_some(row)) {
+    let plain = match ok_only {
         Some(successes) => latencies(successes),
+        None if row.success == 1.0 => all.clone(),
         None => STATS.into_iter().take(all.len()).map(|stat| measured(stat).map_or("–".into(), brief)).collect(),
     };
-    let second =
-        (plain != all).then(|| [vec![format!("{indent}{WITH_FAILURES}"), String::new(), String::new()], all].concat());
-    [[vec![label, count(row.count), percent(row.success)], plain].concat()].into_iter().chain(second).collect()
+
+    let do_failures_matter = plain != all;
+    let mut lines = vec![[vec![label, count(row.count), percent(row.success)], plain].concat()];
+    if do_failures_matter {
+        lines.push([vec![format!("{indent}{WITH_FAILURES}"), String::new(), String::new()], all].concat());
+    }
+    lines
 }
 
 fn latencies(row: &OperationRow) -> Vec<String> {

@@ -46,8 +46,8 @@ impl Replays {
 
     /// How many results were not reproduced, have not finished, were not replayed, and were reproduced.
     fn counts(&self) -> [usize; 4] {
-        let confirmed = self.found.iter().filter(|one| one.is_confirmed()).count();
-        let unfinished = self.omissions.iter().filter(|one| one.excuse == Excuse::None).count();
+        let confirmed = self.found.iter().filter(|replay| replay.is_confirmed()).count();
+        let unfinished = self.omissions.iter().filter(|omission| omission.excuse == Excuse::None).count();
         [self.found.len() - confirmed, unfinished, self.names.len() - self.found.len(), confirmed]
     }
 
@@ -60,7 +60,8 @@ impl Replays {
     }
 
     pub fn screen(&self, has_details: bool, width: usize) -> String {
-        let (mut out, counts) = (String::new(), self.counts());
+        let mut out = String::new();
+        let counts = self.counts();
         let is_suite = counts.iter().sum::<usize>() > 1;
         if is_suite {
             let (color, mark) = sign(match self.status() {
@@ -88,7 +89,8 @@ impl Reproduction {
     }
 
     fn verdict(&self) -> String {
-        let (runs, numbers) = (counted(self.runs, "run"), counted(self.differences.numbers, "number"));
+        let runs = counted(self.runs, "run");
+        let numbers = counted(self.differences.numbers, "number");
         let differ = match self.differences.list.len() {
             1 => "1 value differs".into(),
             many => format!("{} values differ", count(many as u64)),
@@ -104,20 +106,31 @@ impl Reproduction {
     /// `name` stands before the verdict if several results are replayed.
     fn screen(&self, name: Option<&str>, has_details: bool, width: usize) -> String {
         let (color, mark) = sign(if self.is_confirmed() { Verdict::Held } else { Verdict::Broken });
-        let (mut out, name) = (String::new(), name.map_or(String::new(), |name| format!("{}: ", printable(name))));
+        let mut out = String::new();
+        let name = name.map_or(String::new(), |name| format!("{}: ", printable(name)));
         paragraph(&mut out, &format!("{color}{mark}{RESET} "), 2, &(name + &self.verdict()), width, BOLD);
-        let runs = self.other_runs.iter().map(|(setting, seed)| format!("--setting {setting} --seed {seed}"));
-        let value = |Difference { place, stored, now }: &Difference| format!("{place}: stored {stored}, now {now}");
+
+        let mut lines =
+            Vec::from_iter(self.other_runs.iter().map(|(setting, seed)| format!("--setting {setting} --seed {seed}")));
         // The numbers of other runs differ as a matter of course.
-        let values = self.differences.list.iter().filter(|_| self.other_runs.is_empty()).map(value);
-        let (lines, most) = (Vec::from_iter(runs.chain(values)), if has_details { usize::MAX } else { LISTED_MAX });
+        if self.other_runs.is_empty() {
+            for Difference { place, stored, now } in &self.differences.list {
+                lines.push(format!("{place}: stored {stored}, now {now}"));
+            }
+        }
+        let most = if has_details { usize::MAX } else { LISTED_MAX };
         lines.iter().take(most).for_each(|line| _ = writeln!(out, "    {}", printable(line)));
         if lines.len() > most {
             _ = writeln!(out, "    and {} more, with --details", count((lines.len() - most) as u64));
         }
-        let files = || list(self.left_out.iter().map(String::as_str), LISTED_MAX);
-        let left_out = (!self.left_out.is_empty()).then(|| format!("Not compared: {}.", printable(&files())));
-        self.caveats.iter().chain(&left_out).for_each(|text| paragraph(&mut out, "  ", 2, text, width, YELLOW));
+
+        for caveat in &self.caveats {
+            paragraph(&mut out, "  ", 2, caveat, width, YELLOW);
+        }
+        if !self.left_out.is_empty() {
+            let files = list(self.left_out.iter().map(String::as_str), LISTED_MAX);
+            paragraph(&mut out, "  ", 2, &format!("Not compared: {}.", printable(&files)), width, YELLOW);
+        }
         out
     }
 }

@@ -20,13 +20,14 @@ const LISTED_MAX: usize = 10;
 
 /// Renders one run `width` columns wide.
 pub fn run(run: &SummaryOfRun, verbosity: Verbosity, width: usize) -> String {
-    let (mut out, is_detailed) = (String::new(), verbosity == Verbosity::Details);
+    let mut out = String::new();
+    let is_detailed = verbosity == Verbosity::Details;
     opening::of_run(&mut out, run, width);
     if is_detailed {
         size(&mut out, run, width);
     }
     out.push('\n');
-    if run.overview.as_ref().is_some_and(|it| it.sessions == 0)
+    if run.overview.as_ref().is_some_and(|overview| overview.sessions == 0)
         && run.script.is_empty()
         && run.expect.is_empty()
         && !run.has_show
@@ -41,7 +42,9 @@ pub fn run(run: &SummaryOfRun, verbosity: Verbosity, width: usize) -> String {
     if !is_detailed && let Some(sentence) = facts::recovery(run) {
         paragraph(&mut out, "  ", 2, &sentence, width, "");
     }
-    run.overview.iter().filter(|_| is_detailed).for_each(|overview| operations(&mut out, run, overview, width));
+    if is_detailed && let Some(overview) = &run.overview {
+        operations(&mut out, run, overview, width);
+    }
     let mut shown = Vec::from_iter(seen.columns.into_iter().flat_map(|column| column.queries));
     // What `--show` asks for gets its line, also if the table has it.
     let asked = settings::lines_of_run(&run.columns, if run.has_show && !is_detailed { &shown } else { &[] });
@@ -91,7 +94,9 @@ pub fn replayed(
     let (color, mark) = sign(verdict);
     let mut out = String::new();
     paragraph(&mut out, &format!("{color}{mark}{RESET} "), 2, &text, width, BOLD);
-    caveats.iter().for_each(|text| paragraph(&mut out, "  ", 2, text, width, YELLOW));
+    for text in caveats {
+        paragraph(&mut out, "  ", 2, text, width, YELLOW);
+    }
     out + "\n"
 }
 
@@ -114,7 +119,8 @@ fn steps(out: &mut String, run: &SummaryOfRun, verbosity: Verbosity, width: usiz
     let most = verbosity.item_limit(LISTED_MAX);
     let passed: Vec<&str> = with(Some(true)).map(|step| step.step.as_str()).collect();
     if !passed.is_empty() && verbosity == Verbosity::Details {
-        let text = if let [one] = passed[..] { step_label(one, &[]) } else { format!("steps {}", list(passed, most)) };
+        let text =
+            if let [only] = passed[..] { step_label(only, &[]) } else { format!("steps {}", list(passed, most)) };
         paragraph(out, &format!("  {GREEN}✓{RESET} "), 4, &text, width, "");
     }
     for step in with(Some(false)).take(most) {
@@ -139,21 +145,25 @@ fn steps(out: &mut String, run: &SummaryOfRun, verbosity: Verbosity, width: usiz
 
 /// Writes the violations of properties that the scenario does not assert.
 fn unasserted(out: &mut String, run: &SummaryOfRun, width: usize) {
-    let must_break = |name: &str| {
-        run.expect
-            .iter()
-            .any(|one| ExpectationKind::from_subject(one.subject.as_ref()) == ExpectationKind::Breaks(name))
-    };
-    let properties = || run.properties.iter().filter(|property| !property.asserted && !must_break(&property.name));
-    let violated: Vec<&str> =
-        properties().filter(|one| one.violations > Some(0)).map(|one| one.name.as_str()).collect();
+    let properties = run.properties.iter().filter(|property| !property.asserted && !must_break(run, &property.name));
+    let violated: Vec<&str> = properties
+        .clone()
+        .filter(|property| property.violations > Some(0))
+        .map(|property| property.name.as_str())
+        .collect();
     if !violated.is_empty() {
         let text = format!(
             "violated, but not asserted ({} of {}): {}",
             violated.len(),
-            properties().count(),
+            properties.count(),
             violated.join(", ")
         );
         paragraph(out, &format!("  {DIM}·{RESET} "), 4, &text, width, DIM);
     }
+}
+
+fn must_break(run: &SummaryOfRun, name: &str) -> bool {
+    run.expect
+        .iter()
+        .any(|expectation| ExpectationKind::from_subject(expectation.subject.as_ref()) == ExpectationKind::Breaks(name))
 }

@@ -8,7 +8,7 @@ use crate::measure::metrics::{Topic, Unit};
 use crate::measure::wording::{beside, brief, counted, duration, quantity, share, significant};
 use crate::results::numbers::{Cell, Gap, Zero};
 use crate::results::settings_table::{Average, Column};
-use crate::results::summary::SummaryOfSweep;
+use crate::results::summary::{AxisOfSweep, SummaryOfSweep};
 use crate::scenario::sweep::written_name;
 use crate::view::cell::{NO_DATA, in_brackets, legend, text};
 use crate::view::form::by_setting::sweep_sheet;
@@ -27,18 +27,26 @@ pub(super) fn has_own_table(sweep: &SummaryOfSweep) -> bool {
 /// The columns of `show`, of bounds and of a precision, and those of the mechanisms unless `show` replaces them.
 fn named(sweep: &SummaryOfSweep) -> Vec<&Column> {
     // Early formats have no histograms of phases, so their own columns have the only latencies.
-    let lacks_latencies = sweep.outcomes.iter().flat_map(|one| &one.operations).all(|one| one.latencies_ms.is_empty());
-    let is_named = |column: &&Column| {
-        let is_latency = || lacks_latencies && !has_own_table(sweep) && Percentile::in_table(column).is_some();
-        !column.is_hidden
-            && (column.asked
-                || column.limit.is_some() && (sweep.answer.is_some() || !has_own_table(sweep))
-                || column.average == Average::Precise
-                || is_latency())
-    };
-    let mut all = Vec::from_iter(sweep.columns.iter().filter(is_named));
-    for column in sweep.mechanisms.iter().filter(|_| !has_own_table(sweep)) {
-        all.extend(all.iter().all(|known| known.query() != column.query()).then_some(column));
+    let lacks_latencies = sweep
+        .outcomes
+        .iter()
+        .flat_map(|outcome| &outcome.operations)
+        .all(|operations| operations.latencies_ms.is_empty());
+
+    let mut all = Vec::new();
+    for column in sweep.columns.iter().filter(|column| !column.is_hidden) {
+        let is_bounded = column.limit.is_some() && (sweep.answer.is_some() || !has_own_table(sweep));
+        let is_only_latency = lacks_latencies && !has_own_table(sweep) && Percentile::in_table(column).is_some();
+        if column.asked || is_bounded || is_only_latency || column.average == Average::Precise {
+            all.push(column);
+        }
+    }
+    if !has_own_table(sweep) {
+        for column in &sweep.mechanisms {
+            if all.iter().all(|known| known.query() != column.query()) {
+                all.push(column);
+            }
+        }
     }
     all
 }
@@ -46,23 +54,24 @@ fn named(sweep: &SummaryOfSweep) -> Vec<&Column> {
 /// Writes the table of several settings, and returns the names of its numbers.
 pub(super) fn table(out: &mut String, sweep: &SummaryOfSweep, contents: Contents, width: usize) -> Vec<Query> {
     // The details have a table of all columns, and a script shows all that its clients saw.
-    let own = Vec::from_iter(
-        named(sweep).into_iter().filter(|one| contents != Contents::All && (one.asked || !sweep.is_script())),
+    let added = Vec::from_iter(
+        named(sweep).into_iter().filter(|column| contents != Contents::All && (column.asked || !sweep.is_script())),
     );
-    write(out, sweep, sweep_sheet(sweep, contents), &own, width)
+    write(out, sweep, sweep_sheet(sweep, contents), &added, width)
 }
 
 /// Writes the columns that were asked for, below a grid or another table of what the clients saw.
 pub(super) fn only_asked(out: &mut String, sweep: &SummaryOfSweep, has_mechanisms: bool, width: usize) -> Vec<Query> {
     let is_wanted = |column: &&Column| column.asked || has_mechanisms && sweep.mechanisms.contains(column);
-    let own = Vec::from_iter(named(sweep).into_iter().filter(is_wanted));
+    let wanted = Vec::from_iter(named(sweep).into_iter().filter(is_wanted));
     let Sheet { labels, mut rows, legend, .. } = sweep_sheet(sweep, Contents::Harms);
     rows.retain(|row| row.setting.is_some());
-    let legend = Vec::from_iter(legend.into_iter().next_back().filter(|_| rows.len() < sweep.settings.len()));
-    if own.is_empty() {
+    let are_rows_left_out = rows.len() < sweep.settings.len();
+    let legend = if are_rows_left_out { Vec::from_iter(legend.last().cloned()) } else { Vec::new() };
+    if wanted.is_empty() {
         Vec::new()
     } else {
-        write(out, sweep, Sheet { labels, rows, legend, ..Sheet::default() }, &own, width)
+        write(out, sweep, Sheet { labels, rows, legend, ..Sheet::default() }, &wanted, width)
     }
 }
 
@@ -70,32 +79,41 @@ pub(super) fn only_asked(out: &mut String, sweep: &SummaryOfSweep, has_mechanism
 pub(super) fn details(out: &mut String, sweep: &SummaryOfSweep, width: usize) {
     let mut all = Vec::from_iter(sweep.columns.iter().filter(|column| !column.is_hidden));
     for column in &sweep.mechanisms {
-        all.extend(all.iter().all(|known| known.query() != column.query()).then_some(column));
+        if all.iter().all(|known| known.query() != column.query()) {
+            all.push(column);
+        }
     }
-    let (mut sheet, headings) = (numbered_sheet(sweep), Headings::new(sweep, &all, false));
+    let mut sheet = numbered_sheet(sweep);
+    let headings = Headings::new(sweep, &all, false);
     sheet.columns = all.iter().map(|column| sheet_column(sweep, &sheet, column, &headings)).collect();
     sheet.legend = notes(sweep, &sheet, &all, &headings);
-    sheet.legend.extend(all.is_empty().then(|| "summary.csv has the numbers of each setting".into()));
+    if all.is_empty() {
+        sheet.legend.push("summary.csv has the numbers of each setting".into());
+    }
     sheet::write(out, &sheet, width);
     settle_notes(out, &all, width);
 }
 
 /// Adds columns to a sheet, in the place of any that has the same numbers, and writes it.
-fn write(out: &mut String, sweep: &SummaryOfSweep, mut sheet: Sheet, own: &[&Column], width: usize) -> Vec<Query> {
-    let queries = Vec::from_iter(own.iter().filter_map(|column| column.query()));
+fn write(out: &mut String, sweep: &SummaryOfSweep, mut sheet: Sheet, added: &[&Column], width: usize) -> Vec<Query> {
+    let queries = Vec::from_iter(added.iter().filter_map(|column| column.query()));
     let has_groups = sheet.rows.iter().any(|row| row.setting.is_none());
     sheet.columns.retain(|column| {
         has_groups && column.queries.iter().any(|query| query.narrow.client.is_some())
             || !column.queries.iter().any(|query| queries.contains(query))
     });
-    let headings = Headings::new(sweep, own, !sheet.columns.is_empty());
+    let headings = Headings::new(sweep, added, !sheet.columns.is_empty());
     let is_long =
         sweep.settings.len() > sheet.rows.iter().filter(|row| row.setting.is_some()).count() && sweep.answer.is_none();
-    let grids = (is_long && !own.is_empty() && (sheet.columns.is_empty() || own.iter().any(|column| column.asked)))
-        .then(|| own.iter().map(|column| grid(sweep, column, &headings, width)).collect::<Option<Vec<_>>>())
-        .flatten();
-    let named = own.iter().filter(|_| grids.is_none()).map(|column| sheet_column(sweep, &sheet, column, &headings));
-    let (named, first) = (Vec::from_iter(named), sheet.columns.len());
+    let mut grids: Option<Vec<String>> = None;
+    if is_long && !added.is_empty() && (sheet.columns.is_empty() || added.iter().any(|column| column.asked)) {
+        grids = added.iter().map(|column| grid(sweep, column, &headings, width)).collect();
+    }
+    let mut named = Vec::new();
+    if grids.is_none() {
+        named = added.iter().map(|column| sheet_column(sweep, &sheet, column, &headings)).collect();
+    }
+    let first = sheet.columns.len();
     sheet.columns.extend(named);
     sheet.rarer.retain(|(column, _)| !column.queries.iter().any(|query| queries.contains(query)));
     add_rarer_harms(&mut sheet, first, width);
@@ -103,13 +121,13 @@ fn write(out: &mut String, sweep: &SummaryOfSweep, mut sheet: Sheet, own: &[&Col
         sheet.legend.clear();
     }
     if !sheet.columns.is_empty() || grids.is_some() {
-        let more = notes(sweep, &sheet, own, &headings);
+        let more = notes(sweep, &sheet, added, &headings);
         sheet.legend.extend(more);
     }
     let tables = [sheet::table(&sheet, width)].into_iter().chain(grids.into_iter().flatten());
     out.push_str(&Vec::from_iter(tables.filter(|table| !table.is_empty())).join("\n"));
     sheet::notes(out, &sheet.full_legend(), &sheet.findings, width);
-    settle_notes(out, own, width);
+    settle_notes(out, added, width);
     sheet.columns.into_iter().flat_map(|column| column.queries).chain(queries).collect()
 }
 
@@ -130,22 +148,24 @@ fn add_rarer_harms(sheet: &mut Sheet, mut place: usize, width: usize) {
 }
 
 /// How the runs were aggregated, and the texts in the cells that do not explain themselves.
-fn notes(sweep: &SummaryOfSweep, sheet: &Sheet, own: &[&Column], headings: &Headings<'_>) -> Vec<String> {
-    let cells = own.iter().flat_map(|column| (0..column.cells.len()).map(|setting| sweep.cell(column, setting)));
+fn notes(sweep: &SummaryOfSweep, sheet: &Sheet, added: &[&Column], headings: &Headings<'_>) -> Vec<String> {
+    let cells = added.iter().flat_map(|column| (0..column.cells.len()).map(|setting| sweep.cell(column, setting)));
     let cells = Vec::from_iter(cells);
     let has = |gap: Gap| cells.iter().any(|cell| cell.value == Err(gap));
-    let has_never =
-        sheet.columns.iter().filter(|column| own.iter().all(|it| it.query().as_ref() != column.queries.first()));
+    let has_never = sheet
+        .columns
+        .iter()
+        .filter(|column| added.iter().all(|stored| stored.query().as_ref() != column.queries.first()));
     let has_never = has_never.flat_map(|column| &column.cells).any(|cell| cell == legend::GUARANTEED_CELL)
         || cells.iter().any(|cell| cell.zero() == Some(Zero::Guaranteed));
     let all = [
         (has(Gap::NoData), if sweep.is_sampled { "– no data, or not measured in a sample" } else { "– no data" }),
         (has(Gap::TooFewSamples), "too few: needs more samples"),
         (has_never, legend::NEVER),
-        (omits_a_fault(sweep, own), ENDLESS_FAULT),
+        (omits_a_fault(sweep, added), ENDLESS_FAULT),
     ];
     let words = all.into_iter().filter(|(applies, _)| *applies).map(|(_, words)| words.to_string());
-    headings.note(own).into_iter().chain(words).collect()
+    headings.note(added).into_iter().chain(words).collect()
 }
 
 /// Whether a time until the replicas are in sync would be taken for the state in which the runs end.
@@ -166,7 +186,7 @@ fn sheet_column(sweep: &SummaryOfSweep, sheet: &Sheet, column: &Column, headings
 
 /// Whether each cell has its unit, because the times of a mechanism range from milliseconds to hours.
 fn has_units(sweep: &SummaryOfSweep, column: &Column) -> bool {
-    let is_of_a_mechanism = sweep.mechanisms.iter().any(|own| std::ptr::eq(own, column));
+    let is_of_a_mechanism = sweep.mechanisms.iter().any(|mechanism| std::ptr::eq(mechanism, column));
     sweep.settings.len() > 1 && is_time_of_a_topic(column)
         || is_of_a_mechanism && unit(column) == Unit::Ms && Percentile::in_table(column).is_none()
 }
@@ -180,40 +200,50 @@ fn is_time_of_a_topic(column: &Column) -> bool {
 
 /// A grid of one metric, with one axis across and the other axes in the rows; `None` if no such grid fits a screen.
 fn grid(sweep: &SummaryOfSweep, column: &Column, headings: &Headings<'_>, width: usize) -> Option<String> {
-    let mut axes = Vec::from_iter(sweep.axes.iter().filter(|_| sweep.axes.len() > 1));
+    if sweep.axes.len() < 2 {
+        return None;
+    }
+    let mut axes = Vec::from_iter(&sweep.axes);
     axes.sort_by_key(|axis| axis.values.len());
-    axes.into_iter().find_map(|across| {
-        let others = Vec::from_iter(sweep.axes.iter().map(|axis| &axis.name).filter(|name| **name != across.name));
-        let mut header = Vec::from_iter(others.iter().map(|name| written_name(name).to_string()));
-        header.extend(across.values.iter().map(|value| format!("{}={value}", written_name(&across.name))));
-        let mut rows: Vec<Vec<String>> = Vec::new();
-        for setting in &sweep.settings {
-            let key = Vec::from_iter(others.iter().map(|name| setting.values.get(name).cloned().unwrap_or_default()));
-            let row = rows.iter().position(|row| row.starts_with(&key)).unwrap_or(rows.len());
-            if row == rows.len() {
-                rows.push([key, vec!["skipped".into(); across.values.len()]].concat());
-            }
-            let at = across
-                .values
-                .iter()
-                .position(|value| setting.values.get(&across.name) == Some(value))
-                .filter(|_| row < SETTINGS_ON_A_SCREEN)?;
-            rows[row][others.len() + at] = cell(sweep, column, setting.setting);
+    let mut grids = axes.into_iter().filter_map(|across| grid_across(sweep, column, headings, across));
+    grids.find(|grid| grid.lines().all(|line| columns(line) <= width))
+}
+
+/// A grid with a column for each value of `across`, unless it has too many rows for a screen.
+fn grid_across(
+    sweep: &SummaryOfSweep,
+    column: &Column,
+    headings: &Headings<'_>,
+    across: &AxisOfSweep,
+) -> Option<String> {
+    let others = Vec::from_iter(sweep.axes.iter().map(|axis| &axis.name).filter(|name| **name != across.name));
+    let mut header = Vec::from_iter(others.iter().map(|name| written_name(name).to_string()));
+    header.extend(across.values.iter().map(|value| format!("{}={value}", written_name(&across.name))));
+    let mut rows: Vec<Vec<String>> = Vec::new();
+    for setting in &sweep.settings {
+        let key = Vec::from_iter(others.iter().map(|name| setting.values.get(name).cloned().unwrap_or_default()));
+        let row = rows.iter().position(|row| row.starts_with(&key)).unwrap_or(rows.len());
+        if row >= SETTINGS_ON_A_SCREEN {
+            return None;
         }
-        let heading = headings.lines(column, !has_units(sweep, column)).join(" ");
-        let text = format!("  {heading}\n{}", align(plain_table(&header).add_rows(rows), others.len()));
-        text.lines().all(|line| columns(line) <= width).then_some(text)
-    })
+        if row == rows.len() {
+            rows.push([key, vec!["skipped".into(); across.values.len()]].concat());
+        }
+        let at = across.values.iter().position(|value| setting.values.get(&across.name) == Some(value))?;
+        rows[row][others.len() + at] = cell(sweep, column, setting.setting);
+    }
+    let heading = headings.lines(column, !has_units(sweep, column)).join(" ");
+    Some(format!("  {heading}\n{}", align(plain_table(&header).add_rows(rows), others.len())))
 }
 
 /// Writes the numbers that a sweep of one setting names, one on each line, and returns their names.
 pub(super) fn lines_of_sweep(out: &mut String, sweep: &SummaryOfSweep, shown: &[Query], width: usize) -> Vec<Query> {
-    let own = Vec::from_iter(
+    let asked = Vec::from_iter(
         named(sweep).into_iter().filter(|column| (column.asked || !sweep.is_script()) && is_new(column, shown)),
     );
     let line = |column: &&Column| {
-        let (runs, value) =
-            (sweep.settings[0].runs, with_unit(column, &sweep.cell(column, 0), has_units(sweep, column)));
+        let runs = sweep.settings[0].runs;
+        let value = with_unit(column, &sweep.cell(column, 0), has_units(sweep, column));
         let reach = column.cells.first().and_then(|cell| cell.reach);
         let remark = match (column.average, reach) {
             (_, Some(reach)) => format!(" ±{}%", significant(100.0 * reach, 2)),
@@ -221,15 +251,18 @@ pub(super) fn lines_of_sweep(out: &mut String, sweep: &SummaryOfSweep, shown: &[
             (Average::Median, _) if runs > 1 => format!(" (median of {})", counted(runs, "seed")),
             _ => String::new(),
         };
-        let label = column.query().filter(|_| sweep.mechanisms.contains(column)).map(|query| query.metric.label());
-        (label.unwrap_or_else(|| name(column)), value + &remark)
+        let label = match column.query() {
+            Some(query) if sweep.mechanisms.contains(column) => query.metric.label(),
+            _ => name(column),
+        };
+        (label, value + &remark)
     };
-    super::facts::write(out, &Vec::from_iter(own.iter().map(line)), width);
-    if omits_a_fault(sweep, &own) {
+    super::facts::write(out, &Vec::from_iter(asked.iter().map(line)), width);
+    if omits_a_fault(sweep, &asked) {
         paragraph(out, "  ", 2, ENDLESS_FAULT, width, super::DIM);
     }
-    settle_notes(out, &own, width);
-    own.iter().filter_map(|column| column.query()).collect()
+    settle_notes(out, &asked, width);
+    asked.iter().filter_map(|column| column.query()).collect()
 }
 
 /// The numbers that were asked of a single run, each with its name.
@@ -257,7 +290,9 @@ fn with_unit(column: &Column, cell: &Cell, is_a_duration: bool) -> String {
 
 pub(super) fn settle_notes(out: &mut String, all: &[&Column], width: usize) {
     let notes = all.iter().filter_map(|column| crate::view::place::settle_note(column));
-    notes.for_each(|note| paragraph(out, "  ", 2, &note, width, super::DIM));
+    for note in notes {
+        paragraph(out, "  ", 2, &note, width, super::DIM);
+    }
 }
 
 /// Names the numbers of topics that have no column because they are zero.
@@ -275,7 +310,8 @@ fn unit(column: &Column) -> Unit {
 
 /// A number without its unit, if the heading has that.
 fn cell(sweep: &SummaryOfSweep, column: &Column, setting: usize) -> String {
-    let (cell, reach) = (sweep.cell(column, setting), column.cells.get(setting).and_then(|stored| stored.reach));
+    let cell = sweep.cell(column, setting);
+    let reach = column.cells.get(setting).and_then(|stored| stored.reach);
     let number = |value: f64| match unit(column) {
         _ if has_units(sweep, column) => duration(value),
         Unit::Fraction => share(value),

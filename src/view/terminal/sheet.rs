@@ -34,7 +34,8 @@ pub(super) fn notes(out: &mut String, legend: &[String], findings: &Findings, wi
 pub(in crate::view) fn table(sheet: &Sheet, width: usize) -> String {
     let mut labels = vec![sheet.labels.clone()];
     labels.extend(sheet.rows.iter().map(|row| row.labels.clone()));
-    let (mut out, mut all) = (String::new(), blocks(&sheet.columns, width.saturating_sub(margin(&labels))));
+    let mut out = String::new();
+    let mut all = blocks(&sheet.columns, width.saturating_sub(margin(&labels)));
     if all.len() > 1 {
         number_long_labels(&mut out, &mut labels, width);
         all = blocks(&sheet.columns, width.saturating_sub(margin(&labels)));
@@ -66,20 +67,37 @@ fn number_long_labels(out: &mut String, labels: &mut [Vec<String>], width: usize
 
 /// Splits the columns into blocks that fit: between phases if it can, or else between subjects.
 fn blocks(all: &[SheetColumn], room: usize) -> Vec<&[SheetColumn]> {
-    let fits =
-        |some: &[SheetColumn]| laid_out(some).iter().map(|column| column.gap + column.width).sum::<usize>() <= room;
-    let (mut blocks, mut rest) = (Vec::new(), all);
+    let mut blocks = Vec::new();
+    let mut rest = all;
     while !rest.is_empty() {
-        let most = (1..=rest.len()).take_while(|count| fits(&rest[..*count])).last().unwrap_or(1);
-        let ends = |is_end: fn(&SheetColumn, &SheetColumn) -> bool| {
-            (1..=most).rev().find(|at| rest.get(*at).is_none_or(|next| is_end(&rest[at - 1], next)))
-        };
-        let end = ends(|last, next| last.phase != next.phase || last.phase.is_empty() && !continues(last, next));
-        let (block, others) = rest.split_at(end.or_else(|| ends(|last, next| !continues(last, next))).unwrap_or(most));
+        let most = (1..=rest.len()).take_while(|count| total_width(&rest[..*count]) <= room).last().unwrap_or(1);
+        let end = if most == rest.len() { most } else { best_break(rest, most) };
+        let (block, others) = rest.split_at(end);
         blocks.push(block);
         rest = others;
     }
     blocks
+}
+
+fn total_width(block: &[SheetColumn]) -> usize {
+    laid_out(block).iter().map(|column| column.gap + column.width).sum()
+}
+
+/// After how many columns, up to `most`, to break: at the end of a phase, or else not between columns that belong together.
+fn best_break(all: &[SheetColumn], most: usize) -> usize {
+    let mut within_a_phase = None;
+    for end in (1..=most).rev() {
+        let last = &all[end - 1];
+        let next = &all[end];
+        let are_separable = !continues(last, next);
+        if last.phase != next.phase || (last.phase.is_empty() && are_separable) {
+            return end;
+        }
+        if are_separable && within_a_phase.is_none() {
+            within_a_phase = Some(end);
+        }
+    }
+    within_a_phase.unwrap_or(most)
 }
 
 /// Whether a column has the subject of its neighbour, and so need not repeat it.
@@ -98,7 +116,8 @@ fn laid_out(all: &[SheetColumn]) -> Vec<Placed> {
     for phase in all.chunk_by(|a, b| a.phase == b.phase) {
         let first = placed.len();
         for (at, column) in phase.iter().enumerate() {
-            let (is_further, mut heading) = (at > 0 && continues(&phase[at - 1], column), column.name.clone());
+            let is_further = at > 0 && continues(&phase[at - 1], column);
+            let mut heading = column.name.clone();
             if !is_further && !column.subject.is_empty() {
                 heading[0].insert_str(0, &format!("{} ", column.subject));
             }
@@ -113,38 +132,60 @@ fn laid_out(all: &[SheetColumn]) -> Vec<Placed> {
 
 /// One block: the headings, which end on one line, with the name of each phase above its columns, and then the rows.
 fn lines(labels: &[Vec<String>], all: &[SheetColumn]) -> String {
-    let (placed, widths) = (laid_out(all), label_widths(labels));
-    let height = placed.iter().zip(all).map(|(own, column)| own.heading.len() + usize::from(!column.phase.is_empty()));
-    let (height, mut out) = (height.max().unwrap_or(1), String::new());
-    let mut write = |labels: Option<&Vec<String>>, cells: String| {
-        let label = |(at, width): (usize, &usize)| {
-            let text = labels.map_or("", |row| &row[at]);
-            format!("  {text}{}", padding(text, *width))
-        };
-        let _ = writeln!(out, "{}", (widths.iter().enumerate().map(label).collect::<String>() + &cells).trim_end());
-    };
-    let cell = |own: &Placed, text: &str| padding(text, own.gap + own.width) + text;
+    let placed = laid_out(all);
+    let widths = label_widths(labels);
+    let height =
+        placed.iter().zip(all).map(|(place, column)| place.heading.len() + usize::from(!column.phase.is_empty()));
+    let height = height.max().unwrap_or(1);
+    let mut out = String::new();
+
     for from_below in (0..height).rev() {
-        let (mut line, mut rest) = (String::new(), &placed[..]);
-        for phase in all.chunk_by(|a, b| a.phase == b.phase) {
-            let (own, name) = (&rest[..phase.len()], &phase[0].phase);
-            rest = &rest[phase.len()..];
-            if !name.is_empty() && own.iter().map(|one| one.heading.len()).max() == Some(from_below) {
-                let room = own.iter().map(|one| one.gap + one.width).sum::<usize>() - GAPS[1];
-                let name = if columns(name) + 1 < room { format!("{name} ") } else { format!("{name:>room$}") };
-                let _ = write!(line, "{}{name:─<room$}", " ".repeat(GAPS[1]));
-                continue;
-            }
-            line.extend(
-                own.iter().map(|one| cell(one, one.heading.iter().rev().nth(from_below).map_or("", String::as_str))),
-            );
-        }
-        write((from_below == 0).then(|| &labels[0]), line);
+        let row_labels = if from_below == 0 { &labels[0][..] } else { &[] };
+        write_line(&mut out, row_labels, &widths, &heading_line(all, &placed, from_below));
     }
-    for (at, row) in labels[1..].iter().enumerate() {
-        if all.iter().any(|column| !column.cells[at].is_empty()) {
-            write(Some(row), placed.iter().zip(all).map(|(own, column)| cell(own, &column.cells[at])).collect());
+    for (row, row_labels) in labels[1..].iter().enumerate() {
+        if all.iter().any(|column| !column.cells[row].is_empty()) {
+            let cells = placed.iter().zip(all).map(|(place, column)| right_aligned(place, &column.cells[row]));
+            write_line(&mut out, row_labels, &widths, &String::from_iter(cells));
         }
     }
     out
+}
+
+/// One line of the headings. The name of a phase stands right above the tallest heading of its columns.
+fn heading_line(all: &[SheetColumn], placed: &[Placed], from_below: usize) -> String {
+    let mut line = String::new();
+    let mut rest = placed;
+    for phase in all.chunk_by(|a, b| a.phase == b.phase) {
+        let name = &phase[0].phase;
+        let places = &rest[..phase.len()];
+        rest = &rest[phase.len()..];
+
+        let tallest = places.iter().map(|place| place.heading.len()).max();
+        if !name.is_empty() && tallest == Some(from_below) {
+            let room = places.iter().map(|place| place.gap + place.width).sum::<usize>() - GAPS[1];
+            let name = if columns(name) + 1 < room { format!("{name} ") } else { format!("{name:>room$}") };
+            let _ = write!(line, "{}{name:─<room$}", " ".repeat(GAPS[1]));
+        } else {
+            for place in places {
+                let text = place.heading.iter().rev().nth(from_below).map_or("", String::as_str);
+                line += &right_aligned(place, text);
+            }
+        }
+    }
+    line
+}
+
+fn right_aligned(place: &Placed, text: &str) -> String {
+    padding(text, place.gap + place.width) + text
+}
+
+fn write_line(out: &mut String, labels: &[String], label_widths: &[usize], cells: &str) {
+    let mut line = String::new();
+    for (index, width) in label_widths.iter().enumerate() {
+        let label = labels.get(index).map_or("", String::as_str);
+        line += &format!("  {label}{}", padding(label, *width));
+    }
+    line += cells;
+    let _ = writeln!(out, "{}", line.trim_end());
 }

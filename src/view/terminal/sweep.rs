@@ -16,18 +16,25 @@ use crate::view::form::{self, Contents};
 
 /// Renders a sweep `width` columns wide. `is_choice` says that the sweep comes from `choose`.
 pub fn sweep(sweep: &SummaryOfSweep, is_choice: bool, verbosity: Verbosity, width: usize) -> String {
-    let (sweep, mut out) = (&*sweep.as_shown(), String::new());
+    let sweep = &*sweep.as_shown();
+    let mut out = String::new();
     first_lines(&mut out, sweep, is_choice, width);
     out.push('\n');
-    sweep.answer.iter().for_each(|found| answer::bounds(&mut out, sweep, found, is_choice, verbosity, width));
-    sweep.precision.iter().for_each(|reached| answer::precision(&mut out, reached, width));
+    if let Some(found) = &sweep.answer {
+        answer::bounds(&mut out, sweep, found, is_choice, verbosity, width);
+    }
+    if let Some(reached) = &sweep.precision {
+        answer::precision(&mut out, reached, width);
+    }
     cases::cases(&mut out, sweep, is_choice, verbosity, width);
     script::of_sweep(&mut out, sweep, width);
     // Grids show no intervals, which a precision asks for.
-    let grids = Grids::from_sweep(sweep, width).filter(|_| !is_choice && sweep.precision.is_none());
+    let grids = if !is_choice && sweep.precision.is_none() { Grids::from_sweep(sweep, width) } else { None };
     let shown = numbers(&mut out, sweep, grids.as_ref(), is_choice, verbosity, width);
     out.push('\n');
-    sweep.answer.iter().for_each(|found| answer::others(&mut out, sweep, found, is_choice, verbosity, width));
+    if let Some(found) = &sweep.answer {
+        answer::others(&mut out, sweep, found, is_choice, verbosity, width);
+    }
     if verbosity == Verbosity::Details {
         harms::write_details(&mut out, sweep, width);
         out.push('\n');
@@ -41,7 +48,9 @@ pub fn sweep(sweep: &SummaryOfSweep, is_choice: bool, verbosity: Verbosity, widt
         if sweep.expect.is_empty() && !sweep.has_step_expectations && !sweep.has_cases() {
             let _ = writeln!(out, "  {DIM}{NOTHING_TESTED}{RESET}");
         }
-        sweep.frontier.iter().for_each(|frontier| write_frontier(&mut out, frontier, width));
+        if let Some(frontier) = &sweep.frontier {
+            write_frontier(&mut out, frontier, width);
+        }
     }
     notes::write(&mut out, &notes::of_sweep(sweep, grids.as_ref(), verbosity), verbosity, width);
     super::without_gaps(&out)
@@ -49,7 +58,8 @@ pub fn sweep(sweep: &SummaryOfSweep, is_choice: bool, verbosity: Verbosity, widt
 
 /// What the clients of a sweep saw, without styles, for a report.
 pub(in crate::view) fn seen_in_sweep(sweep: &SummaryOfSweep, is_choice: bool, width: usize) -> String {
-    let (sweep, mut out) = (&*sweep.as_shown(), String::new());
+    let sweep = &*sweep.as_shown();
+    let mut out = String::new();
     let grids = Grids::from_sweep(sweep, width).filter(|grids| !is_choice && grids.are_complete());
     numbers(&mut out, sweep, grids.as_ref(), is_choice, Verbosity::Answer, width);
     super::without_gaps(&super::unstyled(&out))
@@ -57,12 +67,16 @@ pub(in crate::view) fn seen_in_sweep(sweep: &SummaryOfSweep, is_choice: bool, wi
 
 /// Writes the verdict, and what ran. An answer or the worst case is the verdict, or stands below it.
 fn first_lines(out: &mut String, sweep: &SummaryOfSweep, is_choice: bool, width: usize) {
-    let worst = crate::view::cases::headline(sweep).filter(|_| sweep.answer.is_none());
+    let worst = if sweep.answer.is_none() { crate::view::cases::headline(sweep) } else { None };
     let has_verdict = !sweep.expect.is_empty() || sweep.has_step_expectations || sweep.status != Status::Passed;
     let mut lead = String::new();
     let reservation = is_choice.then(|| crate::view::omissions::reservation(&sweep.left_out));
-    sweep.answer.iter().for_each(|found| answer::statement(&mut lead, found, reservation.as_deref(), width));
-    worst.iter().for_each(|text| paragraph(&mut lead, if has_verdict { "  " } else { "" }, 2, text, width, BOLD));
+    if let Some(found) = &sweep.answer {
+        answer::statement(&mut lead, found, reservation.as_deref(), width);
+    }
+    if let Some(text) = &worst {
+        paragraph(&mut lead, if has_verdict { "  " } else { "" }, 2, text, width, BOLD);
+    }
     if sweep.status == Status::Failed || lead.is_empty() || has_verdict && !is_choice {
         return opening::of_sweep(out, sweep, &lead, width);
     }
@@ -91,23 +105,28 @@ fn numbers(
         sheet::notes(out, &grids.legend(), &form::findings::below_grids(sweep, grids.are_complete()), width);
         out.push('\n');
     }
-    let first = sweep.answer.iter().flat_map(|answer| &answer.settings).next().map_or(0, |one| one.setting);
+    let first = sweep.answer.iter().flat_map(|answer| &answer.settings).next().map_or(0, |fit| fit.setting);
     let shown = match verbosity {
         _ if sweep.has_cases() => settings::only_asked(out, sweep, false, width),
-        Verbosity::Answer if grids.is_some() => {
-            settings::only_asked(out, sweep, grids.is_some_and(|it| it.has_other_axes() && it.are_complete()), width)
-        }
+        Verbosity::Answer if grids.is_some() => settings::only_asked(
+            out,
+            sweep,
+            grids.is_some_and(|grids| grids.has_other_axes() && grids.are_complete()),
+            width,
+        ),
         Verbosity::Answer if is_choice => {
-            let mut own = form::by_phase::setting_sheet(sweep, first, Contents::Usual);
-            own.labels.iter_mut().for_each(|heading| *heading = sweep.name_of(first).into());
-            sheet::write(out, &own, width);
+            let mut table = form::by_phase::setting_sheet(sweep, first, Contents::Usual);
+            for heading in &mut table.labels {
+                *heading = sweep.name_of(first).into();
+            }
+            sheet::write(out, &table, width);
             out.push('\n');
             settings::only_asked(out, sweep, false, width)
         }
         _ if sweep.settings.len() == 1 => {
-            let own = form::by_phase::setting_sheet(sweep, 0, contents);
-            sheet::write(out, &own, width);
-            let shown = Vec::from_iter(own.columns.into_iter().flat_map(|one| one.queries));
+            let table = form::by_phase::setting_sheet(sweep, 0, contents);
+            sheet::write(out, &table, width);
+            let shown = Vec::from_iter(table.columns.into_iter().flat_map(|column| column.queries));
             // What `--show` asks for gets its line, also if the table has it.
             [settings::lines_of_sweep(out, sweep, if sweep.has_show { &shown } else { &[] }, width), shown].concat()
         }
@@ -122,9 +141,10 @@ fn numbers(
 }
 
 fn violated_steps(out: &mut String, sweep: &SummaryOfSweep, verbosity: Verbosity, width: usize) {
-    let (steps, most) = (&sweep.violated_steps, verbosity.item_limit(3));
+    let steps = &sweep.violated_steps;
+    let most = verbosity.item_limit(3);
     for ViolatedStep { setting, seed, step } in steps.iter().take(most) {
-        let script = sweep.settings.get(*setting as usize).map_or(&[][..], |one| &one.script);
+        let script = sweep.settings.get(*setting as usize).map_or(&[][..], |setting| &setting.script);
         let with =
             if sweep.settings.len() > 1 { format!("{}, ", sweep.name_of(*setting as usize)) } else { String::new() };
         let text = format!("{with}seed {seed}: {} did not come out as expected", step_label(step, script));
@@ -142,8 +162,14 @@ fn write_frontier(out: &mut String, frontier: &Frontier, width: usize) {
     for statement in &frontier.statements {
         paragraph(out, &format!("  {color}▸{RESET} "), 4, statement, width, style);
     }
-    let texts = frontier.dominated.iter().map(|one| &one.text).chain(frontier.trade_offs.iter().map(|one| &one.text));
-    texts.for_each(|text| paragraph(out, &format!("  {DIM}·{RESET} "), 4, text, width, ""));
+    let texts = frontier
+        .dominated
+        .iter()
+        .map(|dominated| &dominated.text)
+        .chain(frontier.trade_offs.iter().map(|trade_off| &trade_off.text));
+    for text in texts {
+        paragraph(out, &format!("  {DIM}·{RESET} "), 4, text, width, "");
+    }
     if !frontier.notes.is_empty() {
         paragraph(out, "    ", 4, &frontier.notes.join("; "), width, DIM);
     }

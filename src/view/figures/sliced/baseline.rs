@@ -23,29 +23,39 @@ pub(super) struct Baseline<'a> {
 
 impl<'a> Baseline<'a> {
     pub fn new(given: &[(String, String)], settings: Option<&'a Settings<'a>>) -> Result<Baseline<'a>, InputError> {
-        let wrong = |error: InputError| error.field("--baseline");
-        let settings =
-            settings.ok_or_else(|| wrong(InputError::new("needs results of a sweep, not of a single run")))?;
+        const OPTION: &str = "--baseline";
+        let Some(settings) = settings else {
+            return Err(InputError::new("needs results of a sweep, not of a single run").field(OPTION));
+        };
         let all = settings.numbers.settings();
-        let axes = || all.iter().take(1).flat_map(|values| *values).map(|(axis, _)| axis.as_str());
-        let (mut fixed, mut labels) = (BTreeMap::new(), Vec::new());
+        let axes = all.first().copied().unwrap_or_default().iter().map(|(axis, _)| axis.as_str());
+
+        let mut fixed = BTreeMap::new();
+        let mut labels = Vec::new();
         for (name, wanted) in given {
-            let axis = axis_called(name, axes()).or_else(|| axis_called(&name.to_lowercase(), axes()));
-            let at = axes().position(|own| Some(own) == axis);
-            let at = at.ok_or_else(|| wrong(InputError::unknown("axis", name, axes().map(written_name))))?;
-            let values = distinct(all.iter().map(|own| own[at].1.as_str()));
-            let unknown = || wrong(InputError::unknown("value", wanted, values.iter().map(String::as_str)));
-            let value = label_meant(wanted, &values).ok_or_else(unknown)?;
-            labels.push(value_label(&all[0][at].0, value));
-            fixed.insert(at, value.clone());
+            let axis = axis_called(name, axes.clone()).or_else(|| axis_called(&name.to_lowercase(), axes.clone()));
+            let Some(index) = axes.clone().position(|candidate| Some(candidate) == axis) else {
+                return Err(InputError::unknown("axis", name, axes.map(written_name)).field(OPTION));
+            };
+            let values = distinct(all.iter().map(|setting| setting[index].1.as_str()));
+            let Some(value) = label_meant(wanted, &values) else {
+                return Err(InputError::unknown("value", wanted, values.iter().map(String::as_str)).field(OPTION));
+            };
+            labels.push(value_label(&all[0][index].0, value));
+            fixed.insert(index, value.clone());
         }
-        let key = |values: &'a [(String, String)]| Vec::from_iter(values.iter().map(|(_, value)| value));
-        let numbered = BTreeMap::from_iter(all.iter().map(|values| key(values)).zip(0..));
-        let of = all.iter().map(|values| {
-            let wanted = key(values).into_iter().enumerate().map(|(at, own)| fixed.get(&at).unwrap_or(own));
-            numbered.get(&Vec::from_iter(wanted)).copied()
-        });
-        Ok(Baseline { label: labels.join(", "), settings, of: of.collect() })
+
+        // The baseline of a setting has the given values, and those of the setting on all other axes.
+        let numbers = BTreeMap::from_iter(all.iter().copied().zip(0..));
+        let mut baselines = Vec::new();
+        for values in &all {
+            let mut wanted = values.to_vec();
+            for (index, value) in &fixed {
+                wanted[*index].1.clone_from(value);
+            }
+            baselines.push(numbers.get(&wanted[..]).copied());
+        }
+        Ok(Baseline { label: labels.join(", "), settings, of: baselines })
     }
 
     /// The ratio of a number for each subject. Adds notes on those that lack a value or an interval.
@@ -65,16 +75,17 @@ impl<'a> Baseline<'a> {
         for subject in subjects {
             let query = number.within(subject.split).expect("a column has no baseline");
             let slice = slices.iter().find(|slice| slice.query == query).expect("each query has a slice");
-            let (own, baseline) = (cells[&query][subject.setting], self.of[subject.setting]);
-            let (medians, of_failures) =
-                (own.statistic == Statistic::Median, matches!(number.source, Source::Failures(_)));
+            let cell = cells[&query][subject.setting];
+            let baseline = self.of[subject.setting];
+            let medians = cell.statistic == Statistic::Median;
+            let of_failures = matches!(number.source, Source::Failures(_));
             let ratio = baseline.map(|baseline| slice.ratio([subject.setting, baseline], medians, of_failures));
-            let mut ratio = ratio.unwrap_or(Cell::gap(Gap::NoData, own.statistic));
-            let is_exact = baseline == Some(subject.setting) || own.zero() == Some(Zero::Guaranteed);
+            let mut ratio = ratio.unwrap_or(Cell::gap(Gap::NoData, cell.statistic));
+            let is_exact = baseline == Some(subject.setting) || cell.zero() == Some(Zero::Guaranteed);
             ratio.interval.take_if(|_| is_exact);
             let why = match (ratio.value, ratio.interval) {
                 // The number itself has a note.
-                _ if own.value.is_err() => None,
+                _ if cell.value.is_err() => None,
                 _ if baseline.is_none() => Some("No ratio of {}, because the sweep has skipped the baseline"),
                 (Err(_), _) => Some("No ratio of {}, because that of the baseline is 0 or has no value"),
                 (_, None) if !is_exact && self.settings.seeds.1 > 1 => {
@@ -84,7 +95,9 @@ impl<'a> Baseline<'a> {
                 _ if ratio.runs_without > 0 => Some("The ratio of {} leaves out seeds in which it is undefined"),
                 _ => None,
             };
-            why.into_iter().for_each(|why| lacks.entry(why).or_default().push(subject.label(|_| true)));
+            if let Some(why) = why {
+                lacks.entry(why).or_default().push(subject.label(|_| true));
+            }
             ratios.push(ratio);
         }
         let sentence = |(why, marks): (&str, Vec<String>)| {

@@ -32,8 +32,9 @@ fn number(value: f64, unit: Unit) -> String {
 
 pub(super) fn cell(cell: &Cell, unit: Unit, setting: usize) -> GridCell {
     let shown = |value: f64| if value.is_finite() { number(value, unit) } else { "∞".into() };
-    let (value, text) = (cell.size().filter(|size| cell.value.is_ok() || size.is_infinite()), text(cell, &shown));
-    let interval = cell.interval.filter(|_| cell.value.is_ok());
+    let value = cell.size().filter(|size| cell.value.is_ok() || size.is_infinite());
+    let text = text(cell, &shown);
+    let interval = if cell.value.is_ok() { cell.interval } else { None };
     let detail = interval.filter(|(low, high)| low < high).map_or(String::new(), |(low, high)| {
         // One event in a few runs gives a lower end with a dozen zeros.
         let low = if low < value.unwrap_or(0.0) / 1e3 { 0.0 } else { low };
@@ -63,16 +64,16 @@ pub(super) fn heatmap(figure: &CustomFigure, subjects: &[Subject], values: &Valu
         let error = InputError::new("a heat map needs two axes that vary").field("--kind");
         return Err(error.hint("add an axis, or let `by` be `region`, `client`, `node` or `window`"));
     };
-    let side = |dimension: &Dimension| Side {
+    let [rows, columns] = [down, across].map(|dimension| Side {
         key: dimension.name().into(),
         labels: values_on(dimension, subjects),
         ..Side::default()
-    };
-    let (rows, columns) = (side(down), side(across));
+    });
     let (title, unit) = match &values.relative {
         Some((baseline, _)) => (format!("{}{RELATIVE}{baseline}", figure.y[0].label()), Unit::Ratio),
         None => (figure.y[0].axis().label, figure.y[0].unit()),
     };
+
     let mut grids: Vec<Grid> = Vec::new();
     for (subject, value) in subjects.iter().zip(values.drawn(0)) {
         let title = subject.label(|dimension| dimension != across && dimension != down);
@@ -87,15 +88,16 @@ pub(super) fn heatmap(figure: &CustomFigure, subjects: &[Subject], values: &Valu
     }
     let not_drawn = not_drawn_note(&Vec::from_iter(grids.iter().map(|grid| grid.title.clone())), GRIDS_MAX);
     grids.truncate(GRIDS_MAX);
-    let cells = || grids.iter().flat_map(|grid| &grid.cells).flatten().flatten();
-    let known = || cells().filter_map(|cell| cell.value).filter(|value| value.is_finite());
-    let key = if cells().any(|cell| !cell.detail.is_empty()) { "; below each value is its interval" } else { "" };
-    let has_unbounded = cells().any(|cell| cell.value.is_some_and(f64::is_infinite));
+
+    let cells = Vec::from_iter(grids.iter().flat_map(|grid| &grid.cells).flatten().flatten());
+    let known = cells.iter().filter_map(|cell| cell.value).filter(|value| value.is_finite());
+    let key = if cells.iter().any(|cell| !cell.detail.is_empty()) { "; below each value is its interval" } else { "" };
+    let has_unbounded = cells.iter().any(|cell| cell.value.is_some_and(f64::is_infinite));
     let hatched =
         if has_unbounded { " Hatched cells have no finite value: failures reach it, or it has not ended." } else { "" };
     Ok(Grids {
-        darkest: known().fold(0.0, f64::max),
-        lightest: known().reduce(f64::min).unwrap_or(0.0),
+        darkest: known.clone().fold(0.0, f64::max),
+        lightest: known.reduce(f64::min).unwrap_or(0.0),
         has_shares: unit == Unit::Fraction,
         legend: vec![Sign::None.means(format!("Darker is higher{key}.{hatched}"))],
         notes: Vec::from_iter(not_drawn.map(|note| note + " --where chooses them.")),
@@ -109,7 +111,8 @@ pub(super) fn heatmap(figure: &CustomFigure, subjects: &[Subject], values: &Valu
 pub(super) fn table(figure: &CustomFigure, subjects: &[Subject], values: &Values, is_sweep: bool) -> Table {
     let across = if let Abscissa::Dimension(across) = &figure.x { Some(across) } else { None };
     let places = across.map_or(vec![String::new()], |across| values_on(across, subjects));
-    let (mut columns, mut sources) = (Vec::new(), Vec::new());
+    let mut columns = Vec::new();
+    let mut sources = Vec::new();
     for (y, number) in figure.y.iter().enumerate() {
         for place in &places {
             let [key, words] = across.map_or(Default::default(), |across| {
@@ -126,8 +129,10 @@ pub(super) fn table(figure: &CustomFigure, subjects: &[Subject], values: &Values
             }
         }
     }
-    let (keys, blank) = (other_dimensions(figure, subjects), GridCell { text: NO_DATA.into(), ..GridCell::default() });
-    let (mut rows, mut numbered) = (Vec::new(), BTreeMap::new());
+    let keys = other_dimensions(figure, subjects);
+    let blank = GridCell { text: NO_DATA.into(), ..GridCell::default() };
+    let mut rows = Vec::new();
+    let mut numbered = BTreeMap::new();
     for (at, subject) in subjects.iter().enumerate() {
         let labels = Vec::from_iter(keys.iter().map(|key| subject.value(key).to_string()));
         let row = *numbered.entry(labels.clone()).or_insert(rows.len());
@@ -135,9 +140,9 @@ pub(super) fn table(figure: &CustomFigure, subjects: &[Subject], values: &Values
             let setting = (is_sweep && across.is_none()).then_some(subject.setting as u64);
             rows.push(Row { setting, labels, cells: vec![blank.clone(); columns.len()] });
         }
-        for (own, (place, all, unit)) in rows[row].cells.iter_mut().zip(&sources) {
+        for (target, (place, all, unit)) in rows[row].cells.iter_mut().zip(&sources) {
             if across.is_none_or(|across| subject.value(across) == *place) {
-                *own = cell(&all[at], *unit, subject.setting);
+                *target = cell(&all[at], *unit, subject.setting);
             }
         }
     }

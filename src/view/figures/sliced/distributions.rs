@@ -23,7 +23,8 @@ pub(super) fn content<'a>(
     is_tail: bool,
 ) -> Result<Content<'a>, Unanswered> {
     let all = numbers.samples(&figure.queries())?;
-    let (mut traces, mut failing, mut empty) = (Vec::new(), [const { Vec::new() }; 3], Vec::new());
+    let mut traces = Vec::new();
+    let mut remarks = Remarks::default();
     for (y, number) in figure.y.iter().enumerate() {
         let Source::Samples(of) = number.source else {
             unreachable!("a distribution shares its figure with no number")
@@ -31,69 +32,88 @@ pub(super) fn content<'a>(
         for subject in subjects {
             let samples = &all[&number.within(subject.split).expect("it is no column")][subject.setting];
             let name = [number.to_string(), subject.label(|_| true)].join(", ").trim_end_matches(", ").to_string();
-            if let Samples::Histogram(ok, failed @ 1..) = samples {
-                let failed = share(*failed as f64 / (ok.count + failed) as f64);
-                match of.operations() {
-                    Some(_) => failing[usize::from(of.has_failures())].push(format!("{name} ({failed} fail)")),
-                    None => failing[2].push(format!("{name} ({failed})")),
-                }
-            }
-            let point = |(x, q): (f64, f64)| Point {
+            let points = line(samples, of, is_tail).into_iter().map(|(x, q)| Point {
                 x,
                 y: if is_tail { 1.0 - q } else { q },
                 setting: Some(subject.setting as u64),
                 ..Point::default()
-            };
-            let points = Vec::from_iter(line(samples, of, is_tail).into_iter().map(point));
+            });
+            let points = Vec::from_iter(points);
+
+            if let Samples::Histogram(ok, failed @ 1..) = samples {
+                let failed = share(*failed as f64 / (ok.count + failed) as f64);
+                if of.operations().is_none() {
+                    remarks.lower_bounds.push(format!("{name} ({failed})"));
+                } else if of.has_failures() {
+                    remarks.failures_last.push(format!("{name} ({failed} fail)"));
+                } else {
+                    remarks.failures_left_out.push(format!("{name} ({failed} fail)"));
+                }
+            }
             let have_all_failed = matches!(samples, Samples::Histogram(ok, 1..) if ok.count == 0);
-            empty.extend((points.is_empty() && !have_all_failed).then_some(name));
+            if points.is_empty() && !have_all_failed {
+                remarks.too_few.push(name);
+            }
             traces.push(Trace { y, subject, points, shades: Vec::new() });
         }
     }
-    // The lowest samples lie arbitrarily close to 0, so they do not decide the scale.
-    let xs = |from: f64| {
-        traces
-            .iter()
-            .flat_map(|one| &one.points)
-            .filter(move |it| (if is_tail { 1.0 - it.y } else { it.y }) >= from)
-            .map(|it| it.x)
-    };
-    let least = |from| xs(from).fold(f64::INFINITY, f64::min);
-    let is_log = figure.y[0].unit() != Unit::Count
-        && least(0.0) > 0.0
-        && (is_tail || xs(0.0).fold(0.0, f64::max) >= LOG_SPAN * least(0.5));
-    let x = Axis {
-        label: shared_label(&Vec::from_iter(&figure.y)),
-        scale: if is_log { Scale::Log } else { Scale::Linear },
-        // Values far from 0 would otherwise make one vertical stroke.
-        least: (!is_log && 2.0 * least(0.0) <= xs(0.0).fold(0.0, f64::max)).then_some(0.0),
-        ..figure.y[0].axis()
-    };
-    let notes = [
-        ("Failures are left out", &failing[0]),
-        ("Failures rank last, so a line ends where they begin", &failing[1]),
-        ("Values with only a lower bound rank last, so a line ends where they begin", &failing[2]),
-        ("Too few samples to draw", &empty),
-    ];
-    let notes = notes
-        .into_iter()
-        .filter(|(_, names)| !names.is_empty())
-        .map(|(note, names)| format!("{note}: {}.", listed(names)));
-    let statistic = [
-        numbers.files.has_seeds().then_some("Pooled over the seeds."),
-        is_tail.then_some("A line ends where ten samples are left."),
-    ];
-    let statistic = Vec::from_iter(statistic.into_iter().flatten()).join(" ");
+
+    let mut statistic = Vec::new();
+    if numbers.files.has_seeds() {
+        statistic.push("Pooled over the seeds.");
+    }
+    if is_tail {
+        statistic.push("A line ends where ten samples are left.");
+    }
     Ok(Content {
         baseline: None,
-        x,
+        x: value_axis(figure, &traces, is_tail),
         y: figure.y.clone(),
         style: SeriesStyle::Line,
         traces,
-        statistic,
-        notes: notes.collect(),
+        statistic: statistic.join(" "),
+        notes: remarks.notes(),
         warnings: Vec::new(),
     })
+}
+
+/// The names of the lines that need a note, by its reason.
+#[derive(Default)]
+struct Remarks {
+    failures_left_out: Vec<String>,
+    failures_last: Vec<String>,
+    lower_bounds: Vec<String>,
+    too_few: Vec<String>,
+}
+
+impl Remarks {
+    fn notes(self) -> Vec<String> {
+        let notes = [
+            ("Failures are left out", self.failures_left_out),
+            ("Failures rank last, so a line ends where they begin", self.failures_last),
+            ("Values with only a lower bound rank last, so a line ends where they begin", self.lower_bounds),
+            ("Too few samples to draw", self.too_few),
+        ];
+        let needed = notes.into_iter().filter(|(_, names)| !names.is_empty());
+        needed.map(|(note, names)| format!("{note}: {}.", listed(&names))).collect()
+    }
+}
+
+fn value_axis(figure: &CustomFigure, traces: &[Trace], is_tail: bool) -> Axis {
+    let points = traces.iter().flat_map(|trace| &trace.points);
+    let least = points.clone().map(|point| point.x).fold(f64::INFINITY, f64::min);
+    let most = points.clone().map(|point| point.x).fold(0.0, f64::max);
+    // The lowest samples lie arbitrarily close to 0, so they do not decide the scale.
+    let least_median = points.filter(|point| point.y >= 0.5).map(|point| point.x).fold(f64::INFINITY, f64::min);
+    let is_log = figure.y[0].unit() != Unit::Count && least > 0.0 && (is_tail || most >= LOG_SPAN * least_median);
+    // Values far from 0 would otherwise make one vertical stroke.
+    let begins_at_zero = !is_log && 2.0 * least <= most;
+    Axis {
+        label: shared_label(&Vec::from_iter(&figure.y)),
+        scale: if is_log { Scale::Log } else { Scale::Linear },
+        least: begins_at_zero.then_some(0.0),
+        ..figure.y[0].axis()
+    }
 }
 
 /// Values with the share of the samples at or below each.

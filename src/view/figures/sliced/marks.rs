@@ -4,9 +4,9 @@ use super::cells::cell;
 use super::values::{Values, is_total};
 use super::{Content, Subject, Trace};
 use crate::measure::wording::significant;
-use crate::plot::figure::{Form, Point, Scale, SeriesStyle};
+use crate::plot::figure::{Axis, Form, Point, Scale, SeriesStyle};
 use crate::results::numbers::Cell;
-use crate::scenario::show::custom::{Abscissa, CustomFigure, Plotted};
+use crate::scenario::show::custom::{Abscissa, CustomFigure, Dimension, Plotted};
 use crate::scenario::show::options::Kind;
 use crate::view::cell::NO_DATA;
 use crate::view::figures::common::{Estimate, axis, distinct};
@@ -27,23 +27,11 @@ pub(super) fn content<'a>(
 ) -> Content<'a> {
     let are_bars = figure.kind == Kind::Bars;
     let (mut x, style, places) = match &figure.x {
-        Abscissa::Dimension(dimension) => {
-            let names = distinct(subjects.iter().map(|one| one.value(dimension)));
-            let numeric = NumericAxis::of_labels(dimension.name(), &names).filter(|_| !are_bars);
-            let place = |value: &str| match &numeric {
-                Some(numeric) => numeric.position_of_label(value),
-                None => names.iter().position(|name| name == value).map(|at| at as f64),
-            };
-            let places = subjects.iter().map(|one| Some((place(one.value(dimension))?, None))).collect();
-            match numeric {
-                Some(numeric) => (axis(numeric.label(), Scale::Linear, Form::Plain), SeriesStyle::Line, places),
-                None => (axis(dimension.name(), Scale::Names(names), Form::Plain), SeriesStyle::Dots, places),
-            }
-        }
+        Abscissa::Dimension(dimension) => along_dimension(dimension, subjects, are_bars),
         Abscissa::Number(x) => (
             x.axis(),
             SeriesStyle::Dots,
-            Vec::from_iter(values.absolute[figure.y.len()].iter().map(|it| estimate(x, it))),
+            Vec::from_iter(values.absolute[figure.y.len()].iter().map(|cell| estimate(x, cell))),
         ),
         Abscissa::Numbers => {
             let names =
@@ -56,33 +44,50 @@ pub(super) fn content<'a>(
         let values = places.iter().flatten().map(|(x, _)| *x).filter(|x| x.is_finite());
         x.scale = if matches!(figure.x, Abscissa::Number(_)) { scale_of(values) } else { scale_of_steps(values) };
     }
+
     let mut traces = Vec::new();
     for (y, number) in figure.y.iter().enumerate() {
         let aside = if figure.x == Abscissa::Numbers { y as f64 } else { 0.0 };
         for (at, ((subject, place), value)) in subjects.iter().zip(&places).zip(values.drawn(y)).enumerate() {
-            let point = place.zip(estimate(number, value));
             let setting = is_sweep.then_some(subject.setting as u64);
-            let point = point.map(|((x, x_interval), (y, y_interval))| Point {
-                x: x + aside,
-                y,
-                x_interval,
-                y_interval,
-                label: None,
-                setting,
-            });
-            // A missing bar would look like a zero.
-            let gap = || {
-                let reason = cell(&values.absolute[y][at], number.unit(), 0).text;
-                let label =
-                    if values.absolute[y][at].value.is_err() && reason != NO_DATA { reason } else { "no value".into() };
-                Some(Point { x: (*place)?.0 + aside, y: f64::NAN, label: Some(label), setting, ..Point::default() })
+            let points = match (*place, estimate(number, value)) {
+                (Some((x, x_interval)), Some((y, y_interval))) => {
+                    vec![Point { x: x + aside, y, x_interval, y_interval, label: None, setting }]
+                }
+                // A missing bar would look like a zero.
+                (Some((x, _)), None) if are_bars => {
+                    let label = Some(gap_label(&values.absolute[y][at], number));
+                    vec![Point { x: x + aside, y: f64::NAN, label, setting, ..Point::default() }]
+                }
+                _ => Vec::new(),
             };
-            let point = point.or_else(|| gap().filter(|_| are_bars));
-            traces.push(Trace { y, subject, points: Vec::from_iter(point), shades: Vec::new() });
+            traces.push(Trace { y, subject, points, shades: Vec::new() });
         }
     }
-    let (Values { statistic, notes, warnings, relative, .. }, style) =
-        (values, if are_bars { SeriesStyle::Bars } else { style });
+
+    let Values { statistic, notes, warnings, relative, .. } = values;
+    let style = if are_bars { SeriesStyle::Bars } else { style };
     let baseline = relative.map(|(label, _)| label);
     Content { x, y: figure.y.clone(), baseline, style, traces, statistic, notes, warnings }
+}
+
+/// The axis of a dimension, the style that suits it, and the place of each subject on it.
+fn along_dimension(
+    dimension: &Dimension,
+    subjects: &[Subject],
+    are_bars: bool,
+) -> (Axis, SeriesStyle, Vec<Option<Estimate>>) {
+    let values = subjects.iter().map(|subject| subject.value(dimension));
+    let names = distinct(values.clone());
+    if !are_bars && let Some(numeric) = NumericAxis::of_labels(dimension.name(), &names) {
+        let places = values.map(|value| Some((numeric.position_of_label(value)?, None))).collect();
+        return (axis(numeric.label(), Scale::Linear, Form::Plain), SeriesStyle::Line, places);
+    }
+    let places = values.map(|value| Some((names.iter().position(|name| name == value)? as f64, None))).collect();
+    (axis(dimension.name(), Scale::Names(names), Form::Plain), SeriesStyle::Dots, places)
+}
+
+fn gap_label(value: &Cell, number: &Plotted) -> String {
+    let reason = cell(value, number.unit(), 0).text;
+    if value.value.is_err() && reason != NO_DATA { reason } else { "no value".into() }
 }

@@ -66,7 +66,7 @@ struct Content<'a> {
 
 impl Subject<'_> {
     fn value(&self, dimension: &Dimension) -> &str {
-        self.values.iter().find(|(own, _)| own == dimension).map_or("", |(_, value)| value)
+        self.values.iter().find(|(listed, _)| listed == dimension).map_or("", |(_, value)| value)
     }
 
     /// The subject's values on the chosen dimensions, such as `r=quorum, us`.
@@ -109,28 +109,27 @@ fn drawing(
     options: &FigureOptions,
     allows_facets: bool,
 ) -> Result<(Drawing, Vec<String>), Unanswered> {
-    let chosen = settings.map_or(vec![0], |all| all.list.iter().map(|one| one.number).collect());
+    let chosen = settings.map_or(vec![0], |all| all.list.iter().map(|setting| setting.number).collect());
     let values = numbers.settings();
     let chosen = Vec::from_iter(chosen.into_iter().filter_map(|number| Some((number, *values.get(number)?))));
-    let count = |axis: usize| distinct(chosen.iter().filter_map(|(_, own)| Some(own.get(axis)?.1.as_str()))).len();
-    let axes = values.iter().take(1).flat_map(|own| own.iter().enumerate());
-    let axes = Vec::from_iter(axes.map(|(at, (name, _))| (name.as_str(), count(at))));
+    // Each axis, with the number of its values among the chosen settings.
+    let mut axes = Vec::new();
+    for (index, (name, _)) in values.first().copied().unwrap_or_default().iter().enumerate() {
+        let labels = chosen.iter().filter_map(|(_, labels)| Some(labels.get(index)?.1.as_str()));
+        axes.push((name.as_str(), distinct(labels).len()));
+    }
+
     let (options, left_out) = with_columns_of_the_screen(options, numbers, &axes)?;
     let mut figure = CustomFigure::from_options(&options, &axes, &numbers.parts)
         .map_err(|(option, error)| error.field(format!("--{option}")))?;
     let topic_columns = topics::drop_idle(&mut figure, numbers)?;
-    // A line that `where` has left alone keeps its name, and so its style.
-    let is_named = |axis: &Dimension| figure.by.as_ref() == Some(axis) || figure.x == Abscissa::Dimension(axis.clone());
     let mut subjects = Vec::new();
-    for (setting, own) in chosen.iter().copied() {
-        let own =
-            own.iter().zip(&axes).map(|((axis, value), (_, count))| (Dimension::Axis(axis.clone()), value, *count));
-        let own = own.filter(|(axis, _, count)| *count > 1 || is_named(axis));
-        let own = Vec::from_iter(own.map(|(axis, value, _)| (axis, value.clone())));
+    for (setting, setting_values) in chosen {
+        let labels = naming_values(&figure, setting_values, &axes);
         subjects.extend(figure.splits.iter().map(|split| Subject {
             setting,
             split,
-            values: [&own[..], split].concat(),
+            values: [&labels[..], split].concat(),
         }));
     }
     if let (Some(topic), Some(settings)) = (topics::sole_topic(&options, &figure), settings) {
@@ -139,24 +138,47 @@ fn drawing(
             Vec::new(),
         ));
     }
+
     let (mut drawing, mut warnings) = match figure.kind {
         Kind::Heatmap | Kind::Table => of_cells(numbers, settings, &figure, &subjects)?,
         Kind::Marks | Kind::Bars => {
             let is_plain = options.window.is_none() && options.name.is_empty() && figure.kind == Kind::Marks;
-            let of_columns = settings.filter(|_| is_plain).and_then(|settings| name_from_columns(&figure, settings));
+            let of_columns = match settings {
+                Some(settings) if is_plain => name_from_columns(&figure, settings),
+                _ => None,
+            };
             of_marks(numbers, settings, &figure, &subjects, of_columns, allows_facets)?
         }
     };
-    settings.into_iter().for_each(|settings| zeros::shelve(&mut drawing, &figure, settings));
+
+    if let Some(settings) = settings {
+        zeros::shelve(&mut drawing, &figure, settings);
+    }
     if let Some(note) = left_out {
         *drawing.name_mut() = "table".into();
-        warnings.extend((!note.is_empty()).then_some(note));
+        if !note.is_empty() {
+            warnings.push(note);
+        }
     }
     if !figure.baseline.is_empty() {
         let values = Vec::from_iter(figure.baseline.iter().map(|(_, value)| value.as_str())).join(" ");
         *drawing.name_mut() += &format!("-{}", file_name(&format!("relative to {values}")));
     }
     Ok((drawing, warnings))
+}
+
+/// The values of a setting that name its marks. `axes` has the number of drawn values of each axis.
+fn naming_values(figure: &CustomFigure, values: &[(String, String)], axes: &[(&str, usize)]) -> Split {
+    let mut named = Vec::new();
+    for ((axis, value), (_, count)) in values.iter().zip(axes) {
+        let axis = Dimension::Axis(axis.clone());
+        // A line that `where` has left alone keeps its name, and so its style.
+        let is_asked = figure.by.as_ref() == Some(&axis) || figure.x == Abscissa::Dimension(axis.clone());
+        if *count > 1 || is_asked {
+            named.push((axis, value.clone()));
+        }
+    }
+    named
 }
 
 /// Gives a table without numbers those of the screen. It then also returns a note on those that it cannot have, which may
@@ -175,8 +197,10 @@ fn with_columns_of_the_screen(
     };
     let has_own_table = has_show && columns.iter().any(|column| column.asked);
     let shown = columns.iter().filter(|column| !column.is_hidden && (column.asked || !has_own_table));
-    let names = shown.map(|one| {
-        one.query().map_or_else(|| format!("harms.{}.fraction {}", one.of, one.narrowed), |it| it.to_string())
+    let names = shown.map(|column| {
+        column
+            .query()
+            .map_or_else(|| format!("harms.{}.fraction {}", column.of, column.narrowed), |query| query.to_string())
     });
     let (y, others): (Vec<_>, Vec<_>) = names.partition(|name| {
         CustomFigure::from_options(&FigureOptions { y: vec![name.clone()], ..options.clone() }, axes, &numbers.parts)
@@ -206,12 +230,14 @@ fn of_cells(
 ) -> Result<(Drawing, Vec<String>), Unanswered> {
     let values = Values::new(numbers, figure, subjects, settings)?;
     let (name, title) = name_and_title(figure, values.relative.as_ref().map(|(label, _)| label));
-    let (about, mut notes) =
-        (about(numbers, settings, &values.statistic), [&values.warnings[..], &values.notes].concat());
-    let is_open = |one: &Cell| one.value.is_ok() && one.interval.is_some_and(|(_, high)| high.is_infinite());
+    let about = about(numbers, settings, &values.statistic);
+    let mut notes = [&values.warnings[..], &values.notes].concat();
+    let is_open = |cell: &Cell| cell.value.is_ok() && cell.interval.is_some_and(|(_, high)| high.is_infinite());
     let has_open_end =
         (figure.kind == Kind::Table || values.relative.is_none()) && values.absolute.iter().flatten().any(is_open);
-    notes.extend(has_open_end.then(|| "∞: the runs are too few for an upper limit.".into()));
+    if has_open_end {
+        notes.push("∞: the runs are too few for an upper limit.".into());
+    }
     let drawing = if figure.kind == Kind::Table {
         Drawing::Table(Table {
             name,
@@ -246,24 +272,28 @@ fn of_marks(
         let error = InputError::new("bars that stand side by side need one unit").field("--y");
         return Err(error.hint("give a baseline, or an axis as x for a panel of each unit").into());
     }
+
     // Scripts rely on the file of a column, or of a number that runs have, so it is written even if it has only notes.
-    let is_withheld = figure.x != Abscissa::Time && !content.warnings.is_empty();
-    let may_be_empty =
-        (allows_facets && of_columns.is_some() || is_withheld) && !subjects.is_empty() && content.baseline.is_none();
-    if !may_be_empty && content.traces.iter().flat_map(|trace| &trace.points).all(|point| !point.y.is_finite()) {
-        let all = content.warnings.iter().chain(content.notes.iter().filter(|_| figure.x != Abscissa::Time));
-        let why = all.map(|why| lower(why.trim_end_matches('.'))).reduce(|all, why| format!("{all}; {why}"));
-        let why = why.unwrap_or("no run has enough data for it".into());
-        return Err(InputError::new(format!("`{}` has no value to draw", figure.y[0])).hint(why).into());
+    let is_stored_column = allows_facets && of_columns.is_some();
+    let is_measured_but_withheld = figure.x != Abscissa::Time && !content.warnings.is_empty();
+    let is_relied_on = is_stored_column || is_measured_but_withheld;
+    let may_be_empty = is_relied_on && !subjects.is_empty() && content.baseline.is_none();
+    let has_value = content.traces.iter().flat_map(|trace| &trace.points).any(|point| point.y.is_finite());
+    if !has_value && !may_be_empty {
+        return Err(nothing_to_draw(figure, &content).into());
     }
+
     let about = about(numbers, settings, &content.statistic);
     let (name, title) = name_and_title(figure, content.baseline.as_ref());
+
+    // The figure shows the warnings as its first notes.
     let mut warnings = std::mem::take(&mut content.warnings);
     let unfinished = Vec::from_iter(content.notes.iter().filter(|note| is_open_ended(note)).cloned());
     content.notes.splice(..0, warnings.clone());
-    // A table of the data has no notes, and lacks these rows.
+    // Unfinished times become warnings too, since a table of the data lacks both their rows and the notes.
     warnings.extend(unfinished);
-    let is_joined = allows_facets && of_columns.is_some() && content.style == SeriesStyle::Line;
+
+    let is_joined = is_stored_column && content.style == SeriesStyle::Line;
     let layout = if is_joined {
         Layout::Joined
     } else if allows_facets {
@@ -276,24 +306,34 @@ fn of_marks(
     Ok((panels::drawing(figure, content, styles, [of_columns.unwrap_or(name), title, about], layout), warnings))
 }
 
+fn nothing_to_draw(figure: &CustomFigure, content: &Content) -> InputError {
+    let notes = if figure.x == Abscissa::Time { &[][..] } else { &content.notes };
+    let sentences = content.warnings.iter().chain(notes);
+    let reasons = Vec::from_iter(sentences.map(|sentence| lower(sentence.trim_end_matches('.'))));
+    let hint = if reasons.is_empty() { "no run has enough data for it".into() } else { reasons.join("; ") };
+    InputError::new(format!("`{}` has no value to draw", figure.y[0])).hint(hint)
+}
+
 /// One column of `summary.csv` or `windows.csv` against an axis or another column is named after these, units included.
 fn name_from_columns(figure: &CustomFigure, settings: &Settings) -> Option<String> {
-    let column = |number: &Plotted| {
-        let Narrow { window, client: None, nodes: None, step: None } = &number.narrow else { return None };
-        let cells = settings.numbers.column(&number.column, window.as_deref().unwrap_or("all"));
-        let is_there = match window {
-            Some(_) => cells.iter().any(|cell| cell.size().is_some()),
-            None => settings.numbers.column_names().contains(&number.column),
-        };
-        is_there.then(|| format!("{}{}", number.column, number.narrow))
-    };
     let ([y], None | Some(Dimension::Axis(_))) = (&figure.y[..], &figure.by) else { return None };
     let x = match &figure.x {
         Abscissa::Dimension(Dimension::Axis(axis)) => axis.clone(),
-        Abscissa::Number(x) => column(x)?,
+        Abscissa::Number(x) => stored_name(x, settings)?,
         _ => return None,
     };
-    Some(file_name(&format!("{}-against-{x}", column(y)?)))
+    Some(file_name(&format!("{}-against-{x}", stored_name(y, settings)?)))
+}
+
+/// The name of a number, if the sweep's tables have it.
+fn stored_name(number: &Plotted, settings: &Settings) -> Option<String> {
+    let Narrow { window, client: None, nodes: None, step: None } = &number.narrow else { return None };
+    let cells = settings.numbers.column(&number.column, window.as_deref().unwrap_or("all"));
+    let is_there = match window {
+        Some(_) => cells.iter().any(|cell| cell.size().is_some()),
+        None => settings.numbers.column_names().contains(&number.column),
+    };
+    is_there.then(|| format!("{}{}", number.column, number.narrow))
 }
 
 fn name_and_title(figure: &CustomFigure, baseline: Option<&String>) -> (String, String) {
@@ -310,7 +350,7 @@ fn name_and_title(figure: &CustomFigure, baseline: Option<&String>) -> (String, 
     let labels = figure.y.iter().enumerate().map(|(at, y)| (at, label_along(&figure.x, y.label())));
     let labels = Vec::from_iter(labels.map(|(at, label)| if at > 0 { lower(&label) } else { label }));
     let subject = match &labels[..] {
-        [one, other] => format!("{one} and {other}"),
+        [first, other] => format!("{first} and {other}"),
         all => listed(all),
     };
     // File systems limit the length of a name.

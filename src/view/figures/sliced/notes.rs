@@ -12,51 +12,51 @@ pub(in crate::view::figures) fn of_marks(number: &Plotted, marks: &[(String, Cel
     let name = number.metric().map_or(number.column.clone(), ToString::to_string);
     let has_failures = number.metric().and_then(|metric| metric.distribution()).is_some_and(Distribution::has_failures);
     let is_quantile = number.metric().is_some_and(|metric| metric.quantile().is_some());
-    let has_pooled = marks.iter().any(|(_, one)| one.statistic == Statistic::Pooled && one.interval.is_some());
+    let has_pooled = marks.iter().any(|(_, cell)| cell.statistic == Statistic::Pooled && cell.interval.is_some());
     let mut all: Vec<(String, String)> = Vec::new();
-    for (mark, one) in marks {
+    for (mark, cell) in marks {
         let mut add = |note: &str, detail: &str| {
             all.push((note.into(), if detail.is_empty() { mark.clone() } else { format!("{mark} ({detail})") }));
         };
         let shown = &|value| quantity(value, number.unit());
-        let fail = text(&Cell::failing(one.failed), shown);
-        match one.value {
+        let fail = text(&Cell::failing(cell.failed), shown);
+        match cell.value {
             Err(Gap::Off) => add(&format!("No {name}, because its mechanism is off"), ""),
             Err(Gap::NoEvent) => add(&format!("No {name}, because nothing happened that it measures"), ""),
-            Err(Gap::TooFewSamples) if one.statistic == Statistic::Median && marks.len() > 1 => {
+            Err(Gap::TooFewSamples) if cell.statistic == Statistic::Median && marks.len() > 1 => {
                 add(&format!("A run has too few samples for {name}, which `--show` would pool"), "")
             }
             Err(Gap::NoData | Gap::TooFewSamples) => add(&format!("Too little data for {name}"), ""),
             Err(Gap::Never) => {
-                let has_bound = one.least.is_some() || one.unfinished.is_some();
-                add(&open_ended(number.metric()), &if has_bound { text(one, shown) } else { String::new() })
+                let has_bound = cell.least.is_some() || cell.unfinished.is_some();
+                add(&open_ended(number.metric()), &if has_bound { text(cell, shown) } else { String::new() })
             }
             Err(Gap::Failures) => add(&format!("No {name}, because failures reach it"), &fail),
-            Ok(_) if one.failed < FAILED_MIN => {}
+            Ok(_) if cell.failed < FAILED_MIN => {}
             Ok(_) if !has_failures => add("Failures are left out", &fail),
-            Ok(_) if is_quantile && one.statistic == Statistic::Pooled => add("Failures rank last", &fail),
+            Ok(_) if is_quantile && cell.statistic == Statistic::Pooled => add("Failures rank last", &fail),
             Ok(_) if is_quantile => add("Failures may make it higher", &fail),
             Ok(_) => add("A failure counts with the time that it took", &fail),
         }
-        if let Some(range) = seeds_apart(one, shown) {
+        if let Some(range) = seeds_apart(cell, shown) {
             add(&format!("Seeds differ widely in {name}"), &range);
         }
-        if one.value.is_ok() && one.runs_without > 0 {
-            add(&format!("Some runs have no {name}"), &counted(one.runs_without, "run"));
+        if cell.value.is_ok() && cell.runs_without > 0 {
+            add(&format!("Some runs have no {name}"), &counted(cell.runs_without, "run"));
         }
-        if one.value.is_ok() && one.runs_unfinished > 0 {
+        if cell.value.is_ok() && cell.runs_unfinished > 0 {
             let note = match number.metric().and_then(|metric| metric.cause_of_lower_bound()) {
                 Some(_) => format!("Some runs have only a lower bound of {name}, and rank last"),
                 None => format!("Some runs ended before {name} did, and rank last"),
             };
-            add(&note, &counted(one.runs_unfinished, "run"));
+            add(&note, &counted(cell.runs_unfinished, "run"));
         }
-        if one.value.is_ok() && has_pooled && one.statistic == Statistic::Median {
+        if cell.value.is_ok() && has_pooled && cell.statistic == Statistic::Median {
             add("Medians of the runs, which stored too little to pool", "");
         }
     }
     let sentence = |note: String| {
-        let marks = Vec::from_iter(all.iter().filter(|it| it.0 == note).map(|it| it.1.trim().to_string()));
+        let marks = Vec::from_iter(all.iter().filter(|entry| entry.0 == note).map(|entry| entry.1.trim().to_string()));
         format!("{note}: {}", listed(&marks)).trim_end_matches([':', ' ']).to_string() + "."
     };
     distinct(all.iter().map(|(note, _)| note.as_str())).into_iter().map(sentence).collect()

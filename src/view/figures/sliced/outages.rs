@@ -9,12 +9,17 @@ const OPERATIONS_MIN: f64 = 100.0;
 
 /// The stretches of time in which failures reach a latency, each with the share of operations that fail.
 pub(super) fn failures(buckets: &[Bucket]) -> Vec<String> {
-    let fails = |one: &Bucket| one.cell.value == Err(Gap::Failures);
-    let stretches = buckets.chunk_by(|one, next| fails(one) == fails(next)).filter(|own| fails(&own[0]));
-    let words = |own: &[Bucket]| {
-        let most = own.iter().map(|one| one.cell.failed).fold(0.0, f64::max);
-        let up_to = if own.iter().any(|one| one.cell.failed < most) { "up to " } else { "" };
-        format!("{} to {} ({up_to}{} fail)", duration(own[0].at_ms), duration(own[own.len() - 1].to_ms), share(most))
+    let fails = |bucket: &Bucket| bucket.cell.value == Err(Gap::Failures);
+    let stretches = buckets.chunk_by(|bucket, next| fails(bucket) == fails(next)).filter(|stretch| fails(&stretch[0]));
+    let words = |stretch: &[Bucket]| {
+        let most = stretch.iter().map(|bucket| bucket.cell.failed).fold(0.0, f64::max);
+        let up_to = if stretch.iter().any(|bucket| bucket.cell.failed < most) { "up to " } else { "" };
+        format!(
+            "{} to {} ({up_to}{} fail)",
+            duration(stretch[0].at_ms),
+            duration(stretch[stretch.len() - 1].to_ms),
+            share(most)
+        )
     };
     stretches.map(words).collect()
 }
@@ -22,9 +27,9 @@ pub(super) fn failures(buckets: &[Bucket]) -> Vec<String> {
 /// Whether, while the load lasts, operations begin at less than half the rate of an earlier or later bucket.
 pub(super) fn has_stall(buckets: &[Bucket], load_ends_ms: f64) -> bool {
     // Clients that start late may do so within a bucket.
-    let idle = buckets.iter().take_while(|one| one.operations == 0.0).count();
-    let loaded = buckets.iter().skip(idle + idle.min(1)).filter(|one| one.to_ms <= load_ends_ms);
-    let rate = |one: &Bucket| one.operations / (one.to_ms - one.at_ms);
-    let highest = loaded.clone().filter(|one| one.operations >= OPERATIONS_MIN).map(rate).fold(0.0, f64::max);
-    loaded.into_iter().any(|one| rate(one) < highest / 2.0)
+    let idle = buckets.iter().take_while(|bucket| bucket.operations == 0.0).count();
+    let loaded = buckets.iter().skip(idle + idle.min(1)).filter(|bucket| bucket.to_ms <= load_ends_ms);
+    let rate = |bucket: &Bucket| bucket.operations / (bucket.to_ms - bucket.at_ms);
+    let highest = loaded.clone().filter(|bucket| bucket.operations >= OPERATIONS_MIN).map(rate).fold(0.0, f64::max);
+    loaded.into_iter().any(|bucket| rate(bucket) < highest / 2.0)
 }

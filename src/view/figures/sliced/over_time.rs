@@ -47,15 +47,17 @@ pub(super) fn content<'a>(
     // After the load has ended, the counts and rates of clients are 0, which would look like an outage.
     let load_ends = numbers.parts.duration.as_ms();
     let has_settle = series.keys().any(|query| !query.metric.has_groups());
-    let is_drawn = |point: &SeriesPoint| {
-        (has_settle || point.at_ms < load_ends)
-            && subjects.binary_search_by_key(&point.setting, |one| one.setting).is_ok()
-    };
-    series.values_mut().for_each(|points| points.retain(is_drawn));
-    let with_data = series.values().flatten().filter(|it| it.value.is_some() || it.samples > 0 || it.at_ms < load_ends);
+    for points in series.values_mut() {
+        points.retain(|point| has_settle || point.at_ms < load_ends);
+        points.retain(|point| subjects.binary_search_by_key(&point.setting, |subject| subject.setting).is_ok());
+    }
+    let with_data =
+        series.values().flatten().filter(|point| point.value.is_some() || point.samples > 0 || point.at_ms < load_ends);
     let end_ms = with_data.map(|point| point.to_ms).fold(0.0, f64::max);
     let (unit, unit_ms) = UNITS.into_iter().find(|(_, ms)| end_ms >= 5.0 * ms).unwrap_or(UNITS[3]);
-    let (time, mut lines) = (TimeAxis { end_ms, unit_ms }, Vec::new());
+    let time = TimeAxis { end_ms, unit_ms };
+
+    let mut lines = Vec::new();
     for (y, number) in figure.y.iter().enumerate() {
         lines.extend(subjects.iter().map(|subject| Line {
             y,
@@ -63,23 +65,29 @@ pub(super) fn content<'a>(
             buckets: buckets(numbers, &series, number, subject, end_ms),
         }));
     }
-    let lengths = || series.values().flatten().filter(|point| point.at_ms == 0.0).map(|point| point.to_ms);
-    let (least, most) = (lengths().fold(f64::INFINITY, f64::min), lengths().fold(0.0, f64::max));
+
+    let lengths = series.values().flatten().filter(|point| point.at_ms == 0.0).map(|point| point.to_ms);
+    let least = lengths.clone().fold(f64::INFINITY, f64::min);
+    let most = lengths.fold(0.0, f64::max);
     let length = if least < most { format!("{} to {}", duration(least), duration(most)) } else { duration(most) };
-    let is_cut = series
-        .iter()
-        .any(|(query, all)| query.metric.is_additive() && all.iter().any(|it| it.to_ms - it.at_ms < 0.999 * least));
+    let is_cut = series.iter().any(|(query, all)| {
+        query.metric.is_additive() && all.iter().any(|point| point.to_ms - point.at_ms < 0.999 * least)
+    });
     let at_the_latest = if numbers.parts.durations_differ { " at the latest" } else { "" };
-    let notes = [
-        (end_ms > load_ends).then(|| format!("The load ends at {}{at_the_latest}.", duration(load_ends))),
-        subjects
-            .iter()
-            .any(|one| faults(numbers, one).1)
-            .then(|| "Faults that differ between the seeds are not shaded.".into()),
-        is_cut.then(|| "The last bucket is shorter, so its counts are lower.".into()),
-    ];
-    let trace =
-        |line: &Line<'a>| time.trace(numbers, line, &figure.y[line.y], |one| (one.cell.value.ok(), one.cell.range));
+    let mut notes = Vec::new();
+    if end_ms > load_ends {
+        notes.push(format!("The load ends at {}{at_the_latest}.", duration(load_ends)));
+    }
+    if subjects.iter().any(|subject| faults(numbers, subject).1) {
+        notes.push("Faults that differ between the seeds are not shaded.".into());
+    }
+    if is_cut {
+        notes.push("The last bucket is shorter, so its counts are lower.".into());
+    }
+
+    let traces = lines
+        .iter()
+        .map(|line| time.trace(numbers, line, &figure.y[line.y], |bucket| (bucket.cell.value.ok(), bucket.cell.range)));
     let mut content = Content {
         baseline: None,
         x: Axis {
@@ -89,14 +97,14 @@ pub(super) fn content<'a>(
         },
         y: figure.y.clone(),
         style: SeriesStyle::Line,
-        traces: lines.iter().map(trace).collect(),
+        traces: traces.collect(),
         statistic: format!("Buckets of {length}{}.{}", counting(&series), statistic(&lines, figure)),
-        notes: notes.into_iter().flatten().collect(),
+        notes,
         warnings: Vec::new(),
     };
     content.warnings.extend(unfinished(&lines, figure));
     let has_stall = add_outages(&mut content, numbers, &lines, &time);
-    if lines.iter().flat_map(|line| &line.buckets).any(|one| one.cell.value == Err(Gap::TooFewSamples)) {
+    if lines.iter().flat_map(|line| &line.buckets).any(|bucket| bucket.cell.value == Err(Gap::TooFewSamples)) {
         // Longer buckets would close the gaps, but erase the stall.
         let why = if has_stall { Some("some buckets have too few samples".into()) } else { gaps(&series) };
         content.warnings.extend(why.map(|why| format!("There are gaps, because {why}.")));
@@ -106,30 +114,38 @@ pub(super) fn content<'a>(
 
 /// Names the stretches that have no value because only a lower bound is known, as of a time that never ended.
 fn unfinished(lines: &[Line], figure: &CustomFigure) -> Option<String> {
-    let is_open = |one: &Bucket| one.cell.value == Err(Gap::Never);
+    let is_open = |bucket: &Bucket| bucket.cell.value == Err(Gap::Never);
     let mut stretches = Vec::new();
     for line in lines {
-        for own in line.buckets.chunk_by(|one, next| is_open(one) == is_open(next)).filter(|own| is_open(&own[0])) {
-            let [from, to] = [own[0].at_ms, own[own.len() - 1].to_ms].map(duration);
+        for stretch in line
+            .buckets
+            .chunk_by(|bucket, next| is_open(bucket) == is_open(next))
+            .filter(|stretch| is_open(&stretch[0]))
+        {
+            let [from, to] = [stretch[0].at_ms, stretch[stretch.len() - 1].to_ms].map(duration);
             let name = format!("{} {}", figure.y[line.y], line.subject.label(|_| true));
             stretches.push((open_ended(figure.y[line.y].metric()), format!("{} from {from} to {to}", name.trim_end())));
         }
     }
     let sentence = |note: String| {
-        let own = Vec::from_iter(stretches.iter().filter(|one| one.0 == note).map(|one| one.1.clone()));
-        format!("{note}: {}.", listed(&own))
+        let spans =
+            Vec::from_iter(stretches.iter().filter(|stretch| stretch.0 == note).map(|stretch| stretch.1.clone()));
+        format!("{note}: {}.", listed(&spans))
     };
-    distinct(stretches.iter().map(|one| one.0.as_str())).into_iter().map(sentence).reduce(|all, next| all + " " + &next)
+    distinct(stretches.iter().map(|stretch| stretch.0.as_str()))
+        .into_iter()
+        .map(sentence)
+        .reduce(|all, next| all + " " + &next)
 }
 
 fn buckets(numbers: &Numbers, series: &AllSeries, number: &Plotted, subject: &Subject, end_ms: f64) -> Vec<Bucket> {
     let query = number.within(subject.split).expect("only metrics have series");
     let all = &series[&query];
-    let own = all[all.partition_point(|it| it.setting < subject.setting)..]
+    let points = all[all.partition_point(|point| point.setting < subject.setting)..]
         .iter()
-        .take_while(|it| it.setting == subject.setting);
-    let mut own = Vec::from_iter(own.filter(|point| point.at_ms < end_ms).copied());
-    own.sort_by(|one, other| one.at_ms.total_cmp(&other.at_ms));
+        .take_while(|point| point.setting == subject.setting);
+    let mut points = Vec::from_iter(points.filter(|point| point.at_ms < end_ms).copied());
+    points.sort_by(|left, other| left.at_ms.total_cmp(&other.at_ms));
     let bucket = |runs: &[SeriesPoint]| {
         let cell = SeriesPoint::cell(runs, &query.metric, numbers.rule);
         Bucket {
@@ -139,7 +155,7 @@ fn buckets(numbers: &Numbers, series: &AllSeries, number: &Plotted, subject: &Su
             operations: runs.iter().map(|run| run.operations(&query.metric)).sum::<u64>() as f64 / runs.len() as f64,
         }
     };
-    own.chunk_by(|one, next| one.at_ms == next.at_ms).map(bucket).collect()
+    points.chunk_by(|point, next| point.at_ms == next.at_ms).map(bucket).collect()
 }
 
 /// The faults that all runs of a subject have, and whether some have others.
@@ -147,8 +163,8 @@ fn faults<'a>(numbers: &Numbers<'a>, subject: &Subject) -> (&'a [FaultSpan], boo
     match numbers.files {
         Files::Run(run) => (&run.values.shaded, false),
         Files::Sweep(sweep) => {
-            let own = &sweep.values.settings[subject.setting];
-            (&own.faults, own.has_other_faults)
+            let setting = &sweep.values.settings[subject.setting];
+            (&setting.faults, setting.has_other_faults)
         }
     }
 }
@@ -171,7 +187,7 @@ fn counting(series: &AllSeries) -> &'static str {
 fn statistic(lines: &[Line], figure: &CustomFigure) -> String {
     let of = |y: usize| {
         let all = lines.iter().filter(|line| line.y == y).flat_map(|line| &line.buckets);
-        Some(match all.filter(|one| one.cell.range.is_some()).map(|one| one.cell.statistic).min()? {
+        Some(match all.filter(|bucket| bucket.cell.range.is_some()).map(|bucket| bucket.cell.statistic).min()? {
             Statistic::Median => "medians",
             Statistic::Mean => "means",
             Statistic::Pooled => "pooled",
@@ -189,46 +205,75 @@ fn statistic(lines: &[Line], figure: &CustomFigure) -> String {
 /// Adds the failures and the stalls behind each latency, as warnings and as further numbers. Returns whether clients stall.
 fn add_outages<'a>(content: &mut Content<'a>, numbers: &Numbers, lines: &[Line<'a>], time: &TimeAxis) -> bool {
     let mut has_stall = false;
-    for own in lines.chunk_by(|one, next| one.y == next.y) {
-        let number = content.y[own[0].y].clone();
+    for metric_lines in lines.chunk_by(|line, next| line.y == next.y) {
+        let number = content.y[metric_lines[0].y].clone();
         let Some(class): Option<OpClass> = number.metric().and_then(|metric| metric.distribution()?.operations())
         else {
             continue;
         };
-        let stretches = Vec::from_iter(own.iter().flat_map(|line| {
+
+        let mut stretches = Vec::new();
+        for line in metric_lines {
             let subject = line.subject.label(|_| true);
-            outages::failures(&line.buckets)
-                .into_iter()
-                .map(move |when| format!("{subject} from {when}").trim().to_string())
-        }));
-        content.warnings.extend(
-            stretches.first().map(|_| format!("No {number}, because failures reach it: {}.", listed(&stretches))),
-        );
+            for when in outages::failures(&line.buckets) {
+                stretches.push(format!("{subject} from {when}").trim().to_string());
+            }
+        }
+        if !stretches.is_empty() {
+            content.warnings.push(format!("No {number}, because failures reach it: {}.", listed(&stretches)));
+        }
         if !numbers.series_have_failures() && numbers.files.has_failures() {
             content.warnings.push(format!(
                 "These results do not say where operations failed, so {number} may show an outage as fast."
             ));
         }
-        let mut add = |source: Source, shown_by: Metric, height: fn(&Bucket) -> Option<f64>| {
-            let more = Plotted::new(source, number.narrow.clone());
-            if content.y.iter().all(|y| *y != more && (y.metric(), &y.narrow) != (Some(&shown_by), &more.narrow)) {
-                let trace =
-                    |line| Trace { y: content.y.len(), ..time.trace(numbers, line, &more, |one| (height(one), None)) };
-                content.traces.extend(own.iter().map(trace));
-                content.y.push(more);
-            }
-        };
-        if !stretches.is_empty() || own.iter().flat_map(|line| &line.buckets).any(|one| one.cell.failed >= FAILED_MIN) {
-            add(Source::Failures(class), class.success(), |one| (one.operations > 0.0).then_some(one.cell.failed));
+
+        let mut companions = Vec::new();
+        let mut buckets = metric_lines.iter().flat_map(|line| &line.buckets);
+        if !stretches.is_empty() || buckets.any(|bucket| bucket.cell.failed >= FAILED_MIN) {
+            companions.push(Companion {
+                source: Source::Failures(class),
+                substitute: class.success(),
+                height: |bucket| (bucket.operations > 0.0).then_some(bucket.cell.failed),
+            });
         }
-        let stalls = |line: &Line| outages::has_stall(&line.buckets, numbers.parts.duration.as_ms());
-        if numbers.parts.has_closed_clients && own.iter().any(stalls) {
-            add(Source::Metric(class.count()), class.count(), |one| Some(one.operations));
+        let load_ends_ms = numbers.parts.duration.as_ms();
+        if numbers.parts.has_closed_clients
+            && metric_lines.iter().any(|line| outages::has_stall(&line.buckets, load_ends_ms))
+        {
+            companions.push(Companion {
+                source: Source::Metric(class.count()),
+                substitute: class.count(),
+                height: |bucket| Some(bucket.operations),
+            });
             has_stall = true;
         }
+
+        for Companion { source, substitute, height } in companions {
+            let added = Plotted::new(source, number.narrow.clone());
+            let has_substitute = content.y.iter().any(|y| y.metric() == Some(&substitute) && y.narrow == added.narrow);
+            if has_substitute || content.y.contains(&added) {
+                continue;
+            }
+            for line in metric_lines {
+                let trace = time.trace(numbers, line, &added, |bucket| (height(bucket), None));
+                content.traces.push(Trace { y: content.y.len(), ..trace });
+            }
+            content.y.push(added);
+        }
     }
-    content.warnings.extend(has_stall.then(|| STALL.into()));
+    if has_stall {
+        content.warnings.push(STALL.into());
+    }
     has_stall
+}
+
+/// A panel that shows an outage which a latency hides.
+struct Companion {
+    source: Source,
+    /// A figure that has this metric needs no such panel.
+    substitute: Metric,
+    height: fn(&Bucket) -> Option<f64>,
 }
 
 impl TimeAxis {
@@ -242,26 +287,26 @@ impl TimeAxis {
     ) -> Trace<'a> {
         let is_state = number.metric().is_some_and(|metric| metric.kind() == Kind::Level(LevelStat::End));
         let is_step = !is_state && line.buckets.len() <= STEPS_MAX;
-        let point = |one: &Bucket| {
-            let (y, band) = height(one);
-            Point {
-                x: if is_state { one.to_ms } else { one.at_ms.midpoint(one.to_ms) } / self.unit_ms,
-                x_interval: is_step.then(|| (one.at_ms / self.unit_ms, one.to_ms / self.unit_ms)),
+        let mut points = Vec::new();
+        for bucket in &line.buckets {
+            let (y, band) = height(bucket);
+            points.push(Point {
+                x: if is_state { bucket.to_ms } else { bucket.at_ms.midpoint(bucket.to_ms) } / self.unit_ms,
+                x_interval: is_step.then(|| (bucket.at_ms / self.unit_ms, bucket.to_ms / self.unit_ms)),
                 y: y.unwrap_or(f64::NAN),
                 y_interval: y.and(band),
                 setting: Some(line.subject.setting as u64),
                 ..Point::default()
-            }
-        };
-        let shade = |fault: &FaultSpan| {
+            });
+        }
+
+        let mut shades = Vec::new();
+        for fault in faults(numbers, line.subject).0 {
             let [from, to] = [fault.from_ns, fault.to_ns].map(|ns| (ns as f64 / 1e6).min(self.end_ms));
-            (from < self.end_ms).then(|| Shade {
-                from: from / self.unit_ms,
-                to: to / self.unit_ms,
-                label: fault.step.clone(),
-            })
-        };
-        let shades = faults(numbers, line.subject).0.iter().filter_map(shade).collect();
-        Trace { y: line.y, subject: line.subject, points: line.buckets.iter().map(point).collect(), shades }
+            if from < self.end_ms {
+                shades.push(Shade { from: from / self.unit_ms, to: to / self.unit_ms, label: fault.step.clone() });
+            }
+        }
+        Trace { y: line.y, subject: line.subject, points, shades }
     }
 }

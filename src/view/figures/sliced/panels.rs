@@ -59,29 +59,25 @@ impl<'a> Arrangement<'a> {
     /// for.
     fn new(figure: &'a CustomFigure, content: &'a Content<'a>, styles: &'a Styles) -> Arrangement<'a> {
         let count =
-            |dimension: &Dimension| distinct(content.traces.iter().map(|one| one.subject.value(dimension))).len();
+            |dimension: &Dimension| distinct(content.traces.iter().map(|trace| trace.subject.value(dimension))).len();
         let mut others = Vec::from_iter(content.traces[0].subject.values.iter().map(|(dimension, _)| dimension));
         // More values than colours become panels.
         let by = figure.by.as_ref().filter(|by| count(by) <= SERIES_MAX);
-        others.retain(|one| figure.x != Abscissa::Dimension((*one).clone()) && by != Some(one));
-        let (mut of_lines, mut lines) = (Vec::from_iter(by), by.map_or(1, count));
-        let unit = |y: usize| if content.baseline.is_some() { Unit::Ratio } else { content.y[y].unit() };
-        let (mut axes, are_across) = (Vec::<Vec<usize>>::new(), figure.x == Abscissa::Numbers);
-        for y in 0..figure.y.len() {
-            let has_room = |own: &[usize]| are_across || (own.len() + 1) * lines <= SERIES_MAX;
-            match axes.iter_mut().find(|own| unit(own[0]) == unit(y) && has_room(own)) {
-                Some(own) => own.push(y),
-                None => axes.push(vec![y]),
-            }
+        others.retain(|dimension| figure.x != Abscissa::Dimension((*dimension).clone()) && by != Some(dimension));
+        let mut of_lines = Vec::from_iter(by);
+        let mut lines = by.map_or(1, count);
+
+        let mut axes = shared_axes(figure, content, lines);
+        if figure.x != Abscissa::Numbers {
+            lines *= axes.iter().map(Vec::len).max().unwrap_or(1);
         }
-        lines *= axes.iter().map(Vec::len).max().filter(|_| !are_across).unwrap_or(1);
         while let Some(last) = others.pop_if(|last| figure.by.is_none() && lines * count(last) <= SERIES_MAX) {
             lines *= count(last);
             of_lines.push(last);
         }
         // Bars of named values that stand alone have the styles of those names.
         if let (Abscissa::Dimension(x), SeriesStyle::Bars, 1) = (&figure.x, content.style, lines)
-            && let values = distinct(content.traces.iter().map(|one| one.subject.value(x)))
+            && let values = distinct(content.traces.iter().map(|trace| trace.subject.value(x)))
             && values.len() <= SERIES_MAX
             && NumericAxis::of_labels(x.name(), &values).is_none()
         {
@@ -90,12 +86,17 @@ impl<'a> Arrangement<'a> {
         if others.is_empty() {
             axes.extend((figure.y.len()..content.y.len()).map(|y| vec![y]));
         }
-        let fits = |split: &usize| {
-            content.traces.len() <= LABELLED_DOTS_MAX * others[..*split].iter().map(|one| count(one)).product::<usize>()
-        };
-        let of_panels = (0..others.len())
-            .find(|split| matches!(figure.x, Abscissa::Number(_)) && fits(split))
-            .unwrap_or(others.len());
+
+        let mut of_panels = others.len();
+        // Dots can have labels, so they get only as many panels as those need.
+        if matches!(figure.x, Abscissa::Number(_)) {
+            of_panels = 0;
+            let mut room = LABELLED_DOTS_MAX;
+            while of_panels < others.len() && room < content.traces.len() {
+                room *= count(others[of_panels]);
+                of_panels += 1;
+            }
+        }
         Arrangement { content, x: &figure.x, styles, axes, of_lines, others, of_panels }
     }
 
@@ -107,8 +108,9 @@ impl<'a> Arrangement<'a> {
         let (of_rows, of_columns) = self.panel_dimensions().split_at(self.panel_dimensions().len().saturating_sub(1));
         let mut cells: Vec<Cell> = Vec::new();
         for trace in &self.content.traces {
-            let [row, column] = [of_rows, of_columns].map(|own| trace.subject.label(|one| own.contains(&one)));
-            let Some(axis) = self.axes.iter().position(|own| own.contains(&trace.y)) else { continue };
+            let [row, column] = [of_rows, of_columns]
+                .map(|dimensions| trace.subject.label(|dimension| dimensions.contains(&dimension)));
+            let Some(axis) = self.axes.iter().position(|axis| axis.contains(&trace.y)) else { continue };
             match cells.iter_mut().rfind(|cell| (&cell.row, &cell.column, cell.axis) == (&row, &column, axis)) {
                 Some(cell) => cell.traces.push(trace),
                 None => cells.push(Cell { row, column, axis, traces: vec![trace] }),
@@ -119,13 +121,14 @@ impl<'a> Arrangement<'a> {
 
     /// The metrics of a trace's panel, if there are several and each has its own line.
     fn metrics_beside(&self, trace: &Trace) -> Option<&Vec<usize>> {
-        self.axes.iter().find(|own| own.len() > 1 && own.contains(&trace.y) && *self.x != Abscissa::Numbers)
+        self.axes.iter().find(|axis| axis.len() > 1 && axis.contains(&trace.y) && *self.x != Abscissa::Numbers)
     }
 
     fn line_name(&self, trace: &Trace) -> String {
         let number =
             self.metrics_beside(trace).map(|_| super::label_along(self.x, self.content.y[trace.y].line_label()));
-        let values = Some(trace.subject.label(|one| self.of_lines.contains(&one))).filter(|label| !label.is_empty());
+        let values =
+            Some(trace.subject.label(|dimension| self.of_lines.contains(&dimension))).filter(|label| !label.is_empty());
         let mut parts = Vec::from_iter(number.into_iter().chain(values));
         // A legend truncates long names, so the part that distinguishes the lines goes first.
         let is_long =
@@ -137,9 +140,9 @@ impl<'a> Arrangement<'a> {
     }
 
     fn style(&self, trace: &Trace) -> usize {
-        let metric = self.metrics_beside(trace).and_then(|own| {
-            let labels = Vec::from_iter(own.iter().map(|y| self.content.y[*y].line_label()));
-            Some(self.styles.numbers_of(&labels)[own.iter().position(|y| *y == trace.y)?])
+        let metric = self.metrics_beside(trace).and_then(|metrics| {
+            let labels = Vec::from_iter(metrics.iter().map(|y| self.content.y[*y].line_label()));
+            Some(self.styles.numbers_of(&labels)[metrics.iter().position(|y| *y == trace.y)?])
         });
         let values = trace.subject.values.iter().filter(|(dimension, _)| self.of_lines.contains(&dimension));
         let values = Vec::from_iter(values.map(|(dimension, value)| (dimension.key(), value.as_str())));
@@ -156,7 +159,7 @@ impl<'a> Arrangement<'a> {
         let mut values = distinct(self.content.traces.iter().map(|trace| trace.subject.value(dimension)));
         let axis = NumericAxis::of_labels(name, &values)?;
         let place = |value: &str| axis.position_of_label(value).unwrap_or(f64::INFINITY);
-        values.sort_by(|one, other| place(one).total_cmp(&place(other)));
+        values.sort_by(|left, other| place(left).total_cmp(&place(other)));
         Some((*dimension, values))
     }
 
@@ -166,28 +169,34 @@ impl<'a> Arrangement<'a> {
         if let Some((dimension, values)) = self.along() {
             traces.sort_by_key(|trace| values.iter().position(|value| value == trace.subject.value(dimension)));
         }
-        let line = |name: &String| {
-            let mut points = Vec::new();
-            let own = Vec::from_iter(traces.iter().filter(|trace| self.line_name(trace) == *name));
-            for trace in &own {
-                let label = (self.panel_dimensions().len() < self.others.len())
-                    .then(|| trace.subject.label(|one| self.others[self.of_panels..].contains(&one)));
-                points.extend(
-                    trace
-                        .points
-                        .iter()
-                        .map(|point| Point { label: label.clone().or(point.label.clone()), ..point.clone() }),
-                );
+
+        let style = self.content.style;
+        let mut lines = Vec::new();
+        for name in names {
+            let members = Vec::from_iter(traces.iter().filter(|trace| self.line_name(trace) == *name));
+            let mut points = Vec::from_iter(members.iter().flat_map(|trace| self.labelled_points(trace)));
+            if style != SeriesStyle::Dots {
+                points.sort_by(|a, b| a.x.total_cmp(&b.x));
             }
-            if self.content.style != SeriesStyle::Dots {
-                points.sort_by(|one, other| one.x.total_cmp(&other.x));
+            let has_value = points.iter().any(|point| point.y.is_finite());
+            let has_labelled_gap = style == SeriesStyle::Bars && points.iter().any(|point| point.label.is_some());
+            if has_value || has_labelled_gap {
+                lines.push(series(name, self.style(members[0]), style, points));
             }
-            points
-                .iter()
-                .any(|point| point.y.is_finite() || point.label.is_some() && self.content.style == SeriesStyle::Bars)
-                .then(|| series(name, self.style(own[0]), self.content.style, points))
-        };
-        names.iter().filter_map(line).collect()
+        }
+        lines
+    }
+
+    /// The points of a trace, labelled with the dimensions that neither its line nor its panel names.
+    fn labelled_points(&self, trace: &Trace) -> Vec<Point> {
+        let mut points = trace.points.clone();
+        if self.panel_dimensions().len() < self.others.len() {
+            let label = trace.subject.label(|dimension| self.others[self.of_panels..].contains(&dimension));
+            for point in &mut points {
+                point.label = Some(label.clone());
+            }
+        }
+        points
     }
 
     /// Builds a vertical axis, whose scale all its panels share.
@@ -197,13 +206,14 @@ impl<'a> Arrangement<'a> {
         let points = traces.flat_map(|trace| &trace.points).filter(|point| point.y.is_finite());
         if let Abscissa::Values { is_tail } = *self.x {
             let whose = if self.axes.len() > 1 { format!("{}: share", shared_label(&numbers)) } else { "Share".into() };
-            let (label, scale) = if is_tail {
-                (whose + " above the value", Scale::Log)
+            let (label, scale, least) = if is_tail {
+                (whose + " above the value", Scale::Log, None)
             } else {
-                (whose + " at or below the value", Scale::Linear)
+                (whose + " at or below the value", Scale::Linear, Some(0.0))
             };
-            return Axis { label, scale, form: Form::Percent, least: (!is_tail).then_some(0.0), most: Some(1.0) };
+            return Axis { label, scale, form: Form::Percent, least, most: Some(1.0) };
         }
+
         // The length of a bar shows its value only on a linear axis.
         let may_be_log = (numbers[0].unit() == Unit::Ms || self.content.baseline.is_some())
             && self.content.style != SeriesStyle::Bars;
@@ -212,25 +222,30 @@ impl<'a> Arrangement<'a> {
             .flat_map(|point| point.y_interval.into_iter().flat_map(<[f64; 2]>::from).chain([point.y]))
             .filter(|end| end.is_finite());
         let lowest = ends.clone().fold(1.0, f64::min);
-        let (least, most) =
-            (ends.clone().filter(|end| *end > 0.0).fold(f64::INFINITY, f64::min), ends.fold(0.0, f64::max));
+        let least = ends.clone().filter(|end| *end > 0.0).fold(f64::INFINITY, f64::min);
+        let most = ends.fold(0.0, f64::max);
         let mut axis = Axis { label: super::label_along(self.x, shared_label(&numbers)), scale, ..numbers[0].axis() };
         if let Some(baseline) = &self.content.baseline {
             let label = match numbers[..] {
                 [only] => only.label(),
-                _ if numbers.iter().all(|one| one.column.contains(".latency")) => "Latency".into(),
+                _ if numbers.iter().all(|number| number.column.contains(".latency")) => "Latency".into(),
                 _ => "Value".into(),
             };
-            (axis.label, axis.form) = (format!("{label}{RELATIVE}{baseline}"), Form::Plain);
+            axis.label = format!("{label}{RELATIVE}{baseline}");
+            axis.form = Form::Plain;
         }
+
         let is_stacked = !self.panel_dimensions().is_empty() && most > 0.0;
         (axis.least, axis.most) = match (&axis.scale, axis.form) {
-            (Scale::Log, _) => (is_stacked.then_some(least / 1.3), is_stacked.then_some(most * 1.3)),
+            (Scale::Log, _) if is_stacked => (Some(least / 1.3), Some(most * 1.3)),
+            (Scale::Log, _) => (None, None),
             // The axis of a high success rate need not begin at 0, since its last percent matters most.
             (_, Form::Percent) if most > 0.9 && self.content.style != SeriesStyle::Bars => {
-                ((is_stacked || least == 1.0 || lowest < 0.5).then_some(0.0), Some(most.max(1.0)))
+                let begins_at_zero = is_stacked || least == 1.0 || lowest < 0.5;
+                (begins_at_zero.then_some(0.0), Some(most.max(1.0)))
             }
-            _ => (Some(0.0), is_stacked.then_some(most * 1.05)),
+            _ if is_stacked => (Some(0.0), Some(most * 1.05)),
+            _ => (Some(0.0), None),
         };
         axis
     }
@@ -268,8 +283,8 @@ fn shades<'a>(traces: impl Iterator<Item = &'a Trace<'a>> + Clone, notes: &mut V
 /// A key for each of the named lines that is drawn, and one for the faults.
 fn legend(rows: &[Row], names: &[String]) -> Vec<Key> {
     let panels = || rows.iter().flat_map(|row| &row.panels);
-    let faults = distinct(panels().flat_map(|one| &one.shades).map(|shade| shade.label.as_str()));
-    let drawn = |name: &String| panels().flat_map(|one| &one.lines).find(|line| line.name == *name);
+    let faults = distinct(panels().flat_map(|panel| &panel.shades).map(|shade| shade.label.as_str()));
+    let drawn = |name: &String| panels().flat_map(|panel| &panel.lines).find(|line| line.name == *name);
     let keys = names.iter().filter_map(|name| Some(Sign::Series(drawn(name)?.style).means(name)));
     keys.chain([Sign::Shade.means(listed(&faults))]).collect()
 }
@@ -282,14 +297,17 @@ pub(super) fn drawing(
     layout: Layout,
 ) -> Drawing {
     let arrangement = Arrangement::new(figure, &content, styles);
-    let along = arrangement.along().filter(|_| layout == Layout::Any);
+    let along = if layout == Layout::Any { arrangement.along() } else { None };
     let layout = if along.is_some() { Layout::Joined } else { layout };
-    let (mut cells, mut notes, x) = (arrangement.cells(), content.notes.clone(), content.x.clone());
+    let mut cells = arrangement.cells();
+    let mut notes = content.notes.clone();
+    let x = content.x.clone();
     let names = Vec::from_iter(cells.iter().flat_map(|cell| &cell.traces).map(|trace| arrangement.line_name(trace)));
     let mut names = distinct(names.iter().map(String::as_str));
     notes.extend(along.map(|(axis, values)| format!("Along each curve, {} is {}.", axis.name(), values.join(", "))));
     notes.extend(not_drawn_note(&names, SERIES_MAX * arrangement.axes.len()));
     names.truncate(SERIES_MAX * arrangement.axes.len());
+
     let (stroke, naming) =
         if layout == Layout::Joined { (Stroke::Joined, Naming::End) } else { (Stroke::Series, Naming::Legend) };
     let is_grid = layout == Layout::Joined
@@ -304,37 +322,30 @@ pub(super) fn drawing(
     );
     cells.truncate(most);
     if !is_grid {
-        let panel = |cell: &Cell| Panel {
+        let panels = cells.iter().map(|cell| Panel {
             title: cell.title(),
             y: arrangement.y_axis(cell.axis),
             series: arrangement.lines(cell, &names).into_iter().chain(level_of_baseline(&content)).collect(),
-        };
-        let shades = shades(content.traces.iter(), &mut notes);
-        return Drawing::Chart(Figure {
-            name,
-            title,
-            about,
-            x,
-            panels: cells.iter().map(panel).collect(),
-            shades,
-            notes,
         });
+        let shades = shades(content.traces.iter(), &mut notes);
+        return Drawing::Chart(Figure { name, title, about, x, panels: panels.collect(), shades, notes });
     }
-    let line = |one: Series| Line {
-        name: one.name,
-        style: one.color,
-        stroke,
-        dots: one.points.into_iter().map(Dot::from).collect(),
-    };
-    let mut facet = |cell: &Cell| Facet {
-        title: cell.column.clone(),
-        lines: arrangement.lines(cell, &names).into_iter().map(line).collect(),
-        shades: shades(cell.traces.iter().copied(), &mut notes),
-        ..Facet::default()
-    };
-    let rows = cells.chunk_by(|one, next| one.row == next.row);
-    let rows =
-        Vec::from_iter(rows.map(|row| Row { title: row[0].row.clone(), panels: row.iter().map(&mut facet).collect() }));
+
+    let mut rows = Vec::new();
+    for row in cells.chunk_by(|cell, next| cell.row == next.row) {
+        let mut panels = Vec::new();
+        for cell in row {
+            let lines = arrangement.lines(cell, &names).into_iter().map(|series| Line {
+                name: series.name,
+                style: series.color,
+                stroke,
+                dots: series.points.into_iter().map(Dot::from).collect(),
+            });
+            let shades = shades(cell.traces.iter().copied(), &mut notes);
+            panels.push(Facet { title: cell.column.clone(), lines: lines.collect(), shades, ..Facet::default() });
+        }
+        rows.push(Row { title: row[0].row.clone(), panels });
+    }
     let legend = if naming == Naming::Legend { legend(&rows, &names) } else { Vec::new() };
     Drawing::Facets(Facets {
         name,
@@ -348,4 +359,21 @@ pub(super) fn drawing(
         legend,
         notes,
     })
+}
+
+/// Groups the numbers of a figure by vertical axis: those of one unit share it, as far as the colours suffice.
+fn shared_axes(figure: &CustomFigure, content: &Content, lines_per_number: usize) -> Vec<Vec<usize>> {
+    let mut axes = Vec::<Vec<usize>>::new();
+    for y in 0..figure.y.len() {
+        let shared = axes.iter_mut().find(|axis| {
+            let has_same_unit = content.baseline.is_some() || content.y[axis[0]].unit() == content.y[y].unit();
+            let has_room = figure.x == Abscissa::Numbers || (axis.len() + 1) * lines_per_number <= SERIES_MAX;
+            has_same_unit && has_room
+        });
+        match shared {
+            Some(axis) => axis.push(y),
+            None => axes.push(vec![y]),
+        }
+    }
+    axes
 }

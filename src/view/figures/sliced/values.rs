@@ -38,17 +38,17 @@ fn of_subjects(
     cells: &BTreeMap<&Query, Vec<Cell>>,
     numbers: &Numbers,
 ) -> Vec<Cell> {
-    let value = |one: &Subject| match (number.within(one.split), &number.source) {
-        (Some(query), Source::Failures(_)) => cells[&query][one.setting].complement(),
-        (Some(query), _) => cells[&query][one.setting],
-        (None, _) => numbers.cell_in(&number.column, number.narrow.window.as_deref().unwrap_or("all"), one.setting),
+    let value = |subject: &Subject| match (number.within(subject.split), &number.source) {
+        (Some(query), Source::Failures(_)) => cells[&query][subject.setting].complement(),
+        (Some(query), _) => cells[&query][subject.setting],
+        (None, _) => numbers.cell_in(&number.column, number.narrow.window.as_deref().unwrap_or("all"), subject.setting),
     };
     subjects.iter().map(value).collect()
 }
 
 fn notes(number: &Plotted, subjects: &[Subject], values: &[Cell], slices: &[Slice]) -> Vec<String> {
-    let marks = Vec::from_iter(subjects.iter().zip(values).map(|(one, value)| (one.label(|_| true), *value)));
-    let first = subjects.first().and_then(|one| number.within(one.split));
+    let marks = Vec::from_iter(subjects.iter().zip(values).map(|(subject, value)| (subject.label(|_| true), *value)));
+    let first = subjects.first().and_then(|subject| number.within(subject.split));
     let slice = slices.iter().find(|slice| Some(&slice.query) == first.as_ref() && slice.in_settle().is_some());
     let of_settle = slice.and_then(|slice| Some(settle_note(&Column::of_slice(slice))? + "."));
     super::notes::of_marks(number, &marks).into_iter().chain(of_settle).collect()
@@ -65,15 +65,18 @@ impl Values {
         let cells = BTreeMap::from_iter(slices.iter().map(|slice| (&slice.query, numbers.cells(slice))));
         let all =
             Vec::from_iter(figure.numbers().map(|number| (number, of_subjects(number, subjects, &cells, numbers))));
-        let is_median = |one: &Cell| one.value.is_ok() && one.statistic == Statistic::Median;
-        if let Some((number, _)) = all.iter().find(|(number, own)| number.is_pooled() && own.iter().any(is_median)) {
+        let is_median = |cell: &Cell| cell.value.is_ok() && cell.statistic == Statistic::Median;
+        if let Some((number, _)) =
+            all.iter().find(|(number, values)| number.is_pooled() && values.iter().any(is_median))
+        {
             let error = InputError::new(format!("`{number}` is asked for, but its numbers are medians of the runs"));
             return Err(error.hint("leave out `pooled.`").into());
         }
 
         let mut statistic =
             settings.filter(|all| all.seeds.1 > 1).map_or(String::new(), |settings| statistic(&all, settings));
-        let mut notes = Vec::from_iter(all.iter().flat_map(|(number, own)| notes(number, subjects, own, &slices)));
+        let mut notes =
+            Vec::from_iter(all.iter().flat_map(|(number, values)| notes(number, subjects, values, &slices)));
         let mut relative = None;
         if !figure.baseline.is_empty() {
             let baseline = Baseline::new(&figure.baseline, settings)?;
@@ -91,7 +94,13 @@ impl Values {
         let (notes, warnings) = if slices.iter().any(is_withheld) { (Vec::new(), notes) } else { (notes, Vec::new()) };
         let notes =
             [notes, settings.map_or(Vec::new(), |settings| zeros::notes(figure, subjects, &all, settings))].concat();
-        Ok(Values { absolute: all.into_iter().map(|(_, own)| own).collect(), relative, statistic, notes, warnings })
+        Ok(Values {
+            absolute: all.into_iter().map(|(_, values)| values).collect(),
+            relative,
+            statistic,
+            notes,
+            warnings,
+        })
     }
 
     /// What is drawn of the number with this index in `y`.
@@ -103,7 +112,9 @@ impl Values {
 /// Describes the statistic behind the points and intervals, separately for each number if they differ.
 fn statistic(all: &[(&Plotted, Vec<Cell>)], settings: &Settings) -> String {
     let mut kinds: BTreeMap<String, Vec<String>> = BTreeMap::new();
-    all.iter().for_each(|(number, own)| kinds.entry(settings.description(own)).or_default().push(number.to_string()));
+    for (number, cells) in all {
+        kinds.entry(settings.description(cells)).or_default().push(number.to_string());
+    }
     let mut kinds = Vec::from_iter(kinds);
     // A table may have a dozen numbers, most of them of one kind.
     let usual = (0..kinds.len()).max_by_key(|at| kinds[*at].1.len()).filter(|at| kinds[*at].1.len() > 2);

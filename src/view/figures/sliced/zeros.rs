@@ -19,7 +19,7 @@ pub(super) fn notes(
     all: &[(&Plotted, Vec<Cell>)],
     settings: &Settings,
 ) -> Vec<String> {
-    let cells = || all.iter().flat_map(|(_, own)| subjects.iter().zip(own));
+    let cells = || all.iter().flat_map(|(_, cells)| subjects.iter().zip(cells));
     let guaranteed = cells().filter(|(_, cell)| cell.zero() == Some(Zero::Guaranteed));
     let guaranteed = Vec::from_iter(guaranteed.map(|(subject, _)| subject.label(|_| true)));
     let limit = limit_of_zeros(cells().map(|(_, cell)| cell)).map(|limit| limit + ".");
@@ -35,7 +35,10 @@ pub(super) fn notes(
 pub(super) fn shelve(drawing: &mut Drawing, figure: &CustomFigure, settings: &Settings) {
     let (Drawing::Facets(facets), [y]) = (drawing, &figure.y[..]) else { return };
     let is_of_whole_runs = figure.x != Abscissa::Time && figure.splits[0].is_empty() && y.narrow == Narrow::default();
-    let Some(kind) = kind_of(&y.column).filter(|_| is_of_whole_runs && facets.naming == Naming::End) else { return };
+    let Some(kind) = kind_of(&y.column) else { return };
+    if !is_of_whole_runs || facets.naming != Naming::End {
+        return;
+    }
     for dot in facets.panels_mut().flat_map(|panel| &mut panel.lines).flat_map(|line| &mut line.dots) {
         dot.shelf = dot.point.setting.and_then(|at| settings.numbered(at as usize)?.harm_cell(kind)?.zero()).map(shelf);
     }

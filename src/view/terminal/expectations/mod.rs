@@ -26,9 +26,10 @@ const REASONS_MAX: usize = 3;
 
 /// `queries` name the numbers that the screen has already.
 pub(super) fn of_run(out: &mut String, run: &SummaryOfRun, queries: &[Query], verbosity: Verbosity, width: usize) {
-    let (shown, notices) =
-        (Shown { queries, is_declared: run.has_show && !run.columns.is_empty() }, run.typed_notices());
-    let (mut entries, mut unguaranteed) = (Vec::new(), Vec::new());
+    let shown = Shown { queries, is_declared: run.has_show && !run.columns.is_empty() };
+    let notices = run.typed_notices();
+    let mut entries = Vec::new();
+    let mut unguaranteed = Vec::new();
     for expectation in &run.expect {
         let ExpectationOfRun { subject, words, value, .. } = expectation;
         let can_fail =
@@ -41,19 +42,26 @@ pub(super) fn of_run(out: &mut String, run: &SummaryOfRun, queries: &[Query], ve
             unguaranteed.extend(can_fail.map(|(name, _)| (name, 1)));
             continue;
         }
-        let ((row, because), mut below) = (rows::of_run(expectation, run), String::new());
+        let (row, because) = rows::of_run(expectation, run);
+        let mut below = String::new();
         if !because.is_empty() {
             paragraph(&mut below, &" ".repeat(6), 6, &because, width, "");
         }
-        if let Some((_, why)) = can_fail.filter(|_| expectation.held == Verdict::Broken) {
+        if let Some((_, why)) = can_fail
+            && expectation.held == Verdict::Broken
+        {
             paragraph(&mut below, &" ".repeat(6), 6, &why, width, DIM);
         }
         // An expectation that is given twice is shown once.
         let entry = (row, below);
-        entries.extend((!entries.contains(&entry)).then_some(entry));
+        if !entries.contains(&entry) {
+            entries.push(entry);
+        }
     }
     entries.sort_by_key(|(row, _)| std::cmp::Reverse(row.verdict));
-    entries.extend(not_violated(&unguaranteed).filter(|_| only_property_of_run(run).is_none()));
+    if only_property_of_run(run).is_none() {
+        entries.extend(not_violated(&unguaranteed));
+    }
     write(out, &entries, width);
 }
 
@@ -64,7 +72,8 @@ fn asserted(subject: Option<&ExpectationSubject>) -> Option<&str> {
 
 /// The row for properties that passed without a guarantee, each with the number of its runs.
 fn not_violated(all: &[(&str, usize)]) -> Option<(ExpectationRow, String)> {
-    let (names, runs) = (Vec::from_iter(all.iter().map(|(name, _)| *name)), all.iter().map(|(_, runs)| *runs).min()?);
+    let names = Vec::from_iter(all.iter().map(|(name, _)| *name));
+    let runs = all.iter().map(|(_, runs)| *runs).min()?;
     let subject = format!("{}: not violated in {}", names.join(", "), counted(runs, "run"));
     Some((
         ExpectationRow { verdict: Verdict::Held, subject, measured: String::new(), target: String::new() },
@@ -80,22 +89,31 @@ pub(super) fn of_sweep(
     verbosity: Verbosity,
     width: usize,
 ) {
-    let (shown, notices) =
-        (Shown { queries, is_declared: super::settings::has_own_table(sweep) }, sweep.typed_notices());
-    let (mut all, mut left_out, mut listed, mut unguaranteed) = (Vec::new(), 0, Vec::new(), Vec::new());
+    let shown = Shown { queries, is_declared: super::settings::has_own_table(sweep) };
+    let notices = sweep.typed_notices();
+    let mut all = Vec::new();
+    let mut left_out = 0;
+    let mut listed = Vec::new();
+    let mut unguaranteed = Vec::new();
     for verdicts in sweep.expect.chunk_by(|a, b| a.expectation == b.expectation) {
-        let violated =
-            verdicts.iter().find(|one| one.held == Verdict::Broken).and_then(|one| sweep.settings.get(one.setting));
+        let violated = verdicts
+            .iter()
+            .find(|verdict| verdict.held == Verdict::Broken)
+            .and_then(|verdict| sweep.settings.get(verdict.setting));
         let guarantees = violated.map_or(&[][..], |setting| &setting.guarantees);
         let can_fail =
             asserted(verdicts[0].subject.as_ref()).and_then(|name| Some((name, can_fail(name, guarantees, &notices)?)));
-        let is_covered = |one: &ExpectationOfSweep| {
-            one.held == Verdict::Held
-                && one.decision != Some(Decision::NotTested)
-                && shown.covers(one.subject.as_ref(), one.words.as_ref(), one.value.number())
+        let is_covered = |verdict: &ExpectationOfSweep| {
+            verdict.held == Verdict::Held
+                && verdict.decision != Some(Decision::NotTested)
+                && shown.covers(verdict.subject.as_ref(), verdict.words.as_ref(), verdict.value.number())
         };
         if verbosity == Verbosity::Answer && verdicts.iter().all(is_covered) {
-            let runs = verdicts.iter().filter_map(|one| sweep.settings.get(one.setting)).map(|one| one.runs).sum();
+            let runs = verdicts
+                .iter()
+                .filter_map(|verdict| sweep.settings.get(verdict.setting))
+                .map(|setting| setting.runs)
+                .sum();
             unguaranteed.extend(can_fail.map(|(name, _)| (name, runs)));
             continue;
         }
@@ -108,36 +126,43 @@ pub(super) fn of_sweep(
         all.extend(rows.into_iter().map(|row| (row, String::new())));
         if let Some((_, below)) = all.last_mut() {
             reasons(below, verdicts, sweep, verbosity, width);
-            violated.and(can_fail).iter().for_each(|(_, why)| paragraph(below, &" ".repeat(6), 6, why, width, DIM));
+            if let Some((_, why)) = &violated.and(can_fail) {
+                paragraph(below, &" ".repeat(6), 6, why, width, DIM);
+            }
         }
     }
     if sweep.answer.is_some() && !all.is_empty() {
         let _ = writeln!(out, "  {DIM}each run:{RESET}");
     }
-    all.extend(not_violated(&unguaranteed).filter(|_| only_property_of_sweep(sweep).is_none()));
+    if only_property_of_sweep(sweep).is_none() {
+        all.extend(not_violated(&unguaranteed));
+    }
     write(out, &all, width);
     legend(out, &listed, sweep.seeds.len(), left_out, width);
 }
 
 /// Writes what the values of these expectations are.
 fn legend(out: &mut String, listed: &[&ExpectationOfSweep], seeds: usize, left_out: usize, width: usize) {
-    let is_median = |one: &ExpectationOfSweep| {
-        one.held == Verdict::Held
-            && one.seeds_range.is_empty()
-            && one.value.number().is_some_and(|value| value != 0.0)
-            && one.subject.as_ref().is_some_and(|subject| !subject.is_of_mean)
-    };
-    let has_ranges = listed.iter().any(|one| one.seeds_range.first() != one.seeds_range.last());
-    let statistic = (has_ranges || seeds > 1 && listed.iter().any(|one| is_median(one)))
-        .then(|| format!("{} of the seeds", if has_ranges { "min–max" } else { "median" }));
-    let notes = Vec::from_iter(
-        statistic
-            .into_iter()
-            .chain((left_out > 0).then(|| format!("{} with --details", counted(left_out, "more row")))),
-    );
+    let has_ranges = listed.iter().any(|verdict| verdict.seeds_range.first() != verdict.seeds_range.last());
+    let mut notes = Vec::new();
+    if has_ranges {
+        notes.push("min–max of the seeds".into());
+    } else if seeds > 1 && listed.iter().any(|verdict| shows_a_median(verdict)) {
+        notes.push("median of the seeds".into());
+    }
+    if left_out > 0 {
+        notes.push(format!("{} with --details", counted(left_out, "more row")));
+    }
     if !notes.is_empty() {
         paragraph(out, "  ", 2, &notes.join("; "), width, DIM);
     }
+}
+
+fn shows_a_median(verdict: &ExpectationOfSweep) -> bool {
+    verdict.held == Verdict::Held
+        && verdict.seeds_range.is_empty()
+        && verdict.value.number().is_some_and(|value| value != 0.0)
+        && verdict.subject.as_ref().is_some_and(|subject| !subject.is_of_mean)
 }
 
 /// Writes each row with the lines below it. Subjects that are too long are not aligned with the columns.
@@ -146,7 +171,11 @@ fn write(out: &mut String, all: &[(ExpectationRow, String)], width: usize) {
     let rows = || all.iter().map(|(row, _)| row).filter(has_numbers);
     let values = rows().map(|row| columns(&row.measured)).max().unwrap_or(0);
     let rest = 8 + values + rows().map(|row| columns(&row.target)).max().unwrap_or(0);
-    let subjects = rows().map(|row| columns(&row.subject)).filter(|own| own + rest <= width).max().unwrap_or(0);
+    let subjects = rows()
+        .map(|row| columns(&row.subject))
+        .filter(|subject_width| subject_width + rest <= width)
+        .max()
+        .unwrap_or(0);
     for (row @ ExpectationRow { verdict, subject, measured, target }, below) in all {
         let (color, mark) = sign(*verdict);
         let begins = format!("  {color}{mark}{RESET} ");
@@ -166,42 +195,47 @@ fn write(out: &mut String, all: &[(ExpectationRow, String)], width: usize) {
 
 /// Writes why settings did not pass an expectation, and where the answer's verdict differs.
 fn reasons(out: &mut String, all: &[ExpectationOfSweep], sweep: &SummaryOfSweep, verbosity: Verbosity, width: usize) {
-    // The reason of a property tells of one run.
-    let because = |one: &ExpectationOfSweep| {
-        // The line above has the name of the property.
-        let text =
-            asserted(one.subject.as_ref()).and_then(|name| one.because.strip_prefix(name)?.strip_prefix(" was "));
-        let text = text.unwrap_or(&one.because);
-        match one.seed.filter(|_| sweep.seeds.len() > 1 && one.value.number().is_none()) {
-            Some(seed) => format!("seed {seed}: {text}"),
-            None => text.into(),
-        }
-    };
     // A reason that all settings share is printed once.
-    if all.iter().all(|one| one.held != Verdict::Held && one.because == all[0].because) {
+    if all.iter().all(|verdict| verdict.held != Verdict::Held && verdict.because == all[0].because) {
         if !rows::only_repeats_the_value(all[0].held, &all[0].because) {
-            paragraph(out, &" ".repeat(6), 6, &because(&all[0]), width, DIM);
+            paragraph(out, &" ".repeat(6), 6, &reason_with_seed(&all[0], sweep), width, DIM);
         }
         return;
     }
     let fits = fits(sweep.answer.as_ref(), all[0].expectation);
-    let reason = |one: &ExpectationOfSweep| match (one.held, fits.get(&one.setting)) {
-        (Verdict::Broken, Some((Fit::Meets, violated @ 1.., runs))) => {
-            Some(format!("met when pooled, but violated in {violated} of {runs} runs"))
-        }
-        (Verdict::Held, Some((Fit::Fails, ..))) => Some("passes, but is violated when pooled".into()),
-        // The answer has already given the reason.
-        (Verdict::Held, _) | (Verdict::Broken, Some((Fit::Fails, ..))) => None,
-        _ => Some(because(one)),
-    };
-    let reasons = Vec::from_iter(all.iter().filter_map(|one| Some((one, reason(one)?))));
-    for (one, reason) in reasons.iter().take(verbosity.item_limit(REASONS_MAX)) {
-        let (color, mark) = sign(one.held);
-        let text = format!("{}: {reason}", sweep.name_of(one.setting));
+    let mut reasons = Vec::new();
+    for verdict in all {
+        let reason = match (verdict.held, fits.get(&verdict.setting)) {
+            (Verdict::Broken, Some((Fit::Meets, violated @ 1.., runs))) => {
+                format!("met when pooled, but violated in {violated} of {runs} runs")
+            }
+            (Verdict::Held, Some((Fit::Fails, ..))) => "passes, but is violated when pooled".into(),
+            // The answer has already given the reason.
+            (Verdict::Held, _) | (Verdict::Broken, Some((Fit::Fails, ..))) => continue,
+            _ => reason_with_seed(verdict, sweep),
+        };
+        reasons.push((verdict, reason));
+    }
+
+    for (verdict, reason) in reasons.iter().take(verbosity.item_limit(REASONS_MAX)) {
+        let (color, mark) = sign(verdict.held);
+        let text = format!("{}: {reason}", sweep.name_of(verdict.setting));
         paragraph(out, &format!("      {color}{mark}{RESET} "), 8, &text, width, "");
     }
     if let more @ 1.. = reasons.len().saturating_sub(verbosity.item_limit(REASONS_MAX)) {
         let _ = writeln!(out, "      {DIM}and {}{RESET}", counted(more, "more setting"));
+    }
+}
+
+/// The reason of a property tells of one run, so it names the seed.
+fn reason_with_seed(verdict: &ExpectationOfSweep, sweep: &SummaryOfSweep) -> String {
+    // The line above has the name of the property.
+    let text =
+        asserted(verdict.subject.as_ref()).and_then(|name| verdict.because.strip_prefix(name)?.strip_prefix(" was "));
+    let text = text.unwrap_or(&verdict.because);
+    match verdict.seed {
+        Some(seed) if sweep.seeds.len() > 1 && verdict.value.number().is_none() => format!("seed {seed}: {text}"),
+        _ => text.into(),
     }
 }
 

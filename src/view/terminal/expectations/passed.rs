@@ -48,7 +48,8 @@ impl Shown<'_> {
 pub(super) fn can_fail(property: &str, guarantees: &[PropertyGuarantee], notices: &[Notice]) -> Option<String> {
     let mut said = notices.iter().filter(|notice| notice.kind == NoticeKind::Unguaranteed);
     let of_any_setting = said.find_map(|notice| notice.text.strip_prefix(&can_fail_notice(property, "")))?;
-    let own = guarantees.iter().find(|one| one.property == property && !one.reasons.is_empty());
-    let reasons = own.map(|own| Vec::from_iter(own.reasons.iter().map(|reason| &reason.text[..])).join("; "));
+    let guarantee = guarantees.iter().find(|guarantee| guarantee.property == property && !guarantee.reasons.is_empty());
+    let reasons =
+        guarantee.map(|guarantee| Vec::from_iter(guarantee.reasons.iter().map(|reason| &reason.text[..])).join("; "));
     Some(format!("{CAN_FAIL}: {}", reasons.as_deref().unwrap_or(of_any_setting)))
 }

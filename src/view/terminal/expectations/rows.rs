@@ -42,27 +42,33 @@ fn expected(target: &str) -> String {
 }
 
 /// The row of a run's expectation, and the reason to print below that row.
-pub(super) fn of_run(one: &ExpectationOfRun, run: &SummaryOfRun) -> (ExpectationRow, String) {
+pub(super) fn of_run(expectation: &ExpectationOfRun, run: &SummaryOfRun) -> (ExpectationRow, String) {
     let properties = &run.properties;
-    let verdict = if one.decision == Some(Decision::NotTested) { Verdict::NotJudged } else { one.held };
+    let verdict = if expectation.decision == Some(Decision::NotTested) { Verdict::NotJudged } else { expectation.held };
     let row = |subject: String| ExpectationRow { verdict, subject, measured: String::new(), target: String::new() };
-    let because =
-        if one.held == Verdict::NotJudged { format!("inconclusive: {}", one.because) } else { one.because.clone() };
-    let subject = match (one.held, ExpectationKind::from_subject(one.subject.as_ref())) {
+    let because = if expectation.held == Verdict::NotJudged {
+        format!("inconclusive: {}", expectation.because)
+    } else {
+        expectation.because.clone()
+    };
+    let subject = match (expectation.held, ExpectationKind::from_subject(expectation.subject.as_ref())) {
         (_, ExpectationKind::Metric) => {
             let ExpectationWords { measure, measured, target, .. } =
-                words_of(one.words.as_ref(), &one.text, one.value, one.unit);
-            let is_plain = only_repeats_the_value(one.held, &one.because);
+                words_of(expectation.words.as_ref(), &expectation.text, expectation.value, expectation.unit);
+            let is_plain = only_repeats_the_value(expectation.held, &expectation.because);
             let because = if is_plain && !measured.is_empty() { String::new() } else { because };
             return (ExpectationRow { measured, target: expected(&target), ..row(measure) }, because);
         }
-        (Verdict::NotJudged, _) => one.text.clone(),
-        (Verdict::Broken, ExpectationKind::Holds(name)) => match properties.iter().find(|one| one.name == name) {
+        (Verdict::NotJudged, _) => expectation.text.clone(),
+        (Verdict::Broken, ExpectationKind::Holds(name)) => match properties
+            .iter()
+            .find(|property| property.name == name)
+        {
             Some(PropertyOutcome { asserted: true, violations: Some(violations), because: Some(example), .. }) => {
                 // The findings above have the count of a harm.
                 let mut kinds = CheckHarmKind::ALL
                     .into_iter()
-                    .filter(|kind| kind.declaration().ruled_out_by.is_some_and(|it| it.name() == name));
+                    .filter(|kind| kind.declaration().ruled_out_by.is_some_and(|property| property.name() == name));
                 let is_said =
                     kinds.any(|kind| kind != CheckHarmKind::StaleReads && run.harm(kind) == Some(*violations));
                 let times = if is_said { String::new() } else { format!(" {}", times(*violations)) };
@@ -74,7 +80,7 @@ pub(super) fn of_run(one: &ExpectationOfRun, run: &SummaryOfRun) -> (Expectation
         (Verdict::Held, ExpectationKind::ALL_HOLD) => {
             format!(
                 "all properties hold that the configuration guarantees ({})",
-                properties.iter().filter(|one| one.asserted).count()
+                properties.iter().filter(|property| property.asserted).count()
             )
         }
         (Verdict::Held, ExpectationKind::Holds(name)) => name.into(),
@@ -83,13 +89,13 @@ pub(super) fn of_run(one: &ExpectationOfRun, run: &SummaryOfRun) -> (Expectation
     (row(subject), because)
 }
 
-/// The rows for one expectation. Settings with the same verdict, baseline and target share a row. If some settings did
+/// The rows for one expectation. Settings with the same verdict, measure and target share a row. If some settings did
 /// not pass, only these get rows.
 pub(super) fn of_sweep(all: &[ExpectationOfSweep], sweep: &SummaryOfSweep) -> Vec<ExpectationRow> {
-    let worst = all.iter().map(|one| one.held).max().unwrap_or(Verdict::Held);
+    let worst = all.iter().map(|verdict| verdict.held).max().unwrap_or(Verdict::Held);
     let of_property = |text: String| {
         let subject = format!("{text}: {}", outcome(all, sweep));
-        let verdict = if all.iter().any(|one| one.decision == Some(Decision::NotTested)) {
+        let verdict = if all.iter().any(|verdict| verdict.decision == Some(Decision::NotTested)) {
             worst.max(Verdict::NotJudged)
         } else {
             worst
@@ -101,11 +107,15 @@ pub(super) fn of_sweep(all: &[ExpectationOfSweep], sweep: &SummaryOfSweep) -> Ve
         ExpectationKind::Breaks(property) => return of_property(format!("a counterexample to {property}")),
         ExpectationKind::Metric => {}
     }
+
     let mut groups: Vec<Vec<(&ExpectationOfSweep, ExpectationWords)>> = Vec::new();
     for judgement in all.iter().filter(|judgement| judgement.held != Verdict::Held || worst == Verdict::Held) {
         let words = words_of(judgement.words.as_ref(), &judgement.text, Some(judgement.value), judgement.unit);
-        let key = (judgement.held, &words.measure, &words.target);
-        match groups.iter_mut().find(|group| (group[0].0.held, &group[0].1.measure, &group[0].1.target) == key) {
+        let similar = groups.iter_mut().find(|group| {
+            let (first, first_words) = &group[0];
+            first.held == judgement.held && first_words.measure == words.measure && first_words.target == words.target
+        });
+        match similar {
             Some(group) => group.push((judgement, words)),
             None => groups.push(vec![(judgement, words)]),
         }
@@ -114,16 +124,17 @@ pub(super) fn of_sweep(all: &[ExpectationOfSweep], sweep: &SummaryOfSweep) -> Ve
 }
 
 fn row(group: &[(&ExpectationOfSweep, ExpectationWords)], judged: usize, sweep: &SummaryOfSweep) -> ExpectationRow {
-    let ((first, words), settings) = (&group[0], Vec::from_iter(group.iter().map(|(one, _)| one.setting)));
+    let (first, words) = &group[0];
+    let settings = Vec::from_iter(group.iter().map(|(verdict, _)| verdict.setting));
     let values = || {
         group
             .iter()
-            .flat_map(|(one, words)| match &one.seeds_range[..] {
-                [] => vec![(one.value.number(), &words.measured[..])],
+            .flat_map(|(verdict, words)| match &verdict.seeds_range[..] {
+                [] => vec![(verdict.value.number(), &words.measured[..])],
                 ends => ends.iter().map(|end| (end.value, &end.words[..])).collect(),
             })
             .map(|(value, words)| (value.unwrap_or(f64::INFINITY), words))
-            .filter(|one| !one.1.is_empty())
+            .filter(|entry| !entry.1.is_empty())
     };
     let measured = match values().min_by(|a, b| a.0.total_cmp(&b.0)).zip(values().max_by(|a, b| a.0.total_cmp(&b.0))) {
         Some(((_, least), (_, most))) if least != most => {
@@ -151,24 +162,25 @@ fn row(group: &[(&ExpectationOfSweep, ExpectationWords)], judged: usize, sweep: 
 
 /// The axis values that identify these settings, such as `quorum=strict` or `w=2|3`. Empty if all settings are meant.
 fn selection(settings: &[usize], except: &[String], sweep: &SummaryOfSweep) -> Vec<String> {
-    let (mut parts, mut left) = (Vec::new(), Vec::from_iter(&sweep.settings));
+    let selected = Vec::from_iter(settings.iter().filter_map(|index| sweep.settings.get(*index)));
+    let by_count = vec![format!("in {}", counted(settings.len(), "setting"))];
+
+    let mut conditions = Vec::new();
+    let mut matching = Vec::from_iter(&sweep.settings);
     for axis in &sweep.axes {
-        let has = |value: &&String| {
-            settings
-                .iter()
-                .filter_map(|at| sweep.settings.get(*at))
-                .any(|one| one.values.get(&axis.name) == Some(value))
-        };
-        let (values, before) = (Vec::from_iter(axis.values.iter().filter(has).map(String::as_str)), left.len());
-        left.retain(|one| one.values.get(&axis.name).is_some_and(|value| values.contains(&value.as_str())));
-        if left.len() < before && !except.contains(&axis.name) {
-            parts.push(
-                (values.len() <= NAMED_MAX).then(|| format!("{}={}", written_name(&axis.name), values.join("|"))),
-            );
+        let mut values = axis.values.clone();
+        values.retain(|value| selected.iter().any(|setting| setting.values.get(&axis.name) == Some(value)));
+        let before = matching.len();
+        matching.retain(|setting| setting.values.get(&axis.name).is_some_and(|value| values.contains(value)));
+        if matching.len() == before || except.contains(&axis.name) {
+            continue;
         }
+        if values.len() > NAMED_MAX {
+            return by_count;
+        }
+        conditions.push(format!("{}={}", written_name(&axis.name), values.join("|")));
     }
-    let named = parts.into_iter().collect::<Option<Vec<_>>>().filter(|_| left.len() == settings.len());
-    named.unwrap_or_else(|| vec![format!("in {}", counted(settings.len(), "setting"))])
+    if matching.len() == settings.len() { conditions } else { by_count }
 }
 
 /// Summarizes the verdicts, as in `violated in 2 of 8 settings`.
@@ -181,17 +193,27 @@ fn outcome(all: &[ExpectationOfSweep], sweep: &SummaryOfSweep) -> String {
         (Verdict::Broken, true) => "not found",
         (Verdict::NotJudged, _) => "inconclusive",
     };
-    let count_of = |verdict| all.iter().filter(|judgement| judgement.held == verdict).count();
-    let counts = [Verdict::Broken, Verdict::NotJudged].into_iter().filter(|verdict| count_of(*verdict) > 0);
-    let mut counts: Vec<String> = counts.map(|verdict| format!("{} in {}", word(verdict), count_of(verdict))).collect();
-    let untested = all.iter().filter(|one| one.decision == Some(Decision::NotTested)).count();
-    counts.extend((untested > 0).then(|| format!("not tested in {untested}")));
-    let (passed, about, settings) = (word(Verdict::Held), all.len(), sweep.settings.len());
+
+    let mut counts = Vec::new();
+    for verdict in [Verdict::Broken, Verdict::NotJudged] {
+        let count = all.iter().filter(|judgement| judgement.held == verdict).count();
+        if count > 0 {
+            counts.push(format!("{} in {count}", word(verdict)));
+        }
+    }
+    let untested = all.iter().filter(|verdict| verdict.decision == Some(Decision::NotTested)).count();
+    if untested > 0 {
+        counts.push(format!("not tested in {untested}"));
+    }
+
+    let passed = word(Verdict::Held);
+    let about = all.len();
+    let settings = sweep.settings.len();
     let each = if about == 2 { "both".into() } else { format!("all {about}") };
     match all {
-        [one, ..] if untested == about => one.because.clone(),
-        [one] if settings == 1 => word(one.held).into(),
-        [one] => format!("{} with {}", word(one.held), sweep.name_of(one.setting)),
+        [first, ..] if untested == about => first.because.clone(),
+        [only] if settings == 1 => word(only.held).into(),
+        [only] => format!("{} with {}", word(only.held), sweep.name_of(only.setting)),
         _ if counts.is_empty() && about < settings => format!("{passed} in {each} settings that it applies to"),
         _ if counts.is_empty() => format!("{passed} in {each} settings"),
         _ => format!("{} of {about} settings", counts.join(" and ")),

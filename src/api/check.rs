@@ -91,21 +91,23 @@ impl Scenario {
         let mut check = check::Check::from_swarm(swarm, loaded, (first, last)).map_err(|reason| self.error(reason))?;
         check.campaign.options.left_out.clone_from(&self.left_out);
         let host = &*self.host;
-        check
-            .notices
-            .iter()
-            .filter(|_| !options.defers_notices)
-            .for_each(|notice| host.say(&format!("{}: note: {notice}", self.argument())));
+        if !options.defers_notices {
+            for notice in &check.notices {
+                host.say(&format!("{}: note: {notice}", self.argument()));
+            }
+        }
+
         let simulate = |config: &RunConfig, setting, checks: &Arc<Checks>| {
             host.simulate(config, setting, checks, !is_built_in, None).map_err(why)
         };
-        let seeds =
-            self.judge_seeds(&check, &simulate, additions, options.fail_fast.unwrap_or(u64::MAX).max(1), distribute)?;
+        let failing_max = options.fail_fast.unwrap_or(u64::MAX).max(1);
+        let seeds = self.judge_seeds(&check, &simulate, additions, failing_max, distribute)?;
+
         let command =
             |seed| self.source.policies().command(&command::check_of_seed(self.argument(), additions, &self.set, seed));
         let mut harms = seeds.survey.as_ref().map_or_else(Vec::new, |survey| survey.harms(&command));
         check_causes::of_stale_reads(host, &check, &mut harms);
-        let explanation = (!is_built_in).then(|| check_causes::first_violation(host, &check, &seeds)).flatten();
+        let explanation = if is_built_in { None } else { check_causes::first_violation(host, &check, &seeds) };
         let experiment_runs = check.explain(&seeds, &mut harms, &|trials, done, budget| {
             host.progress(Progress::Experiments { done, budget });
             host.map(trials, |trial| host.guarded(|| check.run_trial(trial, &simulate)).ok().flatten())
@@ -142,14 +144,19 @@ impl Scenario {
         failing_max: u64,
         distribute: &mut Distribute<'_>,
     ) -> Result<check::Seeds, Error> {
-        let (host, (first, last)) = (&*self.host, check.campaign.seeds);
-        let (all, total) = (Vec::from_iter(first..=last), last - first + 1);
+        let host = &*self.host;
+        let (first, last) = check.campaign.seeds;
+        let all = Vec::from_iter(first..=last);
+        let total = last - first + 1;
         host.progress(Progress::Seeds { done: 0, total, failing: 0, lines: None });
         // A panic before or after the simulation also counts as a failure of that seed.
-        let failed = |seed, abort| Ok(vec![SeedResult::failed(seed, 0, String::new(), why(abort))]);
-        let judge =
-            |seed: &u64| host.guarded(|| Ok(check.seen(*seed, simulate)?)).unwrap_or_else(|abort| failed(*seed, abort));
-        let (mut seeds, mut early) = (check::Seeds::default(), BTreeMap::new());
+        let judge = |seed: &u64| match host.guarded(|| Ok(check.seen(*seed, simulate)?)) {
+            Ok(runs) => runs,
+            Err(abort) => Ok(vec![SeedResult::failed(*seed, 0, String::new(), why(abort))]),
+        };
+
+        let mut seeds = check::Seeds::default();
+        let mut early = BTreeMap::new();
         // `Err(None)` ends the work without an error.
         let take = &mut |at: usize, runs: Result<Vec<SeedResult>, String>| {
             early.insert(at as u64, runs);
@@ -159,7 +166,8 @@ impl Scenario {
                 }
                 let has_failed = seeds.add(runs.map_err(|reason| self.error(reason))?);
                 let lines = has_failed.then(|| report::lines_of_last(&seeds, &self.repeat(additions, seeds.last_seed)));
-                let (done, failing) = (seeds.count(), seeds.failing());
+                let done = seeds.count();
+                let failing = seeds.failing();
                 host.progress(Progress::Seeds { done, total, failing, lines: lines.as_deref() });
                 if failing >= failing_max {
                     return Err(None);
@@ -167,8 +175,11 @@ impl Scenario {
             }
             Ok(())
         };
-        let ended = distribute(SeedWork { campaign: &check.campaign, seeds: &all, judge: &judge, take });
-        ended.err().flatten().map_or(Ok(seeds), Err)
+
+        match distribute(SeedWork { campaign: &check.campaign, seeds: &all, judge: &judge, take }) {
+            Err(Some(error)) => Err(error),
+            Ok(()) | Err(None) => Ok(seeds),
+        }
     }
 
     /// Tells the host what the seeds so far have shown.

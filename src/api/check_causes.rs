@@ -15,12 +15,15 @@ use crate::trace::explain::{Explanation, WriteTracker};
 pub(super) fn first_violation(host: &dyn Host, check: &Check<'_>, seeds: &Seeds) -> Option<Explanation> {
     let violations = seeds.violations();
     let (what, runs) = violations.first()?;
-    let mut named =
-        check.campaign.expectations.iter().filter(|one| (0..one.settings.len()).any(|at| one.text(at) == *what));
-    let of_metric = named.find_map(|one| {
-        if let Subject::Metric { query, .. } = &one.subject { ruled_out_by(&query.metric) } else { None }
+    let mut named = check
+        .campaign
+        .expectations
+        .iter()
+        .filter(|expectation| (0..expectation.settings.len()).any(|at| expectation.text(at) == *what));
+    let of_metric = named.find_map(|expectation| {
+        if let Subject::Metric { query, .. } = &expectation.subject { ruled_out_by(&query.metric) } else { None }
     });
-    let property = Property::from_name(what).or(of_metric).filter(|it| WriteTracker::explains(*it))?;
+    let property = Property::from_name(what).or(of_metric).filter(|property| WriteTracker::explains(*property))?;
     let config = check.config(runs[0].0.seed, &runs[0].0.setting)?;
     let checks = Arc::new(Checks { properties: [property].into(), omits_notices: true, ..Checks::default() });
     let site = host.simulate(&config, 0, &checks, false, None).ok()?.end.violations.remove(property.name())?;
@@ -32,18 +35,18 @@ pub(super) fn first_violation(host: &dyn Host, check: &Check<'_>, seeds: &Seeds)
 /// Finds the commonest cause of reads that miss a write, in the first run that has some in the worst setting.
 pub(super) fn of_stale_reads(host: &dyn Host, check: &Check<'_>, harms: &mut [CheckHarm]) {
     let mut watched = None;
-    for of_kind in harms.chunk_by_mut(|one, other| one.kind == other.kind) {
+    for of_kind in harms.chunk_by_mut(|harm, other| harm.kind == other.kind) {
         let Some(harm) = of_kind.iter_mut().rev().max_by_key(|harm| harm.severity()) else { continue };
         let Some(which) =
-            [CheckHarmKind::StaleReads, CheckHarmKind::OwnWritesMissed].iter().position(|it| *it == harm.kind)
+            [CheckHarmKind::StaleReads, CheckHarmKind::OwnWritesMissed].iter().position(|kind| *kind == harm.kind)
         else {
             continue;
         };
         let run = (harm.seed, harm.setting.clone());
-        if watched.as_ref().is_none_or(|(own, _)| *own != run) {
+        if watched.as_ref().is_none_or(|(watched_run, _)| *watched_run != run) {
             let Some(config) = check.config(harm.seed, &harm.setting) else { continue };
-            let (mut tracker, checks) =
-                (WriteTracker::new(&config, None), Checks { omits_notices: true, ..Checks::default() });
+            let mut tracker = WriteTracker::new(&config, None);
+            let checks = Checks { omits_notices: true, ..Checks::default() };
             let _ = host.simulate(&config, 0, &Arc::new(checks), false, Some(&mut tracker));
             watched = Some((run, [tracker.stale_reads, tracker.own_writes_missed]));
         }
@@ -56,6 +59,7 @@ pub(super) fn of_stale_reads(host: &dyn Host, check: &Check<'_>, harms: &mut [Ch
         let part = *reads as f64 / counts.values().sum::<u64>() as f64;
         let how_many =
             if part < 1.0 { format!("{} in seed {} because ", share(part), harm.seed) } else { String::new() };
-        (harm.cause, harm.has_recorded_cause) = (how_many + cause.words(), true);
+        harm.cause = how_many + cause.words();
+        harm.has_recorded_cause = true;
     }
 }

@@ -56,7 +56,10 @@ impl Scenario {
         let mut result = None;
         let ended = self.check_by(options, &mut |work| {
             // The result is dropped after a stop, since a stopped run looks like a failed one.
-            result = Some(act(work)).filter(|_| !self.host.is_stopped());
+            let outcome = act(work);
+            if !self.host.is_stopped() {
+                result = Some(outcome);
+            }
             Err(Some(Error::interrupted()))
         });
         result.ok_or_else(|| ended.err().expect("an abandoned check has no result"))
@@ -104,7 +107,8 @@ impl CheckPlan {
 
     fn take_all(&self, records: &mut dyn Iterator<Item = Vec<u8>>, work: SeedWork<'_>) -> Continue {
         let mut missing: BTreeMap<u64, usize> = work.seeds.iter().copied().zip(0..).collect();
-        let (origin, mut leaked) = (self.origin(work.campaign), BTreeSet::new());
+        let origin = self.origin(work.campaign);
+        let mut leaked = BTreeSet::new();
         let refusal = || Error::stored("the record of a seed is damaged, from another check, or a duplicate".into());
         for record in records {
             let intact = record.split_last_chunk().filter(|(bytes, sum)| checksum(bytes, origin) == **sum);
@@ -112,8 +116,10 @@ impl CheckPlan {
             let (seed, runs) = <(u64, JudgedSeed)>::read_from(&mut reader).ok_or_else(refusal)?;
             (work.take)(missing.remove(&seed).ok_or_else(refusal)?, runs)?;
         }
-        let unjudged = |seed| Some(Error::stored(format!("the record of seed {seed} is missing")));
-        missing.into_keys().next().map(unjudged).map_or(Ok(()), Err)
+        match missing.into_keys().next() {
+            Some(seed) => Err(Some(Error::stored(format!("the record of seed {seed} is missing")))),
+            None => Ok(()),
+        }
     }
 
     /// A hash of everything that decides how seeds are judged.

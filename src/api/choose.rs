@@ -57,9 +57,11 @@ impl Scenario {
     /// The scenario's own expectations. One that is invalid with them has none to name.
     fn replaced_expectations(&self) -> Vec<Omission> {
         let has_any = Draft::read(self.sharing_source(), &self.set).is_ok_and(|draft| draft.says("expect"));
-        let loaded = has_any.then(|| load(self.sharing_source(), &self.set).ok()).flatten();
+        let loaded = if has_any { load(self.sharing_source(), &self.set).ok() } else { None };
         let all = loaded.and_then(|loaded| expectations(&loaded).ok()).unwrap_or_default();
-        all.iter().map(|one| Omission::new(&one.text(0), "--require replaces the expectations", Excuse::User)).collect()
+        all.iter()
+            .map(|expectation| Omission::new(&expectation.text(0), "--require replaces the expectations", Excuse::User))
+            .collect()
     }
 
     /// Ranks the settings of the [`Answer`](crate::Answer) by a metric, such as `put.latency.p99` or
@@ -162,37 +164,39 @@ impl Scenario {
     /// drills). A value is not varied if an override fixes it or no client uses it.
     fn with_candidates(self) -> Result<Scenario, Error> {
         // The scenario is loaded without its bounds, because its own N, R and W may rule a bound out.
-        let own = self.clone().overrides([("expect".into(), "[]".into())]).campaign()?;
-        if own.loaded.base.sweep.axes.iter().any(is_of_fits) {
+        let probe = self.clone().overrides([("expect".into(), "[]".into())]).campaign()?;
+        if probe.loaded.base.sweep.axes.iter().any(is_of_fits) {
             return self.overrides([(format!("sweep.axes.{FITS}"), "null".into())]).with_candidates();
         }
-        let cases = &own.loaded.base.sweep.axes;
+        let cases = &probe.loaded.base.sweep.axes;
         if !cases.iter().all(|axis| axis.cases) {
             return Ok(self);
         }
-        let replication = &own.loaded.base.cluster.replication;
+        let replication = &probe.loaded.base.cluster.replication;
         let own_levels =
             [written(replication.r, replication.read_level), written(replication.w, replication.write_level)];
         let has_levels = replication.read_level.is_some() || replication.write_level.is_some();
-        let unused = own_quorums(&own.loaded.base).map(|(_, is_unused)| is_unused);
+        let unused = own_quorums(&probe.loaded.base).map(|(_, is_unused)| is_unused);
         let is_fixed = [0, 1, 2].map(|at| unused[at] || self.set.iter().any(|(set, _)| set == QUORUM_PATHS[at]));
         if replication.per_region.is_some() {
-            let regions = crate::scenario::name_table::NameTable::of(&own.loaded.base).regions.len();
+            let regions = crate::scenario::name_table::NameTable::of(&probe.loaded.base).regions.len();
             return Ok(self.with_levels(regions, own_levels, [is_fixed[1], is_fixed[2]], cases));
         }
-        let (config, _) = own.config(0, own.seeds.0).map_err(|reason| self.error(reason))?;
+        let (config, _) = probe.config(0, probe.seeds.0).map_err(|reason| self.error(reason))?;
         let Replication { n, r, w, nodes, .. } = Replication::of(&config);
-        let own = [n, r, w].map(u32::from);
-        let fitting = candidates(own, nodes as u32).into_iter();
-        let points = fitting.filter(|one| (0..3).all(|at| !is_fixed[at] || one[at] == own[at])).map(|one| {
-            let value = |at: usize| match at {
-                1 | 2 if one == own || is_fixed[at] => own_levels[at - 1].clone(),
-                1 | 2 if has_levels => level_of(one[at], one[0]).map_or(json!(one[at]), Json::from),
-                _ => json!(one[at]),
-            };
-            let set: Json = (0..3).filter(|at| !is_fixed[*at]).map(|at| (QUORUM_PATHS[at], value(at))).collect();
-            json!({ "label": label(&[0, 1, 2].map(value)), "set": set })
-        });
+        let file_quorums = [n, r, w].map(u32::from);
+        let fitting = candidates(file_quorums, nodes as u32).into_iter();
+        let points = fitting.filter(|quorums| (0..3).all(|at| !is_fixed[at] || quorums[at] == file_quorums[at])).map(
+            |quorums| {
+                let value = |at: usize| match at {
+                    1 | 2 if quorums == file_quorums || is_fixed[at] => own_levels[at - 1].clone(),
+                    1 | 2 if has_levels => level_of(quorums[at], quorums[0]).map_or(json!(quorums[at]), Json::from),
+                    _ => json!(quorums[at]),
+                };
+                let set: Json = (0..3).filter(|at| !is_fixed[*at]).map(|at| (QUORUM_PATHS[at], value(at))).collect();
+                json!({ "label": label(&[0, 1, 2].map(value)), "set": set })
+            },
+        );
         let axis = json!({ "name": CANDIDATES, "points": points.collect::<Json>() });
         Ok(self.with_axis(axis, cases))
     }
@@ -204,13 +208,13 @@ impl Scenario {
     }
 
     /// Adds an axis of consistency levels that includes the scenario's own levels. Replication factors are not varied.
-    fn with_levels(self, regions: usize, own: [Json; 2], is_fixed: [bool; 2], cases: &[Axis]) -> Scenario {
+    fn with_levels(self, regions: usize, written: [Json; 2], is_fixed: [bool; 2], cases: &[Axis]) -> Scenario {
         let paths = [QUORUM_PATHS[1], QUORUM_PATHS[2]];
         let free: Vec<usize> = (0..2).filter(|at| !is_fixed[*at]).collect();
         if free.is_empty() {
             return self;
         }
-        let pairs = levels(regions).into_iter().map(|pair| pair.map(Json::from)).chain([own]);
+        let pairs = levels(regions).into_iter().map(|pair| pair.map(Json::from)).chain([written]);
         let pairs = pairs.map(|pair| free.iter().map(|at| pair[*at].clone()).collect::<Vec<Json>>());
         let pairs: BTreeMap<String, Vec<Json>> = pairs.map(|pair| (label(&pair), pair)).collect();
         let points = pairs.into_iter().map(|(label, pair)| {

@@ -41,15 +41,21 @@ struct RunCost {
 /// operations are few or their number is unknown.
 fn work(config: &RunConfig, until: SimTime) -> f64 {
     let end = config.duration.map_or(until, |duration| until.min(duration));
-    let operations = config.operations_before(end).filter(|_| config.operations_before(SimTime::MAX) >= Some(1e3));
-    operations.unwrap_or(if end == SimTime::MAX { 1.0 } else { end.as_ms() })
+    match config.operations_before(end) {
+        Some(operations) if config.operations_before(SimTime::MAX) >= Some(1e3) => operations,
+        _ if end == SimTime::MAX => 1.0,
+        _ => end.as_ms(),
+    }
 }
 
 impl Cost {
     pub fn estimate(plan: &Plan, jobs: &[Job], clock: &dyn Fn() -> f64) -> Result<Cost, Error> {
-        let (campaign, since) = (&plan.campaign, clock());
+        let campaign = &plan.campaign;
+        let since = clock();
         let mut runs = vec![0.0; campaign.loaded.settings.len()];
-        jobs.iter().for_each(|job| runs[job.setting] += 1.0);
+        for job in jobs {
+            runs[job.setting] += 1.0;
+        }
         let settings: Vec<usize> = (0..runs.len()).filter(|&setting| runs[setting] > 0.0).collect();
         let rehearsed = settings.len().min(SETTINGS);
         let mut cost = Cost { operations: Some(0.0), cpu_s: 0.0, rehearsed, took_s: 0.0 };
@@ -60,7 +66,7 @@ impl Cost {
                 let (config, _) =
                     campaign.config(setting, campaign.seeds.0).map_err(|reason| plan.scenario.error(reason))?;
                 let operations = config.operations_before(config.duration.unwrap_or(SimTime::MAX));
-                cost.operations = cost.operations.zip(operations).map(|(all, own)| all + runs[setting] * own);
+                cost.operations = cost.operations.zip(operations).map(|(all, of_run)| all + runs[setting] * of_run);
                 let times = if price.work > 0.0 { work(&config, SimTime::MAX) / price.work } else { 1.0 };
                 cost.cpu_s += runs[setting] * (price.set_up + price.rest * times);
             }
@@ -72,12 +78,15 @@ impl Cost {
 /// Times the beginning of a run. Returns the seconds of set-up, the seconds after the set-up, and the virtual time
 /// reached (`None` if the run finished).
 fn rehearse(plan: &Plan, config: &RunConfig, clock: &dyn Fn() -> f64) -> (f64, f64, Option<SimTime>) {
-    let (since, mut begun, mut last) = (clock(), None, (0.0, SimTime::ZERO));
+    let since = clock();
+    let mut begun = None;
+    let mut last = (0.0, SimTime::ZERO);
     let result = simulate_while(config, 0, &plan.campaign.checks, true, Vec::new(), &mut |now| {
         last = (clock(), now);
         last.0 - *begun.get_or_insert(last.0) < REHEARSAL || now == SimTime::ZERO
     });
-    let (begun, is_over) = (begun.unwrap_or(since), result.map(|result| Record::of(config, &result)).is_some());
+    let begun = begun.unwrap_or(since);
+    let is_over = result.map(|result| Record::of(config, &result)).is_some();
     if is_over { (begun - since, clock() - begun, None) } else { (begun - since, last.0 - begun, Some(last.1)) }
 }
 
@@ -106,7 +115,9 @@ fn quiet_seconds(plan: &Plan, spec: &Spec, time: Span, clock: &dyn Fn() -> f64) 
     if time == Span::ZERO {
         return Ok(0.0);
     }
-    let (clients, script, windows) = (Vec::new(), Vec::new(), Map(Vec::new()));
+    let clients = Vec::new();
+    let script = Vec::new();
+    let windows = Map(Vec::new());
     let idle = Spec { clients, script, windows, chaos: None, failures: None, settle: time, ..spec.clone() };
     let idle = Spec { duration: Some(Span(1)), warmup: Span::ZERO, ..idle };
     let built = run_config(&idle, plan.campaign.seeds.0, &plan.campaign.loaded.files)

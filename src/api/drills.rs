@@ -49,14 +49,16 @@ impl Scenario {
         }
         // Bounds that were given for the drills are not checked against the script of the file.
         let (required, set): (Vec<_>, Vec<_>) = self.set.iter().cloned().partition(|(path, _)| path == "expect");
-        let own = Scenario { set, ..self.clone() };
-        let (loaded, _) = own.loaded()?;
-        own.refuse_unsteady_load(&loaded)?;
-        let file = Draft::read(own.sharing_source(), &own.set)?.to_json();
-        let fault_free = own.fault_free(file.clone())?;
+        let scenario = Scenario { set, ..self.clone() };
+        let (loaded, _) = scenario.loaded()?;
+        scenario.refuse_unsteady_load(&loaded)?;
+        let file = Draft::read(scenario.sharing_source(), &scenario.set)?.to_json();
+        let fault_free = scenario.fault_free(file.clone())?;
         let (config, _) = fault_free.config(0, fault_free.seeds.0).map_err(|reason| self.error(reason))?;
-        let subject = Subject::new(&loaded.base, &fault_free.loaded.files, &config, own.rates(&fault_free, &config)?);
-        let keeps: Vec<bool> = loaded.base.expect.iter().map(is_bound).filter(|_| required.is_empty()).collect();
+        let subject =
+            Subject::new(&loaded.base, &fault_free.loaded.files, &config, scenario.rates(&fault_free, &config)?);
+        let keeps: Vec<bool> =
+            if required.is_empty() { loaded.base.expect.iter().map(is_bound).collect() } else { Vec::new() };
         let written = drills::write(&subject, file, &keeps, &named).map_err(|error| self.error(error.to_string()))?;
         let left_out =
             if required.is_empty() { left_out(&loaded).map_err(|why| self.error(why))? } else { self.left_out.clone() };
@@ -91,7 +93,9 @@ impl Scenario {
     /// Plans a run of a few seconds of the cluster without faults.
     fn fault_free(&self, mut file: Json) -> Result<Campaign, Error> {
         drills::remove_faults(&mut file, &[]);
-        (file["warmup"], file["duration"], file["settle"]) = ("1s".into(), "4s".into(), "0s".into());
+        file["warmup"] = "1s".into();
+        file["duration"] = "4s".into();
+        file["settle"] = "0s".into();
         self.with_text(self.source.name().into(), file.to_string()).campaign()
     }
 
@@ -128,7 +132,7 @@ impl Scenario {
 fn left_out(loaded: &Loaded) -> Result<Vec<Omission>, String> {
     const BECAUSE: &str = "drills replace the script and the axes, and keep only limits on harm and cost";
     let all = loaded.base.expect.iter().zip(expectations(loaded)?).filter(|(written, _)| !is_bound(written));
-    let omitted = all.map(|(_, one)| Omission::new(&one.text(0), BECAUSE, Excuse::Design));
+    let omitted = all.map(|(_, expectation)| Omission::new(&expectation.text(0), BECAUSE, Excuse::Design));
     Ok(omitted.chain(Omission::of_steps(&loaded.base, BECAUSE)).collect())
 }
 
@@ -149,7 +153,8 @@ fn is_bound(expectation: &Expectation) -> bool {
     let Some(metric) = expectation.metric.as_deref().and_then(|path| metrics::parse(path).ok()) else {
         return is_general && expectation.must != Some(Must::Break);
     };
-    let (lower, upper) = (at_least.is_some() || above.is_some(), at_most.is_some() || below.is_some());
+    let lower = at_least.is_some() || above.is_some();
+    let upper = at_most.is_some() || below.is_some();
     let best = if metric.is_more_better() { 1.0 } else { 0.0 };
     let is_best =
         |value: &Option<_>| value.as_ref().is_some_and(|value| metrics::in_unit(metric.unit(), value) == Ok(best));

@@ -99,11 +99,16 @@ impl DryRun<'_> {
 
     /// The plan as JSON, for results that would go to the directory `out`.
     pub fn json(&self, out: &Path) -> String {
-        let (loaded, (first, last)) = (&self.plan.campaign.loaded, self.plan.campaign.seeds);
-        let settings =
-            loaded.settings.iter().map(|one| json!({ "setting": one.number, "values": of_setting(one)[1..] }));
-        let skipped =
-            loaded.skipped.iter().map(|one| json!({ "values": describe(&one.values), "because": one.because }));
+        let loaded = &self.plan.campaign.loaded;
+        let (first, last) = self.plan.campaign.seeds;
+        let settings = loaded
+            .settings
+            .iter()
+            .map(|setting| json!({ "setting": setting.number, "values": of_setting(setting)[1..] }));
+        let skipped = loaded
+            .skipped
+            .iter()
+            .map(|skipped| json!({ "values": describe(&skipped.values), "because": skipped.because }));
         pretty(&json!({
             "scenario": loaded.name, "axes": axes(loaded),
             "settings": settings.collect::<Vec<_>>(), "skipped": skipped.collect::<Vec<_>>(),
@@ -142,7 +147,8 @@ impl DryRun<'_> {
         };
         let _ = writeln!(text, "  operations  {operations}");
         let [cpu, wall] = [cost.cpu_s * 1e3, self.seconds() * 1e3].map(wording::duration);
-        let (seen, took) = (counted(cost.rehearsed, "setting"), cost.took_s);
+        let seen = counted(cost.rehearsed, "setting");
+        let took = cost.took_s;
         let _ = writeln!(text, "  CPU time    {about} {cpu}: an estimate, from the beginning of {seen} ({took:.1} s)");
         let least = wording::duration(self.least_seconds() * 1e3);
         let wall = if self.least < self.runs { format!("{least} to {wall}") } else { wall };
@@ -160,9 +166,9 @@ fn table(plan: &Plan) -> String {
                 Quorum::Strict => "strict",
                 Quorum::Sloppy => "sloppy",
             };
-            let own = [of.n, of.r, of.w].map(|number| number.to_string());
+            let quorums = [of.n, of.r, of.w].map(|number| number.to_string());
             let mut cells = of_setting(setting);
-            cells.extend(own);
+            cells.extend(quorums);
             cells.extend([quorum.to_string(), of.nodes.to_string()]);
             cells
         })

@@ -34,57 +34,91 @@ pub struct FigureEdits {
 impl FigureEdits {
     /// Applies the edits to the figures, and returns notices for the user. Each edit must apply to at least one figure.
     pub fn apply<'a>(&self, figures: impl IntoIterator<Item = &'a mut Figure>) -> Result<Vec<String>, Error> {
-        let (mut figures, mut notices) = (figures.into_iter().collect::<Vec<_>>(), Vec::new());
-        let outside = |figure: &Figure| {
-            let data = figure.drawing.data();
-            let lines = data.chunk_by(|one, next| (&one.panel, &one.series) == (&next.panel, &next.series));
-            // The corners of a curve are no marks. A reader sees that it is cut.
-            let is_curve =
-                |line: &[Datum]| line.len() > MARKS_MAX && line.iter().all(|one| one.setting == line[0].setting);
-            lines.filter(|line| !is_curve(line)).flatten().filter(|one| one.x.is_outside || one.y.is_outside).count()
-        };
-        let has_axes = self.x_axis.is_some() || self.y_axis.is_some();
-        let before: Vec<usize> = figures.iter().filter(|_| has_axes).map(|figure| outside(figure)).collect();
-        for (direction, (option, text)) in [("--x-axis", &self.x_axis), ("--y-axis", &self.y_axis)].iter().enumerate() {
-            let changed = text.iter().try_for_each(|text| change_axes(&mut figures, direction, text));
-            changed.map_err(|error| error.field(*option))?;
-        }
-        for (figure, before) in figures.iter_mut().zip(before) {
-            let count = outside(figure);
-            let note = format!("Not drawn: {} beyond the limits of the axes.", counted(count, "point"));
-            figure.drawing.notes_mut().extend((count > before).then_some(note));
-        }
+        let mut figures = figures.into_iter().collect::<Vec<_>>();
+        let mut notices = Vec::new();
+        self.apply_to_axes(&mut figures)?;
+
         let styles = self.style.iter().map(|rule| StyleChange::parse(rule).map_err(|error| error.field("--style")));
         let mut styles: Vec<StyleChange> = styles.collect::<Result<_, _>>()?;
         restyle_all(&mut figures, &mut styles);
         for file in &self.references {
             notices.extend(add_reference(&mut figures, file)?.iter().map(|notice| format!("{}: {notice}", file.name)));
         }
-        if !self.rename.is_empty() {
-            let labels = labels(&mut figures);
-            let rules = self.rename.iter().map(|rule| split_rule(rule, &labels).ok_or_else(|| no_label(rule, &labels)));
-            let rules: Vec<_> = rules.collect::<Result<_, _>>()?;
-            figures.iter_mut().for_each(|figure| rename(&mut figure.drawing, &rules));
-        }
+        self.apply_names(&mut figures)?;
         // A rule may also have the new name of a line.
         restyle_all(&mut figures, &mut styles);
         if let Some(idle) = styles.first() {
             return Err(Error::input(format!("--style: {}", no_line(&idle.label, &mut figures))));
         }
+
         let labels = labels(&mut figures).concat();
-        let lacking = labels.chars().find(|character| !character.is_ascii() && !has_glyph(*character));
-        notices.extend(lacking.map(|character| {
-            format!("the built-in font has no {character:?}, so it is drawn as a box, except in SVG with --text")
-        }));
+        if let Some(character) = labels.chars().find(|character| !character.is_ascii() && !has_glyph(*character)) {
+            notices.push(format!(
+                "the built-in font has no {character:?}, so it is drawn as a box, except in SVG with --text"
+            ));
+        }
         Ok(notices)
+    }
+
+    fn apply_to_axes(&self, figures: &mut [&mut Figure]) -> Result<(), Error> {
+        if self.x_axis.is_none() && self.y_axis.is_none() {
+            return Ok(());
+        }
+        let outside_before = Vec::from_iter(figures.iter().map(|figure| marks_outside(figure)));
+        for (direction, option, text) in [(0, "--x-axis", &self.x_axis), (1, "--y-axis", &self.y_axis)] {
+            if let Some(text) = text {
+                change_axes(figures, direction, text).map_err(|error| error.field(option))?;
+            }
+        }
+        for (figure, before) in figures.iter_mut().zip(outside_before) {
+            let count = marks_outside(figure);
+            if count > before {
+                let note = format!("Not drawn: {} beyond the limits of the axes.", counted(count, "point"));
+                figure.drawing.notes_mut().push(note);
+            }
+        }
+        Ok(())
+    }
+
+    fn apply_names(&self, figures: &mut [&mut Figure]) -> Result<(), Error> {
+        if self.rename.is_empty() {
+            return Ok(());
+        }
+        let labels = labels(figures);
+        let mut rules = Vec::new();
+        for rule in &self.rename {
+            rules.push(split_rule(rule, &labels).ok_or_else(|| no_label(rule, &labels))?);
+        }
+        for figure in figures {
+            rename(&mut figure.drawing, &rules);
+        }
+        Ok(())
     }
 }
 
 /// Applies the changes, and keeps only those that no line has taken.
 pub(super) fn restyle_all(figures: &mut [&mut Figure], changes: &mut Vec<StyleChange>) {
     changes.retain(|change| {
-        figures.iter_mut().filter_map(|one| restyle(&mut one.drawing, change).then_some(())).count() == 0
+        let mut is_taken = false;
+        for figure in figures.iter_mut() {
+            is_taken |= restyle(&mut figure.drawing, change);
+        }
+        !is_taken
     });
+}
+
+/// The number of marks beyond the limits of the axes.
+fn marks_outside(figure: &Figure) -> usize {
+    let data: Vec<Datum> = figure.drawing.data();
+    let mut count = 0;
+    for line in data.chunk_by(|datum, next| datum.panel == next.panel && datum.series == next.series) {
+        // The corners of a curve are no marks. A reader sees that it is cut.
+        let is_curve = line.len() > MARKS_MAX && line.iter().all(|datum| datum.setting == line[0].setting);
+        if !is_curve {
+            count += line.iter().filter(|datum| datum.x.is_outside || datum.y.is_outside).count();
+        }
+    }
+    count
 }
 
 /// Says that no line has a label, and which they have.
@@ -130,7 +164,8 @@ fn change_axes(figures: &mut [&mut Figure], direction: usize, text: &str) -> Res
 /// file.
 fn add_reference(figures: &mut [&mut Figure], file: &InputFile) -> Result<Vec<String>, Error> {
     let (reference, mut notices) = curves::read(&file.name, &file.text)?;
-    let (mut is_drawn, mut refusal) = (false, None);
+    let mut is_drawn = false;
+    let mut refusal = None;
     for figure in figures.iter_mut() {
         match references::add(&mut figure.drawing, &figure.settings, &reference) {
             Ok(None) => {}

@@ -101,9 +101,10 @@ impl Error {
 
     /// Converts a panic message into an error. The message shows whether a policy or the simulator is at fault.
     pub fn from_panic(message: &str) -> Error {
-        Error::Bug(match plugin::is_failure(message) {
-            true => message.into(),
-            false => format!("a bug of the program: {message}; please report it with this command"),
+        Error::Bug(if plugin::is_failure(message) {
+            message.into()
+        } else {
+            format!("a bug of the program: {message}; please report it with this command")
         })
     }
 

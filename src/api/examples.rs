@@ -51,11 +51,11 @@ impl Scenario {
     /// Opens the file `name`, or the built-in example of that name if there is no such file, as the command line does.
     pub fn open(name: &str) -> Result<Scenario, Error> {
         let path = Path::new(name);
-        match find(name).filter(|_| !path.is_file()) {
-            Some(example) => Ok(Scenario::from_source(example)),
-            None if name == BUILT_IN => Ok(Scenario::profile()),
-            None if path.exists() => Scenario::load(path),
-            None => Scenario::load(path).map_err(|error| Error::input(format!("{error}{}", suggest_similar(path)))),
+        match find(name) {
+            Some(example) if !path.is_file() => Ok(Scenario::from_source(example)),
+            _ if name == BUILT_IN => Ok(Scenario::profile()),
+            _ if path.exists() => Scenario::load(path),
+            _ => Scenario::load(path).map_err(|error| Error::input(format!("{error}{}", suggest_similar(path)))),
         }
     }
 

@@ -79,7 +79,8 @@ impl Results {
             return Ok(chosen);
         }
         let is_over_time = x.as_deref() == Some("time") && !is_axis("time");
-        (options.x, options.by) = (x, by.or(options.by));
+        options.x = x;
+        options.by = by.or(options.by);
         let options = self.with_axis_names(options)?;
         let are_together = is_over_time || are_distributions || matches!(kind, Kind::Bars | Kind::Table);
         let each = if kind == Kind::Table {
@@ -121,7 +122,8 @@ impl Results {
 
     /// A note for each rule of `show.style` that no figure has a line for.
     fn idle_styles(&self, figures: &mut [Figure]) -> Vec<String> {
-        let (mut figures, mut idle) = (Vec::from_iter(figures), self.shown_styles());
+        let mut figures = Vec::from_iter(figures);
+        let mut idle = self.shown_styles();
         restyle_all(&mut figures, &mut idle);
         // A line that has been renamed had its style before.
         let renames = || self.shown_figures().iter().flat_map(|figure| &figure.rename);
@@ -136,7 +138,9 @@ impl Results {
         scope: &FigureOptions,
         includes_sparse: bool,
     ) -> Result<ChosenFigures, Error> {
-        let (mut chosen, mut latencies, mut others) = (ChosenFigures::default(), Vec::new(), Vec::new());
+        let mut chosen = ChosenFigures::default();
+        let mut latencies = Vec::new();
+        let mut others = Vec::new();
         for name in names.into_iter().flatten() {
             let Some(options) = scope.of_latencies(name) else {
                 others.push(name.clone());
@@ -155,7 +159,8 @@ impl Results {
             return Err(Error::input(option));
         }
         let mut built_in = [latencies, self.built_in(names.map(|_| &others[..]), scope, includes_sparse)?].concat();
-        let is_wanted = |own: &&FigureOptions| names.map_or(scope.window.is_none(), |names| names.contains(&own.name));
+        let is_wanted =
+            |options: &&FigureOptions| names.map_or(scope.window.is_none(), |names| names.contains(&options.name));
         for shown in self.shown_figures().iter().filter(is_wanted) {
             let mut options = shown.clone();
             options.only.retain(|(axis, _)| scope.only.iter().all(|(other, _)| other != axis));
@@ -170,11 +175,11 @@ impl Results {
                 Err(error) => chosen.left_out.push(format!("`{}` of `show` is not drawn: {error}", shown.name)),
             }
         }
-        let unchosen = self.shown_figures().iter().filter(|own| !chosen.figures.is_empty() && !is_wanted(own));
-        let unchosen = unchosen.filter_map(|own| self.figures_of_show(own, &mut Vec::new()).ok()).flatten();
+        let unchosen = self.shown_figures().iter().filter(|options| !chosen.figures.is_empty() && !is_wanted(options));
+        let unchosen = unchosen.filter_map(|options| self.figures_of_show(options, &mut Vec::new()).ok()).flatten();
         let unchosen = Vec::from_iter(unchosen);
         unite(&mut chosen.figures, &unchosen);
-        built_in.retain(|drawing| chosen.figures.iter().all(|own| own.name() != drawing.caption().name));
+        built_in.retain(|drawing| chosen.figures.iter().all(|figure| figure.name() != drawing.caption().name));
         chosen.leading = chosen.figures.len();
         chosen.figures.extend(self.wrapped(built_in));
         if names.is_none() && scope.only.is_empty() && scope.window.is_none() {
@@ -196,13 +201,17 @@ impl Results {
             let value = options.figure.as_ref().and_then(|figure| without_window(name, options).strip_prefix(figure));
             *name = format!("{}{}", options.name, value.unwrap_or_default());
         }
-        let (mut figures, FigureOptions { rename, x_axis, y_axis, .. }) = (self.wrapped(drawings), options.clone());
+        let mut figures = self.wrapped(drawings);
+        let FigureOptions { rename, x_axis, y_axis, .. } = options.clone();
         let references = options.references.iter().map(|(name, text)| InputFile::from_text(name, text)).collect();
         notes.extend(FigureEdits { rename, style: Vec::new(), x_axis, y_axis, references }.apply(&mut figures)?);
         // A rule may have the new name of a line.
         restyle_all(&mut Vec::from_iter(&mut figures), &mut self.shown_styles());
         let layout = options.layout().map_err(|(field, error)| error.field(field))?;
-        figures.iter_mut().for_each(|figure| (figure.layout, figure.format) = (layout, options.format.clone()));
+        for figure in &mut figures {
+            figure.layout = layout;
+            figure.format.clone_from(&options.format);
+        }
         Ok(figures)
     }
 
@@ -235,9 +244,9 @@ impl Results {
         drawings.retain(|drawing| {
             names.is_none_or(|names| names.iter().any(|name| figures::matches_name(drawing.caption().name, name)))
         });
-        drawings
-            .iter_mut()
-            .for_each(|one| one.name_mut().extend(options.window.iter().map(|name| format!("-in-{name}"))));
+        for drawing in &mut drawings {
+            drawing.name_mut().extend(options.window.iter().map(|name| format!("-in-{name}")));
+        }
         Ok(drawings)
     }
 
@@ -268,8 +277,10 @@ impl Results {
             Summary::Sweep(sweep) => sweep.has_failures(),
             Summary::Run(run) => run.harm(crate::campaign::harms::CheckHarmKind::FailedOperations).is_some(),
         };
-        for label in drawings.iter_mut().filter(|_| !has_failures).flat_map(Drawing::labels_mut) {
-            *label = figures::finish::without_failures(label);
+        if !has_failures {
+            for label in drawings.iter_mut().flat_map(Drawing::labels_mut) {
+                *label = figures::finish::without_failures(label);
+            }
         }
         let settings: Arc<[SettingOfSweep]> = match &self.summary {
             Summary::Sweep(sweep) => sweep.settings[..].into(),

@@ -10,25 +10,35 @@ use crate::results::summary::Summary;
 /// The directory and the file name prefix for the figures of each of the results. If two results would share both, each
 /// prefix begins with the name of its results' directory.
 pub(super) fn targets(all: &[&Results], out: Option<&Path>) -> Vec<(PathBuf, String)> {
-    let directory = |results: &Results| {
-        out.map_or_else(|| parent(results.path().unwrap_or(Path::new(""))).join("figures"), Path::to_path_buf)
-    };
-    let plain = Vec::from_iter(all.iter().map(|results| (directory(results), plain_prefix(results))));
-    let place = |(results, own @ (directory, prefix)): (&&Results, &(PathBuf, String))| {
+    let usual_targets = Vec::from_iter(all.iter().map(|results| (directory_for(results, out), plain_prefix(results))));
+    let mut targets = Vec::new();
+    for (results, usual @ (directory, prefix)) in all.iter().zip(&usual_targets) {
         let path = results.path().unwrap_or(Path::new(results.name()));
-        let rivals = || all.iter().zip(&plain).filter(|(_, other)| *other == own).map(|(other, _)| other.path());
-        let is_usual = name_of(path) == if prefix.is_empty() { "sweep" } else { prefix.trim_end_matches('-') };
-        let mut names = Vec::new();
-        let namesakes = rivals().flatten().filter(|other| other.file_name() == path.file_name()).count();
-        names.extend((namesakes > 1).then(|| name_of(parent(path))));
-        let has_rival = || {
-            rivals().count() > 1
-                || out.is_none() && results.path().is_some_and(|path| has_name_clash_on_disk(path, prefix))
-        };
-        names.extend((!is_usual && has_rival()).then(|| name_of(path)));
-        (directory.clone(), String::from_iter(names.iter().map(|name| format!("{name}-"))) + prefix)
-    };
-    all.iter().zip(&plain).map(place).collect()
+        let sharing = all.iter().zip(&usual_targets).filter(|(_, target)| *target == usual);
+        let rivals = Vec::from_iter(sharing.map(|(rival, _)| rival.path()));
+
+        let mut distinction = String::new();
+        let namesakes = rivals.iter().flatten().filter(|rival| rival.file_name() == path.file_name()).count();
+        if namesakes > 1 {
+            distinction += &format!("{}-", name_of(parent(path)));
+        }
+        let usual_name = if prefix.is_empty() { "sweep" } else { prefix.trim_end_matches('-') };
+        let is_beside_results = out.is_none() && results.path().is_some();
+        if name_of(path) != usual_name
+            && (rivals.len() > 1 || is_beside_results && has_name_clash_on_disk(path, prefix))
+        {
+            distinction += &format!("{}-", name_of(path));
+        }
+        targets.push((directory.clone(), distinction + prefix));
+    }
+    targets
+}
+
+fn directory_for(results: &Results, out: Option<&Path>) -> PathBuf {
+    match out {
+        Some(out) => out.into(),
+        None => parent(results.path().unwrap_or(Path::new(""))).join("figures"),
+    }
 }
 
 fn plain_prefix(results: &Results) -> String {
@@ -50,7 +60,8 @@ fn has_name_clash_on_disk(path: &Path, prefix: &str) -> bool {
     let beside = sorted_entries(parent(path)).into_iter().flatten().map(|name| parent(path).join(name));
     beside.filter(|other| other.file_name() != path.file_name()).any(|other| {
         StoredResults::read(&other).is_ok_and(|StoredResults { declared, .. }| {
-            let seed = declared.seeds.first().copied().filter(|_| other.join("timeline.csv").is_file());
+            let is_one_run = other.join("timeline.csv").is_file();
+            let seed = if is_one_run { declared.seeds.first().copied() } else { None };
             declared.shard.is_none() && prefix_of(&other, seed) == prefix
         })
     })

@@ -163,8 +163,8 @@ impl Figure {
 
     /// The page geometry of this figure. Fails if the figure needs more height than the layout allows.
     pub(super) fn sheet(&self, layout: &Layout) -> Result<Presentation, Error> {
-        let needs_legend = |(drawing, own): &(Drawing, Layout)| {
-            layout.or(own).figure_sheet().is_ok_and(|sheet| drawing.needs_legend(&sheet))
+        let needs_legend = |(drawing, shown_layout): &(Drawing, Layout)| {
+            layout.or(shown_layout).figure_sheet().is_ok_and(|sheet| drawing.needs_legend(&sheet))
         };
         let sheet = layout.or(&self.layout).figure_sheet().map_err(Error::input)?;
         let presentation = Presentation { sheet, has_legend: self.set.iter().any(needs_legend) };
@@ -182,7 +182,9 @@ impl Figure {
 pub(super) fn unite(figures: &mut [Figure], others: &[Figure]) {
     let all = figures.iter().chain(others).map(|figure| (figure.drawing.clone(), figure.layout));
     let set: Arc<[(Drawing, Layout)]> = all.collect();
-    figures.iter_mut().for_each(|figure| figure.set = Arc::clone(&set));
+    for figure in figures.iter_mut() {
+        figure.set = Arc::clone(&set);
+    }
 }
 
 /// Lets the sets of figures know of the edits of their labels and axes.

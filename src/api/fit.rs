@@ -156,14 +156,17 @@ impl Scenario {
         }
         let interruption = if path.is_some() { Interruption::KeepsBest } else { Interruption::Fails };
         let calibration = self.calibrate(measured, options, interruption)?;
-        let (drawing, layout) = (calibration.figure(), Layout::default());
+        let drawing = calibration.figure();
+        let layout = Layout::default();
         let image = if is_png { drawing.png(&layout)? } else { drawing.svg(&layout)?.into_bytes() };
         let mut files = vec![NewFile { path: figure.clone(), bytes: image }];
         if let Some(path) = &path {
             files.extend(self.derived_files(path, &calibration.range_json(None)?));
         }
         write_together(&files)?;
-        if let Some(path) = path.as_ref().filter(|_| self.host.is_stopped()) {
+        if let Some(path) = &path
+            && self.host.is_stopped()
+        {
             files.iter().try_for_each(mark_provisional)?;
             let error = 100.0 * calibration.fitted.largest_error();
             let reason =
@@ -216,27 +219,30 @@ impl Scenario {
     }
 
     /// The scenario in normal operation, which is what measured latencies describe.
-    fn steady(&self, own: &Spec, seed: Option<u64>) -> Scenario {
+    fn steady(&self, written: &Spec, seed: Option<u64>) -> Scenario {
         let removed = ["chaos", "failures", "expect", "claims", "sweep", "show", "series"]
             .map(|path| (path.into(), "null".into()));
-        let pauses = ("script".into(), known_pauses(own).encode().to_string());
+        let pauses = ("script".into(), known_pauses(written).encode().to_string());
         self.clone()
             .overrides(removed)
             // With `origins`, a delay that is left at its default counts as assumed.
-            .overrides([pauses, own.origins.as_override()])
+            .overrides([pauses, written.origins.as_override()])
             .overrides(seed.map(|seed| ("seed".into(), seed.to_string())))
     }
 
-    /// Returns the scenario `own` with the consistency levels and the total request rate of `setup`. If client groups
+    /// Returns the scenario `written` with the consistency levels and the total request rate of `setup`. If client groups
     /// have levels of their own, only the level of the measured `client` changes.
-    fn set_up(&self, own: &Spec, setup: &Setup, client: Option<&str>) -> Result<Spec, Error> {
+    fn set_up(&self, written: &Spec, setup: &Setup, client: Option<&str>) -> Result<Spec, Error> {
         let mut set: Vec<(String, String)> = Vec::new();
-        let has_own_levels =
-            own.clients.iter().map(QuorumOverride::of_group).any(|own| [own.r, own.w] != [(None, None); 2]);
-        let only = own.clients.iter().position(|group| has_own_levels && Some(group.name.0.as_str()) == client);
+        let has_own_levels = written
+            .clients
+            .iter()
+            .map(QuorumOverride::of_group)
+            .any(|levels| [levels.r, levels.w] != [(None, None); 2]);
+        let only = written.clients.iter().position(|group| has_own_levels && Some(group.name.0.as_str()) == client);
         for (field, level) in [("r", &setup.level), ("w", &setup.write_level.clone().or(setup.level.clone()))] {
             let Some(level) = level else { continue };
-            if own.clients.iter().any(|group| group.levels.is_some()) {
+            if written.clients.iter().any(|group| group.levels.is_some()) {
                 return Err(
                     self.error(format!("a measurement has the level {level}, but a policy chooses the `levels` here"))
                 );
@@ -245,11 +251,11 @@ impl Scenario {
                 set.push((format!("clients.{group}.{field}"), level.clone()));
                 continue;
             }
-            set.extend((0..own.clients.len()).map(|group| (format!("clients.{group}.{field}"), "null".into())));
+            set.extend((0..written.clients.len()).map(|group| (format!("clients.{group}.{field}"), "null".into())));
             set.push((format!("cluster.replication.{field}"), level.clone()));
         }
         if let Some(rate) = &setup.rate {
-            let rates = own.clients.iter().map(|group| match &group.arrival {
+            let rates = written.clients.iter().map(|group| match &group.arrival {
                 Arrival::Open(open) => Ok(open.rate.per_second()),
                 _ => Err(Error::input(format!(
                     "the clients {} have no `open` arrival, whose rate could be set",
@@ -263,34 +269,31 @@ impl Scenario {
             };
             set.extend(rates.iter().enumerate().map(scaled));
         }
-        let spec =
-            if set.is_empty() { own.clone() } else { self.clone().overrides(set).loaded()?.0.settings.remove(0).spec };
+        let spec = if set.is_empty() {
+            written.clone()
+        } else {
+            self.clone().overrides(set).loaded()?.0.settings.remove(0).spec
+        };
         // No request begins while a run settles. Equal origins let series of the same level and load share their runs.
-        Ok(Spec { settle: Default::default(), origins: own.origins.clone(), ..spec })
+        Ok(Spec { settle: Default::default(), origins: written.origins.clone(), ..spec })
     }
 
-    fn with_fit(&self, name: String, own: &Spec, fitted: Fitted) -> Calibration {
-        let values =
-            |fit: usize| fitted.delays.iter().map(move |delay| (delay.path.clone(), delay.values[fit].encode()));
-        let mut scenario = self.clone().overrides(values(0).map(|(path, value)| (path, value.to_string())));
+    fn with_fit(&self, name: String, written: &Spec, fitted: Fitted) -> Calibration {
+        let mut scenario =
+            self.clone().overrides(delays_of_fit(&fitted, 0).map(|(path, value)| (path, value.to_string())));
         if !fitted.delays.is_empty() {
-            let mut origins = own.origins.clone();
+            let mut origins = written.origins.clone();
             for delay in &fitted.delays {
                 origins.set(&delay.path, if delay.matters { ValueOrigin::Fitted } else { ValueOrigin::Assumed });
             }
             scenario = scenario.overrides([origins.as_override()]);
+            if written.sweep.axes.iter().any(is_of_fits) {
+                scenario = scenario.overrides([(format!("sweep.axes.{FITS}"), "null".into())]);
+            }
         }
-        if !fitted.delays.is_empty() && own.sweep.axes.iter().any(is_of_fits) {
-            scenario = scenario.overrides([(format!("sweep.axes.{FITS}"), "null".into())]);
-        }
-        let label = |fit: usize| if fit == 0 { BEST_FIT.into() } else { format!("alt{fit}") };
-        let count = fitted.delays.first().map_or(0, |delay| delay.values.len());
-        let points = (0..count).map(|fit| json!({ "label": label(fit), "set": Map::from_iter(values(fit)) }));
-        // Later axes prevail, so the scenario's own may still vary a fitted delay.
-        let others = own.sweep.axes.iter().filter(|axis| !is_of_fits(axis)).map(Decode::encode);
-        let axes = std::iter::once(json!({ "name": FITS, "points": Json::from_iter(points) })).chain(others).collect();
-        let mut calibration = Calibration { name, scenario, axes: (count > 1).then_some(axes), fitted };
-        if let Some(Err(_)) = calibration.axes.as_ref().map(|_| calibration.range().loaded()) {
+
+        let mut calibration = Calibration { name, scenario, axes: axes_with_fits(written, &fitted), fitted };
+        if calibration.axes.is_some() && calibration.range().loaded().is_err() {
             calibration.axes = None;
             let note =
                 format!("the scenario has no axis of the other fits: it has too many settings, or an axis `{FITS}`");
@@ -325,7 +328,8 @@ fn effort(measured: &Measurements, options: &FitOptions) -> Result<Effort, Error
 
 /// Returns a notice about the parts of the scenario that the fit did not simulate.
 fn left_out(whole: &Spec, steady: &Spec) -> Option<String> {
-    let (kept, has_others) = (steady.script.len(), steady.script.len() < whole.script.len());
+    let kept = steady.script.len();
+    let has_others = steady.script.len() < whole.script.len();
     let has_more = whole.chaos.is_some() || whole.failures.is_some() || !whole.sweep.axes.is_empty();
     let with =
         format!("the scenario was simulated with the {} of its script that pause or slow nodes", counted(kept, "step"));
@@ -348,12 +352,14 @@ struct HostDriver<'a> {
 
 impl Driver for HostDriver<'_> {
     fn simulate(&self, batches: &[Batch<'_>]) -> Result<Vec<Latencies>, FitError> {
-        let (host, may_stop) = (self.host, self.may_stop);
+        let host = self.host;
+        let may_stop = self.may_stop;
         let is_stopped = || may_stop && host.is_stopped();
-        let results = host.map(batches, |batch| match is_stopped() {
-            true => Err(Abort::Stopped),
-            false => host.caught(|| batch.run(&is_stopped)),
-        });
+        let results =
+            host.map(
+                batches,
+                |batch| if is_stopped() { Err(Abort::Stopped) } else { host.caught(|| batch.run(&is_stopped)) },
+            );
         let (rounds, runs, error) = self.progress.get();
         let runs = runs + batches.len() as u64;
         self.progress.set((rounds, runs, error));
@@ -456,4 +462,26 @@ impl Calibration {
     pub fn text(&self, width: usize) -> String {
         view::fit::text(&self.name, &self.fitted, width)
     }
+}
+
+/// The path and the value of each delay in one of the fits, of which 0 is the best.
+fn delays_of_fit(fitted: &Fitted, fit: usize) -> impl Iterator<Item = (String, Json)> {
+    fitted.delays.iter().map(move |delay| (delay.path.clone(), delay.values[fit].encode()))
+}
+
+/// An axis of the equally good fits, and then those of the scenario. `None` without several fits.
+fn axes_with_fits(written: &Spec, fitted: &Fitted) -> Option<Json> {
+    let count = fitted.delays.first()?.values.len();
+    if count < 2 {
+        return None;
+    }
+    let mut points = Vec::new();
+    for fit in 0..count {
+        let label = if fit == 0 { BEST_FIT.into() } else { format!("alt{fit}") };
+        points.push(json!({ "label": label, "set": Map::from_iter(delays_of_fit(fitted, fit)) }));
+    }
+    // Later axes prevail, so the scenario's own may still vary a fitted delay.
+    let mut axes = vec![json!({ "name": FITS, "points": points })];
+    axes.extend(written.sweep.axes.iter().filter(|axis| !is_of_fits(axis)).map(Decode::encode));
+    Some(axes.into())
 }

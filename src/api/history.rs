@@ -46,7 +46,8 @@ pub struct HistoryCheck {
 impl History {
     /// Reads a history file. If `format` is `None`, the format is detected.
     pub fn load(path: impl AsRef<Path>, format: Option<HistoryFormat>) -> Result<History, Error> {
-        let (path, name) = (path.as_ref(), path.as_ref().to_string_lossy());
+        let path = path.as_ref();
+        let name = path.to_string_lossy();
         History::from_bytes(&name, read_file(path, history::MAX_BYTES).map_err(unreadable(&name))?, format)
     }
 

@@ -106,7 +106,8 @@ impl dyn Host + '_ {
 
     /// Calls `work` and catches its panic, even if the host has asked to stop.
     pub(super) fn caught<T>(&self, work: impl FnOnce() -> T) -> Result<T, Abort> {
-        let (mut work, mut result) = (Some(work), None);
+        let mut work = Some(work);
+        let mut result = None;
         match self.catch(&mut || result = work.take().map(|work| work())) {
             Ok(()) => Ok(result.expect("a host does the work that it is given")),
             Err(why) => Err(Abort::Panic(why)),
@@ -124,13 +125,7 @@ impl dyn Host + '_ {
     ) -> Result<RunResult, Abort> {
         let mut reported = -1.0;
         let mut goes_on = |now: SimTime| {
-            // Load and settling are reported separately, because a second of load takes many times as long as a quiet
-            // one.
-            let share = |time: Span, of: Span| if time < of { time.as_ms() / of.as_ms() } else { 1.0 };
-            let shares = config.duration.map_or(0.0, |end| match now <= end {
-                true => share(now.since(SimTime::ZERO), end.since(SimTime::ZERO)),
-                false => 1.0 + share(now.since(end), config.settle),
-            });
+            let shares = shares_done(config, now);
             if shares >= reported + 0.002 {
                 reported = shares;
                 self.progress(if shares <= 1.0 { Progress::Time(shares) } else { Progress::Settling(shares - 1.0) });
@@ -159,7 +154,8 @@ impl dyn Host + '_ {
             thread::scope(|scope| {
                 let (sender, receiver) = channel();
                 for _ in 0..threads {
-                    let (sender, next) = (sender.clone(), &next);
+                    let sender = sender.clone();
+                    let next = &next;
                     // A worker ends when no item is left, or when the receiver is gone.
                     let worker = move || std::iter::from_fn(next).try_for_each(|result| sender.send(result)).is_ok();
                     if thread::Builder::new().spawn_scoped(scope, worker).is_err() {
@@ -194,5 +190,16 @@ impl dyn Host + '_ {
 
     pub(super) fn say(&self, line: &str) {
         self.progress(Progress::Message(line));
+    }
+}
+
+/// From 0 to 1 during the load, and on to 2 while the run settles. The two are reported separately, because a second of
+/// load takes many times as long as a quiet one.
+fn shares_done(config: &RunConfig, now: SimTime) -> f64 {
+    let share = |part: Span, whole: Span| if part < whole { part.as_ms() / whole.as_ms() } else { 1.0 };
+    match config.duration {
+        None => 0.0,
+        Some(end) if now <= end => share(now.since(SimTime::ZERO), end.since(SimTime::ZERO)),
+        Some(end) => 1.0 + share(now.since(end), config.settle),
     }
 }

@@ -23,16 +23,19 @@ impl Scenario {
             return Ok((self, None));
         }
         let draft = Draft::read(self.sharing_source(), &self.set)?;
-        let (loaded, file) = (draft.understand()?, draft.to_json());
+        let loaded = draft.understand()?;
+        let file = draft.to_json();
         let only = spelled_as_in(&loaded, only);
         for (axis, value) in &only {
             let found = self.clone().setting_with(axis, value).chosen_settings(&loaded);
             found.map_err(|error| self.error(format!("--where: {error}")))?;
         }
         let written = file["expect"].as_array().cloned().unwrap_or_default();
-        let (mut expectations, mut settings) = (written.clone(), Vec::from_iter(&loaded.settings));
+        let mut expectations = written.clone();
+        let mut settings = Vec::from_iter(&loaded.settings);
         for (number, axis) in loaded.base.sweep.axes.iter().enumerate() {
-            let (name, all) = (written_name(&axis.name.0), points_of(axis));
+            let name = written_name(&axis.name.0);
+            let all = points_of(axis);
             let is_chosen =
                 |point: &Scalar| only.iter().any(|(on, at)| written_name(on) == name && *at == point.label());
             let kept = (0..all.len()).filter(|at| is_chosen(&all[*at])).map(Some).collect();
@@ -43,13 +46,17 @@ impl Scenario {
                 let listed = file["sweep"]["axes"][number][field].as_array().into_iter().flatten();
                 let kept = points.kept_of(&listed.filter(|point| !point.is_null()).cloned().collect());
                 self.set.push((format!("sweep.axes.{name}.{field}"), kept.to_string()));
-                expectations.iter_mut().for_each(|one| *one = points.narrow(one.take()).unwrap_or_default());
+                for expectation in &mut expectations {
+                    *expectation = points.narrow(expectation.take()).unwrap_or_default();
+                }
             }
         }
         // A condition may match no remaining setting, if all its remaining combinations are invalid.
         let is_met =
             |condition: &Json| settings.iter().any(|setting| meets(setting, condition, &loaded.base.sweep.axes));
-        expectations.retain(|one| !one.is_null() && is_met(&one["where"]) && is_met(&one["versus"]["where"]));
+        expectations.retain(|expectation| {
+            !expectation.is_null() && is_met(&expectation["where"]) && is_met(&expectation["versus"]["where"])
+        });
         let note = self.left_out(&written, &expectations, "--where");
         if expectations != written {
             self.set.push(("expect".into(), Json::Array(expectations).to_string()));
@@ -64,51 +71,52 @@ impl Scenario {
             return Ok((self, None));
         }
         let draft = Draft::read(self.sharing_source(), &self.set)?;
-        let own = draft.base().map_or_else(|| draft.understand().map(|loaded| loaded.base), Ok)?.sweep.axes;
+        let file_axes = match draft.base() {
+            Some(base) => base.sweep.axes,
+            None => draft.understand()?.base.sweep.axes,
+        };
         let written = draft.to_json()["expect"].as_array().cloned().unwrap_or_default();
-        let (mut axes, mut expectations) = (Vec::from_iter(own.iter().map(Decode::encode)), written.clone());
+        let mut axes = Vec::from_iter(file_axes.iter().map(Decode::encode));
+        let mut expectations = written.clone();
+
         for (number, (path, values)) in given.iter().enumerate() {
             let refuse = |reason: &str| self.error(format!("--axis {path}: {reason}"));
             let values = axis_values(values).map_err(refuse)?;
-            if BTreeSet::from_iter(values.iter().map(Json::to_string)).len() < values.len() {
-                return Err(refuse("has a value twice"));
-            }
-            let is_it = |other: &str| draft.is_same_path(path, other);
-            if given[..number].iter().any(|(earlier, _)| is_it(earlier)) {
+            if given[..number].iter().any(|(earlier, _)| draft.is_same_path(path, earlier)) {
                 return Err(refuse("is given twice"));
             }
-            let sets_it = |axis: &&Axis| axis.points.iter().flatten().any(|point| point.set.names().any(is_it));
-            if let Some(axis) = own.iter().find(sets_it) {
-                let name = &axis.name;
-                return Err(refuse(&format!(
-                    "the axis `{name}` sets this field too; `--set sweep.axes.{name}=null` removes it"
-                )));
-            }
-            let by_name = || own.iter().position(|axis| axis.path.is_some() && axis.name.0 == *path);
-            let Some(at) = own.iter().position(|axis| axis.path.as_deref().is_some_and(is_it)).or_else(by_name) else {
-                let paths = own.iter().filter_map(|axis| axis.path.as_deref());
+            let Some(at) = replaced_axis(&draft, &file_axes, path).map_err(|reason| refuse(&reason))? else {
+                let paths = file_axes.iter().filter_map(|axis| axis.path.as_deref());
                 let name = axis_name(path, paths.chain(given.iter().map(|(path, _)| path.as_str())));
                 axes.push(json!({ "name": name, "path": long_path(path), "values": values }));
                 continue;
             };
-            let all = points_of(&own[at]);
+            let all = points_of(&file_axes[at]);
             let kept = values.iter().map(|value| all.iter().position(|point| matches_point(value, point, &all)));
-            let points = Points { axis: &own[at].name, kept: kept.collect(), all };
-            expectations.iter_mut().for_each(|one| *one = points.narrow(one.take()).unwrap_or_default());
+            let points = Points { axis: &file_axes[at].name, kept: kept.collect(), all };
+            for expectation in &mut expectations {
+                *expectation = points.narrow(expectation.take()).unwrap_or_default();
+            }
             axes[at]["values"] = values.into();
         }
+
         self.set.push(("sweep.axes".into(), Json::Array(axes).to_string()));
         // One by one, since `--require` would add its bounds to an override of the whole list.
-        let changed = expectations.iter().enumerate().filter(|(number, one)| written[*number] != **one);
-        self.set.extend(changed.map(|(number, one)| (format!("expect.{number}"), one.to_string())));
+        for (number, expectation) in expectations.iter().enumerate() {
+            if *expectation != written[number] {
+                self.set.push((format!("expect.{number}"), expectation.to_string()));
+            }
+        }
         let note = self.left_out(&written, &expectations, "--axis");
         Ok((self, note))
     }
 
     /// A note if `option` has left fewer expectations than were written.
     fn left_out(&self, written: &[Json], left: &[Json], option: &str) -> Option<String> {
-        let [written, left] = [written, left].map(|all| all.iter().filter(|one| !one.is_null()).count());
-        let (file, what) = (self.argument(), counted(written - left, "expectation"));
+        let [written, left] =
+            [written, left].map(|all| all.iter().filter(|expectation| !expectation.is_null()).count());
+        let file = self.argument();
+        let what = counted(written - left, "expectation");
         (left < written).then(|| format!("{file}: note: {option} leaves out {what} about other settings"))
     }
 }
@@ -122,16 +130,37 @@ fn axis_values(text: &str) -> Result<Vec<Json>, &'static str> {
     if values.clone().skip(1).any(is_thousands) {
         return Err("commas separate the values here, so write 1000 for 1,000");
     }
-    let is_range = |text: &str| text.contains("..") && text.starts_with(char::is_numeric);
-    let value = |text: &str| {
-        if let Ok(object @ Json::Object(_)) = serde_json::from_str(text) {
-            return Ok(object);
+    let values: Vec<Json> = values.map(str::trim).map(axis_value).collect::<Result<_, _>>()?;
+    if BTreeSet::from_iter(values.iter().map(Json::to_string)).len() < values.len() {
+        return Err("has a value twice");
+    }
+    Ok(values)
+}
+
+fn axis_value(text: &str) -> Result<Json, &'static str> {
+    if let Ok(object @ Json::Object(_)) = serde_json::from_str(text) {
+        return Ok(object);
+    }
+    let is_range = text.contains("..") && text.starts_with(char::is_numeric);
+    if text.is_empty() || text == "null" || text.contains(['{', '[']) || is_range {
+        return Err(
+            "needs numbers, words or JSON objects between commas, like r=1,2,3; the file's `sweep.axes` takes lists too",
+        );
+    }
+    Ok(serde_json::from_str(text).unwrap_or_else(|_| text.into()))
+}
+
+/// The index of the file's axis that has this path or name. One whose points set the field cannot be replaced.
+fn replaced_axis(draft: &Draft<'_>, axes: &[Axis], path: &str) -> Result<Option<usize>, String> {
+    let is_same_field = |other: &str| draft.is_same_path(path, other);
+    for Axis { name, points, .. } in axes {
+        if points.iter().flatten().any(|point| point.set.names().any(is_same_field)) {
+            return Err(format!("the axis `{name}` sets this field too; `--set sweep.axes.{name}=null` removes it"));
         }
-        let is_scalar = !text.is_empty() && text != "null" && !text.contains(['{', '[']) && !is_range(text);
-        let needs = "needs numbers, words or JSON objects between commas, like r=1,2,3; the file's `sweep.axes` takes lists too";
-        is_scalar.then(|| serde_json::from_str(text).unwrap_or_else(|_| text.into())).ok_or(needs)
-    };
-    values.map(str::trim).map(value).collect()
+    }
+    let by_path = axes.iter().position(|axis| axis.path.as_deref().is_some_and(is_same_field));
+    let by_name = axes.iter().position(|axis| axis.path.is_some() && axis.name.0 == path);
+    Ok(by_path.or(by_name))
 }
 
 /// The parts between those commas that belong to no object.
@@ -157,7 +186,7 @@ fn meets(setting: &Setting, condition: &Json, axes: &[Axis]) -> bool {
 /// Whether the value `wanted` of a `where` condition refers to `point` among the `points` of its axis.
 fn matches_point(wanted: &Json, point: &Scalar, points: &[Scalar]) -> bool {
     let wanted = match wanted {
-        Json::Array(all) => return all.iter().any(|one| matches_point(one, point, points)),
+        Json::Array(all) => return all.iter().any(|item| matches_point(item, point, points)),
         Json::String(label) => label.clone(),
         other => other.to_string(),
     };
@@ -194,7 +223,9 @@ impl Points<'_> {
         if expectation["along"] == self.axis {
             for bound in ["at_least", "above", "at_most", "below", "equals", "close_to"] {
                 if let Some(list) = expectation.get_mut(bound).filter(|bound| bound.is_array()) {
-                    self.kept.iter().flatten().next()?;
+                    if self.kept.iter().all(Option::is_none) {
+                        return None;
+                    }
                     *list = self.kept_of(list);
                 }
             }

@@ -52,7 +52,8 @@ impl Scenario {
 
     fn nines_goal(&self) -> Result<(Loaded, Goal), Error> {
         self.refuse_a_choice()?;
-        let (precision, budget) = (self.goal.precision.unwrap_or(PRECISION), self.goal.budget.unwrap_or(BUDGET));
+        let precision = self.goal.precision.unwrap_or(PRECISION);
+        let budget = self.goal.budget.unwrap_or(BUDGET);
         if !(PRECISION_MIN..=1.0).contains(&precision) {
             return Err(self.error(format!("the precision of nines is from 0.1% to 100%, like 20% (got {precision})")));
         }
@@ -83,9 +84,11 @@ impl Scenario {
         let mut first = Some(experiment(&loaded.settings[0])?);
         loaded.settings[1..].iter().try_for_each(|setting| experiment(setting).map(drop))?;
         prepare(&loaded, &goal)?;
-        let (mut rows, mut known) = (Vec::new(), KnownRepairs::default());
+        let mut rows = Vec::new();
+        let mut known = KnownRepairs::default();
         for setting in &loaded.settings {
-            let (host, settings) = (&*self.host, loaded.settings.len());
+            let host = &*self.host;
+            let settings = loaded.settings.len();
             let runner = Parallel { host, setting: rows.len(), settings, budget: goal.budget, done: AtomicU64::new(0) };
             rows.push(first.take().map_or_else(|| experiment(setting), Ok)?.run(Some(&goal), &mut known, &runner)?);
         }

@@ -33,15 +33,16 @@ impl Results {
         let numbers = self.numbers()?;
         let slice = numbers.slices(&[query(&name.to_string())?]).map_err(|error| self.unanswered(error))?.remove(0);
         let mut values = Vec::new();
-        for (setting, own) in slice.settings.iter().enumerate() {
-            let runs = own.runs.iter().filter(|run| {
+        for (setting, of_setting) in slice.settings.iter().enumerate() {
+            let runs = of_setting.runs.iter().filter(|run| {
                 slice.is_in_some_runs && (!slice.is_missing_in_some_runs || run.value != MetricValue::NothingToMeasure)
             });
             values.extend(runs.map(|run| RunValue { setting, seed: run.seed, value: run.value.number() }));
         }
-        match values.is_empty() && slice.is_stored() {
-            true => Err(self.unanswered(numbers.not_stored_error(&format!("`{name}` of single runs"), "").into())),
-            false => Ok(values),
+        if values.is_empty() && slice.is_stored() {
+            Err(self.unanswered(numbers.not_stored_error(&format!("`{name}` of single runs"), "").into()))
+        } else {
+            Ok(values)
         }
     }
 

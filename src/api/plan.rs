@@ -126,7 +126,8 @@ impl Plan {
         let why = run.failed.as_ref()?;
         let values = describe(&self.campaign.loaded.settings.get(run.setting as usize)?.values);
         let setting = if values.is_empty() { values } else { format!(", setting {} ({values})", run.setting) };
-        let (file, replay) = (self.scenario.argument(), self.replay_command(run.setting, run.seed));
+        let file = self.scenario.argument();
+        let replay = self.replay_command(run.setting, run.seed);
         let blame = if plugin::is_failure(why) { "" } else { "a bug of the program: " };
         Some(format!("{file}{setting}, seed {}: {blame}{why}; {replay}", run.seed))
     }

@@ -48,8 +48,11 @@ impl Scenario {
     pub fn playback(&self, options: &PlaybackOptions) -> Result<Playback, Error> {
         let (from, to) = time_range(options.from, options.to)?;
         let selection = self.select(VISIBILITY_SETTINGS_MAX)?;
-        let (campaign, settings, seed) = (&selection.campaign, &selection.settings, selection.seed);
-        let (loaded, host) = (&campaign.loaded, &*self.host);
+        let campaign = &selection.campaign;
+        let settings = &selection.settings;
+        let seed = selection.seed;
+        let loaded = &campaign.loaded;
+        let host = &*self.host;
         let is_asked = Visibility::from_config(&selection.config).is_some();
         if !is_asked && settings.len() > SETTINGS {
             return Err(self.ambiguous(&loaded.settings, settings));
@@ -78,7 +81,10 @@ impl Scenario {
             about: &loaded.about,
             seeds: &seeds,
             settings: settings.iter().map(|at| &loaded.settings[*at].values[..]).collect(),
-            opens: runs.first().filter(|_| !is_asked).map_or(usual, |first| first.opens(usual)),
+            opens: match runs.first() {
+                Some(first) if !is_asked => first.opens(usual),
+                _ => usual,
+            },
             runs: runs.into_iter().map(|runs| runs.data).collect(),
             visibility: counts,
         };
@@ -138,7 +144,8 @@ impl Results {
         let (Some(path), Summary::Run(summary)) = (self.path(), &self.summary) else {
             return Err(Error::input("only the saved results of a single run can be played back"));
         };
-        let (scenario, seed) = (self.scenario(policies)?.max_memory(max_memory), summary.seed);
+        let scenario = self.scenario(policies)?.max_memory(max_memory);
+        let seed = summary.seed;
         let selection = scenario.select(1)?;
         let expected = selection.campaign.expected_properties(selection.setting().number);
         let run =

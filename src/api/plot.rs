@@ -42,8 +42,8 @@ impl ImageFormat {
             ImageFormat::Svg => vec![("svg", figure.svg(layout)?.into_bytes())],
             ImageFormat::Png => vec![("png", figure.png(layout)?)],
             ImageFormat::Both if figure.table().is_ok() => {
-                let all =
-                    [ImageFormat::Csv, ImageFormat::Markdown, ImageFormat::Latex].map(|one| one.files(figure, layout));
+                let all = [ImageFormat::Csv, ImageFormat::Markdown, ImageFormat::Latex]
+                    .map(|format| format.files(figure, layout));
                 all.into_iter().collect::<Result<Vec<_>, _>>()?.concat()
             }
             ImageFormat::Both => {
@@ -148,56 +148,37 @@ type Drawings<'a> = [(&'a Results, Vec<Figure>)];
 pub fn plot_all<'a>(results: impl IntoIterator<Item = &'a Results>, options: &PlotOptions) -> Result<Plots, Error> {
     let (file, file_format) = options.single_file()?.unzip();
     let options = &options.with_implied_table(file_format);
-    let PlotOptions { figures: choice, format, layout, scope, edits, .. } = options;
+    let PlotOptions { format, layout, edits, .. } = options;
     layout.figure_sheet().map_err(Error::input)?;
-    let (mut chosen, mut notes, mut refusals) = (Vec::new(), Vec::new(), Vec::new());
-    for results in results {
-        // Scripts rely on the files, so even a figure of little data is written.
-        match results.chosen_figures(choice, scope, true) {
-            Ok(own) => {
-                notes.extend([own.notes, own.left_out, results.idle_options(&own.figures, options)].concat());
-                chosen.push((results, own.figures));
-            }
-            // A single run beside a sweep may lack the sweep's figures, so its error is deferred.
-            Err(error) if !results.is_sweep() => refusals.push(error),
-            Err(error) => return Err(error),
-        }
-    }
-    let is_empty = chosen.iter().all(|(_, figures)| figures.is_empty());
-    if is_empty && !refusals.is_empty() {
-        return Err(refusals.remove(0));
-    }
-    notes.extend(refusals.iter().map(Error::to_string));
-    let window = scope.window.as_ref().filter(|name| *name != "all");
-    if is_empty && window.is_some() && *choice == FigureChoice::All {
-        return Err(Error::input(
-            "--window: no built-in figure of these results can be narrowed to it; --y draws any number",
-        ));
-    }
-    if (!scope.only.is_empty() || scope.percentile.is_some() || scope.medians)
-        && !chosen.iter().any(|(results, _)| results.is_sweep())
-    {
-        return Err(Error::input("--medians, --where and --percentile need results of a sweep, not of a single run"));
-    }
-    require_each_figure(choice, scope, &chosen)?;
+    let mut notes = Vec::new();
+    let mut chosen = figures_to_plot(results, options, &mut notes)?;
     notes.extend(edits.apply(chosen.iter_mut().flat_map(|(_, figures)| figures))?);
-    chosen.iter_mut().for_each(|(_, figures)| super::figures::reunite(figures));
+    for (_, figures) in &mut chosen {
+        super::figures::reunite(figures);
+    }
+
     let targets =
         figure_files::targets(&Vec::from_iter(chosen.iter().map(|(results, _)| *results)), options.out.as_deref());
-    file.map_or_else(|| require_distinct_paths(&targets, &chosen), |file| require_single_figure(file, &chosen))?;
+    match file {
+        Some(file) => require_single_figure(file, &chosen)?,
+        None => require_distinct_paths(&targets, &chosen)?,
+    }
     // Two tables of one paper need different labels.
     for figure in chosen.iter_mut().flat_map(|(_, figures)| figures) {
         if let (Drawing::Table(table), Some(stem)) = (&mut figure.drawing, file.and_then(Path::file_stem)) {
             table.name = stem.to_string_lossy().into();
         }
     }
-    let format_of = |figure: &Figure| {
-        let own = figure.format.as_deref().and_then(ImageFormat::called).filter(|_| *format == ImageFormat::default());
-        file_format.or(own).unwrap_or(*format)
+    let format_of = |figure: &Figure| match (file_format, figure.format.as_deref().and_then(ImageFormat::called)) {
+        (Some(of_file), _) => of_file,
+        (None, Some(of_figure)) if *format == ImageFormat::default() => of_figure,
+        (None, _) => *format,
     };
     for figure in chosen.iter().flat_map(|(_, figures)| figures) {
         figure.sheet(layout)?;
-        format_of(figure).is_of_tables().then(|| figure.table()).transpose()?;
+        if format_of(figure).is_of_tables() {
+            figure.table()?;
+        }
     }
 
     let references = Vec::from_iter(edits.references.iter().map(|reference| &reference.name));
@@ -231,20 +212,63 @@ pub fn plot_all<'a>(results: impl IntoIterator<Item = &'a Results>, options: &Pl
     Ok(Plots { paths, notes })
 }
 
+/// The figures of each result. It is an error if the options ask for one that no result has.
+fn figures_to_plot<'a>(
+    results: impl IntoIterator<Item = &'a Results>,
+    options: &PlotOptions,
+    notes: &mut Vec<String>,
+) -> Result<Vec<(&'a Results, Vec<Figure>)>, Error> {
+    let PlotOptions { figures: choice, scope, .. } = options;
+    let mut chosen = Vec::new();
+    let mut refusals = Vec::new();
+    for results in results {
+        // Scripts rely on the files, so even a figure of little data is written.
+        match results.chosen_figures(choice, scope, true) {
+            Ok(drawn) => {
+                notes.extend([drawn.notes, drawn.left_out, results.idle_options(&drawn.figures, options)].concat());
+                chosen.push((results, drawn.figures));
+            }
+            // A single run beside a sweep may lack the sweep's figures, so its error is deferred.
+            Err(error) if !results.is_sweep() => refusals.push(error),
+            Err(error) => return Err(error),
+        }
+    }
+
+    let is_empty = chosen.iter().all(|(_, figures)| figures.is_empty());
+    if is_empty && !refusals.is_empty() {
+        return Err(refusals.remove(0));
+    }
+    notes.extend(refusals.iter().map(Error::to_string));
+    let window = scope.window.as_ref().filter(|name| *name != "all");
+    if is_empty && window.is_some() && *choice == FigureChoice::All {
+        return Err(Error::input(
+            "--window: no built-in figure of these results can be narrowed to it; --y draws any number",
+        ));
+    }
+    if (!scope.only.is_empty() || scope.percentile.is_some() || scope.medians)
+        && !chosen.iter().any(|(results, _)| results.is_sweep())
+    {
+        return Err(Error::input("--medians, --where and --percentile need results of a sweep, not of a single run"));
+    }
+    require_each_figure(choice, scope, &chosen)?;
+    Ok(chosen)
+}
+
 /// Of more figures than this, `plot` names the few to look at.
 const LEADING_MAX: usize = 3;
 
 impl Results {
     /// Which of the drawn figures to look at first, and what is missing from them. `prefix` begins their file names.
     fn guide(&self, drawn: &[Figure], options: &PlotOptions, prefix: &str) -> Result<Vec<String>, Error> {
-        let (tables, is_all) = (self.tables()?, options.figures == FigureChoice::All && options.scope.kind.is_none());
+        let tables = self.tables()?;
+        let is_all = options.figures == FigureChoice::All && options.scope.kind.is_none();
         let mut notes = Vec::new();
         if is_all && drawn.len() > LEADING_MAX {
             let is_shown =
-                |figure: &Figure| self.shown_figures().iter().any(|own| figure.name().starts_with(&own.name));
+                |figure: &Figure| self.shown_figures().iter().any(|shown| figure.name().starts_with(&shown.name));
             let count = match drawn.iter().take_while(|figure| is_shown(figure)).count() {
                 0 if self.is_sweep() => LEADING_MAX,
-                own => own.max(1),
+                shown => shown.max(1),
             };
             let names = drawn.iter().map(Figure::name).filter(|name| !figures::HALVES.contains(name)).take(count);
             notes.push(format!(
@@ -260,21 +284,23 @@ impl Results {
             });
             notes.push(format!("cannot be narrowed to a window: {}", absent.join(", ")));
         }
-        notes.extend((is_all && drawn.is_empty()).then(|| figures::custom_figure_hint(tables)));
+        if is_all && drawn.is_empty() {
+            notes.push(figures::custom_figure_hint(tables));
+        }
         Ok(notes.iter().map(|note| format!("{}: {note}", self.directory().display())).collect())
     }
 
     /// Says which of the options `--percentile` and `--medians` change none of the drawn figures.
     fn idle_options(&self, drawn: &[Figure], options: &PlotOptions) -> Vec<String> {
         let scope = &options.scope;
-        let other = scope.percentile.as_ref().map(|own| if own.contains("50") { "99" } else { "50" }.into());
+        let other = scope.percentile.as_ref().map(|asked| if asked.contains("50") { "99" } else { "50" }.into());
         let variants = [
             ("--percentile", FigureScope { percentile: other, ..scope.clone() }),
             ("--medians", FigureScope { medians: false, ..scope.clone() }),
         ];
         let is_idle = |other: &FigureScope| {
             let Ok(others) = self.chosen_figures(&options.figures, other, true) else { return false };
-            others.figures.iter().map(|one| &one.drawing).eq(drawn.iter().map(|one| &one.drawing))
+            others.figures.iter().map(|figure| &figure.drawing).eq(drawn.iter().map(|figure| &figure.drawing))
         };
         let idle = variants.iter().filter(|(_, other)| other != scope && !drawn.is_empty() && is_idle(other));
         idle.map(|(option, _)| format!("{}: {option} changes none of these figures", self.directory().display()))
@@ -359,8 +385,9 @@ fn require_distinct_paths(targets: &[(PathBuf, String)], chosen: &Drawings<'_>) 
         for figure in figures {
             let file = directory.join(format!("{prefix}{}", figure.name()));
             if let Some((_, other)) = taken.iter().find(|(known, _)| *known == file) {
-                let (one, other) = (results.directory().display(), other.display());
-                return Err(Error::input(format!("figures of {other} and {one} would both be {}", file.display())));
+                let source = results.directory().display();
+                let other = other.display();
+                return Err(Error::input(format!("figures of {other} and {source} would both be {}", file.display())));
             }
             taken.push((file, results.directory()));
         }

@@ -86,7 +86,11 @@ impl Scenario {
             Comparison::Scenario => predict::Comparison::Scenario,
             Comparison::Ladder => predict::Comparison::Ladder,
         };
-        let (campaign, host, aborted) = (self.campaign()?, &*self.host, Cell::new(None));
+        let campaign = self.campaign()?;
+        let host = &*self.host;
+
+        // The callback can only fail with a text, so the typed error of an aborted run is kept here.
+        let aborted = Cell::new(None);
         let rows = predict_settings(self.sharing_source(), &campaign, &resolved, simulate, &|configs, checks| {
             let runs = host.map(configs, |(setting, config)| host.simulate(config, *setting, checks, false, None));
             runs.into_iter().collect::<Result<_, _>>().map_err(|abort| {

@@ -27,9 +27,10 @@ pub(super) fn add(
         }
         Reference::Predictions(all) => {
             let predicted = |number: usize| {
-                let own =
-                    all.iter().filter(|one| settings.get(number).is_some_and(|setting| matches_setting(one, setting)));
-                own.map(|one| (one.after_ms, one.stale)).collect()
+                let predictions = all.iter().filter(|prediction| {
+                    settings.get(number).is_some_and(|setting| matches_setting(prediction, setting))
+                });
+                predictions.map(|prediction| (prediction.after_ms, prediction.stale)).collect()
             };
             Ok(add_predictions(drawing, &predicted).then(Vec::new))
         }
@@ -47,29 +48,23 @@ fn add_curves(
 ) -> Result<Vec<String>, InputError> {
     let mut points: Vec<Placed> = Vec::new();
     for point in &table.points {
-        let on =
-            |amount, axis, name| axis_coordinate(amount, axis).map_err(|error| error.on_line(point.line).field(name));
-        points.push((point, (on(point.x, &area.x, "x")?, on(point.y, &area.y, "y")?)));
+        let x = axis_coordinate(point.x, &area.x).map_err(|error| error.on_line(point.line).field("x"))?;
+        let y = axis_coordinate(point.y, &area.y).map_err(|error| error.on_line(point.line).field("y"))?;
+        points.push((point, (x, y)));
     }
-    // A column for the sweep axis that is plotted horizontally only repeats x.
-    let is_axis = |name: &str| {
-        settings.first().is_some_and(|one| value_on(one, name).is_some())
-            && area.x.label.split(" (").next() != Some(name)
-    };
-    let axes: Vec<usize> = (0..table.others.len()).filter(|at| is_axis(&table.others[*at])).collect();
-    let fits = |point: &ReferencePoint, setting: &SettingOfSweep| {
-        let mut cells =
-            axes.iter().filter_map(|at| point.others[*at].clone().zip(value_on(setting, &table.others[*at])));
-        cells.all(|(cell, label)| is_same([cell, label]))
-    };
+
+    let axes = columns_of_axes(table, area, settings);
     let mut drawn_lines = BTreeSet::new();
-    for (panel, shown) in area.panels.iter().enumerate() {
-        let shown = || shown.iter().filter_map(|number| settings.get(*number as usize));
-        let in_panel =
-            points.iter().filter(|(point, _)| axes.is_empty() || shown().any(|setting| fits(point, setting)));
-        let in_panel: Vec<Placed> = in_panel.copied().collect();
+    for (panel, numbers) in area.panels.iter().enumerate() {
+        let shown = Vec::from_iter(numbers.iter().filter_map(|number| settings.get(*number as usize)));
+        let mut in_panel = points.clone();
+        if !axes.is_empty() {
+            in_panel.retain(|(point, _)| shown.iter().any(|setting| is_of_setting(point, setting, table, &axes)));
+        }
         drawn_lines.extend(in_panel.iter().map(|(point, _)| point.line));
-        curves(&in_panel, &axes).iter().for_each(|(name, curve)| drawing.add_reference_to(panel, name, curve));
+        for (name, curve) in curves(&in_panel, &axes) {
+            drawing.add_reference_to(panel, name, &curve);
+        }
     }
     let names = axes.iter().map(|at| table.others[*at].as_str()).collect::<Vec<_>>().join(", ");
     if drawn_lines.is_empty() {
@@ -77,15 +72,35 @@ fn add_curves(
             InputError::new("no panel shows a setting with the values of any row").on_line(table.points[0].line);
         return Err(error.field(&names).hint("write them as the sweep does, or leave a cell empty for all values"));
     }
+
+    let mut notices = Vec::new();
     let left_out = points.iter().filter(|(point, _)| !drawn_lines.contains(&point.line)).count();
-    let exceeds_all = area.y.form == Form::Percent && points.iter().any(|(_, (_, y))| *y > 1.0);
-    let notices = [
-        (left_out > 0).then(|| format!("no panel has the {names} of {}", counted(left_out, "point"))),
-        (axes.is_empty() && area.panels.len() > 1 && !settings.is_empty())
-            .then(|| "it is repeated in each panel; a column named like an axis of the sweep chooses the panel".into()),
-        exceeds_all.then(|| "y is above 100%; if it is in percent, call the column `y (%)`".into()),
-    ];
-    Ok(notices.into_iter().flatten().collect())
+    if left_out > 0 {
+        notices.push(format!("no panel has the {names} of {}", counted(left_out, "point")));
+    }
+    if axes.is_empty() && area.panels.len() > 1 && !settings.is_empty() {
+        notices.push("it is repeated in each panel; a column named like an axis of the sweep chooses the panel".into());
+    }
+    if area.y.form == Form::Percent && points.iter().any(|(_, (_, y))| *y > 1.0) {
+        notices.push("y is above 100%; if it is in percent, call the column `y (%)`".into());
+    }
+    Ok(notices)
+}
+
+/// The other columns that are named like an axis of the sweep. One for the horizontal axis only repeats x.
+fn columns_of_axes(table: &Curves, area: &ReferenceArea, settings: &[SettingOfSweep]) -> Vec<usize> {
+    let Some(setting) = settings.first() else { return Vec::new() };
+    let horizontal = area.x.label.split(" (").next();
+    let is_axis = |name: &str| value_on(setting, name).is_some() && horizontal != Some(name);
+    (0..table.others.len()).filter(|column| is_axis(&table.others[*column])).collect()
+}
+
+/// An empty cell stands for all values.
+fn is_of_setting(point: &ReferencePoint, setting: &SettingOfSweep, table: &Curves, axes: &[usize]) -> bool {
+    axes.iter().all(|&column| match (&point.others[column], value_on(setting, &table.others[column])) {
+        (Some(cell), Some(label)) => is_same([cell.clone(), label]),
+        _ => true,
+    })
 }
 
 fn axis_coordinate(amount: Amount, axis: &Axis) -> Result<f64, InputError> {
@@ -100,8 +115,8 @@ fn axis_coordinate(amount: Amount, axis: &Axis) -> Result<f64, InputError> {
 
 /// Whether two labels mean the same value, as `2` and `2.0` or `1s` and `1000ms` do.
 fn is_same(labels: [String; 2]) -> bool {
-    let [one, other] = &labels;
-    one.eq_ignore_ascii_case(other) || same_label(one, other)
+    let [label, other] = &labels;
+    label.eq_ignore_ascii_case(other) || same_label(label, other)
 }
 
 /// Joins the points that have the same name and the same values on the `axes`. A series that returns to its first x
@@ -114,7 +129,8 @@ fn curves<'a>(points: &[Placed<'a>], axes: &[usize]) -> Vec<(&'a str, Vec<(f64, 
         values.len() < points.len()
     };
     let dividing: Vec<usize> = axes.iter().copied().filter(divides).collect();
-    let (mut curves, mut latest) = (Vec::<(&str, Vec<(f64, f64)>)>::new(), BTreeMap::new());
+    let mut curves = Vec::<(&str, Vec<(f64, f64)>)>::new();
+    let mut latest = BTreeMap::new();
     for &(point, at) in points {
         let key = (&point.series, dividing.iter().map(|axis| &point.others[*axis]).collect::<Vec<_>>());
         let number = latest.entry(key).or_insert(curves.len());
@@ -139,7 +155,7 @@ fn matches_setting(prediction: &Prediction, setting: &SettingOfSweep) -> bool {
     // A prediction covers one pair of consistency levels, but the line of a setting with mixed levels covers all
     // clients.
     let is_mixed =
-        setting.levels.iter().flat_map(|levels| [&levels.r, &levels.w]).any(|one| one.contains(LEVEL_SEPARATOR));
+        setting.levels.iter().flat_map(|levels| [&levels.r, &levels.w]).any(|level| level.contains(LEVEL_SEPARATOR));
     !is_mixed
         && quorum.iter().all(|(name, count)| cell(name) == Some(&count.to_string()))
         && setting.values.0.iter().all(has_value)

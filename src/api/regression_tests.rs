@@ -36,26 +36,30 @@ pub(super) struct RegressionTest {
 impl Scenario {
     /// The file that the user has written this scenario in, if it is still there.
     pub(super) fn own_file(&self) -> Option<&Path> {
-        let is_it = |path: &&Path| Scenario::load(path).is_ok_and(|it| it.source.text() == self.source.text());
+        let is_it = |path: &&Path| Scenario::load(path).is_ok_and(|loaded| loaded.source.text() == self.source.text());
         self.file.as_deref().filter(|path| path.is_file()).filter(is_it)
     }
 
     /// A test cannot take the place of a file that it extends.
     pub(super) fn refuse_to_replace_a_base(&self, path: &Path, is_test: bool) -> Result<(), Error> {
         let bases = self.source.bases().into_iter().flatten().flat_map(|bases| bases.names()).map(Path::new);
-        match self.file.as_deref().into_iter().chain(bases).any(|base| is_test && is_same_path(base, path)) {
-            true => Err(Error::about(&path.to_string_lossy())("the test extends this file, so it needs another name")),
-            false => Ok(()),
+        if self.file.as_deref().into_iter().chain(bases).any(|base| is_test && is_same_path(base, path)) {
+            Err(Error::about(&path.to_string_lossy())("the test extends this file, so it needs another name"))
+        } else {
+            Ok(())
         }
     }
 
     /// The test with the story of `shrunk`, which is a regression test for `setting` that stands alone.
     pub(super) fn test_of_shrunk(&self, setting: &Setting, shrunk: &Spec) -> Option<RegressionTest> {
         let all = Draft::read(self.sharing_source(), &self.set).ok()?;
-        let (_, draft) = all.combinations().find(|(own, _)| *own == labels(&setting.values))?;
-        let (mut wanted, before, after) = (draft.to_json(), draft.with_defaults()?.encode(), shrunk.encode());
+        let (_, draft) = all.combinations().find(|(values, _)| *values == labels(&setting.values))?;
+        let mut wanted = draft.to_json();
+        let before = draft.with_defaults()?.encode();
+        let after = shrunk.encode();
         take_changes(&mut wanted, [&before, &after], &OF_THE_CLUSTER);
-        (wanted["about"], wanted["expect"]) = (after["about"].clone(), after["expect"].clone());
+        wanted["about"] = after["about"].clone();
+        wanted["expect"] = after["expect"].clone();
         self.test_with(&wanted).or_else(|| {
             // In version 2 this timeout follows the delays, which the story has replaced.
             let timeout = shrunk.cluster.coordination.peer_timeout.encode();
@@ -66,17 +70,18 @@ impl Scenario {
 
     /// The test with a story of the exhaustive search, which is given as a file that stands alone.
     pub(super) fn test_of_story(&self, story: &str) -> Option<RegressionTest> {
-        let (mut wanted, own): (Json, _) =
-            (serde_json::from_str(story).ok()?, Draft::read(self.sharing_source(), &self.set).ok()?.to_json());
-        for field in OF_THE_CLUSTER.into_iter().filter(|field| own.get(field).is_some()) {
-            wanted.as_object_mut()?.entry(field).or_insert_with(|| own[field].clone());
+        let mut wanted: Json = serde_json::from_str(story).ok()?;
+        let written = Draft::read(self.sharing_source(), &self.set).ok()?.to_json();
+        for field in OF_THE_CLUSTER.into_iter().filter(|field| written.get(field).is_some()) {
+            wanted.as_object_mut()?.entry(field).or_insert_with(|| written[field].clone());
         }
         self.test_with(&wanted)
     }
 
     /// The changes to the user's file that make it `wanted`; `None` if there is no such file, or the result does not fail.
     fn test_with(&self, wanted: &Json) -> Option<RegressionTest> {
-        let (base, written) = (self.own_file()?, Draft::read(self.sharing_source(), &[]).ok()?.to_json());
+        let base = self.own_file()?;
+        let written = Draft::read(self.sharing_source(), &[]).ok()?.to_json();
         let mut file = json!({ "version": written["version"], "extends": base.file_name()?.to_str()? });
         file["about"] = wanted["about"].clone();
         file.as_object_mut()?.extend(extension::changes(&written, wanted));
@@ -145,6 +150,9 @@ impl Scenario {
 
 /// The only key of a script without load. Keys at one position count as one, and those of the control as none.
 fn key_of_the_story(spec: &Spec) -> Option<String> {
+    if !spec.clients.is_empty() {
+        return None;
+    }
     let mut keys = Vec::new();
     for step in &spec.script {
         if !step.name.as_ref().is_some_and(|name| name.starts_with("control-")) {
@@ -153,8 +161,8 @@ fn key_of_the_story(spec: &Spec) -> Option<String> {
     }
     let position = |key: &str| spec.keys.get(key).and_then(|key| key.at);
     let last = keys.pop()?;
-    let is_beside_it = |key: &String| *key == last || position(key).is_some() && position(key) == position(&last);
-    (spec.clients.is_empty() && keys.iter().all(is_beside_it)).then_some(last)
+    let are_one = keys.iter().all(|key| *key == last || position(key).is_some() && position(key) == position(&last));
+    are_one.then_some(last)
 }
 
 /// Gives `written` the fields that differ between two encoded scenarios, except those that are `kept`.
@@ -207,9 +215,12 @@ pub(super) fn limits(extension: Option<&RegressionTest>) -> Option<String> {
         );
     };
     let mut limits = Vec::new();
-    let own = test.own_settings();
-    if !own.is_empty() {
-        limits.push(format!("the test sets {} itself, whatever its base has", list(own.iter().map(String::as_str), 4)));
+    let settings = test.own_settings();
+    if !settings.is_empty() {
+        limits.push(format!(
+            "the test sets {} itself, whatever its base has",
+            list(settings.iter().map(String::as_str), 4)
+        ));
     }
     if !test.follows_the_ring {
         limits.push("the test depends on the ring, so write it again when the nodes or tokens change".into());
@@ -219,7 +230,9 @@ pub(super) fn limits(extension: Option<&RegressionTest>) -> Option<String> {
 
 fn push_paths(value: &Json, path: &str, paths: &mut Vec<String>) {
     match value {
-        Json::Object(fields) => fields.iter().for_each(|(name, it)| push_paths(it, &format!("{path}.{name}"), paths)),
+        Json::Object(fields) => {
+            fields.iter().for_each(|(name, field)| push_paths(field, &format!("{path}.{name}"), paths))
+        }
         Json::Null => {}
         _ => paths.push(path.into()),
     }
@@ -228,7 +241,7 @@ fn push_paths(value: &Json, path: &str, paths: &mut Vec<String>) {
 /// The way from one directory to another, with a slash after each step on any system. The first need not exist yet.
 fn relative(from: &Path, to: &Path) -> String {
     let [from, to] = [from, to].map(real_path);
-    let shared = from.components().zip(to.components()).take_while(|(one, other)| one == other).count();
+    let shared = from.components().zip(to.components()).take_while(|(step, other)| step == other).count();
     let up = if shared == 0 { 0 } else { from.components().count() - shared };
     let down = to.components().skip(shared).filter(|step| *step != Component::RootDir);
     "../".repeat(up) + &String::from_iter(down.map(|step| format!("{}/", step.as_os_str().to_string_lossy())))

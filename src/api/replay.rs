@@ -32,7 +32,8 @@ impl Scenario {
     /// Among other cases, if a policy is not deterministic. To detect that, a run with a policy is simulated twice.
     pub fn replay(&self) -> Result<Replay, Error> {
         let selection = self.select(1)?;
-        let (campaign, setting) = (&selection.campaign, selection.setting().number);
+        let campaign = &selection.campaign;
+        let setting = selection.setting().number;
         let stored_digest = self.stored_digest(setting, selection.seed)?;
         let mut run = self.host.simulate(&selection.config, setting, &campaign.checks, true, None)?;
         let policies = selection.setting().spec.policy_names();
@@ -119,8 +120,8 @@ impl Replay {
         let verbosity = if has_details { terminal::Verbosity::Details } else { terminal::Verbosity::Answer };
         let Selection { campaign, notices, config, .. } = &self.selection;
         // The combinations that a sweep skipped are of no concern to this run.
-        let own = campaign.loaded.typed(notices).into_iter().filter(|notice| notice.kind != NoticeKind::Skipped);
-        let notices = Vec::from_iter(own.map(|notice| notice.text));
+        let of_run = campaign.loaded.typed(notices).into_iter().filter(|notice| notice.kind != NoticeKind::Skipped);
+        let notices = Vec::from_iter(of_run.map(|notice| notice.text));
         let run = of_campaign(campaign, &notices, config, &self.run, &self.judgements);
 
         let mut caveats = self.caveats().to_vec();

@@ -18,19 +18,25 @@ impl Results {
         let mut caveats = scenario.stored.as_ref().map_or(Vec::new(), |stored| stored.caveats.clone());
         let remedy = scenario.stored.as_ref().and_then(|stored| stored.remedy.clone());
         let partial = self.manifest.partial.iter();
-        caveats
-            .extend(partial.map(|it| format!("The results are partial: {} of the sweep's {} runs.", it.runs, it.of)));
-        let (stored_digests, again) = (self.digests_by_run()?, self.simulated_again(self.with_options(scenario)?)?);
+        caveats.extend(
+            partial.map(|partial| {
+                format!("The results are partial: {} of the sweep's {} runs.", partial.runs, partial.of)
+            }),
+        );
+        let stored_digests = self.digests_by_run()?;
+        let again = self.simulated_again(self.with_options(scenario)?)?;
         let digests = again.digests_by_run()?;
         let other_runs = stored_digests.iter().filter(|(run, digest)| digests.get(run) != Some(digest));
         let is_same_build = self.manifest.provenance().build() == Build::current();
-        let (mut differences, mut left_out) = (Differences::new(is_same_build), Vec::new());
+        let mut differences = Differences::new(is_same_build);
+        let mut left_out = Vec::new();
         for name in self.file_names().filter(|name| *name != "scenario.json" && !name.contains('/')) {
             // A sweep that has reused earlier runs keeps all that those had recorded.
             let has_more = name == journal::FINISHED && self.manifest.recorded != again.manifest.recorded;
-            match again.store.has(name) && !has_more {
-                true => differences.compare(name, &self.file(name)?, &again.file(name)?)?,
-                false => left_out.push(name.to_string()),
+            if again.store.has(name) && !has_more {
+                differences.compare(name, &self.file(name)?, &again.file(name)?)?
+            } else {
+                left_out.push(name.to_string())
             }
         }
         let other_runs: Vec<(u32, u64)> = other_runs.map(|(run, _)| *run).collect();
@@ -75,7 +81,9 @@ impl Results {
             Summary::Run(run) => (&run.columns, None),
             Summary::Sweep(sweep) => (&sweep.columns, sweep.answer.as_ref()),
         };
-        scenario.shown.extend(columns.iter().filter(|it| it.asked).filter_map(|it| it.query()).map(ShownName::Number));
+        scenario.shown.extend(
+            columns.iter().filter(|column| column.asked).filter_map(|column| column.query()).map(ShownName::Number),
+        );
         let mut names = answer.into_iter().flat_map(|answer| rankings_from_legacy_text(&answer.order));
         names.find_map(|name| scenario.clone().rank_by(name).ok()).unwrap_or(scenario)
     }

@@ -32,15 +32,19 @@ impl ResultSet {
             let finished = Results::open_all(path)?;
             return Ok(ResultSet { root: path.into(), finished, omissions: Vec::new(), notes: Vec::new() });
         }
+
         let is_one = finished[0] == path;
-        let omission = |directory: &Path, because: &str| {
+        let mut omissions = Vec::new();
+        for (directory, cause) in &unfinished {
             let excuse = if is_one && directory != path { Excuse::User } else { Excuse::None };
-            Omission::new(&directory.display().to_string(), because, excuse)
-        };
-        let nested = finished.split_off(if is_one { 1 } else { finished.len() });
-        let nested = nested.iter().map(|directory| omission(directory, "it holds other results than those named"));
-        let unfinished = unfinished.iter().map(|(directory, cause)| omission(directory, &format!("it {cause}")));
-        let omissions = unfinished.chain(nested).collect();
+            omissions.push(Omission::new(&directory.display().to_string(), &format!("it {cause}"), excuse));
+        }
+        if is_one {
+            for nested in finished.split_off(1) {
+                let because = "it holds other results than those named";
+                omissions.push(Omission::new(&nested.display().to_string(), because, Excuse::User));
+            }
+        }
         let finished = finished.iter().map(Results::open).collect::<Result<_, _>>()?;
 
         let mut notes = Vec::new();
@@ -52,9 +56,9 @@ impl ResultSet {
 
     /// After `--out results`, a command without that option writes below the first results, and may outdate them.
     pub fn add_later_results(&mut self) -> Result<(), Error> {
-        let [own] = &self.finished[..] else { return Ok(()) };
-        let usual_folder = self.root.join(own.name());
-        if own.path() != Some(&self.root) || !usual_folder.is_dir() {
+        let [only] = &self.finished[..] else { return Ok(()) };
+        let usual_folder = self.root.join(only.name());
+        if only.path() != Some(&self.root) || !usual_folder.is_dir() {
             return Ok(());
         }
         for path in Found::below(&usual_folder)?.finished {
@@ -104,7 +108,7 @@ impl ResultSet {
 
     /// The omissions that make a verdict inconclusive.
     pub fn unfinished(&self) -> impl Iterator<Item = &Omission> {
-        self.omissions.iter().filter(|one| one.excuse == Excuse::None)
+        self.omissions.iter().filter(|omission| omission.excuse == Excuse::None)
     }
 
     /// The omissions as lines of a screen.
@@ -123,6 +127,6 @@ impl ResultSet {
     /// Whether it is one directory of results, and no suite.
     pub fn is_one(&self) -> bool {
         let [only] = &self.finished[..] else { return false };
-        self.unfinished().all(|one| only.path() == Some(Path::new(&one.what)))
+        self.unfinished().all(|omission| only.path() == Some(Path::new(&omission.what)))
     }
 }

@@ -66,7 +66,8 @@ impl Plan {
         // A sweep that stops early has fewer seeds than its plan.
         let summary = files.get(SUMMARY).and_then(|bytes| serde_json::from_slice(bytes).ok());
         let seeds = summary.and_then(|json| SummaryOfSweep::decode(&json).ok()).map(|summary| summary.seeds);
-        let (hash, seeds) = (self.hash(), seeds.unwrap_or_else(|| self.seeds().collect()));
+        let hash = self.hash();
+        let seeds = seeds.unwrap_or_else(|| self.seeds().collect());
         let manifest = Manifest { scenario_hash: &hash, set: &self.scenario.set, shard: None, seeds: &seeds, digests };
         let hashes: Vec<_> = files.iter().map(|(name, bytes)| (name.clone(), xxh3_128(bytes))).collect();
         let text = manifest.text(&Provenance::of(&self.campaign, None), &hashes);
@@ -105,9 +106,10 @@ impl Results {
 
     fn of_store(store: Store) -> Result<Results, Error> {
         let manifest: ManifestFile = store.value(MANIFEST)?;
-        let summary = match manifest.is_of_a_sweep() {
-            true => Summary::Sweep(Box::new(store.value(SUMMARY)?)),
-            false => Summary::Run(Box::new(store.value(SUMMARY)?)),
+        let summary = if manifest.is_of_a_sweep() {
+            Summary::Sweep(Box::new(store.value(SUMMARY)?))
+        } else {
+            Summary::Run(Box::new(store.value(SUMMARY)?))
         };
         Results::new(store, manifest, summary)
     }
@@ -168,19 +170,19 @@ impl Results {
 
     /// The verdict on each expectation in each setting.
     pub fn expectations(&self) -> Vec<Expectation> {
-        let of_run = |one: &ExpectationOfRun| Expectation {
-            text: one.text.clone(),
+        let of_run = |stored: &ExpectationOfRun| Expectation {
+            text: stored.text.clone(),
             setting: 0,
-            status: Status::of_verdict(one.held),
-            value: one.value.and_then(Value::number),
-            reason: one.because.clone(),
+            status: Status::of_verdict(stored.held),
+            value: stored.value.and_then(Value::number),
+            reason: stored.because.clone(),
         };
-        let of_sweep = |one: &ExpectationOfSweep| Expectation {
-            text: one.text.clone(),
-            setting: one.setting,
-            status: Status::of_verdict(one.held),
-            value: one.value.number(),
-            reason: one.because.clone(),
+        let of_sweep = |stored: &ExpectationOfSweep| Expectation {
+            text: stored.text.clone(),
+            setting: stored.setting,
+            status: Status::of_verdict(stored.held),
+            value: stored.value.number(),
+            reason: stored.because.clone(),
         };
         match &self.summary {
             Summary::Run(run) => run.expect.iter().map(of_run).collect(),
@@ -192,9 +194,10 @@ impl Results {
     #[cfg(feature = "cli")]
     pub(crate) fn first_failing_run(&self, setting: Option<u32>) -> Option<(u32, u64)> {
         let Summary::Sweep(sweep) = &self.summary else { return None };
-        let violated = sweep.expect.iter().filter(|one| Status::of_verdict(one.held) == Status::Violated);
-        let mut runs = violated.filter_map(|one| Some((one.setting as u32, one.seed?)));
-        runs.find(|(own, _)| setting.is_none_or(|setting| setting == *own))
+        let violated =
+            sweep.expect.iter().filter(|expectation| Status::of_verdict(expectation.held) == Status::Violated);
+        let mut runs = violated.filter_map(|expectation| Some((expectation.setting as u32, expectation.seed?)));
+        runs.find(|(number, _)| setting.is_none_or(|setting| setting == *number))
     }
 
     /// Which settings of a sweep meet its bounds. Returns `None` without bounds, or with one setting or one seed,

@@ -51,7 +51,8 @@ impl Plan {
     /// Simulates the only run of the plan into a directory, which is checked before the run. A history is written as
     /// the run goes.
     pub fn run_into(&self, destination: impl Into<Destination>) -> Result<Run, Error> {
-        let (destination, simulation) = (destination.into(), Simulation::from_plan(self)?);
+        let destination = destination.into();
+        let simulation = Simulation::from_plan(self)?;
         destination.refuse_long_table()?;
         let provenance = Provenance::of(&self.campaign, None);
         let mut directory = self.prepare_directory(&destination, &provenance)?;
@@ -96,7 +97,8 @@ impl Simulation {
     /// Simulates the run. Returns its result, and the writer that received its history.
     fn run<W: Write>(&self, history: Option<W>) -> Result<(RunResult, Option<std::io::Result<W>>), Error> {
         let Campaign { loaded, checks, seeds: (seed, _), .. } = &self.campaign;
-        let (host, setting) = (&*self.plan.scenario.host, loaded.settings[0].number);
+        let host = &*self.plan.scenario.host;
+        let setting = loaded.settings[0].number;
         let mut log = history.map(|out| HistoryLog::new(&self.config, out));
         let observer = log.as_mut().map(|log| log as &mut dyn Observer);
         let mut run = match host.simulate(&self.config, setting, checks, true, observer) {
@@ -141,7 +143,8 @@ impl Run {
     /// The run as the header and one row of `runs.csv`.
     pub fn csv(&self) -> Result<Vec<u8>, Error> {
         let single = self.simulation.judged(&self.run);
-        let (mut aggregate, mut table) = (Aggregate::default(), Vec::new());
+        let mut aggregate = Aggregate::default();
+        let mut table = Vec::new();
         aggregate.insert(Record::of(single.config, &self.run));
         tables::runs(&single.campaign.loaded, &aggregate, &single.kept, &single.judgements, &mut table)
             .map_err(Error::stored)?;

@@ -72,7 +72,8 @@ impl Scenario {
     /// Reads a scenario from bytes. Error messages call the scenario `name`, and data files are relative to
     /// `directory`. Comments are allowed only if `name` ends in `.jsonc`.
     pub fn from_bytes(name: &str, bytes: Vec<u8>, directory: &Path) -> Result<Scenario, Error> {
-        let (source, file) = (Disk::of(name, bytes, directory).map_err(Error::input)?, Path::new(name).file_name());
+        let source = Disk::of(name, bytes, directory).map_err(Error::input)?;
+        let file = Path::new(name).file_name();
         Ok(Scenario { file: file.map(|name| directory.join(name)), ..Scenario::from_source(source) })
     }
 
@@ -155,7 +156,7 @@ impl Scenario {
         let earlier = self.set.iter().rposition(|(path, _)| path == AXES).map(|at| self.set.remove(at).1);
         let mut axes: Vec<Json> = earlier.and_then(|axes| serde_json::from_str(&axes).ok()).unwrap_or_default();
         let value = |text: String| serde_json::from_str(&text).unwrap_or(Json::String(text));
-        let values: Vec<Json> = values.into_iter().map(|one| value(one.to_string())).collect();
+        let values: Vec<Json> = values.into_iter().map(|item| value(item.to_string())).collect();
         axes.push(json!({ "name": name, "path": path, "values": values }));
         self.set(AXES, Json::Array(axes))
     }
@@ -240,7 +241,9 @@ impl Scenario {
             return name.replace(['"', '/'], "");
         }
         let mut scanner = jsonc_parser::Scanner::new(self.source.text(), &Default::default());
-        let (mut depth, mut is_name, mut is_value) = (0, false, false);
+        let mut depth = 0;
+        let mut is_name = false;
+        let mut is_value = false;
         while let Ok(Some(token)) = scanner.scan() {
             match &token {
                 Token::OpenBrace | Token::OpenBracket => depth += 1,
@@ -266,12 +269,12 @@ impl Scenario {
         Error::about(self.source.name())(reason)
     }
 
-    /// The first and the last requested seed. A count of seeds starts at `own`, the scenario's seed.
-    pub(super) fn seed_bounds(&self, own: u64) -> Result<Option<(u64, u64)>, Error> {
+    /// The first and the last requested seed. A count of seeds starts at `default_seed`, the scenario's seed.
+    pub(super) fn seed_bounds(&self, default_seed: u64) -> Result<Option<(u64, u64)>, Error> {
         match self.seeds {
             Some(Seeds::Count(0)) => Err(self.error("at least one seed is needed".into())),
             Some(Seeds::Range(first, last)) if first > last => Err(self.error("the range of seeds is empty".into())),
-            seeds => Ok(seeds.map(|seeds| seeds.bounds(own))),
+            seeds => Ok(seeds.map(|seeds| seeds.bounds(default_seed))),
         }
     }
 

@@ -42,8 +42,8 @@ impl Scenario {
         let mut campaign = Campaign::from_scenario(loaded, Some((seed, seed))).map_err(|reason| self.error(reason))?;
         campaign.context_hash = self.stored.as_ref().map(|stored| stored.context_hash).unwrap_or_default();
         let (config, more) = campaign.config(settings[0], seed).map_err(|reason| self.error(reason))?;
-        let own = &campaign.loaded.settings[settings[0]].notices;
-        let notices = campaign.loaded.notices.iter().chain(own).chain(&more).cloned().collect();
+        let of_setting = &campaign.loaded.settings[settings[0]].notices;
+        let notices = campaign.loaded.notices.iter().chain(of_setting).chain(&more).cloned().collect();
         Ok(Selection { scenario: self.clone(), campaign, settings, seed, config, notices })
     }
 
@@ -52,7 +52,8 @@ impl Scenario {
     }
 
     pub(super) fn chosen_settings(&self, loaded: &Loaded) -> Result<Vec<usize>, InputError> {
-        let (settings, points) = (&loaded.settings, spelled_as_in(loaded, &self.points));
+        let settings = &loaded.settings;
+        let points = spelled_as_in(loaded, &self.points);
         let fits = |at: &usize| points.iter().all(|(axis, value)| is_at(&settings[*at], axis, value));
         if let Some(number) = self.setting {
             let at = settings.iter().position(|setting| setting.number == number);

@@ -140,21 +140,38 @@ impl Scenario {
         options: &ShrinkOptions,
         prepare: impl FnOnce(String) -> Result<T, Error>,
     ) -> Result<(Counterexample, T), Error> {
-        let (selection, host) = (self.select(1)?, &*self.host);
+        let selection = self.select(1)?;
+        let host = &*self.host;
         let seed = selection.seed;
-        let of_seed = |reason: String| self.error(format!("seed {seed}: {reason}"));
-        let start = selection.setting().spec.single(seed);
-        let is_plain = !self.chaos && self.stored.is_none() && self.seeds.is_some();
-        let with_hint = |why: String| match is_plain && why.ends_with("violated in this run") {
-            true => of_seed(format!("{why}; for a seed that `check` has reported, add --chaos")),
-            false => of_seed(why),
-        };
-        let (target, start) = shrink::find(self.sharing_source(), &start, options.property).map_err(with_hint)?;
+        let (target, start) = self.violation_to_shrink(&selection.setting().spec.single(seed), options)?;
         let is_stopped = || host.is_stopped();
         let case = Case::new(self.sharing_source(), target, &start).expect("it was found broken");
         let mut case = case.stopping_when(&is_stopped);
         case.is_test = options.as_test;
         let prepared = prepare(format!("{}-{seed}-{}.json", selection.campaign.loaded.name, case.short(&start)))?;
+
+        let found = self.shrink_on_host(&case, &start, options.budget);
+        let mut found = found.map_err(|reason| self.error(format!("seed {seed}: {reason}")))?;
+        let is_interrupted = host.is_stopped();
+        found.is_smallest &= !is_interrupted;
+        let has_base = options.as_test && !is_interrupted && self.own_file().is_some();
+        let extension = if has_base { self.test_of_shrunk(selection.setting(), &found.spec) } else { None };
+        Ok((Counterexample { found, is_test: options.as_test, is_interrupted, extension, has_base }, prepared))
+    }
+
+    fn violation_to_shrink(&self, spec: &Spec, options: &ShrinkOptions) -> Result<(shrink::Target, Spec), Error> {
+        let may_lack_chaos = !self.chaos && self.stored.is_none() && self.seeds.is_some();
+        let hint = if may_lack_chaos { "; for a seed that `check` has reported, add --chaos" } else { "" };
+        let reason = match shrink::find_violation(self.sharing_source(), spec, options.property) {
+            Ok(Some(violation)) => return Ok(violation),
+            Ok(None) => shrink::no_violation(options.property) + hint,
+            Err(reason) => reason,
+        };
+        Err(self.error(format!("seed {}: {reason}", spec.seed.0)))
+    }
+
+    fn shrink_on_host(&self, case: &Case<'_>, start: &Spec, budget: u64) -> Result<shrink::ShrinkResult, String> {
+        let host = &*self.host;
         let verdict = |text: &String| if host.is_stopped() { Verdict::NoScenario } else { case.verdict(text) };
         let threads = host.threads().max(1);
         let mut judge = |candidates: &[String]| {
@@ -162,14 +179,9 @@ impl Scenario {
         };
         let mut progress = |runs: u64, best: &Spec| {
             let (operations, faults) = script::counts(best);
-            host.progress(Progress::Shrinking { runs, budget: options.budget, operations, faults });
+            host.progress(Progress::Shrinking { runs, budget, operations, faults });
         };
-        let found = shrink::shrink(&case, &start, options.budget, &mut judge, &mut progress);
-        let (mut found, is_interrupted) = (found.map_err(of_seed)?, host.is_stopped());
-        found.is_smallest &= !is_interrupted;
-        let has_base = options.as_test && !is_interrupted && self.own_file().is_some();
-        let extension = has_base.then(|| self.test_of_shrunk(selection.setting(), &found.spec)).flatten();
-        Ok((Counterexample { found, is_test: options.as_test, is_interrupted, extension, has_base }, prepared))
+        shrink::shrink(case, start, budget, &mut judge, &mut progress)
     }
 }
 
@@ -194,14 +206,15 @@ impl Counterexample {
     fn text_of(&self, spec: &Spec) -> String {
         let mut file = spec.encode();
         if self.is_test {
-            let (cluster, replication) = (&mut file["cluster"], &spec.cluster.replication);
+            let cluster = &mut file["cluster"];
+            let replication = &spec.cluster.replication;
             cluster["versioning"] = spec.cluster.versioning.encode();
             let fields = [("n", replication.n.encode()), ("r", replication.r.encode()), ("w", replication.w.encode())];
             for (field, value) in fields.into_iter().chain([("quorum", replication.quorum.encode())]) {
-                Some(&mut cluster["replication"][field])
-                    .filter(|own| own.is_null())
-                    .into_iter()
-                    .for_each(|own| *own = value.clone());
+                let slot = &mut cluster["replication"][field];
+                if slot.is_null() {
+                    *slot = value.clone();
+                }
             }
         }
         crate::scenario::layout::text(&file)
@@ -254,7 +267,11 @@ impl Counterexample {
         if spec.digest.is_some() && !self.is_interrupted {
             text += "the failure depends on random draws, which another build may not repeat; the file records its digest\n";
         }
-        text.extend(limits(self.extension.as_ref()).filter(|_| self.has_base).map(|limit| limit + "\n"));
+        if self.has_base
+            && let Some(limit) = limits(self.extension.as_ref())
+        {
+            text += &format!("{limit}\n");
+        }
         let end = match () {
             () if self.is_interrupted => "the smallest so far",
             () if *is_smallest => "nothing more could be removed",

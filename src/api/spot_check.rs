@@ -29,10 +29,12 @@ impl Plan {
     }
 
     pub(super) fn spot_check_of(&self, destination: &Destination, shard: Option<Shard>) -> SpotCheck {
-        let (campaign, mut picked) = (&*self.campaign, BTreeMap::new());
+        let campaign = &*self.campaign;
+        let mut picked = BTreeMap::new();
         let settings = campaign.loaded.settings.iter().filter(|setting| !setting.spec.policy_names().is_empty());
         if destination.existing != Existing::Overwrite && settings.clone().next().is_some() {
-            let (path, wanted) = (destination.path(), Provenance::of(campaign, shard.map(Shard::pair)));
+            let path = destination.path();
+            let wanted = Provenance::of(campaign, shard.map(Shard::pair));
             let mut stored = digests(&path.join(journal::NAME), campaign, Some(&wanted));
             if shard.is_none() && self.earlier_runs(destination).is_some() {
                 stored.extend(digests(&path.join(journal::FINISHED), campaign, None));
@@ -41,7 +43,7 @@ impl Plan {
                 let runs = stored.range((setting.number, 0)..=(setting.number, u64::MAX));
                 // State that leaks between runs is detected when a used process repeats the first run, or a fresh
                 // process repeats the last.
-                let first = runs.clone().next().filter(|_| picked.is_empty());
+                let first = if picked.is_empty() { runs.clone().next() } else { None };
                 picked.extend(runs.rev().step_by(STRIDE).chain(first).map(|(run, digest)| (*run, *digest)));
             }
         }

@@ -44,7 +44,8 @@ impl Results {
     /// # Errors
     /// Among other cases, if a data file is missing or has changed. The message says where to put it.
     pub fn scenario(&self, policies: &Policies) -> Result<Scenario, Error> {
-        let (source, origin) = (StoredSource::from_results(self)?, self.manifest.provenance());
+        let source = StoredSource::from_results(self)?;
+        let origin = self.manifest.provenance();
         let (first, last) = origin.header.seeds;
         let restored = |source: &StoredSource| {
             let scenario = Scenario::from_source(source.clone()).policies(policies);
@@ -61,7 +62,7 @@ impl Results {
         if !loaded.has_hash(hash) {
             let profile = source.clone().named(swarm::BUILT_IN);
             let mut with_chaos = [source, profile].into_iter().map(|source| restored(&source).chaos(true));
-            match with_chaos.find(|one| load(one).is_ok_and(|loaded| loaded.has_hash(hash))) {
+            match with_chaos.find(|scenario| load(scenario).is_ok_and(|loaded| loaded.has_hash(hash))) {
                 Some(found) => scenario = found,
                 None => caveats.push(
                     "That build drew other faults for --chaos, or did not record a repeated --set. The replay has \
@@ -84,14 +85,15 @@ impl Results {
 
     /// A sentence for the program and for each policy that has changed since the results were made.
     fn changed_code(&self, loaded: &Loaded) -> Vec<String> {
-        let (stored, current) = (self.manifest.provenance().build(), Build::current());
+        let stored = self.manifest.provenance().build();
+        let current = Build::current();
         let build = (stored != current).then(|| format!("The results are from {stored}, and this is {current}."));
         let changed = self.changed_policies(loaded).into_iter();
         build.into_iter().chain(changed.map(|name| format!("The code of policy {name} has changed."))).collect()
     }
 
     fn changed_policies(&self, loaded: &Loaded) -> Vec<&String> {
-        let is_known = |hash: &String| loaded.files.hashes.values().any(|own| format!("{own:032x}") == *hash);
+        let is_known = |hash: &String| loaded.files.hashes.values().any(|known| format!("{known:032x}") == *hash);
         self.manifest.policies.iter().filter(|(_, hash)| !is_known(hash)).map(|(name, _)| name).collect()
     }
 

@@ -30,7 +30,8 @@ pub(super) struct StoredSource {
 impl StoredSource {
     pub fn from_results(results: &Results) -> Result<StoredSource, Error> {
         let directory = results.path().unwrap_or(Path::new("")).to_path_buf();
-        let (hashes, mut copies) = (results.manifest.data.clone().flatten().unwrap_or_default(), BTreeMap::new());
+        let hashes = results.manifest.data.clone().flatten().unwrap_or_default();
+        let mut copies = BTreeMap::new();
         for (file, hash) in &hashes {
             let copy = data_copies::name(file, hash);
             // A copy on disk is verified by the hash of its text, which git's conversion of line ends does not change.
@@ -78,7 +79,7 @@ impl StoredSource {
 
     fn is_own_file(&self, file: &str) -> bool {
         let path: PathBuf = Path::new(file).components().filter(|part| *part != Component::CurDir).collect();
-        self.own_files.iter().any(|own| path == Path::new(own))
+        self.own_files.iter().any(|file| path == Path::new(file))
     }
 }
 

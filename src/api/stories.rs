@@ -62,7 +62,8 @@ impl Scenario {
         } else if self.seeds.is_some() {
             return Err(self.error("stories draw nothing, so they take no seeds".into()));
         }
-        let (seed, limits) = (swarm.own_seed(), Limits { faults: options.faults, stories: options.budget });
+        let seed = swarm.own_seed();
+        let limits = Limits { faults: options.faults, stories: options.budget };
         let draft = swarm.undrawn()?;
         let campaign =
             Campaign::without_nines(draft.understand()?, Some((seed, seed))).map_err(|why| self.error(why))?;
@@ -70,15 +71,17 @@ impl Scenario {
         let mut drafts = draft.combinations();
         for setting in &campaign.loaded.settings {
             let (_, draft) =
-                drafts.find(|(own, _)| *own == labels(&setting.values)).expect("settings keep their order");
+                drafts.find(|(values, _)| *values == labels(&setting.values)).expect("settings keep their order");
             let scope = Scope::new(&campaign, &swarm, (setting, draft), self.sharing_source())
                 .map_err(|why| self.error(why.into()))?;
             let place = (setting.number as usize, campaign.loaded.settings.len());
             let searched = self.search_stories(&scope, limits, place)?;
             report.add(setting, &scope, searched).map_err(|why| self.error(why.into()))?;
         }
-        let own = campaign.expectations.len() - usize::from(swarm.has_added_properties());
-        report.finish(&campaign.loaded, &campaign.expectations[..own]);
+
+        // The properties that `check` adds are one expectation, after those of the file.
+        let written_count = campaign.expectations.len() - usize::from(swarm.has_added_properties());
+        report.finish(&campaign.loaded, &campaign.expectations[..written_count]);
         Ok(ExhaustiveCheck { scenario: self.clone(), report })
     }
 

@@ -52,12 +52,16 @@ impl Results {
 
     /// The commands that repeat the first violating runs of a stored sweep.
     pub(super) fn repeats_of_violations(&self) -> Vec<String> {
-        let (Summary::Sweep(sweep), Some(path)) = (&self.summary, self.path().filter(|_| !self.manifest.is_choice()))
-        else {
+        let (Summary::Sweep(sweep), Some(path)) = (&self.summary, self.path()) else { return Vec::new() };
+        if self.manifest.is_choice() {
             return Vec::new();
-        };
-        let setting = |number| (sweep.settings.len() > 1).then_some(number);
-        sweep.runs_to_repeat().map(|run| replay(path, &self.manifest, setting(run.setting), run.seed)).collect()
+        }
+        let mut commands = Vec::new();
+        for run in sweep.runs_to_repeat() {
+            let setting = (sweep.settings.len() > 1).then_some(run.setting);
+            commands.push(replay(path, &self.manifest, setting, run.seed));
+        }
+        commands
     }
 
     fn usual_next_step(&self, policies: &Policies) -> String {
@@ -79,9 +83,14 @@ impl Results {
     /// reproduce.
     pub(crate) fn left_out_by(&self, given: &Scenario) -> Option<String> {
         let policies = given.sharing_source().policies();
-        let unset = self.manifest.overrides().iter().filter(|(path, _)| given.set.iter().all(|(own, _)| own != path));
+        let unset = self
+            .manifest
+            .overrides()
+            .iter()
+            .filter(|(path, _)| given.set.iter().all(|(given_path, _)| given_path != path));
         let mut options = assignments(&unset.cloned().collect::<Vec<_>>());
-        let (stored, (first, last)) = (self.scenario(&policies).ok(), self.manifest.provenance().header.seeds);
+        let stored = self.scenario(&policies).ok();
+        let (first, last) = self.manifest.provenance().header.seeds;
         let base = stored.as_ref().unwrap_or(given).loaded().ok().map(|(loaded, _)| loaded.base);
         if given.seeds.is_none() && base.is_none_or(|base| base.sweep.seeds.bounds(base.seed.0) != (first, last)) {
             options += &if first == last { format!(" --seed {first}") } else { format!(" --seeds {first}..{last}") };
@@ -92,10 +101,13 @@ impl Results {
         let data = self.manifest.data.iter().flatten().flat_map(|files| files.keys());
         let missing = data.filter(|file| given.sharing_source().file(file).is_err()).map(String::as_str);
         let all: Vec<&str> = [options.trim()].into_iter().filter(|text| !text.is_empty()).chain(missing).collect();
-        (!all.is_empty()).then(|| {
-            let (all, command) = (all.join(" and "), self.replay_command(&policies));
-            format!("this file alone leaves out {all}; `{command}` repeats a stored run")
-        })
+        if all.is_empty() {
+            return None;
+        }
+
+        let all = all.join(" and ");
+        let command = self.replay_command(&policies);
+        Some(format!("this file alone leaves out {all}; `{command}` repeats a stored run"))
     }
 
     fn replay_command(&self, policies: &Policies) -> String {

@@ -61,7 +61,8 @@ impl Plan {
 
     /// Simulates `only` these runs in memory, or else all that are needed.
     pub(super) fn sweep_of(&self, mut only: Option<Vec<Job>>, has_long_tables: bool) -> Result<Sweep, Error> {
-        let (mut aggregate, codec) = (Aggregate::default(), Codec::for_campaign(&self.campaign));
+        let mut aggregate = Aggregate::default();
+        let codec = Codec::for_campaign(&self.campaign);
         let mut rounds = Rounds::default();
         while let jobs @ [_, ..] = &match &mut only {
             Some(jobs) => std::mem::take(jobs),
@@ -75,8 +76,8 @@ impl Plan {
             })?;
         }
         self.conclude(aggregate, |sweep| {
-            let (mut files, mut runs) =
-                (sweep.in_memory(has_long_tables).map_err(|error| Error::stored(error.to_string()))?, Vec::new());
+            let mut files = sweep.in_memory(has_long_tables).map_err(|error| Error::stored(error.to_string()))?;
+            let mut runs = Vec::new();
             let provenance = Provenance::of(&self.campaign, None);
             journal::write(&mut runs, &provenance, &codec, sweep.results.folded.texts())
                 .expect("memory can be written");
@@ -100,7 +101,8 @@ impl Plan {
         let destination = destination.into();
         destination.refuse_long_table()?;
         self.refuse_shards()?;
-        let (path, provenance) = (destination.path(), Provenance::of(&self.campaign, Some(shard.pair())));
+        let path = destination.path();
+        let provenance = Provenance::of(&self.campaign, Some(shard.pair()));
         if matches!(destination.existing, Existing::Resume | Existing::ResumeIfInterrupted) {
             if ongoing::set_aside_headless(path, &provenance)? {
                 self.report_damage(path, 1, &format!("the file is now {SET_ASIDE}, and all runs are repeated"));
@@ -139,12 +141,14 @@ impl Plan {
         coverage: Coverage,
         destination: impl Into<Destination>,
     ) -> Result<Sweep, Error> {
-        let (destination, mut plan) =
-            (destination.into(), self.of_earlier_example(shards).unwrap_or_else(|| self.clone()));
+        let destination = destination.into();
+        let mut plan = self.of_earlier_example(shards).unwrap_or_else(|| self.clone());
         let merged = join(Arc::make_mut(&mut plan.campaign), shards, coverage);
         let MergedRuns { aggregate, provenance, notices } = merged.map_err(|error| self.stored_error(error.into()))?;
         plan.notices.extend(notices);
-        aggregate.summaries().for_each(|run| plan.report_bug(run));
+        for run in aggregate.summaries() {
+            plan.report_bug(run);
+        }
         // Preparing a shard's directory for output would delete the shard's journal before it is read.
         if shards.iter().any(|shard| is_same_path(shard, destination.path())) {
             return Err(Error::input(format!("--out: {} is one of the shards", destination.path.display())));
@@ -156,11 +160,15 @@ impl Plan {
     /// The plan from the shards' stored scenario, if this scenario is a built-in example that has changed since an
     /// earlier version made the shards.
     fn of_earlier_example(&self, shards: &[PathBuf]) -> Option<Plan> {
-        let (source, first) = (self.scenario.sharing_source(), shards.first()?);
+        let source = self.scenario.sharing_source();
+        let first = shards.first()?;
         let stored = StoredResults::read(first).ok().filter(|stored| stored.check("scenario.json").is_ok())?;
         let hash = u128::from_str_radix(&stored.declared.scenario_hash, 16).ok()?;
         let text = String::from_utf8(untrusted::read(&first.join("scenario.json"), Scenario::MAX_BYTES).ok()?).ok()?;
-        let example = examples::as_released(source, text).filter(|_| !self.campaign.loaded.has_hash(hash))?;
+        let example = examples::as_released(source, text)?;
+        if self.campaign.loaded.has_hash(hash) {
+            return None;
+        }
         self.scenario
             .clone()
             .with_source(Scenario::from_source(example).policies(&source.policies()).source)
@@ -178,7 +186,8 @@ impl Plan {
             sweep.write(&mut directory, long_table)?;
             let provenance = directory.provenance().clone();
             if provenance.keeps_journal() {
-                let (codec, texts) = (Codec::for_campaign(&self.campaign), sweep.results.folded.texts());
+                let codec = Codec::for_campaign(&self.campaign);
+                let texts = sweep.results.folded.texts();
                 directory.stream(journal::FINISHED, |out| {
                     journal::write(out, &provenance, &codec, texts).map_err(|error| error.to_string())
                 })?;

@@ -152,11 +152,18 @@ impl Trace {
         let style = if json { Style::Json } else { Style::Text };
         let trace = trace::Trace::new(config, &self.filter, style, &Lines::default());
         let trace = trace.map_err(|reason| scenario.error(reason))?;
-        let ended = trace.simulate(self.filter.to.unwrap_or(SimTime::MAX), |line| match scenario.host.is_stopped() {
-            true => Err(Some(Error::interrupted())),
-            false => each(line).continue_value().ok_or(None),
+        let ended = trace.simulate(self.filter.to.unwrap_or(SimTime::MAX), |line| {
+            if scenario.host.is_stopped() {
+                Err(Some(Error::interrupted()))
+            } else {
+                each(line).continue_value().ok_or(None)
+            }
         });
-        ended.err().flatten().map_or(Ok(()), Err)
+        match ended {
+            Err(Some(error)) => Err(error),
+            // The caller has seen enough, or the run has ended.
+            Err(None) | Ok(_) => Ok(()),
+        }
     }
 
     /// The trace as the content of a file. `layout` applies to diagrams.
@@ -173,23 +180,23 @@ impl Trace {
     }
 
     fn export_recording(&self, format: TraceFormat, layout: &Layout) -> Result<Vec<u8>, InputError> {
-        let (Selection { campaign, config, .. }, filter) = (&self.selection, &self.filter);
+        let Selection { campaign, config, .. } = &self.selection;
+        let filter = &self.filter;
         let recording = self.recording.get_or_init(|| record(config).0);
+        let properties = campaign.expected_properties(self.selection.setting().number);
+        let diagram = || Diagram::from_recording(recording, config, filter, properties);
         let chosen = || filter.operations(recording, config);
-        let diagram = || {
-            Diagram::from_recording(
-                recording,
-                config,
-                filter,
-                campaign.expected_properties(self.selection.setting().number),
-            )
-        };
-        let sheet = |diagram: &Diagram| layout.sheet(diagram.width());
         let title = &campaign.loaded.name;
         match format {
-            TraceFormat::Svg => diagram().and_then(|diagram| diagram.svg(title, &sheet(&diagram)?)),
+            TraceFormat::Svg => {
+                let diagram = diagram()?;
+                diagram.svg(title, &layout.sheet(diagram.width())?)
+            }
             #[cfg(not(target_family = "wasm"))]
-            TraceFormat::Png => diagram().and_then(|diagram| diagram.png(title, &sheet(&diagram)?)),
+            TraceFormat::Png => {
+                let diagram = diagram()?;
+                diagram.png(title, &layout.sheet(diagram.width())?)
+            }
             TraceFormat::Mermaid => Ok(diagram()?.mermaid().into_bytes()),
             TraceFormat::Perfetto => {
                 Ok(perfetto(recording, config, &filter.messages(recording, config)?, &chosen()?).into_bytes())
@@ -214,7 +221,8 @@ impl Trace {
         &self,
         mut each: impl FnMut(u64, u128, &[String]) -> Result<(), E>,
     ) -> Result<(u64, u128), E> {
-        let (config, lines) = (&self.selection.config, Lines::default());
+        let config = &self.selection.config;
+        let lines = Lines::default();
         let everything = TraceFilter { all: true, ..TraceFilter::default() };
         let mut trace = trace::Trace::new(config, &everything, Style::Text, &lines).expect("it asks for no name");
         let mut observers: [&mut dyn Observer; 1] = [&mut trace];

@@ -71,7 +71,8 @@ impl Plan {
     /// The runs that test policies for determinism: the first run of each combination of policies, with the error to
     /// report if two simulations of that run differ.
     pub fn policy_probes(&self) -> Vec<(Job, Error)> {
-        let (mut seen, seed) = (std::collections::BTreeSet::new(), self.campaign.seeds.0);
+        let mut seen = std::collections::BTreeSet::new();
+        let seed = self.campaign.seeds.0;
         let all = self.campaign.loaded.settings.iter().map(|setting| setting.spec.policy_names()).enumerate();
         let probes = all.filter(|(_, names)| !names.is_empty() && seen.insert(names.clone())).map(|(setting, names)| {
             let what = format!(
@@ -111,7 +112,8 @@ impl Plan {
 
     /// Simulates one run of a sweep. A panic is recorded as the result of the run.
     pub(super) fn record(&self, host: &dyn Host, job: Job) -> Result<Record, Error> {
-        let (checks, Job { setting, seed }) = (&self.campaign.checks, job);
+        let checks = &self.campaign.checks;
+        let Job { setting, seed } = job;
         let Some(number) = self.campaign.loaded.settings.get(setting).map(|setting| setting.number) else {
             return Err(self.scenario.error(format!("no setting {setting}")));
         };
@@ -135,7 +137,8 @@ impl Plan {
         rounds: &mut Rounds,
         mut keep: impl FnMut(Record) -> Result<(), Error>,
     ) -> Result<(), Error> {
-        let (host, total) = (&*self.scenario.host, done + jobs.len());
+        let host = &*self.scenario.host;
+        let total = done + jobs.len();
         let expected = total + rounds.expected_after(&self.campaign, jobs.iter().map(|job| (job.setting, job.seed)));
         host.progress(Progress::Runs { done, total, expected });
         host.for_each(
@@ -166,7 +169,8 @@ impl SweepWriter {
         if destination.has_spot_checks {
             plan.spot_check_of(destination, shard).simulate()?;
         }
-        let (path, header) = (destination.path(), Provenance::of(&plan.campaign, shard.map(Shard::pair)).header);
+        let path = destination.path();
+        let header = Provenance::of(&plan.campaign, shard.map(Shard::pair)).header;
         let resumes = matches!(destination.existing, Existing::Resume | Existing::ResumeIfInterrupted);
         // A batch system can only retry the same command, so a shard repairs its journal.
         let damage = if shard.is_some() { Damage::Drop } else { Damage::Refuse };
@@ -193,7 +197,9 @@ impl SweepWriter {
             plan.report_damage(path, line, "the runs from there on are repeated");
         }
         plan.report_former_contents(&open_sweep.directory, destination);
-        open_sweep.folded.summaries().for_each(|run| plan.report_bug(run));
+        for run in open_sweep.folded.summaries() {
+            plan.report_bug(run);
+        }
         let mut writer = SweepWriter {
             plan: plan.clone(),
             shard,
@@ -247,7 +253,8 @@ impl SweepWriter {
     /// Simulates the missing runs in this process. If the host interrupts, the results so far are written.
     pub fn simulate_pending(&mut self) -> Result<(), Error> {
         while self.missing > 0 {
-            let (jobs, done) = (self.pending(), self.open_sweep.folded.count());
+            let jobs = self.pending();
+            let done = self.open_sweep.folded.count();
             let ended = self.plan.simulate(&jobs, done, &mut self.rounds, |record| {
                 self.open_sweep.record(record)?;
                 self.missing -= 1;
@@ -268,7 +275,8 @@ impl SweepWriter {
 
     fn interrupted(&self, total: usize) -> Error {
         let OpenSweep { directory, folded: aggregate, .. } = &self.open_sweep;
-        let (place, sampling) = (directory.path(), self.plan.campaign.sampling);
+        let place = directory.path();
+        let sampling = self.plan.campaign.sampling;
         let report = unfinished(&self.plan.campaign, total, aggregate);
         let write = |text: String| replace(&place.join(REPORT), text.as_bytes()).map_err(|error| error.to_string());
         Error::Interrupted(report.and_then(write).err().unwrap_or_else(|| {

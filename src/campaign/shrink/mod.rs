@@ -304,6 +304,22 @@ fn one_line(text: &str) -> String {
 /// # Errors
 /// Nothing is violated, or the violations cannot be shrunk.
 pub fn find(files: &dyn Source, single: &Spec, wanted: Option<Property>) -> Result<(Target, Spec), String> {
+    find_violation(files, single, wanted)?.ok_or_else(|| no_violation(wanted))
+}
+
+pub(crate) fn no_violation(wanted: Option<Property>) -> String {
+    match wanted {
+        Some(property) => format!("{} is not violated in this run", property.name()),
+        None => "nothing is violated in this run".into(),
+    }
+}
+
+/// Like [`find`], but a run without a violation is no error.
+pub(crate) fn find_violation(
+    files: &dyn Source,
+    single: &Spec,
+    wanted: Option<Property>,
+) -> Result<Option<(Target, Spec)>, String> {
     let mut single = single.clone();
     // The search replaces the values that these describe.
     single.origins.0.clear();
@@ -320,7 +336,7 @@ pub fn find(files: &dyn Source, single: &Spec, wanted: Option<Property>) -> Resu
     };
     let of_property = |property: Property| broken_as(Target::Property(property), vec![must_break(property)]);
     if let Some(property) = wanted {
-        return of_property(property).ok_or_else(|| format!("{} is not violated in this run", property.name()));
+        return Ok(of_property(property));
     }
     let mut reasons = Vec::new();
     let ran = case::ran(files, &single).ok_or("this setting cannot be run")?;
@@ -341,7 +357,7 @@ pub fn find(files: &dyn Source, single: &Spec, wanted: Option<Property>) -> Resu
             }
         };
         match found {
-            Some(found) => return Ok(found),
+            Some(found) => return Ok(Some(found)),
             None => reasons.push(format!("{}: it compares settings or seeds", judgement.text)),
         }
     }
@@ -352,16 +368,16 @@ pub fn find(files: &dyn Source, single: &Spec, wanted: Option<Property>) -> Resu
             }
             Some(_) => {
                 if let Some(found) = broken_as(Target::Step(name.to_string()), Vec::new()) {
-                    return Ok(found);
+                    return Ok(Some(found));
                 }
             }
             None => {}
         }
     }
-    Err(match reasons.as_slice() {
-        [] => "nothing is violated in this run".to_string(),
-        reasons => format!("these failures cannot be shrunk:\n{}", reasons.join("\n")),
-    })
+    if reasons.is_empty() {
+        return Ok(None);
+    }
+    Err(format!("these failures cannot be shrunk:\n{}", reasons.join("\n")))
 }
 
 /// An expectation that `property` is violated, which makes each candidate's run check the property.

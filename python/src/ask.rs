@@ -67,7 +67,8 @@ pub fn shrunk(
 ) -> PyResult<Option<Shrunk>> {
     stop.work(py, jobs, |host| {
         let mut options = ShrinkOptions::default();
-        (options.property, options.budget) = (search.0.as_deref().map(parse::property).transpose()?, search.1);
+        options.property = search.0.as_deref().map(parse::property).transpose()?;
+        options.budget = search.1;
         options.as_test = test_in.is_some();
         let found = caught("while shrinking", || what.one(which)?.host(host).shrink_with(&options))?;
         let size =

@@ -50,10 +50,17 @@ pub fn import_files(
 ) -> PyResult<(String, [Findings; 3], Vec<&'static str>)> {
     detached(py, || {
         let mut options = ImportOptions::default();
-        (options.store, options.keyspace, options.table) = (given.store, given.keyspace, given.table);
-        (options.nodes, options.copies, options.set) = (given.nodes, given.copies, given.overrides);
-        (options.level, options.write_level) = (given.level, given.write_level);
-        (options.rate, options.reads, options.value_size) = (given.rate, given.reads, given.value_size);
+        options.store = given.store;
+        options.keyspace = given.keyspace;
+        options.table = given.table;
+        options.nodes = given.nodes;
+        options.copies = given.copies;
+        options.set = given.overrides;
+        options.level = given.level;
+        options.write_level = given.write_level;
+        options.rate = given.rate;
+        options.reads = given.reads;
+        options.value_size = given.value_size;
         options.round_trip = given.round_trip.as_deref().map(parse::duration).transpose()?;
         options.remote_round_trip = given.remote_round_trip.as_deref().map(parse::duration).transpose()?;
         let files: Vec<InputFile> = files.iter().map(File::read).collect::<Result<_, _>>()?;
@@ -78,12 +85,14 @@ pub fn fit(
 ) -> PyResult<Option<([String; 4], Drawing)>> {
     stop.work(py, jobs, |host| {
         let mut options = FitOptions::default();
-        (options.free, options.samples) = (search.0, search.1.unwrap_or(options.samples));
+        options.free = search.0;
+        options.samples = search.1.unwrap_or(options.samples);
         options.budget = search.2.unwrap_or(options.budget);
         let add = |all: Measurements, (label, file): &(String, File)| all.with(label, &file.read()?);
         let fit =
             what.scenario()?.host(host).fit_with(&measured.iter().try_fold(Measurements::default(), add)?, &options)?;
-        let (scenario, figure) = (fit.scenario_json(Some(what.directory()))?, fit.figure());
+        let scenario = fit.scenario_json(Some(what.directory()))?;
+        let figure = fit.figure();
         let range = fit.range_json(Some(what.directory()))?;
         Ok(([scenario, range, fit.json(), fit.csv()], Drawing(figure)))
     })

@@ -43,7 +43,7 @@ pub fn check_exhaustively(
     let mut options = ExhaustiveOptions::default();
     (options.faults, options.budget) = limits;
     stop.work(py, jobs, |host| {
-        what.scenario()?.host(host).check_exhaustively_with(&options).map(|it| (it.json(), it.text()))
+        what.scenario()?.host(host).check_exhaustively_with(&options).map(|check| (check.json(), check.text()))
     })
 }
 

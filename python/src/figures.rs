@@ -31,14 +31,19 @@ impl Options {
     fn layout(&self) -> Result<Layout, Error> {
         let length = |text: &Option<String>| text.as_deref().map(Layout::length).transpose();
         let mut layout = Layout::default();
-        (layout.width, layout.height) = (length(&self.width)?, length(&self.height)?);
-        (layout.font_size, layout.no_title, layout.keep_text) = (length(&self.font_size)?, !self.title, self.text);
+        layout.width = length(&self.width)?;
+        layout.height = length(&self.height)?;
+        layout.font_size = length(&self.font_size)?;
+        layout.no_title = !self.title;
+        layout.keep_text = self.text;
         Ok(layout)
     }
 
     fn edits(self) -> Result<FigureEdits, Error> {
         let mut edits = FigureEdits::default();
-        (edits.rename, edits.x_axis, edits.y_axis) = (self.rename, self.x_axis, self.y_axis);
+        edits.rename = self.rename;
+        edits.x_axis = self.x_axis;
+        edits.y_axis = self.y_axis;
         edits.style = self.style;
         edits.references = self.references.iter().map(InputFile::load).collect::<Result<_, _>>()?;
         Ok(edits)
@@ -60,7 +65,8 @@ impl Drawing {
     /// Writes it as `pdf`, `png`, `csv`, `md`, `tex` or else SVG, and returns what to know about the options.
     fn save(&self, py: Python<'_>, path: PathBuf, format: &str, options: Options) -> PyResult<Vec<String>> {
         detached(py, || {
-            let (mut figure, layout) = (self.0.clone(), options.layout()?);
+            let mut figure = self.0.clone();
+            let layout = options.layout()?;
             let notices = options.edits()?.apply([&mut figure])?;
             let bytes = match format {
                 "pdf" => figure.pdf(&layout)?,
@@ -99,10 +105,15 @@ pub fn drawings(
         None => FigureChoice::All,
         Some(Choice::Named(name)) => FigureChoice::Named(vec![name]),
         Some(Choice::Metric(y, x, by, tail, kind, baseline)) => {
-            (scope.tail, scope.kind, scope.baseline) = (tail, kind, baseline);
+            scope.tail = tail;
+            scope.kind = kind;
+            scope.baseline = baseline;
             FigureChoice::Metrics { y, x, by }
         }
     };
-    (scope.only, scope.percentile, scope.window, scope.medians) = (only, percentile, window, medians);
+    scope.only = only;
+    scope.percentile = percentile;
+    scope.window = window;
+    scope.medians = medians;
     detached(py, || Ok(Results::open(directory)?.figures_with(&choice, &scope)?.into_iter().map(Drawing).collect()))
 }

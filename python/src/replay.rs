@@ -31,7 +31,8 @@ pub fn replayed(
         let scenario = Results::open(directory)?.scenario(&policies)?.host(host).max_memory(max_memory);
         let scenario = setting.into_iter().fold(seed.into_iter().fold(scenario, Scenario::seed), Scenario::setting);
         let scenario = values.iter().fold(scenario, |scenario, (axis, value)| scenario.setting_with(axis, value));
-        let (replay, hex) = (scenario.replay()?, |digest: u128| format!("{digest:032x}"));
+        let replay = scenario.replay()?;
+        let hex = |digest: u128| format!("{digest:032x}");
         Ok((hex(replay.digest()), replay.stored_digest().map(hex), replay.caveats().to_vec(), replay.text(100)))
     })
 }

@@ -70,7 +70,8 @@ pub struct Side(String, bool);
 /// What `dynamo-sim compare` prints as JSON, text, Markdown and JUnit.
 #[pyfunction]
 pub fn compare(py: Python<'_>, old: Side, new: Side, tolerance: Option<&str>) -> PyResult<[String; 4]> {
-    let (Side(old, is_old_temporary), Side(new, is_new_temporary)) = (old, new);
+    let Side(old, is_old_temporary) = old;
+    let Side(new, is_new_temporary) = new;
     detached(py, || {
         let mut options = CompareOptions::default();
         options.tolerance = tolerance.map_or(Ok(options.tolerance), parse::share)?;
@@ -98,7 +99,7 @@ pub fn compare(py: Python<'_>, old: Side, new: Side, tolerance: Option<&str>) ->
 #[pyfunction]
 pub fn values(py: Python<'_>, directory: PathBuf, name: &str) -> PyResult<Vec<(usize, u64, Option<f64>)>> {
     detached(py, || {
-        Ok(Results::open(directory)?.values(name)?.iter().map(|one| (one.setting, one.seed, one.value)).collect())
+        Ok(Results::open(directory)?.values(name)?.iter().map(|run| (run.setting, run.seed, run.value)).collect())
     })
 }
 

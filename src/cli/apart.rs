@@ -65,7 +65,9 @@ pub(super) fn run(task: &str, output: Stdio) -> io::Result<Output> {
 /// Runs the command in a child process if the address space is limited. A failed allocation then aborts the process
 /// without warning, so the parent stays to explain the abort. Returns `None` if this process should do the work itself.
 pub(super) fn run_in_child_if_limited() -> Option<Result<u8, Stop>> {
-    memory::address_space().filter(|_| task().is_none())?;
+    if memory::address_space().is_none() || task().is_some() {
+        return None;
+    }
     stop::listen(true);
     super::meter::stop();
     let Ok(Output { status, .. }) = run(WHOLE, Stdio::inherit()) else {

@@ -58,8 +58,12 @@ pub(super) fn check(arguments: &CheckArguments) -> Result<u8, Stop> {
     if arguments.quiet {
         return Ok(status);
     }
-    check.notices().iter().for_each(|notice| say(&format!("note: {notice}")));
-    let (seconds, count, events) = (start.elapsed().as_secs_f64(), check.seed_count(), check.event_count());
+    for notice in check.notices() {
+        say(&format!("note: {notice}"));
+    }
+    let seconds = start.elapsed().as_secs_f64();
+    let count = check.seed_count();
+    let events = check.event_count();
     let speed = count as f64 / seconds.max(1e-9);
     let digits = if speed < 10.0 { 2 } else { 0 };
     let simulated = duration(check.simulated_ms());
@@ -84,7 +88,11 @@ fn stories(arguments: &CheckArguments, file: &str) -> Result<u8, Stop> {
         VerdictFormat::Markdown => check.markdown(),
     };
     let status = print_data(text.as_bytes()).map_or_else(Stop::say, |_| check.status().exit_code());
-    check.notices().iter().filter(|_| !arguments.quiet).for_each(|notice| say(&format!("note: {notice}")));
+    if !arguments.quiet {
+        for notice in check.notices() {
+            say(&format!("note: {notice}"));
+        }
+    }
     say_what_was_written(&check, &paths, &text, arguments.quiet);
     if check.report.output_error.is_some() {
         return Ok(NO_OUTPUT);
@@ -111,13 +119,15 @@ fn suite(arguments: &CheckArguments) -> Result<u8, Stop> {
             if check.report.is_interrupted {
                 report.exit_status = INTERRUPTED as u8;
             }
-            (report.json, report.details) = (check.json(), check.details());
+            report.json = check.json();
+            report.details = check.details();
             report.details.extend(check.notices().iter().map(|notice| format!("note: {notice}\n")));
             return Ok(report);
         }
         let check = checked(arguments, file, Display::Progress)?;
         let mut report = check.shown(|report| ScenarioReport::of_check(file, report));
-        (report.json, report.details) = (check.json(), check.details());
+        report.json = check.json();
+        report.details = check.details();
         report.details.extend(check.notices().iter().map(|notice| format!("note: {notice}\n")));
         Ok(report)
     })

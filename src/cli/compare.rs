@@ -27,7 +27,8 @@ pub(super) struct CompareArguments {
 pub(super) fn compare(arguments: &CompareArguments) -> Result<u8, Stop> {
     let options = arguments.tolerance.map_or_else(CompareOptions::default, |tolerance| CompareOptions { tolerance });
     let open = |path: &Path, other: &Path| Ok::<_, Stop>(ResultSet::open(directory(path)?, Some(other))?);
-    let (old, mut new) = (open(&arguments.old, &arguments.new)?, open(&arguments.new, &arguments.old)?);
+    let old = open(&arguments.old, &arguments.new)?;
+    let mut new = open(&arguments.new, &arguments.old)?;
     if let Some(mixed) = [&arguments.old, &arguments.new].into_iter().find(|path| SuiteFolder(path).is_mixed()) {
         let why = "has the results of one scenario and those of a suite; write the current ones to an empty directory";
         return refuse(format!("{}: {why}", mixed.display()));

@@ -45,13 +45,17 @@ pub(super) fn drill(arguments: &DrillArguments) -> Result<u8, Stop> {
         }
         let folder = |path: &Path| Some(std::path::absolute(path).ok()?.parent()?.to_path_buf());
         let files_in = folder(Path::new(file)).filter(|from| Some(from) != folder(path).as_ref());
-        drills.omissions().iter().filter(|_| !common.results.quiet).for_each(|text| say(&format!("note: {text}")));
+        if !common.results.quiet {
+            for text in drills.omissions() {
+                say(&format!("note: {text}"));
+            }
+        }
         return write_and_print_path(path, drills.json(files_in.as_deref())?);
     }
     if !common.results.quiet && !resume && !dry_run {
         say_cost(&drills, &plan)?;
     }
-    let cost_of_drills = dry_run.then(|| drills.cpu_seconds(&sweep::cpu_clock())).transpose()?;
+    let cost_of_drills = if *dry_run { Some(drills.cpu_seconds(&sweep::cpu_clock())?) } else { None };
     sweep::simulate(
         plan,
         common,

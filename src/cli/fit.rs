@@ -64,8 +64,10 @@ pub(super) fn fit(arguments: &FitArguments) -> Result<u8, Stop> {
     let scenario = load::open(&arguments.file, &arguments.set, arguments.seed.map(|seed| Seeds::Range(seed, seed)))?;
     let mut measured = Measurements::default();
     for argument in &arguments.measured {
-        let (label, file) =
-            argument.split_once('=').filter(|_| !Path::new(argument).exists()).unwrap_or(("", argument));
+        let (label, file) = match argument.split_once('=') {
+            Some(labelled) if !Path::new(argument).exists() => labelled,
+            _ => ("", argument.as_str()),
+        };
         measured = measured.with(label, &load::input(file)?)?;
     }
     let options = FitOptions { free: arguments.free.clone(), samples: arguments.samples, budget: arguments.budget };
@@ -77,9 +79,13 @@ pub(super) fn fit(arguments: &FitArguments) -> Result<u8, Stop> {
         FitFormat::Text => print_styled(&format!("{}\n", calibration.text(terminal_width())))?,
         FitFormat::Json => print_data(calibration.json().as_bytes())?,
         FitFormat::Csv => {
-            calibration.warnings().iter().for_each(|warning| say(&format!("warning: {}", warning.text)));
+            for warning in calibration.warnings() {
+                say(&format!("warning: {}", warning.text));
+            }
             calibration.advice().inspect(|advice| say(&format!("to narrow the forecasts, {advice}")));
-            calibration.notes().iter().for_each(|note| say(&format!("note: {note}")));
+            for note in calibration.notes() {
+                say(&format!("note: {note}"));
+            }
             print_data(calibration.csv().as_bytes())?
         }
     };

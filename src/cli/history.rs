@@ -74,7 +74,9 @@ pub(super) fn history(arguments: &HistoryArguments) -> Result<u8, Stop> {
                 continue;
             }
         };
-        history.notices().iter().for_each(|notice| say(&format!("{file}: note: {notice}")));
+        for notice in history.notices() {
+            say(&format!("{file}: note: {notice}"));
+        }
         match arguments.to {
             Some(Target::Jsonl) => return print_data(history.jsonl().as_bytes()),
             Some(Target::Edn) => return print_data(history.edn().as_bytes()),

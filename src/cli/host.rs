@@ -43,15 +43,18 @@ struct Runs {
 
 impl Runs {
     fn count(&mut self, done: u64, total: u64, text: String) -> Reading {
-        (self.done, self.total, self.text) = (done as f64, total as f64, text);
+        self.done = done as f64;
+        self.total = total as f64;
+        self.text = text;
         self.worked.get_or_insert(self.done);
         self.reading()
     }
 
     fn advance(&mut self, share: f64) -> Option<Reading> {
-        let (worked, thread) = (self.worked.as_mut()?, std::thread::current().id());
+        let worked = self.worked.as_mut()?;
+        let thread = std::thread::current().id();
         // Each batch has new threads, so this thread may not have an entry yet.
-        let known = self.shares.iter().rposition(|(own, _)| *own == thread).map(|at| self.shares.remove(at).1);
+        let known = self.shares.iter().rposition(|(worker, _)| *worker == thread).map(|at| self.shares.remove(at).1);
         *worked += share - known.filter(|&before| before <= share).unwrap_or(0.0);
         self.shares.drain(..self.shares.len().saturating_sub(1024));
         self.shares.push((thread, share));

@@ -47,9 +47,9 @@ pub(super) fn memory_limit() -> u64 {
 
 /// Opens a file, an example or standard input as a scenario, and applies overrides and seeds.
 pub(super) fn open(file: &str, set: &[(String, String)], seeds: Option<Seeds>) -> Result<Scenario, Stop> {
-    let own = format!("{file}.json");
-    if Scenario::example(file).is_ok() && !Path::new(file).is_file() && Path::new(&own).is_file() {
-        say(&format!("{file}: note: this is the example; your file is {own}"));
+    let namesake = format!("{file}.json");
+    if Scenario::example(file).is_ok() && !Path::new(file).is_file() && Path::new(&namesake).is_file() {
+        say(&format!("{file}: note: this is the example; your file is {namesake}"));
     }
     let scenario = if file == "-" { Scenario::from_reader(standard_input()) } else { Scenario::open(file) }?;
     Ok(seeds
@@ -76,8 +76,11 @@ pub(super) fn scenario_of(results: &Results) -> Result<Scenario, Stop> {
 
 /// Warns if a file is the scenario of stored results but would not reproduce their runs.
 pub(super) fn warn_if_stored(file: &str, scenario: &Scenario) {
-    let directory = Path::new(file).parent().filter(|_| Path::new(file).ends_with("scenario.json"));
-    let directory = directory.map(|path| if path.as_os_str().is_empty() { Path::new(".") } else { path });
+    if !Path::new(file).ends_with("scenario.json") {
+        return;
+    }
+    let directory =
+        Path::new(file).parent().map(|path| if path.as_os_str().is_empty() { Path::new(".") } else { path });
     if let Some(note) = directory.and_then(|path| Results::open(path).ok()?.left_out_by(scenario)) {
         say(&format!("{file}: note: {note}"));
     }

@@ -21,10 +21,13 @@ static PEAK_CONCURRENT_RUNS: AtomicU64 = AtomicU64::new(1);
 
 /// Counts `work` as a run in progress. A nested call on the same thread counts as the same run.
 pub(super) fn count_as_run<T>(work: impl FnOnce() -> T) -> T {
-    let (busy, thread) = (|| BUSY_THREADS.lock().unwrap_or_else(PoisonError::into_inner), current().id());
+    let busy = || BUSY_THREADS.lock().unwrap_or_else(PoisonError::into_inner);
+    let thread = current().id();
     let mut threads = busy();
     let is_new = !threads.contains(&thread);
-    threads.extend(is_new.then_some(thread));
+    if is_new {
+        threads.push(thread);
+    }
     PEAK_CONCURRENT_RUNS.fetch_max(threads.len() as u64, Ordering::Relaxed);
     drop(threads);
     let result = work();
@@ -120,13 +123,15 @@ fn container_limit(read: &dyn Fn(&Path) -> Option<String>) -> Option<u64> {
         let (controllers, group) = line.split_once(':')?.1.split_once(':')?;
         let (root, file) = match controllers {
             "" => ("/sys/fs/cgroup", "memory.max"),
-            _ if controllers.split(',').any(|one| one == "memory") => {
+            _ if controllers.split(',').any(|controller| controller == "memory") => {
                 ("/sys/fs/cgroup/memory", "memory.limit_in_bytes")
             }
             _ => return None,
         };
         // A container may see its own group as the root.
-        let files = Path::new(group.trim_start_matches('/')).ancestors().map(|it| Path::new(root).join(it).join(file));
+        let files = Path::new(group.trim_start_matches('/'))
+            .ancestors()
+            .map(|ancestor| Path::new(root).join(ancestor).join(file));
         files.filter_map(|file| read(&file)?.trim().parse::<u64>().ok()).min()
     });
     // Version 1 writes "no limit" as a number just below 2^63.

@@ -52,7 +52,9 @@ pub(super) fn start(also: impl Fn() + Send + 'static) {
         loop {
             std::thread::sleep(TICK);
             also();
-            meter().iter_mut().for_each(|meter| meter.tick(is_terminal));
+            if let Some(meter) = meter().as_mut() {
+                meter.tick(is_terminal);
+            }
         }
     });
 }
@@ -88,7 +90,9 @@ pub(super) fn with_line_cleared<T>(print: impl FnOnce() -> T) -> T {
         meter.spoke_at = Duration::MAX;
     }
     let result = print();
-    meter().iter_mut().for_each(|meter| meter.spoke_at = meter.began.elapsed());
+    if let Some(meter) = meter().as_mut() {
+        meter.spoke_at = meter.began.elapsed();
+    }
     result
 }
 

@@ -6,7 +6,7 @@ use super::host::{Display, Terminal};
 use super::options::{Jobs, ResultOptions};
 use super::out::{Stop, print_data, print_styled, say, terminal_width};
 use super::{HELD, load};
-use crate::{Scenario, Seeds, parse};
+use crate::{Seeds, parse};
 
 /// The output formats.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum)]
@@ -48,8 +48,14 @@ pub(super) struct NinesArguments {
 pub(super) fn nines(arguments: &NinesArguments) -> Result<u8, Stop> {
     let NinesArguments { precision, budget, seed, jobs, format, ref results, .. } = *arguments;
     let scenario = load::open(&arguments.file, &results.set, seed.map(|seed| Seeds::Range(seed, seed)))?;
-    let scenario = results.axes.apply(scenario)?;
-    let scenario = budget.into_iter().fold(precision.into_iter().fold(scenario, Scenario::precision), Scenario::budget);
+    let mut scenario = results.axes.apply(scenario)?;
+    if let Some(precision) = precision {
+        scenario = scenario.precision(precision);
+    }
+    if let Some(budget) = budget {
+        scenario = scenario.budget(budget);
+    }
+
     let host = Terminal::new(jobs.count, Display::Progress);
     let note = |text: &str| {
         if !results.quiet {

@@ -75,19 +75,21 @@ pub(super) fn print_file(results: &Results, name: &str) -> Result<u8, Stop> {
 /// Prints the text of results, and the command to go on with.
 pub(super) fn print_results(results: &Results, text: &str, has_details: bool) -> Result<u8, Stop> {
     let policies = super::load::policies();
-    match results.nines_in_place_of_runs(policies).filter(|_| !has_details) {
-        Some(nines) => print_styled(&format!(
+    match results.nines_in_place_of_runs(policies) {
+        Some(nines) if !has_details => print_styled(&format!(
             "{}\nWithout `duration` nothing runs, so these are computed risks. `dynamo-sim nines` stores them.\n",
             nines.text(terminal_width())
         )),
-        None => print_styled(&format!("{text}{}\n", results.next_step(policies, has_details))),
+        _ => print_styled(&format!("{text}{}\n", results.next_step(policies, has_details))),
     }
 }
 
 /// Prints data unchanged, and returns the exit status of a successful command.
 pub(super) fn print_data(bytes: &[u8]) -> Result<u8, Stop> {
-    let for_terminal =
-        std::str::from_utf8(bytes).ok().filter(|_| std::io::stdout().is_terminal()).map(escape_control_characters);
+    let for_terminal = match std::str::from_utf8(bytes) {
+        Ok(text) if std::io::stdout().is_terminal() => Some(escape_control_characters(text)),
+        _ => None,
+    };
     status_after_write(with_line_cleared(|| {
         std::io::stdout().lock().write_all(for_terminal.as_ref().map_or(bytes, String::as_bytes))
     }))
@@ -161,5 +163,7 @@ pub(super) fn is_stderr_a_terminal() -> bool {
 
 /// Names what has no verdict, for a format that has no place for it.
 pub(super) fn say_omissions(results: &Results) {
-    results.omissions().iter().for_each(|sentence| say(&format!("note: {sentence}")));
+    for sentence in &results.omissions() {
+        say(&format!("note: {sentence}"));
+    }
 }

@@ -123,6 +123,8 @@ pub(super) fn plot(arguments: &PlotArguments) -> Result<u8, Stop> {
     let options =
         PlotOptions { out: out.clone(), figures, scope, edits, format: *format, layout: sheet.layout(*height) };
     let plots = plot_all(found.iter().flatten(), &options)?;
-    plots.notes.iter().for_each(|note| say(note));
+    for note in &plots.notes {
+        say(note);
+    }
     print_paths(plots.paths)
 }

@@ -62,7 +62,8 @@ pub(super) fn replay(arguments: &ReplayArguments) -> Result<u8, Stop> {
     }
     if arguments.verify {
         let trace = scenario.trace()?;
-        let (seed, setting) = (arguments.other_seed.unwrap_or(trace.run().seed), trace.run().setting);
+        let seed = arguments.other_seed.unwrap_or(trace.run().seed);
+        let setting = trace.run().setting;
         let stored = scenario.stored_digest(setting as u32, trace.run().seed)?;
         let digest = verify::verify(&trace, &Twin { which, text: scenario.source().text(), seed, setting })?;
         let Some(digest) = digest else { return Ok(BROKEN) };
@@ -83,10 +84,11 @@ pub(super) fn replay(arguments: &ReplayArguments) -> Result<u8, Stop> {
 /// Repeats every run of a sweep or a suite.
 fn replay_all(set: &ResultSet, arguments: &ReplayArguments) -> Result<u8, Stop> {
     let scenarios = set.finished.iter().map(load::scenario_of).collect::<Result<Vec<_>, _>>()?;
-    let (mut replays, mut ended) = (set.replays(), Ok(()));
+    let mut replays = set.replays();
+    let mut ended = Ok(());
     for (results, scenario) in set.finished.iter().zip(scenarios) {
         let terminal = Terminal::new(arguments.jobs, Display::Progress);
-        ended = terminal.with(scenario, |it| results.reproduce(it)).map(|found| replays.add(found));
+        ended = terminal.with(scenario, |scenario| results.reproduce(scenario)).map(|found| replays.add(found));
         if ended.is_err() {
             break;
         }

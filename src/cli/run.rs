@@ -55,7 +55,7 @@ fn suite(arguments: &RunArguments) -> Result<u8, Stop> {
         let folder =
             part.take_folder(&plan.as_ref().map_or_else(|_| scenario.intended_name(), |plan| plan.name().into()));
         let plan = plan?;
-        let own = Common { folder: Some(folder.clone()), ..common.clone() };
+        let in_folder = Common { folder: Some(folder.clone()), ..common.clone() };
         let report = |results: &Results| {
             if let Some(out) = out {
                 out.mark_as_current(&folder).map_err(Error::from)?;
@@ -66,8 +66,8 @@ fn suite(arguments: &RunArguments) -> Result<u8, Stop> {
             Ok::<_, Stop>(report)
         };
         match plan.run_count() {
-            1 => report(&*only_run(plan, &own, arguments.chaos)?),
-            _ => report(&*all_runs(plan, &own)?),
+            1 => report(&*only_run(plan, &in_folder, arguments.chaos)?),
+            _ => report(&*all_runs(plan, &in_folder)?),
         }
     })
 }

@@ -98,7 +98,8 @@ impl Suite<'_> {
 
     fn all(&self) -> SuiteReport {
         let mut part = Part { number: 0, width: terminal_width(), taken: Vec::new() };
-        let (mut reports, mut is_interrupted) = (Vec::new(), false);
+        let mut reports = Vec::new();
+        let mut is_interrupted = false;
         meter::stop();
         stop::listen(true);
         for file in self.files {
@@ -139,13 +140,15 @@ pub(super) fn print(report: &SuiteReport, format: VerdictFormat, details: bool) 
 fn run_in_child(file: &str, part: &mut Part) -> Result<ScenarioReport, Stop> {
     let output = apart::run(&part.task(), Stdio::piped());
     let printed = output.as_ref().map(|output| String::from_utf8_lossy(&output.stdout)).unwrap_or_default();
-    let (mut folder, mut ended) = (None, None);
+    let mut folder = None;
+    let mut ended = None;
     for line in printed.split_inclusive('\n') {
-        let (other, own) = line.split_once(MESSAGE_PREFIX).unwrap_or((line, ""));
+        let (other, message) = line.split_once(MESSAGE_PREFIX).unwrap_or((line, ""));
         print_data(other.as_bytes())?;
-        let answer = ScenarioMessage::of_line(own).unwrap_or_default();
+        let answer = ScenarioMessage::of_line(message).unwrap_or_default();
         let error = answer.error.map(|why| Err(Stop { status: answer.exit_status, why }));
-        (folder, ended) = (folder.or(answer.folder), ended.or(answer.report.map(Ok)).or(error));
+        folder = folder.or(answer.folder);
+        ended = ended.or(answer.report.map(Ok)).or(error);
     }
     let folder = folder.unwrap_or_else(|| part.free_folder(&crate::Scenario::default_name(file)));
     part.taken.push(folder.to_lowercase());

@@ -129,14 +129,17 @@ pub(super) fn simulate_as(kind: FolderKind, plan: Plan, common: &Common, how: &S
     let Some(shard) = how.shard else { return print(&simulate_unsharded(plan, destination, common)?, common) };
     probe_policies(&plan, &host, &mut destination)?;
     let result = host.end(plan.shard_into(shard, destination))?;
-    let (ShardResult { runs, failed, was_complete }, (number, of), path) = (result, shard.pair(), path.display());
-    match was_complete {
-        true if failed > 0 => say(&format!("{path} is complete, but the program failed in {failed} of {runs} runs")),
-        _ if common.results.quiet => {}
-        true => say(&format!("{path} is complete")),
-        false => say(&format!(
+    let ShardResult { runs, failed, was_complete } = result;
+    let (number, of) = shard.pair();
+    let path = path.display();
+    if was_complete && failed > 0 {
+        say(&format!("{path} is complete, but the program failed in {failed} of {runs} runs"));
+    } else if was_complete && !common.results.quiet {
+        say(&format!("{path} is complete"));
+    } else if !common.results.quiet {
+        say(&format!(
             "shard {number} of {of}: {runs} runs in {path}; `merge` joins the {of} shards and checks the expectations"
-        )),
+        ));
     }
     Ok(result.status().exit_code())
 }
@@ -150,7 +153,8 @@ pub(super) fn destination(kind: FolderKind, plan: &Plan, common: &Common, how: &
 
 /// Simulates a sweep that is not split into shards.
 pub(super) fn simulate_unsharded(plan: Plan, mut destination: Destination, common: &Common) -> Result<Sweep, Stop> {
-    let (host, path) = (host(common), destination.path().display().to_string());
+    let host = host(common);
+    let path = destination.path().display().to_string();
     let plan = plan.host(host.clone());
     probe_policies(&plan, &host, &mut destination)?;
     let sweep = host.end(plan.sweep_into(destination))?;

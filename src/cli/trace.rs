@@ -157,7 +157,7 @@ impl RunSelector {
     pub fn failing_scenario(&self) -> Result<Scenario, Stop> {
         let scenario = self.scenario()?;
         let is_open = self.seed.is_none() && self.place.is_empty() && load::stored(&self.file)?.is_some();
-        let results = is_open.then(|| crate::Results::open(&self.file).ok()).flatten();
+        let results = if is_open { crate::Results::open(&self.file).ok() } else { None };
         Ok(match results.and_then(|results| results.first_failing_run(self.setting)) {
             Some((setting, seed)) => scenario.setting(setting).seed(seed),
             None => scenario,
@@ -225,7 +225,8 @@ pub(super) fn trace(arguments: &TraceArguments) -> Result<u8, Stop> {
 
 fn print_lines(trace: &Trace, json: bool, name: &str) -> Result<u8, Stop> {
     super::meter::stop_if(&std::io::stdout());
-    let (mut out, mut last) = (std::io::BufWriter::new(std::io::stdout().lock()), None);
+    let mut out = std::io::BufWriter::new(std::io::stdout().lock());
+    let mut last = None;
     trace.for_each_line(json, |line| match last.insert(writeln!(out, "{line}")) {
         Ok(()) => ControlFlow::Continue(()),
         Err(_) => ControlFlow::Break(()),

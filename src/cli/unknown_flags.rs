@@ -21,13 +21,17 @@ pub(super) fn with_tip(mut error: clap::Error, program: &clap::Command, argument
 
 fn option_meant(flag: &str, command: &clap::Command, arguments: &[&str]) -> Option<String> {
     let name = flag.strip_prefix('-')?.trim_start_matches('-');
-    let option = |long: &str| command.get_arguments().find(|own| own.get_long() == Some(long) && !own.is_hide_set());
-    if option("format").is_some_and(|format| format.get_possible_values().iter().any(|own| own.matches(name, false))) {
+    let option = |long: &str| {
+        command.get_arguments().find(|argument| argument.get_long() == Some(long) && !argument.is_hide_set())
+    };
+    if option("format")
+        .is_some_and(|format| format.get_possible_values().iter().any(|value| value.matches(name, false)))
+    {
         return Some(format!("--format {name}"));
     }
     // `--seed` for `--seeds` is a slip of the pen, although there is such a field.
     let mut flags = command.get_arguments().filter_map(clap::Arg::get_long);
-    if flags.any(|own| strsim::damerau_levenshtein(own, name) <= usize::from(name.len() > 3)) {
+    if flags.any(|known| strsim::damerau_levenshtein(known, name) <= usize::from(name.len() > 3)) {
         return None;
     }
     let path = option("set").and_then(|_| crate::field_meant(&name.replace('-', "_")))?;

@@ -11,7 +11,9 @@ pub(super) fn validate(file: &str, set: &[(String, String)], expand: bool) -> Re
     if expand {
         print_data(scenario.expanded()?.as_bytes())?;
     }
-    plan.notices().iter().for_each(|notice| say(&format!("{file}: note: {notice}")));
+    for notice in plan.notices() {
+        say(&format!("{file}: note: {notice}"));
+    }
     say(&format!(
         "{file}: valid, {}, {}",
         counted(plan.setting_count(), "setting"),

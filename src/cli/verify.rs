@@ -119,27 +119,42 @@ pub(super) fn verify(trace: &Trace, twin: &Twin<'_>) -> Result<Option<u128>, Sto
 
 /// Describes the first difference.
 fn difference(mine: &str, theirs: &str) -> String {
-    fn parts(line: &str) -> Option<(&str, &str, Vec<&str>)> {
-        let mut parts = line.splitn(3, '\t');
-        Some((parts.next()?, parts.next()?, parts.next()?.split(LINE_SEPARATOR).collect()))
-    }
     let event = mine.split('\t').next().unwrap_or_default();
-    let (mine, theirs) = (parts(mine), parts(theirs));
-    let lines = |side: &Option<(&str, &str, Vec<&str>)>| side.as_ref().map_or(0, |(.., lines)| lines.len());
-    let line = |side: &Option<(&str, &str, Vec<&str>)>, at: usize| {
-        side.as_ref().and_then(|(.., lines)| lines.get(at).map(|line| line.to_string()))
+    let [mine, theirs] = [mine, theirs].map(PrintedEvent::parse);
+    let index = match (&mine, &theirs) {
+        (Some(mine), Some(theirs)) => mine.first_different_line(theirs),
+        _ => 0,
     };
-    let most = lines(&mine).max(lines(&theirs));
-    // If all lines are equal, the digests differ.
-    let at = (0..most).find(|at| line(&mine, *at) != line(&theirs, *at)).unwrap_or(0);
-    let side = |side: &Option<(&str, &str, Vec<&str>)>| match side {
-        Some((event, digest, _)) => {
-            let text = line(side, at).unwrap_or_else(|| "nothing more at this event".into());
-            format!("event {event}, digest {digest}\n    {text}")
-        }
+    let [here, there] = [mine, theirs].map(|side| match side {
+        Some(printed) => printed.describe_line(index),
         None => "the run ended early".into(),
-    };
-    format!("the runs first differ at event {event}\n  here:  {}\n  there: {}\n", side(&mine), side(&theirs))
+    });
+    format!("the runs first differ at event {event}\n  here:  {here}\n  there: {there}\n")
+}
+
+struct PrintedEvent<'a> {
+    number: &'a str,
+    digest: &'a str,
+    lines: Vec<&'a str>,
+}
+
+impl PrintedEvent<'_> {
+    fn parse(text: &str) -> Option<PrintedEvent<'_>> {
+        let (number, rest) = text.split_once('\t')?;
+        let (digest, lines) = rest.split_once('\t')?;
+        Some(PrintedEvent { number, digest, lines: lines.split(LINE_SEPARATOR).collect() })
+    }
+
+    /// 0 if only the digests differ.
+    fn first_different_line(&self, other: &PrintedEvent<'_>) -> usize {
+        let count = self.lines.len().max(other.lines.len());
+        (0..count).find(|index| self.lines.get(*index) != other.lines.get(*index)).unwrap_or(0)
+    }
+
+    fn describe_line(&self, index: usize) -> String {
+        let text = self.lines.get(index).unwrap_or(&"nothing more at this event");
+        format!("event {}, digest {}\n    {text}", self.number, self.digest)
+    }
 }
 
 #[cfg(test)]

@@ -37,8 +37,8 @@ impl Source for TypedScenario {
         &self.text
     }
     fn file(&self, name: &str) -> Result<Vec<u8>, String> {
-        let (last, mut paths) =
-            (name.rsplit(['/', '\\']).next().unwrap_or(name), self.paths.lock().expect("a page has one thread"));
+        let last = name.rsplit(['/', '\\']).next().unwrap_or(name);
+        let mut paths = self.paths.lock().expect("a page has one thread");
         let first = paths.entry(last.into()).or_insert(name.into());
         if first != name {
             return Err(format!(
@@ -93,7 +93,7 @@ pub fn answer(request: &[u8], progress: fn(f64)) -> String {
         Some("save") => with_results(&request, scenario, |_, results| saved(results, &request)),
         Some("properties") => properties(&scenario()),
         Some("play") => {
-            let (first, most) = request["setting"].as_u64().map_or((0, PLAYBACK_SETTINGS), |one| (one as usize, 1));
+            let (first, most) = request["setting"].as_u64().map_or((0, PLAYBACK_SETTINGS), |setting| (setting as usize, 1));
             let played = scenario().playback_from(first, most);
             played.map(|(page, settings)| json!({ "page": page, "settings": settings }))
         }
@@ -108,7 +108,8 @@ pub fn answer(request: &[u8], progress: fn(f64)) -> String {
 fn begin() -> Json {
     let example = |name| {
         let example = Scenario::example(name).ok()?;
-        let (source, text) = (example.source(), example.source().text());
+        let source = example.source();
+        let text = example.source().text();
         let named = text.split("\"file\":").skip(1).filter_map(|rest| rest.split('"').nth(1));
         let files = named
             .filter_map(|file| Some((file, String::from_iter(source.file(file).ok()?.into_iter().map(char::from)))));
@@ -144,8 +145,11 @@ fn scenario(request: &Json) -> Scenario {
 
 /// Each problem with its place, and with the first all of them as the command line prints them.
 fn errors(error: &Error, name: &Json) -> Json {
-    let place = |Problem { file, position, path, message, .. }| json!({ "place": position.filter(|_| *name == file), "path": path, "message": message });
-    let mut all: Vec<Json> = error.problems().into_iter().map(place).collect();
+    let mut all = Vec::new();
+    for Problem { file, position, path, message, .. } in error.problems() {
+        let place = if *name == file { position } else { None };
+        all.push(json!({ "place": place, "path": path, "message": message }));
+    }
     match (all.first_mut(), error) {
         (Some(first), _) => first["text"] = json!(error.reason()),
         (None, Error::Memory { bytes, .. }) => {
@@ -192,7 +196,8 @@ fn with_results(
 
 /// A figure, or without its name the table, in the format of a file's ending.
 fn saved(results: &Results, request: &Json) -> Result<Json, Error> {
-    let (mut scope, layout) = (FigureScope::default(), Layout::default());
+    let mut scope = FigureScope::default();
+    let layout = Layout::default();
     let choice = request["figure"].as_str().map_or(FigureChoice::All, |name| FigureChoice::Named(vec![name.into()]));
     scope.kind = (choice == FigureChoice::All).then(|| "table".into());
     let figures = results.figures_with(&choice, &scope)?;
@@ -228,7 +233,7 @@ fn without_styles(text: &str) -> String {
 
 fn results(plan: &Plan, results: &Results) -> Result<Json, Error> {
     let digest = match results.digests().as_slice() {
-        [one] => one.clone(),
+        [only] => only.clone(),
         many => format!("{:032x}", xxh3_128(many.concat().as_bytes())),
     };
     let manifest: Json = serde_json::from_slice(&results.file("manifest.json")?).expect("a manifest is JSON");

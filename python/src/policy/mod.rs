@@ -40,7 +40,8 @@ impl Code {
     pub fn policies(&self) -> Policies {
         let code = Arc::new(self.clone());
         let constructor = |class: &String| {
-            let (code, class) = (Arc::clone(&code), class.clone());
+            let code = Arc::clone(&code);
+            let class = class.clone();
             move |parameters: &mut Parameters| Instance::new(&code, &class, parameters)
         };
         let texts = Vec::from_iter(self.sources.iter().map(|(_, text)| text.as_str()));
@@ -158,7 +159,7 @@ impl Instance {
     fn request(&self, py: Python<'_>, request: &Request<'_>) -> PyResult<Py<arguments::Request>> {
         let Request { op, key, session, attempt, among, .. } = *request;
         let among = cached(&self.among[usize::from(op != RequestKind::Get)], || {
-            let levels = among.iter().map(|one| level(py, *one)).collect::<PyResult<Vec<_>>>()?;
+            let levels = among.iter().map(|choice| level(py, *choice)).collect::<PyResult<Vec<_>>>()?;
             Ok(PyTuple::new(py, levels)?.unbind())
         })?;
         Py::new(py, arguments::Request { op: op.name(), key, session, attempt, among: among.clone_ref(py) })
@@ -180,7 +181,8 @@ impl Levels for Instance {
     fn level(&mut self, cx: &mut PolicyContext, request: &Request<'_>) -> ConsistencyLevel {
         self.code.attempt(|py| {
             let argument = self.request(py, request)?;
-            let (chosen, among) = (self.call(intern!(py, "level"), cx, &argument)?, argument.get().among.bind(py));
+            let chosen = self.call(intern!(py, "level"), cx, &argument)?;
+            let among = argument.get().among.bind(py);
             let unlisted = |_| self.wrong("level", &chosen, &format!("one of {among} for a {}", request.op.name()));
             Ok(request.among[among.index(&chosen).map_err(unlisted)?])
         })
@@ -189,7 +191,8 @@ impl Levels for Instance {
     fn on_result(&mut self, cx: &mut PolicyContext, result: &RequestResult<'_>) {
         if self.has_on_result {
             self.code.attempt(|py| {
-                let (request, level) = (self.request(py, &result.request)?, level(py, result.level)?);
+                let request = self.request(py, &result.request)?;
+                let level = level(py, result.level)?;
                 let result =
                     arguments::RequestResult { request, level, ok: result.ok, latency: result.latency.as_secs_f64() };
                 self.call(intern!(py, "on_result"), cx, result).map(drop)
@@ -205,11 +208,13 @@ impl ReplicaSelection for Instance {
             let returned = self.call(intern!(py, "rank"), cx, given)?;
             let wrong = || self.wrong("rank", &returned, "a list with each of its replicas once");
             let ranked: Vec<Bound<'_, arguments::Replica>> = returned.extract().map_err(|_| wrong())?;
-            let is_ranked = |replica: &Replica| ranked.iter().any(|one| one.get().0.node == replica.node);
+            let is_ranked = |replica: &Replica| ranked.iter().any(|other| other.get().0.node == replica.node);
             if ranked.len() != replicas.len() || !replicas.iter().all(is_ranked) {
                 return Err(wrong());
             }
-            replicas.iter_mut().zip(ranked).for_each(|(place, one)| *place = one.get().0);
+            for (place, replica) in replicas.iter_mut().zip(ranked) {
+                *place = replica.get().0;
+            }
             Ok(())
         });
     }
@@ -223,9 +228,9 @@ impl ReplicaSelection for Instance {
     fn on_response(&mut self, cx: &mut PolicyContext, Response { node, latency, load, timed_out, .. }: Response) {
         if self.has_on_response {
             self.code.attempt(|py| {
-                let load = load.map(|it| arguments::Load {
-                    queue_length: it.queue_length,
-                    service_time: it.service_time.as_secs_f64(),
+                let load = load.map(|load| arguments::Load {
+                    queue_length: load.queue_length,
+                    service_time: load.service_time.as_secs_f64(),
                 });
                 let load = load.map(|load| Py::new(py, load)).transpose()?;
                 let response =

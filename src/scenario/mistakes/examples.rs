@@ -97,6 +97,8 @@ fn example(shapes: &Shapes<'_>, name: &str) -> Json {
         return value;
     }
     match (shapes.with("type").next().and_then(|kind| kind.as_str().or(kind[0].as_str())), name) {
+        (Some("object"), "percentiles") if shapes.field("p50").is("Size") => json!({ "p50": "1kB", "p99": "20kB" }),
+        (Some("object"), "percentiles") => json!({ "p50": "1ms", "p99": "5ms" }),
         (Some("object"), _) => {
             let mut names = Vec::from_iter(required(shapes).map(|group| group[0]));
             if names.is_empty() {

@@ -178,7 +178,8 @@ impl Clients {
     #[inline(always)]
     fn plan(&mut self, env: &Environment<'_>, Intent { session, trace_row, .. }: Intent) -> Planned {
         let id = env.transport.group(session);
-        let (session, state) = (&mut self.sessions[session.index()], &mut self.groups[id.index()].state);
+        let session = &mut self.sessions[session.index()];
+        let state = &mut self.groups[id.index()].state;
         match (&env.config.groups[id.index()].arrival, trace_row) {
             (Arrival::Trace(trace), Some(row)) => session.traced_operation(trace, row, id, state),
             _ => session.next_operation(state),
@@ -220,7 +221,9 @@ impl Clients {
         };
         if let Some(lookahead) = &mut self.lookahead {
             lookahead.begins(env, key);
-            self.staleness.iter().for_each(|staleness| staleness.prefetch(key));
+            if let Some(staleness) = &self.staleness {
+                staleness.prefetch(key);
+            }
         }
         // An operation may have two parts with separate messages, so it takes two ids.
         let op_id = OpId::of_session(session, 2 * planned.number);
@@ -320,7 +323,8 @@ impl Clients {
             self.choose_level(env, slot);
         }
         let op = &mut self.operations[slot];
-        let (op_id, attempt) = (op.op, op.attempt);
+        let op_id = op.op;
+        let attempt = op.attempt;
         env.waits.begin(op_id, attempt, slot as u32);
         let Some(to) = self.router.route(env, op) else {
             routing::count_refusal(env, op);
@@ -339,7 +343,8 @@ impl Clients {
         if let Some(timeout) = op.timeout {
             env.set_timer(timeout, RunTimer::Client(op_id, attempt));
         }
-        let (from, mut message) = (Endpoint::client(op.session()), op.request(now));
+        let from = Endpoint::client(op.session());
+        let mut message = op.request(now);
         if op.is_paced {
             self.plan_hedge(env, slot);
         }
@@ -395,15 +400,14 @@ impl Clients {
         }
     }
 
-    /// Fails an attempt whose client timeout has expired, unless the attempt has ended already.
-    pub fn on_timeout(&mut self, env: &mut Environment<'_>, script: &mut Script, op: OpId, attempt: u16) {
-        if let Some(slot) = env.waits.slot(op, attempt) {
-            env.events += 1;
-            env.record(op.0, u64::from(attempt), 2 << 56);
-            self.router.on_timeout(env, &self.operations[slot as usize], attempt);
-            env.waits.end(op, attempt);
-            self.on_end(env, script, (slot as usize, attempt), Answer::without_data(Outcome::Timeout));
-        }
+    /// Fails an attempt whose client timeout has expired. Returns false if the attempt has ended already.
+    pub fn on_timeout(&mut self, env: &mut Environment<'_>, script: &mut Script, op: OpId, attempt: u16) -> bool {
+        let Some(slot) = env.waits.slot(op, attempt) else { return false };
+        env.record(op.0, u64::from(attempt), 2 << 56);
+        self.router.on_timeout(env, &self.operations[slot as usize], attempt);
+        env.waits.end(op, attempt);
+        self.on_end(env, script, (slot as usize, attempt), Answer::without_data(Outcome::Timeout));
+        true
     }
 
     /// Handles the response or timeout of one attempt. A failure is ignored while the other request of a hedged get is
@@ -589,7 +593,7 @@ fn notify_finished(env: &mut Environment<'_>, op: &PendingOperation, answer: &An
     let (kind, part) = op.counted_as();
     let ended_at = env.now;
     env.observe_due(op.intended_at, op.windows);
-    let never_tried = op.next_kind().filter(|_| answer.outcome != Outcome::Ok);
+    let never_tried = if answer.outcome != Outcome::Ok { op.next_kind() } else { None };
     let mut notify = |id, kind, part, (intended_at, sent_at)| {
         env.observe_finished(|nodes| Finished {
             op: id,
@@ -602,10 +606,10 @@ fn notify_finished(env: &mut Environment<'_>, op: &PendingOperation, answer: &An
             sent_at,
             ended_at,
             outcome: answer.outcome,
-            never_tried: never_tried.filter(|_| kind != OpKind::Update),
+            never_tried: if kind == OpKind::Update { None } else { never_tried },
             windows: op.windows,
             read: &answer.read,
-            verdict: verdict.filter(|_| kind != OpKind::Update),
+            verdict: if kind == OpKind::Update { None } else { verdict },
             written: answer.written.as_ref(),
             context: &op.context,
             nodes,

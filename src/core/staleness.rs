@@ -218,7 +218,9 @@ impl Staleness {
     #[inline]
     pub fn acked(&mut self, now: SimTime, key: KeyId, version: &Version, began: SimTime, context: &[Version]) {
         if matches!(self.scheme, Scheme::LastWriteWins) {
-            context.iter().for_each(|seen| self.saw(key, seen, began));
+            for seen in context {
+                self.saw(key, seen, began);
+            }
         }
         self.record([began, now], key, version, 0);
     }
@@ -332,7 +334,9 @@ impl Staleness {
         loop {
             add(ack.dot);
             if let Some(Summary::GreatestCounters(before)) = ack.all.as_deref() {
-                before.entries().iter().for_each(|entry| add(Dot { actor: entry.actor, counter: entry.counter }));
+                for entry in before.entries() {
+                    add(Dot { actor: entry.actor, counter: entry.counter });
+                }
                 return all;
             }
             match self.before(ack) {
@@ -413,14 +417,18 @@ impl Staleness {
 
     /// Under last write wins: the version that a read returned.
     fn shown(&self, key: KeyId, read: &Siblings) -> Option<Shown> {
-        let version = read.iter().next().filter(|_| matches!(self.scheme, Scheme::LastWriteWins))?;
+        let version = read.iter().next()?;
+        if !matches!(self.scheme, Scheme::LastWriteWins) {
+            return None;
+        }
         let greatest = self.greatest.get(key);
         Some(Shown {
             put: operation_of(version.write()),
             stamp: version.stamp(),
-            greater: greatest
-                .filter(|_| !self.is_greatest(key, version))
-                .map(|(version, _)| operation_of(version.write())),
+            greater: match greatest {
+                Some((greater, _)) if !self.is_greatest(key, version) => Some(operation_of(greater.write())),
+                _ => None,
+            },
             done_at: self.done_at(key, version),
         })
     }
@@ -489,7 +497,8 @@ impl Staleness {
                 Ok(Some(older)) => ack = older,
                 Ok(None) => return verdict,
                 Err(()) => {
-                    let is_previous = |one: &Version| fingerprint(operation_of(one.write())) == ack.previous_alone;
+                    let is_previous =
+                        |version: &Version| fingerprint(operation_of(version.write())) == ack.previous_alone;
                     let ends_among_missed = verdict.oldest_missed[0] == ack.at && !read.iter().any(is_previous);
                     verdict.is_cut = !verdict.is_stale() || ends_among_missed;
                     return verdict;
@@ -506,13 +515,15 @@ fn fingerprint(put: OpId) -> u16 {
 
 /// Whether the versions together include every event up to these counters.
 fn have_seen_all(versions: &[Version], all: &Clock) -> bool {
-    let has_seen = |version: &Version, entry: &Entry| {
-        let evicted = || version.evicted().iter().any(|e| e.actor == entry.actor && e.counter >= entry.counter);
-        version.clock().get(entry.actor) >= entry.counter || evicted()
-    };
     let is_left = |dot: &Dot| all.covers(*dot);
     all.entries().iter().all(|entry| versions.iter().any(|version| has_seen(version, entry)))
         && !versions.iter().any(|version| version.kept().iter().any(is_left))
+}
+
+/// An entry that was evicted from a version's clock still counts as seen.
+fn has_seen(version: &Version, entry: &Entry) -> bool {
+    version.clock().get(entry.actor) >= entry.counter
+        || version.evicted().iter().any(|evicted| evicted.actor == entry.actor && evicted.counter >= entry.counter)
 }
 
 /// Whether a read returned no value that a delete had seen. This is all that a client can see of the delete.

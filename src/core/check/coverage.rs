@@ -65,7 +65,9 @@ impl<'a> Marker<'a> {
                 (CoveragePoint::ExchangeSentEqual, stats.exchange_wasted),
                 (CoveragePoint::ExchangeCutShort, stats.exchanges_cut_short),
             ];
-            totals.into_iter().for_each(|(mark, times)| self.marks.add(mark, times));
+            for (mark, times) in totals {
+                self.marks.add(mark, times);
+            }
         }
         self.marks.add(CoveragePoint::RingRefreshed, end.redirects);
         self.marks.add(CoveragePoint::CutOnTheWay, self.cut_on_the_way);

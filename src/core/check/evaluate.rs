@@ -67,8 +67,8 @@ pub fn evaluate(expectations: &[Expectation], runs: &dyn Runs) -> Vec<Judgement>
     let mut judgements = Vec::new();
     for (number, expectation) in expectations.iter().enumerate() {
         for place in 0..expectation.settings.len() {
-            let one = Evaluation { expectation, number: number as u32, place, runs };
-            judgements.extend(one.judge());
+            let evaluation = Evaluation { expectation, number: number as u32, place, runs };
+            judgements.extend(evaluation.judge());
         }
     }
     judgements
@@ -76,18 +76,21 @@ pub fn evaluate(expectations: &[Expectation], runs: &dyn Runs) -> Vec<Judgement>
 
 /// The lowest and the highest value of a seed, if an expectation on a metric has judged several seeds one by one.
 pub fn range_of_seeds(expectation: &Expectation, setting: u32, runs: &dyn Runs) -> Option<[f64; 2]> {
-    let is_by_seed = matches!(expectation.subject, Subject::Metric { .. })
-        && !matches!(expectation.over, Some(Over::Mean | Over::Median));
-    let place = expectation.settings.binary_search(&setting).ok().filter(|_| is_by_seed && runs.seeds(setting) > 1)?;
-    let one = Evaluation { expectation, number: 0, place, runs };
-    let is_unfinished = |seed| match &expectation.subject {
-        Subject::Metric { query, versus: None, .. } => {
-            matches!(runs.value(setting, seed, query), MetricValue::AtLeast(_))
+    let Subject::Metric { query, versus, .. } = &expectation.subject else { return None };
+    let is_by_seed = !matches!(expectation.over, Some(Over::Mean | Over::Median));
+    let place = expectation.settings.binary_search(&setting).ok()?;
+    if !is_by_seed || runs.seeds(setting) <= 1 {
+        return None;
+    }
+    let evaluation = Evaluation { expectation, number: 0, place, runs };
+    let mut known = Vec::new();
+    for seed in 0..runs.seeds(setting) {
+        if let Ok(number) = evaluation.number(seed) {
+            known.push(number);
+        } else if versus.is_none() && matches!(runs.value(setting, seed, query), MetricValue::AtLeast(_)) {
+            known.push(f64::INFINITY);
         }
-        _ => false,
-    };
-    let number = |seed| one.number(seed).ok().or(is_unfinished(seed).then_some(f64::INFINITY));
-    let known = Vec::from_iter((0..runs.seeds(setting)).filter_map(number));
+    }
     Some([known.iter().copied().reduce(f64::min)?, known.iter().copied().reduce(f64::max)?])
 }
 
@@ -199,50 +202,67 @@ impl Evaluation<'_> {
     }
 
     fn metric(&self, bounds: &[(BoundKind, f64)], within: Option<Within>) -> Judgement {
-        let unit = self.unit();
-        let seeds = self.runs.seeds(self.setting());
-        let numbers: Vec<Result<f64, String>> = (0..seeds).map(|seed| self.number(seed)).collect();
         match self.expectation.over.unwrap_or(Over::Each) {
-            Over::Mean | Over::Median => {
-                // The statistic with each unfinished time at its lower bound, and with each at infinity.
-                let middle = |unfinished: fn(f64) -> f64| {
-                    let of_run = |(number, seed): (&Result<f64, String>, u32)| {
-                        number.clone().or_else(|because| self.lower_bound(seed).map(unfinished).ok_or(because))
-                    };
-                    self.middle(&numbers.iter().zip(0..).map(of_run).collect::<Result<Vec<_>, _>>()?)
-                };
-                let (value, verdict) = match (middle(|least| least), middle(|_| f64::INFINITY)) {
-                    (Ok((least, _)), Ok((most, _))) if least < most => {
-                        (None, self.by_lower_bound(least, bounds, within))
-                    }
-                    (Ok((value, error)), _) => (Some(value), holds(value, bounds, within, error, unit)),
-                    (Err(because), _) => (None, (Verdict::NotJudged, because)),
-                };
-                self.judgement(value, unit, verdict, None)
-            }
-            over => {
-                let judge = |(number, seed): (&Result<f64, String>, u32)| match number {
-                    Ok(value) => holds(*value, bounds, within, None, unit),
-                    Err(because) => match self.lower_bound(seed) {
-                        Some(least) => self.by_lower_bound(least, bounds, within),
-                        None => (Verdict::NotJudged, because.clone()),
-                    },
-                };
-                let explained = |(number, seed)| match judge((number, seed)) {
-                    (Verdict::Held, _) => HELD,
-                    (verdict, because) => (verdict, self.runs.explain(self.setting(), seed, because)),
-                };
-                let (verdict, by) =
-                    over_seeds(&numbers.iter().zip(0..).map(explained).collect::<Vec<_>>(), over, false);
-                // The other seeds would show a value within the limit beside a verdict that it does not explain.
-                let is_partial = verdict.0 != Verdict::Held
-                    && by.map_or(numbers.iter().any(Result::is_err), |by| numbers[by as usize].is_err());
-                let known: Vec<f64> = numbers.iter().flatten().copied().filter(|_| !is_partial).collect();
-                let middle = (!known.is_empty()).then(|| median(&known));
-                let value = by.and_then(|by| numbers[by as usize].as_ref().ok().copied()).or(middle);
-                self.judgement(value, unit, verdict, by)
+            Over::Mean | Over::Median => self.judge_the_middle(bounds, within),
+            over => self.judge_each_seed(over, bounds, within),
+        }
+    }
+
+    fn judge_the_middle(&self, bounds: &[(BoundKind, f64)], within: Option<Within>) -> Judgement {
+        let unit = self.unit();
+        // The statistic with each unfinished time at its lower bound, and with each at infinity.
+        let lowest = self.completed_numbers(|least| least).and_then(|numbers| self.middle(&numbers));
+        let highest = self.completed_numbers(|_| f64::INFINITY).and_then(|numbers| self.middle(&numbers));
+        let (value, verdict) = match (lowest, highest) {
+            (Ok((least, _)), Ok((most, _))) if least < most => (None, self.by_lower_bound(least, bounds, within)),
+            (Ok((value, error)), _) => (Some(value), holds(value, bounds, within, error, unit)),
+            (Err(because), _) => (None, (Verdict::NotJudged, because)),
+        };
+        self.judgement(value, unit, verdict, None)
+    }
+
+    /// The number of each seed. `complete` makes that of an unfinished time from its lower bound.
+    fn completed_numbers(&self, complete: fn(f64) -> f64) -> Result<Vec<f64>, String> {
+        let mut numbers = Vec::new();
+        for seed in 0..self.runs.seeds(self.setting()) {
+            numbers.push(match self.number(seed) {
+                Ok(number) => number,
+                Err(because) => complete(self.lower_bound(seed).ok_or(because)?),
+            });
+        }
+        Ok(numbers)
+    }
+
+    fn judge_each_seed(&self, over: Over, bounds: &[(BoundKind, f64)], within: Option<Within>) -> Judgement {
+        let unit = self.unit();
+        let mut numbers = Vec::new();
+        let mut verdicts = Vec::new();
+        for seed in 0..self.runs.seeds(self.setting()) {
+            let number = self.number(seed);
+            let (verdict, because) = match &number {
+                Ok(value) => holds(*value, bounds, within, None, unit),
+                Err(because) => match self.lower_bound(seed) {
+                    Some(least) => self.by_lower_bound(least, bounds, within),
+                    None => (Verdict::NotJudged, because.clone()),
+                },
+            };
+            numbers.push(number.ok());
+            if verdict == Verdict::Held {
+                verdicts.push(HELD);
+            } else {
+                verdicts.push((verdict, self.runs.explain(self.setting(), seed, because)));
             }
         }
+
+        let (verdict, deciding_seed) = over_seeds(&verdicts, over, false);
+        let known = Vec::from_iter(numbers.iter().flatten().copied());
+        let mut value = deciding_seed.and_then(|seed| numbers[seed as usize]);
+        // The other seeds would show a value within the limit beside a verdict that it does not explain.
+        let would_mislead = verdict.0 != Verdict::Held && known.len() < numbers.len();
+        if value.is_none() && !known.is_empty() && !would_mislead {
+            value = Some(median(&known));
+        }
+        self.judgement(value, unit, verdict, deciding_seed)
     }
 
     /// What a time is at least that was not over when the run ended. A ratio or a difference has no such bound.
@@ -321,8 +341,8 @@ fn of_findings(findings: Vec<(Property, Finding)>, must_break: bool) -> SeedVerd
         [] => return HELD,
         // The text of the expectation names the property already.
         [_] if findings.len() == 1 => reason.to_string(),
-        [one] => format!("{one}: {reason}"),
-        [one, ..] => format!("{} of {} properties, including {one}: {reason}", unknown.len(), findings.len()),
+        [only] => format!("{only}: {reason}"),
+        [first, ..] => format!("{} of {} properties, including {first}: {reason}", unknown.len(), findings.len()),
     };
     (Verdict::NotJudged, because)
 }
@@ -334,7 +354,8 @@ fn over_seeds(seeds: &[SeedVerdict], over: Over, must_break: bool) -> (SeedVerdi
         let place = seeds.iter().position(|(verdict, _)| *verdict == wanted).expect("it was counted");
         (place as u32, &seeds[place].1)
     };
-    let (held, unknown) = (count(Verdict::Held), count(Verdict::NotJudged));
+    let held = count(Verdict::Held);
+    let unknown = count(Verdict::NotJudged);
     let needed = match over {
         Over::Each | Over::Mean | Over::Median => seeds.len(),
         Over::Some => 1,

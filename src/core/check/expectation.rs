@@ -193,7 +193,7 @@ impl Expectation {
     /// The value of a bound for the `place`-th setting.
     pub fn bound_at(&self, bound: &Bound, place: usize) -> Option<f64> {
         match bound.values.as_slice() {
-            [one] => *one,
+            [only] => *only,
             many => many.get(*self.points.get(place)? as usize).copied().flatten(),
         }
     }

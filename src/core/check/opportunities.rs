@@ -121,7 +121,8 @@ impl OpportunityWatch {
     }
 
     pub fn finish(&self, config: &RunConfig) -> Opportunities {
-        let all @ [begun, succeeded] = self.groups.iter().fold([0; 2], |all, own| [all[0] | own[0], all[1] | own[1]]);
+        let all @ [begun, succeeded] =
+            self.groups.iter().fold([0; 2], |all, group| [all[0] | group[0], all[1] | group[1]]);
         let mut found = Opportunities { had: self.had, failed: 0 };
         for opportunity in Opportunity::ALL {
             let (kinds, is_of_one_group) = opportunity.needs();
@@ -185,7 +186,7 @@ impl Opportunities {
 
     /// `None` if the property was tested, or needs no operation for that.
     pub fn untested(self, property: Property) -> Option<Untested> {
-        let opportunity = Opportunity::of(property).filter(|it| self.had & it.bit() == 0)?;
+        let opportunity = Opportunity::of(property).filter(|opportunity| self.had & opportunity.bit() == 0)?;
         Some(Untested { because: opportunity.absence(), is_due_to_failures: self.failed & opportunity.bit() != 0 })
     }
 }

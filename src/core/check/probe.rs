@@ -153,7 +153,7 @@ impl<'a> Probe<'a> {
     }
 
     fn place(&self, node: NodeId) -> Option<usize> {
-        self.nodes.iter().position(|own| *own == node)
+        self.nodes.iter().position(|listed| *listed == node)
     }
 
     fn places(&self, nodes: impl Iterator<Item = NodeId>) -> Places {
@@ -162,31 +162,35 @@ impl<'a> Probe<'a> {
 
     fn state_of(&self, id: NodeId, all: Inspector<'_>) -> Option<NodeState> {
         let node = all.get(id)?;
-        let (versions, hints) = (node.versions(self.key), || node.hints().iter_key(self.key));
-        let awaited = || self.held.iter().chain(&self.in_flight).filter(|header| header.to.as_node() == Some(id));
-        let others = || self.nodes.iter().filter_map(|other| all.get(*other));
-        let for_it = others().flat_map(|other| other.hints().iter_key(self.key)).filter(|(at, _)| at.owner == id);
+        let versions = node.versions(self.key);
+        let hints = Vec::from_iter(node.hints().iter_key(self.key));
+        let awaited =
+            Vec::from_iter(self.held.iter().chain(&self.in_flight).filter(|header| header.to.as_node() == Some(id)));
+        let others = Vec::from_iter(self.nodes.iter().filter_map(|other| all.get(*other)));
+        let held_by_others =
+            others.iter().flat_map(|other| other.hints().iter_key(self.key)).filter(|(at, _)| at.owner == id);
         let visible = hash(&[
             hash_all(versions.iter().map(|version| version.write().0)),
-            hash_all(hints().map(|(_, hint)| hint.version.write().0)),
-            hash_of_bag(&Vec::from_iter(for_it.map(|(_, hint)| hint.version.write().0))),
+            hash_all(hints.iter().map(|(_, hint)| hint.version.write().0)),
+            hash_of_bag(&Vec::from_iter(held_by_others.map(|(_, hint)| hint.version.write().0))),
             node.suspects().count() as u64,
-            u64::from(others().any(|other| other.suspects().any(|suspect| suspect == id))),
+            u64::from(others.iter().any(|other| other.suspects().any(|suspect| suspect == id))),
         ]);
-        let (is_unflushed, is_coordinating) = (node.undone_by_crash(self.key).is_some(), node.requests_open() > 0);
-        let on_the_way = hash_all(awaited().flat_map(|header| [header.op.0, header.leg as u64]));
+        let is_unflushed = node.undone_by_crash(self.key).is_some();
+        let is_coordinating = node.requests_open() > 0;
+        let on_the_way = hash_all(awaited.iter().flat_map(|header| [header.op.0, header.leg as u64]));
         Some(NodeState {
-            has_write: hints().next().is_some() || !versions.iter().all(Version::is_initial),
+            has_write: !hints.is_empty() || !versions.iter().all(Version::is_initial),
             has_tombstone: versions.iter().any(Version::is_tombstone),
-            has_hints: hints().next().is_some(),
+            has_hints: !hints.is_empty(),
             is_unflushed,
             is_coordinating,
-            awaits_write: awaited().next().is_some(),
+            awaits_write: !awaited.is_empty(),
             suspects: node.suspects().next().is_some(),
             visible,
             whole: hash(&[visible, u64::from(is_unflushed), u64::from(is_coordinating), on_the_way]),
             view: node.view().hash() as u64,
-            related: [self.places(node.suspects()), self.places(hints().map(|(at, _)| at.owner))],
+            related: [self.places(node.suspects()), self.places(hints.iter().map(|(at, _)| at.owner))],
         })
     }
 
@@ -205,7 +209,8 @@ impl<'a> Probe<'a> {
     fn inspect(&mut self, now: SimTime, all: Inspector<'_>) {
         self.seen.nodes = self.nodes.iter().map(|node| self.state_of(*node, all).unwrap_or_default()).collect();
         self.seen.has_write_only_in_flight = self.is_only_in_flight(all);
-        (self.seen.at, self.seen.has_acknowledged_write) = (Some(Span(now.0)), self.latest_write.is_some());
+        self.seen.at = Some(Span(now.0));
+        self.seen.has_acknowledged_write = self.latest_write.is_some();
     }
 
     fn on_sent(&mut self, header: Header, fate: MessageFate) {
@@ -241,10 +246,12 @@ impl Observer for Probe<'_> {
             Observation::Sent { header, fate, .. } if header.op.is_scripted() => self.on_sent(*header, *fate),
             _ if self.seen.at.is_some() => {}
             Observation::Arrived { header, end, .. } if header.op.is_scripted() => {
-                let place = self.in_flight.iter().position(|own| own.number == header.number);
+                let place = self.in_flight.iter().position(|message| message.number == header.number);
                 let arrived = place.map(|place| self.in_flight.remove(place));
-                self.seen.has_write_only_in_flight &= arrived.is_none_or(|it| it.leg == Leg::Forward);
-                self.held.extend(arrived.filter(|_| *end == Reception::ReceiverPaused));
+                self.seen.has_write_only_in_flight &= arrived.is_none_or(|message| message.leg == Leg::Forward);
+                if *end == Reception::ReceiverPaused {
+                    self.held.extend(arrived);
+                }
             }
             Observation::Up { node, .. } => self.held.retain(|header| header.to.as_node() != Some(*node)),
             Observation::DataLost { nodes, .. } => self.seen.has_write_only_in_flight = self.is_only_in_flight(*nodes),
@@ -257,10 +264,11 @@ impl Observer for Probe<'_> {
                     let seen = &mut self.seen;
                     (seen.messages, seen.answered, seen.acknowledged, seen.coordinator) = Default::default();
                 }
-                (self.seen.was_under_way, self.current) = (true, Some((*op, *kind == OpKind::Get)));
+                self.seen.was_under_way = true;
+                self.current = Some((*op, *kind == OpKind::Get));
             }
             Observation::Finished(finished) if finished.key == self.key => {
-                let written = finished.written.filter(|_| finished.outcome == Outcome::Ok);
+                let written = if finished.outcome == Outcome::Ok { finished.written } else { None };
                 self.latest_write = written.map(|version| version.write().0).or(self.latest_write);
                 self.seen.was_under_way &= !self.is_current(finished.op);
                 let read = hash_all(finished.read.iter().map(|version| version.write().0));
@@ -272,8 +280,8 @@ impl Observer for Probe<'_> {
                 *(if is_read { &mut self.seen.answered } else { &mut self.seen.acknowledged }) = places;
                 self.seen.coordinator = self.place(*node);
             }
-            Observation::Node { node, note: NodeEvent::ViewChanged, .. } => {
-                self.seen.view_changes.extend(self.nodes.contains(node).then_some(Span(now.0)));
+            Observation::Node { node, note: NodeEvent::ViewChanged, .. } if self.nodes.contains(node) => {
+                self.seen.view_changes.push(Span(now.0));
             }
             Observation::Inspected { nodes } => self.inspect(now, *nodes),
             _ => {}

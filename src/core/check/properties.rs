@@ -320,7 +320,9 @@ impl ViolationCount {
 fn over_rings(rings: &Rings<'_>, wrong: fn(&Layout, &Ring) -> Vec<String>) -> Finding {
     let Some((layout, rings)) = rings.all() else { return Finding::NotJudged("no node is a member") };
     let mut all = ViolationCount::default();
-    rings.iter().flat_map(|(_, ring)| wrong(layout, ring)).for_each(|text| all.add(|| text));
+    for text in rings.iter().flat_map(|(_, ring)| wrong(layout, ring)) {
+        all.add(|| text);
+    }
     all.finding()
 }
 
@@ -347,7 +349,8 @@ fn lists_are_distinct(layout: &Layout, ring: &Ring) -> Vec<String> {
     };
     let ends = ring.range_ends().iter().filter_map(|&end| {
         let list = ring.replicas_of(end, n);
-        let (distinct, length) = ((0..list.len()).filter(|&at| !list[..at].contains(&list[at])).count(), list.len());
+        let distinct = (0..list.len()).filter(|&at| !list[..at].contains(&list[at])).count();
+        let length = list.len();
         (distinct != length || length < wanted).then(|| {
             format!(
                 "the preference list of segment {end} has {distinct} distinct of {length} entries; it needs {wanted}"
@@ -398,8 +401,10 @@ fn minimal_movement(rings: &Rings<'_>) -> Finding {
             };
             if !minimal {
                 wrong.add(|| {
-                    let (new_owners, losers) = (listed(names, &change.gainers), listed(names, &change.losers));
-                    let (when, segment) = (when(names, Some(*command)), change.segment);
+                    let new_owners = listed(names, &change.gainers);
+                    let losers = listed(names, &change.losers);
+                    let when = when(names, Some(*command));
+                    let segment = change.segment;
                     format!("{when} segment {segment} moves from {losers} to {new_owners}")
                 });
             }
@@ -417,22 +422,19 @@ fn placement_is_fair(rings: &Rings<'_>) -> Finding {
     let mut is_replaced = false;
     for (command, ring) in rings {
         is_replaced |= matches!(command, Some(Admin::Replace { .. }));
-        let racks = |nodes: &[NodeId]| {
-            let mut racks: SmallVec<[u32; 16]> =
-                nodes.iter().map(|node| ring_config.nodes[node.index()].rack).collect();
-            racks.sort_unstable();
-            racks.dedup();
-            racks.len()
-        };
         let mut check_list = |holders: &[NodeId], list: &[NodeId], copies: u32, end: SegmentId| {
-            let (all, wanted) = (racks(holders), holders.len().min(copies as usize));
-            let is_spread = !ring_config.spread.minds_racks() || racks(list) >= all.min(list.len());
+            let all = rack_count(layout, holders);
+            let wanted = holders.len().min(copies as usize);
+            let is_spread = !ring_config.spread.minds_racks() || rack_count(layout, list) >= all.min(list.len());
             if !is_spread || list.len() != wanted {
                 wrong.add(|| {
-                    let (when, owners, racks) = (when(names, *command), listed(names, list), racks(list));
-                    match is_spread {
-                        true => format!("{when} {owners} hold segment {end}, which needs {wanted} copies there"),
-                        false => format!("{when} {owners} of segment {end} are in {racks} of {all} racks"),
+                    let when = when(names, *command);
+                    let owners = listed(names, list);
+                    let racks = rack_count(layout, list);
+                    if is_spread {
+                        format!("{when} {owners} hold segment {end}, which needs {wanted} copies there")
+                    } else {
+                        format!("{when} {owners} of segment {end} are in {racks} of {all} racks")
                     }
                 });
             }
@@ -448,24 +450,36 @@ fn placement_is_fair(rings: &Rings<'_>) -> Finding {
         }
         // A replacement has its predecessor's part, whatever its own capacity is.
         if matches!(ring_config.kind, RingKind::EqualPartitions { .. }) && !is_replaced {
-            let weight = |node: NodeId| match ring_config.nodes[node.index()].capacity {
-                capacity if ring_config.by_capacity || capacity == 0.0 => capacity,
-                _ => 1.0,
-            };
-            let total: f64 = ring.members().iter().map(|&member| weight(member)).sum();
+            let total: f64 = ring.members().iter().map(|&member| weight(layout, member)).sum();
             // Moving no more than a change must leaves nodes of unequal capacity up to two off after many changes.
             let off = if ring_config.by_capacity { 2.0 } else { 1.0 };
             for &member in ring.members() {
-                let fair = f64::from(ring.segments()) * weight(member) / total;
+                let fair = f64::from(ring.segments()) * weight(layout, member) / total;
                 let held = ring.partition_owners().iter().filter(|owner| **owner == member).count();
                 if (held as f64 - fair).abs() >= off {
-                    let (when, member) = (when(names, *command), &names[member.index()]);
+                    let when = when(names, *command);
+                    let member = &names[member.index()];
                     wrong.add(|| format!("{when} {member} owns {held} of the partitions; its fair share is {fair:.1}"));
                 }
             }
         }
     }
     wrong.finding()
+}
+
+/// What a node counts for in the shares of partitions.
+fn weight(layout: &Layout, node: NodeId) -> f64 {
+    match layout.config().nodes[node.index()].capacity {
+        capacity if layout.config().by_capacity || capacity == 0.0 => capacity,
+        _ => 1.0,
+    }
+}
+
+fn rack_count(layout: &Layout, nodes: &[NodeId]) -> usize {
+    let mut racks: SmallVec<[u32; 16]> = nodes.iter().map(|node| layout.config().nodes[node.index()].rack).collect();
+    racks.sort_unstable();
+    racks.dedup();
+    racks.len()
 }
 
 #[cfg(test)]

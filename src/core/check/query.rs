@@ -68,7 +68,8 @@ impl Narrow {
     /// # Errors
     /// The text has another form.
     pub fn split(text: &str) -> Result<(&str, Narrow), QueryError> {
-        let (mut words, mut narrow) = (text.split_whitespace().peekable(), Narrow::default());
+        let mut words = text.split_whitespace().peekable();
+        let mut narrow = Narrow::default();
         let first = words.next().ok_or(QueryError::Form)?;
         while let Some(keyword) = words.next() {
             let name = words.next().filter(|name| *name != REGION).ok_or(QueryError::Form)?.to_string();
@@ -95,7 +96,7 @@ impl Narrow {
 
     /// The group of clients that it covers.
     pub fn group(&self) -> Option<&str> {
-        self.client.as_deref().filter(|_| self.region().is_none())
+        if self.region().is_none() { self.client.as_deref() } else { None }
     }
 }
 

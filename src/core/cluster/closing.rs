@@ -25,7 +25,8 @@ impl Environment<'_> {
         if !self.config.network.closes_on_crash() {
             return Vec::new();
         }
-        let unread = self.processes.held_messages(node).chain(self.backlogs[node.index()].iter().map(|(_, it)| it));
+        let unread =
+            self.processes.held_messages(node).chain(self.backlogs[node.index()].iter().map(|(_, delivery)| delivery));
         let held = self.nodes[node.index()].unanswered_requests().chain(unread.filter_map(request_of_client));
         held.filter(|&(op, attempt)| self.waits.has(op, attempt)).collect()
     }
@@ -33,7 +34,7 @@ impl Environment<'_> {
     /// The request of a message that finds its node crashed, if it was sent on a connection that the crash has closed.
     pub fn request_closed_on_the_way(&self, node: NodeId, delivery: &Delivery) -> Option<Attempt> {
         let is_closed = self.config.network.closes_on_crash() && delivery.sent_at <= self.processes.crashed_at(node);
-        request_of_client(delivery).filter(|_| is_closed)
+        if is_closed { request_of_client(delivery) } else { None }
     }
 
     /// Tells the client of a request that its connection has closed.

@@ -26,7 +26,8 @@ fn any_down(env: &Environment<'_>, via: NodeId, nodes: impl Iterator<Item = Node
 /// Whether fewer nodes than the replication factor would remain if `node` left. With replication factors per region,
 /// only the node's region counts.
 fn leaves_too_few(env: &Environment<'_>, placement: &Placement, node: NodeId) -> bool {
-    let (config, regions) = (&env.shared.config, &env.shared.geography.regions);
+    let config = &env.shared.config;
+    let regions = &env.shared.geography.regions;
     let is_in_scope = |other: NodeId| config.per_region.is_empty() || regions[other.index()] == regions[node.index()];
     let stays = |&&other: &&NodeId| other != node && !placement.leaving.contains(&other) && is_in_scope(other);
     let copies = config.per_region.get(regions[node.index()] as usize).copied().unwrap_or(config.n.into());
@@ -40,8 +41,10 @@ pub(super) fn lacks_majority(env: &Environment<'_>, placement: &Placement, via: 
     let is_reachable =
         |node: NodeId| env.transport.network.reachable(Endpoint::node(via), Endpoint::node(node), GroupId(0));
     let votes = members.iter().filter(|&&node| !is_down(env, via, node) && is_reachable(node)).count();
-    (env.config.node.membership.commands == Commands::Queued && 2 * votes <= members.len())
-        .then(|| format!("it needs more than half of the {} members, and reaches {votes}", members.len()))
+    if env.config.node.membership.commands != Commands::Queued || 2 * votes > members.len() {
+        return None;
+    }
+    Some(format!("it needs more than half of the {} members, and reaches {votes}", members.len()))
 }
 
 impl Script {
@@ -57,7 +60,8 @@ impl Script {
         if let Some(reason) = lacks_majority(env, &placement, via) {
             return Some(reason);
         }
-        let (ring, is_empty) = (&placement.ring, env.config.node.transfer.joins == Joins::Empty);
+        let ring = &placement.ring;
+        let is_empty = env.config.node.transfer.joins == Joins::Empty;
         match (command, rules) {
             (Admin::Replace { old, .. }, _) => (!is_down(env, via, old)).then(|| "that node is alive".into()),
             // Removing a dead node is exempt from the checks below.

@@ -504,9 +504,11 @@ impl RunConfig {
     /// read takes `messages` sequential network hops. The estimate is capped at half of the shortest timeout, so that a
     /// hedge after this delay still comes in time.
     pub fn slow_read_of(&self, groups: &[GroupConfig], percentile: f64, messages: u32) -> Span {
-        let timeouts = groups.iter().map(|group| group.timeout).chain(self.node.profiles.iter().map(|it| it.timeout));
+        let timeouts =
+            groups.iter().map(|group| group.timeout).chain(self.node.profiles.iter().map(|profile| profile.timeout));
         let latest = timeouts.flatten().min().map_or(Span::MAX, |timeout| Span(timeout.0 / 2));
-        let (tail, storage) = (tail_of(percentile), &self.node.storage);
+        let tail = tail_of(percentile);
+        let storage = &self.node.storage;
         let read = f64::from(messages) * self.network.delay_exceeded(tail) + storage.read.upper_quantile(tail);
         let transfer = storage.throughput.map_or(0.0, |_| {
             storage.transfer_ns(groups.iter().map(|group| group.value_size.upper_quantile(tail)).fold(0.0, f64::max))
@@ -521,7 +523,8 @@ impl RunConfig {
 
     /// Returns the average number of storage workers of a node in the initial ring; `None` if workers are unlimited.
     pub fn workers_of_a_node(&self) -> Option<u32> {
-        let (storage, members) = (&self.node.storage, &self.ring.initial_members);
+        let storage = &self.node.storage;
+        let members = &self.ring.initial_members;
         let partitions = || self.layout().initial_ring(members).range_ends().len().div_ceil(members.len()) as u32;
         storage
             .workers
@@ -558,7 +561,10 @@ impl RunConfig {
 
     /// The end of the last bucket of the series; `None` without series.
     pub fn series_until(&self) -> Option<SimTime> {
-        self.duration.filter(|_| !self.series.is_empty()).map(|duration| duration + self.settle)
+        if self.series.is_empty() {
+            return None;
+        }
+        self.duration.map(|duration| duration + self.settle)
     }
 
     /// Whether nodes are in several racks or regions.
@@ -617,7 +623,8 @@ impl RunConfig {
         use crate::node::testing;
         use crate::ring::{Assignment, PartitionCount, RingKind};
 
-        let (by, assignment) = (PartitionCount::PerNode(1), Assignment::Striped);
+        let by = PartitionCount::PerNode(1);
+        let assignment = Assignment::Striped;
         let members = (0..nodes).map(NodeId).collect();
         RunConfig {
             seed: 1,

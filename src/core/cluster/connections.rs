@@ -118,7 +118,7 @@ impl Environment<'_> {
         }
         let mut held = self.end_stall(direction).held;
         let place = |delivery: &Delivery| (delivery.sent_at, delivery.header.number);
-        sort::by(&mut held, |one, other| place(one).cmp(&place(other)));
+        sort::by(&mut held, |left, right| place(left).cmp(&place(right)));
         for mut delivery in held {
             if self.has_expired(&delivery) {
                 self.lose_in_flight(&delivery);
@@ -187,7 +187,9 @@ impl Environment<'_> {
             return;
         }
         let mut stall = self.end_stall(direction);
-        std::mem::take(&mut stall.held).iter().for_each(|delivery| self.lose_in_flight(delivery));
+        for delivery in &std::mem::take(&mut stall.held) {
+            self.lose_in_flight(delivery);
+        }
         if self.is_cut(direction) {
             self.stalls.blocked.insert(direction, Stall { retransmits_at: None, ..stall });
         }

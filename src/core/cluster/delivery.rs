@@ -60,12 +60,12 @@ impl Environment<'_> {
     #[inline(always)]
     fn count_crossing(&mut self, from: Endpoint, to: Endpoint, bytes: u64) {
         let place = |end: Endpoint| self.config.network.nodes.get(end.as_node()?.index());
-        let (Some(node), Some(one), Some(other)) = (from.as_node(), place(from), place(to)) else {
+        let (Some(node), Some(sender), Some(other)) = (from.as_node(), place(from), place(to)) else {
             return self.count_client_crossing(from, to, bytes);
         };
-        if one.region != other.region {
+        if sender.region != other.region {
             self.nodes[node.index()].stats.bytes_across_regions += bytes;
-        } else if one.rack != other.rack {
+        } else if sender.rack != other.rack {
             self.nodes[node.index()].stats.bytes_across_racks += bytes;
         }
     }
@@ -78,13 +78,13 @@ impl Environment<'_> {
             (Some(node), _) => self.config.network.nodes.get(node.index()).map(|at| (at.region, Some(at.rack))),
             (None, session) => location_of(self.config, self.transport.group(session?).index()).of(session?),
         };
-        let (Some(node), Some(one), Some(other)) = (from.as_node().or(to.as_node()), place(from), place(to)) else {
+        let (Some(node), Some(sender), Some(other)) = (from.as_node().or(to.as_node()), place(from), place(to)) else {
             return;
         };
         let stats = &mut self.nodes[node.index()].stats;
-        if one.0 != other.0 {
+        if sender.0 != other.0 {
             stats.bytes_across_regions += bytes;
-        } else if one.1.zip(other.1).is_some_and(|(one, other)| one != other) {
+        } else if sender.1.zip(other.1).is_some_and(|(left, right)| left != right) {
             stats.bytes_across_racks += bytes;
         }
     }
@@ -263,13 +263,19 @@ impl Environment<'_> {
     /// faults.
     #[inline(never)]
     pub fn count_skipped_pings(&mut self, node: NodeId) {
-        let (ping, pong) = (Message::Probe { sent_at: self.now }.bytes(), Message::ProbeAck.bytes());
-        let (skipped_pings, places) = (&mut self.shared.quiescent_links.skipped_pings, &self.config.network.nodes);
+        let ping = Message::Probe { sent_at: self.now }.bytes();
+        let pong = Message::ProbeAck.bytes();
+        let skipped_pings = &mut self.shared.quiescent_links.skipped_pings;
+        let places = &self.config.network.nodes;
         let count = skipped_pings.len() as u64;
         self.transport.network.count(Leg::Probe, 2 * count, count * (ping + pong));
         self.arrived += 2 * count;
         let here = places[node.index()];
-        for peer in skipped_pings.drain(..).filter(|_| self.has_racks) {
+        if !self.has_racks {
+            skipped_pings.clear();
+            return;
+        }
+        for peer in skipped_pings.drain(..) {
             let there = places[peer.index()];
             for (sender, bytes) in [(node, ping), (peer, pong)] {
                 let stats = &mut self.nodes[sender.index()].stats;

@@ -35,7 +35,7 @@ impl Drain {
         // Each check scans the whole agenda, so checks become rarer the longer the drain lasts.
         let ahead = at.0.saturating_add(at.since(self.from).0 / 8);
         self.until = SimTime(ahead.min(self.from.0.saturating_add(LIMIT.0)));
-        (at <= self.until).then(|| env.agenda.advance(self.until)).flatten()
+        if at <= self.until { env.agenda.advance(self.until) } else { None }
     }
 }
 

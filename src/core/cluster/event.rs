@@ -222,7 +222,7 @@ mod tests {
         let puts = outcomes.map(|outcome| Message::PutReply { outcome, version: None });
         // The digest keeps the upper 48 bits.
         let count = |replies: &[Message]| {
-            replies.iter().map(|one| content_hash(one, ContextHash::Summed) >> 16).collect::<BTreeSet<_>>().len()
+            replies.iter().map(|reply| content_hash(reply, ContextHash::Summed) >> 16).collect::<BTreeSet<_>>().len()
         };
         assert_eq!((count(&gets.collect::<Vec<_>>()), count(&puts)), (8, 4));
     }

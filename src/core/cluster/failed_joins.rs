@@ -37,7 +37,8 @@ impl Script {
         for (change, joiner) in self.fallible_joins(env) {
             let Some(source) = crashed_source(env, change, joiner) else { continue };
             let Some(place) = self.changes.remove(&change) else { continue };
-            let (step, names) = (self.moves[place].step, &env.config.node_names);
+            let step = self.moves[place].step;
+            let names = &env.config.node_names;
             let why = format!(
                 "{} has failed because its source {} crashed; another `join` step repeats it \
                  (`cluster.transfer.source_crash_fails_join`)",

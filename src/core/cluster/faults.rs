@@ -122,7 +122,12 @@ impl Faults {
         let fault = fault_of(env.config, self.begun[number as usize].step);
         let touched = match fault {
             Fault::Crash { nodes, .. } | Fault::Pause { nodes } | Fault::Slow { nodes, .. } => Some(&nodes[..]),
-            _ => None,
+            Fault::Wipe { .. }
+            | Fault::DiskError { .. }
+            | Fault::Skew { .. }
+            | Fault::Cut(_)
+            | Fault::Link { .. }
+            | Fault::Load(_) => None,
         };
         env.end_quiescence_for_fault(fault, transition == Transition::Begins);
         env.shared.quiescent_links.on_fault(env.now, touched, transition == Transition::Begins);
@@ -141,7 +146,9 @@ impl Faults {
             }
             (Fault::Pause { nodes }, Transition::Begins) => nodes.iter().for_each(|&node| pause(env, node, number)),
             (Fault::Crash { nodes, .. } | Fault::Pause { nodes }, Transition::Ends) => {
-                nodes.iter().for_each(|&node| resume(env, script, node, number));
+                for &node in nodes {
+                    resume(env, script, node, number);
+                }
             }
 
             (Fault::Wipe { nodes, what }, Transition::Begins) => {
@@ -184,8 +191,12 @@ impl Faults {
 
             (Fault::Skew { nodes, clients, by }, transition) => {
                 let by = if transition == Transition::Begins { *by } else { -by };
-                clients.iter().for_each(|group| env.client_clocks[group.index()].ahead += by);
-                nodes.iter().for_each(|&node| move_clock(env, script, node, by));
+                for group in clients {
+                    env.client_clocks[group.index()].ahead += by;
+                }
+                for &node in nodes {
+                    move_clock(env, script, node, by);
+                }
             }
 
             (Fault::Cut(cuts), Transition::Begins) => {
@@ -209,10 +220,12 @@ impl Faults {
             let fault = fault_of(env.config, self.begun[**number as usize].step);
             matches!(fault, Fault::DiskError { nodes, .. } if nodes.contains(&node))
         };
-        let Some(&number) = self.active.iter().rfind(is_its_error).filter(|_| env.processes.is_up(node)) else {
+        if !env.processes.is_up(node) {
             return;
-        };
-        let (step, name) = (self.begun[number as usize].step, &env.config.node_names[node.index()]);
+        }
+        let Some(&number) = self.active.iter().rfind(is_its_error) else { return };
+        let step = self.begun[number as usize].step;
+        let name = &env.config.node_names[node.index()];
         if self.stopped_disks.insert((step, node)) {
             let at = env.now.since(SimTime::ZERO).as_secs();
             let why = format!("{name} shut down at {at:.3} s for a disk error (`cluster.storage.stops_on_error`)");
@@ -236,7 +249,7 @@ impl Faults {
             Fault::Load(load) => Some(*load),
             _ => None,
         });
-        loads.reduce(|one, other| Load { factor: one.factor * other.factor, hot: one.hot.max(other.hot) })
+        loads.reduce(|left, right| Load { factor: left.factor * right.factor, hot: left.hot.max(right.hot) })
     }
 
     /// Whether a fault that has begun is a pause, at whose end a process handles what has arrived meanwhile.
@@ -283,8 +296,8 @@ impl Faults {
         // The hits of a disk are its errors, also if it has stopped its node.
         let is_disk = matches!(fault_of(env.config, self.begun[number as usize].step), Fault::DiskError { .. });
         let missed = if is_disk { 0 } else { env.processes.hits(number, |node| env.passed_over(node)) };
-        let own = self.begun[number as usize].hits + self.growth(env, number);
-        own + missed + env.transport.network.hits(FaultId(number))
+        let hits = self.begun[number as usize].hits + self.growth(env, number);
+        hits + missed + env.transport.network.hits(FaultId(number))
     }
 
     /// Returns, for each fault, when it began and ended and how often it took effect.
@@ -311,7 +324,13 @@ fn watched<'c>(env: &Environment<'c>, fault: &'c Fault) -> &'c [NodeId] {
     match fault {
         Fault::Slow { nodes, storage, .. } if *storage != 1.0 && !env.shared.instant_storage => nodes,
         Fault::DiskError { nodes, .. } | Fault::Skew { nodes, .. } => nodes,
-        _ => &[],
+        Fault::Crash { .. }
+        | Fault::Wipe { .. }
+        | Fault::Pause { .. }
+        | Fault::Slow { .. }
+        | Fault::Cut(_)
+        | Fault::Link { .. }
+        | Fault::Load(_) => &[],
     }
 }
 
@@ -350,7 +369,9 @@ fn crash_and_disconnect(env: &mut Environment<'_>, node: NodeId, disk: DiskFate,
     if is_silent {
         env.processes.lose_power(node);
     } else {
-        in_flight.into_iter().for_each(|request| env.close_connection(node, request));
+        for request in in_flight {
+            env.close_connection(node, request);
+        }
     }
     hits
 }
@@ -389,7 +410,8 @@ fn crash(env: &mut Environment<'_>, node: NodeId, disk: DiskFate, fault: u32) ->
     let queued = env.backlogs[node.index()].drain(..).count();
     let holder = &mut env.nodes[node.index()];
     let requests = queued + holder.requests_open() + holder.operations_in_storage().count();
-    let (keys, undone_before) = (u64::from(holder.table().len()), holder.stats.keys_undone);
+    let keys = u64::from(holder.table().len());
+    let undone_before = holder.stats.keys_undone;
     // Work in progress ends here.
     holder.stats = holder.stats_at(env.now);
     let hints = holder.crash(&mut env.shared, disk);

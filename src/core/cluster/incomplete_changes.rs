@@ -44,8 +44,8 @@ fn described(env: &Environment<'_>, step: u32) -> String {
 /// Describes what keeps the pending replicas of a membership change from receiving all their ranges.
 fn obstacle(env: &Environment<'_>, step: &Step) -> String {
     let is_stopped = |node: &NodeId| !env.processes.is_up(*node);
-    let is_late = |node: &NodeId| env.shared.changes.ready(step.to, *node).is_none();
-    let late: BTreeSet<NodeId> = step.gainers.iter().copied().filter(is_late).collect();
+    let mut late: BTreeSet<NodeId> = step.gainers.iter().copied().collect();
+    late.retain(|node| env.shared.changes.ready(step.to, *node).is_none());
     let stopped: BTreeSet<NodeId> = late.iter().copied().filter(is_stopped).collect();
     if !stopped.is_empty() {
         return format!(
@@ -62,16 +62,17 @@ fn obstacle(env: &Environment<'_>, step: &Step) -> String {
     if !stopped.is_empty() {
         return format!("it is waiting for ranges that only {} can send", listed(env, &stopped));
     }
-    let is_unaware =
-        |node: &NodeId| !step.changes.iter().all(|&change| env.nodes[node.index()].view().contains(change));
-    let unaware: BTreeSet<NodeId> = late.iter().copied().filter(is_unaware).collect();
-    match (unaware.is_empty(), late.is_empty()) {
-        (false, _) => format!("gossip has not reached {}", listed(env, &unaware)),
-        (true, false) if env.config.node.membership.handoff_ticks.is_some() => {
-            format!("ranges reach {} only a few at a time (`cluster.membership.handoff_ticks`)", listed(env, &late))
-        }
-        (true, false) => format!("it is waiting for ranges to arrive at {}", listed(env, &late)),
-        (true, true) => "all ranges have arrived, but gossip has not yet told all nodes".into(),
+
+    let mut unaware = late.clone();
+    unaware.retain(|node| step.changes.iter().any(|&change| !env.nodes[node.index()].view().contains(change)));
+    if late.is_empty() {
+        "all ranges have arrived, but gossip has not yet told all nodes".into()
+    } else if !unaware.is_empty() {
+        format!("gossip has not reached {}", listed(env, &unaware))
+    } else if env.config.node.membership.handoff_ticks.is_some() {
+        format!("ranges reach {} only a few at a time (`cluster.membership.handoff_ticks`)", listed(env, &late))
+    } else {
+        format!("it is waiting for ranges to arrive at {}", listed(env, &late))
     }
 }
 

@@ -265,7 +265,9 @@ fn hints_of(env: &Environment<'_>, key: KeyId) -> BTreeMap<NodeId, Vec<NodeId>> 
             seen.entry(node.id()).or_default().push(at.owner);
         }
     }
-    seen.values_mut().for_each(|owners| owners.dedup());
+    for owners in seen.values_mut() {
+        owners.dedup();
+    }
     seen
 }
 

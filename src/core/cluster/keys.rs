@@ -23,7 +23,9 @@ pub(super) fn place(config: &RunConfig, shared: &mut Shared, view: &View, nodes:
     let mut positions = config.precomputed.hashes(config);
     if config.sample > 1 {
         super::sampled_keys::spread(config, &shared.layout, &placement.ring, &mut positions);
-        nodes.iter_mut().for_each(|node| node.weigh_hints(&config.keys.weights));
+        for node in nodes.iter_mut() {
+            node.weigh_hints(&config.keys.weights);
+        }
     }
     for (key, place) in config.keys.places() {
         positions[key.index()] = match place {
@@ -44,7 +46,9 @@ pub(super) fn place(config: &RunConfig, shared: &mut Shared, view: &View, nodes:
     let copies = copies(config, placement.ring.replicas());
     let values = Rc::new(InitialValues::new(segments, copies, Rc::clone(&placement.ring), maker(config)));
     let counts = values.counts(nodes.len());
-    nodes.iter_mut().zip(counts).for_each(|(node, count)| node.begin_with(&values, count));
+    for (node, count) in nodes.iter_mut().zip(counts) {
+        node.begin_with(&values, count);
+    }
     values
 }
 
@@ -61,7 +65,9 @@ fn copies(config: &RunConfig, usual: u32) -> Vec<u8> {
     for (n, keys) in of_groups.chain(of_steps) {
         copies.resize(config.keys.preloaded(), usual as u8);
         for key in keys {
-            copies.get_mut(key.index()).into_iter().for_each(|copies| *copies = n.max(*copies));
+            if let Some(copies) = copies.get_mut(key.index()) {
+                *copies = n.max(*copies);
+            }
         }
     }
     copies
@@ -106,7 +112,8 @@ fn maker(config: &RunConfig) -> Make {
     };
     let sources: Vec<(u32, Source)> =
         config.keys.first_values().map(|(keys, first)| (keys.end, source(first))).collect();
-    let (draws, scheme) = (Keyed::new(config.seed), config.node.versioning.scheme);
+    let draws = Keyed::new(config.seed);
+    let scheme = config.node.versioning.scheme;
     let recorded = recorded_sizes(config);
     Box::new(move |key, writer| {
         let (_, source) = &sources[sources.partition_point(|(end, _)| *end <= key.0)];

@@ -181,7 +181,9 @@ impl KnownKeys {
     /// Gives an initial value to each of the `keys` that has none yet.
     pub fn preload(&mut self, keys: impl IntoIterator<Item = KeyId>, value: FirstValue) {
         self.values.push(value);
-        keys.into_iter().for_each(|key| self.give_last_value(key.0..key.0 + 1));
+        for key in keys {
+            self.give_last_value(key.0..key.0 + 1);
+        }
     }
 
     /// Gives an initial value to `count` consecutive keys, starting at `first`. A key that has an initial value already

@@ -42,7 +42,9 @@ impl Environment<'_> {
     }
 
     pub fn observe_message(&mut self, observation: &Observation<'_>) {
-        self.message_observers.iter().for_each(|&observer| self.observers[observer].observe(self.now, observation));
+        for &observer in &self.message_observers {
+            self.observers[observer].observe(self.now, observation);
+        }
     }
 
     /// Notifies all observers of the observation that `build` makes from the current state of the nodes.
@@ -140,7 +142,9 @@ impl Environment<'_> {
 }
 
 fn notify_all(observers: &mut [&mut dyn Observer], now: SimTime, observation: &Observation<'_>) {
-    observers.iter_mut().for_each(|observer| observer.observe(now, observation));
+    for observer in observers.iter_mut() {
+        observer.observe(now, observation);
+    }
 }
 
 /// The union of the observers' interests.

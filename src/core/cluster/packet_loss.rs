@@ -96,7 +96,7 @@ impl RunConfig {
 
 impl LossRecovery {
     pub fn new(config: &RunConfig) -> LossRecovery {
-        let rules = config.network.connections.filter(|_| config.retransmits_lost_packets());
+        let rules = if config.retransmits_lost_packets() { config.network.connections } else { None };
         LossRecovery { rules, ..LossRecovery::default() }
     }
 
@@ -216,7 +216,9 @@ impl Environment<'_> {
             || blocked.timer.is_some_and(|timer| self.now.since(timer.since) >= rules.give_up_after)
             || blocked.has_backed_off() && blocked.between_nodes().is_some_and(|nodes| self.is_closed(rules, nodes));
         if is_given_up {
-            self.unblock(id).packets.iter().for_each(|packet| self.lose_in_flight(&packet.delivery));
+            for packet in &self.unblock(id).packets {
+                self.lose_in_flight(&packet.delivery);
+            }
         }
         !is_given_up
     }

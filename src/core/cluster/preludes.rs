@@ -51,7 +51,8 @@ impl Begun {
 impl Script {
     /// Returns whether a step has to wait. It then goes on with an [`Event::StepGoesOn`].
     pub fn puts_off(&mut self, env: &mut Environment<'_>, begun: Begun) -> bool {
-        let (wait, Begun { step, round, .. }) = (begun.wait(env), begun);
+        let wait = begun.wait(env);
+        let Begun { step, round, .. } = begun;
         if wait == Span::ZERO {
             return false;
         }

@@ -121,7 +121,8 @@ impl Processes {
         let process = &mut self.all[node.index()];
         self.states[node.index()] = State::Down;
         process.incarnation += 1;
-        (process.is_without_power, process.crashed_at) = (false, now);
+        process.is_without_power = false;
+        process.crashed_at = now;
         process.stops = vec![Stop { fault, passed_over }];
     }
 

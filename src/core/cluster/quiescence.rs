@@ -45,7 +45,7 @@ pub(super) struct Quiescence {
 
 impl Quiescence {
     pub fn new(config: &RunConfig, is_lossless: bool) -> Quiescence {
-        let quiet_for = quiet_time(config).filter(|_| config.sample > 1 && is_lossless);
+        let quiet_for = if config.sample > 1 && is_lossless { quiet_time(config) } else { None };
         Quiescence {
             quiet_for,
             next_check_at: SimTime::ZERO + quiet_for.unwrap_or(Span::ZERO),
@@ -122,7 +122,8 @@ impl Environment<'_> {
             return false;
         }
         let placement = self.placement_of(node);
-        let (watched, here) = (placement.watched(self.config.node.watches_joiners()), &self.nodes[node.index()]);
+        let watched = placement.watched(self.config.node.watches_joiners());
+        let here = &self.nodes[node.index()];
         let is_silent = |&peer: &NodeId| peer != node && here.trusts(peer) && here.heard_at(peer) < Some(since);
         watched.contains(&node) && watched.iter().any(is_silent)
     }

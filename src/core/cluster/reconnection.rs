@@ -49,7 +49,9 @@ impl Environment<'_> {
         let new = Queue { connects_at: self.now + every, incarnations, requests: Vec::new() };
         let queue = self.stalls.reconnections.0.entry(direction).or_insert(new);
         let waits = queue.incarnations == incarnations;
-        queue.requests.extend(waits.then(|| Delivery { message: delivery.message.take(), ..*delivery }));
+        if waits {
+            queue.requests.push(Delivery { message: delivery.message.take(), ..*delivery });
+        }
         waits
     }
 
@@ -57,7 +59,10 @@ impl Environment<'_> {
     pub(super) fn connect_if_due(&mut self, listener: &mut impl Listener, direction: Direction) {
         let queues = &mut self.stalls.reconnections.0;
         let is_due = queues.get(&direction).is_some_and(|queue| queue.connects_at == self.now);
-        let Some(every) = self.config.network.reconnect_every.filter(|_| is_due) else { return };
+        let Some(every) = self.config.network.reconnect_every else { return };
+        if !is_due {
+            return;
+        }
         let mut queue = queues.remove(&direction).expect("it is due");
         for mut request in std::mem::take(&mut queue.requests) {
             let is_late = Some(self.now.since(request.sent_at)) > request.message.timeout(&self.shared.config);

@@ -79,9 +79,10 @@ impl Recoveries {
     /// Starts to poll for the recovery from a fault or membership change that has just ended.
     pub fn begin(&mut self, env: &mut Environment<'_>, step: u32, is_last: bool) {
         let Some(open) = self.open.get_mut(&step) else { return };
-        let Some(ended) = open.get_mut(open.partition_point(|one| one.recovery.is_some())) else { return };
+        let Some(ended) = open.get_mut(open.partition_point(|entry| entry.recovery.is_some())) else { return };
         let number = self.results.len() as u32;
-        (ended.recovery, ended.is_last) = (Some(number), is_last);
+        ended.recovery = Some(number);
+        ended.is_last = is_last;
         env.schedule(POLL_EVERY, Event::RecoveryPoll(number));
         self.results.push(RecoveryResult { step, from: env.now, to: None });
         self.pending_count += usize::from(is_last);
@@ -92,13 +93,16 @@ impl Recoveries {
     pub fn poll(&mut self, env: &mut Environment<'_>, number: u32, end_at: Option<SimTime>) -> Option<u32> {
         self.end_held_up(env);
         let RecoveryResult { step, from, .. } = self.results[number as usize];
-        let (scope, open) = (RecoveryScope::of(env, step), self.open.get_mut(&step)?);
+        let scope = RecoveryScope::of(env, step);
+        let open = self.open.get_mut(&step)?;
         let late = late_hints(env.config, step);
         let is_due = |index: u32| index <= number && env.now.since(self.results[index as usize].from) >= late;
-        let due = open.partition_point(|one| one.hinted_until.is_some())
-            ..open.partition_point(|one| one.recovery.is_some_and(is_due));
+        let due = open.partition_point(|entry| entry.hinted_until.is_some())
+            ..open.partition_point(|entry| entry.recovery.is_some_and(is_due));
         if !due.is_empty() && !scope.has_suspicion() && !scope.has_stall() {
-            open.range_mut(due).for_each(|one| one.hinted_until = Some(env.now));
+            for entry in open.range_mut(due) {
+                entry.hinted_until = Some(env.now);
+            }
         }
         let is_starting = env.processes.starting(env.now).any(|node| scope.nodes.contains(&node));
         while let Some(&Repetition { began_at, recovery: Some(index), hinted_until: Some(until), is_last }) =
@@ -122,7 +126,7 @@ impl Recoveries {
             }
         }
         // The polls of a later repetition take over, so their number does not grow with the recoveries that are open.
-        let ended = open.partition_point(|one| one.recovery.is_some());
+        let ended = open.partition_point(|entry| entry.recovery.is_some());
         let is_newest = ended > 0 && open[ended - 1].recovery == Some(number);
         let next = POLL_EVERY.max(Span(env.now.since(from).0 / POLLS_PER_WAIT));
         if is_newest && end_at.is_none_or(|end| env.now + next <= end) {

@@ -43,7 +43,10 @@ impl Repairs {
     /// node. `missed` has the peers that it could not repair with.
     pub fn on_over(&mut self, env: &mut Environment<'_>, order: u32, missed: &[NodeId]) {
         let Some(round) = self.rounds.get_mut(&order) else { return };
-        round.incomplete.extend(round.at.take().filter(|_| !missed.is_empty()));
+        let node = round.at.take();
+        if !missed.is_empty() {
+            round.incomplete.extend(node);
+        }
         round.missed.extend(missed);
         env.schedule(Span::ZERO, Event::Repair(order));
     }
@@ -109,7 +112,8 @@ impl Script {
         if !round.incomplete.is_empty() {
             let is_checked = env.config.node.membership.commands == Commands::Checked;
             let what = if is_checked { "has failed" } else { "has left out ranges" };
-            let (nodes, missed) = (listed(env, &round.incomplete), listed(env, &round.missed));
+            let nodes = listed(env, &round.incomplete);
+            let missed = listed(env, &round.missed);
             let why = format!("in the round of {at} the repair at {nodes} {what} for lack of an answer from {missed}");
             self.notice(env.config, round.step, &why);
         }

@@ -21,7 +21,8 @@ pub(super) fn spread(config: &RunConfig, layout: &Layout, ring: &Ring, positions
         let point = unit(STEP_OF_KEY.wrapping_mul(key.into()).wrapping_add(STEP_OF_SEED.wrapping_mul(config.seed)));
         let (_, segment) = line[line.partition_point(|(end, _)| *end <= point).min(line.len() - 1)];
         // The hash decides the place within the segment, so that keys fall into different leaves of Merkle trees.
-        let (bounds, position) = (layout.segment_bounds(segment), &mut positions[key as usize]);
+        let bounds = layout.segment_bounds(segment);
+        let position = &mut positions[key as usize];
         let offset = position.checked_rem(bounds.end.wrapping_sub(bounds.start)).unwrap_or(*position);
         let within = bounds.start.wrapping_add(offset);
         *position = if layout.segment_of(within) == segment { within } else { layout.middle_of(segment) };
@@ -34,7 +35,9 @@ fn line_up(config: &RunConfig, layout: &Layout, ring: &Ring) -> Vec<(f64, Segmen
     let mut is_hit = vec![false; config.node_names.len()];
     for step in &config.steps {
         if let Action::Fault(fault) = &step.action {
-            fault.nodes().iter().for_each(|node| is_hit[node.index()] = true);
+            for node in fault.nodes() {
+                is_hit[node.index()] = true;
+            }
         }
     }
     let mut segments: Vec<SegmentId> = (0..layout.segments()).map(SegmentId).collect();
@@ -42,7 +45,8 @@ fn line_up(config: &RunConfig, layout: &Layout, ring: &Ring) -> Vec<(f64, Segmen
         let mut owners = ring.replicas_of(segment, config.node.n.into()).to_vec();
         owners.sort_unstable();
         let hit: Vec<NodeId> = owners.iter().copied().filter(|node| is_hit[node.index()]).collect();
-        let stand_in = ring.list(segment).get(owners.len()).copied().filter(|_| !config.node.coordinators_hint());
+        let stand_in =
+            if !config.node.coordinators_hint() { ring.list(segment).get(owners.len()).copied() } else { None };
         (hit, stand_in, owners)
     });
     let with_end = |end: &mut f64, segment| {

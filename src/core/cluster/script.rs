@@ -203,13 +203,14 @@ impl Script {
     /// Schedules the clients to stop `after_recovery` from now, if that is configured, all steps are over and the
     /// cluster has recovered.
     fn check_end_of_load(&mut self, env: &mut Environment<'_>) {
-        let Some(after) = env.config.after_recovery.filter(|_| self.open_count == 0 && self.recoveries.are_over())
-        else {
+        let Some(after) = env.config.after_recovery else { return };
+        if self.open_count != 0 || !self.recoveries.are_over() {
             return;
-        };
+        }
         let at = SimTime(env.now.max(env.config.warmup).0.saturating_add(after.0));
         if self.load_ends_at.is_some_and(|latest| at < latest) {
-            (self.load_ends_at, self.end_at) = (Some(at), Some(at + env.config.settle));
+            self.load_ends_at = Some(at);
+            self.end_at = Some(at + env.config.settle);
             env.agenda.schedule(at, Event::LoadEnds);
         }
     }
@@ -439,7 +440,8 @@ impl Listener for Script {
     /// force. This happens if a leave withdraws an incomplete join, or if no member would be left.
     fn on_view_changed(&mut self, env: &mut Environment<'_>, node: NodeId) {
         self.watch_sources(env, node);
-        let (view, log) = (env.nodes[node.index()].view(), &env.shared.changes);
+        let view = env.nodes[node.index()].view();
+        let log = &env.shared.changes;
         let known = self.changes.keys().filter(|&&change| view.contains(change) && !log.get(change).moves_nothing);
         for change in known.copied().collect::<Vec<u32>>() {
             let placement = env.placement_of(node);

@@ -23,7 +23,10 @@ pub(super) struct SeriesClock {
 impl SeriesClock {
     /// `None` if the run records no series.
     pub fn begin(env: &mut Environment<'_>) -> Option<SeriesClock> {
-        let until = env.config.series_until().filter(|_| env.interest.totals)?;
+        let until = env.config.series_until()?;
+        if !env.interest.totals {
+            return None;
+        }
         let rank = env.agenda.schedule(SimTime::ZERO, Event::Measure(Measure::SeriesBoundary));
         Some(SeriesClock { until, rank, undrained: Vec::new(), next_search: 0 })
     }

@@ -3,10 +3,11 @@
 use std::rc::Rc;
 
 use crate::kernel::agenda::Due;
-use crate::kernel::ids::NodeId;
+use crate::kernel::ids::{KeyId, NodeId};
 use crate::kernel::time::{SimTime, Span};
 use crate::network::Leg;
 use crate::protocol::config::GOSSIP_ROUNDS;
+use crate::ring::Ring;
 use crate::store::InitialValues;
 
 use super::environment::Environment;
@@ -18,7 +19,9 @@ const POLL_AFTER: Span = Span::from_secs(5);
 
 /// Schedules the first check whether the cluster has settled, if the cool-down may end early.
 pub(super) fn begin(env: &mut Environment<'_>) {
-    if let Some(duration) = env.config.duration.filter(|_| env.config.measure.until_settled) {
+    if let Some(duration) = env.config.duration
+        && env.config.measure.until_settled
+    {
         env.agenda.schedule(duration + POLL_AFTER, Event::Measure(Measure::Settling));
     }
 }
@@ -33,21 +36,9 @@ pub(super) fn schedule_next_poll(env: &mut Environment<'_>) {
 /// Whether the nodes have nothing left to do before the planned end.
 pub(super) fn is_settled(env: &mut Environment<'_>, initial: &Rc<InitialValues>, end: SimTime) -> bool {
     let Some(placement) = env.newest_placement() else { return false };
-    let (nodes, ring) = (&env.nodes[..env.members], &placement.ring);
+    let nodes = &env.nodes[..env.members];
+    let ring = &placement.ring;
     let is_at_rest = |id: NodeId| env.processes.is_up(id) && env.nodes[id.index()].is_at_rest(ring, end);
-    let is_awaited = |due: Due<&Event, &RunTimer>| match due {
-        Due::Event(Event::Deliver(delivery)) => {
-            !matches!(delivery.header.leg, Leg::Gossip | Leg::Probe | Leg::AntiEntropy)
-        }
-        Due::Event(Event::StepGoesOn { .. }) => true,
-        _ => false,
-    };
-    let agree = |key| {
-        let owners = ring.replicas_of(env.shared.keys.segment(key), ring.replicas());
-        owners
-            .windows(2)
-            .all(|pair| nodes[pair[0].index()].table().hash(key) == nodes[pair[1].index()].table().hash(key))
-    };
     let is_repaired = env.config.node.anti_entropy.is_some_and(|config| config.every.is_some());
     let tables = nodes.iter().map(|node| (node.id(), node.table()));
     placement.pending.is_empty()
@@ -56,7 +47,29 @@ pub(super) fn is_settled(env: &mut Environment<'_>, initial: &Rc<InitialValues>,
         && env.views.are_equal()
         && (0..env.members as u32).map(NodeId).all(is_at_rest)
         && env.agenda.earliest(is_awaited).is_none()
-        && (!is_repaired || initial.may_differ(tables, ring, &env.shared.keys).into_iter().all(agree))
+        && (!is_repaired
+            || initial
+                .may_differ(tables, ring, &env.shared.keys)
+                .into_iter()
+                .all(|key| do_owners_agree(env, ring, key)))
+}
+
+fn do_owners_agree(env: &Environment<'_>, ring: &Ring, key: KeyId) -> bool {
+    let owners = ring.replicas_of(env.shared.keys.segment(key), ring.replicas());
+    owners
+        .windows(2)
+        .all(|pair| env.nodes[pair[0].index()].table().hash(key) == env.nodes[pair[1].index()].table().hash(key))
+}
+
+/// Periodic traffic never ends, so a run does not wait for it.
+fn is_awaited(due: Due<&Event, &RunTimer>) -> bool {
+    match due {
+        Due::Event(Event::Deliver(delivery)) => {
+            !matches!(delivery.header.leg, Leg::Gossip | Leg::Probe | Leg::AntiEntropy)
+        }
+        Due::Event(Event::StepGoesOn { .. }) => true,
+        _ => false,
+    }
 }
 
 /// For so long even an idle cluster may have a write in progress, or a message in flight.
@@ -68,21 +81,6 @@ pub(super) fn backlog(env: &Environment<'_>) -> Option<Queue> {
         return None;
     }
     let running = || (0..env.members).filter(|&node| env.processes.is_up(NodeId(node as u32)));
-    // Periodic work always has some message in flight, so only one that is held up counts.
-    let is_in_flight = |due: Due<&Event, &RunTimer>| match due {
-        Due::Event(Event::Deliver(Delivery { header, sent_at, .. })) => {
-            let is_held_up = env.now > *sent_at + IN_PASSING && !matches!(header.leg, Leg::Gossip | Leg::Probe);
-            is_held_up || !header.op.is_background()
-        }
-        _ => false,
-    };
-    let is_slow_gossip = |due: Due<&Event, &RunTimer>| match due {
-        Due::Event(Event::Deliver(it)) => it.header.leg == Leg::Gossip && env.now > it.sent_at + IN_PASSING,
-        _ => false,
-    };
-    let waits_for_cpu = |node: usize| {
-        env.backlogs.get(node).is_some_and(|all| all.iter().any(|(_, one)| !one.header.op.is_background()))
-    };
     let network = &env.config.network;
     let throttle = env.config.node.anti_entropy.and_then(|repair| repair.throttle);
     let is_limited = network.bandwidth.or(throttle).is_some()
@@ -92,15 +90,39 @@ pub(super) fn backlog(env: &Environment<'_>) -> Option<Queue> {
     let gossip = changed_at.zip(env.config.node.membership.gossip_every);
     if gossip.is_some_and(|(at, every)| env.now.since(at).0 / every.0.max(1) < GOSSIP_ROUNDS) {
         Some(Queue::Moves)
-    } else if !env.views.are_equal() && env.agenda.earliest(is_slow_gossip).is_some() {
+    } else if !env.views.are_equal() && env.agenda.earliest(|due| is_slow_gossip(env, due)).is_some() {
         Some(Queue::Gossip)
     } else if running().any(|node| env.nodes[node].operations_in_storage().next().is_some()) {
         Some(Queue::Storage)
-    } else if running().any(waits_for_cpu) {
+    } else if running().any(|node| waits_for_cpu(env, node)) {
         Some(Queue::Cpu)
     } else if is_limited && running().any(|node| env.nodes[node].exchanges_open() > 0) {
         Some(Queue::Repair)
     } else {
-        env.agenda.earliest(is_in_flight).map(|_| Queue::Network)
+        env.agenda.earliest(|due| is_in_flight(env, due)).map(|_| Queue::Network)
     }
+}
+
+/// Periodic work always has some message in flight, so only one that is held up counts.
+fn is_in_flight(env: &Environment<'_>, due: Due<&Event, &RunTimer>) -> bool {
+    match due {
+        Due::Event(Event::Deliver(Delivery { header, sent_at, .. })) => {
+            let is_held_up = env.now > *sent_at + IN_PASSING && !matches!(header.leg, Leg::Gossip | Leg::Probe);
+            is_held_up || !header.op.is_background()
+        }
+        _ => false,
+    }
+}
+
+fn is_slow_gossip(env: &Environment<'_>, due: Due<&Event, &RunTimer>) -> bool {
+    match due {
+        Due::Event(Event::Deliver(delivery)) => {
+            delivery.header.leg == Leg::Gossip && env.now > delivery.sent_at + IN_PASSING
+        }
+        _ => false,
+    }
+}
+
+fn waits_for_cpu(env: &Environment<'_>, node: usize) -> bool {
+    env.backlogs.get(node).is_some_and(|all| all.iter().any(|(_, delivery)| !delivery.header.op.is_background()))
 }

@@ -24,10 +24,14 @@ pub(super) fn watch(env: &mut Environment<'_>) {
 /// Reduces each node's disk speed and bandwidth by the throughput that its streams use. If `goes_on` is false, restores
 /// both and stops polling.
 pub(super) fn poll(env: &mut Environment<'_>, goes_on: bool) {
-    let (bulk, bandwidth) = (env.config.bulk.expect("only bulk data is watched"), env.config.network.bandwidth);
-    let receivers = |node: usize| match goes_on && env.processes.is_up(NodeId(node as u32)) {
-        true => env.nodes[node].transfers().receivers().collect(),
-        false => Vec::new(),
+    let bulk = env.config.bulk.expect("only bulk data is watched");
+    let bandwidth = env.config.network.bandwidth;
+    let receivers = |node: usize| {
+        if goes_on && env.processes.is_up(NodeId(node as u32)) {
+            env.nodes[node].transfers().receivers().collect()
+        } else {
+            Vec::new()
+        }
     };
     let receivers: Vec<Vec<NodeId>> = (0..env.members).map(receivers).collect();
     let (rate, limit) = bulk.rate.zip(bulk.limit(bandwidth)).expect("a limit gives streams a rate");
@@ -59,14 +63,19 @@ struct Flow {
 /// A node's streams share `rate` equally, and no node receives more than `limit`.
 fn flows(receivers: &[Vec<NodeId>], rate: f64, limit: f64) -> Vec<Flow> {
     let mut offered = vec![0.0; receivers.len()];
-    for own in receivers {
-        own.iter().for_each(|to| offered[to.index()] += rate / own.len() as f64);
+    for targets in receivers {
+        for to in targets {
+            offered[to.index()] += rate / targets.len() as f64;
+        }
     }
     let mut flows = vec![Flow { sent: 0.0, received: 0.0, stretch: 1.0 }; receivers.len()];
-    for (node, own) in receivers.iter().enumerate().filter(|(_, own)| !own.is_empty()) {
-        let stretch = own.iter().map(|to| offered[to.index()] / limit).fold(1.0, f64::max);
-        (flows[node].sent, flows[node].stretch) = (rate / stretch, stretch);
-        own.iter().for_each(|to| flows[to.index()].received += rate / stretch / own.len() as f64);
+    for (node, targets) in receivers.iter().enumerate().filter(|(_, targets)| !targets.is_empty()) {
+        let stretch = targets.iter().map(|to| offered[to.index()] / limit).fold(1.0, f64::max);
+        flows[node].sent = rate / stretch;
+        flows[node].stretch = stretch;
+        for to in targets {
+            flows[to.index()].received += rate / stretch / targets.len() as f64;
+        }
     }
     flows
 }

@@ -74,7 +74,8 @@ impl Transcript {
 
 /// What orders a version among the others of its key.
 fn identity(config: &RunConfig, version: &Version) -> String {
-    let (versioning, dot) = (&config.node.versioning, version.dot());
+    let versioning = &config.node.versioning;
+    let dot = version.dot();
     match versioning.scheme {
         Scheme::LastWriteWins if versioning.stamp == StampClock::Lamport => format!("(timestamp {})", version.stamp()),
         Scheme::LastWriteWins => format!("(timestamp {})", Span(version.stamp())),

@@ -60,7 +60,9 @@ impl Views {
             recent_min: None,
             counted_to: SimTime::ZERO,
         };
-        members.iter().for_each(|&node| views.update(node, |own| own.is_counted = true));
+        for &node in members {
+            views.update(node, |state| state.is_counted = true);
+        }
         views
     }
 
@@ -68,8 +70,8 @@ impl Views {
     fn count_until(&mut self, now: SimTime) {
         if std::mem::replace(&mut self.counted_to, now) < now {
             let agreement = self.agreement();
-            (self.agreement_min, self.recent_min) =
-                (self.agreement_min.min(agreement), Some(self.recent_min.unwrap_or(1.0).min(agreement)));
+            self.agreement_min = self.agreement_min.min(agreement);
+            self.recent_min = Some(self.recent_min.unwrap_or(1.0).min(agreement));
         }
     }
 
@@ -89,17 +91,17 @@ impl Views {
         let old = self.nodes[node.index()];
         change(&mut self.nodes[node.index()]);
         let new = self.nodes[node.index()];
-        for (own, step) in [(new, 1), (old, -1)].into_iter().filter(|(own, _)| own.is_counted) {
-            let holders = if own.has_departed { &mut self.departed_holders } else { &mut self.holders };
-            let count = holders.entry(own.hash).or_insert(0);
+        for (state, step) in [(new, 1), (old, -1)].into_iter().filter(|(state, _)| state.is_counted) {
+            let holders = if state.has_departed { &mut self.departed_holders } else { &mut self.holders };
+            let count = holders.entry(state.hash).or_insert(0);
             *count = count.wrapping_add_signed(step);
             if *count == 0 {
-                holders.remove(&own.hash);
+                holders.remove(&state.hash);
             }
-            if !own.has_departed && !own.is_informed {
+            if !state.has_departed && !state.is_informed {
                 self.uninformed = self.uninformed.wrapping_add_signed(step);
             }
-            self.seen.insert(own.hash);
+            self.seen.insert(state.hash);
         }
     }
 
@@ -113,10 +115,11 @@ impl Views {
     /// measured from `now`.
     pub fn announced(&mut self, now: SimTime, change: u32, knows: impl Fn(NodeId) -> bool) {
         self.announced.push(change);
-        (self.last_change, self.informed_at) = (Some(now), None);
+        self.last_change = Some(now);
+        self.informed_at = None;
         for node in (0..self.nodes.len() as u32).map(NodeId) {
             if self.nodes[node.index()].is_informed && !knows(node) {
-                self.update(node, |own| own.is_informed = false);
+                self.update(node, |state| state.is_informed = false);
             }
         }
         self.check_informed(now);
@@ -129,23 +132,25 @@ impl Views {
         }
         let is_informed =
             self.nodes[node.index()].is_informed || self.announced.iter().rev().all(|change| view.contains(*change));
-        self.update_at(now, node, |own| (own.hash, own.is_counted, own.is_informed) = (view.hash(), true, is_informed));
+        self.update_at(now, node, |state| {
+            (state.hash, state.is_counted, state.is_informed) = (view.hash(), true, is_informed)
+        });
     }
 
     /// Records a view that the simulator has imposed on a node, running or not. This affects neither whether the node
     /// is counted nor the time of convergence.
     pub fn replace(&mut self, node: NodeId, view: u128) {
-        self.update(node, |own| own.hash = view);
+        self.update(node, |state| state.hash = view);
     }
 
     /// Records that a node has stopped or started. Only running nodes count towards agreement.
     pub fn set_running(&mut self, now: SimTime, node: NodeId, is_running: bool, member: bool) {
-        self.update_at(now, node, |own| own.is_counted = is_running && (member || own.is_counted));
+        self.update_at(now, node, |state| state.is_counted = is_running && (member || state.is_counted));
     }
 
     /// Records that a node has left the ring, or has entered it.
     pub fn set_departed(&mut self, now: SimTime, node: NodeId, has_departed: bool) {
-        self.update_at(now, node, |own| own.has_departed = has_departed);
+        self.update_at(now, node, |state| state.has_departed = has_departed);
     }
 
     fn check_informed(&mut self, now: SimTime) {

@@ -131,7 +131,9 @@ impl Waits {
     /// Forgets the orphans of a node whose process has ended.
     pub fn forget_orphans_of(&mut self, node: NodeId) {
         let requests = self.orphans.iter().filter(|(_, orphan)| orphan.node == node).map(|(request, _)| *request);
-        Vec::from_iter(requests).into_iter().for_each(|request| self.forget_orphan(request));
+        for request in Vec::from_iter(requests) {
+            self.forget_orphan(request);
+        }
     }
 
     #[inline]

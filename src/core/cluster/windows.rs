@@ -100,7 +100,8 @@ impl Windows {
                 // rate per second.
                 WindowSpan::Before => (Some(config.warmup), config.duration),
                 WindowSpan::During | WindowSpan::After | WindowSpan::Recovery => (None, config.duration),
-                WindowSpan::Step(_) => (None, config.duration.filter(|_| is_open_ended(config, window.span))),
+                WindowSpan::Step(_) if is_open_ended(config, window.span) => (None, config.duration),
+                WindowSpan::Step(_) => (None, None),
             };
             if let Some(from) = from {
                 env.agenda.schedule(from, Event::Measure(Measure::WindowOpens(number)));
@@ -138,7 +139,9 @@ impl Windows {
             self.open |= 1 << window;
             env.observe_boundary(|totals| Observation::WindowOpens { window, totals });
             if env.config.windows[window as usize].span == WindowSpan::All && env.now > SimTime::ZERO {
-                env.nodes.iter_mut().for_each(|node| node.end_warmup());
+                for node in &mut env.nodes {
+                    node.end_warmup();
+                }
             }
         }
     }
@@ -176,12 +179,16 @@ impl Windows {
 
     /// Opens every window whose span satisfies `which`.
     pub fn open_all(&mut self, env: &mut Environment<'_>, which: impl Fn(WindowSpan) -> bool) {
-        of_kind(env.config, which).for_each(|window| self.open(env, window));
+        for window in of_kind(env.config, which) {
+            self.open(env, window);
+        }
     }
 
     /// Closes every window whose span satisfies `which`.
     pub fn close_all(&mut self, env: &mut Environment<'_>, which: impl Fn(WindowSpan) -> bool) {
-        of_kind(env.config, which).for_each(|window| self.close(env, window));
+        for window in of_kind(env.config, which) {
+            self.close(env, window);
+        }
     }
 }
 

@@ -125,7 +125,8 @@ impl<E, T> Agenda<E, T> {
     /// to be taken before anything else is scheduled.
     #[inline(always)]
     pub fn advance(&mut self, limit: SimTime) -> Option<Next> {
-        let (event, timer) = (self.events.least(self.timers.least()), self.timers.least());
+        let event = self.events.least(self.timers.least());
+        let timer = self.timers.least();
         let (at, next) = if event < timer {
             (time_of(event), Next::Event)
         } else if timer != NEVER {

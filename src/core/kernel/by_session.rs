@@ -42,7 +42,7 @@ impl<K: Eq + Hash, V> BySession<K, V> {
     #[inline]
     pub fn get(&self, session: SessionId, key: K) -> Option<&V> {
         match self.one.get(session.index())? {
-            Some((own, value)) if *own == key => Some(value),
+            Some((stored_key, value)) if *stored_key == key => Some(value),
             _ if self.more.is_empty() => None,
             _ => self.get_elsewhere(key),
         }
@@ -55,14 +55,14 @@ impl<K: Eq + Hash, V> BySession<K, V> {
 
     pub fn get_mut(&mut self, session: SessionId, key: K) -> Option<&mut V> {
         match self.one.get_mut(session.index())? {
-            Some((own, value)) if *own == key => Some(value),
+            Some((stored_key, value)) if *stored_key == key => Some(value),
             _ => self.more.get_mut(&key),
         }
     }
 
     #[inline]
     pub fn remove(&mut self, session: SessionId, key: K) -> Option<V> {
-        match self.one.get_mut(session.index())?.take_if(|(own, _)| *own == key) {
+        match self.one.get_mut(session.index())?.take_if(|(stored_key, _)| *stored_key == key) {
             Some((_, value)) => Some(value),
             None => self.remove_elsewhere(key),
         }
@@ -85,7 +85,9 @@ mod tests {
     #[test]
     fn a_session_has_any_number_of_entries() {
         let (mut map, session) = (BySession::default(), SessionId(2));
-        (0..5).for_each(|key| map.insert(session, key, 10 * key));
+        for key in 0..5 {
+            map.insert(session, key, 10 * key);
+        }
         assert_eq!((map.remove(session, 0), map.remove(session, 0), map.remove(session, 3)), (Some(0), None, Some(30)));
         map.insert(session, 7, 70);
         let found: Vec<u32> = (0..9).filter_map(|key| map.get(session, key).copied()).collect();

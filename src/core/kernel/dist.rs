@@ -197,7 +197,8 @@ impl Dist {
             }
             Dist::Exponential { mean } => mean * minus_ln(p, q),
             Dist::Normal { mean, sd } => {
-                let (above, below) = (math::normal_cdf(mean / sd), math::normal_cdf(-mean / sd));
+                let above = math::normal_cdf(mean / sd);
+                let below = math::normal_cdf(-mean / sd);
                 let z =
                     if p < 0.5 { math::normal_quantile(below + p * above) } else { -math::normal_quantile(q * above) };
                 (mean + sd * z).max(0.0)
@@ -345,7 +346,8 @@ pub(super) fn total_weight(parts: &[(f64, Dist)]) -> f64 {
 /// By bisection between the least and the greatest quantile of the parts.
 fn mixture_quantile(whole: &Dist, parts: &[(f64, Dist)], p: f64, q: f64) -> f64 {
     let of_parts = || parts.iter().filter(|(weight, _)| *weight > 0.0).map(|(_, part)| part.quantile_between(p, q));
-    let (mut low, mut high) = (of_parts().fold(f64::INFINITY, f64::min), of_parts().fold(0.0, f64::max));
+    let mut low = of_parts().fold(f64::INFINITY, f64::min);
+    let mut high = of_parts().fold(0.0, f64::max);
     if !high.is_finite() {
         return high;
     }
@@ -395,7 +397,8 @@ pub(super) fn interpolate(points: &[(f64, f64)], p: f64) -> f64 {
     if above == points.len() {
         return points[above - 1].1;
     }
-    let ((p0, v0), (p1, v1)) = (points[above - 1], points[above]);
+    let (p0, v0) = points[above - 1];
+    let (p1, v1) = points[above];
     v0 + (v1 - v0) * ((p - p0) / (p1 - p0))
 }
 
@@ -407,7 +410,8 @@ fn fraction_below(points: &[(f64, f64)], x: f64) -> f64 {
     if above == points.len() {
         return 1.0;
     }
-    let ((p0, v0), (p1, v1)) = (points[above - 1], points[above]);
+    let (p0, v0) = points[above - 1];
+    let (p1, v1) = points[above];
     p0 + (p1 - p0) * ((x - v0) / (v1 - v0))
 }
 

@@ -27,7 +27,9 @@ impl Hasher for Mixer {
     }
 
     fn write(&mut self, bytes: &[u8]) {
-        bytes.iter().for_each(|&byte| self.mix(byte.into()));
+        for &byte in bytes {
+            self.mix(byte.into());
+        }
     }
 
     fn write_u16(&mut self, word: u16) {
@@ -134,11 +136,13 @@ mod tests {
             id.hash(&mut mixer);
             mixer.finish()
         };
-        let pairs = || (0..64).flat_map(|one| (0..64).map(move |other| (one, other)));
+        let pairs = || (0..64).flat_map(|first| (0..64).map(move |other| (first, other)));
         // The map takes the bucket from the lower bits and a tag from the uppermost seven.
         for shift in [0, 57] {
             let mut counts = [0u32; 128];
-            pairs().for_each(|pair| counts[(hash(pair) >> shift) as usize % 128] += 1);
+            for pair in pairs() {
+                counts[(hash(pair) >> shift) as usize % 128] += 1;
+            }
             let mean = 4096.0 / 128.0;
             let chi: f64 = counts
                 .iter()

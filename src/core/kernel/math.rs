@@ -134,7 +134,9 @@ fn gamma_p_q_front(a: f64, x: f64, front: f64) -> (f64, f64) {
     // The number of terms grows with the square root of a.
     let terms_max = 200 + (20.0 * sqrt(a)) as u32;
     if x < a + 1.0 {
-        let (mut term, mut sum, mut n) = (1.0 / a, 1.0 / a, a);
+        let mut term = 1.0 / a;
+        let mut sum = 1.0 / a;
+        let mut n = a;
         for _ in 0..terms_max {
             n += 1.0;
             term *= x / n;

@@ -13,7 +13,9 @@ pub const KEYS_MIN: u32 = 1_024;
 #[inline(always)]
 pub fn prefetch<T>(value: *const T) {
     let load = |offset| branches::prefetch_read_data::<u8, 0>(value.cast::<u8>().wrapping_add(offset));
-    (0..size_of::<T>().div_ceil(LINE)).for_each(|line| load(line * LINE));
+    for line in 0..size_of::<T>().div_ceil(LINE) {
+        load(line * LINE);
+    }
     if size_of::<T>() > align_of::<T>() && align_of::<T>() < LINE {
         load(size_of::<T>() - 1);
     }

@@ -237,10 +237,10 @@ impl<T> Queue<T> {
             self.current.push(cell.key);
             at = cell.next;
         }
-        let order = |one: &mut Key, other: &mut Key| (*one, *other) = ((*one).max(*other), (*one).min(*other));
+        let order = |left: &mut Key, right: &mut Key| (*left, *right) = ((*left).max(*right), (*left).min(*right));
         match &mut self.current[..] {
             [] | [_] => {}
-            [one, other] => order(one, other),
+            [left, right] => order(left, right),
             [first, second, third] => {
                 order(first, second);
                 order(second, third);

@@ -213,11 +213,11 @@ mod tests {
     #[test]
     fn streams_do_not_disturb_each_other() {
         let mut alone = Stream::new(9, Purpose::Arrival, 0);
-        let (mut one, mut other) = (Stream::new(9, Purpose::Arrival, 0), Stream::new(9, Purpose::Arrival, 1));
+        let (mut left, mut right) = (Stream::new(9, Purpose::Arrival, 0), Stream::new(9, Purpose::Arrival, 1));
         for _ in 0..100 {
             let bits = alone.bits();
-            assert_ne!(other.bits(), bits);
-            assert_eq!(one.bits(), bits);
+            assert_ne!(right.bits(), bits);
+            assert_eq!(left.bits(), bits);
         }
     }
 

@@ -60,7 +60,7 @@ enum Inner {
     Table(Arc<Table>),
     Points(Arc<[(f64, f64)]>),
     Pick(Arc<[u64]>),
-    Mixture(Arc<[Part]>),
+    Mixture(Arc<[Component]>),
     /// Shared samples are shifted and scaled after each draw, which spares a copy of them.
     Shifted(u64, Arc<Sampler>),
     Scaled(f64, Arc<Sampler>),
@@ -78,11 +78,11 @@ struct Table {
 }
 
 #[derive(Debug)]
-struct Part {
-    /// The first position that selects this part.
+struct Component {
+    /// The first position that selects this component.
     first: u64,
     last: u64,
-    /// 2^128 / (number of positions that choose this part), rounded down: stretches them to 64 bits.
+    /// 2^128 / (number of positions that choose this component), rounded down: stretches them to 64 bits.
     stretch: u128,
     sampler: Sampler,
 }
@@ -171,7 +171,8 @@ impl Table {
         let low = (0..EXACT_CELLS_MAX).find(|&cell| is_line(cell)).unwrap_or(EXACT_CELLS_MAX);
         let high = (TAIL_CELLS..EXACT_CELLS_MAX).find(|&cells| is_line(CELLS - cells - 1)).unwrap_or(EXACT_CELLS_MAX);
         let edge_bits = |cell: usize| (cell as u64) << (64 - CELL_BITS);
-        (table.exact_below, table.exact_from) = (edge_bits(low), edge_bits(CELLS - high));
+        table.exact_below = edge_bits(low);
+        table.exact_from = edge_bits(CELLS - high);
         table
     }
 
@@ -216,8 +217,8 @@ impl Table {
     }
 }
 
-impl Part {
-    /// Stretches the positions that select this part to all 64 bits.
+impl Component {
+    /// Stretches the positions that select this component to all 64 bits.
     #[inline]
     fn stretch(&self, bits: u64) -> u64 {
         let within = bits - self.first;
@@ -233,14 +234,16 @@ fn mixture(parts: &[(f64, Dist)]) -> Sampler {
     if let [(_, only)] = chosen.as_slice() {
         return Sampler::of_simple(only);
     }
-    let (mut table, mut sum, mut first) = (Vec::new(), 0.0, 0u128);
+    let mut table = Vec::new();
+    let mut sum = 0.0;
+    let mut first = 0u128;
     for (index, (weight, dist)) in chosen.iter().enumerate() {
         sum += weight / total;
         // The last part ends at the last position, whatever the rounding.
         let end = if index + 1 == chosen.len() { ALL } else { ((sum * ALL as f64) as u128).min(ALL) };
         // A weight too small for a single position is never drawn.
         if end > first {
-            table.push(Part {
+            table.push(Component {
                 first: first as u64,
                 last: (end - 1) as u64,
                 stretch: two_to_128_over(end - first),
@@ -257,7 +260,8 @@ fn two_to_128_over(count: u128) -> u128 {
     if count == 1 {
         return 0;
     }
-    let (quotient, rest) = (u128::MAX / count, u128::MAX % count);
+    let quotient = u128::MAX / count;
+    let rest = u128::MAX % count;
     quotient + u128::from(rest + 1 == count)
 }
 

@@ -30,7 +30,9 @@ impl SharedSamples {
     /// `None` without values. Equal samples get equal references, so that distributions compare as their values do.
     pub fn new(mut values: Vec<u64>) -> Option<Arc<SharedSamples>> {
         let mean = (!values.is_empty()).then(|| mean_of(&values))?;
-        values.iter_mut().for_each(|value| *value = VALUE_MAX.min(*value));
+        for value in &mut values {
+            *value = VALUE_MAX.min(*value);
+        }
         values.sort_unstable();
         let mut all = all();
         let known = all.iter().filter_map(Weak::upgrade).find(|known| known.mean == mean && *known.sorted == values);
@@ -70,12 +72,12 @@ mod tests {
             |dist| Dist::Scaled { by: 3.0, of: Box::new(Dist::Mixture(vec![(1.0, Dist::Constant(5)), (2.0, dist)])) },
         ];
         for place in places {
-            let [own, referring] = [Dist::Samples(values.clone()), shared.reference()].map(place).map(|dist| {
+            let [direct, referring] = [Dist::Samples(values.clone()), shared.reference()].map(place).map(|dist| {
                 let sampler = dist.compile();
                 let draws = Vec::from_iter((0..=500).map(|at| sampler.sample(u64::MAX / 500 * at)));
                 (dist.mean(), dist.quantile(0.9), dist.cdf(100.0), sampler.constant(), draws)
             });
-            assert_eq!(own, referring);
+            assert_eq!(direct, referring);
         }
     }
 }

@@ -12,13 +12,13 @@ pub fn ascending<T: Ord>(items: &mut [T]) {
 
 /// Sorts as [`slice::sort_by_key`] does.
 pub fn by_key<T, K: Ord>(items: &mut [T], key: impl Fn(&T) -> K) {
-    by(items, |one, other| key(one).cmp(&key(other)));
+    by(items, |left, right| key(left).cmp(&key(right)));
 }
 
 /// Sorts as [`slice::sort_by`] does.
 pub fn by<T>(items: &mut [T], compare: impl Fn(&T, &T) -> Ordering) {
-    let order = sorted_indices(items.len(), &|one, other| compare(&items[one], &items[other]));
-    permute(order, &mut |one, other| items.swap(one, other));
+    let order = sorted_indices(items.len(), &|left, right| compare(&items[left], &items[right]));
+    permute(order, &mut |left, right| items.swap(left, right));
 }
 
 /// The exception, for the replicas of a request: a stable insertion sort that computes each key once.
@@ -27,19 +27,23 @@ pub(crate) fn few_by_key<T: Copy, K: Ord + Copy + Default>(items: &mut [T], key:
     let mut keys = [K::default(); 12];
     let Some(keys) = keys.get_mut(..items.len()) else { return by_key(items, key) };
     for next in 0..items.len() {
-        let (item, own, mut at) = (items[next], key(&items[next]), next);
-        while at > 0 && keys[at - 1] > own {
-            (items[at], keys[at]) = (items[at - 1], keys[at - 1]);
+        let item = items[next];
+        let next_key = key(&items[next]);
+        let mut at = next;
+        while at > 0 && keys[at - 1] > next_key {
+            items[at] = items[at - 1];
+            keys[at] = keys[at - 1];
             at -= 1;
         }
-        (items[at], keys[at]) = (item, own);
+        items[at] = item;
+        keys[at] = next_key;
     }
 }
 
 #[inline(never)]
 fn sorted_indices(count: usize, compare: &dyn Fn(usize, usize) -> Ordering) -> Vec<usize> {
     let mut order: Vec<usize> = (0..count).collect();
-    order.sort_by(|&one, &other| compare(one, other));
+    order.sort_by(|&left, &right| compare(left, right));
     order
 }
 

@@ -220,7 +220,9 @@ mod tests {
     fn obsolete_timers_do_not_pile_up_behind_live_ones() {
         let mut timers = Timers::new();
         let is_live = |number: &u64| number.is_multiple_of(1_000);
-        (0..20_000).for_each(|number| timers.set(SimTime(number), Span(1 << 20), number, number, is_live));
+        for number in 0..20_000 {
+            timers.set(SimTime(number), Span(1 << 20), number, number, is_live);
+        }
         assert!(timers.len() < 2 * SIFTED);
         assert_eq!((0..timers.len()).map(|_| timers.take_least()).filter(is_live).count(), 20);
     }

@@ -48,7 +48,8 @@ impl HeldBack {
     /// Gives up the entries that are left at the first fault, each with whether its operation is still open. The parts of an
     /// update and the gets of a multi-get go together.
     pub fn end(&mut self, now: SimTime) -> Vec<(Held, bool)> {
-        (self.undecided, self.ended_at) = (0, now);
+        self.undecided = 0;
+        self.ended_at = now;
         let mut open: BTreeMap<_, i64> = BTreeMap::new();
         for held in &self.entries {
             *open.entry((held.due, held.session)).or_default() += match held.entry {

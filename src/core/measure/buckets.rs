@@ -35,7 +35,8 @@ impl Buckets {
             let [first, last] = ends.map(Histogram::<11>::cell);
             let parts = (last + 1 - first) as u64;
             let before = |cell: usize| ((cell - first) as u64 * count + parts / 2) / parts;
-            cells.extend((first..=last).map(|cell| (cell, before(cell + 1) - before(cell))).filter(|it| it.1 > 0));
+            cells
+                .extend((first..=last).map(|cell| (cell, before(cell + 1) - before(cell))).filter(|entry| entry.1 > 0));
         }
         let min = spread.histogram().range().map_or(0, |(least, _)| least);
         Buckets { cells, count: spread.count(), min, max: spread.max() }
@@ -48,16 +49,16 @@ impl Buckets {
 
     /// The one value that a cell stands for, if it is a spike.
     fn spike_in(&self, cell: usize) -> Option<u64> {
-        let count = |cell| self.cells.binary_search_by_key(&cell, |own| own.0).map_or(0, |at| self.cells[at].1);
-        let own = (Histogram::<11>::least(cell), Histogram::<11>::least(cell + 1) - 1, count(cell));
-        histogram::spike(own, count(cell.wrapping_sub(1)).max(count(cell + 1)))
+        let count = |cell| self.cells.binary_search_by_key(&cell, |entry| entry.0).map_or(0, |at| self.cells[at].1);
+        let bucket = (Histogram::<11>::least(cell), Histogram::<11>::least(cell + 1) - 1, count(cell));
+        histogram::spike(bucket, count(cell.wrapping_sub(1)).max(count(cell + 1)))
             .map(|value| value.clamp(self.min, self.max))
     }
 
     /// These values without some of them. Their range still bounds the rest.
     pub(super) fn without(mut self, some: &Buckets) -> Buckets {
         for (cell, count) in &mut self.cells {
-            *count -= some.cells.binary_search_by_key(cell, |own| own.0).map_or(0, |at| some.cells[at].1);
+            *count -= some.cells.binary_search_by_key(cell, |entry| entry.0).map_or(0, |at| some.cells[at].1);
         }
         self.cells.retain(|(_, count)| *count > 0);
         Buckets { count: self.count - some.count, ..self }
@@ -114,10 +115,12 @@ impl Times<'_> {
         let cut = Histogram::<11>::cell(ns.min(LARGEST));
         let counts_cut_cell = self.ok.spike_in(cut).map_or(counts_cut_cell, |value| value >= ns);
         let first = cut + usize::from(!counts_cut_cell && Histogram::<11>::least(cut) < ns);
-        let slow = match () {
-            () if ns <= self.ok.min => self.ok.count,
-            () if ns > self.ok.max => 0,
-            () => self.ok.cells.iter().rev().take_while(|(cell, _)| *cell >= first).map(|(_, count)| count).sum(),
+        let slow = if ns <= self.ok.min {
+            self.ok.count
+        } else if ns > self.ok.max {
+            0
+        } else {
+            self.ok.cells.iter().rev().take_while(|(cell, _)| *cell >= first).map(|(_, count)| count).sum()
         };
         slow + self.failed
     }
@@ -137,19 +140,21 @@ mod tests {
 
     fn cells(values: &[u64]) -> Buckets {
         let mut spread = DurationStats::<11>::default();
-        values.iter().for_each(|value| spread.record(*value));
+        for value in values.iter() {
+            spread.record(*value);
+        }
         Buckets::of(&spread)
     }
 
     #[test]
     fn merged_cells_are_those_of_all_values_together() {
-        let (one, two) = ([5u64, 9_000, 70_000, 70_000], [5u64, 8, 80_000_000]);
-        let mut merged = cells(&one);
+        let (first, two) = ([5u64, 9_000, 70_000, 70_000], [5u64, 8, 80_000_000]);
+        let mut merged = cells(&first);
         merged.add(&cells(&two));
-        let all: Vec<u64> = one.iter().chain(&two).copied().collect();
+        let all: Vec<u64> = first.iter().chain(&two).copied().collect();
         assert_eq!(merged, cells(&all));
         let mut other_way = cells(&two);
-        other_way.add(&cells(&one));
+        other_way.add(&cells(&first));
         assert_eq!(other_way, merged, "the order does not matter");
         assert_eq!((merged.count, merged.max, merged.quantile(0.5)), (7, 80_000_000, 9_004));
     }

@@ -80,7 +80,9 @@ pub struct DetectionTotals {
 impl Detection {
     pub fn new(node_count: u32, members: &[NodeId]) -> Detection {
         let mut detection = Detection { nodes: vec![NodeState::default(); node_count as usize], ..Default::default() };
-        members.iter().for_each(|member| detection.update(*member, |state| state.is_member = true));
+        for member in members {
+            detection.update(*member, |state| state.is_member = true);
+        }
         detection
     }
 
@@ -94,9 +96,9 @@ impl Detection {
                 sums.squares = change(sums.squares, state.suspected_by * state.suspected_by);
             }
         };
-        apply(state, |sum, own| sum - own);
+        apply(state, |sum, part| sum - part);
         edit(state);
-        apply(state, |sum, own| sum + own);
+        apply(state, |sum, part| sum + part);
     }
 
     fn count(&mut self, is_measured: bool, add: impl Fn(&mut DetectionTotals)) {
@@ -113,7 +115,8 @@ impl Detection {
         }
         let [running, down] = self.sums;
         let others = running.members.saturating_sub(1);
-        let (wrong, mut apart) = ([running.suspicions, running.members * others], [0; 2]);
+        let wrong = [running.suspicions, running.members * others];
+        let mut apart = [0; 2];
         for (sums, observers) in [(running, others), (down, running.members)] {
             // If s of the observers suspect a member, s × (observers − s) pairs disagree about it.
             let pairs = observers * observers.saturating_sub(1) / 2;
@@ -192,13 +195,17 @@ impl Detection {
             self.update(peer, |state| state.suspected_by = state.suspected_by + is - was);
         }
         let pairs = Vec::from_iter(self.held.keys().filter(|pair| pair.0 == node || pair.1 == node).copied());
-        pairs.into_iter().for_each(|pair| self.review(now, pair));
+        for pair in pairs {
+            self.review(now, pair);
+        }
     }
 
     /// A node crashes, and forgets its suspicions, or is paused, and keeps them.
     pub fn down(&mut self, now: SimTime, node: NodeId, has_crashed: bool) {
         if has_crashed {
-            self.suspects_of(node).into_iter().for_each(|peer| self.trusts(now, node, peer));
+            for peer in self.suspects_of(node) {
+                self.trusts(now, node, peer);
+            }
         }
         let state = self.nodes[node.index()];
         if !state.is_down {
@@ -239,7 +246,9 @@ impl Detection {
 }
 
 fn add<T: std::ops::AddAssign>(sums: &mut [T; 2], more: [T; 2]) {
-    sums.iter_mut().zip(more).for_each(|(sum, more)| *sum += more);
+    for (sum, more) in sums.iter_mut().zip(more) {
+        *sum += more;
+    }
 }
 
 fn share([part, whole]: [u128; 2]) -> Option<f64> {

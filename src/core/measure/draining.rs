@@ -83,7 +83,9 @@ impl Draining {
 
     fn recover(&mut self, now: SimTime, recovery: Recovery) {
         self.recent.push_back((now, recovery));
-        Vec::from_iter(self.backlogs.keys().copied()).into_iter().for_each(|owner| self.start(now, owner));
+        for owner in Vec::from_iter(self.backlogs.keys().copied()) {
+            self.start(now, owner);
+        }
     }
 
     pub fn on_stored(&mut self, now: SimTime, holder: NodeId, owner: NodeId) {
@@ -105,7 +107,9 @@ impl Draining {
     }
 
     pub fn on_data_lost(&mut self, now: SimTime, holder: Inspected<'_>) {
-        Vec::from_iter(self.backlogs.keys().copied()).into_iter().for_each(|owner| self.on_gone(now, holder, owner));
+        for owner in Vec::from_iter(self.backlogs.keys().copied()) {
+            self.on_gone(now, holder, owner);
+        }
     }
 
     pub fn on_down(&mut self, node: NodeId) {
@@ -118,7 +122,9 @@ impl Draining {
     }
 
     pub fn on_fault_begins(&mut self, step: u32) {
-        self.active.extend(self.obstacles.contains_key(&step).then_some(step));
+        if self.obstacles.contains_key(&step) {
+            self.active.push(step);
+        }
     }
 
     pub fn on_fault_ends(&mut self, now: SimTime, step: u32, had_effect: bool) {

@@ -97,8 +97,8 @@ impl<'a> At<'a> {
 
     pub fn rate(&self, metric: &Metric, events: u64) -> Weighted {
         let seconds = match metric {
-            Metric::Rate(_) => self.active_seconds(&self.window.of_its_operations(), |it| it.offered_to),
-            _ => self.active_seconds(self.window, |it| it.to),
+            Metric::Rate(_) => self.active_seconds(&self.window.of_its_operations(), |activity| activity.offered_to),
+            _ => self.active_seconds(self.window, |activity| activity.to),
         };
         ratio(events as f64, seconds)
     }
@@ -128,7 +128,9 @@ impl<'a> At<'a> {
     #[expect(clippy::too_many_lines, reason = "a table with a row for each metric")]
     pub fn value(&self, metric: &Metric) -> Weighted {
         let &At { setup, tally, all, window, scope, .. } = self;
-        let (run, end, detection) = (|| self.run(), || &self.run().end, || self.detection());
+        let run = || self.run();
+        let end = || &self.run().end;
+        let detection = || self.detection();
         let seconds = window.length.as_secs();
 
         let reads = tally.missed.count() as f64;
@@ -196,19 +198,21 @@ impl<'a> At<'a> {
                 // An estimate takes reads from a little before its time, too.
                 let is_hiding =
                     || self.last_seen_stale(0.99).is_some_and(|ns| after.0.0 as f64 > (1.2 * ns).max(ns + 5e4));
-                match () {
-                    () if is_short => TOO_FEW,
-                    () if reads > 0 && is_hiding() => NOT_JUDGED,
-                    () => ratio(fresh as f64, reads as f64),
+                if is_short {
+                    TOO_FEW
+                } else if reads > 0 && is_hiding() {
+                    NOT_JUDGED
+                } else {
+                    ratio(fresh as f64, reads as f64)
                 }
             }
             Metric::Visibility(_) => self.visibility(metric),
             Metric::WithinVersions(versions) => {
-                share_within(tally, &|own| Some(own.missed.count_from(u64::from(versions.0) + 1)))
+                share_within(tally, &|reads| Some(reads.missed.count_from(u64::from(versions.0) + 1)))
             }
             // The read misses more than K if the one after the K oldest had been acknowledged long enough.
             Metric::WithinVersionsAt(versions, after) => {
-                share_within(tally, &|own| Some(own.missed_age.get(versions.0 as usize)?.count_from(after.0.0)))
+                share_within(tally, &|reads| Some(reads.missed_age.get(versions.0 as usize)?.count_from(after.0.0)))
             }
             Metric::Siblings(_) => of_spread(&tally.siblings, metric, 1.0),
             Metric::SiblingsShare(versions) => {
@@ -240,11 +244,11 @@ impl<'a> At<'a> {
             Metric::HintsPastWindow => count(stats().hints_past_window),
             Metric::ReadsHedged => ratio(stats().hedged_reads as f64, stats().gets_coordinated as f64),
             Metric::ReadsMismatched => ratio(stats().digest_mismatches as f64, stats().gets_coordinated as f64),
-            Metric::HintsHeldMax => count(self.peak(|it| it.hints_held, |it| it.hints_held_max)),
-            Metric::HintsBytesMax => count(self.peak(|it| it.hints_bytes, |it| it.hints_bytes_max)),
+            Metric::HintsHeldMax => count(self.peak(|stats| stats.hints_held, |stats| stats.hints_held_max)),
+            Metric::HintsBytesMax => count(self.peak(|stats| stats.hints_bytes, |stats| stats.hints_bytes_max)),
             Metric::HintsAgeMax => {
-                let age = self.final_stats().map(|it| it.hints_age_max).max().unwrap_or(0) as f64 / 1e6;
-                let is_over = self.final_stats().all(|it| it.hints_held == 0);
+                let age = self.final_stats().map(|stat| stat.hints_age_max).max().unwrap_or(0) as f64 / 1e6;
+                let is_over = self.final_stats().all(|stat| stat.hints_held == 0);
                 when(age > 0.0, if is_over { number(age) } else { MetricValue::AtLeast(age).into() })
             }
             Metric::HintsDrainTime => run().recorder.draining.time().into(),
@@ -285,8 +289,8 @@ impl<'a> At<'a> {
             Metric::Bytes(class) => per_op(per_class(window, class, 1)),
             Metric::QueueWait(_) => self.queue_wait(&stats(), metric),
             Metric::QueueLengthMax => {
-                let has_queues = end().nodes.iter().any(|it| it.queue_tasks > 0);
-                when(has_queues, count(self.peak(|it| it.queue_length, |it| it.queue_length_max)))
+                let has_queues = end().nodes.iter().any(|node| node.queue_tasks > 0);
+                when(has_queues, count(self.peak(|stats| stats.queue_length, |stats| stats.queue_length_max)))
             }
             Metric::QueueRefused => count(stats().queue_refused),
             Metric::QueueExpired => count(stats().queue_expired),
@@ -409,8 +413,8 @@ impl<'a> At<'a> {
             Metric::ResurrectedItems => self.judged(|judged| count(judged.resurrected)),
             Metric::ResurrectedLasting => self.judged(|judged| count(judged.resurrected_lasting)),
             Metric::RecoveryTime => self.judged(|judged| {
-                let all = judged.recoveries.iter().filter(|one| self.covers(one.step));
-                all.map(|one| recovery(*one)).reduce(longer).map_or(NOTHING, Weighted::from)
+                let all = judged.recoveries.iter().filter(|recovery| self.covers(recovery.step));
+                all.map(|span| recovery(*span)).reduce(longer).map_or(NOTHING, Weighted::from)
             }),
             Metric::ConvergenceTime => self.judged(|judged| match judged.converged {
                 Converged::Nothing => NOTHING,
@@ -418,14 +422,14 @@ impl<'a> At<'a> {
                 Converged::Never => NEVER,
             }),
             Metric::DivergentKeysMax => {
-                self.judged(|judged| count(self.replicas().map_or(judged.divergent_max, |own| own.divergent_max)))
+                self.judged(|judged| count(self.replicas().map_or(judged.divergent_max, |levels| levels.divergent_max)))
             }
             Metric::DivergentKeysMean => self.judged(|judged| {
-                let of_part = |own: &ReplicaLevels| own.divergent_sum as f64 / window.length.0 as f64;
+                let of_part = |levels: &ReplicaLevels| levels.divergent_sum as f64 / window.length.0 as f64;
                 when(seconds > 0.0, number(self.replicas().map_or(judged.divergent_mean, of_part)))
             }),
             Metric::DivergentKeysEnd => {
-                self.judged(|judged| count(self.replicas().map_or(judged.divergent_end, |own| own.divergent_end)))
+                self.judged(|judged| count(self.replicas().map_or(judged.divergent_end, |levels| levels.divergent_end)))
             }
             Metric::DivergentKeysLasting => self.judged(|judged| {
                 when(judged.divergent_end == 0 || !judged.may_still_converge, count(judged.divergent_end))
@@ -462,7 +466,7 @@ impl<'a> At<'a> {
     fn active_seconds(&self, window: &WindowTotals, end: fn(&Activity) -> SimTime) -> f64 {
         let all = &self.run().end.activities;
         let chosen = all.iter().enumerate().filter(|(group, _)| self.setup.has_group(self.scope.client, *group));
-        let active = window.length_during(chosen.map(|(_, it)| it.from..end(it)).collect());
+        let active = window.length_during(chosen.map(|(_, activity)| activity.from..end(activity)).collect());
         // After the load, the last few answers would give a rate of a few milliseconds.
         let is_idle = self.run().end.load_ended_at.is_some_and(|end| window.opened_at() >= Some(end));
         if active > Span::ZERO && !is_idle { active } else { window.length }.as_secs()
@@ -495,31 +499,35 @@ impl<'a> At<'a> {
     /// For all clients together: the earliest time after which a group has no reads, although its latest ones were fresh with
     /// less than this probability. Later reads are of the other groups only, and would hide it.
     fn last_seen_stale(&self, chance: f64) -> Option<f64> {
-        let (run, whole) =
-            (self.run.filter(|_| self.scope.client.is_none() && self.bucket.is_none())?, &self.tally.freshness);
-        let groups = (0..run.recorder.groups).filter(|_| run.recorder.groups > 1 && whole.pairs() == 0);
+        let run = self.run?;
+        if self.scope.client.is_some() || self.bucket.is_some() {
+            return None;
+        }
+        let whole = &self.tally.freshness;
+        let groups = if run.recorder.groups > 1 && whole.pairs() == 0 { 0..run.recorder.groups } else { 0..0 };
         let groups = groups.map(|group| run.tally(self.scope.window, Some(GroupId(group as u16))));
-        let weighty = groups.filter(|own| own.stale as f64 > (1.0 - chance) * whole.reads() as f64);
-        weighty.filter_map(|own| own.freshness.stale_until(chance)).reduce(f64::min)
+        let weighty = groups.filter(|group| group.stale as f64 > (1.0 - chance) * whole.reads() as f64);
+        weighty.filter_map(|reads| reads.freshness.stale_until(chance)).reduce(f64::min)
     }
 
     /// Makes a statistic of stale reads a lower bound if it depends on reads that missed more than the judge remembers.
-    fn unless_cut(&self, metric: &Metric, own: Weighted) -> Weighted {
-        let (MetricValue::Number(least), Some(_), Some(of)) = (own.value, &self.tally.cut, metric.distribution())
+    fn unless_cut(&self, metric: &Metric, measured: Weighted) -> Weighted {
+        let (MetricValue::Number(least), Some(_), Some(of)) = (measured.value, &self.tally.cut, metric.distribution())
         else {
-            return own;
+            return measured;
         };
         let known = metric.quantile().and_then(|q| Some(self.samples_of(of)?.quantile(of, q)));
         let known = known.filter(|value| value.is_finite());
-        Weighted { value: known.map_or(MetricValue::AtLeast(least), MetricValue::Number), ..own }
+        Weighted { value: known.map_or(MetricValue::AtLeast(least), MetricValue::Number), ..measured }
     }
 
     /// The longest recovery. A change of the members that is not complete has not recovered either.
     fn recovered_after(&self) -> MetricValue {
         let end = &self.run().end;
-        let recoveries = end.recoveries.iter().filter(|one| self.covers(one.step));
-        let took = recoveries
-            .map(|one| one.to.map_or(MetricValue::Never, |to| MetricValue::Number(to.since(one.from).as_ms())));
+        let recoveries = end.recoveries.iter().filter(|recovery| self.covers(recovery.step));
+        let took = recoveries.map(|recovery| {
+            recovery.to.map_or(MetricValue::Never, |to| MetricValue::Number(to.since(recovery.from).as_ms()))
+        });
         let moving = end.moves.iter().filter(|change| self.covers(change.step) && change.to.is_none());
         took.chain(moving.map(|_| MetricValue::Never)).reduce(longer).unwrap_or(MetricValue::NothingToMeasure)
     }
@@ -527,7 +535,8 @@ impl<'a> At<'a> {
     fn latency(&self, op: MetricOp, kind: LatencyKind) -> Ref<'a, DurationStats> {
         let is_there = matches!(&*self.latencies.borrow(), Some((of, known, _)) if (*of, *known) == (op, kind));
         if !is_there {
-            let (outcome, from_sent) = ((kind == LatencyKind::OfSuccesses).then_some(0), kind == LatencyKind::FromSent);
+            let outcome = (kind == LatencyKind::OfSuccesses).then_some(0);
+            let from_sent = kind == LatencyKind::FromSent;
             let latency = self.tally.latency(op as usize, outcome, from_sent);
             self.latencies.replace(Some((op, kind, latency)));
         }
@@ -569,8 +578,8 @@ impl<'a> At<'a> {
             Some(run) if self.bucket.is_none() => run.loads_in(self.scope.window),
             _ => self.loads,
         };
-        let levels = self.levels().filter(|_| kind == LoadKind::Stored);
-        let (loads, total) = levels.map_or_else(|| &by_kind()[kind as usize], |own| &own.stored);
+        let levels = if kind == LoadKind::Stored { self.levels() } else { None };
+        let (loads, total) = levels.map_or_else(|| &by_kind()[kind as usize], |levels| &levels.stored);
         let chosen = match &self.scope.nodes {
             None => loads.iter().map(|(_, load)| *load).collect(),
             Some(nodes) => {
@@ -623,8 +632,8 @@ impl<'a> At<'a> {
 /// The work of nodes or network for each operation. Their counters cover the time in which the window was open, and so also
 /// the operations that it has `moved` to another.
 fn per_operation(work: u64, counted: u64, moved: i64) -> Weighted {
-    let own = ratio(work as f64, counted.saturating_add_signed(moved) as f64);
-    Weighted { weight: if own.weight > 0.0 { counted as f64 } else { 0.0 }, ..own }
+    let value = ratio(work as f64, counted.saturating_add_signed(moved) as f64);
+    Weighted { weight: if value.weight > 0.0 { counted as f64 } else { 0.0 }, ..value }
 }
 
 /// The share of the reads that are not `beyond` a limit. It is unknown if a read may be beyond it by writes that the judge
@@ -632,7 +641,10 @@ fn per_operation(work: u64, counted: u64, moved: i64) -> Weighted {
 fn share_within(tally: &Tally, beyond: &dyn Fn(&Tally) -> Option<u64>) -> Weighted {
     let is_known = tally.cut.as_deref().is_none_or(|cut| beyond(cut) == Some(cut.stale));
     let reads = tally.missed.count();
-    beyond(tally).filter(|_| is_known).map_or(NOT_JUDGED, |beyond| ratio((reads - beyond) as f64, reads as f64))
+    match beyond(tally) {
+        Some(beyond) if is_known => ratio((reads - beyond) as f64, reads as f64),
+        _ => NOT_JUDGED,
+    }
 }
 
 fn stand_in_share(stats: &Stats) -> Weighted {
@@ -738,6 +750,6 @@ pub(super) fn recovery(recovery: Recovery) -> MetricValue {
     recovery.took.map_or(MetricValue::Never, |took| MetricValue::Number(took.as_ms()))
 }
 
-fn longer(one: MetricValue, other: MetricValue) -> MetricValue {
-    if one.number() >= other.number() { one } else { other }
+fn longer(left: MetricValue, right: MetricValue) -> MetricValue {
+    if left.number() >= right.number() { left } else { right }
 }

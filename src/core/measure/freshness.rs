@@ -108,14 +108,17 @@ impl Freshness {
     pub fn thresholds(&self) -> impl Iterator<Item = (Threshold, u64)> {
         let range = self.thresholds.range().unwrap_or_default();
         let some_day = self.thresholds.cells().flat_map(move |(least, greatest, pairs)| {
-            let (has_least, has_greatest) = (least <= range.0, greatest >= range.1);
+            let has_least = least <= range.0;
+            let has_greatest = greatest >= range.1;
             let at = if has_least { range.0 } else { least };
             let last = u64::from(has_greatest && range.1 > at);
             let rest = pairs - last;
             let rows = [(at, rest), (range.1, last)];
             rows.into_iter().filter(|(_, pairs)| *pairs > 0).map(|(ns, pairs)| (Threshold::From(Span(ns)), pairs))
         });
-        some_day.chain((self.never > 0).then_some((Threshold::Never, self.never))).filter(|_| !self.has_unpaired)
+        let never = (self.never > 0).then_some((Threshold::Never, self.never));
+        let known = if self.has_unpaired { None } else { Some(some_day.chain(never)) };
+        known.into_iter().flatten()
     }
 
     /// Pairs of a write and a read.
@@ -186,7 +189,10 @@ impl Freshness {
     /// How long after an acknowledgement the latest read began, at least, in nanoseconds. `None` for pairs, which tell of
     /// all times.
     pub(super) fn latest_read(&self) -> Option<f64> {
-        self.cells().last().filter(|_| self.pairs() == 0).map(|(cell, _)| Times::least(cell) as f64)
+        if self.pairs() > 0 {
+            return None;
+        }
+        self.cells().last().map(|(cell, _)| Times::least(cell) as f64)
     }
 
     /// Whether no read was stale, nor would have been if it had begun earlier.
@@ -244,21 +250,24 @@ impl Freshness {
     fn stretch(&self, after: Span) -> ([u64; 2], std::ops::RangeInclusive<usize>) {
         let reach = (after.0 / 10).max(50_000);
         let middle = Times::cell(after.0);
-        let (low, high) = (Times::cell(after.0.saturating_sub(reach)), Times::cell(after.0.saturating_add(reach)));
+        let low = Times::cell(after.0.saturating_sub(reach));
+        let high = Times::cell(after.0.saturating_add(reach));
         let at = |cell: usize| self.cells.get(cell).copied().unwrap_or_default();
         let mut sum = at(middle);
         // `fresh_at(0s)` uses only reads sent at the instant of the acknowledgement, if there are any.
         if after == Span::ZERO && sum[1] >= 10 {
             return (sum, middle..=middle);
         }
-        let (mut below, mut above) = (middle, middle);
+        let mut below = middle;
+        let mut above = middle;
         while sum[1] < READS_AROUND && (below > low || above < high) {
-            let sides = [(below > low).then(|| below - 1), (above < high).then_some(above + 1)];
-            below = sides[0].unwrap_or(below);
-            above = sides[1].unwrap_or(above);
-            for cell in sides.into_iter().flatten() {
-                sum[0] += at(cell)[0];
-                sum[1] += at(cell)[1];
+            if below > low {
+                below -= 1;
+                sum = plus(sum, at(below));
+            }
+            if above < high {
+                above += 1;
+                sum = plus(sum, at(above));
             }
         }
         (sum, below..=above)
@@ -287,7 +296,10 @@ impl Freshness {
 
     /// The time of the latest read, if even the latest reads are fresh with less than this probability.
     pub(super) fn stale_until(&self, chance: f64) -> Option<f64> {
-        let (last, _) = self.cells().last().filter(|_| self.visibility_by_reads(chance).is_none())?;
+        let (last, _) = self.cells().last()?;
+        if self.visibility_by_reads(chance).is_some() {
+            return None;
+        }
         Some(Times::least(last) as f64)
     }
 
@@ -300,7 +312,8 @@ impl Freshness {
             {
                 pools.pop();
                 let last = pools.last_mut().expect("two were there");
-                (last.1, last.2) = (f1 + f2, n1 + n2);
+                last.1 = f1 + f2;
+                last.2 = n1 + n2;
             }
         }
         let found = pools.iter().find(|(_, fresh, reads)| *fresh as f64 >= chance * *reads as f64);
@@ -317,6 +330,10 @@ fn extend<T: Clone>(cells: &mut Vec<T>, length: usize, empty: T) {
         cells.reserve_exact(length + length / 2 - cells.len());
     }
     cells.resize(length, empty);
+}
+
+fn plus(left: [u64; 2], right: [u64; 2]) -> [u64; 2] {
+    [left[0] + right[0], left[1] + right[1]]
 }
 
 #[cfg(test)]
@@ -337,8 +354,12 @@ mod tests {
     #[test]
     fn reads_at_the_instant_of_the_ack_stand_for_themselves() {
         let mut freshness = Freshness::default();
-        (0..40).for_each(|read| freshness.record(Span::ZERO, SimTime(read), read % 4 != 0));
-        (0..400).for_each(|read| freshness.record(Span(100 * read + 1), SimTime(read), true));
+        for read in 0..40 {
+            freshness.record(Span::ZERO, SimTime(read), read % 4 != 0);
+        }
+        for read in 0..400 {
+            freshness.record(Span(100 * read + 1), SimTime(read), true);
+        }
         assert_eq!(freshness.around(Span::ZERO), [30, 40]);
     }
 
@@ -357,7 +378,9 @@ mod tests {
         assert!((5e6..5.01e6).contains(&at), "{at}");
         assert_eq!(freshness.visibility(0.999), None);
         let mut again = Freshness::default();
-        freshness.thresholds().for_each(|(threshold, pairs)| again.tried(threshold, pairs));
+        for (threshold, pairs) in freshness.thresholds() {
+            again.tried(threshold, pairs);
+        }
         assert!(freshness.thresholds().eq(again.thresholds()) && again.pairs() == 100);
         again.add(&freshness);
         assert_eq!(again.around(Span::from_ms(6)), [198, 200]);
@@ -386,8 +409,9 @@ mod tests {
         let band = |reads: u64| {
             let mut freshness = Freshness::default();
             for write in 0..10_000 / reads {
-                (0..reads)
-                    .for_each(|_| freshness.record(Span::from_ms(50), SimTime(write * 1_000_000), write % 10 != 3));
+                for _ in 0..reads {
+                    freshness.record(Span::from_ms(50), SimTime(write * 1_000_000), write % 10 != 3);
+                }
             }
             let (low, high, independent) = freshness.band(Span::from_ms(50)).expect("there are reads");
             assert!(low < 0.9 && 0.9 < high && independent == Independent::Writes);
@@ -399,7 +423,9 @@ mod tests {
         let mut runs = Freshness::default();
         for seed in 1..=8u64 {
             let mut run = Freshness::default();
-            (0..100).for_each(|read| run.record(Span::from_ms(50), SimTime(read), read % 100 >= 5 + seed));
+            for read in 0..100 {
+                run.record(Span::from_ms(50), SimTime(read), read % 100 >= 5 + seed);
+            }
             runs.add_run(&run, seed);
             assert_eq!(runs.band(Span::from_ms(50)).is_some(), seed > 1);
         }

@@ -92,11 +92,15 @@ impl<const B: u32> Histogram<B> {
         let more = self.counts.len() / 2;
         let first = if cells.start < old.start { cells.start.min(old.start.saturating_sub(more)) } else { old.start };
         let end = if cells.end > old.end { cells.end.max(old.end + more) } else { old.end };
-        let (first, end) = (first / margin * margin, end.next_multiple_of(margin));
+        let first = first / margin * margin;
+        let end = end.next_multiple_of(margin);
         let mut counts = vec![0; end - first];
         counts[old.start - first..][..self.counts.len()].copy_from_slice(&self.counts);
-        std::mem::take(&mut self.few).into_iter().for_each(|(cell, count)| counts[cell - first] += count);
-        (self.counts, self.first) = (counts, first);
+        for (cell, count) in std::mem::take(&mut self.few) {
+            counts[cell - first] += count;
+        }
+        self.counts = counts;
+        self.first = first;
     }
 
     /// The range of cells that may be non-empty.
@@ -122,10 +126,12 @@ impl<const B: u32> Histogram<B> {
             if cells.start < self.first || cells.end > self.first + self.counts.len() {
                 self.make_room(cells.clone());
             }
-            self.counts[cells.start - self.first..]
+            for (mine, theirs) in self.counts[cells.start - self.first..]
                 .iter_mut()
                 .zip(&other.counts[cells.start - other.first..][..cells.len()])
-                .for_each(|(mine, theirs)| *mine = mine.wrapping_add(*theirs));
+            {
+                *mine = mine.wrapping_add(*theirs);
+            }
         }
         let (mine_least, mine_greatest) = self.range.unwrap_or((least, greatest));
         self.range = Some((least.min(mine_least), greatest.max(mine_greatest)));
@@ -174,16 +180,16 @@ impl<const B: u32> Histogram<B> {
     }
 
     fn count_in(&self, cell: usize) -> u64 {
-        let listed = self.few.iter().filter(|(own, _)| *own == cell).map(|(_, count)| count);
+        let listed = self.few.iter().filter(|(listed, _)| *listed == cell).map(|(_, count)| count);
         listed.chain(self.counts.get(cell.wrapping_sub(self.first))).sum()
     }
 
     /// The one value that a cell stands for, if it is a [`spike`].
     pub(super) fn spike_in(&self, cell: usize) -> Option<u64> {
         let (least, greatest) = self.range?;
-        let own = (Self::least(cell), Self::least(cell + 1) - 1, self.count_in(cell));
+        let bucket = (Self::least(cell), Self::least(cell + 1) - 1, self.count_in(cell));
         let neighbours = self.count_in(cell.wrapping_sub(1)).max(self.count_in(cell + 1));
-        spike(own, neighbours).map(|value| value.clamp(least, greatest))
+        spike(bucket, neighbours).map(|value| value.clamp(least, greatest))
     }
 
     /// The number of values that are greater or equal.
@@ -213,7 +219,7 @@ fn merged_cells(few: &[(usize, u64)]) -> Vec<(usize, u64)> {
     let mut cells = few.to_vec();
     cells.sort_unstable_by_key(|(cell, _)| *cell);
     let united =
-        cells.chunk_by(|one, other| one.0 == other.0).map(|same| (same[0].0, same.iter().map(|it| it.1).sum()));
+        cells.chunk_by(|left, right| left.0 == right.0).map(|same| (same[0].0, same.iter().map(|entry| entry.1).sum()));
     united.filter(|(_, count)| *count > 0).collect()
 }
 
@@ -263,12 +269,15 @@ pub fn quantile(cells: impl Iterator<Item = (u64, u64, u64)>, q: f64, count: u64
 
 /// A quantile from the filled cells of a `Histogram<B>`, by number and count; `None` if it lies beyond them all.
 pub(super) fn quantile_among<const B: u32>(cells: &[(usize, u64)], q: f64, count: u64) -> Option<u64> {
-    let (mut rank, mut at) = (rank(q, count), 0);
+    let mut rank = rank(q, count);
+    let mut at = 0;
     while cells.get(at)?.1 < rank {
-        (rank, at) = (rank - cells[at].1, at + 1);
+        rank -= cells[at].1;
+        at += 1;
     }
     // Only this cell and its neighbours need their bounds.
-    let (first, least) = (at.saturating_sub(1), Histogram::<B>::least);
+    let first = at.saturating_sub(1);
+    let least = Histogram::<B>::least;
     let near = cells[first..].iter().map(|(cell, count)| (least(*cell), least(*cell + 1) - 1, *count));
     Some(of_rank(near, if first < at { rank + cells[first].1 } else { rank }))
 }
@@ -288,8 +297,8 @@ fn around_rank(few: &[(usize, u64)], rank: u64) -> Option<(Vec<(usize, u64)>, u6
     (rank <= few.len() as u64 && few.iter().all(|(_, count)| *count == 1)).then_some(())?;
     let mut cells: Vec<usize> = few.iter().map(|(cell, _)| *cell).collect();
     let cell = *cells.select_nth_unstable(rank as usize - 1).1;
-    let near: Vec<(usize, u64)> = few.iter().copied().filter(|(own, _)| own.abs_diff(cell) <= 1).collect();
-    let below = cells[..rank as usize].iter().filter(|own| **own + 1 < cell).count();
+    let near: Vec<(usize, u64)> = few.iter().copied().filter(|(listed, _)| listed.abs_diff(cell) <= 1).collect();
+    let below = cells[..rank as usize].iter().filter(|listed| **listed + 1 < cell).count();
     Some((merged_cells(&near), below as u64))
 }
 
@@ -302,7 +311,8 @@ fn of_rank(mut cells: impl Iterator<Item = (u64, u64, u64)>, mut rank: u64) -> u
             let neighbours = below.into_iter().chain(above).map(|other| other.2).max().unwrap_or(0);
             return spike(cell, neighbours).unwrap_or_else(|| within(cell, rank));
         }
-        (rank, before) = (rank - here, Some(cell));
+        rank -= here;
+        before = Some(cell);
     }
     0
 }
@@ -340,7 +350,9 @@ mod tests {
     #[test]
     fn quantiles_have_three_digits() {
         let mut histogram = Histogram::<11>::default();
-        (1..=100_000u64).for_each(|us| histogram.record(us * 1_000));
+        for us in 1..=100_000u64 {
+            histogram.record(us * 1_000);
+        }
         for (q, us) in [(0.5, 50_000.0), (0.99, 99_000.0), (0.999, 99_900.0), (1.0, 100_000.0)] {
             let found = histogram.quantile(q, 100_000) as f64 / 1e3;
             assert!((found / us - 1.0).abs() < 0.0005, "{found} for {us}");
@@ -358,7 +370,9 @@ mod tests {
                     .map(|_| 50_000_000 + (-crate::kernel::math::ln(1.0 - draws.unit()) * 1e6) as u64)
                     .collect();
                 let mut histogram = Histogram::<11>::default();
-                values.iter().for_each(|value| histogram.record(*value));
+                for value in values.iter() {
+                    histogram.record(*value);
+                }
                 values.sort_unstable();
                 let exact = values[rank - 1] as f64;
                 bias += (histogram.quantile(q, 1_000) as f64 - exact) / 400.0;
@@ -390,8 +404,12 @@ mod tests {
     fn a_constant_among_other_values_keeps_its_value() {
         for (constant, times) in [(10_000_000, 8), (10_250_000, 100), (28_000_000, 2 * FEW as u64)] {
             let mut histogram = Histogram::<11>::default();
-            (0..times).for_each(|_| histogram.record(constant));
-            [constant / 2, constant * 2].into_iter().for_each(|other| histogram.record(other));
+            for _ in 0..times {
+                histogram.record(constant);
+            }
+            for other in [constant / 2, constant * 2] {
+                histogram.record(other);
+            }
             assert_eq!([0.3, 0.7].map(|q| histogram.quantile(q, times + 2)), [constant; 2]);
             assert_eq!([constant, constant + 1].map(|from| histogram.count_from(from)), [times + 1, 1]);
         }
@@ -438,14 +456,16 @@ mod tests {
     #[test]
     fn listed_values_count_like_those_of_the_array() {
         // Values below 2048 have cells of their own.
-        for (one, other) in [(10, 10), (10, 1_000), (1_000, 10), (FEW as u64, 1), (1_000, 1_000)] {
-            let [mut all, more] = [1..=one, one + 1..=one + other].map(|values| {
+        for (left, right) in [(10, 10), (10, 1_000), (1_000, 10), (FEW as u64, 1), (1_000, 1_000)] {
+            let [mut all, more] = [1..=left, left + 1..=left + right].map(|values| {
                 let mut histogram = Histogram::<11>::default();
-                values.rev().for_each(|value| histogram.record(value));
+                for value in values.rev() {
+                    histogram.record(value);
+                }
                 histogram
             });
             all.add(&more);
-            let count = one + other;
+            let count = left + right;
             assert_eq!(all.filled(), (1..=count as usize).map(|cell| (cell, 1)).collect::<Vec<_>>());
             assert_eq!((all.quantile(0.5, count), all.count_from(8)), (count.div_ceil(2), count - 7));
             all.clear();

@@ -47,16 +47,17 @@ impl<T: Clone + Default> Intervals<T> {
     /// The accumulators that were open at a time, except that of the window `all`, for which whole runs stand.
     pub fn at(&mut self, time: SimTime) -> impl Iterator<Item = &mut T> {
         let Stretch { windows, bucket, .. } =
-            self.stretches[self.stretches.partition_point(|one| one.from <= time) - 1];
+            self.stretches[self.stretches.partition_point(|stretch| stretch.from <= time) - 1];
         let open = self.windows.iter_mut().enumerate().skip(1).filter(move |(window, _)| windows >> window & 1 == 1);
-        open.map(|(_, own)| own).chain(bucket.and_then(|bucket| self.buckets.get_mut(bucket as usize)))
+        open.map(|(_, totals)| totals).chain(bucket.and_then(|bucket| self.buckets.get_mut(bucket as usize)))
     }
 
     /// That of a bucket, or else of a window; `None` for the whole run.
     pub fn get(&self, window: u32, bucket: Option<u32>) -> Option<&T> {
         match bucket {
             Some(bucket) => self.buckets.get(bucket as usize),
-            None => self.windows.get(window as usize).filter(|_| window > 0),
+            None if window == 0 => None,
+            None => self.windows.get(window as usize),
         }
     }
 }

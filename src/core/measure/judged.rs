@@ -177,7 +177,7 @@ impl Judged {
             self.copies_at_ack.record(copies);
         }
         if let Some(levels) = &mut self.levels {
-            levels.count_write(now, &|own| own.copies_at_ack.record(copies));
+            levels.count_write(now, &|totals| totals.copies_at_ack.record(copies));
         }
     }
 
@@ -188,7 +188,7 @@ impl Judged {
             self.vulnerability.record(ns);
         }
         if let Some(levels) = &mut self.levels {
-            levels.count_write(acked_at, &|own| own.vulnerability.ended.record(ns));
+            levels.count_write(acked_at, &|totals| totals.vulnerability.ended.record(ns));
         }
     }
 
@@ -201,12 +201,14 @@ impl Judged {
             self.vulnerability.record(ns);
         }
         if let Some(levels) = &mut self.levels {
-            levels.count_write(acked_at, &|own| own.vulnerability.unfinished.record(ns));
+            levels.count_write(acked_at, &|totals| totals.vulnerability.unfinished.record(ns));
         }
     }
 
     pub(crate) fn on_due(&mut self, at: SimTime) {
-        self.cohorts.iter_mut().for_each(|cohorts| cohorts.on_due(at));
+        if let Some(cohorts) = &mut self.cohorts {
+            cohorts.on_due(at);
+        }
     }
 
     /// What [`Judged::each_open`] takes for the operation that is being observed: its windows, or its cohort.

@@ -49,24 +49,29 @@ impl LevelRecorder {
     /// Adds the time since the last boundary to all that was open in it.
     pub fn add(&mut self, now: SimTime, levels: &Levels, detection: &DetectionTotals) {
         let has_lasted = now > self.intervals.last_boundary();
-        for own in self.intervals.at(now) {
-            own.detection.add(detection);
-            if has_lasted || own.views.is_none() {
-                let agreement_min = own.views.map_or(1.0, |known| known.agreement_min).min(levels.views.agreement_min);
-                own.views = Some(ViewLevels { agreement_min, ..levels.views });
+        for totals in self.intervals.at(now) {
+            totals.detection.add(detection);
+            if has_lasted || totals.views.is_none() {
+                let agreement_min =
+                    totals.views.map_or(1.0, |known| known.agreement_min).min(levels.views.agreement_min);
+                totals.views = Some(ViewLevels { agreement_min, ..levels.views });
             }
             if has_lasted && self.keeps_nodes {
-                own.peaks.resize(levels.peaks.len(), Peaks::default());
-                own.peaks.iter_mut().zip(&levels.peaks).for_each(|(known, new)| *known = known.max(new));
+                totals.peaks.resize(levels.peaks.len(), Peaks::default());
+                for (known, new) in totals.peaks.iter_mut().zip(&levels.peaks) {
+                    *known = known.max(new);
+                }
                 let stored = Vec::from_iter(levels.stored_keys.iter().map(|&(node, keys)| (node, keys as f64)));
-                own.stored = (stored.clone(), stored.iter().map(|(_, keys)| keys).sum());
+                totals.stored = (stored.clone(), stored.iter().map(|(_, keys)| keys).sum());
             }
         }
     }
 
     /// Adds the times that the end of the run has cut off to all that was open until then.
     pub fn add_at_the_end(&mut self, end: SimTime, detection: &DetectionTotals) {
-        self.intervals.at(SimTime(end.0.saturating_sub(1))).for_each(|own| own.detection.add(detection));
+        for totals in self.intervals.at(SimTime(end.0.saturating_sub(1))) {
+            totals.detection.add(detection);
+        }
     }
 }
 
@@ -105,9 +110,12 @@ impl ReplicaLevelRecorder {
     #[inline(never)]
     pub fn diverged_until(&mut self, now: SimTime, keys: u64) {
         let lasted = now.since(std::mem::replace(&mut self.counted_to, now)).0;
-        for own in self.intervals.at(now).filter(|_| lasted > 0) {
-            own.divergent_sum += u128::from(keys) * u128::from(lasted);
-            (own.divergent_max, own.divergent_end) = (own.divergent_max.max(keys), keys);
+        if lasted > 0 {
+            for totals in self.intervals.at(now) {
+                totals.divergent_sum += u128::from(keys) * u128::from(lasted);
+                totals.divergent_max = totals.divergent_max.max(keys);
+                totals.divergent_end = keys;
+            }
         }
     }
 
@@ -131,7 +139,7 @@ impl<'a> At<'a> {
 
     pub fn peak(&self, level: fn(&Peaks) -> u64, of_run: fn(&Stats) -> u64) -> u64 {
         let whole_run = || self.final_stats().map(of_run).max().unwrap_or(0);
-        self.levels().map_or_else(whole_run, |own| own.peak(self.scope.nodes.as_deref(), level))
+        self.levels().map_or_else(whole_run, |levels| levels.peak(self.scope.nodes.as_deref(), level))
     }
 
     /// The totals of each node in scope when the run ended, which is after the window `all`.
@@ -142,7 +150,7 @@ impl<'a> At<'a> {
 
     pub fn views(&self) -> ViewLevels {
         let end = self.run().end();
-        self.levels().and_then(|own| own.views).unwrap_or(ViewLevels {
+        self.levels().and_then(|levels| levels.views).unwrap_or(ViewLevels {
             agreement: end.agreement_end,
             agreement_min: end.agreement_min.min(end.agreement_end),
             rings: end.split_rings,
@@ -151,16 +159,16 @@ impl<'a> At<'a> {
     }
 
     pub fn detection(&self) -> &'a DetectionTotals {
-        self.levels().map_or(&self.run().recorder.detection.totals, |own| &own.detection)
+        self.levels().map_or(&self.run().recorder.detection.totals, |levels| &levels.detection)
     }
 
     pub fn copies_at_ack(&self, judged: &'a Judged) -> &'a Small {
-        self.replicas().map_or(&judged.copies_at_ack, |own| &own.copies_at_ack)
+        self.replicas().map_or(&judged.copies_at_ack, |levels| &levels.copies_at_ack)
     }
 
     /// The times that have ended, and those that have not.
     pub fn vulnerability(&self, judged: &'a Judged) -> [&'a DurationStats<9>; 2] {
         let ended = judged.once_vulnerable.as_ref().unwrap_or(&judged.vulnerability);
-        self.replicas().map_or([ended, &judged.still_vulnerable], |own| own.vulnerability.both())
+        self.replicas().map_or([ended, &judged.still_vulnerable], |levels| levels.vulnerability.both())
     }
 }

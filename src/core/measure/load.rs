@@ -145,7 +145,11 @@ impl Members {
         // A node that joins or leaves has no share in the work of a window in which it served nothing.
         let mut throughout = at_the_end.clone();
         let changed = end.changes.iter().flat_map(|command| command.change().nodes());
-        changed.for_each(|node| throughout.holds.get_mut(node.index()).into_iter().for_each(|holds| *holds = false));
+        for node in changed {
+            if let Some(holds) = throughout.holds.get_mut(node.index()) {
+                *holds = false;
+            }
+        }
         // What remains on the disk of a former member is no longer data of the cluster.
         let mut stored = end.stored_keys.clone();
         let removed = end.changes.iter().filter_map(|command| command.change().removes());

@@ -180,9 +180,10 @@ impl Measured {
     /// How long after a fault the data were whole again; nothing if it did not end or the run had no judge.
     pub fn recovery_from(&self, fault: &FaultResult) -> Option<MetricValue> {
         // They are in the order of these ends, and there may be a million.
-        let (all, end) = (&self.judged.as_ref()?.recoveries, fault.to?);
-        let at_its_end = all[all.partition_point(|one| one.from < end)..].iter().take_while(|one| one.from == end);
-        at_its_end.copied().find(|one| one.step == fault.step).map(recovery)
+        let all = &self.judged.as_ref()?.recoveries;
+        let end = fault.to?;
+        let at_its_end = all[all.partition_point(|span| span.from < end)..].iter().take_while(|span| span.from == end);
+        at_its_end.copied().find(|span| span.step == fault.step).map(recovery)
     }
 
     /// The values by bucket of each series that the recorder was asked for.
@@ -214,7 +215,9 @@ impl Measured {
             None if self.all.is_empty() => &self.recorder.tallies[window as usize],
             None => self.all[window as usize].get_or_init(|| {
                 let mut all = Box::<Tally>::default();
-                (0..self.recorder.groups).for_each(|group| all.add(self.tally(window, Some(GroupId(group as u16)))));
+                for group in 0..self.recorder.groups {
+                    all.add(self.tally(window, Some(GroupId(group as u16))));
+                }
                 all
             }),
             Some(clients) => &self.recorder.tallies[clients.index() * self.recorder.windows.len() + window as usize],
@@ -254,9 +257,11 @@ impl Measured {
     /// As [`Measured::values_among`], and then the weights that follow neither from counts nor from freshness.
     pub fn values_and_weights(&self, metrics: &[Metric], scope: &Scope) -> [Vec<(Metric, MetricValue)>; 2] {
         let latencies = RefCell::default();
-        let (at, stats) = (self.at(scope, &latencies), scope.client.is_none().then(|| self.stats(scope)));
+        let at = self.at(scope, &latencies);
+        let stats = scope.client.is_none().then(|| self.stats(scope));
         let at = At { stats: stats.as_ref(), ..at };
-        let (mut values, mut weights) = (Vec::new(), Vec::new());
+        let mut values = Vec::new();
+        let mut weights = Vec::new();
         for metric in metrics.iter().filter(|metric| self.is_in_files(metric, scope)) {
             let Weighted { value, weight } = self.value_at(metric, &at);
             let value = self.scaled(metric, value);
@@ -270,7 +275,9 @@ impl Measured {
                 );
                 let is_needed =
                     weight > 0.0 && metric.counted_among().is_none() && !matches!(metric, Metric::FreshAt(_));
-                weights.extend(is_needed.then(|| (metric.clone(), MetricValue::Number(weight))));
+                if is_needed {
+                    weights.push((metric.clone(), MetricValue::Number(weight)));
+                }
             }
         }
         [values, weights]
@@ -322,8 +329,10 @@ impl Measured {
     pub fn samples(&self, scope: &Scope) -> Vec<(String, u64)> {
         let tally = self.tally(scope.window, scope.client);
         let mut samples = Vec::new();
-        for op in OpClass::ALL.iter().filter(|_| self.has_full_load()) {
-            samples.push((format!("{}.latency", op.word()), tally.latency(op.index(), None, false).count()));
+        if self.has_full_load() {
+            for op in OpClass::ALL {
+                samples.push((format!("{}.latency", op.word()), tally.latency(op.index(), None, false).count()));
+            }
         }
         samples.push(("stale.age".into(), tally.stale_age.count()));
         samples.push(("siblings".into(), tally.siblings.count()));
@@ -342,8 +351,8 @@ impl Measured {
 
     /// As [`Measured::value`], with its weight.
     pub fn weighted(&self, metric: &Metric, scope: &Scope) -> Weighted {
-        let own = self.value_at(metric, &self.at(scope, &RefCell::default()));
-        Weighted { value: self.scaled(metric, own.value), ..own }
+        let value = self.value_at(metric, &self.at(scope, &RefCell::default()));
+        Weighted { value: self.scaled(metric, value.value), ..value }
     }
 
     /// The reads from which `fresh_at` is estimated; `None` for other metrics, and where no read can be stale.
@@ -357,12 +366,15 @@ impl Measured {
     /// The samples of a distribution; `None` if the run has none, or has not measured it.
     pub fn samples_of(&self, distribution: Distribution, scope: &Scope) -> Option<Samples> {
         let is_known = self.has_full_load() || !distribution.p99().needs_full_load();
-        (is_known && self.was_open(scope.window)).then_some(())?;
+        if !is_known || !self.was_open(scope.window) {
+            return None;
+        }
         self.at(scope, &RefCell::default()).samples_of(distribution).filter(|all| all.count(distribution) > 0)
     }
 
     fn at<'a>(&'a self, scope: &'a Scope, latencies: &'a Latencies<'a>) -> At<'a> {
-        let (window, nodes) = (scope.window as usize, self.recorder.nodes);
+        let window = scope.window as usize;
+        let nodes = self.recorder.nodes;
         At {
             run: Some(self),
             all: self.tally(scope.window, None),

@@ -126,8 +126,10 @@ impl Recorder {
     #[inline(never)]
     fn follow_levels(&mut self, now: SimTime, observation: &Observation<'_>) {
         match (&mut self.levels, observation) {
-            (Some(own), Observation::Levels(levels)) => own.add(now, levels, &self.detection.take_recent(now)),
-            (Some(own), _) => own.intervals.observe(now, observation),
+            (Some(recorded), Observation::Levels(levels)) => {
+                recorded.add(now, levels, &self.detection.take_recent(now))
+            }
+            (Some(recorded), _) => recorded.intervals.observe(now, observation),
             (None, _) => {}
         }
     }
@@ -140,18 +142,26 @@ impl Recorder {
         self.on_before_reaches(SimTime::MAX);
         for op in &end.unfinished {
             self.each_of(op.windows, op.group, op.session, |tally| tally.never_ended(op));
-            self.regions.iter_mut().for_each(|regions| regions.never_ended(op));
+            if let Some(regions) = &mut self.regions {
+                regions.never_ended(op);
+            }
         }
         for window in &mut self.windows {
             window.closes(end.ended_at, &end.nodes, &self.last_traffic, &self.last_links);
         }
         self.refusals.correct(&mut self.windows, config.sample.into());
         let cut_off = self.detection.finish(end.ended_at);
-        self.levels.iter_mut().for_each(|levels| levels.add_at_the_end(end.ended_at, &cut_off));
-        if let Some(trials) = self.trials.take() {
-            trials.finish().for_each(|decided| self.on_decided(&decided));
+        if let Some(levels) = &mut self.levels {
+            levels.add_at_the_end(end.ended_at, &cut_off);
         }
-        self.slots.iter().for_each(|slots| slots.sum(&mut self.tallies));
+        if let Some(trials) = self.trials.take() {
+            for decided in trials.finish() {
+                self.on_decided(&decided);
+            }
+        }
+        if let Some(slots) = &self.slots {
+            slots.sum(&mut self.tallies);
+        }
         self.timeline.count_bytes(self.last_traffic);
         self.timeline.finish(end.ended_at, end.hints_pending);
 
@@ -163,8 +173,8 @@ impl Recorder {
 
     #[inline(always)]
     fn slot(&mut self, group: GroupId, session: SessionId) -> Slot {
-        let own = Slot { number: group.0.into(), second: None };
-        self.slots.as_mut().map_or(own, |slots| slots.of(group, session, &mut self.tallies))
+        let slot = Slot { number: group.0.into(), second: None };
+        self.slots.as_mut().map_or(slot, |slots| slots.of(group, session, &mut self.tallies))
     }
 
     /// Visits the tallies of a session in some windows.
@@ -177,7 +187,8 @@ impl Recorder {
     #[inline]
     fn each_open(&mut self, windows: u64, Slot { mut number, mut second }: Slot, mut visit: impl FnMut(&mut Tally)) {
         loop {
-            let (tallies, mut rest) = (&mut self.tallies[number as usize * self.windows.len()..], windows);
+            let tallies = &mut self.tallies[number as usize * self.windows.len()..];
+            let mut rest = windows;
             while rest != 0 {
                 visit(&mut tallies[rest.trailing_zeros() as usize]);
                 rest &= rest - 1;
@@ -257,11 +268,16 @@ impl Recorder {
     #[inline(never)]
     fn finish_trial(&mut self, finished: &Finished<'_>) {
         let Some(trials) = &mut self.trials else { return };
-        let (is_unpaired, decided) = (trials.is_unpaired(finished), trials.finished(finished));
-        decided.iter().for_each(|decided| self.on_decided(decided));
+        let is_unpaired = trials.is_unpaired(finished);
+        let decided = trials.finished(finished);
+        if let Some(decided) = &decided {
+            self.on_decided(decided);
+        }
         if is_unpaired {
             self.count_of(finished.windows, finished.group, finished.session, Entry::UnpairedRead);
-            self.series.iter_mut().for_each(|series| series.on_unpaired(finished.group, finished.session));
+            if let Some(series) = &mut self.series {
+                series.on_unpaired(finished.group, finished.session);
+            }
         }
     }
 
@@ -315,7 +331,9 @@ impl Recorder {
     /// off after the run would hide saturation.
     #[cold]
     fn on_crossed(&mut self, finished: &Finished<'_>) {
-        let (began, ended, slot) = (finished.windows, self.open, self.slot(finished.group, finished.session));
+        let began = finished.windows;
+        let ended = self.open;
+        let slot = self.slot(finished.group, finished.session);
         self.each_open(ended & !began, slot, |tally| tally.crossings.record(finished, 1));
         self.each_open(began & !ended, slot, |tally| tally.crossings.record(finished, -1));
     }
@@ -348,7 +366,9 @@ impl Recorder {
                 }
                 _ => None,
             };
-            decided.iter().for_each(|decided| self.on_decided(decided));
+            if let Some(decided) = &decided {
+                self.on_decided(decided);
+            }
         }
     }
 
@@ -550,7 +570,9 @@ impl Observer for Recorder {
                 }
             }
             Observation::DataLost { node, nodes, .. } => {
-                self.trials.iter_mut().for_each(|trials| trials.lost(*node, None));
+                if let Some(trials) = &mut self.trials {
+                    trials.lost(*node, None);
+                }
                 self.draining.on_data_lost(now, nodes.of(*node));
             }
             Observation::FirstValue { .. }

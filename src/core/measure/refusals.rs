@@ -38,13 +38,16 @@ impl Refusals {
             return;
         };
         *self.by_windows.entry((windows, node)).or_default() += 1;
-        bucket.into_iter().for_each(|bucket| *self.by_bucket.entry((bucket, node)).or_default() += 1);
+        if let Some(bucket) = bucket {
+            *self.by_bucket.entry((bucket, node)).or_default() += 1;
+        }
     }
 
     pub fn on_refused(&mut self, now: SimTime, hint: (WriteId, NodeId), refusal: Refusal) {
         self.on_asked(hint);
         if now.since(self.renewed_at) > MEMORY {
-            (self.last[1], self.renewed_at) = (std::mem::take(&mut self.last[0]), now);
+            self.last[1] = std::mem::take(&mut self.last[0]);
+            self.renewed_at = now;
         }
         self.last[0].insert(hint, refusal);
     }

@@ -72,7 +72,8 @@ impl Regions {
     }
 
     fn at(&mut self, region: usize, at: SimTime) -> &mut RegionBucket {
-        let (timeline, bucket) = (&mut self.timelines[region], (at.0 / self.bucket.0) as usize);
+        let timeline = &mut self.timelines[region];
+        let bucket = (at.0 / self.bucket.0) as usize;
         timeline.resize(timeline.len().max(bucket + 1), RegionBucket::default());
         &mut timeline[bucket]
     }
@@ -99,14 +100,18 @@ impl Regions {
         if finished.outcome != Outcome::Ok {
             let bucket = self.at(region, finished.intended_at.max(self.fault_began_at));
             let failed = whole * (1 + u64::from(finished.never_tried.is_some()));
-            (bucket.operations, bucket.failed) = (bucket.operations + failed, bucket.failed + failed);
+            bucket.operations += failed;
+            bucket.failed += failed;
             return;
         }
         self.at(region, finished.intended_at).operations += whole;
-        if let Some(verdict) = finished.verdict.filter(|_| finished.kind == OpKind::Get) {
+        if let Some(verdict) = finished.verdict
+            && finished.kind == OpKind::Get
+        {
             let is_remote = std::mem::take(&mut self.is_next_remote);
             let bucket = self.at(region, finished.intended_at);
-            (bucket.reads, bucket.stale) = (bucket.reads + 1, bucket.stale + u64::from(verdict.is_stale()));
+            bucket.reads += 1;
+            bucket.stale += u64::from(verdict.is_stale());
             bucket.stale_remote += u64::from(is_remote);
             self.pools[region].latencies.record(finished.ended_at.since(finished.intended_at).0);
         }
@@ -122,8 +127,11 @@ impl Regions {
             }
             if pool.latencies.count() >= SAMPLES {
                 let buckets = timeline.iter_mut().take(next).skip(pool.since).filter(|bucket| bucket.reads > 0);
-                buckets.for_each(|bucket| bucket.read_p99 = Some(pool.latencies.quantile(0.99)));
-                (pool.since, pool.earlier) = (next, std::mem::take(&mut pool.latencies));
+                for bucket in buckets {
+                    bucket.read_p99 = Some(pool.latencies.quantile(0.99));
+                }
+                pool.since = next;
+                pool.earlier = std::mem::take(&mut pool.latencies);
             }
             if ends_phase {
                 *pool = Pool { since: next, ..Pool::default() };
@@ -135,7 +143,9 @@ impl Regions {
     pub fn never_ended(&mut self, op: &UnfinishedOperation) {
         let region = self.region(op.group, op.session);
         let last = self.timelines[region].len().saturating_sub(1) as u64;
-        let (bucket, whole) = (self.at(region, SimTime(last * self.bucket.0)), u64::from(!op.is_part));
-        (bucket.operations, bucket.failed) = (bucket.operations + whole, bucket.failed + whole);
+        let bucket = self.at(region, SimTime(last * self.bucket.0));
+        let whole = u64::from(!op.is_part);
+        bucket.operations += whole;
+        bucket.failed += whole;
     }
 }

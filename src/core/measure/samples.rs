@@ -43,14 +43,16 @@ impl Samples {
 
     /// The samples of all these runs, each with its seed.
     pub fn pooled(runs: &[(u64, &Samples)]) -> Samples {
-        let (mut all, mut failures, mut freshness) = (Buckets::default(), 0, None::<Box<Freshness>>);
+        let mut all = Buckets::default();
+        let mut failures = 0;
+        let mut freshness = None::<Box<Freshness>>;
         for (seed, run) in runs {
             match run {
                 Samples::Histogram(ok, failed) => {
                     all.add(ok);
                     failures += failed;
                 }
-                Samples::Freshness(own) => freshness.get_or_insert_default().add_run(own, *seed),
+                Samples::Freshness(of_run) => freshness.get_or_insert_default().add_run(of_run, *seed),
             }
         }
         freshness.map_or(Samples::Histogram(all, failures), Samples::Freshness)
@@ -86,7 +88,8 @@ fn of_reads(tally: &Tally, of: fn(&Tally) -> Buckets) -> Samples {
 impl At<'_> {
     /// `None` if the run has not measured the distribution.
     pub fn samples_of(&self, distribution: Distribution) -> Option<Samples> {
-        let (tally, judged) = (self.tally, || self.run?.judged());
+        let tally = self.tally;
+        let judged = || self.run?.judged();
         let latency = |class: OpClass, from_sent| {
             let ok = Buckets::of(&tally.latency(class.index(), Some(0), from_sent));
             Some(Samples::Histogram(ok, self.failed(class)))
@@ -96,8 +99,8 @@ impl At<'_> {
             Distribution::LatencyOk(op) => return latency(op.into(), false),
             Distribution::LatencySent(op) => return latency(op.into(), true),
             Distribution::Visibility => return Some(Samples::Freshness(Box::new(tally.freshness.clone()))),
-            Distribution::StaleVersions => return Some(of_reads(tally, |it| Buckets::refined(&it.missed))),
-            Distribution::StaleAge => return Some(of_reads(tally, |it| Buckets::of(&it.stale_age))),
+            Distribution::StaleVersions => return Some(of_reads(tally, |reads| Buckets::refined(&reads.missed))),
+            Distribution::StaleAge => return Some(of_reads(tally, |reads| Buckets::of(&reads.stale_age))),
             Distribution::Siblings => Buckets::refined(&tally.siblings),
             Distribution::SiblingsBytes => Buckets::of(&tally.sibling_bytes),
             Distribution::ClockEntries => Buckets::refined(&tally.clock_entries),

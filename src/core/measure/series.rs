@@ -47,13 +47,15 @@ impl BucketValue {
     }
 
     fn measured(metric: &Metric, at: &At<'_>) -> BucketValue {
-        let (own, distribution) = (at.value(metric), metric.distribution());
+        let measured = at.value(metric);
+        let distribution = metric.distribution();
         let failed = distribution.and_then(Distribution::operations).map_or(0, |class| at.failed(class));
-        let ranked =
-            distribution.filter(|it| it.has_failures() && failed > 0 && own.value != MetricValue::TooFewSamples);
+        let ranked = distribution.filter(|distribution| {
+            distribution.has_failures() && failed > 0 && measured.value != MetricValue::TooFewSamples
+        });
         let with_failures_last =
             ranked.zip(metric.quantile()).and_then(|(of, q)| Some(at.samples_of(of)?.quantile(of, q)));
-        BucketValue { samples: at.samples(metric), failed, with_failures_last, ..own.into() }
+        BucketValue { samples: at.samples(metric), failed, with_failures_last, ..measured.into() }
     }
 }
 
@@ -140,11 +142,15 @@ impl SeriesRecorder {
             Observation::UpdateRestarts { put, group, .. } => {
                 self.each(bucket, group, put.session(), |tally| tally.resends.record_restart());
             }
-            Observation::MultiGetEnded(end) => self.each(bucket, end.group, end.session, |it| it.multi_get_ended(end)),
+            Observation::MultiGetEnded(end) => {
+                self.each(bucket, end.group, end.session, |tally| tally.multi_get_ended(end))
+            }
             Observation::Finished(finished) => self.on_finished(bucket, finished),
             Observation::Node { node, note: NodeEvent::Waited { waited }, .. } => {
                 let open = self.open_bucket().and_then(|bucket| self.live.get_mut(&bucket));
-                open.and_then(|open| open.waits.get_mut(node.index())).into_iter().for_each(|all| all.record(waited.0));
+                if let Some(all) = open.and_then(|open| open.waits.get_mut(node.index())) {
+                    all.record(waited.0);
+                }
             }
             Observation::SeriesBoundary { totals } => self.on_boundary(now, totals),
             Observation::SeriesDrained { bucket } => self.free(bucket),
@@ -171,11 +177,15 @@ impl SeriesRecorder {
     }
 
     fn on_finished(&mut self, bucket: u32, finished: &Finished<'_>) {
-        let (group, session, open) = (finished.group, finished.session, self.open_bucket());
+        let group = finished.group;
+        let session = finished.session;
+        let open = self.open_bucket();
         self.each(bucket, group, session, |tally| tally.finished(finished));
         if finished.outcome == Outcome::Ok && open != Some(bucket) {
             self.each(bucket, group, session, |tally| tally.crossings.record(finished, -1));
-            open.into_iter().for_each(|open| self.each(open, group, session, |it| it.crossings.record(finished, 1)));
+            if let Some(open) = open {
+                self.each(open, group, session, |tally| tally.crossings.record(finished, 1));
+            }
         }
     }
 
@@ -251,7 +261,8 @@ impl SeriesRecorder {
         }
         // A run that ends early has opened a bucket at its last instant.
         let count = self.totals.iter().take_while(|totals| totals.length.0 > 0).count();
-        let (mut all, mut tally) = (vec![Vec::with_capacity(count); self.wanted.len()], Tally::default());
+        let mut all = vec![Vec::with_capacity(count); self.wanted.len()];
+        let mut tally = Tally::default();
         for bucket in 0..count as u32 {
             self.free(bucket);
             let window = &self.totals[bucket as usize];
@@ -264,7 +275,7 @@ impl SeriesRecorder {
                 let latencies = RefCell::default();
                 let at = At::new(&self.setup, &tally, window, scope, &latencies);
                 let at = At { run: Some(run), bucket: Some(bucket), loads: &loads, ..at };
-                let own = match remainder {
+                let rest = match remainder {
                     Remainder::Value(known) => known,
                     Remainder::Events(events) => at.rate(metric, events).into(),
                     Remainder::AckedWrites(acked) => at.shadowed_share(acked).into(),
@@ -274,8 +285,8 @@ impl SeriesRecorder {
                     }
                     Remainder::Freshness(_) | Remainder::AtTheEnd => BucketValue::measured(metric, &at),
                 };
-                let with_failures_last = own.with_failures_last.filter(|_| run.has_full_load());
-                values.push(BucketValue { value: run.scaled(metric, own.value), with_failures_last, ..own });
+                let with_failures_last = if run.has_full_load() { rest.with_failures_last } else { None };
+                values.push(BucketValue { value: run.scaled(metric, rest.value), with_failures_last, ..rest });
             }
         }
         all

@@ -78,7 +78,7 @@ impl Setup {
             Some(region) if region >= self.places.len() => {
                 self.places[group].is_in((region - self.places.len()) as u32)
             }
-            own => own.is_none_or(|own| own == group),
+            chosen => chosen.is_none_or(|chosen| chosen == group),
         }
     }
 
@@ -91,11 +91,15 @@ impl Setup {
     pub fn busiest_storage(&self, window: &WindowTotals, scope: &Scope) -> Busiest {
         let workers = self.pools.iter().filter_map(|&(workers, busy)| busiest(window, scope, workers.into(), busy));
         let pipe = busiest(window, scope, 1.0, |stats| stats.pipe_busy);
-        pipe.into_iter().chain(workers).max_by(|one, other| one.1.total_cmp(&other.1)).filter(|_| self.sample == 1)
+        if self.sample == 1 {
+            pipe.into_iter().chain(workers).max_by(|left, right| left.1.total_cmp(&right.1))
+        } else {
+            None
+        }
     }
 
     pub fn busiest_cpu(&self, window: &WindowTotals, scope: &Scope) -> Busiest {
-        busiest(window, scope, 1.0, |stats| stats.cpu_busy).filter(|_| self.sample == 1)
+        if self.sample == 1 { busiest(window, scope, 1.0, |stats| stats.cpu_busy) } else { None }
     }
 
     pub fn busiest_coordinator(&self, window: &WindowTotals, scope: &Scope) -> Busiest {

@@ -20,14 +20,14 @@ pub fn exact(part: f64, whole: f64) -> (f64, f64) {
 /// How many times the variance of a share is that of independent ones, by its spread over parts (counted, all); `None`
 /// if nothing varies.
 pub fn design_effect(parts: &[[u64; 2]]) -> Option<f64> {
-    let [part, whole] = parts.iter().fold([0; 2], |sum, one| [sum[0] + one[0], sum[1] + one[1]]);
-    let count = parts.iter().filter(|one| one[1] > 0).count() as f64;
+    let [part, whole] = parts.iter().fold([0; 2], |sum, part| [sum[0] + part[0], sum[1] + part[1]]);
+    let count = parts.iter().filter(|part| part[1] > 0).count() as f64;
     if part == 0 || part == whole || count < 2.0 {
         return None;
     }
     let share = part as f64 / whole as f64;
-    let square = |one: &[u64; 2]| {
-        let off = one[0] as f64 - share * one[1] as f64;
+    let square = |counts: &[u64; 2]| {
+        let off = counts[0] as f64 - share * counts[1] as f64;
         off * off
     };
     let variance = count / (count - 1.0) * parts.iter().map(square).sum::<f64>();
@@ -110,7 +110,7 @@ mod tests {
                 part[0] += cluster * u64::from(draws.chance(share));
                 part[1] += cluster;
             }
-            let sum = of.iter().fold([0; 2], |sum, one| [sum[0] + one[0], sum[1] + one[1]]);
+            let sum = of.iter().fold([0; 2], |sum, part| [sum[0] + part[0], sum[1] + part[1]]);
             let effect = if is_aware { design_effect(&of).unwrap_or(cluster as f64) } else { 1.0 };
             let (low, high) = of_clusters(sum, effect, parts);
             (low..=high).contains(&share)

@@ -35,7 +35,8 @@ pub(super) struct Slots {
 
 impl Slots {
     pub fn new(config: &RunConfig) -> Slots {
-        let (groups, regions) = (config.groups.len() + config.scripted.len(), config.region_names.len() + 1);
+        let groups = config.groups.len() + config.scripted.len();
+        let regions = config.region_names.len() + 1;
         let places = (0..groups).map(|group| config.place_of(group)).collect();
         Slots { windows: config.windows.len().max(1), places, regions, numbers: vec![0; groups * regions] }
     }
@@ -68,7 +69,8 @@ impl Slots {
         let whole = self.add_regions(tallies);
         let (sums, parts) = tallies.split_at_mut(whole);
         for (pair, number) in self.numbers.iter().enumerate().filter(|(_, number)| **number > 0) {
-            let (group, region) = (pair / self.regions, self.places.len() + pair % self.regions);
+            let group = pair / self.regions;
+            let region = self.places.len() + pair % self.regions;
             for (window, part) in parts[number * self.windows - whole..][..self.windows].iter_mut().enumerate() {
                 sums[group * self.windows + window].add(part);
                 // The region's tally is mostly empty, and then quick to add.

@@ -108,11 +108,11 @@ impl Timeline {
         // Without the remainder, a line could end at the latency of a fault from which the run has recovered.
         for (kind, [_, rest]) in self.latency.iter().enumerate() {
             if self.since[kind] > 0 && rest.count() >= LEAST_SUCCESSES {
-                let (p99, rows) = (rest.quantile(0.99), &mut self.rows[self.since[kind]..]);
-                rows.iter_mut()
-                    .rev()
-                    .skip_while(|row| row.ended[kind][1] == 0)
-                    .for_each(|row| row.p99_ok[kind] = Some(p99));
+                let p99 = rest.quantile(0.99);
+                let rows = &mut self.rows[self.since[kind]..];
+                for row in rows.iter_mut().rev().skip_while(|row| row.ended[kind][1] == 0) {
+                    row.p99_ok[kind] = Some(p99);
+                }
             }
         }
     }
@@ -138,7 +138,8 @@ impl Timeline {
             }
             for row in &mut self.rows[self.since[kind]..] {
                 let [ended, ok] = row.ended[kind];
-                (row.p99[kind], row.p99_ok[kind]) = (p99, p99_ok.filter(|_| ok > 0 || ended == 0));
+                row.p99[kind] = p99;
+                row.p99_ok[kind] = if ok > 0 || ended == 0 { p99_ok } else { None };
             }
             self.since[kind] = self.rows.len();
             pool.clear();
@@ -175,7 +176,9 @@ mod tests {
     fn buckets_with_few_operations_share_a_percentile() {
         let mut timeline = Timeline::default();
         for bucket in 0..5 {
-            (0..400).for_each(|_| timeline.ended(0, true, if bucket < 3 { 1_000 } else { 9_000 }));
+            for _ in 0..400 {
+                timeline.ended(0, true, if bucket < 3 { 1_000 } else { 9_000 });
+            }
             timeline.push(SimTime(1_000 * (bucket + 1)), 0);
         }
         let gets: Vec<Option<u64>> = timeline.rows.iter().map(|row| row.p99[0]).collect();

@@ -64,7 +64,8 @@ impl Trial {
     fn threshold(&self) -> Option<Threshold> {
         let after = self.read_after?;
         let of_replica = |node: &NodeId| {
-            let (stored, served) = (time_of(&self.stored, *node)?, time_of(&self.served, *node)?);
+            let stored = time_of(&self.stored, *node)?;
+            let served = time_of(&self.served, *node)?;
             // If the read is sent later, the replica answers later by the same time.
             Some(if stored >= served {
                 after + stored.since(served)

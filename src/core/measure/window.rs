@@ -80,7 +80,8 @@ impl WindowTotals {
     /// How long it was open during any of these times, which may overlap.
     pub(super) fn length_during(&self, mut times: Vec<Range<SimTime>>) -> Span {
         times.sort_unstable_by_key(|time| time.start);
-        let (mut length, mut counted_to) = (0, SimTime::ZERO);
+        let mut length = 0;
+        let mut counted_to = SimTime::ZERO;
         for time in times {
             let from = time.start.max(counted_to);
             let overlap = |open: &Range<SimTime>| open.end.min(time.end).0.saturating_sub(open.start.max(from).0);
@@ -98,7 +99,8 @@ impl WindowTotals {
         self.nodes.resize(self.nodes.len().max(nodes.len()), Stats::default());
         for (number, (sum, stats)) in self.nodes.iter_mut().zip(nodes).enumerate() {
             let change = stats.since(&before.get(number).copied().unwrap_or_default());
-            (sum.hints_held, sum.hints_bytes) = (0, 0);
+            sum.hints_held = 0;
+            sum.hints_bytes = 0;
             sum.add(&change);
         }
         for (sum, (after, before)) in self.traffic.iter_mut().zip(traffic.iter().zip(&traffic_before)) {

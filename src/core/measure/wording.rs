@@ -15,8 +15,11 @@ const DIGITS: usize = 3;
 /// Puts commas between the thousands of a number.
 fn apart(number: &str) -> String {
     let mut text = number.to_string();
-    let (first, point) = (usize::from(number.starts_with('-')), number.find('.').unwrap_or(number.len()));
-    (first + 1..point).rev().skip(2).step_by(3).for_each(|place| text.insert(place, ','));
+    let first = usize::from(number.starts_with('-'));
+    let point = number.find('.').unwrap_or(number.len());
+    for place in (first + 1..point).rev().skip(2).step_by(3) {
+        text.insert(place, ',');
+    }
     text
 }
 

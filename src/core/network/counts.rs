@@ -79,7 +79,9 @@ impl Totals {
 
     fn sum(&self, which: impl Fn(Leg) -> bool) -> Counts {
         let mut sum = Counts::default();
-        Leg::ALL.into_iter().filter(|leg| which(*leg)).for_each(|leg| sum.add(self.leg(leg)));
+        for leg in Leg::ALL.into_iter().filter(|leg| which(*leg)) {
+            sum.add(self.leg(leg));
+        }
         sum
     }
 

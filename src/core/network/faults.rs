@@ -44,7 +44,7 @@ impl CutSpec {
             CutSpec::OneWay { from, to } => sender(from) && receiver(to),
             CutSpec::Between(sides) => {
                 let sides = sides.iter().position(sender).zip(sides.iter().position(receiver));
-                sides.is_some_and(|(one, other)| one != other)
+                sides.is_some_and(|(left, right)| left != right)
             }
         }
     }
@@ -191,7 +191,9 @@ impl NetworkFaults {
     pub fn slow(&mut self, node_count: usize, id: FaultId, nodes: &[NodeId], factor: f64) {
         assert!(factor >= 0.0 && factor.is_finite(), "a slow node's delays are multiplied by a number: {factor}");
         let mut is_slow = vec![false; node_count];
-        nodes.iter().for_each(|node| is_slow[node.index()] = true);
+        for node in nodes {
+            is_slow[node.index()] = true;
+        }
         self.slow.push(Slow { id, nodes: is_slow, factor });
     }
 
@@ -255,27 +257,27 @@ impl NetworkFaults {
     ///
     /// The losses combine: the path's own comes first, and each fault takes its share of the rest. So a higher loss
     /// drops the same messages and additional ones.
-    pub fn loses(&mut self, own: f64, draw: impl FnOnce() -> f64, from: u32, to: u32) -> bool {
-        self.claims(own, draw, from, to, |degrade| degrade.loss)
+    pub fn loses(&mut self, base_chance: f64, draw: impl FnOnce() -> f64, from: u32, to: u32) -> bool {
+        self.claims(base_chance, draw, from, to, |degrade| degrade.loss)
     }
 
     /// Whether a message arrives twice; as [`NetworkFaults::loses`].
-    pub fn doubles(&mut self, own: f64, draw: impl FnOnce() -> f64, from: u32, to: u32) -> bool {
-        self.claims(own, draw, from, to, |degrade| degrade.duplicate)
+    pub fn doubles(&mut self, base_chance: f64, draw: impl FnOnce() -> f64, from: u32, to: u32) -> bool {
+        self.claims(base_chance, draw, from, to, |degrade| degrade.duplicate)
     }
 
     fn claims(
         &mut self,
-        own: f64,
+        base_chance: f64,
         draw: impl FnOnce() -> f64,
         from: u32,
         to: u32,
         chance: fn(&Degrade) -> f64,
     ) -> bool {
-        if own == 0.0 && self.links.is_empty() {
+        if base_chance == 0.0 && self.links.is_empty() {
             return false;
         }
-        let mut claimed = own;
+        let mut claimed = base_chance;
         let draw = draw();
         if draw < claimed {
             return true;

@@ -125,12 +125,12 @@ fn the_most_specific_delay_wins() {
     assert_eq!(arrival(&config, 0, 1), MessageFate::Deliver(ms(3)), "and than within_rack");
     assert_eq!(arrival(&config, 3, 4), MessageFate::Deliver(ms(2)));
 
-    let one = |delay, from, to| LinkRule {
+    let rule = |delay, from, to| LinkRule {
         delay: Some(constant(delay)),
         symmetric: false,
         ..link(EndpointSet::of_nodes([from]), EndpointSet::of_nodes([to]))
     };
-    config.links.extend([one(70, 0, 3), one(80, 0, 3), wire(0, 1, 61)]);
+    config.links.extend([rule(70, 0, 3), rule(80, 0, 3), wire(0, 1, 61)]);
     assert_eq!(arrival(&config, 0, 3), MessageFate::Deliver(ms(80)), "of two links between nodes the later wins");
     assert_eq!(arrival(&config, 3, 0), MessageFate::Deliver(ms(61)), "the way back is the later wire");
 }
@@ -245,9 +245,9 @@ fn loss_and_duplicates_come_at_their_rates() {
     (config.loss, config.duplicate) = (0.1, 0.02);
     let mut network = Network::new(&config, 5);
     let sent = 100_000;
-    (0..sent).for_each(|op| {
+    for op in 0..sent {
         network.send(SimTime::ZERO, &write(0, 1, op));
-    });
+    }
     let counts = network.totals().all();
     let (lost, twice) = (counts.lost_by_chance as f64, counts.duplicated as f64);
     // Within 4.5 standard deviations of the binomial.

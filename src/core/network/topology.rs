@@ -147,8 +147,12 @@ impl Topology {
         let regions = BTreeSet::from_iter(config.nodes.iter().map(|place| place.region));
         let racks = BTreeSet::from_iter(config.nodes.iter().map(|place| (place.region, place.rack)));
         let mut all = Vec::new();
-        all.extend((racks.len() > regions.len()).then_some(quantiles[WITHIN_REGION]));
-        all.extend((config.nodes.len() > racks.len()).then_some(quantiles[WITHIN_RACK]));
+        if racks.len() > regions.len() {
+            all.push(quantiles[WITHIN_REGION]);
+        }
+        if config.nodes.len() > racks.len() {
+            all.push(quantiles[WITHIN_RACK]);
+        }
         for &from in &regions {
             all.extend(self.wire(from, from).delay.map(|delay| quantiles[delay]));
             for &to in &regions {
@@ -157,7 +161,7 @@ impl Topology {
             }
         }
         let has_nodes =
-            |end: &EndpointSet| !end.nodes.is_empty() || end.regions.iter().any(|one| regions.contains(one));
+            |end: &EndpointSet| !end.nodes.is_empty() || end.regions.iter().any(|region| regions.contains(region));
         let links = config.links.iter().filter(|link| !is_wire(link) && has_nodes(&link.from) && has_nodes(&link.to));
         links.filter_map(|link| link.delay.as_ref()).map(of).chain(all).fold(0.0, f64::max)
     }

@@ -98,7 +98,8 @@ impl Exchanges {
         if shared.is_empty() {
             return false;
         }
-        let (mut keys, mut roots) = (0, Vec::with_capacity(shared.len()));
+        let mut keys = 0;
+        let mut roots = Vec::with_capacity(shared.len());
         let all_roots = cx.disk.roots(cx.shared);
         for range in shared {
             ranges::each_segment(ring, range, |segment| keys += cx.shared.keys.keys_of(segment).len() as u64);

@@ -363,7 +363,9 @@ impl Transfers {
     pub fn on_timer(&mut self, cx: &mut Context) {
         self.source.review_leftovers(cx);
         let step = self.step.clone();
-        if let Some(step) = step.as_ref().filter(|_| cx.shared.config.transfer.confirm) {
+        if let Some(step) = step.as_ref()
+            && cx.shared.config.transfer.confirm
+        {
             self.source.offer(cx, step);
         } else {
             self.source.report_waits(cx);

@@ -16,8 +16,8 @@ enum Kind {
 }
 
 impl Kind {
-    fn add(self, one: u64, other: u64) -> u64 {
-        if let Kind::Maximum = self { one.max(other) } else { one.saturating_add(other) }
+    fn add(self, left: u64, right: u64) -> u64 {
+        if let Kind::Maximum = self { left.max(right) } else { left.saturating_add(right) }
     }
 
     fn since(self, now: u64, earlier: u64) -> u64 {
@@ -217,7 +217,8 @@ impl Stats {
     #[inline(always)]
     pub(crate) fn gauge_queue(&mut self, length: u64) {
         if length > self.queue_length_peak {
-            (self.queue_length_peak, self.queue_length_max) = (length, self.queue_length_max.max(length));
+            self.queue_length_peak = length;
+            self.queue_length_max = self.queue_length_max.max(length);
         }
     }
 

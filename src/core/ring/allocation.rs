@@ -45,11 +45,12 @@ pub fn with_allocated_tokens(config: Config) -> Config {
         sort::ascending(&mut turns);
         // With exactly three racks, each rack holds one replica and is balanced separately. With more, replicas go to
         // distinct racks, and with fewer to distinct nodes.
-        let (are_apart, has_racks) = (sizes.len() == COPIES, sizes.len() > COPIES);
+        let are_apart = sizes.len() == COPIES;
+        let has_racks = sizes.len() > COPIES;
         let mut circles: BTreeMap<u32, Circle> = BTreeMap::new();
         for (_, _, node) in turns {
-            let new = || Circle::new(if are_apart { 1 } else { COPIES });
-            let circle = circles.entry(if are_apart { rack(node) } else { 0 }).or_insert_with(new);
+            let (circle_id, copies) = if are_apart { (rack(node), 1) } else { (0, COPIES) };
+            let circle = circles.entry(circle_id).or_insert_with(|| Circle::new(copies));
             let domain = if has_racks { rack(node) } else { node.0 };
             match (counts[node.index()], tokens.get(&node)) {
                 (0, Some(given)) if is_member(node) => circle.add_given(domain, given),
@@ -109,13 +110,16 @@ impl Replicas {
     /// The replicas of the range before this one, which ends at a token of `first`.
     #[inline(always)]
     fn preceded_by(self, first: Replica, copies: usize) -> Replicas {
-        let [one, two, three] = self.all;
+        let [nearest, two, three] = self.all;
         // A domain has one replica, so the first node replaces that of its own domain, or else the last.
-        let (rest, count) = match () {
-            () if one.1 == first.1 => ([two, three], self.count),
-            () if self.count > 1 && two.1 == first.1 => ([one, three], self.count),
-            () if self.count > 2 || self.count == copies => ([one, two], self.count),
-            () => ([one, two], self.count + 1),
+        let (rest, count) = if nearest.1 == first.1 {
+            ([two, three], self.count)
+        } else if self.count > 1 && two.1 == first.1 {
+            ([nearest, three], self.count)
+        } else if self.count > 2 || self.count == copies {
+            ([nearest, two], self.count)
+        } else {
+            ([nearest, two], self.count + 1)
         };
         let kept = |at: usize| if at + 1 < count { rest[at] } else { Replica::default() };
         Replicas { all: [first, kept(0), kept(1)], count }
@@ -174,7 +178,9 @@ impl Circle {
 
     fn add_given(&mut self, domain: u32, tokens: &[u128]) {
         self.add_owner(domain, tokens.len() as u32);
-        tokens.iter().for_each(|token| self.insert((token >> 64) as u64));
+        for token in tokens {
+            self.insert((token >> 64) as u64);
+        }
     }
 
     /// Adds a node, chooses `count` tokens for it, and returns the tokens.
@@ -195,7 +201,9 @@ impl Circle {
             };
             if can_differ {
                 self.add_gains(at, gains);
-                gains.drain().for_each(|(owner, gain)| self.owners[owner].share += gain);
+                for (owner, gain) in gains.drain() {
+                    self.owners[owner].share += gain;
+                }
             }
             self.insert(at);
             chosen.push(u128::from(at) << 64 | u128::from(stream.bits()));
@@ -223,7 +231,7 @@ impl Circle {
             self.add_gains(at, gains);
             (gains.drain().map(growth).sum::<f64>(), at)
         });
-        scored.min_by(|one, other| one.0.total_cmp(&other.0)).expect("there are candidates").1
+        scored.min_by(|left, right| left.0.total_cmp(&right.0)).expect("there are candidates").1
     }
 
     /// The length of the range that ends at a token.
@@ -241,7 +249,8 @@ impl Circle {
         let new = self.tokens.len();
         let (previous, next) = self.successor(at).map_or((new, new), |next| (self.tokens[next].previous, next));
         self.tokens.push(Token { at, owner: self.owners.len() - 1, previous, next });
-        (self.tokens[previous].next, self.tokens[next].previous) = (new, new);
+        self.tokens[previous].next = new;
+        self.tokens[next].previous = new;
         self.by_position.insert(at, new);
     }
 
@@ -252,7 +261,8 @@ impl Circle {
     /// The replicas of the range that ends at the token `first`: the owners clockwise from there, skipping each whose
     /// failure domain already has a replica.
     fn replicas(&self, first: usize) -> Replicas {
-        let (mut replicas, mut token) = (Replicas::default(), first);
+        let mut replicas = Replicas::default();
+        let mut token = first;
         loop {
             let replica = self.replica(self.tokens[token].owner);
             if replicas.all[..replicas.count].iter().all(|other| other.1 != replica.1) {
@@ -272,21 +282,27 @@ impl Circle {
         if self.owners.iter().rev().nth(1).is_some_and(|last| last.share > 0.0) {
             return;
         }
-        self.owners.iter_mut().for_each(|owner| owner.share = 0.0);
+        for owner in &mut self.owners {
+            owner.share = 0.0;
+        }
         for token in 0..self.tokens.len() {
             let length = self.length(&self.tokens[token]) as f64 / CIRCLE;
             if self.owners.len() > self.copies {
-                self.replicas(token).owners().for_each(|owner| self.owners[owner].share += length);
+                for owner in self.replicas(token).owners() {
+                    self.owners[owner].share += length;
+                }
             }
         }
     }
 
     /// Adds to `gains` how the nodes' shares would change if the most recently added node got a token at `at`.
     fn add_gains(&self, at: u64, gains: &mut Gains) {
-        let (newcomer, copies) = (self.owners.len() - 1, self.domains.len());
+        let newcomer = self.owners.len() - 1;
+        let copies = self.domains.len();
         let Some(mut first) = self.successor(at) else { return gains.add(newcomer, 1.0) };
         // Go counterclockwise through the ranges before the new token, until a range's replicas are unaffected.
-        let (mut before, mut end) = (self.replicas(first), at);
+        let mut before = self.replicas(first);
+        let mut end = at;
         let mut after = before.preceded_by(self.replica(newcomer), copies);
         for _ in 0..self.tokens.len() {
             if before == after {
@@ -298,7 +314,9 @@ impl Circle {
             gains.add_to_each(before, -length);
             gains.add_to_each(after, length);
             let replica = self.replica(owner);
-            (before, after, end) = (before.preceded_by(replica, copies), after.preceded_by(replica, copies), start);
+            before = before.preceded_by(replica, copies);
+            after = after.preceded_by(replica, copies);
+            end = start;
         }
     }
 }

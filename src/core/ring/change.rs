@@ -267,6 +267,24 @@ pub(super) fn assign(layout: &Layout, members: &[NodeId], assignment: Assignment
     if let Some(nodes) = layout.claimants(members) {
         return claim::initial(&nodes, partitions as usize);
     }
+    let counts = partition_counts(layout, members);
+    // The j-th of a node's c partitions belongs at (j + 1/2)/c of the circle, so nodes with equal counts take turns.
+    let mut ideal_positions: Vec<(u64, u64, NodeId)> = Vec::new();
+    for &member in members {
+        let count = u64::from(counts[member.index()]);
+        ideal_positions.extend((0..count).map(|j| (2 * j + 1, count, member)));
+    }
+    ideal_positions.sort_by(|a, b| (a.0 * b.1).cmp(&(b.0 * a.1)).then(a.2.cmp(&b.2)));
+    let mut owners: Vec<NodeId> = ideal_positions.into_iter().map(|(_, _, member)| member).collect();
+    if assignment == Assignment::Random {
+        Stream::new(layout.config.seed, Purpose::Placement, WHOLE_RING).shuffle(&mut owners);
+    }
+    owners
+}
+
+/// How many partitions each node gets: its fair share, rounded so that all add up.
+fn partition_counts(layout: &Layout, members: &[NodeId]) -> Vec<u32> {
+    let partitions = layout.segments();
     let fair = layout.fair_shares(members, partitions as usize);
     let holders: Vec<NodeId> = members.iter().copied().filter(|&member| layout.holds_data(member)).collect();
     let least = u32::from(holders.len() <= partitions as usize);
@@ -286,21 +304,9 @@ pub(super) fn assign(layout: &Layout, members: &[NodeId], assignment: Assignment
             let richest = *can_give.max_by(|a, b| by_excess(a, b)).expect("more partitions than each holder's one");
             counts[richest.index()] -= 1;
         } else {
-            break;
+            return counts;
         }
     }
-    // The j-th of a node's c partitions belongs at (j + 1/2)/c of the circle, so nodes with equal counts take turns.
-    let mut ideal_positions: Vec<(u64, u64, NodeId)> = Vec::new();
-    for &member in members {
-        let count = u64::from(counts[member.index()]);
-        ideal_positions.extend((0..count).map(|j| (2 * j + 1, count, member)));
-    }
-    ideal_positions.sort_by(|a, b| (a.0 * b.1).cmp(&(b.0 * a.1)).then(a.2.cmp(&b.2)));
-    let mut owners: Vec<NodeId> = ideal_positions.into_iter().map(|(_, _, member)| member).collect();
-    if assignment == Assignment::Random {
-        Stream::new(layout.config.seed, Purpose::Placement, WHOLE_RING).shuffle(&mut owners);
-    }
-    owners
 }
 
 /// The partitions of each node, ascending.

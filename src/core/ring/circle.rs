@@ -30,14 +30,19 @@ impl Circle {
     pub fn of_tokens(layout: &Layout, token_users: &[Option<NodeId>]) -> Circle {
         let in_use = layout.tokens.iter().filter_map(|&(at, drawn_for)| Some((at, token_users[drawn_for.index()]?)));
         let (tokens, owners): (Vec<u128>, Vec<NodeId>) = in_use.unzip();
-        let segments = || (0..layout.segments()).map(SegmentId);
-        let end_of = |segment| layout.segment_bounds(segment).end;
-        // Beyond the last token, the circle wraps round to the first.
-        let next_clockwise = |position| tokens.partition_point(|&token| token < position) % tokens.len().max(1);
-        let starts: Vec<u32> = segments().map(|segment| next_clockwise(end_of(segment)) as u32).collect();
-        let ends_at_a_token =
-            |segment: &SegmentId| tokens.get(starts[segment.index()] as usize) == Some(&end_of(*segment));
-        Circle { owners, range_ends: segments().filter(ends_at_a_token).collect(), starts }
+
+        let mut starts = Vec::with_capacity(layout.segments() as usize);
+        let mut range_ends = Vec::new();
+        for segment in (0..layout.segments()).map(SegmentId) {
+            let end = layout.segment_bounds(segment).end;
+            // Beyond the last token, the circle wraps round to the first.
+            let next_clockwise = tokens.partition_point(|&token| token < end) % tokens.len().max(1);
+            starts.push(next_clockwise as u32);
+            if tokens.get(next_clockwise) == Some(&end) {
+                range_ends.push(segment);
+            }
+        }
+        Circle { owners, range_ends, starts }
     }
 }
 
@@ -47,7 +52,8 @@ impl Layout {
     pub(super) fn ring(&self, members: Vec<NodeId>, token_source: Vec<NodeId>, owners: Vec<NodeId>) -> Ring {
         let circle = Circle::of_kind(self, &members, &token_source, &owners);
         assert!(!circle.owners.is_empty(), "some member that holds data owns a part of the circle");
-        let (replicas, spread) = (self.config.replicas, self.config.spread);
+        let replicas = self.config.replicas;
+        let spread = self.config.spread;
         let mut builder = ListBuilder::new(circle.owners.clone(), Limits::NONE, &self.config.nodes, spread, replicas)
             .per_region(self.per_region(), spread);
         let list_length = builder.node_count().min(LIST_LENGTH.max(replicas + 8) as usize);

@@ -58,7 +58,8 @@ pub(super) fn after_leave(nodes: &[NodeId], mut owners: Vec<NodeId>, stream: &mu
 /// Deals the partitions to the nodes round robin. If the last round is too short to keep the spacing at the
 /// wrap-around, it borrows nodes from earlier rounds.
 fn stripes(nodes: &[NodeId], partitions: usize) -> Vec<NodeId> {
-    let (rounds, rest) = (partitions / nodes.len(), partitions % nodes.len());
+    let rounds = partitions / nodes.len();
+    let rest = partitions % nodes.len();
     let missing = if rest == 0 { 0 } else { SPACING.saturating_sub(rest) };
     if missing == 0 || rounds * nodes.len().saturating_sub(SPACING) < missing {
         return nodes.iter().copied().cycle().take(partitions).collect();
@@ -72,7 +73,8 @@ fn stripes(nodes: &[NodeId], partitions: usize) -> Vec<NodeId> {
 /// Lets `node` take partitions from nodes that have more than their share, trying the partitions in `order`. Returns
 /// whether it took any.
 fn claim(nodes: &[NodeId], node: NodeId, order: &[usize], owners: &mut [NodeId]) -> bool {
-    let (mut surplus, length) = (surpluses(nodes, owners), owners.len());
+    let mut surplus = surpluses(nodes, owners);
+    let length = owners.len();
     let free: Vec<usize> = order.iter().copied().filter(|&at| !is_near(owners, at, node)).collect();
     let mut last: Option<usize> = None;
     for at in free {
@@ -80,7 +82,8 @@ fn claim(nodes: &[NodeId], node: NodeId, order: &[usize], owners: &mut [NodeId])
         if is_apart && surplus[&node] < 0 && surplus[&owners[at]] > 0 {
             *surplus.entry(owners[at]).or_default() -= 1;
             *surplus.entry(node).or_default() += 1;
-            (owners[at], last) = (node, Some(at));
+            owners[at] = node;
+            last = Some(at);
         }
     }
     last.is_some()
@@ -89,9 +92,11 @@ fn claim(nodes: &[NodeId], node: NodeId, order: &[usize], owners: &mut [NodeId])
 /// How many partitions each node has above its share, or below it if negative. The remainder of an uneven division
 /// stays with its current owners if possible.
 fn surpluses(nodes: &[NodeId], owners: &[NodeId]) -> BTreeMap<NodeId, isize> {
-    let (share, rest, counts) = (owners.len() / nodes.len(), owners.len() % nodes.len(), counts(nodes, owners));
-    let (above, below) =
-        (nodes.iter().filter(|node| counts[node] > share), nodes.iter().filter(|node| counts[node] < share));
+    let share = owners.len() / nodes.len();
+    let rest = owners.len() % nodes.len();
+    let counts = counts(nodes, owners);
+    let above = nodes.iter().filter(|node| counts[node] > share);
+    let below = nodes.iter().filter(|node| counts[node] < share);
     let with_one_more: Vec<&NodeId> = above.chain(below).take(rest).collect();
     let surplus = |node: &NodeId| counts[node] as isize - share as isize - isize::from(with_one_more.contains(&node));
     nodes.iter().map(|node| (*node, surplus(node))).collect()
@@ -107,7 +112,9 @@ fn crowded_first(owners: &[NodeId]) -> Vec<usize> {
     };
     let mut order: Vec<usize> = (0..length + SPACING - 1).filter_map(pair).flatten().collect();
     let mut is_crowded = vec![false; length];
-    order.iter().for_each(|&at| is_crowded[at] = true);
+    for &at in &order {
+        is_crowded[at] = true;
+    }
     order.extend((0..length).filter(|&at| !is_crowded[at]));
     order
 }

@@ -31,7 +31,7 @@ pub(crate) struct Differences(VecDeque<([Weak<Ring>; 2], ByNode)>);
 impl Differences {
     pub fn of(&mut self, node: NodeId, layout: &Layout, old: &Rc<Ring>, new: &Rc<Ring>) -> Difference {
         let pair = [old, new].map(Rc::downgrade);
-        let known = self.0.iter().position(|(own, _)| own[0].ptr_eq(&pair[0]) && own[1].ptr_eq(&pair[1]));
+        let known = self.0.iter().position(|(rings, _)| rings[0].ptr_eq(&pair[0]) && rings[1].ptr_eq(&pair[1]));
         if known.is_none() {
             self.0.truncate(PAIRS_MAX - 1);
             self.0.push_front((pair, by_node(layout, old, new)));

@@ -62,8 +62,12 @@ impl Directory {
     pub fn keys_of(&self, segment: SegmentId) -> &[KeyId] {
         let by_segment = self.by_segment.get_or_init(|| {
             let mut lists = Vec::new();
-            self.segments.iter().zip(0..).for_each(|(segment, key)| list_of(&mut lists, *segment).push(KeyId(key)));
-            lists.iter_mut().for_each(|keys| keys.sort_by_cached_key(|key| self.positions[key.index()]));
+            for (segment, key) in self.segments.iter().zip(0..) {
+                list_of(&mut lists, *segment).push(KeyId(key));
+            }
+            for keys in &mut lists {
+                keys.sort_by_cached_key(|key| self.positions[key.index()]);
+            }
             lists
         });
         by_segment.get(segment.index()).map_or(&[], Vec::as_slice)

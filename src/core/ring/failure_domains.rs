@@ -70,7 +70,9 @@ impl<'a> FailureDomains<'a> {
     pub(super) fn new(nodes: &'a [NodeSpec], present: &[&NodeSpec], spread: Spread) -> FailureDomains<'a> {
         let racks = nodes.iter().map(|node| node.rack + 1).max().unwrap_or(0) as usize;
         let regions = nodes.iter().map(|node| node.region + 1).max().unwrap_or(0) as usize;
-        let (mut rack_size, mut rack_region, mut region_racks) = (vec![0; racks], vec![0; racks], vec![0; regions]);
+        let mut rack_size = vec![0; racks];
+        let mut rack_region = vec![0; racks];
+        let mut region_racks = vec![0; regions];
         for node in present {
             let rack = node.rack as usize;
             if rack_size[rack] == 0 {
@@ -126,7 +128,8 @@ impl<'a> FailureDomains<'a> {
 
     fn count_replica(&mut self, node: NodeId) {
         let NodeSpec { rack, region, .. } = self.nodes[node.index()];
-        let (rack, region) = (rack as usize, region as usize);
+        let rack = rack as usize;
+        let region = region as usize;
         if self.rack_used[rack] == 0 {
             self.racks_in_use += 1;
             self.region_racks_used[region] += 1;

@@ -52,7 +52,8 @@ pub fn position_from_degrees(whole: u64, billionths: u32) -> u128 {
 fn murmur3(data: &[u8]) -> (u64, u64) {
     const C1: u64 = 0x87c3_7b91_1142_53d5;
     const C2: u64 = 0x4cf5_ad43_2745_937f;
-    let (mut h1, mut h2) = (0u64, 0u64);
+    let mut h1 = 0u64;
+    let mut h2 = 0u64;
     let mut blocks = data.chunks_exact(16);
     for block in &mut blocks {
         let (low, high) = block.split_at(8);
@@ -63,7 +64,8 @@ fn murmur3(data: &[u8]) -> (u64, u64) {
         h2 ^= k2.wrapping_mul(C2).rotate_left(33).wrapping_mul(C1);
         h2 = h2.rotate_left(31).wrapping_add(h1).wrapping_mul(5).wrapping_add(0x3849_5ab5);
     }
-    let (mut k1, mut k2) = (0u64, 0u64);
+    let mut k1 = 0u64;
+    let mut k2 = 0u64;
     for (i, &byte) in blocks.remainder().iter().enumerate() {
         let extended = i64::from(byte as i8) as u64;
         if i < 8 {

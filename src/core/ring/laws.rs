@@ -56,7 +56,8 @@ enum Change {
 
 /// Turns two random numbers into a join, leave or replacement that is valid on `ring`. Node 0 is never removed.
 fn change(ring: &Ring, nodes: usize, a: usize, b: usize) -> Option<Change> {
-    let (a, b) = (NodeId((1 + a % (nodes - 1)) as u32), NodeId((1 + b % (nodes - 1)) as u32));
+    let a = NodeId((1 + a % (nodes - 1)) as u32);
+    let b = NodeId((1 + b % (nodes - 1)) as u32);
     match (ring.is_member(a), ring.is_member(b)) {
         (false, _) => Some(Change::Join(a)),
         (true, true) => Some(Change::Leave(a)),
@@ -136,7 +137,8 @@ fn movement_is_minimal(layout: &Layout, old: &Ring, new: &Ring, change: Change) 
     }
     let plain = layout.config().spread == Spread::Nodes && by_tokens(layout);
     for segment in segments(old) {
-        let (was, is) = (old.primary(segment), new.primary(segment));
+        let was = old.primary(segment);
+        let is = new.primary(segment);
         match change {
             Change::Join(node) => assert!(was == is || is == node, "only the new node takes first places"),
             Change::Leave(node) => {

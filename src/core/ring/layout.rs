@@ -223,8 +223,9 @@ impl Layout {
 
     /// Records a change of the replication factor as a new copy of the layout (an era), and returns the era's index.
     pub(crate) fn add_era(&mut self, replicas: u32, per_region: &[u32]) -> u32 {
-        let (config, segmentation, tokens) =
-            (Config { replicas, ..self.config.clone() }, self.segmentation.clone(), self.tokens.clone());
+        let config = Config { replicas, ..self.config.clone() };
+        let segmentation = self.segmentation.clone();
+        let tokens = self.tokens.clone();
         self.eras.push(Layout { config, per_region: per_region.to_vec(), segmentation, tokens, eras: Vec::new() });
         self.eras.len() as u32 - 1
     }
@@ -361,7 +362,9 @@ fn draw_tokens(config: &Config) -> Vec<(u128, NodeId)> {
             tokens.push((high << 64 | u128::from(stream.bits()), node));
         }
     };
-    nodes().zip(drawn_counts(config)).filter(|(_, count)| *count > 0).for_each(|(node, count)| draw(node, count));
+    for (node, count) in nodes().zip(drawn_counts(config)).filter(|(_, count)| *count > 0) {
+        draw(node, count);
+    }
     if let RingKind::Tokens(given) = &config.kind {
         tokens.extend(given.iter().flat_map(|(&node, positions)| positions.iter().map(move |&at| (at, node))));
     }
@@ -375,10 +378,14 @@ pub(super) fn drawn_counts(config: &Config) -> Vec<u32> {
     match &config.kind {
         RingKind::RandomTokens { per_node } | RingKind::RandomTokensOverPartitions { per_node, .. } => {
             let mean = mean_capacity(config);
-            let count = |capacity: f64| match config.by_capacity {
-                _ if capacity == 0.0 => 0,
-                true => ((f64::from(*per_node) * capacity / mean).round() as u32).max(1),
-                false => *per_node,
+            let count = |capacity: f64| {
+                if capacity == 0.0 {
+                    0
+                } else if config.by_capacity {
+                    ((f64::from(*per_node) * capacity / mean).round() as u32).max(1)
+                } else {
+                    *per_node
+                }
             };
             nodes.map(|(_, spec)| count(spec.capacity)).collect()
         }
@@ -434,13 +441,15 @@ fn lcm(a: u64, b: u64) -> u64 {
 /// 2^128)`.
 fn partition_of(position: u128, count: u32) -> u32 {
     let count = u128::from(count);
-    let (high, low) = (position >> 64, position & u128::from(u64::MAX));
+    let high = position >> 64;
+    let low = position & u128::from(u64::MAX);
     ((high * count + ((low * count) >> 64)) >> 64) as u32
 }
 
 /// The first position of partition `index`, among `count` equal partitions: `ceil(index × 2^128 / count)`.
 fn partition_start(index: u32, count: u32) -> u128 {
-    let (index, count) = (u128::from(index), u128::from(count));
+    let index = u128::from(index);
+    let count = u128::from(count);
     let high = (index << 64) / count;
     let rest = ((index << 64) % count) << 64;
     (high << 64) + rest.div_ceil(count)

@@ -32,11 +32,13 @@ pub fn movement(old: &Ring, new: &Ring, n: u32) -> Vec<Move> {
     };
     let mut moves = Vec::new();
     for segment in (0..old.segments()).map(SegmentId) {
-        let (before, after) = (old.replicas_of(segment, n), new.replicas_of(segment, n));
+        let before = old.replicas_of(segment, n);
+        let after = new.replicas_of(segment, n);
         if before == after {
             continue;
         }
-        let (gainers, losers) = (without(after, before), without(before, after));
+        let gainers = without(after, before);
+        let losers = without(before, after);
         if !gainers.is_empty() || !losers.is_empty() {
             moves.push(Move { segment, gainers, losers });
         }

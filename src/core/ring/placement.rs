@@ -113,7 +113,10 @@ impl Placement {
     /// The nodes that failure detection monitors, sorted by id: the members and, if `with_joiners` is set, the pending
     /// replicas of the change in progress.
     pub(crate) fn watched(&self, with_joiners: bool) -> Cow<'_, [NodeId]> {
-        let Some(step) = self.step.as_ref().filter(|_| with_joiners) else { return self.ring.members().into() };
+        let step = match &self.step {
+            Some(step) if with_joiners => step,
+            _ => return self.ring.members().into(),
+        };
         let mut nodes = [self.ring.members(), &step.gainers].concat();
         nodes.sort_unstable();
         nodes.dedup();
@@ -190,7 +193,9 @@ impl Rings {
         let in_progress = loop {
             match self.next_step(inputs, &mut in_force, &mut pending) {
                 Some(step) if inputs.is_complete(&step) => {
-                    step.changes.iter().for_each(|&number| in_force.add(changes, number));
+                    for &number in &step.changes {
+                        in_force.add(changes, number);
+                    }
                     pending.retain(|number| !step.changes.contains(number));
                     self.by_change.insert(step.change, step.size());
                     step.changes[1..].iter().for_each(|&number| _ = self.by_change.insert(number, StepSize::default()));
@@ -254,7 +259,8 @@ impl Rings {
             if changes.get(number).moves_nothing {
                 in_force.add(changes, number);
                 pending.remove(at);
-                (in_progress, at) = (None, 0);
+                in_progress = None;
+                at = 0;
                 continue;
             }
             if in_progress.is_none() || changes.anybody_ready(in_force.name ^ hash_of(number)) {
@@ -268,7 +274,8 @@ impl Rings {
                 // A node whose leave is announced before its join is complete never had any data.
                 pending.remove(at + leave);
                 pending.remove(at);
-                (in_progress, at) = (None, 0);
+                in_progress = None;
+                at = 0;
             } else {
                 at += 1;
             }
@@ -302,7 +309,9 @@ impl Rings {
         while !inputs.is_complete(&step) {
             let others = || pending.iter().copied().filter(|number| !step.changes.contains(number));
             let mut after = in_force.clone();
-            step.changes.iter().for_each(|&number| after.add(changes, number));
+            for &number in &step.changes {
+                after.add(changes, number);
+            }
             let removes_a_receiver = |&number: &u32| {
                 let kind = changes.get(number).kind;
                 kind.removes().is_some_and(|node| step.gainers.contains(&node))
@@ -341,8 +350,11 @@ impl Rings {
             return Rc::clone(step);
         }
         let mut with = from.clone();
-        numbers.iter().for_each(|&number| with.add(changes, number));
-        let (before, after) = (self.ring(layout, changes, from), self.ring(layout, changes, &with));
+        for &number in numbers {
+            with.add(changes, number);
+        }
+        let before = self.ring(layout, changes, from);
+        let after = self.ring(layout, changes, &with);
         let moves = match (&before, &after) {
             (Some(before), Some(after)) => movement(before, after, before.replicas()),
             _ => Vec::new(),

@@ -67,7 +67,8 @@ impl<'a> Trial<'a> {
         let copies = self.before.replicas();
         let at = partition as usize;
         let count = self.builder.circle().len();
-        let (mut needless_replicas, mut lists) = (0, 0.0);
+        let mut needless_replicas = 0;
+        let mut lists = 0.0;
         for back in 0..count.min(LISTS_MAX) {
             let start = (at + count - back) % count;
             self.current_list.clear();

@@ -46,7 +46,9 @@ impl SentDeletes {
 
     pub(super) fn acked(&mut self, now: SimTime, key: KeyId, op: OpId) {
         let deletes = self.by_key.get_mut(key).into_iter().flatten();
-        deletes.filter(|delete| delete.op == op).for_each(|delete| delete.acked_at = Some(now));
+        for delete in deletes.filter(|delete| delete.op == op) {
+            delete.acked_at = Some(now);
+        }
     }
 
     /// Whether a read that ends now may lack an acknowledged write because one of these has removed it.
@@ -56,7 +58,10 @@ impl SentDeletes {
             self.gone_after.is_some_and(|after| delete.sent_at <= now && now.since(delete.sent_at) >= after)
         };
         self.by_key.get(key).into_iter().flatten().filter(may_be_gone).any(|delete| match &delete.seen {
-            Some(seen) => seen.covers(missed.dot) && !read.iter().any(|it| !it.is_tombstone() && seen.covers(it.dot())),
+            Some(seen) => {
+                seen.covers(missed.dot)
+                    && !read.iter().any(|version| !version.is_tombstone() && seen.covers(version.dot()))
+            }
             None => read.is_empty() && delete.acked_at.is_none_or(|at| at > missed.began),
         })
     }

@@ -46,6 +46,7 @@ impl Tips {
 /// Whether each tip is one of these versions, which are sorted by dot, or in the past of one.
 pub(super) fn are_seen(tips: &[Dot], versions: &[Version]) -> bool {
     tips.iter().all(|&tip| {
-        versions.binary_search_by_key(&tip, Version::dot).is_ok() || versions.iter().any(|one| one.has_seen(tip))
+        versions.binary_search_by_key(&tip, Version::dot).is_ok()
+            || versions.iter().any(|version| version.has_seen(tip))
     })
 }

@@ -102,7 +102,8 @@ impl Hints {
     /// Stores `version` as a hint for the replica `owner`. Unless the store acts as a log, the owner's hints that the
     /// version supersedes are deleted.
     pub fn add(&mut self, owner: NodeId, key: KeyId, version: &Version, scheme: Scheme, now: SimTime) -> Added {
-        let (mut covered, mut is_obsolete) = (SmallVec::<[HintKey; 2]>::new(), false);
+        let mut covered = SmallVec::<[HintKey; 2]>::new();
+        let mut is_obsolete = false;
         for (&at, hint) in self.iter_key(key).filter(|(at, _)| at.owner == owner) {
             match effect(&hint.version, version, scheme, ClockScope::Write) {
                 Effect::Obsolete if self.is_log => is_obsolete = true,
@@ -189,8 +190,8 @@ impl Hints {
 
     /// The hinted versions of a key for one owner. Superseded hints are left out.
     pub(crate) fn siblings(&self, owner: NodeId, key: KeyId) -> Siblings {
-        let own = self.iter_key(key).filter(|(at, _)| at.owner == owner);
-        Siblings::from_unsorted(own.map(|(_, hint)| hint.version.clone()).collect())
+        let for_owner = self.iter_key(key).filter(|(at, _)| at.owner == owner);
+        Siblings::from_unsorted(for_owner.map(|(_, hint)| hint.version.clone()).collect())
     }
 
     /// The hints for a key, sorted by owner and then by arrival. Superseded hints are left out.

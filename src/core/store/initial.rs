@@ -98,7 +98,11 @@ impl InitialValues {
         let by_node = self.by_node.get_or_init(|| {
             let mut lists =
                 vec![Vec::new(); self.ring.members().iter().map(|node| node.index() + 1).max().unwrap_or(0)];
-            self.keys().for_each(|key| self.holders(key).iter().for_each(|node| lists[node.index()].push(key)));
+            for key in self.keys() {
+                for node in self.holders(key) {
+                    lists[node.index()].push(key);
+                }
+            }
             lists
         });
         by_node.get(node.index()).map_or(&[], Vec::as_slice)
@@ -116,7 +120,9 @@ impl InitialValues {
             tables.flat_map(|(node, table)| table.changed_since(Some(&Share { values: Rc::clone(self), node })));
         let mut is_found = vec![false; keys.len() as usize];
         let found = changed.chain(self.moved(ring).flat_map(|segment| keys.keys_of(segment)).copied());
-        found.for_each(|key| is_found[key.index()] = true);
+        for key in found {
+            is_found[key.index()] = true;
+        }
         (0..).map(KeyId).zip(is_found).filter_map(|(key, is_found)| is_found.then_some(key)).collect()
     }
 
@@ -124,20 +130,28 @@ impl InitialValues {
     pub fn moved(&self, ring: &Ring) -> impl Iterator<Item = SegmentId> {
         let is_new = |segment, owner: &NodeId| !self.holders_of(segment).contains(owner);
         let segments = (0..if std::ptr::eq(ring, &*self.ring) { 0 } else { ring.segments() }).map(SegmentId);
-        segments.filter(move |&segment| ring.replicas_of(segment, ring.replicas()).iter().any(|it| is_new(segment, it)))
+        segments.filter(move |&segment| {
+            ring.replicas_of(segment, ring.replicas()).iter().any(|replica| is_new(segment, replica))
+        })
     }
 
     /// The number of preloaded keys at each node, for the node ids below `nodes`.
     pub fn counts(&self, nodes: usize) -> Vec<u32> {
         let mut counts = vec![0; nodes];
         if !self.copies.is_empty() {
-            self.keys().flat_map(|key| self.holders(key)).for_each(|node| counts[node.index()] += 1);
+            for node in self.keys().flat_map(|key| self.holders(key)) {
+                counts[node.index()] += 1;
+            }
             return counts;
         }
         let mut by_segment = vec![0; self.ring.segments() as usize];
-        self.keys().for_each(|key| by_segment[self.segments[key.index()].index()] += 1);
+        for key in self.keys() {
+            by_segment[self.segments[key.index()].index()] += 1;
+        }
         for (segment, count) in (0..).map(SegmentId).zip(by_segment).filter(|(_, count)| *count > 0) {
-            self.holders_of(segment).iter().for_each(|node| counts[node.index()] += count);
+            for node in self.holders_of(segment) {
+                counts[node.index()] += count;
+            }
         }
         counts
     }

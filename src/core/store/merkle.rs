@@ -127,7 +127,8 @@ pub enum Difference {
 /// The differences between the keys of a leaf at two replicas. All lists are sorted by key.
 pub fn differing_keys(mine: &[LeafEntry], theirs: &[LeafEntry]) -> Vec<Difference> {
     let mut differences = Vec::new();
-    let (mut i, mut j) = (0, 0);
+    let mut i = 0;
+    let mut j = 0;
     while i < mine.len() || j < theirs.len() {
         match (mine.get(i), theirs.get(j)) {
             (Some(x), Some(y)) if x.key == y.key => {
@@ -222,13 +223,13 @@ mod tests {
     // The cases of Riak's hashtree tests.
     #[test]
     fn riak_differences() {
-        let one = |key: u32, hash: u64| [entry(0, key, hash)];
-        assert_eq!(differing_keys(&one(10, 42), &one(10, 52)), [Difference::Different(KeyId(10))]);
+        let single = |key: u32, hash: u64| [entry(0, key, hash)];
+        assert_eq!(differing_keys(&single(10, 42), &single(10, 52)), [Difference::Different(KeyId(10))]);
         let (missing, remote) = (Difference::Missing, Difference::RemoteMissing);
-        assert_eq!(differing_keys(&one(1, 1), &one(2, 2)), [remote(KeyId(1)), missing(KeyId(2))]);
-        assert_eq!(differing_keys(&one(2, 2), &one(1, 1)), [missing(KeyId(1)), remote(KeyId(2))]);
-        assert_eq!(differing_keys(&one(1, 1), &one(1, 1)), []);
-        assert_eq!(differing_keys(&[], &one(1, 1)), [missing(KeyId(1))]);
+        assert_eq!(differing_keys(&single(1, 1), &single(2, 2)), [remote(KeyId(1)), missing(KeyId(2))]);
+        assert_eq!(differing_keys(&single(2, 2), &single(1, 1)), [missing(KeyId(1)), remote(KeyId(2))]);
+        assert_eq!(differing_keys(&single(1, 1), &single(1, 1)), []);
+        assert_eq!(differing_keys(&[], &single(1, 1)), [missing(KeyId(1))]);
     }
 
     #[test]

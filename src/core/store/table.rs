@@ -73,7 +73,10 @@ impl Table {
     /// The keys whose versions may differ from `share`, the preloaded values that the table started with. The list is
     /// unsorted and may have duplicates.
     pub(crate) fn changed_since(&self, share: Option<&Share>) -> Vec<KeyId> {
-        let cleared = share.filter(|_| self.initial.is_none()).map_or(&[][..], Share::keys);
+        let cleared = match share {
+            Some(share) if self.initial.is_none() => share.keys(),
+            _ => &[],
+        };
         let touched = self.slots.iter().filter_map(|slot| slot.key_plus_1.checked_sub(1)).map(KeyId);
         touched.chain(cleared.iter().copied()).collect()
     }
@@ -106,7 +109,7 @@ impl Table {
     #[inline(always)]
     pub fn siblings(&self, key: KeyId) -> Siblings {
         match self.find(key).map(|at| &self.slots[at]) {
-            Some(Slot { one: Some(one), .. }) => Siblings::one(one.clone()),
+            Some(Slot { one: Some(only), .. }) => Siblings::one(only.clone()),
             Some(Slot { many_plus_1: 0, .. }) => Siblings::new(),
             Some(slot) => self.many[slot.many_plus_1 as usize - 1].clone(),
             None => self.initial_value(key).cloned().map_or_else(Siblings::new, Siblings::one),
@@ -153,10 +156,10 @@ impl Table {
             (None, many) => {
                 let siblings = &mut self.many[many as usize - 1];
                 let applied = siblings.apply(incoming, scheme, scope);
-                if let [one] = &siblings[..] {
-                    let one = one.clone();
+                if let [only] = &siblings[..] {
+                    let only = only.clone();
                     self.free_many(at);
-                    self.slots[at].one = Some(one);
+                    self.slots[at].one = Some(only);
                 }
                 applied
             }
@@ -175,7 +178,7 @@ impl Table {
             let at = self.find_or_insert(key);
             self.keys += 1;
             match &siblings[..] {
-                [one] => self.slots[at].one = Some(one.clone()),
+                [only] => self.slots[at].one = Some(only.clone()),
                 _ => self.set_many(at, siblings),
             }
         }
@@ -228,7 +231,7 @@ impl Table {
     fn held(&self, at: usize) -> &[Version] {
         let slot = &self.slots[at];
         match (&slot.one, slot.many_plus_1) {
-            (Some(one), _) => std::slice::from_ref(one),
+            (Some(only), _) => std::slice::from_ref(only),
             (None, 0) => &[],
             (None, many) => &self.many[many as usize - 1],
         }
@@ -403,9 +406,9 @@ mod tests {
             [|_| true, |key| key % 5 < 3, |key| key < 3_000 || key % 50 == 0, |key| key % 64 == 0];
         for (pattern, owns) in owns.into_iter().enumerate() {
             let mut table = Table::new();
-            (0..12_500).filter(|key| owns(*key)).for_each(|key| {
+            for key in (0..12_500).filter(|key| owns(*key)) {
                 table.apply(KeyId(key), &version, DOTTED, ClockScope::Write);
-            });
+            }
             let occupied = table.slots.iter().enumerate().filter(|(_, slot)| slot.key_plus_1 != 0);
             let steps: usize = occupied.map(|(at, slot)| table.steps(table.home(slot.key_plus_1), at)).sum();
             assert!(steps < 2 * table.len() as usize, "{pattern}: {steps} steps for {} keys", table.len());
@@ -439,9 +442,9 @@ mod tests {
                     map.remove(&key);
                 }
                 2 => {
-                    let one = Siblings::one(write(9, &held, &held, number));
-                    assert_eq!(table.replace(key, one.clone()), held);
-                    map.insert(key, one);
+                    let single = Siblings::one(write(9, &held, &held, number));
+                    assert_eq!(table.replace(key, single.clone()), held);
+                    map.insert(key, single);
                 }
                 choice => {
                     let context = if choice & 1 == 0 { &held[..] } else { &[] };

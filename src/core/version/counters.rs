@@ -62,7 +62,9 @@ pub(super) fn next_dotted(local: &[Version], context: &[Version], actor: ActorId
     let counter = next_counter(mine.max(past.greatest(actor)).max(issued));
     let dot = Dot { actor, counter };
     if mutant::is(Mutant::DROPS_UNSEEN_SIBLINGS) {
-        local.iter().for_each(|version| past.see(version, Scheme::Dotted));
+        for version in local {
+            past.see(version, Scheme::Dotted);
+        }
     }
     if mutant::is(Mutant::KEEPS_SEEN_SIBLINGS) {
         past = Past::default();
@@ -103,9 +105,9 @@ fn untruncated_counter(version: &Version, actor: ActorId) -> u32 {
 
 /// The greatest counter of `actor` in a version's own dot and causal past.
 fn greatest_dot_counter(version: &Version, actor: ActorId) -> u32 {
-    let own = if version.0.dot.actor == actor { version.0.dot.counter } else { 0 };
+    let of_dot = if version.0.dot.actor == actor { version.0.dot.counter } else { 0 };
     let beyond = version.scattered_set().map_or(0, |dots| dots.greatest_counter(actor));
-    own.max(beyond).max(version.clock().get(actor))
+    of_dot.max(beyond).max(version.clock().get(actor))
 }
 
 /// The sorted dots of the siblings that a write from a stale context must not replace: all stored versions, and the

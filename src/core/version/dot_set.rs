@@ -50,7 +50,7 @@ fn dot_of(key: u64) -> Dot {
 impl DotSet {
     /// The set of these dots. It is built fastest if they are sorted.
     pub fn of(dots: &[Dot]) -> DotSet {
-        let leaves = dots.chunk_by(|one, next| key_of(*one) >> LEAF_BITS == key_of(*next) >> LEAF_BITS);
+        let leaves = dots.chunk_by(|dot, next| key_of(*dot) >> LEAF_BITS == key_of(*next) >> LEAF_BITS);
         leaves.fold(DotSet::default(), |all, dots| {
             let bitmap = dots.iter().fold(0, |bitmap, dot| bitmap | 1 << (key_of(*dot) & IN_LEAF));
             all.union(&DotSet::leaf(key_of(dots[0]), bitmap))
@@ -73,7 +73,8 @@ impl DotSet {
 
     #[inline(never)]
     pub fn contains(&self, dot: Dot) -> bool {
-        let (key, mut set) = (key_of(dot), self);
+        let key = key_of(dot);
+        let mut set = self;
         while let Some(node) = set.0.as_ref().filter(|node| node.first <= key && key <= node.last) {
             match &node.content {
                 Bitmap(bitmap) => return bitmap >> (key & IN_LEAF) & 1 == 1,
@@ -108,7 +109,8 @@ impl DotSet {
     /// Visits the dots of a range in ascending order.
     pub fn for_each_in(&self, range: &RangeInclusive<Dot>, visit: &mut impl FnMut(Dot)) {
         let Some(node) = &self.0 else { return };
-        let (first, last) = (key_of(*range.start()).max(node.first), key_of(*range.end()).min(node.last));
+        let first = key_of(*range.start()).max(node.first);
+        let last = key_of(*range.end()).min(node.last);
         match &node.content {
             _ if first > last => {}
             Halves(halves) => halves.iter().for_each(|half| half.for_each_in(range, visit)),
@@ -142,8 +144,8 @@ impl DotSet {
         }
         let reused = |len: u64| [self, other].into_iter().find(|set| set.len() == len).cloned();
         match (&mine.content, &theirs.content) {
-            (Bitmap(one), Bitmap(other)) if first ^ last <= IN_LEAF => {
-                reused((one | other).count_ones().into()).unwrap_or_else(|| DotSet::leaf(first, one | other))
+            (Bitmap(bits), Bitmap(other)) if first ^ last <= IN_LEAF => {
+                reused((bits | other).count_ones().into()).unwrap_or_else(|| DotSet::leaf(first, bits | other))
             }
             _ => {
                 let bit = (first ^ last).ilog2();
@@ -162,7 +164,8 @@ impl DotSet {
             _ if node.last <= covered => DotSet::default(),
             _ if node.first > covered + 1 && dot_of(node.last).actor == actor => self.clone(),
             Halves([lower, upper]) => {
-                let (lower, upper) = (lower.beyond(clock), upper.beyond(clock));
+                let lower = lower.beyond(clock);
+                let upper = upper.beyond(clock);
                 if lower.len() + upper.len() == node.len { self.clone() } else { DotSet::joined(lower, upper) }
             }
             Bitmap(bitmap) => {
@@ -204,7 +207,10 @@ impl DotSet {
     /// Joins the two sides of a split, either of which may be empty.
     fn joined(lower: DotSet, upper: DotSet) -> DotSet {
         let (Some(low), Some(high)) = (&lower.0, &upper.0) else { return DotSet(lower.0.or(upper.0)) };
-        let (first, last, len, hash) = (low.first, high.last, low.len + high.len, low.hash.wrapping_add(high.hash));
+        let first = low.first;
+        let last = high.last;
+        let len = low.len + high.len;
+        let hash = low.hash.wrapping_add(high.hash);
         DotSet(Some(Rc::new(Node { first, last, len, hash, content: Halves([lower, upper]) })))
     }
 }
@@ -255,11 +261,11 @@ mod tests {
     #[test]
     fn a_union_has_the_shape_and_the_hash_of_its_dots() {
         let lists = drawn();
-        for (one, other) in lists.iter().flat_map(|one| lists.iter().step_by(5).map(move |other| (one, other))) {
-            let both = Vec::from_iter(BTreeSet::from_iter(one.iter().chain(other).copied()));
-            let union = DotSet::of(one).union(&DotSet::of(other));
+        for (left, right) in lists.iter().flat_map(|list| lists.iter().step_by(5).map(move |other| (list, other))) {
+            let both = Vec::from_iter(BTreeSet::from_iter(left.iter().chain(right).copied()));
+            let union = DotSet::of(left).union(&DotSet::of(right));
             assert!(union.to_vec() == both && union == DotSet::of(&both));
-            assert_eq!(union.hash() == DotSet::of(one).hash(), both == *one);
+            assert_eq!(union.hash() == DotSet::of(left).hash(), both == *left);
         }
     }
 

@@ -49,7 +49,8 @@ impl Model {
     }
 
     fn step(&mut self, number: u32, (action, at, from, choice): Step) {
-        let (at, from) = (at as usize % 5, from as usize % 5);
+        let at = at as usize % 5;
+        let from = from as usize % 5;
         match action % 4 {
             0 | 1 => self.write(number, at, from, choice),
             2 => {

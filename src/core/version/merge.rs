@@ -19,8 +19,9 @@ fn split<'a>(versions: &[&'a Version], others: &[&Version], scheme: Scheme) -> (
             .iter()
             .partition(|version| !others.iter().any(|other| equals_or_supersedes(other, version, scheme)));
     }
-    let (mut unseen, mut seen) = (Vec::with_capacity(versions.len()), Vec::new());
-    for of_actor in versions.chunk_by(|one, next| one.dot().actor == next.dot().actor) {
+    let mut unseen = Vec::with_capacity(versions.len());
+    let mut seen = Vec::new();
+    for of_actor in versions.chunk_by(|version, next| version.dot().actor == next.dot().actor) {
         let (first, last) = (of_actor[0].dot(), of_actor[of_actor.len() - 1].dot());
         let is_seen = seen_between(first, last, others);
         for version in of_actor {
@@ -36,7 +37,8 @@ fn split<'a>(versions: &[&'a Version], others: &[&Version], scheme: Scheme) -> (
 
 /// For each dot of an actor from `first` to `last`, whether one of the versions has it or had seen it.
 fn seen_between(first: Dot, last: Dot, versions: &[&Version]) -> Vec<bool> {
-    let (mut is_seen, mut counted) = (vec![false; (last.counter - first.counter) as usize + 1], 0);
+    let mut is_seen = vec![false; (last.counter - first.counter) as usize + 1];
+    let mut counted = 0;
     let mut see = |dot: Dot| {
         if dot.actor == first.actor
             && let Some(is_seen) = is_seen.get_mut(dot.counter.wrapping_sub(first.counter) as usize)
@@ -111,7 +113,9 @@ impl Siblings {
     pub(crate) fn merged<'a>(scheme: Scheme, sets: impl IntoIterator<Item = &'a Siblings>) -> Siblings {
         let mut sets = sets.into_iter();
         let mut all = sets.next().cloned().unwrap_or_default();
-        sets.for_each(|set| all.merge(set, scheme));
+        for set in sets {
+            all.merge(set, scheme);
+        }
         all
     }
 }

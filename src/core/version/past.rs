@@ -32,9 +32,10 @@ impl Past {
     /// The causal past of several dotted versions. The clocks come first, since one of them often covers most dots of
     /// the others.
     fn of_dotted(versions: &[Version]) -> Past {
-        let (mut clock, own) = (merged_clock(versions), Vec::from_iter(versions.iter().map(Version::dot)));
+        let mut clock = merged_clock(versions);
+        let dots = Vec::from_iter(versions.iter().map(Version::dot));
         let sets = versions.iter().filter_map(Version::scattered_set);
-        let all = sets.fold(DotSet::of(&own), |all, set| all.union(&set.beyond(&mut clock)));
+        let all = sets.fold(DotSet::of(&dots), |all, set| all.union(&set.beyond(&mut clock)));
         Past { scattered: all.beyond(&mut clock), clock }
     }
 
@@ -74,8 +75,8 @@ impl Past {
                 self.clock.set(Entry { actor, counter, at_ms: 0 });
                 return;
             }
-            let own = self.scattered.union(&DotSet::of(&[version.dot()]));
-            let all = version.scattered_set().map(|dots| dots.union(&own)).unwrap_or(own);
+            let with_dot = self.scattered.union(&DotSet::of(&[version.dot()]));
+            let all = version.scattered_set().map(|dots| dots.union(&with_dot)).unwrap_or(with_dot);
             self.scattered = all.beyond(&mut self.clock);
         }
     }

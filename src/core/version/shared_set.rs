@@ -71,7 +71,7 @@ impl SharedSet {
         }
         match at {
             Leaf(leaf) => {
-                leaf.chunk_by(|one, next| item_of(*one) == item_of(*next)).nth(nth).map(|same| item_of(same[0]))
+                leaf.chunk_by(|element, next| item_of(*element) == item_of(*next)).nth(nth).map(|same| item_of(same[0]))
             }
             Branch(fork) => Some(item_of(fork.first)),
         }
@@ -90,11 +90,12 @@ impl SharedSet {
 
     /// The smallest element of the set that is at least `element`.
     pub fn from(&self, element: u128) -> Option<u128> {
-        let (mut at, mut behind) = (self.0.as_ref()?, None);
+        let mut at = self.0.as_ref()?;
+        let mut behind = None;
         loop {
             match at {
                 Leaf(leaf) => {
-                    return leaf.iter().copied().find(|own| *own >= element).or_else(|| behind.map(Node::first));
+                    return leaf.iter().copied().find(|stored| *stored >= element).or_else(|| behind.map(Node::first));
                 }
                 Branch(fork) if element <= fork.first => return Some(fork.first),
                 Branch(fork) if !fork.spans(element) => return behind.map(Node::first),
@@ -169,7 +170,7 @@ impl Node {
 
     fn items(&self) -> usize {
         match self {
-            Leaf(leaf) => leaf.chunk_by(|one, next| item_of(*one) == item_of(*next)).count(),
+            Leaf(leaf) => leaf.chunk_by(|element, next| item_of(*element) == item_of(*next)).count(),
             Branch(fork) if fork.bit < 64 => 1,
             Branch(fork) => (fork.items[0] + fork.items[1]) as usize,
         }
@@ -226,15 +227,17 @@ impl Node {
     /// Builds a subtree from slices whose concatenation is sorted.
     fn of_parts<const N: usize>(parts: [&[u128]; N]) -> Node {
         let mut all = SmallVec::<[u128; LEAF_MAX + 1]>::new();
-        parts.into_iter().for_each(|part| all.extend_from_slice(part));
+        for part in parts {
+            all.extend_from_slice(part);
+        }
         Node::of(&all)
     }
 
     /// Whether both subtrees point to one allocation.
     fn same(&self, other: &Node) -> bool {
         match (self, other) {
-            (Leaf(one), Leaf(other)) => Rc::ptr_eq(one, other),
-            (Branch(one), Branch(other)) => Rc::ptr_eq(one, other),
+            (Leaf(leaf), Leaf(other)) => Rc::ptr_eq(leaf, other),
+            (Branch(fork), Branch(other)) => Rc::ptr_eq(fork, other),
             _ => false,
         }
     }
@@ -277,9 +280,9 @@ fn half(element: u128, bit: u32) -> usize {
 }
 
 /// Combines two subtrees with disjoint prefixes under a new parent.
-fn joined(one: &Node, other: &Node) -> Node {
-    let halves = if one.first() < other.first() { [one, other] } else { [other, one] }.map(Node::clone);
-    Node::two(highest_bit(one.first() ^ other.first()), halves)
+fn joined(left: &Node, right: &Node) -> Node {
+    let halves = if left.first() < right.first() { [left, right] } else { [right, left] }.map(Node::clone);
+    Node::two(highest_bit(left.first() ^ right.first()), halves)
 }
 
 /// Returns the subtree with `element` added. The subtree is reused if it already has the element.
@@ -305,8 +308,8 @@ fn with_all(node: &Node, list: &Node) -> Node {
     list[alike..].iter().fold(node.clone(), |all, element| with(&all, *element))
 }
 
-fn common_prefix(one: &[u128], other: &[u128]) -> usize {
-    one.iter().zip(other).take_while(|(one, other)| one == other).count()
+fn common_prefix(left: &[u128], right: &[u128]) -> usize {
+    left.iter().zip(right).take_while(|(left, right)| left == right).count()
 }
 
 /// Returns the subtree without `element`, or `None` if that leaves it empty.
@@ -328,11 +331,11 @@ fn without(node: &Node, element: u128) -> Option<Node> {
 }
 
 /// The union of two subtrees. A subtree that contains the other is reused.
-fn union(one: &Node, other: &Node) -> Node {
-    if one.same(other) {
-        return one.clone();
+fn union(left: &Node, right: &Node) -> Node {
+    if left.same(right) {
+        return left.clone();
     }
-    let (wide, narrow) = wider_first(one, other);
+    let (wide, narrow) = wider_first(left, right);
     let (Branch(outer), Branch(inner)) = (wide, narrow) else { return with_all(wide, narrow) };
     if !outer.spans(inner.first) {
         return joined(wide, narrow);
@@ -342,7 +345,7 @@ fn union(one: &Node, other: &Node) -> Node {
         return outer.with_half(place, union(&outer.halves[place], narrow));
     }
     let merged = [0, 1].map(|place| union(&outer.halves[place], &inner.halves[place]));
-    let is_all = |fork: &&Rc<Fork>| fork.halves.iter().zip(&merged).all(|(own, merged)| own.same(merged));
+    let is_all = |fork: &&Rc<Fork>| fork.halves.iter().zip(&merged).all(|(half, merged)| half.same(merged));
     match [outer, inner].into_iter().find(is_all) {
         Some(fork) => Branch(Rc::clone(fork)),
         None => Node::two(outer.bit, merged),
@@ -351,23 +354,24 @@ fn union(one: &Node, other: &Node) -> Node {
 
 /// Returns the two subtrees with the wider first. A fork is wider than a leaf or a fork on a lower bit, and a longer
 /// leaf is wider than a shorter leaf.
-fn wider_first<'a>(one: &'a Node, other: &'a Node) -> (&'a Node, &'a Node) {
+fn wider_first<'a>(left: &'a Node, right: &'a Node) -> (&'a Node, &'a Node) {
     let width = |node: &Node| match node {
         Branch(fork) => (Some(fork.bit), 0),
         Leaf(leaf) => (None, leaf.len()),
     };
-    if width(one) >= width(other) { (one, other) } else { (other, one) }
+    if width(left) >= width(right) { (left, right) } else { (right, left) }
 }
 
-/// Calls `visit` for each element that only one of two subtrees has, with `true` if the element is in `one`.
-fn differences(one: &Node, other: &Node, visit: &mut impl FnMut(u128, bool)) {
-    if one.same(other) {
+/// Calls `visit` for each element that only one of two subtrees has, with `true` if the element is in `left`.
+fn differences(left: &Node, right: &Node, visit: &mut impl FnMut(u128, bool)) {
+    if left.same(right) {
         return;
     }
-    let (wide, narrow) = wider_first(one, other);
+    let (wide, narrow) = wider_first(left, right);
     match (wide, narrow) {
         (Branch(outer), Branch(inner)) if outer.spans(inner.first) => {
-            let (halves, is_first) = (&outer.halves, wide.same(one));
+            let halves = &outer.halves;
+            let is_first = wide.same(left);
             for (place, half_of_wide) in halves.iter().enumerate() {
                 let half_of_narrow = if inner.bit == outer.bit { &inner.halves[place] } else { narrow };
                 if inner.bit != outer.bit && place != half(inner.first, outer.bit) {
@@ -381,20 +385,26 @@ fn differences(one: &Node, other: &Node, visit: &mut impl FnMut(u128, bool)) {
         }
         // One side is a leaf, or the prefixes are disjoint, so the subtrees are compared as sorted lists.
         _ => {
-            let [one, other] = [one, other].map(|node| node.list());
-            let alike = common_prefix(&one, &other);
-            let [mut mine, mut theirs] = [&one[alike..], &other[alike..]];
-            while let (Some(own), Some(other)) = (mine.first(), theirs.first()) {
-                match own.cmp(other) {
-                    Ordering::Less => visit(*own, true),
-                    Ordering::Greater => visit(*other, false),
+            let [left, right] = [left, right].map(|node| node.list());
+            let alike = common_prefix(&left, &right);
+            let [mut mine, mut theirs] = [&left[alike..], &right[alike..]];
+            while let (Some(element), Some(right)) = (mine.first(), theirs.first()) {
+                match element.cmp(right) {
+                    Ordering::Less => visit(*element, true),
+                    Ordering::Greater => visit(*right, false),
                     Ordering::Equal => {}
                 }
-                let (is_mine, is_theirs) = (own <= other, other <= own);
-                (mine, theirs) = (&mine[usize::from(is_mine)..], &theirs[usize::from(is_theirs)..]);
+                let is_mine = element <= right;
+                let is_theirs = right <= element;
+                mine = &mine[usize::from(is_mine)..];
+                theirs = &theirs[usize::from(is_theirs)..];
             }
-            mine.iter().for_each(|element| visit(*element, true));
-            theirs.iter().for_each(|element| visit(*element, false));
+            for element in mine {
+                visit(*element, true);
+            }
+            for element in theirs {
+                visit(*element, false);
+            }
         }
     }
 }
@@ -409,7 +419,9 @@ mod tests {
 
     fn shared(elements: &BTreeSet<u128>) -> SharedSet {
         let mut set = SharedSet::default();
-        elements.iter().for_each(|&element| set.add(element));
+        for &element in elements.iter() {
+            set.add(element);
+        }
         set
     }
 
@@ -475,7 +487,9 @@ mod tests {
     fn the_next_element_is_found_from_before_between_and_behind_all_others() {
         let all: Vec<u128> = [70..170, 300..305, 600..800].into_iter().flatten().step_by(2).collect();
         let mut set = SharedSet::default();
-        all.iter().for_each(|&element| set.add(element));
+        for &element in all.iter() {
+            set.add(element);
+        }
         for from in 0..1_100 {
             assert_eq!(set.from(from), all.iter().copied().find(|&element| element >= from), "from {from}");
         }

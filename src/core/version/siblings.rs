@@ -240,7 +240,7 @@ impl From<&[Version]> for Siblings {
     fn from(versions: &[Version]) -> Siblings {
         match versions {
             [] => Siblings::new(),
-            [one] => Siblings::one(one.clone()),
+            [only] => Siblings::one(only.clone()),
             many => Siblings::from_many(many),
         }
     }
@@ -294,7 +294,7 @@ pub fn same_versions(a: &[Version], b: &[Version]) -> bool {
 #[inline(always)]
 pub fn versions_hash(versions: &[Version]) -> u64 {
     match versions {
-        [one] => one.hash(),
+        [only] => only.hash(),
         _ => versions.iter().fold(0, |sum, version| sum.wrapping_add(version.hash())),
     }
 }

@@ -67,11 +67,14 @@ fn summary(held: &Siblings) -> Vec<(u32, u32, Vec<u64>)> {
 #[test]
 fn the_clocks_of_figure_3() {
     let scheme = vector(NextCounter::LocalMax, Some(10));
-    let (x, y, z) = (1, 2, 3);
+    let x = 1;
+    let y = 2;
+    let z = 3;
     let mut sx = Replica::new(scheme, x);
     let d1 = sx.put(&[], 1);
     let d2 = sx.put(from_ref(&d1), 2);
-    let (mut sy, mut sz) = (sx.copy(y), sx.copy(z));
+    let mut sy = sx.copy(y);
+    let mut sz = sx.copy(z);
     let d3 = sy.put(from_ref(&d2), 3);
     let d4 = sz.put(from_ref(&d2), 4);
     let both = reconcile(scheme, [from_ref(&d3), from_ref(&d4), from_ref(&d2)]);
@@ -106,7 +109,8 @@ fn equal_clocks_of_different_writes_hash_alike() {
     let mut a = Replica::new(scheme, 1);
     let v1 = a.put(&[], 1);
     let mut other = a.clone();
-    let (v2, v3) = (a.put(from_ref(&v1), 2), other.put(&[v1], 3));
+    let v2 = a.put(from_ref(&v1), 2);
+    let v3 = other.put(&[v1], 3);
     assert_ne!(v2, v3);
     assert!(a.held.same(&other.held), "no comparison of replicas can find the divergence");
 }
@@ -153,7 +157,8 @@ fn dvvset_updates() {
 fn dvvset_syncs_and_events() {
     let mut a = Replica::new(DOTTED, 1);
     let v1 = a.put(&[], 1);
-    let (mut blind_a, mut blind_b) = (a.clone(), a.copy(2));
+    let mut blind_a = a.clone();
+    let mut blind_b = a.copy(2);
     blind_a.put(&[], 2);
     assert_eq!(summary(&blind_a.held), [(1, 2, vec![2, 1])]);
     blind_b.put(&[], 2);
@@ -163,7 +168,8 @@ fn dvvset_syncs_and_events() {
     assert_eq!(discarded.iter().map(|version| version.write().0).collect::<Vec<_>>(), [2]);
 
     a.put(&[v1], 2);
-    let (mut b, mut c) = (a.copy(2), a.copy(3));
+    let mut b = a.copy(2);
+    let mut c = a.copy(3);
     b.put(&a.held, 3);
     c.put(&a.held, 4);
     for (x, y) in [(&b, &c), (&c, &b)] {
@@ -273,7 +279,9 @@ fn truncation_brings_back_a_dead_version_as_a_sibling() {
         versions.push(main.put(&before, u64::from(actor)));
         assert_eq!(main.held.len(), 1, "a write replaces all that its whole clock covers");
     }
-    let (v1, v10, v11) = (&versions[0], &versions[9], &versions[10]);
+    let v1 = &versions[0];
+    let v10 = &versions[9];
+    let v11 = &versions[10];
     assert_eq!(v11.clock().to_string(), "[2:1, 3:1, 4:1, 5:1, 6:1, 7:1, 8:1, 9:1, 10:1, 11:1]");
     assert_eq!(v11.evicted().iter().map(|entry| entry.actor.0).collect::<Vec<_>>(), [1]);
     assert_eq!(order(v1, v11, scheme), Order::Concurrent);
@@ -329,7 +337,8 @@ fn a_tie_of_stamps_goes_to_the_delete_then_to_the_larger_value_whoever_coordinat
     for (place, larger) in from_smallest.iter().enumerate() {
         for smaller in &from_smallest[..place] {
             for actors in [[1, 2], [2, 1]] {
-                let (loser, winner) = (write(actors[0], smaller), write(actors[1], larger));
+                let loser = write(actors[0], smaller);
+                let winner = write(actors[1], larger);
                 assert_eq!(order(&loser, &winner, scheme), Order::Before, "{smaller:?} and {larger:?}");
                 assert_eq!(merge_values(MergeRule::BlobNewest, &[winner, loser]), *larger);
             }
@@ -345,7 +354,9 @@ fn large_counters_go_on() {
             let (evicted, kept, scattered) = Default::default();
             let clock = Clock::from_entries([entry]);
             let dot = Dot { actor: ActorId(1), counter: start };
-            let (value, size, write) = (Value::Blob(0), 1, WriteId(0));
+            let value = Value::Blob(0);
+            let size = 1;
+            let write = WriteId(0);
             let old =
                 Version::new(scheme, Parts { clock, dot, evicted, scattered, kept, stamp: 0, value, size, write });
             let mut a = Replica { scheme, actor: 1, held: Siblings::one(old.clone()) };

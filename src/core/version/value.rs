@@ -149,7 +149,9 @@ impl SetValue {
     /// `tag`.
     pub fn from_items(items: &[u32], tag: u64, rule: MergeRule) -> SetValue {
         let mut set = Value::Tombstone.to_set(rule);
-        items.iter().for_each(|&item| set.add(item, tag));
+        for &item in items {
+            set.add(item, tag);
+        }
         set
     }
 
@@ -331,10 +333,10 @@ pub enum MergeRule {
 /// Rules that pick the earliest or latest version use [`Version::cmp_by_age`], as last write wins does. A tombstone
 /// adds nothing to a union or a sum.
 pub fn merge_values(rule: MergeRule, versions: &[Version]) -> Value {
-    if let [one] = versions {
-        return one.value().clone();
+    if let [only] = versions {
+        return only.value().clone();
     }
-    let by_age = |one: &&Version, other: &&Version| one.cmp_by_age(other);
+    let by_age = |left: &&Version, right: &&Version| left.cmp_by_age(right);
     match rule {
         MergeRule::BlobNewest | MergeRule::SetNewest | MergeRule::CounterNewest => {
             versions.iter().max_by(by_age).map_or(Value::Tombstone, |version| version.value().clone())
@@ -528,10 +530,12 @@ mod tests {
     #[test]
     fn large_carts_merge_to_all_additions_without_all_removals() {
         // Both carts begin with the items 0..300. Each adds its own items and removes the multiples of a number.
-        let cart = |own: std::ops::Range<u32>, removes: u32| {
-            let items: Vec<u32> = (0..300).chain(own).collect();
+        let cart = |added: std::ops::Range<u32>, removes: u32| {
+            let items: Vec<u32> = (0..300).chain(added).collect();
             let mut cart = SetValue::from_items(&items, 1, MergeRule::SetOrSet);
-            items.iter().filter(|item| item.is_multiple_of(removes)).for_each(|&item| cart.remove(item));
+            for &item in items.iter().filter(|item| item.is_multiple_of(removes)) {
+                cart.remove(item);
+            }
             cart
         };
         let (small, large) = (cart(300..350, 3), cart(350..900, 7));

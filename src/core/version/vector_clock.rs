@@ -82,8 +82,10 @@ impl Clock {
     /// Compares two clocks causally. A clock is an ancestor of a different clock if none of its counters is greater. If
     /// each has a greater counter, they are concurrent. An absent entry counts as 0, and times are ignored.
     pub fn compare(&self, other: &Clock) -> Order {
-        let (mine, theirs) = (self.entries(), other.entries());
-        let (mut ahead, mut behind) = (false, false);
+        let mine = self.entries();
+        let theirs = other.entries();
+        let mut ahead = false;
+        let mut behind = false;
         // Two clocks of a key mostly have the same actors, and those need no merge of the lists.
         let mut common = 0;
         for (x, y) in mine.iter().zip(theirs).take_while(|(x, y)| x.actor == y.actor) {
@@ -91,13 +93,15 @@ impl Clock {
             behind |= x.counter < y.counter;
             common += 1;
         }
-        let (mut mine, mut theirs) = (&mine[common..], &theirs[common..]);
+        let mut mine = &mine[common..];
+        let mut theirs = &theirs[common..];
         let absent_is_0 = !mutant::is(Mutant::MISSING_ACTOR_IS_EQUAL);
         while let ([x, my_rest @ ..], [y, their_rest @ ..]) = (mine, theirs) {
             if x.actor == y.actor {
                 ahead |= x.counter > y.counter;
                 behind |= x.counter < y.counter;
-                (mine, theirs) = (my_rest, their_rest);
+                mine = my_rest;
+                theirs = their_rest;
             } else if x.actor < y.actor {
                 ahead |= absent_is_0;
                 mine = my_rest;

@@ -150,7 +150,9 @@ impl Arrivals {
     /// Open groups: another rate from now on, per nanosecond. `announced` is an arrival that will not happen after all.
     pub fn change_rate(&mut self, rate: f64, phases: &[Phase], now: SimTime, announced: Option<Arriving>) {
         let Source::Open(open) = &mut self.source else { panic!("only open groups have a rate") };
-        announced.into_iter().for_each(|arriving| self.quota.give_back(arriving.session_index));
+        if let Some(arriving) = announced {
+            self.quota.give_back(arriving.session_index);
+        }
         open.rate = Rate::new(rate, phases.to_vec(), now.max(self.start));
         // A Poisson process has no memory, and an even one is on average half way to its next arrival.
         open.units = match open.spacing {
@@ -213,7 +215,8 @@ impl Iterator for Arrivals {
             Source::Trace { trace, next, round, turn } => loop {
                 if *next == trace.rows.len() {
                     trace.period?;
-                    (*next, *round) = (0, *round + 1);
+                    *next = 0;
+                    *round += 1;
                 }
                 let row = *next;
                 *next += 1;
@@ -442,7 +445,9 @@ mod tests {
         // Ten cells of one chance each.
         let law = Dist::Exponential { mean: 1e6 };
         let mut counts = [0u32; 10];
-        gaps.iter().for_each(|&gap| counts[(law.cdf(gap) * 10.0) as usize] += 1);
+        for &gap in gaps.iter() {
+            counts[(law.cdf(gap) * 10.0) as usize] += 1;
+        }
         let expected = gaps.len() as f64 / 10.0;
         let sum: f64 = counts.iter().map(|&n| (f64::from(n) - expected) * (f64::from(n) - expected) / expected).sum();
         assert!((sum - 9.0) / 18f64.sqrt() < 4.5, "chi-square with 9 degrees of freedom: {sum}");
@@ -452,7 +457,9 @@ mod tests {
     fn sessions_are_alike_in_an_open_group() {
         let mut counts = [0u32; 100];
         let arriving = all(&open(Spacing::Even, vec![]));
-        arriving.iter().for_each(|arriving| counts[arriving.session_index as usize] += 1);
+        for arriving in arriving.iter() {
+            counts[arriving.session_index as usize] += 1;
+        }
         let sum: f64 = counts.iter().map(|&n| (f64::from(n) - 100.0) * (f64::from(n) - 100.0) / 100.0).sum();
         assert!(((sum - 99.0) / 198f64.sqrt()).abs() < 4.5, "chi-square with 99 degrees of freedom: {sum}");
     }
@@ -533,7 +540,9 @@ mod tests {
         let config = GroupConfig { operations: Some(3), ..open(Spacing::Poisson, vec![]) };
         let mut counts = [0u32; 100];
         let limited = all(&config);
-        limited.iter().for_each(|arriving| counts[arriving.session_index as usize] += 1);
+        for arriving in limited.iter() {
+            counts[arriving.session_index as usize] += 1;
+        }
         assert_eq!(counts, [3; 100]);
         let unlimited = all(&open(Spacing::Poisson, vec![]));
         assert!(limited.iter().zip(&unlimited).all(|(a, b)| a.at == b.at), "the times are not moved by it");

@@ -431,7 +431,7 @@ impl GroupConfig {
     /// Each kind of operation with the mean number of them that one arrival begins. A multi-get counts as its gets.
     pub fn operations_of_arrival(&self) -> impl Iterator<Item = (OperationKind, f64)> {
         let total: f64 = self.mix.iter().map(|(_, weight)| weight).sum();
-        let keys = |kind| self.fan_out.filter(|_| kind == OperationKind::Get).map_or(1.0, f64::from);
+        let keys = |kind| if kind == OperationKind::Get { self.fan_out.map_or(1.0, f64::from) } else { 1.0 };
         self.mix.iter().map(move |&(kind, weight)| (kind, keys(kind) * weight / total))
     }
 

@@ -43,7 +43,9 @@ pub fn last_positions(weights: impl Iterator<Item = f64> + Clone) -> Vec<(usize,
     assert!(fair, "weights are finite and not negative");
     let total: f64 = weights.clone().sum();
     assert!(total > 0.0 && total.is_finite(), "some weight is above 0 and their sum is finite");
-    let (mut parts, mut sum, mut first) = (Vec::new(), 0.0, 0u128);
+    let mut parts = Vec::new();
+    let mut sum = 0.0;
+    let mut first = 0u128;
     for (index, weight) in weights.enumerate().filter(|&(_, weight)| weight > 0.0) {
         sum += weight;
         let end = (sum / total * ALL) as u128;

@@ -23,7 +23,8 @@ impl Ranks {
     pub fn new(count: u64, exponent: f64, ranks_per_key: u64, share_max: f64, shift: u64) -> Ranks {
         let real = count * ranks_per_key;
         let total = sum_between(exponent, 1, real);
-        let (mut head, mut end) = (Vec::new(), 0);
+        let mut head = Vec::new();
+        let mut end = 0;
         while (head.len() as u64) < count / 4 {
             let ranks = (share_max * total * math::pow((end + 1) as f64, exponent)).max(1.0) as u64;
             if ranks >= ranks_per_key {
@@ -58,7 +59,9 @@ mod tests {
         let ranks = Ranks::new(1_000, 1.0, 100, 0.02, 7);
         let total: f64 = (1..=100_000).map(|rank| 1.0 / f64::from(rank)).sum();
         let mut shares = [0.0; 1_000];
-        (0..100_000).for_each(|rank| shares[ranks.key_of(rank) as usize] += 1.0 / (rank + 1) as f64 / total);
+        for rank in 0..100_000 {
+            shares[ranks.key_of(rank) as usize] += 1.0 / (rank + 1) as f64 / total;
+        }
         // The first four ranks have more by themselves.
         assert!((0..4).all(|rank| ranks.key_of(rank) == rank && shares[rank as usize] > 0.02));
         assert!(shares[4..].iter().all(|share| *share > 0.0 && *share <= 0.021), "{shares:?}");

@@ -207,7 +207,8 @@ pub(super) mod tests {
     }
 
     fn plan(config: &GroupConfig, seed: u64, session: u32, count: usize) -> Vec<Planned> {
-        let (mut group, mut session) = (GroupState::new(config), Session::new(seed, SessionId(session)));
+        let mut group = GroupState::new(config);
+        let mut session = Session::new(seed, SessionId(session));
         (0..count).map(|_| session.next_operation(&mut group)).collect()
     }
 
@@ -238,8 +239,9 @@ pub(super) mod tests {
     #[test]
     fn sessions_do_not_disturb_each_other() {
         let config = group();
-        let (mut together, mut a, mut b) =
-            (GroupState::new(&config), Session::new(1, SessionId(10)), Session::new(1, SessionId(11)));
+        let mut together = GroupState::new(&config);
+        let mut a = Session::new(1, SessionId(10));
+        let mut b = Session::new(1, SessionId(11));
         let mixed: Vec<Planned> = (0..100)
             .map(|_| {
                 b.next_operation(&mut together);
@@ -266,7 +268,8 @@ pub(super) mod tests {
     #[test]
     fn the_pause_before_the_read_has_its_distribution() {
         let config = GroupConfig { read_after: Dist::Exponential { mean: 1e6 }, ..group() };
-        let (group, session) = (GroupState::new(&config), Session::new(1, SessionId(0)));
+        let group = GroupState::new(&config);
+        let session = Session::new(1, SessionId(0));
         let sum: f64 = (0..10_000).map(|operation| session.read_after(operation, &group).0 as f64).sum();
         assert!((sum / 1e4 - 1e6).abs() < 4.5 * 1e6 / 100.0, "the mean is 1 ms: {}", sum / 1e4);
     }

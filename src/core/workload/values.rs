@@ -47,8 +47,10 @@ pub struct NewValue {
 /// If the operation is a read.
 #[inline(always)]
 pub fn make_from(data: Data, operation: OperationKind, merged: impl FnOnce() -> Value, fresh: Fresh) -> NewValue {
-    let (number, rule) = (fresh.number, data.merge());
-    let (mut added, mut removed) = (None, None);
+    let number = fresh.number;
+    let rule = data.merge();
+    let mut added = None;
+    let mut removed = None;
     let value = match (operation, data) {
         (OperationKind::Get, _) => panic!("a read writes nothing"),
         (OperationKind::Delete, _) => Value::Tombstone,

@@ -132,7 +132,8 @@ pub(super) fn integral_inverse(s: f64, y: f64) -> f64 {
 /// The sum of i^-s from `first` to `last`, both included, by Euler and Maclaurin: exact to the digits of
 /// a number from `first` = 1000 on.
 pub fn sum_between(s: f64, first: u64, last: u64) -> f64 {
-    let (a, b) = (first as f64, last as f64);
+    let a = first as f64;
+    let b = last as f64;
     let f = |x: f64| math::pow(x, -s);
     let slope = |x: f64| -s * math::pow(x, -s - 1.0);
     let ends = 0.5 * (f(a) + f(b)) + (slope(b) - slope(a)) / 12.0;
@@ -170,7 +171,9 @@ mod tests {
         for exponent in [0.0, 0.5, 0.99, 1.0, 1.5] {
             let law = Zipf::new(40, exponent);
             let mut counts = [0; 40];
-            draws(&law, 200_000).for_each(|rank| counts[rank as usize] += 1);
+            for rank in draws(&law, 200_000) {
+                counts[rank as usize] += 1;
+            }
             let weights: Vec<f64> = (1..=40).map(|i| math::pow(f64::from(i), -exponent)).collect();
             let total: f64 = weights.iter().sum();
             let probabilities: Vec<f64> = weights.iter().map(|weight| weight / total).collect();
@@ -187,8 +190,12 @@ mod tests {
             let edges = [16, 256, 4_096, HEAD_MAX, HEAD_MAX + 7_000, 100_000, 200_000, count];
             let cell = |rank: u64| edges.iter().position(|&edge| rank < edge).expect("a rank is below the count");
             let (mut counts, mut sums) = (vec![0; edges.len()], vec![0.0; edges.len()]);
-            draws(&law, 400_000).for_each(|rank| counts[cell(rank)] += 1);
-            (0..count).for_each(|rank| sums[cell(rank)] += math::pow((rank + 1) as f64, -exponent));
+            for rank in draws(&law, 400_000) {
+                counts[cell(rank)] += 1;
+            }
+            for rank in 0..count {
+                sums[cell(rank)] += math::pow((rank + 1) as f64, -exponent);
+            }
             let total: f64 = sums.iter().sum();
             // Cells with next to no expectation are joined with the last one.
             let (mut joined_counts, mut probabilities) = (vec![0u64], vec![0.0]);
@@ -214,8 +221,9 @@ mod tests {
         let mut counts = [0u64; 4];
         let tail = law.tail.as_ref().expect("there is a tail");
         let keyed = Keyed::new(3);
-        (0..40_000)
-            .for_each(|n| counts[(tail.sample(|turn| keyed.bits(Purpose::Key, n, turn)) - HEAD_MAX) as usize] += 1);
+        for n in 0..40_000 {
+            counts[(tail.sample(|turn| keyed.bits(Purpose::Key, n, turn)) - HEAD_MAX) as usize] += 1;
+        }
         assert!(off(&counts, &[0.25; 4]).abs() < 4.5, "{counts:?}");
     }
 

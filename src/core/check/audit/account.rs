@@ -44,7 +44,9 @@ struct Series {
 
 impl Series {
     fn add(&mut self, value: u64) {
-        (self.count, self.sum, self.max) = (self.count + 1, self.sum + value as f64, self.max.max(value));
+        self.count += 1;
+        self.sum += value as f64;
+        self.max = self.max.max(value);
         if self.values.len() < KEPT {
             self.values.push(value);
         }
@@ -56,7 +58,9 @@ impl Series {
         }
         entries.push((metric(Stat::Mean), self.sum / self.count as f64 / unit, 0.0));
         entries.push((metric(Stat::Max), self.max as f64 / unit, 0.0));
-        let (mut values, count, mut passed) = (self.values.clone(), self.values.len(), 0);
+        let mut values = self.values.clone();
+        let count = self.values.len();
+        let mut passed = 0;
         for (stat, percent) in [(Stat::P50, 50), (Stat::P90, 90), (Stat::P99, 99)] {
             // A quantile needs ten values above it.
             if self.count == count as u64 && count * (100 - percent) >= 1000 {
@@ -107,7 +111,8 @@ impl Ledger {
     fn columns_of(&mut self, operation: &Operation) -> impl Iterator<Item = &mut Column> {
         let is_in = operation.windows >> self.scope.window & 1 == 1
             && self.scope.client.is_none_or(|group| group == operation.group);
-        let (kind, is_part) = (operation.kind, operation.is_part);
+        let kind = operation.kind;
+        let is_part = operation.is_part;
         let counts = move |op: &MetricOp| match op {
             MetricOp::Get => kind == OpKind::Get,
             MetricOp::Put => kind == OpKind::Put,
@@ -165,8 +170,8 @@ pub(super) struct Account {
 
 impl Account {
     pub fn new(config: &RunConfig) -> Account {
-        let (windows, groups) =
-            (config.windows.len().max(1) as u64, (config.groups.len() + config.scripted.len()) as u64);
+        let windows = config.windows.len().max(1) as u64;
+        let groups = (config.groups.len() + config.scripted.len()) as u64;
         let client = (groups > 0).then(|| GroupId((config.seed / windows % groups) as u16));
         // Which of these two windows an operation counts in is not yet known when it ends.
         let undecided = config.mask_of(WindowSpan::Before) | config.mask_of(WindowSpan::During);
@@ -217,13 +222,18 @@ impl Account {
         };
         // The part that is never tried fails with the first.
         let never_tried = finished.never_tried.map(|kind| Operation { kind, ..operation });
-        let (outcome, latency) = (finished.outcome, at.now.since(operation.intended_at).0);
+        let outcome = finished.outcome;
+        let latency = at.now.since(operation.intended_at).0;
         for ledger in &mut self.ledgers {
             if outcome == Outcome::Ok && self.windows[ledger.scope.window as usize].0.is_some() {
                 let here = Operation { windows: u64::MAX, ..operation };
-                ledger.columns_of(&here).for_each(|column| column.completed += 1);
+                for column in ledger.columns_of(&here) {
+                    column.completed += 1;
+                }
                 let is_stale = is_stale && operation.kind == OpKind::Get;
-                ledger.columns_of(&here).for_each(|column| column.completed_stale += u64::from(is_stale));
+                for column in ledger.columns_of(&here) {
+                    column.completed_stale += u64::from(is_stale);
+                }
             }
             for operation in [Some(operation), never_tried].iter().flatten() {
                 let mut is_counted = false;
@@ -238,14 +248,18 @@ impl Account {
                 }
                 if is_counted && outcome == Outcome::Ok && operation.kind == OpKind::Get {
                     ledger.siblings.add(finished.read.len() as u64);
-                    ledger.columns_of(operation).for_each(|column| column.stale += u64::from(is_stale));
+                    for column in ledger.columns_of(operation) {
+                        column.stale += u64::from(is_stale);
+                    }
                 }
             }
         }
     }
 
     pub fn at_the_end(&mut self, now: SimTime, ending: &Ending<'_>) {
-        (0..self.windows.len() as u32).for_each(|window| self.on_window(now, window, false));
+        for window in 0..self.windows.len() as u32 {
+            self.on_window(now, window, false);
+        }
         let waiting = ending.unfinished.iter().filter(|op| !op.has_started).map(|op| Operation {
             kind: op.kind,
             is_part: op.is_part,
@@ -256,19 +270,19 @@ impl Account {
         });
         let open = self.open.sorted_keys().into_iter().filter_map(|op| self.open.get(&op).copied());
         for operation in open.chain(waiting) {
-            self.ledgers
-                .iter_mut()
-                .flat_map(|ledger| ledger.columns_of(&operation))
-                .for_each(|column| column.unfinished += 1);
+            for column in self.ledgers.iter_mut().flat_map(|ledger| ledger.columns_of(&operation)) {
+                column.unfinished += 1;
+            }
         }
     }
 
     /// The time of a window in which a group of the scope was active, or all of it if there is none.
     fn seconds(&self, scope: &Scope, run: &crate::cluster::outcome::RunEnd, end: fn(&Activity) -> SimTime) -> f64 {
         let chosen =
-            run.activities.iter().enumerate().filter(|(id, _)| scope.client.is_none_or(|own| own.index() == *id));
-        let active: Vec<Range<u64>> = chosen.map(|(_, it)| it.from.0..end(it).0).collect();
-        let (mut whole, mut part) = (0, 0);
+            run.activities.iter().enumerate().filter(|(id, _)| scope.client.is_none_or(|client| client.index() == *id));
+        let active: Vec<Range<u64>> = chosen.map(|(_, activity)| activity.from.0..end(activity).0).collect();
+        let mut whole = 0;
+        let mut part = 0;
         for open in &self.windows[scope.window as usize].1 {
             let edges = active.iter().chain([open]).flat_map(|time| [time.start, time.end]);
             let mut edges: Vec<u64> = edges.map(|at| at.clamp(open.start, open.end)).collect();
@@ -286,7 +300,7 @@ impl Account {
         for ledger in self.ledgers.iter().filter(|ledger| measured.was_open(ledger.scope.window)) {
             let scope = &ledger.scope;
             let seconds = |end| self.seconds(scope, measured.end(), end);
-            let entries = ledger.entries(seconds(|it| it.offered_to), seconds(|it| it.to));
+            let entries = ledger.entries(seconds(|activity| activity.offered_to), seconds(|activity| activity.to));
             let values = measured.values_of(entries.iter().map(|(metric, ..)| metric.clone()), scope);
             for ((metric, expected, error), value) in entries.iter().zip(values) {
                 if !matches!(value, MetricValue::Number(value) if (value - expected).abs() <= expected.abs() * (error + 1e-9))

@@ -40,7 +40,8 @@ impl Admission {
         if at.background_timer != Some(BackgroundTimer::Admission) {
             return;
         }
-        let (before, granted) = (self.granted.1.unwrap_or(slices), (sum - self.granted.0) as u32);
+        let before = self.granted.1.unwrap_or(slices);
+        let granted = (sum - self.granted.0) as u32;
         self.granted = (sum, Some(granted));
         let slot = (over.0 / SLOTS).max(POLL_EVERY.0);
         while self.reads.front().is_some_and(|(ended_at, _)| at.now.since(*ended_at).0 > over.0 + 2 * slot) {
@@ -57,7 +58,8 @@ impl Admission {
         let is_fast = count(false, 1.0 / MARGIN) == 0.0
             || at.protocol().storage.buffer.is_none()
                 && count(false, 1.0 / MARGIN) + 1.0 < (1.0 - percentile) * count(true, 0.0);
-        let (halved, grown) = ((before / 2).max(1), (before + 1).min(slices.max(1)));
+        let halved = (before / 2).max(1);
+        let grown = (before + 1).min(slices.max(1));
         let is_right = granted == halved && !is_fast || granted == grown && !is_slow;
         require!(at, LimitsAreKept, is_right, "granted {granted} slices to background tasks after {before}");
     }

@@ -100,7 +100,9 @@ impl Clients {
         }
         self.on_attempt(at, (header.op, header.attempt));
         let Some(id) = self.open.get(&header.op).map(|operation| operation.group) else { return };
-        if let Some(poll) = poll_of(&at.config.groups[id.index()]).filter(|_| header.attempt == 0) {
+        if let Some(poll) = poll_of(&at.config.groups[id.index()])
+            && header.attempt == 0
+        {
             let is_fresh = self.fetched_at.get(&id).is_some_and(|&fetched_at| at.now < fetched_at + poll.max(Span(1)));
             require!(
                 at,
@@ -159,8 +161,10 @@ impl Clients {
 
     pub fn finished(&mut self, at: &EndpointAt<'_>, finished: &Finished<'_>, fault_log: &FaultLog) {
         let Some(operation) = self.open.remove(&finished.op) else { return };
-        let (group, outcome) = (&at.config.groups[operation.group.index()], finished.outcome);
-        let (name, word) = (at.names().key(finished.key), outcome.word());
+        let group = &at.config.groups[operation.group.index()];
+        let outcome = finished.outcome;
+        let name = at.names().key(finished.key);
+        let word = outcome.word();
         let end = operation.end(at.now, group);
         if end != Some((outcome, at.now)) {
             let found_no_node = outcome == Outcome::NoCoordinator

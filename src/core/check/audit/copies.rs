@@ -124,12 +124,14 @@ impl Copies {
         if !at.node_events.is_empty() {
             let mut node_events: SmallVec<[(KeyId, &NodeEvent); 4]> = SmallVec::new();
             for &node_event in &at.node_events {
-                key_of(node_event).into_iter().for_each(|key| node_events.push((key, node_event)));
+                if let Some(key) = key_of(node_event) {
+                    node_events.push((key, node_event));
+                }
             }
             node_events.sort_by_key(|(key, _)| *key);
-            node_events
-                .chunk_by(|one, other| one.0 == other.0)
-                .for_each(|node_events| self.on_node_events(at, node_events, transfers));
+            for node_events in node_events.chunk_by(|left, right| left.0 == right.0) {
+                self.on_node_events(at, node_events, transfers);
+            }
             for node_event in &at.node_events {
                 if let NodeEvent::HintDelivered { key, .. } | NodeEvent::HintDropped { key, expired: true, .. } =
                     **node_event
@@ -144,12 +146,16 @@ impl Copies {
         let storage = &at.protocol().storage;
         let flushes = at.background_timer == Some(BackgroundTimer::Flush);
         if flushes || matches!(at.input, Input::Stop) {
-            self.volatile.clone().into_iter().for_each(|key| self.record_durability(at.here, key));
+            for key in self.volatile.clone() {
+                self.record_durability(at.here, key);
+            }
         }
         if is_idle && (flushes || storage.flush == Flush::BeforeAck) || flushes && storage.buffer.is_none() {
             require!(at, PeriodsAreKept, self.volatile.is_empty(), "has writes that it should have made durable");
         }
-        if let Some(buffer) = storage.buffer.filter(|_| storage.flush == Flush::BeforeAck) {
+        if let Some(buffer) = storage.buffer
+            && storage.flush == Flush::BeforeAck
+        {
             require!(
                 at,
                 LimitsAreKept,
@@ -163,7 +169,8 @@ impl Copies {
     }
 
     fn on_node_events(&mut self, at: &AuditedStep<'_>, node_events: &[(KeyId, &NodeEvent)], transfers: &Transfers) {
-        let (key, mut change) = (node_events[0].0, Change::default());
+        let key = node_events[0].0;
+        let mut change = Change::default();
         let name = at.names().key(key);
         for (_, node_event) in node_events {
             match node_event {
@@ -191,7 +198,8 @@ impl Copies {
         if change.is_reaped || change.is_removed || change.is_written_out {
             return;
         }
-        let (storage, copy) = (&at.protocol().storage, self.entry(key));
+        let storage = &at.protocol().storage;
+        let copy = self.entry(key);
         if storage.flush != Flush::BeforeAck {
             let is_kept = storage.buffer.is_some() || copy.durable.same(&before);
             require!(at, PeriodsAreKept, is_kept, "made {name} durable before its flush");
@@ -201,7 +209,8 @@ impl Copies {
     }
 
     fn record_durability(&mut self, here: Inspected<'_>, key: KeyId) {
-        let (undone, copy) = (here.undone_by_crash(key), self.entry(key));
+        let undone = here.undone_by_crash(key);
+        let copy = self.entry(key);
         copy.durable = undone.map_or_else(|| copy.held.clone(), Siblings::from);
         if undone.is_some() {
             self.volatile.insert(key);
@@ -247,7 +256,8 @@ impl Copies {
             self.initial.clone().iter().flat_map(Share::keys).for_each(|&key| _ = self.entry(key));
         }
         for &key in &self.keys {
-            let (copy, left) = (self.copies.get_mut(&key).expect("it is listed"), here.versions(key));
+            let copy = self.copies.get_mut(&key).expect("it is listed");
+            let left = here.versions(key);
             let is_right = match (crash, wiped) {
                 (Some(DiskFate::Lost), _) | (None, Some(WipeWhat::All)) => left.is_empty(),
                 (None, Some(WipeWhat::Keys(keys))) if keys.contains(&key) => left.is_empty(),
@@ -269,8 +279,10 @@ impl Copies {
             );
             if !copy.held.same(left) {
                 has_lost |= !copy.held.is_empty();
-                (copy.held, copy.lost_at, copy.changed_at, copy.held_since) =
-                    (left.into(), Some(at.now), at.now, at.now);
+                copy.held = left.into();
+                copy.lost_at = Some(at.now);
+                copy.changed_at = at.now;
+                copy.held_since = at.now;
                 self.expiries.extend(left.iter().filter_map(|version| at.end_of(version)).map(|end| (end, key)));
             }
             copy.durable = here.undone_by_crash(key).map_or_else(|| copy.held.clone(), Siblings::from);
@@ -281,7 +293,9 @@ impl Copies {
 
     pub fn at_the_end(&mut self, at: &EndpointAt<'_>, here: Inspected<'_>, is_up: bool) {
         self.list_changed(here);
-        self.keys.iter().for_each(|&key| self.is_unchanged(at, here, key));
+        for &key in &self.keys {
+            self.is_unchanged(at, here, key);
+        }
         if is_up {
             self.tombstones_go(at, here);
         }
@@ -296,7 +310,8 @@ impl Copy {
     }
 
     fn change(&mut self, at: &AuditedStep<'_>, key: KeyId, change: &Change<'_>) {
-        let (name, after) = (at.names().key(key), at.here.table().siblings(key));
+        let name = at.names().key(key);
+        let after = at.here.table().siblings(key);
         let known = || self.held.iter().chain(change.arrived.iter().copied());
         let is_known = not_among(&after, &self.held).all(|version| known().any(|known| known == version));
         require!(at, ReplicasAnswerHonestly, is_known, "holds a version of {name} that it was never sent");

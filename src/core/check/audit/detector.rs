@@ -73,7 +73,8 @@ impl Suspicions {
     /// A peer has not answered in time; `is_sure` unless it may have been another one.
     pub fn is_silent(&mut self, peer: NodeId, is_sure: bool) {
         let (sure, possible) = &mut self.peers.entry(peer).or_default().timeouts;
-        (*sure, *possible) = (*sure + u32::from(is_sure), *possible + 1);
+        *sure += u32::from(is_sure);
+        *possible += 1;
         self.timed_out.push(peer);
     }
 
@@ -105,7 +106,8 @@ impl Suspicions {
     }
 
     fn on_message(&mut self, at: &AuditedStep<'_>, mail: Mail<'_>) {
-        let (from, detector) = (mail.node(), at.protocol().detector);
+        let from = mail.node();
+        let detector = at.protocol().detector;
         let name = at.names().node(from);
         if let Message::Probe { .. } = mail.message {
             let is_answered = at.has_sent(from, |message| matches!(message, Message::ProbeAck));
@@ -138,7 +140,9 @@ impl Suspicions {
             }
             _ => {}
         }
-        peer.silent_since.iter_mut().for_each(|(_, last)| *last = at.now);
+        if let Some((_, last)) = &mut peer.silent_since {
+            *last = at.now;
+        }
         let is_trusted = at.trusts(from);
         let is_accused = rumours_in(at).iter().any(|rumour| rumour.node == from && rumour.suspected);
         let is_announced = matches!(mail.message, Message::Announcement { .. });
@@ -162,29 +166,34 @@ impl Suspicions {
 
     /// Heartbeats or pings go to all members, and phi accrual checks the heartbeats received from them.
     fn on_round(&mut self, at: &AuditedStep<'_>, fault_log: &FaultLog) {
-        let (watched, detector) = (at.placement.watched(at.protocol().watches_joiners()), at.protocol().detector);
-        let others = || watched.iter().copied().filter(|&node| node != at.me);
+        let watched = at.placement.watched(at.protocol().watches_joiners());
+        let detector = at.protocol().detector;
+        let others = watched.iter().copied().filter(|&node| node != at.me);
         // Heartbeats at second hand are not followed here.
         if at.protocol().gossips_heartbeats() {
             return;
         }
-        let is_beat = |mail: &&Mail<'_>| matches!(mail.message, Message::Heartbeat { .. } | Message::Probe { .. });
-        let reached = || at.sent.iter().filter(is_beat).map(Mail::node);
+        let beats =
+            at.sent.iter().filter(|mail| matches!(mail.message, Message::Heartbeat { .. } | Message::Probe { .. }));
+        let reached = beats.map(Mail::node);
         if let Detector::Ping { .. } = detector {
-            let pinged: Vec<NodeId> = reached().collect();
-            for node in others().filter(|node| pinged.binary_search(node).is_err()) {
+            let pinged: Vec<NodeId> = reached.collect();
+            for node in others.filter(|node| pinged.binary_search(node).is_err()) {
                 let is_sure = at.trusts(node) && fault_log.connects(at, at.me, node);
                 require!(at, SuspicionsFollowEvidence, is_sure, "did not ping {}", at.names().node(node));
             }
-            return self.pings.extend((!pinged.is_empty()).then_some((at.now, pinged)));
+            if !pinged.is_empty() {
+                self.pings.push_back((at.now, pinged));
+            }
+            return;
         }
         if !watched.contains(&at.me) {
             return;
         }
-        require!(at, SuspicionsFollowEvidence, others().eq(reached()), "did not send its heartbeat to all members");
+        require!(at, SuspicionsFollowEvidence, others.clone().eq(reached), "did not send its heartbeat to all members");
         // In a sampled run, a silence may be a quiescent period whose rounds were skipped.
         let (Detector::Phi { threshold, heartbeat_every, .. }, 1) = (detector, at.config.sample) else { return };
-        for node in others() {
+        for node in others {
             let peer = self.peers.entry(node).or_default();
             peer.silent_since.get_or_insert((at.now, at.now));
             let is_overdue = peer.phi(at.now, heartbeat_every).0 > threshold;
@@ -222,7 +231,8 @@ impl Suspicions {
                 // Only pings count.
                 for node in self.timed_out.drain(..) {
                     let (sure, possible) = &mut self.peers.entry(node).or_default().timeouts;
-                    (*sure, *possible) = (sure.saturating_sub(1), *possible - 1);
+                    *sure = sure.saturating_sub(1);
+                    *possible -= 1;
                 }
                 None
             }
@@ -265,7 +275,8 @@ impl Suspicions {
     }
 
     fn on_suspected(&mut self, at: &AuditedStep<'_>, node: NodeId, limit: Option<u32>) {
-        let (peer, detector) = (self.peers.entry(node).or_default(), at.protocol().detector);
+        let peer = self.peers.entry(node).or_default();
+        let detector = at.protocol().detector;
         peer.suspected_at = Some(at.now);
         let is_down = at.received.is_some_and(|mail| {
             mail.peer.as_node() == Some(node)

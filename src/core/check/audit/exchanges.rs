@@ -28,7 +28,8 @@ fn exchange_of<'a>(mail: &Mail<'a>) -> Option<&'a ExchangeMessage> {
 
 /// Whether a round of a node covers a range with these owners.
 fn covers(at: &AuditedStep<'_>, owners: &[NodeId], node: NodeId) -> bool {
-    let are_repairs = at.protocol().anti_entropy.is_some_and(|it| it.pairs == Pairs::All && it.every.is_some());
+    let are_repairs =
+        at.protocol().anti_entropy.is_some_and(|settings| settings.pairs == Pairs::All && settings.every.is_some());
     if are_repairs { owners.first() == Some(&node) } else { owners.contains(&node) }
 }
 
@@ -149,15 +150,16 @@ impl Exchanges {
         for mail in &at.sent {
             match exchange_of(mail) {
                 Some(ExchangeMessage::Roots(roots)) => {
-                    let has_one = at.protocol().anti_entropy.is_some_and(|it| it.pairs == Pairs::OneRange);
-                    let (peer, view) = (at.nodes.of(mail.node()), at.here.view().hash());
+                    let has_one = at.protocol().anti_entropy.is_some_and(|settings| settings.pairs == Pairs::OneRange);
+                    let peer = at.nodes.of(mail.node());
+                    let view = at.here.view().hash();
                     if at.here.exchanges_open() == 1 && peer.exchanges_open() == 0 && peer.view().hash() == view {
                         self.undisturbed.push(Undisturbed {
                             op: mail.op,
                             nodes: [at.me, mail.node()],
                             began_at: at.now,
                             view,
-                            only: roots.first().filter(|_| has_one).map(|root| root.range),
+                            only: if has_one { roots.first().map(|root| root.range) } else { None },
                         });
                     }
                 }
@@ -174,8 +176,8 @@ impl Exchanges {
     }
 
     fn compare(&mut self, at: &AuditedStep<'_>, exchange: &Undisturbed, copies: &[Copies]) {
-        let [one, other] = exchange.nodes.map(|node| at.nodes.of(node));
-        if [one, other].iter().any(|node| node.view().hash() != exchange.view) || !at.is_order_transitive() {
+        let [left, right] = exchange.nodes.map(|node| at.nodes.of(node));
+        if [left, right].iter().any(|node| node.view().hash() != exchange.view) || !at.is_order_transitive() {
             return;
         }
         let count = at.nodes.keys.len();
@@ -183,7 +185,7 @@ impl Exchanges {
             if !exchange.nodes.iter().all(|node| at.owners(key).contains(node))
                 || !covers(at, at.owners(key), exchange.nodes[0])
                 || exchange.only.is_some_and(|range| range != at.segment(key))
-                || one.versions(key) == other.versions(key)
+                || left.versions(key) == right.versions(key)
             {
                 continue;
             }
@@ -194,7 +196,7 @@ impl Exchanges {
                     .iter()
                     .all(|version| at.has_expired(version, to) || at.is_covered(version, to.versions(key)))
             };
-            let is_repaired = exchange.nodes.iter().any(has_changed) || has_all(one, other) && has_all(other, one);
+            let is_repaired = exchange.nodes.iter().any(has_changed) || has_all(left, right) && has_all(right, left);
             require!(at, ExchangesRepair, is_repaired, "ended an exchange that left {} unequal", at.names().key(key));
         }
         self.next_key = (self.next_key + COMPARED) % count.max(1);

@@ -10,6 +10,7 @@ use crate::kernel::time::{SimTime, Span};
 use crate::measure::wording::instant;
 use crate::network::{DropReason, MessageFate};
 use crate::node::message::Message;
+use crate::ring::Placement;
 
 /// A change that has made no progress for so long has stalled. It exceeds every timeout of transfers.
 const STALL: Span = Span::from_secs(45);
@@ -92,13 +93,17 @@ impl FaultLog {
 
     /// Whether a peer has not crashed, and no cut lies between it and a node.
     pub fn connects(&self, at: &EndpointAt<'_>, node: NodeId, peer: NodeId) -> bool {
-        let (one, other) = (Endpoint::node(node), Endpoint::node(peer));
-        let cuts = |step| lies_between(at.config, step, one, other) || lies_between(at.config, step, other, one);
+        let endpoint = Endpoint::node(node);
+        let other = Endpoint::node(peer);
+        let cuts =
+            |step| lies_between(at.config, step, endpoint, other) || lies_between(at.config, step, other, endpoint);
         !self.crashed[peer.index()] && !self.active.iter().any(|&fault| cuts(self.faults[fault].step))
     }
 
     pub fn on_sent(&self, at: &EndpointAt<'_>, header: Header, message: &Message, fate: MessageFate) {
-        if let Some(node) = header.from.as_node().filter(|_| message.is_from_machine()) {
+        if let Some(node) = header.from.as_node()
+            && message.is_from_machine()
+        {
             let is_down = self.crashed[node.index()] || self.changed_at == Some(at.now);
             require!(at, FailuresAreExplained, is_down, "refused or closed a connection without having crashed");
         }
@@ -144,14 +149,6 @@ impl FaultLog {
     pub fn moves_go_on(&self, at: &EndpointAt<'_>, ending: &Ending<'_>) {
         let config = at.protocol();
         let (Some(placement), Some(period)) = (ending.placement, config.membership.gossip_every) else { return };
-        let is_harmless = |step| {
-            let is_going = |node: &NodeId| {
-                placement.leaving.contains(node)
-                    || !placement.ring.is_member(*node)
-                        && placement.step.as_ref().is_none_or(|step| !step.gainers.contains(node))
-            };
-            matches!(fault_of(at.config, step), Some(Fault::Crash { nodes, .. }) if nodes.iter().all(is_going))
-        };
         let patience = Span(STALL.0.max(ROUNDS * period.0))
             + config.transfer.wait
             + config
@@ -162,10 +159,20 @@ impl FaultLog {
         let since = self.moved_at.max(self.throttled_until).max(self.changed_at.unwrap_or_default());
         let stalls = self.faults.iter().filter_map(|fault| Some(stalled_until(at.config, fault.step, fault.ended_at?)));
         let since = stalls.fold(since, SimTime::max);
-        let is_free = !self.is_lossy && at.config.network.bandwidth.is_none() && self.active_steps().all(is_harmless);
+        let are_faults_harmless = self.active_steps().all(|step| match fault_of(at.config, step) {
+            Some(Fault::Crash { nodes, .. }) => nodes.iter().all(|node| is_dispensable(placement, *node)),
+            _ => false,
+        });
+        let is_free = !self.is_lossy && at.config.network.bandwidth.is_none() && are_faults_harmless;
         if !placement.pending.is_empty() && is_free && at.now > since + patience {
             let text = format!("a membership change has made no progress since {}", instant(since));
             at.violated_by_all(Property::MovesComplete, text);
         }
     }
+}
+
+/// Whether a node is leaving, or is neither a member nor about to become one.
+fn is_dispensable(placement: &Placement, node: NodeId) -> bool {
+    let gains_ranges = placement.step.as_ref().is_some_and(|step| step.gainers.contains(&node));
+    placement.leaving.contains(&node) || (!placement.ring.is_member(node) && !gains_ranges)
 }

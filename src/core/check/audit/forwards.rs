@@ -50,7 +50,8 @@ fn candidates(
     profile: &QuorumSettings,
     passes: impl Fn(NodeId) -> bool,
 ) -> SmallVec<[NodeId; 4]> {
-    let (ring, segment) = (&at.placement.ring, at.segment(key));
+    let ring = &at.placement.ring;
+    let segment = at.segment(key);
     if ring.has_vnodes() {
         let within = if profile.quorum == Quorum::Strict { profile.n.into() } else { usize::MAX };
         return ring.vnodes(segment).take(within).filter(|&node| passes(node)).take(profile.n.into()).collect();
@@ -95,7 +96,8 @@ impl Forwards {
                         "coordinated {} out of turn",
                         at.names().key(*key)
                     );
-                    let (profile, tried) = (*profile, SmallVec::new());
+                    let profile = *profile;
+                    let tried = SmallVec::new();
                     self.send(
                         at,
                         Forward {
@@ -108,7 +110,10 @@ impl Forwards {
                         },
                     );
                 } else if let Some(from) = from.as_node() {
-                    let is_ack = |it: &Message| matches!(it, Message::ForwardAck { refused, .. } if refused.is_none() == coordinates);
+                    let is_ack = |message: &Message| match message {
+                        Message::ForwardAck { refused, .. } => refused.is_none() == coordinates,
+                        _ => false,
+                    };
                     require!(at, RequestsReachReplicas, at.has_sent(from, is_ack), "did not answer a forwarded write");
                 }
             }
@@ -120,12 +125,16 @@ impl Forwards {
                 require!(at, RepliesFollowAnswers, is_done, "did not act on the answer to a forwarded write");
             }
             Input::Message { message: Message::Refused(refused), .. } => {
-                if let Message::Put { forwarded, .. } = **refused {
-                    self.0.remove(&forwarded).into_iter().for_each(|forward| self.send_again(at, forward));
+                if let Message::Put { forwarded, .. } = **refused
+                    && let Some(forward) = self.0.remove(&forwarded)
+                {
+                    self.send_again(at, forward);
                 }
             }
             Input::Message { message: Message::PollAck { request: id }, .. } | Input::Timer(Timer::Late(id)) => {
-                self.0.remove(id).into_iter().for_each(|forward| self.send_again(at, forward));
+                if let Some(forward) = self.0.remove(id) {
+                    self.send_again(at, forward);
+                }
             }
             Input::Timer(Timer::Peer(id) | Timer::Deadline(id)) | Input::Wake(BackgroundTimer::Deadline(id)) => {
                 let Some(forward) = self.0.remove(id) else { return };
@@ -173,7 +182,8 @@ impl Forwards {
 
     /// The step sends the write to a node that may coordinate it, or says that there is none.
     fn send(&mut self, at: &AuditedStep<'_>, mut forward: Forward) {
-        let (coordination, name) = (at.protocol().coordination, at.names().key(forward.key));
+        let coordination = at.protocol().coordination;
+        let name = at.names().key(forward.key);
         let is_new = |node| !forward.tried.contains(&node);
         let mut able = candidates(at, forward.key, forward.settings(at), |node| is_new(node) && at.trusts(node));
         if able.is_empty()

@@ -65,7 +65,9 @@ pub(super) fn on_step(at: &AuditedStep<'_>, suspicions: &Suspicions) {
         }
         (_, Some((_, GossipMessage::Answer { view, .. }))) => has_learnt(at, view),
         (_, Some((from, GossipMessage::Rumours { rumours, answers }))) => {
-            rumours.iter().for_each(|rumour| on_rumour(at, *rumour));
+            for rumour in rumours {
+                on_rumour(at, *rumour);
+            }
             if !answers {
                 passes_rumours_on(at, from, suspicions, rumours);
             }

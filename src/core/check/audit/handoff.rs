@@ -122,7 +122,9 @@ impl KeptHints {
         copies: &mut Copies,
     ) {
         if crash == Some(DiskFate::Lost) || crash.is_none() && here.hints().is_empty() {
-            self.hints.keys().for_each(|&(_, key)| copies.on_hint_gone(at.now, key));
+            for &(_, key) in self.hints.keys() {
+                copies.on_hint_gone(at.now, key);
+            }
             *self = KeptHints::default();
         }
         require!(at, LossesAreExplained, here.hints().len() == self.count, "has other hints than the fault leaves");
@@ -185,10 +187,9 @@ impl Deliveries {
                 Message::HintsAck { batch } if mail.peer == at.who => self.on_ack(at, batch, hints, &mut due),
                 Message::Hints { batch, .. } if self.batches.contains_key(&batch) => self.charge(at, mail, config),
                 Message::Hints { batch, .. } | Message::HintsOffer { batch, .. } => {
-                    batches
-                        .next()
-                        .into_iter()
-                        .for_each(|node_event| self.on_batch(at, (batch, node_event), hints, config));
+                    if let Some(node_event) = batches.next() {
+                        self.on_batch(at, (batch, node_event), hints, config);
+                    }
                     self.charge(at, mail, config);
                 }
                 Message::NoHints { .. } => {
@@ -217,7 +218,8 @@ impl Deliveries {
             batch.is_late = true;
             suspicions.is_silent(batch.to, true);
         }
-        let may_fall_due = |it: &&NodeEvent| matches!(it, NodeEvent::Trusted { .. } | NodeEvent::ChangeInPlace { .. });
+        let may_fall_due =
+            |event: &&NodeEvent| matches!(event, NodeEvent::Trusted { .. } | NodeEvent::ChangeInPlace { .. });
         if !due.is_empty() || is_scan(at) || at.node_events.iter().any(may_fall_due) {
             self.due_hints_go(at, hints, config, due);
         }
@@ -246,7 +248,9 @@ impl Deliveries {
                 require!(at, HintsAreHandedOver, is_sent, "did not send the hints that were wanted");
             }
             Message::InProgress { batch } if *batch == crate::kernel::ids::OpId::background(at.me, batch.number()) => {
-                self.batches.get_mut(&batch.number()).into_iter().for_each(|batch| batch.news_at = at.now);
+                if let Some(batch) = self.batches.get_mut(&batch.number()) {
+                    batch.news_at = at.now;
+                }
             }
             Message::HintsOffer { hints, .. } => {
                 let lacking = (0..)
@@ -294,9 +298,12 @@ impl Deliveries {
                 );
             }
         }
-        due.extend(
-            hints.last().filter(|_| to == owner && !at.has_left(owner)).map(|(key, _)| (owner, KeyId(key.0 + 1))),
-        );
+        if let Some((key, _)) = hints.last()
+            && to == owner
+            && !at.has_left(owner)
+        {
+            due.push((owner, KeyId(key.0 + 1)));
+        }
     }
 
     fn on_batch(
@@ -307,7 +314,8 @@ impl Deliveries {
         config: Hints,
     ) {
         let &NodeEvent::HintsSent { owner, to, ref hints } = node_event else { return };
-        let (name, received) = (at.names().node(to), at.received.map(|mail| mail.message));
+        let name = at.names().node(to);
+        let received = at.received.map(|mail| mail.message);
         let goes_on = matches!(received, Some(Message::HintsAck { .. }))
             || matches!(
                 at.background_timer,
@@ -372,19 +380,22 @@ impl Deliveries {
             let is_young = |hint: &Hint| config.ttl.is_none_or(|ttl| at.now <= hint.stored_at + ttl);
             require!(at, LifetimesAreKept, kept.hints.values().flatten().all(is_young), "keeps an expired hint");
         }
-        for node_event in at.node_events.iter().filter(|_| config.deliver == Deliver::Recovery) {
-            match node_event {
-                // A batch that was under way goes on where it ended.
-                NodeEvent::Trusted { .. }
-                    if at.received.is_some_and(|mail| matches!(mail.message, Message::HintsAck { .. })) => {}
-                NodeEvent::Trusted { peer } if !at.has_left(*peer) => due.push((*peer, KeyId(0))),
-                NodeEvent::ChangeInPlace { .. } if !at.nodes.keys.is_empty() => {
-                    let gone = at.here.hints().owners().into_iter().filter(|owner| at.has_left(*owner));
-                    due.extend(gone.map(|owner| (owner, KeyId(0))));
+        if config.deliver == Deliver::Recovery {
+            for node_event in &at.node_events {
+                match node_event {
+                    // A batch that was under way goes on where it ended.
+                    NodeEvent::Trusted { .. }
+                        if at.received.is_some_and(|mail| matches!(mail.message, Message::HintsAck { .. })) => {}
+                    NodeEvent::Trusted { peer } if !at.has_left(*peer) => due.push((*peer, KeyId(0))),
+                    NodeEvent::ChangeInPlace { .. } if !at.nodes.keys.is_empty() => {
+                        let gone = at.here.hints().owners().into_iter().filter(|owner| at.has_left(*owner));
+                        due.extend(gone.map(|owner| (owner, KeyId(0))));
+                    }
+                    _ => {}
                 }
-                _ => {}
             }
         }
+
         // When a range is idle is not known here.
         due.retain(|(owner, _)| !matches!(config.deliver, Deliver::Idle(_)) || self.callers.contains(owner));
         for (owner, first) in due {
@@ -401,14 +412,16 @@ impl Deliveries {
                 kept.of(owner).filter(|(key, hint)| *key >= first && hint.stored_at + buffered < closed_at)
             {
                 let new_owners = if has_left { at.owners(key) } else { std::slice::from_ref(&owner) };
-                let is_new = |new_owner: &&NodeId| !hint.taken_by.contains(new_owner) && !receivers.contains(new_owner);
-                let new: SmallVec<[NodeId; 4]> = new_owners.iter().filter(is_new).copied().collect();
-                receivers.extend(new);
+                for new_owner in new_owners {
+                    if !hint.taken_by.contains(new_owner) && !receivers.contains(new_owner) {
+                        receivers.push(*new_owner);
+                    }
+                }
             }
             for to in receivers.into_iter().filter(|&to| to != at.me && at.trusts(to) && !at.is_catching_up()) {
-                let is_sent =
-                    |batch: &Batch| (batch.owner, batch.to) == (owner, to) && at.now <= batch.news_at + PATIENCE;
-                let goes = self.batches.values().any(is_sent) || self.throttle(at, to, config).is_busy(at.now);
+                let mut batches = self.batches.values().filter(|batch| batch.owner == owner && batch.to == to);
+                let is_sent = batches.any(|batch| at.now <= batch.news_at + PATIENCE);
+                let goes = is_sent || self.throttle(at, to, config).is_busy(at.now);
                 require!(
                     at,
                     HintsAreHandedOver,
@@ -428,7 +441,7 @@ impl Deliveries {
 fn keeps_window(at: &AuditedStep<'_>, node_event: &NodeEvent, suspicions: &Suspicions) {
     let (NodeEvent::HintStored { owner, .. } | NodeEvent::HintPastWindow { owner, .. }) = *node_event else { return };
     let window = at.protocol().hints.and_then(|hints| hints.window);
-    let suspected_at = suspicions.suspected_at(owner).filter(|_| !at.trusts(owner));
+    let suspected_at = if !at.trusts(owner) { suspicions.suspected_at(owner) } else { None };
     let mut away_since = suspected_at.into_iter().chain(at.here.hints().oldest_of(owner));
     let is_past = window.is_some_and(|window| away_since.any(|since| at.now > since + window));
     let is_refused = matches!(node_event, NodeEvent::HintPastWindow { .. });

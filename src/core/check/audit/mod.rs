@@ -167,7 +167,9 @@ impl<'a> Auditor<'a> {
     /// The violations. `measured` is compared with the second account.
     pub fn finish(self, measured: Option<&Measured>) -> Violations {
         let mut found = self.found.into_inner();
-        measured.into_iter().for_each(|measured| self.account.compare(self.config, measured, &mut found));
+        if let Some(measured) = measured {
+            self.account.compare(self.config, measured, &mut found);
+        }
         found
     }
 
@@ -261,7 +263,8 @@ impl<'a> Auditor<'a> {
         self.exchanges.disturb(node);
         let records = &mut self.nodes[node.index()];
         if crashed {
-            (records.process, records.pause) = (Process::default(), Pause::default());
+            records.process = Process::default();
+            records.pause = Pause::default();
             records.crashes += 1;
         } else {
             records.pause.begin(now);
@@ -269,7 +272,8 @@ impl<'a> Auditor<'a> {
     }
 
     fn on_data_lost(&mut self, now: SimTime, here: Inspected<'_>, crash: Option<DiskFate>) {
-        let (node, config) = (here.id(), self.config);
+        let node = here.id();
+        let config = self.config;
         let records = &mut self.nodes[node.index()];
         let at = &EndpointAt {
             config,
@@ -283,7 +287,9 @@ impl<'a> Auditor<'a> {
         let has_lost = copies.on_data_lost(at, here, crash, self.fault_log.wipe());
         records.hints.on_data_lost(at, here, crash, copies);
         records.versions.on_data_lost(has_lost, crash);
-        records.denied = records.denied.filter(|_| crash != Some(DiskFate::Lost));
+        if crash == Some(DiskFate::Lost) {
+            records.denied = None;
+        }
         self.exchanges.disturb(node);
     }
 
@@ -327,7 +333,9 @@ impl<'a> Auditor<'a> {
     /// The run begins with what the nodes hold now.
     fn on_first_placement(&mut self, nodes: Inspector<'_>) {
         self.stale.first = nodes.initial_values().cloned();
-        nodes.iter().zip(&mut self.copies).for_each(|(here, copies)| copies.begin(here));
+        for (here, copies) in nodes.iter().zip(&mut self.copies) {
+            copies.begin(here);
+        }
     }
 }
 
@@ -342,8 +350,16 @@ fn starts_afresh(at: &AuditedStep<'_>) {
 
 impl Observer for Auditor<'_> {
     fn interest(&self) -> Interest {
-        let (operations, notes, changes, faults, totals, messages, steps) = (true, true, true, true, true, true, true);
-        Interest { operations, notes, changes, faults, totals, messages, steps, ..Interest::default() }
+        Interest {
+            operations: true,
+            notes: true,
+            changes: true,
+            faults: true,
+            totals: true,
+            messages: true,
+            steps: true,
+            ..Interest::default()
+        }
     }
 
     fn wants_first_values(&self) -> bool {
@@ -351,7 +367,8 @@ impl Observer for Auditor<'_> {
     }
 
     fn observe(&mut self, now: SimTime, observation: &Observation<'_>) {
-        let (config, found) = (self.config, &self.found);
+        let config = self.config;
+        let found = &self.found;
         let of = |who| EndpointAt { config, protocol: &config.node, found, now, who, pause: Pause::default() };
         if let Some(pacing) = &mut self.pacing {
             pacing.observe(&of(Endpoint::node(NodeId(0))), observation);

@@ -45,9 +45,10 @@ impl Request {
 
     /// When and how it ends without a reply.
     fn limit(&self, group: &GroupConfig) -> (SimTime, Outcome) {
-        match self.is_sent {
-            true => (group.timeout.map_or(SimTime::MAX, |timeout| self.begins_at + timeout), Outcome::Timeout),
-            false => (self.begins_at + REFUSAL, Outcome::NoCoordinator),
+        if self.is_sent {
+            (group.timeout.map_or(SimTime::MAX, |timeout| self.begins_at + timeout), Outcome::Timeout)
+        } else {
+            (self.begins_at + REFUSAL, Outcome::NoCoordinator)
         }
     }
 
@@ -119,7 +120,8 @@ impl Operation {
         let (least, most) = rule.backoff.map_or((Span::ZERO, Span::ZERO), |backoff| self.backoff_range(backoff));
         require!(at, TimeoutsAreKept, (least..=most).contains(&after), "backs off for {}", length(after));
         self.was_hedged_if_due(at, group);
-        (self.retried, self.waited) = (self.retried + 1, after);
+        self.retried += 1;
+        self.waited = after;
         self.requests = smallvec![Request::new(self.next_number(), at.now + after)];
     }
 
@@ -139,8 +141,10 @@ impl Operation {
         if is_refused && number == self.next_number() {
             self.requests = smallvec![Request::new(number, at.now)];
         }
-        let request =
-            self.requests.iter_mut().find(|it| (it.number, it.begins_at, it.is_sent) == (number, at.now, false));
+        let request = self
+            .requests
+            .iter_mut()
+            .find(|request| (request.number, request.begins_at, request.is_sent) == (number, at.now, false));
         let is_due = request.map(|request| request.is_sent = true).is_some();
         require!(at, TimeoutsAreKept, is_due, "sent a request at the wrong time");
     }
@@ -148,14 +152,15 @@ impl Operation {
     /// If no node was left after a refused connection, that attempt has sent nothing.
     fn catch_up(&mut self, group: &GroupConfig, now: SimTime) {
         let ended_at = self.requests.iter().map(|request| request.ends_at(group)).max().unwrap_or(now);
-        let is_refusal = |it: &Request| it.is_refused && it.ends_at(group) == ended_at;
+        let is_refusal = |request: &Request| request.is_refused && request.ends_at(group) == ended_at;
         if ended_at < now && group.driver.reconnect.is_some() && self.requests.iter().any(is_refusal) {
             self.requests = smallvec![Request::new(self.next_number(), ended_at)];
         }
     }
 
     fn on_finished(&self, at: &EndpointAt<'_>, group: &GroupConfig, finished: &Finished<'_>) {
-        let (name, outcome) = (at.names().key(finished.key), finished.outcome);
+        let name = at.names().key(finished.key);
+        let outcome = finished.outcome;
         let has_cause = self.may_end(group, at.now, outcome);
         require!(
             at,
@@ -206,7 +211,8 @@ impl Pacing {
                 let deposit = at.config.groups[group.index()].driver.retry.budget.map_or(0, |budget| budget.deposit);
                 let spent = self.spent.entry(group).or_default();
                 *spent = spent.saturating_sub(if self.restarts.before(op) == 0 { deposit } else { 0 });
-                let (is_get, requests) = (kind == OpKind::Get, smallvec![Request::new(0, at.now)]);
+                let is_get = kind == OpKind::Get;
+                let requests = smallvec![Request::new(0, at.now)];
                 self.open
                     .insert(op, Operation { group, is_get, requests, retried: 0, waited: Span::ZERO, denied_at: None });
             }
@@ -263,7 +269,9 @@ impl Pacing {
         let Some(operation) = self.open.get_mut(&op) else { return };
         let group = &at.config.groups[operation.group.index()];
         let is_get = operation.is_get;
-        let is_it = |it: &&mut Request| it.number == number && it.reply.is_none() && at.now <= it.limit(group).0;
+        let is_it = |request: &&mut Request| {
+            request.number == number && request.reply.is_none() && at.now <= request.limit(group).0
+        };
         let Some(request) = operation.requests.iter_mut().find(is_it) else { return };
         let (outcome, versions) = match message {
             Message::GetReply { outcome, siblings, .. } => (*outcome, siblings.clone()),
@@ -279,10 +287,13 @@ impl Pacing {
 
     fn on_resent(&mut self, at: &EndpointAt<'_>, op: OpId, resend: Resend) {
         let Some(operation) = self.open.get_mut(&op) else { return };
-        let (group, spent) =
-            (&at.config.groups[operation.group.index()], self.spent.entry(operation.group).or_default());
-        let is_covered =
-            group.driver.retry.budget.is_none_or(|it| *spent + Budget::TOKEN <= u64::from(it.burst) * Budget::TOKEN);
+        let group = &at.config.groups[operation.group.index()];
+        let spent = self.spent.entry(operation.group).or_default();
+        let is_covered = group
+            .driver
+            .retry
+            .budget
+            .is_none_or(|budget| *spent + Budget::TOKEN <= u64::from(budget.burst) * Budget::TOKEN);
         operation.catch_up(group, at.now);
         match resend {
             Resend::Retry { after } => operation.on_retry(at, group, after),

@@ -60,7 +60,9 @@ impl Periods {
             self.nothing_is_overdue(at);
         }
         if let Input::Start = at.input {
-            (PROBE + 1..TASKS.len()).for_each(|task| self.begin(at, task));
+            for task in PROBE + 1..TASKS.len() {
+                self.begin(at, task);
+            }
             self.join_gossip(at);
         }
         if let Some(task) = at
@@ -88,7 +90,10 @@ impl Periods {
                     background_timer,
                     BackgroundTimer::Gossip | BackgroundTimer::Probe | BackgroundTimer::Heartbeat
                 );
-            let Some((_, due)) = next.filter(|_| !may_be_skipped) else { continue };
+            let Some((_, due)) = *next else { continue };
+            if may_be_skipped {
+                continue;
+            }
             require!(at, PeriodsAreKept, !at.is_past(due), "missed the {name} that was due by {}", instant(due));
         }
     }

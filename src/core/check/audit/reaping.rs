@@ -47,7 +47,9 @@ impl Reaping {
             match mail.message {
                 Message::Read { request, key, .. } if !is_inbound || mail.peer == at.who => {
                     self.keys.insert(request.0, *key);
-                    self.read_alone.extend((at.owners(*key) == [at.me]).then_some(*key));
+                    if at.owners(*key) == [at.me] {
+                        self.read_alone.insert(*key);
+                    }
                 }
                 Message::ReadReply { request, siblings: Some(held), .. } if is_inbound => {
                     self.see(*request, mail.node(), held)
@@ -84,7 +86,9 @@ impl Reaping {
 
     fn is_unanimous(&self, at: &AuditedStep<'_>, key: KeyId, tombstones: &Siblings) {
         let has_them = |&owner: &NodeId| {
-            tombstones.iter().all(|it| it.is_tombstone() && self.seen.contains(&(key, owner, it.hash())))
+            tombstones
+                .iter()
+                .all(|tombstone| tombstone.is_tombstone() && self.seen.contains(&(key, owner, tombstone.hash())))
         };
         let name = at.names().key(key);
         require!(
@@ -93,7 +97,8 @@ impl Reaping {
             at.owners(key).iter().all(has_them),
             "gave up a tombstone of {name} that an owner may lack"
         );
-        let is_told = |&owner: &NodeId| owner == at.me || at.has_sent(owner, |it| matches!(it, Message::Reap { .. }));
+        let is_told =
+            |&owner: &NodeId| owner == at.me || at.has_sent(owner, |message| matches!(message, Message::Reap { .. }));
         require!(at, LifetimesAreKept, at.owners(key).iter().all(is_told), "did not tell all owners to remove {name}");
     }
 

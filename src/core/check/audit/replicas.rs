@@ -130,36 +130,53 @@ impl Replica {
         }
         if !self.questions.is_empty() && disk_fails(at, true).0 {
             // A repair or a batch of hints that fails gets no answer.
-            let is_silent = |it: &&mut Question| matches!(it.message, Message::Repair { .. } | Message::Hints { .. });
-            self.questions.iter_mut().filter(is_silent).for_each(|question| question.may_be_lost = true);
+            let is_silent =
+                |question: &&mut Question| matches!(question.message, Message::Repair { .. } | Message::Hints { .. });
+            for question in self.questions.iter_mut().filter(is_silent) {
+                question.may_be_lost = true;
+            }
         }
-        shed.into_iter().for_each(|shed| self.after_shedding(at, shed));
+        if let Some(shed) = shed {
+            self.after_shedding(at, shed);
+        }
         if !self.questions.is_empty() {
-            [Stage::Reads, Stage::Writes].into_iter().for_each(|pool| self.nothing_waits_in_vain(at, pool));
+            for pool in [Stage::Reads, Stage::Writes] {
+                self.nothing_waits_in_vain(at, pool);
+            }
         }
     }
 
     fn count_accesses(&mut self, at: &AuditedStep<'_>) {
         match at.background_timer {
             Some(BackgroundTimer::Storage(slot)) => {
-                self.slots.remove(&slot).into_iter().for_each(|pool| self.accesses[pool as usize] -= 1);
+                if let Some(pool) = self.slots.remove(&slot) {
+                    self.accesses[pool as usize] -= 1;
+                }
             }
             Some(BackgroundTimer::BufferWriter) => self.is_writer_due = false,
             _ => {}
         }
-        for output in at.outputs.iter().filter(|_| !at.is_instant) {
-            match *output {
-                Output::Wake { wake: BackgroundTimer::Storage(slot), after } => {
-                    let pool = pool_of(at, at.here.stage_in(slot));
-                    self.slots.insert(slot, pool);
-                    self.accesses[pool as usize] += 1;
-                    let workers = at.protocol().storage.workers_of(pool);
-                    let is_staffed = workers.is_none_or(|workers| self.accesses[pool as usize] <= workers);
-                    require!(at, LimitsAreKept, is_staffed, "serves more accesses at once than it has workers");
-                    require!(at, LimitsAreKept, is_service_time(at, after), "takes {} for an access", length(after));
+        if !at.is_instant {
+            for output in at.outputs {
+                match *output {
+                    Output::Wake { wake: BackgroundTimer::Storage(slot), after } => {
+                        let pool = pool_of(at, at.here.stage_in(slot));
+                        self.slots.insert(slot, pool);
+                        self.accesses[pool as usize] += 1;
+                        let workers = at.protocol().storage.workers_of(pool);
+                        let is_staffed = workers.is_none_or(|workers| self.accesses[pool as usize] <= workers);
+                        require!(at, LimitsAreKept, is_staffed, "serves more accesses at once than it has workers");
+                        require!(
+                            at,
+                            LimitsAreKept,
+                            is_service_time(at, after),
+                            "takes {} for an access",
+                            length(after)
+                        );
+                    }
+                    Output::Wake { wake: BackgroundTimer::BufferWriter, .. } => self.is_writer_due = true,
+                    _ => {}
                 }
-                Output::Wake { wake: BackgroundTimer::BufferWriter, .. } => self.is_writer_due = true,
-                _ => {}
             }
         }
     }
@@ -183,7 +200,9 @@ impl Replica {
                     );
                 }
                 for copy in relay.copies.iter().filter(|copy| copy.node == at.me) {
-                    let (request, key, version) = (relay.request, relay.key, relay.version.clone());
+                    let request = relay.request;
+                    let key = relay.key;
+                    let version = relay.version.clone();
                     let RelayedCopy { vnode, owner, durable, .. } = *copy;
                     node_event(
                         relay.coordinator,
@@ -197,7 +216,8 @@ impl Replica {
 
     /// A pool works as long as it has questions.
     fn nothing_waits_in_vain(&mut self, at: &AuditedStep<'_>, pool: Stage) {
-        let (storage, accesses) = (&at.protocol().storage, self.accesses[pool as usize]);
+        let storage = &at.protocol().storage;
+        let accesses = self.accesses[pool as usize];
         if pool != pool_of(at, pool) || storage.workers_of(pool).is_some_and(|workers| accesses >= workers) {
             return;
         }
@@ -212,15 +232,18 @@ impl Replica {
                 );
             }
         } else if self.questions.len() > accesses as usize && !storage.workers_per_partition {
-            let requests =
-                self.questions.iter().filter(|it| matches!(it.message, Message::Read { .. } | Message::Write { .. }));
-            let are_served = requests.filter(|it| it.pool(at) == pool).count() <= accesses as usize;
+            let requests = self
+                .questions
+                .iter()
+                .filter(|question| matches!(question.message, Message::Read { .. } | Message::Write { .. }));
+            let are_served = requests.filter(|request| request.pool(at) == pool).count() <= accesses as usize;
             require!(at, LimitsAreKept, are_served, "lets a request wait for a free worker");
         }
     }
 
     fn on_answer(&mut self, at: &AuditedStep<'_>, mail: Mail<'_>, rings: &Rings, hints: &KeptHints) {
-        let (to, answer) = (mail.node(), mail.message);
+        let to = mail.node();
+        let answer = mail.message;
         let is_it = |question: &Question| question.from == to && answers(answer, &question.message);
         // The duplicate of a read may be answered from memory as it arrives, while the original waits for the disk.
         let is_from_memory = at.background_timer.is_none() && matches!(answer, Message::ReadReply { .. });
@@ -298,7 +321,8 @@ fn has_taken(at: &AuditedStep<'_>, key: KeyId, owner: Option<NodeId>, version: &
 
 /// A former owner says so, and nobody else does.
 fn knows_its_ranges(at: &AuditedStep<'_>, key: KeyId, as_owner: bool, answer: &Message, rings: &Rings) {
-    let (name, is_owner) = (at.names().key(key), || at.placement.ring.holds(at.me, at.segment(key)));
+    let name = at.names().key(key);
+    let is_owner = || at.placement.ring.holds(at.me, at.segment(key));
     if let Message::NotOwner { .. } = answer {
         require!(at, RangesMoveWhole, as_owner && !is_owner(), "denied that it owns {name}");
     } else if as_owner && rings.has_held(at.me, at.segment(key)) && at.placement.pending.is_empty() {
@@ -309,7 +333,8 @@ fn knows_its_ranges(at: &AuditedStep<'_>, key: KeyId, as_owner: bool, answer: &M
 fn on_read(at: &AuditedStep<'_>, (key, as_owner): (KeyId, bool), answer: &Message, rings: &Rings) {
     knows_its_ranges(at, key, as_owner, answer, rings);
     let Message::ReadReply { siblings, .. } = answer else { return };
-    let (name, (may_fail, must_fail)) = (at.names().key(key), disk_fails(at, false));
+    let name = at.names().key(key);
+    let (may_fail, must_fail) = disk_fails(at, false);
     let Some(siblings) = siblings else {
         return require!(
             at,
@@ -357,7 +382,8 @@ fn on_write(
     (rings, hints): (&Rings, &KeptHints),
 ) {
     let (key, owner, version) = copy;
-    let (name, (may_fail, must_fail)) = (at.names().key(key), disk_fails(at, true));
+    let name = at.names().key(key);
+    let (may_fail, must_fail) = disk_fails(at, true);
     if let Message::WriteAck { stored: false, .. } = answer {
         let has_cause = may_fail || hints.may_refuse(at, owner);
         return require!(at, FailuresAreExplained, has_cause, "failed to write {name} without a cause");

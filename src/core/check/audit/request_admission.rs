@@ -29,18 +29,20 @@ impl Places {
         let request = at.received.filter(|mail| matches!(mail.message, Message::Get { .. } | Message::Put { .. }));
         let Some(request) = request else { return false };
         let limit = admission.limit.map_or(usize::MAX, |limit| limit as usize);
-        let (waited, ahead) = (at.now.since(at.arrived_at), self.waiting.len());
-        let due = match has_waited {
-            true if admission.timeout.is_some_and(|timeout| waited >= timeout) => {
-                Some(AdmissionStep::Expired { waited })
-            }
-            true => Some(AdmissionStep::Admitted { waited }),
-            false if at.here.is_stopping() => Some(AdmissionStep::Stopping),
-            false if taken < limit && ahead == 0 => None,
-            false if admission.queue.is_some_and(|queue| taken + ahead >= limit + queue as usize) => {
-                Some(AdmissionStep::QueueFull)
-            }
-            false => Some(AdmissionStep::Queued { ahead: ahead as u32 }),
+        let waited = at.now.since(at.arrived_at);
+        let ahead = self.waiting.len();
+        let due = if has_waited && admission.timeout.is_some_and(|timeout| waited >= timeout) {
+            Some(AdmissionStep::Expired { waited })
+        } else if has_waited {
+            Some(AdmissionStep::Admitted { waited })
+        } else if at.here.is_stopping() {
+            Some(AdmissionStep::Stopping)
+        } else if taken < limit && ahead == 0 {
+            None
+        } else if admission.queue.is_some_and(|queue| taken + ahead >= limit + queue as usize) {
+            Some(AdmissionStep::QueueFull)
+        } else {
+            Some(AdmissionStep::Queued { ahead: ahead as u32 })
         };
         let done = at.node_events.iter().find_map(|node_event| match **node_event {
             NodeEvent::Admission { op, step, .. } if op == request.op => Some(step),

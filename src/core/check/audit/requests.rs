@@ -150,7 +150,9 @@ impl Requests {
     }
 
     pub fn nothing_is_overdue(&self, at: &EndpointAt<'_>) {
-        self.open.sorted_keys().iter().filter_map(|id| self.open.get(id)).for_each(|open| open.nothing_is_overdue(at));
+        for open in self.open.sorted_keys().iter().filter_map(|id| self.open.get(id)) {
+            open.nothing_is_overdue(at);
+        }
     }
 
     /// A client's request has come. Returns its id if this node coordinates it.
@@ -176,7 +178,9 @@ impl Requests {
             return None;
         }
         require!(at, RepliesFollowAnswers, targets.can_begin(at), "began a request for {name} without enough replicas");
-        if let Some(put) = put.filter(|_| at.protocol().coordination.conflicts == Conflicts::Refused) {
+        if let Some(put) = put
+            && at.protocol().coordination.conflicts == Conflicts::Refused
+        {
             // A hint may hide a version of the table from the coordinator.
             let may_be_hidden = !at.is_order_transitive() && at.here.hints().has_key(key);
             let is_current = may_be_hidden || put.context.covers(copies.held(key), at.scheme());
@@ -279,7 +283,8 @@ impl Open {
         }
         if let Some(peer) = self.peer_timeout(at) {
             for target in self.targets.all().filter(|target| target.state == State::Waiting) {
-                let (node, due) = (at.names().node(target.node), target.asked_at + peer);
+                let node = at.names().node(target.node);
+                let due = target.asked_at + peer;
                 require!(
                     at,
                     TimeoutsAreKept,
@@ -312,10 +317,9 @@ impl Open {
                 (key, Some(version))
             }
             Message::Relay(relay) => {
-                relay
-                    .copies
-                    .iter()
-                    .for_each(|copy| self.targets.on_write(at, (copy.node, copy.vnode), copy.owner, copy.durable));
+                for copy in &relay.copies {
+                    self.targets.on_write(at, (copy.node, copy.vnode), copy.owner, copy.durable);
+                }
                 (&relay.key, Some(&relay.version))
             }
             Message::Repair { key, owner, .. } => {
@@ -380,8 +384,8 @@ impl Open {
 
     /// The answer of a former owner does not count, and a new owner is asked in its place.
     fn on_not_owner(&mut self, at: &AuditedStep<'_>, from: (NodeId, u8), view: &View, shared: &SharedRecords) {
-        let own = Some(at.placement).filter(|_| from.0 == at.me);
-        let Some(placement) = own.or_else(|| shared.placements.get(&view.hash())) else { return };
+        let local_placement = if from.0 == at.me { Some(at.placement) } else { None };
+        let Some(placement) = local_placement.or_else(|| shared.placements.get(&view.hash())) else { return };
         let n = at.protocol().profiles[usize::from(self.profile_id.0)].n;
         let owners = placement.ring.replicas_of(at.segment(self.key), n.into());
         if self.is_write() && (owners.contains(&from.0) || self.targets.has_pending(at, from.0)) {
@@ -400,7 +404,8 @@ impl Open {
             Outcome::Timeout
                 if self.is_write() && at.protocol().coordination.writes_fail_fast && !self.targets.may_succeed(at) => {}
             Outcome::Timeout => {
-                let (is_due, waited) = (self.deadline.is_some_and(|due| at.now >= due), at.now.since(self.began_at));
+                let is_due = self.deadline.is_some_and(|due| at.now >= due);
+                let waited = at.now.since(self.began_at);
                 require!(at, TimeoutsAreKept, is_due, "gave up a request for {name} after only {}", length(waited));
             }
             _ => {
@@ -437,14 +442,21 @@ impl Open {
             }
             Message::PutReply { version, .. } => {
                 require!(at, RepliesFollowAnswers, *version == self.version, "acknowledged another version of {name}");
-                answered = self.targets.all().filter(|it| it.state == State::Answered).map(|it| it.node).collect();
+                answered = self
+                    .targets
+                    .all()
+                    .filter(|target| target.state == State::Answered)
+                    .map(|target| target.node)
+                    .collect();
             }
             _ => {}
         }
         let need = if self.is_write() { self.profile.copies_at_ack() } else { self.profile.r };
         let owners = self.targets.owners.clone();
-        let shares_nodes =
-            self.targets.all().any(|it| it.vnode > 0 && it.owner.is_some() && answered.contains(&it.node));
+        let shares_nodes = self
+            .targets
+            .all()
+            .any(|target| target.vnode > 0 && target.owner.is_some() && answered.contains(&target.node));
         stale.on_quorum(
             self.op,
             Quorum { answered, owners, shares_nodes, n: self.profile.n, need: if is_met { need } else { 0 } },

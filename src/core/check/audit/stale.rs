@@ -92,10 +92,11 @@ impl StaleReads {
             return;
         }
         self.open.insert(op, Open { sent_at: now, quorums: SmallVec::new() });
-        let first = self.first.as_ref().filter(|_| !self.keys.contains_key(&key));
+        let first = if !self.keys.contains_key(&key) { self.first.as_ref() } else { None };
         let known = self.keys.entry(key).or_default();
         if let Some(version) = first.and_then(|values| values.of(key)).cloned() {
-            let (zero, quorums) = (SimTime::ZERO, SmallVec::new());
+            let zero = SimTime::ZERO;
+            let quorums = SmallVec::new();
             known.acked.push(Acked {
                 version,
                 sent_at: zero,
@@ -114,7 +115,9 @@ impl StaleReads {
 
     /// A coordinator has answered `ok`.
     pub fn on_quorum(&mut self, op: OpId, quorum: Quorum) {
-        self.open.get_mut(&op).into_iter().for_each(|open| open.quorums.push(quorum.clone()));
+        if let Some(open) = self.open.get_mut(&op) {
+            open.quorums.push(quorum.clone());
+        }
     }
 
     /// An operation has ended. Returns whether it is a stale read.
@@ -125,7 +128,9 @@ impl StaleReads {
             known.blurred_at = Some(at.now);
         }
         if finished.kind != OpKind::Get {
-            finished.written.into_iter().for_each(|version| known.on_ack(at, version, &open));
+            if let Some(version) = finished.written {
+                known.on_ack(at, version, &open);
+            }
             return false;
         }
         known.reads.iter().position(|sent_at| *sent_at == open.sent_at).map(|place| known.reads.swap_remove(place));
@@ -134,8 +139,10 @@ impl StaleReads {
         }
         let is_due =
             |acked: &&Acked| acked.acked_at <= open.sent_at && acked.replaced_at.is_none_or(|at| at > open.sent_at);
-        let (mut is_stale, mut is_sure) = (false, known.blurred_at.is_none() && !known.is_cut);
-        let (name, read) = (at.names().key(finished.key), finished.read.versions());
+        let mut is_stale = false;
+        let mut is_sure = known.blurred_at.is_none() && !known.is_cut;
+        let name = at.names().key(finished.key);
+        let read = finished.read.versions();
         for acked in known.acked.iter().filter(is_due) {
             match known.is_missed(at, acked, read) {
                 Some(true) => {
@@ -194,7 +201,8 @@ impl Key {
             self.acked.remove(0);
             self.is_cut = true;
         }
-        let (version, quorums) = (version.clone(), open.quorums.clone());
+        let version = version.clone();
+        let quorums = open.quorums.clone();
         self.acked.push(Acked {
             version,
             sent_at: open.sent_at,
@@ -207,7 +215,8 @@ impl Key {
 
     /// Whether a read lacks a write; `None` if that depends on more than the two.
     fn is_missed(&self, at: &EndpointAt<'_>, acked: &Acked, read: &[Version]) -> Option<bool> {
-        let (written, op) = (&acked.version, operation_of(acked.version.write()));
+        let written = &acked.version;
+        let op = operation_of(acked.version.write());
         if read.iter().any(|version| version == written) {
             return Some(false);
         }
@@ -235,7 +244,8 @@ fn has_cause(
     finished: &Finished<'_>,
     (copies, initial): (&[Copies], Option<&Placement>),
 ) -> bool {
-    let first = initial.filter(|_| acked.version.is_initial()).map(|placement| {
+    let initial = if acked.version.is_initial() { initial } else { None };
+    let first = initial.map(|placement| {
         let ring = &placement.ring;
         let owners: SmallVec<[NodeId; 4]> =
             ring.replicas_of(finished.nodes.keys.segment(finished.key), ring.replicas()).into();
@@ -250,20 +260,25 @@ fn has_cause(
     let has_lost = |node: &NodeId| {
         copies[node.index()].get(finished.key).and_then(|copy| copy.lost_at).is_some_and(|at| at >= acked.sent_at)
     };
-    let explains = |write: &Quorum, read: &Quorum| {
-        let mut common = write.answered.iter().filter(|node| read.answered.contains(node)).peekable();
-        if read.shares_nodes || write.shares_nodes {
-            return true;
-        } else if common.peek().is_some() {
-            // A coordinator that keeps a hint does not serve it, but then it is not among those that answered.
-            return common.all(has_lost);
-        }
-        let is_sloppy = |quorum: &Quorum| quorum.answered.iter().any(|node| !quorum.owners.contains(node));
-        let have_moved =
-            !write.owners.iter().all(|owner| read.owners.contains(owner)) || write.owners.len() != read.owners.len();
-        write.need + read.need <= write.n.max(read.n) || is_sloppy(write) || is_sloppy(read) || have_moved
-    };
     let mut writes = acked.quorums.iter().chain(&first).peekable();
     // A write that needs no copy may be acknowledged without a request.
-    writes.peek().is_none() || writes.any(|write| read.quorums.iter().any(|read| explains(write, read)))
+    writes.peek().is_none() || writes.any(|write| read.quorums.iter().any(|read| may_miss(write, read, has_lost)))
+}
+
+/// Whether a read with this quorum may miss a write with that one.
+fn may_miss(write: &Quorum, read: &Quorum, has_lost: impl Fn(&NodeId) -> bool) -> bool {
+    let mut common = write.answered.iter().filter(|node| read.answered.contains(node)).peekable();
+    if read.shares_nodes || write.shares_nodes {
+        return true;
+    } else if common.peek().is_some() {
+        // A coordinator that keeps a hint does not serve it, but then it is not among those that answered.
+        return common.all(has_lost);
+    }
+    let have_moved =
+        !write.owners.iter().all(|owner| read.owners.contains(owner)) || write.owners.len() != read.owners.len();
+    write.need + read.need <= write.n.max(read.n) || is_sloppy(write) || is_sloppy(read) || have_moved
+}
+
+fn is_sloppy(quorum: &Quorum) -> bool {
+    quorum.answered.iter().any(|node| !quorum.owners.contains(node))
 }

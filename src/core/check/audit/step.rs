@@ -236,10 +236,15 @@ impl<'a> AuditedStep<'a> {
 
     pub fn gather(&mut self, local: &'a [LocalMessage]) {
         let mut done = 0;
-        for own in local {
-            self.add_outputs(&self.outputs[done..own.place]);
-            self.sent.push(Mail { peer: self.endpoint.who, op: own.op, attempt: own.attempt, message: &own.message });
-            done = own.place;
+        for message in local {
+            self.add_outputs(&self.outputs[done..message.place]);
+            self.sent.push(Mail {
+                peer: self.endpoint.who,
+                op: message.op,
+                attempt: message.attempt,
+                message: &message.message,
+            });
+            done = message.place;
         }
         self.add_outputs(&self.outputs[done..]);
     }

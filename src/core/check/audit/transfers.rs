@@ -46,9 +46,12 @@ impl Rings {
             return;
         }
         self.since = at.now;
+        let previous = self.placement.replace(Rc::clone(at.placement));
         // Without keys a node does not follow its ranges.
-        let before = self.placement.replace(Rc::clone(at.placement)).filter(|_| !at.nodes.keys.is_empty());
-        before.iter().for_each(|before| reports_changes_in_force(at, before));
+        let before = if at.nodes.keys.is_empty() { None } else { previous };
+        if let Some(before) = &before {
+            reports_changes_in_force(at, before);
+        }
         let is_new =
             |change: &&u32| before.as_ref().is_some_and(|before| before.in_force.binary_search(change).is_err());
         let sets_n = |change: &u32| matches!(at.changes.get(*change).kind, ChangeKind::Replicate(_));
@@ -150,7 +153,9 @@ impl Transfers {
         self.started_at.get_or_insert(at.now);
         if let Some(&Message::InProgress { batch }) = at.received.map(|mail| mail.message) {
             let sent = self.streams.values_mut().filter_map(|stream| stream.last.as_mut());
-            sent.filter(|sent| sent.op == batch).for_each(|sent| sent.news_at = at.now);
+            for sent in sent.filter(|sent| sent.op == batch) {
+                sent.news_at = at.now;
+            }
         }
         if let Some((mail, message)) = at.received.and_then(|mail| Some((mail, transfer_of(&mail)?))) {
             self.on_received(at, mail.node(), message, fault_log);
@@ -168,7 +173,8 @@ impl Transfers {
         }
         let ends = |step: &Rc<Step>| (step.from, step.to);
         if self.work.as_ref().map(|work| ends(&work.step)) != at.placement.step.as_ref().map(ends) {
-            let (since, keys) = (at.now, at.nodes.keys.len());
+            let since = at.now;
+            let keys = at.nodes.keys.len();
             self.work = at.placement.step.clone().map(|step| Work { step, since, keys, arrived: BTreeSet::new() });
         }
     }
@@ -243,10 +249,9 @@ impl Transfers {
                 require!(at, RangesMoveWhole, received.is_some(), "acknowledged a batch that it never received");
                 let Some(batch) = received.and_then(Option::take) else { return };
                 has_stored_all(at, &batch.keys);
-                self.work
-                    .iter_mut()
-                    .filter(|work| work.step.to == batch.to)
-                    .for_each(|work| work.arrived.extend(&batch.done));
+                for work in self.work.iter_mut().filter(|work| work.step.to == batch.to) {
+                    work.arrived.extend(&batch.done);
+                }
             }
             TransferMessage::Leftover(LeftoverMessage::Show { segment, round, keys }) => {
                 let hashes = keys.iter().map(|(key, _)| (*key, versions_hash(at.here.versions(*key))));
@@ -292,10 +297,8 @@ impl Transfers {
 
     /// A stream that ends a segment has carried every key that the source has held since the change began.
     fn is_complete(&self, at: &AuditedStep<'_>, (to, number): (u128, u32), done: &[SegmentId], copies: &Copies) {
-        let (since, sent) = (
-            self.work.as_ref().filter(|work| work.step.to == to).map_or(at.now, |work| work.since),
-            self.streams.get(&number),
-        );
+        let since = self.work.as_ref().filter(|work| work.step.to == to).map_or(at.now, |work| work.since);
+        let sent = self.streams.get(&number);
         for &key in done.iter().flat_map(|&segment| at.nodes.keys.keys_of(segment)) {
             let is_due =
                 !at.here.versions(key).is_empty() && copies.get(key).is_some_and(|copy| copy.held_since < since);
@@ -337,7 +340,8 @@ impl Transfers {
             return;
         }
         for key in here.table().keys_sorted() {
-            let (me, segment) = (here.id(), nodes.keys.segment(key));
+            let me = here.id();
+            let segment = nodes.keys.segment(key);
             let is_left_over = rings.has_held(me, segment)
                 && !placement.ring.holds(me, segment)
                 && copies.get(key).is_some_and(|copy| copy.changed_at < rings.since && copy.held_since < rings.since);

@@ -35,7 +35,8 @@ impl Versions {
         else {
             return;
         };
-        let (name, actor) = (at.names().key(*key), version.dot().actor);
+        let name = at.names().key(*key);
+        let actor = version.dot().actor;
         let is_clients = *version.value() == put.value && version.size() == put.size && actor.node() == at.me;
         require!(at, VersionsFollowContexts, is_clients, "made a version of {name} that is not its client's write");
         let is_dated = !version.is_tombstone() || version.deleted_at() == at.clock_of(at.here);
@@ -76,7 +77,8 @@ impl Versions {
 /// A vector clock has all that the client had seen, and of other nodes no more.
 fn clock_follows_context(at: &AuditedStep<'_>, (key, version): (KeyId, &Version), put: &Put) {
     let Scheme::VectorClock { next, max_entries } = at.scheme() else { return };
-    let (name, clock) = (at.names().key(key), version.clock());
+    let name = at.names().key(key);
+    let clock = version.clock();
     let has_all = put.context.iter().all(|seen| version.whole_clock_covers(seen.clock()));
     require!(at, VersionsFollowContexts, has_all, "made a version of {name} that does not descend from its context");
     let mut others = clock.entries().iter().filter(|entry| entry.actor != version.dot().actor);

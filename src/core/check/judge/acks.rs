@@ -68,7 +68,8 @@ impl Judge<'_> {
         profile: QuorumSettingsId,
         disks: Disks<'_>,
     ) {
-        let (strict, only_owners) = (self.is_strict(profile), self.only_owners_count(profile));
+        let strict = self.is_strict(profile);
+        let only_owners = self.only_owners_count(profile);
         let profile = self.config.node.profiles[usize::from(profile.0)];
         if profile.copies_at_ack() == 0 {
             return self.may_be_nowhere(key, version);
@@ -81,12 +82,20 @@ impl Judge<'_> {
             return;
         }
         let in_tables = self.replicas.holders(key).map(|(node, held)| (node, disks.durable(node, key, held)));
-        let held = in_tables.chain(self.replicas.hints(key).filter(|_| !strict));
-        let covering = held.filter(|(_, held)| held.iter().any(|held| covers(held, version, self.scheme)));
-        let hinted_by = write.rare.iter().filter(|_| !strict).flat_map(|rare| rare.hinted_by.iter().copied());
-        let holders = write.stored_by().chain(hinted_by).chain(covering.map(|(node, _)| node));
+        let mut held = SmallVec::<[_; 8]>::from_iter(in_tables);
+        let mut holders = SmallVec::<[NodeId; 8]>::from_iter(write.stored_by());
+        if !strict {
+            held.extend(self.replicas.hints(key));
+            holders.extend(write.rare.iter().flat_map(|rare| rare.hinted_by.iter().copied()));
+        }
+        for (node, versions) in held {
+            if versions.iter().any(|held| covers(held, version, self.scheme)) {
+                holders.push(node);
+            }
+        }
+
         let mut distinct = SmallVec::<[NodeId; 8]>::new();
-        for holder in holders.filter(counts) {
+        for holder in holders.into_iter().filter(counts) {
             if !distinct.contains(&holder) {
                 distinct.push(holder);
             }
@@ -95,7 +104,8 @@ impl Judge<'_> {
             }
         }
 
-        let (node, key) = (self.node_name(leader), self.key_name(key));
+        let node = self.node_name(leader);
+        let key = self.key_name(key);
         let write = self.write_name(crate::protocol::operation::operation_of(version.write()));
         self.violated(Property::AcksAreHonest, &[node, key, write], || {
             let holders = counted(distinct.len(), "node");

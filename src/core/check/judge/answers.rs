@@ -57,11 +57,13 @@ impl Judge<'_> {
             replicas.dedup();
         }
         let stray = replicas.iter().find(|&&replica| self.answers.has_given(replica, node, request_key) == Some(false));
-        let (is_short, stray) = (replicas.len() < usize::from(need), stray.map(|&replica| self.node_name(replica)));
+        let is_short = replicas.len() < usize::from(need);
+        let stray = stray.map(|&replica| self.node_name(replica));
         if !is_short && stray.is_none() {
             return;
         }
-        let (node, session) = (self.node_name(node), self.session_name(request_key.0.session()));
+        let node = self.node_name(node);
+        let session = self.session_name(request_key.0.session());
         let what = format!("for operation {} of {session}, {node} counts", request_key.0.number());
         if is_short {
             let replicas = counted(replicas.len(), "replica");

@@ -89,8 +89,10 @@ impl Judge<'_> {
         if is_there && is_carried {
             return;
         }
-        let (node, owner) = (self.node_name(node), self.node_name(owner));
-        let (key, dot) = (self.key_name(key), self.dot_name(version.dot()));
+        let node = self.node_name(node);
+        let owner = self.node_name(owner);
+        let key = self.key_name(key);
+        let dot = self.dot_name(version.dot());
         let what = format!("{node} deleted its hint {dot} of {key} for {owner}");
         if !is_carried {
             let property = Property::BatchesDeleteWhatTheyCarried;
@@ -115,7 +117,9 @@ impl Judge<'_> {
             return;
         }
         let dots: Vec<String> = held.iter().map(|version| self.dot_name(version.dot()).to_string()).collect();
-        let (node, key, dots) = (self.node_name(node), self.key_name(key), dots.join(", "));
+        let node = self.node_name(node);
+        let key = self.key_name(key);
+        let dots = dots.join(", ");
         self.violated(Property::BatchesDeleteWhatTheyCarried, &[node, key], || {
             format!("{node} dropped [{dots}] of {key}, which differs from what it had transferred")
         });

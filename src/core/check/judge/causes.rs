@@ -8,7 +8,8 @@ use crate::version::{NextCounter, Scheme};
 /// Whether a write may be lost for this cause. Causes that are faults are recorded only when the fault has happened.
 pub(super) fn is_allowed(cause: LossCause, run: &RunConfig) -> bool {
     let config = &run.node;
-    let (scheme, forgets_deletes) = (config.versioning.scheme, config.deletes.are_forgotten());
+    let scheme = config.versioning.scheme;
+    let forgets_deletes = config.deletes.are_forgotten();
     let may_collide = scheme != Scheme::Dotted || !config.versioning.new_id_after_wipe || has_foreign_context(run);
     match cause {
         LossCause::Unexplained => false,

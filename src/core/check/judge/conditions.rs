@@ -228,7 +228,8 @@ impl Judge<'_> {
         let needed = if config.ring.has_vnodes() { needed.min(1) } else { needed };
         let count = (0..config.node_names.len() as u32).map(NodeId).filter(could_answer).take(needed.into()).count();
         if count < usize::from(needed) {
-            let (node, key) = (self.node_name(coordinator), self.key_name(key));
+            let node = self.node_name(coordinator);
+            let key = self.key_name(key);
             self.violated(Property::AvailableWhenReachable, &[node, key], || {
                 let needed = counted(needed, "node");
                 format!("{node} completed an operation on {key} that needs {needed}, but could reach only {count}")
@@ -244,7 +245,8 @@ impl Judge<'_> {
             self.crosses_no_cut(header);
         }
         // A connection is refused or closed by the machine, not by the process.
-        if let Some(node) = header.from.as_node().filter(|_| !is_from_machine)
+        if let Some(node) = header.from.as_node()
+            && !is_from_machine
             && self.conditions.crashed.get(node.index()).copied().unwrap_or(false)
         {
             let node = self.node_name(node);
@@ -279,7 +281,9 @@ impl Judge<'_> {
         let cut = self.conditions.faults.iter().find(|(step, _)| lies_between(config, *step, header.from, header.to));
         if let Some(&(step, _)) = cut {
             let name = config.steps[step as usize].name.clone().unwrap_or_else(|| format!("step {step}"));
-            let (from, to, leg) = (self.endpoint_name(header.from), self.endpoint_name(header.to), header.leg.name());
+            let from = self.endpoint_name(header.from);
+            let to = self.endpoint_name(header.to);
+            let leg = header.leg.name();
             self.violated(Property::CutsHold, &[from, to], || {
                 format!("a message from {from} to {to} ({leg}) crossed the cut {name}")
             });
@@ -294,9 +298,12 @@ pub(in crate::check) fn stalled_until(config: &RunConfig, step: u32, end: SimTim
         Action::Fault(Fault::Link { degrade, .. }) => degrade.loss > 0.0 && config.network.recovers_losses(),
         _ => false,
     };
-    config.network.connections.filter(|_| stalls).map_or(end, |rules| {
-        end + rules.longest_wait(Span(end.0)).max(config.network.reconnect_every.unwrap_or_default())
-    })
+    match config.network.connections {
+        Some(rules) if stalls => {
+            end + rules.longest_wait(Span(end.0)).max(config.network.reconnect_every.unwrap_or_default())
+        }
+        _ => end,
+    }
 }
 
 /// Whether a step is a cut that drops messages from `from` to `to`.
@@ -308,7 +315,8 @@ pub(in crate::check) fn lies_between(config: &RunConfig, step: u32, from: Endpoi
 /// Whether operations of a cluster without faults are always faster than any timeout: disk latency is not modelled, no queue
 /// for bandwidth delays messages, and messages take far less than the shortest timeout.
 fn is_prompt(config: &RunConfig) -> bool {
-    let (network, storage) = (&config.network, &config.node.storage);
+    let network = &config.network;
+    let storage = &config.node.storage;
     let is_instant = [&storage.read, &storage.write].into_iter().all(|time| time.upper_quantile(RARELY) == 0.0);
     let queues =
         storage.throughput.or(network.bandwidth).is_some() || network.links.iter().any(|link| link.bandwidth.is_some());

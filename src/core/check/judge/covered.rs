@@ -67,7 +67,8 @@ impl Judge<'_> {
         }
         let how = if self.numbers.count_shadowed(place) { EarlyLoss::Shadowed } else { EarlyLoss::ShadowedUnmeasured };
         self.truth.key_mut(key).lose_early(version, how);
-        let (name, session) = (self.key_name(key), self.session_name(op.session()));
+        let name = self.key_name(key);
+        let session = self.session_name(op.session());
         let other = self.session_name(operation_of(rival.write()).session());
         self.violated(Property::NoLostAcknowledgedWrites, &[name, self.write_name(op)], || {
             format!("{session} wrote {name} with a lower timestamp than {other} had before, so its write has no effect")
@@ -87,7 +88,9 @@ impl Judge<'_> {
 
     /// Whether a key has a tombstone, unless that may have expired, and no value that outlasts it.
     pub(super) fn is_deleted(&self, key: KeyId) -> bool {
-        let held = |wanted: bool| self.replicas.anywhere(key, |_| true).filter(move |it| it.is_tombstone() == wanted);
+        let held = |wanted: bool| {
+            self.replicas.anywhere(key, |_| true).filter(move |version| version.is_tombstone() == wanted)
+        };
         (self.tombstones_go || held(true).next().is_some())
             && held(false).all(|value| held(true).any(|tombstone| covers(tombstone, value, self.scheme)))
     }
@@ -96,7 +99,8 @@ impl Judge<'_> {
     pub(super) fn report_masked(&mut self, masked: BTreeMap<(KeyId, LossCause), (u32, OpId)>) {
         for ((key, cause), (count, op)) in masked {
             self.numbers.masked += u64::from(count);
-            let (key, session) = (self.key_name(key), self.session_name(op.session()));
+            let key = self.key_name(key);
+            let session = self.session_name(op.session());
             self.found.add_at(Property::NoLostAcknowledgedWrites, None, &[key, self.write_name(op)], || {
                 format!(
                     "a write of {key}, acknowledged to {session}, was lost until a later one replaced it (cause: {})",

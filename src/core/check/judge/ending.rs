@@ -73,7 +73,8 @@ impl Judge<'_> {
             self.found.undecided = undecided;
             for (key, verdict) in verdicts {
                 let KeyVerdict::Illegal { witness, .. } = verdict else { continue };
-                let (name, op) = (self.key_name(key), Names::of(self.config).operation(OpId(witness)));
+                let name = self.key_name(key);
+                let op = Names::of(self.config).operation(OpId(witness));
                 self.found.add_at(Property::Linearizable, None, &[op, name], || {
                     format!("operation {op} on {name} cannot be linearized")
                 });
@@ -119,7 +120,8 @@ impl Judge<'_> {
 
     fn check_messages(&mut self, ending: &Ending<'_>) {
         let traffic = ending.network.all();
-        let (arrived, under_way) = (ending.arrived, ending.under_way);
+        let arrived = ending.arrived;
+        let under_way = ending.under_way;
         if traffic.messages + traffic.duplicated != arrived + traffic.lost() + under_way {
             self.found.add(Property::MessagesConserved, || {
                 let sent = traffic.messages + traffic.duplicated;
@@ -133,7 +135,9 @@ impl Judge<'_> {
 
     fn check_hints(&mut self, nodes: Inspector<'_>) {
         let mut sums = Stats::default();
-        nodes.iter().for_each(|node| sums.add(node.stats()));
+        for node in nodes.iter() {
+            sums.add(node.stats());
+        }
         let pending: u64 = nodes.iter().map(|node| node.hints().real_len()).sum();
         let gone = sums.hints_delivered + sums.hints_expired + sums.hints_lost + sums.hints_replaced;
         if sums.hints_created != gone + pending {
@@ -154,7 +158,8 @@ impl Judge<'_> {
                 let has_left = !placement.ring.is_member(owner);
                 if has_left || up[owner.index()] {
                     let why = if has_left { "has left" } else { "is up" };
-                    let (count, node) = (node.hints().of_owner(owner).count(), self.node_name(node.id()));
+                    let count = node.hints().of_owner(owner).count();
+                    let node = self.node_name(node.id());
                     let owner = self.node_name(owner);
                     self.found.add_at(Property::HintsFindOwners, None, &[node, owner], || {
                         format!("at the end {node} still holds {} for {owner}, which {why}", counted(count, "hint"))
@@ -171,7 +176,9 @@ impl Judge<'_> {
         for (node, kept) in nodes.iter().filter_map(|node| Some((node, node.roots()?))) {
             let keys = node.table().keys_sorted();
             let stored = keys.iter().map(|&key| (nodes.keys.segment(key), node.table().hash(key)));
-            for (segment, hash) in stored.chain(kept.segments().map(|it| (it, kept.root(it).wrapping_neg()))) {
+            for (segment, hash) in
+                stored.chain(kept.segments().map(|segment| (segment, kept.root(segment).wrapping_neg())))
+            {
                 let error = entry_of(&mut errors, segment.index());
                 *error = error.wrapping_add(hash);
             }
@@ -201,11 +208,13 @@ impl Judge<'_> {
         let is_fault_free = !self.conditions.has_faults();
         let quiet_for = self.now.since(self.conditions.last_heal.unwrap_or(SimTime::ZERO));
         for node in nodes.iter().filter(|node| up[node.id().index()]) {
-            let (requests, exchanges) = (node.requests_open(), node.exchanges_open());
+            let requests = node.requests_open();
+            let exchanges = node.exchanges_open();
             if requests > 0 || exchanges > nodes.count() {
                 let name = self.node_name(node.id());
                 self.found.add_at(Property::NothingLeaks, None, &[name], || {
-                    let (requests, exchanges) = (counted(requests, "request"), counted(exchanges, "exchange"));
+                    let requests = counted(requests, "request");
+                    let exchanges = counted(exchanges, "exchange");
                     format!("at the end {name} still has {requests} and {exchanges} open")
                 });
             }
@@ -219,7 +228,8 @@ impl Judge<'_> {
                     && placement.ring.is_member(suspect)
                     && age >= STUBBORN + self.config.node.detector.announces_within().unwrap_or_default()
                 {
-                    let (node, suspect) = (self.node_name(node.id()), self.node_name(suspect));
+                    let node = self.node_name(node.id());
+                    let suspect = self.node_name(suspect);
                     self.found.add_at(Property::DetectorIsSound, None, &[node, suspect], || {
                         format!("at the end {node} suspects {suspect}, which has been healthy for {}", length(age))
                     });
@@ -239,9 +249,9 @@ impl Judge<'_> {
             let mut held = nodes.of(*first).versions(key);
             if let Some(other) = live.find(|other| !same_versions(held, nodes.of(**other).versions(key))) {
                 let is_first = self.found.of(Property::Convergence).is_none();
-                let why = is_first.then(|| self.why_different(key, [*first, *other], nodes));
+                let why = if is_first { self.why_different(key, [*first, *other], nodes) } else { String::new() };
                 let involved = [self.key_name(key), self.node_name(*first), self.node_name(*other)];
-                self.violated(Property::Convergence, &involved, || why.unwrap_or_default());
+                self.violated(Property::Convergence, &involved, || why);
                 // The next read or repair would spread a deleted value against which no tombstone is left.
                 let mut copies =
                     owners.iter().filter(|owner| up[owner.index()]).map(|owner| nodes.of(*owner).versions(key));
@@ -260,11 +270,13 @@ impl Judge<'_> {
                     self.numbers.resurrected += 1;
                     self.numbers.resurrected_lasting += 1;
                 }
-                let (property, by) = match truth.is_deleted(event) {
-                    true => (Property::NoResurrectedDeletes, "delete"),
-                    false => (Property::NoResurrectedSiblings, "write"),
+                let (property, by) = if truth.is_deleted(event) {
+                    (Property::NoResurrectedDeletes, "delete")
+                } else {
+                    (Property::NoResurrectedSiblings, "write")
                 };
-                let (key, old) = (self.key_name(key), self.dot_name(old.dot()));
+                let key = self.key_name(key);
+                let old = self.dot_name(old.dot());
                 let example = || format!("at the end {key} holds {old}, which an acknowledged {by} had replaced");
                 self.found.add_at(property, None, &[key], example);
             }
@@ -289,7 +301,7 @@ impl Judge<'_> {
             let held = nodes.of(node).versions(key);
             held.iter().map(|version| self.dot_name(version.dot()).to_string()).collect()
         };
-        let [one, other] = pair.map(|node| format!("{} has [{}]", self.node_name(node), dots(node).join(", ")));
+        let [left, right] = pair.map(|node| format!("{} has [{}]", self.node_name(node), dots(node).join(", ")));
         let waiting = nodes.iter().flat_map(|node| {
             node.hints().owners().into_iter().map(move |owner| (node, owner, node.hints().of_owner(owner).count()))
         });
@@ -303,14 +315,15 @@ impl Judge<'_> {
             hints.push("a fault is still active".into());
         }
         let hints = if hints.is_empty() { String::new() } else { format!("; {}", hints.join(", ")) };
-        format!("key {}: {one}, {other}{hints}", self.key_name(key))
+        format!("key {}: {left}, {right}{hints}", self.key_name(key))
     }
 
     /// Acknowledged writes that no node has, directly or in a version that stands for them. What is on the disk of a
     /// crashed or paused node is out of reach, and not lost, unless the node is banned.
     fn check_for_lost_writes(&mut self, up: &[bool]) {
         self.put_banned_copies_at_risk();
-        let (mut lost, mut masked) = (BTreeMap::new(), BTreeMap::new());
+        let mut lost = BTreeMap::new();
+        let mut masked = BTreeMap::new();
         for (key, truth) in self.truth.all_touched() {
             let there = truth.effects_of(self.usable_copies(key), self.tombstones_go, &self.memo);
             let is_deleted = !truth.deletes().is_empty() && self.is_deleted(key);
@@ -377,7 +390,9 @@ impl Judge<'_> {
     fn report_lost(&mut self, lost: BTreeMap<(KeyId, LossCause, bool), (u32, Dot, OpId)>) {
         for ((key, cause, recreates), (count, dot, op)) in lost {
             self.numbers.count_lost(cause, count.into());
-            let (key, dot, session) = (self.key_name(key), self.dot_name(dot), self.session_name(op.session()));
+            let key = self.key_name(key);
+            let dot = self.dot_name(dot);
+            let session = self.session_name(op.session());
             let example = || {
                 let more = if count > 1 {
                     format!(", nor {}", counted(u64::from(count - 1), "other write"))
@@ -410,7 +425,9 @@ impl Judge<'_> {
             if let Some(owner) = owners.iter().find(lacks).copied()
                 && !self.tombstones_go
             {
-                let (owner, key, dot) = (self.node_name(owner), self.key_name(key), self.dot_name(newest.dot()));
+                let owner = self.node_name(owner);
+                let key = self.key_name(key);
+                let dot = self.dot_name(newest.dot());
                 self.found.add_at(Property::NewestWriteWins, None, &[owner, key], || {
                     format!("at the end {owner} lacks the newest write of {key}, {dot}")
                 });

@@ -69,7 +69,9 @@ impl Judge<'_> {
             }
         }
         if let Some(key) = again {
-            let (node, to, key) = (self.node_name(node), self.node_name(to), self.key_name(key));
+            let node = self.node_name(node);
+            let to = self.node_name(to);
+            let key = self.key_name(key);
             self.violated(Property::SecondExchangeIsQuiet, &[node, key, to], || {
                 format!("{node} sends {key} to {to} again, although neither has changed it since the last exchange")
             });

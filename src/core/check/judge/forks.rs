@@ -22,12 +22,12 @@ pub(super) struct Forks {
 impl Forks {
     /// A node goes by this placement from now on.
     pub fn on_placed(&mut self, placement: &Placement) {
-        let own = &placement.in_force;
-        let exceeds = |one: &[u32], other: &[u32]| one.iter().any(|change| other.binary_search(change).is_err());
-        self.is_open |= self.in_force.iter().any(|other| exceeds(own, other) && exceeds(other, own));
-        if !self.in_force.contains(own) {
+        let in_force = &placement.in_force;
+        let exceeds = |left: &[u32], right: &[u32]| left.iter().any(|change| right.binary_search(change).is_err());
+        self.is_open |= self.in_force.iter().any(|other| exceeds(in_force, other) && exceeds(other, in_force));
+        if !self.in_force.contains(in_force) {
             self.in_force.truncate(SETS_MAX - 1);
-            self.in_force.push_front(own.clone());
+            self.in_force.push_front(in_force.clone());
         }
     }
 

@@ -172,7 +172,9 @@ impl KeyTruth {
         memo: &Memo,
     ) -> bool {
         let mut seen = Past::default();
-        versions.filter_map(|version| self.find(version)).for_each(|write| seen.merge(&write.past, memo));
+        for write in versions.filter_map(|version| self.find(version)) {
+            seen.merge(&write.past, memo);
+        }
         !seen.is_empty() && others.iter().filter_map(|other| self.find(other)).any(|other| seen.has(other.event))
     }
 
@@ -266,7 +268,9 @@ impl KeyTruth {
     pub fn overtakes(&mut self, newest: &Version, scheme: Scheme, memo: &Memo) {
         let older: SmallVec<[Version; 1]> =
             self.standing.iter().filter(|held| !held.same(newest) && covers(newest, held, scheme)).cloned().collect();
-        older.iter().for_each(|older| self.hides(newest, older, LossCause::LastWriteWins, memo));
+        for older in &older {
+            self.hides(newest, older, LossCause::LastWriteWins, memo);
+        }
     }
 
     /// A replica stores a version that writes made since have not been compared with: it lay in a hint or a message, or it
@@ -275,7 +279,9 @@ impl KeyTruth {
         let others = self.standing.iter().chain(self.open.iter().map(|(_, open)| open)).chain(replaced);
         let covered: SmallVec<[Version; 2]> =
             others.filter(|other| !other.same(version) && covers(version, other, scheme)).cloned().collect();
-        covered.iter().for_each(|older| self.hides(version, older, why_hidden(version, older, scheme), memo));
+        for older in &covered {
+            self.hides(version, older, why_hidden(version, older, scheme), memo);
+        }
     }
 
     /// A node has had a version, and so all that it covers.
@@ -291,7 +297,7 @@ impl KeyTruth {
     pub fn had_hint(&mut self, node: NodeId, hint: &Version, scheme: Scheme) {
         for write in &mut self.log.writes {
             let is_known = write.rare.as_ref().is_some_and(|rare| rare.hinted_by.contains(&node));
-            let version = write.version.as_ref().filter(|_| !is_known).and_then(WeakVersion::get);
+            let version = if is_known { None } else { write.version.as_ref().and_then(WeakVersion::get) };
             if version.is_some_and(|older| covers(hint, &older, scheme)) {
                 write.rare_mut().hinted_by.push(node);
             }
@@ -304,7 +310,8 @@ impl KeyTruth {
         let request = self.log.begin(op);
         if is_blind {
             let timing = request.timing.get_or_insert_default();
-            (timing.replaces, timing.overwrites) = (self.done.clone(), UNSETTLED);
+            timing.replaces = self.done.clone();
+            timing.overwrites = UNSETTLED;
         }
     }
 
@@ -492,18 +499,25 @@ impl KeyTruth {
             _ => self.add_further(made.op, memo),
         };
         let mut past = Past::default();
-        made.context.iter().filter_map(|version| self.find(version)).for_each(|write| write.add_to(&mut past, memo));
+        for write in made.context.iter().filter_map(|version| self.find(version)) {
+            write.add_to(&mut past, memo);
+        }
         let request = &self.log.writes[index_of(self.log.writes[at].put)];
         // Another coordinator may have made a version of the same put, even one that its client has long heard of.
         let fate = if request.ended_well { Fate::Acked } else { made.fate };
         if matches!(scheme, Scheme::LastWriteWins) {
             let replaces =
                 request.timing.as_ref().map(|timing| &timing.replaces).filter(|replaces| !replaces.is_empty());
-            let (context, acked_at) = (replaces.map(|_| past.clone()), request.acked_at());
-            replaces.into_iter().for_each(|replaces| past.merge(replaces, memo));
+            let context = replaces.map(|_| past.clone());
+            let acked_at = request.acked_at();
+            if let Some(replaces) = replaces {
+                past.merge(replaces, memo);
+            }
             let overwrites = self.overwrites_of(made, request);
             let timing = self.log.writes[at].timing.get_or_insert_default();
-            (timing.context, timing.began, timing.acked_at) = (context, made.began, acked_at);
+            timing.context = context;
+            timing.began = made.began;
+            timing.acked_at = acked_at;
             timing.overwrites = overwrites;
         }
         if made.last.and_then(|last| self.find(last)).is_none_or(|last| !past.has(last.event)) {
@@ -517,10 +531,12 @@ impl KeyTruth {
             }
         }
         let write = self.log.set_version(at, made.version);
-        write.content = match self.deletes.is_some() || made.context.iter().any(Version::is_tombstone) {
-            _ if made.version.is_tombstone() => Content::Tombstone,
-            true => Content::Recreation,
-            false => Content::Value,
+        write.content = if made.version.is_tombstone() {
+            Content::Tombstone
+        } else if self.deletes.is_some() || made.context.iter().any(Version::is_tombstone) {
+            Content::Recreation
+        } else {
+            Content::Value
         };
         write.fate = fate;
         if fate != Fate::Open {
@@ -567,7 +583,9 @@ impl KeyTruth {
     ) -> Vec<Version> {
         let mut unseen = Vec::new();
         self.compared = self.compared.checked_add(1).unwrap_or_else(|| {
-            self.log.writes.iter_mut().for_each(|write| write.compared_with = 0);
+            for write in &mut self.log.writes {
+                write.compared_with = 0;
+            }
             1
         });
         let number = self.compared;
@@ -583,7 +601,9 @@ impl KeyTruth {
             // Whatever comes after what a clock has hidden hides it too: that is the same mistake. The new write may
             // still be lost to it.
             if !is_seen && write.dominated {
-                unseen.extend((order != Order::Concurrent).then(|| other.clone()));
+                if order != Order::Concurrent {
+                    unseen.push(other.clone());
+                }
                 return;
             }
             let is_right = if is_seen { order == Order::After } else { order == Order::Concurrent };
@@ -601,9 +621,13 @@ impl KeyTruth {
         context.iter().for_each(&mut meets);
         // Nearly always they are all the version that the client has read.
         let is_other = |other: &&Version| context.first().is_none_or(|read| !read.same(other));
-        stored.for_each(|held| held.iter().filter(is_other).for_each(&mut meets));
+        for held in stored {
+            held.iter().filter(is_other).for_each(&mut meets);
+        }
         self.standing.iter().filter(is_other).for_each(&mut meets);
-        self.open.iter().for_each(|(_, version)| meets(version));
+        for (_, version) in &self.open {
+            meets(version);
+        }
         unseen
     }
 

@@ -109,7 +109,8 @@ impl Origins {
     /// The replicas of a key that nothing has happened to.
     fn replicated(&self, key: KeyId) -> Replicated {
         let (first, nodes) = self.first(key);
-        let (mut replicated, have_moved) = (Replicated::default(), self.owners(key) != nodes);
+        let mut replicated = Replicated::default();
+        let have_moved = self.owners(key) != nodes;
         replicated.holders.reserve_exact(nodes.len() + usize::from(have_moved));
         replicated.holders.extend(nodes.iter().map(|&node| Holder { node, is_owner: true, held: first.into() }));
         replicated.holders.sort_unstable_by_key(|holder| holder.node);
@@ -190,7 +191,9 @@ impl Replicas {
         let changed = segments.filter(|&segment| owners_in(&former, segment) != owners(segment));
         let changed = in_order(changed.flat_map(|segment| keys.keys_of(segment)).copied().collect());
         for &key in &changed {
-            self.keys.get_mut(key).into_iter().for_each(|replicated| replicated.set_owners(origins.owners(key)));
+            if let Some(replicated) = self.keys.get_mut(key) {
+                replicated.set_owners(origins.owners(key));
+            }
         }
         changed
     }
@@ -291,21 +294,24 @@ impl Replicas {
     /// All versions of a key that any node holds. A node in the middle of a step may have changed more than it has said so
     /// far, and is asked itself.
     pub fn anywhere_now<'v>(&'v self, key: KeyId, here: Option<Inspected<'v>>) -> impl Iterator<Item = &'v Version> {
-        let own = here.into_iter().flat_map(move |here| here.versions(key).iter().chain(here.hints().of_key(key)));
-        own.chain(self.anywhere(key, move |node| here.is_none_or(|here| here.id() != node)))
+        let held_here =
+            here.into_iter().flat_map(move |here| here.versions(key).iter().chain(here.hints().of_key(key)));
+        held_here.chain(self.anywhere(key, move |node| here.is_none_or(|here| here.id() != node)))
     }
 
     /// Inspects every copy that nodes hold of the given keys.
     pub fn take_stock(&mut self, nodes: Inspector<'_>, asked_for: &PerKey<impl Sized>) {
         asked_for.iter().for_each(|(key, _)| _ = self.of(key));
         for replicated in self.keys.values_mut() {
-            replicated.holders.iter_mut().for_each(|holder| holder.held = Siblings::new());
+            for holder in &mut replicated.holders {
+                holder.held = Siblings::new();
+            }
         }
         // A table has its initial values unless it was wiped, or names their keys as changed.
         let is_preloaded: Vec<bool> = nodes.iter().map(|node| node.table().initial().is_some()).collect();
         for (key, _) in asked_for.iter() {
-            let ((first, holders), replicated) =
-                (self.origins.first(key), self.keys.get_mut(key).expect("it was added"));
+            let (first, holders) = self.origins.first(key);
+            let replicated = self.keys.get_mut(key).expect("it was added");
             holders
                 .iter()
                 .filter(|node| is_preloaded[node.index()])

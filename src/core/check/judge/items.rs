@@ -177,7 +177,9 @@ impl Items {
                 let is_open = self.removed[generation].get(key, item).is_some_and(|removal| removal.is_counted);
                 if is_open && union_has(&reconciled(key), item) {
                     self.lasting += 1;
-                    self.removed.iter_mut().for_each(|removed| removed.forget(key, item));
+                    for removed in &mut self.removed {
+                        removed.forget(key, item);
+                    }
                 }
             }
         }

@@ -133,7 +133,8 @@ impl Knowledge {
     /// The index of an entry in a generation, or else the free slot where it belongs and its bits for that.
     #[inline(always)]
     fn search(&self, generation: usize, of: (SessionId, KeyId)) -> Result<usize, (usize, u32)> {
-        let (mut slot, tag) = (self.slot(hash(of) as usize), tag(hash(of)));
+        let mut slot = self.slot(hash(of) as usize);
+        let tag = tag(hash(of));
         loop {
             let found = self.slots[slot][generation];
             let at = ((found & INDEX) as usize).checked_sub(1).ok_or((slot, tag))?;
@@ -164,7 +165,9 @@ impl Knowledge {
             }
         }
         drop(left);
-        self.slots.iter_mut().for_each(|slot| *slot = [0, slot[0]]);
+        for slot in &mut self.slots {
+            *slot = [0, slot[0]];
+        }
     }
 }
 

@@ -44,7 +44,8 @@ fn numbers(versions: &[Version], with_tombstones: bool) -> Vec<u64> {
 
 /// The write that has made a version.
 pub(super) fn call(version: &Version, context: &[Version]) -> MultiValueCall {
-    let (id, deletes) = (version.write().0, version.is_tombstone());
+    let id = version.write().0;
+    let deletes = version.is_tombstone();
     MultiValueCall::Write { id, replaces: numbers(context, true), deletes }
 }
 

@@ -60,9 +60,11 @@ impl Judge<'_> {
     #[inline(never)]
     pub(super) fn on_merged(&mut self, op: OpId, key: KeyId, siblings: &[Version], merged: &Value) {
         let Some(merges) = &mut self.merges else { return };
-        let (config, session) = (self.config, op.session());
+        let config = self.config;
+        let session = op.session();
         let group = config.groups.get(config.group_of(session).index());
-        let (mut lost, mut first_item) = (0, None);
+        let mut lost = 0;
+        let mut first_item = None;
         if group.is_some_and(|group| matches!(group.data, Data::Counter(_))) {
             each_missing_step(siblings, merged, |series, steps| {
                 // A session writes its own totals from memory.
@@ -74,16 +76,20 @@ impl Judge<'_> {
             each_missing_item(siblings, merged, |item| {
                 self.sessions.items.dropped(op.second_part(), item);
                 if merges.items.insert((key, item), ()).is_none() {
-                    (lost, first_item) = (lost + 1, first_item.or(Some(item)));
+                    lost += 1;
+                    first_item = first_item.or(Some(item));
                 }
             });
         }
         *self.numbers.lost_items.get_or_insert(0) += lost;
-        let (client, key, count) = (self.session_name(session), self.key_name(key), siblings.len());
+        let client = self.session_name(session);
+        let key = self.key_name(key);
+        let count = siblings.len();
         for _ in 0..lost {
             self.violated(Property::MergesKeepItems, &[key], || {
                 let name = |item: u32| config.texts.get(item as usize).cloned().unwrap_or_else(|| format!("#{item}"));
-                let what = first_item.map_or("an update of the counter".into(), |it| format!("the item {}", name(it)));
+                let what =
+                    first_item.map_or("an update of the counter".into(), |item| format!("the item {}", name(item)));
                 format!("{client} merged {count} siblings of {key} without {what}, which nobody had removed")
             });
         }
@@ -105,7 +111,7 @@ fn each_missing_item(versions: &[Version], value: &Value, mut visit: impl FnMut(
 fn each_missing_step(versions: &[Version], value: &Value, mut visit: impl FnMut(Series, Range<u64>)) {
     let kept = value.parts();
     for part in versions.iter().flat_map(|version| version.value().parts()) {
-        let at = kept.binary_search_by_key(&part.writer, |own| own.writer);
+        let at = kept.binary_search_by_key(&part.writer, |kept_part| kept_part.writer);
         let (added, taken) = at.map_or((0, 0), |at| (kept[at].added, kept[at].taken));
         for (is_taken, steps) in [(false, added..part.added), (true, taken..part.taken)] {
             if !steps.is_empty() {

@@ -13,7 +13,7 @@ use std::rc::Rc;
 
 pub(super) use sweep::{Renumbering, Weighing};
 pub(super) use tree::Memo;
-use tree::{Operation, Place, Tree};
+use tree::{Operation, Tree, TreePosition};
 
 /// A put or a version, by its index among those of its key.
 pub(super) type Event = u32;
@@ -41,14 +41,14 @@ fn height_for(words: u32) -> u32 {
 }
 
 impl Earlier {
-    fn place(&self) -> Place {
-        Place { height: height_for(self.words), first_word: 0 }
+    fn place(&self) -> TreePosition {
+        TreePosition { height: height_for(self.words), first_word: 0 }
     }
 }
 
 /// Visits the intervals of a [`Tree::Word`], in order.
 #[inline(always)]
-fn each_run(mut word: u64, place: Place, mut visit: impl FnMut(Range<Event>)) {
+fn each_run(mut word: u64, place: TreePosition, mut visit: impl FnMut(Range<Event>)) {
     let offset = place.first_word * BITS;
     while word != 0 {
         let first = word.trailing_zeros();
@@ -79,8 +79,8 @@ impl Past {
     }
 
     #[inline(always)]
-    fn place_of_latest(&self) -> Place {
-        Place { height: 0, first_word: self.words() }
+    fn place_of_latest(&self) -> TreePosition {
+        TreePosition { height: 0, first_word: self.words() }
     }
 
     #[inline(always)]
@@ -156,7 +156,7 @@ impl Past {
             if self
                 .earlier
                 .as_ref()
-                .is_some_and(|own| (own.words, own.tree.hash()) == (earlier.words, earlier.tree.hash()))
+                .is_some_and(|known| (known.words, known.tree.hash()) == (earlier.words, earlier.tree.hash()))
             {
                 self.earlier = Some(Rc::clone(earlier));
             }
@@ -178,10 +178,10 @@ impl Past {
 
     fn change_earlier_word(&mut self, operation: Operation, first_word: u32, word: u64) {
         // No result for a single word is worth remembering.
-        self.change_earlier(operation, &Tree::Word(word), Place { height: 0, first_word }, &Memo::default());
+        self.change_earlier(operation, &Tree::Word(word), TreePosition { height: 0, first_word }, &Memo::default());
     }
 
-    fn change_earlier(&mut self, operation: Operation, part: &Tree, place: Place, memo: &Memo) {
+    fn change_earlier(&mut self, operation: Operation, part: &Tree, place: TreePosition, memo: &Memo) {
         let earlier = self.earlier.as_mut().expect("the set was extended");
         if let Some(tree) = earlier.tree.changed(earlier.place().height, operation, part, place, memo) {
             Rc::make_mut(earlier).tree = tree;
@@ -205,7 +205,8 @@ impl Past {
 
     /// Its events, in any order.
     pub fn events(&self) -> Vec<Event> {
-        let (mut events, mut weighing) = (Vec::new(), Weighing::default());
+        let mut events = Vec::new();
+        let mut weighing = Weighing::default();
         weighing.weigh(self, 0, |run, _| events.extend(run));
         weighing.finish(|run, _| events.extend(run));
         events

@@ -84,7 +84,9 @@ impl Judge<'_> {
         let lacking: Vec<KeyId> =
             due.iter().filter(|due| due.pending_replicas.contains(&node)).filter(lacks).map(|due| due.key).collect();
         if let Some(&key) = lacking.first() {
-            let (node, key, count) = (self.node_name(node), self.key_name(key), lacking.len());
+            let node = self.node_name(node);
+            let key = self.key_name(key);
+            let count = lacking.len();
             self.violated(Property::ReadyNodesAreWhole, &[node, key], || {
                 let writes = counted(count, "write");
                 format!("{node} reports ready but lacks {writes} that all owners had, first on key {key}")

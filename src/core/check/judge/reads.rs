@@ -24,7 +24,7 @@ impl Judge<'_> {
         self.are_real(ended, read);
         let known = self.sessions.known.of(ended.op.session(), key);
         // What the session heard while it read does not bind the read.
-        let own = known.acked.as_ref().filter(|_| known.acked_at <= turn);
+        let acknowledged = if known.acked_at <= turn { known.acked.as_ref() } else { None };
         let truth = self.truth.key_mut(key);
         if self.opportunities.lacks(Opportunity::ReadOfWrittenData) {
             self.opportunities.note(Opportunity::ReadOfWrittenData, truth.was_written());
@@ -34,8 +34,8 @@ impl Judge<'_> {
             .then(|| truth.puts_in(read.iter(), &self.memo));
         let missing =
             |version: &&Version| !truth.is_shown((read, puts.as_ref()), version, self.scheme, self.tombstones_go);
-        let own_missing = own.filter(missing).cloned();
-        let mut opportunities = [own.is_some(), known.read_at <= turn && !known.read.is_empty()];
+        let own_missing = acknowledged.filter(missing).cloned();
+        let mut opportunities = [acknowledged.is_some(), known.read_at <= turn && !known.read.is_empty()];
         let mut read_missing = None;
         if known.unseen.is_some() || not_among(&known.read, read).any(|version| missing(&version)) {
             opportunities[1] |= known.unseen.iter().any(|unseen| unseen.iter().any(|(_, read_at)| *read_at <= turn));
@@ -69,7 +69,8 @@ impl Judge<'_> {
 
     #[cold]
     fn has_missed(&mut self, ended: &Ended, property: Property, what: &str, missing: &Version) {
-        let (name, key) = (self.session_name(ended.op.session()), self.key_name(ended.key));
+        let name = self.session_name(ended.op.session());
+        let key = self.key_name(ended.key);
         let dot = self.dot_name(missing.dot());
         self.violated(property, &[key], || format!("{name} read {key} and missed {what}, {dot}"));
     }
@@ -95,7 +96,8 @@ impl Judge<'_> {
                 self.truth.key_mut(key).settle(version);
             }
             if let Some((property, what)) = wrong {
-                let (name, key) = (self.session_name(ended.op.session()), self.key_name(key));
+                let name = self.session_name(ended.op.session());
+                let key = self.key_name(key);
                 self.violated(property, &[key], || format!("{name} read {key} and got {what}"));
             }
         }
@@ -117,7 +119,8 @@ impl Judge<'_> {
             self.truth.key_mut(key).deletes_mut()[place].undone = true;
             self.numbers.resurrected += 1;
             self.numbers.resurrected_lasting += 1;
-            let (name, key) = (self.session_name(ended.op.session()), self.key_name(key));
+            let name = self.session_name(ended.op.session());
+            let key = self.key_name(key);
             self.violated(Property::NoResurrectedDeletes, &[key], || {
                 format!("{name} read {key}, which had been deleted")
             });

@@ -67,8 +67,8 @@ fn differ<'v>(mut replicas: impl Iterator<Item = &'v [Version]>) -> bool {
 /// Whether siblings have a version, or one that covers it.
 #[inline(always)]
 fn holds(held: &[Version], version: &Version, scheme: Scheme) -> bool {
-    if let [one] = held {
-        return covers(one, version, scheme);
+    if let [only] = held {
+        return covers(only, version, scheme);
     }
     // They are sorted by dot, and mostly have the very version.
     let place = held.partition_point(|held| held.dot() < version.dot());
@@ -130,7 +130,8 @@ impl Judge<'_> {
     fn record_difference(&mut self, key: KeyId, [differed, differs]: [bool; 2], key_count: u32) {
         let divergence = &mut self.divergence;
         if differs != differed {
-            (divergence.sum, divergence.since) = (divergence.sum(self.now), self.now);
+            divergence.sum = divergence.sum(self.now);
+            divergence.since = self.now;
             if let Some(levels) = &mut self.numbers.levels {
                 levels.diverged_until(self.now, divergence.keys);
             }
@@ -185,14 +186,17 @@ impl Judge<'_> {
             self.sessions.last_active_at = self.now;
         }
         let replicated = self.replicas.of(key);
-        let (before, is_exposed) = (replicated.set(node, siblings.clone()), !replicated.exposed.is_empty());
+        let before = replicated.set(node, siblings.clone());
+        let is_exposed = !replicated.exposed.is_empty();
         let scheme = self.scheme;
         let is_held = held.iter().any(|held| held.same(version));
         let is_replaced = |old: &Version| is_held && covers(version, old, scheme) || any_covers(held, old, scheme);
         if let Some(lost) = not_among(&before, held).find(|old| !is_replaced(old))
             && !(held.is_empty() && self.tombstones_go)
         {
-            let (node, key, lost) = (self.node_name(node), self.key_name(key), self.dot_name(lost.dot()));
+            let node = self.node_name(node);
+            let key = self.key_name(key);
+            let lost = self.dot_name(lost.dot());
             self.violated(Property::ReplicasNeverGoBack, &[node, key], || {
                 format!("{node} no longer holds {lost} of {key} or anything newer")
             });
@@ -210,7 +214,8 @@ impl Judge<'_> {
                 if write.fate == Fate::Unknown && matches!(scheme, Scheme::LastWriteWins) {
                     self.rivals.offer(key, version);
                 }
-                let (is_rare, is_open) = (write.rare.is_some(), write.fate == Fate::Open);
+                let is_rare = write.rare.is_some();
+                let is_open = write.fate == Fate::Open;
                 if is_rare {
                     self.follows(node, key, version, held);
                 }
@@ -233,7 +238,8 @@ impl Judge<'_> {
 
     /// A replica has received what no coordinator had made.
     fn is_invented(&mut self, node: NodeId, key: KeyId, by: AppliedBy) {
-        let (node, key) = (self.node_name(node), self.key_name(key));
+        let node = self.node_name(node);
+        let key = self.key_name(key);
         let is_repair = by == AppliedBy::ReadRepair;
         let property = if is_repair { Property::ReadRepairIsSound } else { Property::NoInventedValues };
         self.violated(property, &[node, key], || {
@@ -244,7 +250,8 @@ impl Judge<'_> {
     /// Read repair sends existing versions only.
     pub(super) fn on_repair_sent(&mut self, node: NodeId, key: KeyId, version: &Version) {
         if self.truth.key_mut(key).find(version).is_none() {
-            let (node, key) = (self.node_name(node), self.key_name(key));
+            let node = self.node_name(node);
+            let key = self.key_name(key);
             self.violated(Property::ReadRepairIsSound, &[node, key], || {
                 format!("{node} repairs {key} with a version that no coordinator had created")
             });
@@ -253,7 +260,8 @@ impl Judge<'_> {
 
     /// A replica that has a write of a session has, or has had, the versions that the session wrote and read before it.
     fn follows(&mut self, node: NodeId, key: KeyId, version: &Version, held: &[Version]) {
-        let (scheme, tombstones_go) = (self.scheme, self.tombstones_go);
+        let scheme = self.scheme;
+        let tombstones_go = self.tombstones_go;
         let truth = self.truth.key_mut(key);
         let Some(&mut Write { op, rare: Some(ref mut rare), .. }) = truth.find_mut(version) else { return };
         let violated = [0, 1].map(|which| {
@@ -275,7 +283,9 @@ impl Judge<'_> {
             if let Some(place) = self.place_of(op) {
                 self.numbers.each_open(place, |tally| tally.guarantees[guarantee as usize][1] += 1);
             }
-            let (node, key, session) = (self.node_name(node), self.key_name(key), self.session_name(op.session()));
+            let node = self.node_name(node);
+            let key = self.key_name(key);
+            let session = self.session_name(op.session());
             self.violated(property, &[node, key, self.write_name(op)], || {
                 format!("{node} holds a write by {session} to {key} but not {what}")
             });
@@ -288,14 +298,18 @@ impl Judge<'_> {
         let chains = truth.chains;
         let is_covered = truth.any_had_seen(held.iter().filter(|version| version.is_tombstone()), held, &self.memo);
         if held.len() as u64 > u64::from(chains) {
-            let (node, key, count) = (self.node_name(node), self.key_name(key), held.len());
+            let node = self.node_name(node);
+            let key = self.key_name(key);
+            let count = held.len();
             self.violated(Property::SiblingsBounded, &[node, key], || {
-                let (siblings, chains) = (counted(count, "sibling"), counted(chains, "chain"));
+                let siblings = counted(count, "sibling");
+                let chains = counted(chains, "chain");
                 format!("{node} holds {siblings} of {key} from only {chains} of writes")
             });
         }
         if is_covered {
-            let (node, key) = (self.node_name(node), self.key_name(key));
+            let node = self.node_name(node);
+            let key = self.key_name(key);
             self.violated(Property::TombstonesWin, &[node, key], || {
                 format!("{node} holds a version of {key} that its tombstone covers")
             });
@@ -308,7 +322,9 @@ impl Judge<'_> {
         let held = nodes.of(node).versions(key);
         let before = self.replicas.of(key).set(node, Siblings::from(held));
         if dead {
-            before.iter().filter(|old| !held.contains(old)).for_each(|old| self.has_deleted(node, key, old));
+            for old in before.iter().filter(|old| !held.contains(old)) {
+                self.has_deleted(node, key, old);
+            }
             self.forget_tombstones(key, Some(nodes.of(node)), Disks(Some(nodes)));
         } else {
             self.leaves_another(node, key, &before);
@@ -345,7 +361,9 @@ impl Judge<'_> {
             !others.any(|held| self.truth.stands_for(key, held, version, self.scheme))
         });
         if let Some(version) = missed {
-            let (node, key, dot) = (self.node_name(node), self.key_name(key), self.dot_name(version.dot()));
+            let node = self.node_name(node);
+            let key = self.key_name(key);
+            let dot = self.dot_name(version.dot());
             self.violated(Property::OwnershipKept, &[node, key], || {
                 format!("{node} dropped {dot} of {key}, which no other node holds")
             });
@@ -355,11 +373,12 @@ impl Judge<'_> {
     /// A truncated clock has lost its oldest entries, but never the writer's own.
     pub(super) fn drops_the_oldest(&mut self, node: NodeId, key: KeyId, version: &Version) {
         let Some(youngest_gone) = version.evicted().iter().map(|entry| entry.at_ms).max() else { return };
-        let own = version.dot().actor;
+        let writer = version.dot().actor;
         let oldest_kept =
-            version.clock().entries().iter().filter(|entry| entry.actor != own).map(|entry| entry.at_ms).min();
+            version.clock().entries().iter().filter(|entry| entry.actor != writer).map(|entry| entry.at_ms).min();
         if oldest_kept.is_some_and(|kept| youngest_gone > kept) {
-            let (node, key) = (self.node_name(node), self.key_name(key));
+            let node = self.node_name(node);
+            let key = self.key_name(key);
             self.violated(Property::TruncationDropsOldest, &[node, key], || {
                 format!("{node} truncated the clock of a write of {key} but kept an older entry than it removed")
             });
@@ -487,7 +506,9 @@ impl Judge<'_> {
             lost_some.push(key);
         }
         // Before those that are nowhere any more are forgotten.
-        lost_some.iter().for_each(|&key| self.lacks_copies_again(key, nodes));
+        for &key in &lost_some {
+            self.lacks_copies_again(key, nodes);
+        }
         if crash.is_none_or(|fate| fate == DiskFate::Lost) {
             for key in self.replicas.hinted_keys(node) {
                 self.loses_hints(key, here, LossCause::StandInCrash);
@@ -567,10 +588,12 @@ impl Judge<'_> {
         self.numbers.divergent_end = self.divergence.keys;
         self.numbers.divergent_by_bucket.push(self.numbers.divergent_end);
         self.numbers.quiet_since = quiet_since;
-        self.numbers.converged = match self.divergence.is_beyond_tolerance {
-            _ if self.numbers.acked == 0 => Converged::Nothing,
-            false => Converged::After(Span(self.divergence.converged_at.0.saturating_sub(quiet_since.0))),
-            true => Converged::Never,
+        self.numbers.converged = if self.numbers.acked == 0 {
+            Converged::Nothing
+        } else if self.divergence.is_beyond_tolerance {
+            Converged::Never
+        } else {
+            Converged::After(Span(self.divergence.converged_at.0.saturating_sub(quiet_since.0)))
         };
     }
 }

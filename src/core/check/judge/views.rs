@@ -63,7 +63,8 @@ impl Judge<'_> {
         let Some(number) = nodes.get(node).and_then(|node| node.number_of(peer)) else { return };
         let before = self.known_views.rumours.insert((node, peer), number);
         if let Some(before) = before.filter(|before| *before > number) {
-            let (node, peer) = (self.node_name(node), self.node_name(peer));
+            let node = self.node_name(node);
+            let peer = self.node_name(peer);
             self.violated(Property::ViewsNeverFall, &[node, peer], || {
                 format!("{node} accepts gossip about {peer} with incarnation number {number} after seeing {before}")
             });

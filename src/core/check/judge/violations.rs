@@ -47,7 +47,9 @@ impl Violations {
     ) {
         let first = || {
             let mut site = ViolationSite { at, ..std::mem::take(&mut self.next_site) };
-            involved.iter().for_each(|name| name.add_to(&mut site));
+            for name in involved {
+                name.add_to(&mut site);
+            }
             let when = at.map_or(String::new(), |at| format!("at {}: ", instant(at)));
             let example = when + site.description.insert(example()).as_str();
             Record { count: 0, example, site }

@@ -122,7 +122,9 @@ impl Judge<'_> {
             Some((version.clone(), replicated.owner_without(key, version, self.scheme, Disks(Some(nodes)))?))
         };
         let lacking: Vec<_> = truth.standing.iter().filter(|version| !is_known(version)).filter_map(lacks).collect();
-        lacking.iter().for_each(|(version, owner)| self.is_vulnerable(key, version, *owner, true));
+        for (version, owner) in &lacking {
+            self.is_vulnerable(key, version, *owner, true);
+        }
     }
 
     /// A write has N durable copies, or can no longer be lost.
@@ -132,7 +134,9 @@ impl Judge<'_> {
         if !write.again {
             self.numbers.count_vulnerability(write.since, self.now);
         }
-        recovering.iter_mut().rev().take_while(|fault| write.number < fault.below).for_each(|fault| fault.left -= 1);
+        for fault in recovering.iter_mut().rev().take_while(|fault| write.number < fault.below) {
+            fault.left -= 1;
+        }
         while let Some(&Recovering { place, left: 0, .. }) = recovering.front() {
             recovering.pop_front();
             let recovery = &mut self.numbers.recoveries[place];
@@ -155,7 +159,8 @@ impl Judge<'_> {
         if self.tombstones_go {
             self.settle_deletes(key, disks);
         }
-        let (mut chains, scheme) = (std::mem::take(&mut self.replicas.of(key).exposed), self.scheme);
+        let mut chains = std::mem::take(&mut self.replicas.of(key).exposed);
+        let scheme = self.scheme;
         let is_concerned = |chain: &Chain| match gain {
             Gain::Version(node, version) => chain.waits_for == node && covers(version, &chain.first.version, scheme),
             Gain::Flush(node) => chain.waits_for == node,
@@ -201,7 +206,8 @@ impl Judge<'_> {
     #[inline(never)]
     pub(super) fn settle_deletes(&mut self, key: KeyId, disks: Disks<'_>) {
         let Some(truth) = self.truth.key(key).filter(|truth| !truth.deletes().is_empty()) else { return };
-        let (replicated, scheme) = (self.replicas.of(key), self.scheme);
+        let replicated = self.replicas.of(key);
+        let scheme = self.scheme;
         let mut chains = std::mem::take(&mut replicated.exposed);
         let is_done = |chain: &mut Chain| {
             let last = &chain.last().version;
@@ -217,7 +223,9 @@ impl Judge<'_> {
         };
         let done: Vec<Chain> = chains.extract_if(.., is_done).collect();
         replicated.exposed = chains;
-        done.iter().flat_map(Chain::iter).for_each(|write| self.is_safe(write));
+        for write in done.iter().flat_map(Chain::iter) {
+            self.is_safe(write);
+        }
     }
 
     /// Forgets the tombstones of a key that have expired everywhere.

@@ -86,13 +86,17 @@ impl Judge<'_> {
         known.last = Some(truth.lasting_handle(version, self.scheme));
         self.sessions.items.made(key, open.map(|_| op), version, context);
         if flaws.reused_dot && self.scheme != Scheme::LastWriteWins {
-            let (node, key, dot) = (self.node_name(leader), self.key_name(key), self.dot_name(version.dot()));
+            let node = self.node_name(leader);
+            let key = self.key_name(key);
+            let dot = self.dot_name(version.dot());
             self.violated(Property::DotsUnique, &[node, key], || format!("{node} reused the dot {dot} for {key}"));
         }
         if let Some(other) = flaws.misordered {
-            let (name, one, other) = (self.key_name(key), self.dot_name(version.dot()), self.dot_name(other.dot()));
+            let name = self.key_name(key);
+            let this_write = self.dot_name(version.dot());
+            let other = self.dot_name(other.dot());
             self.violated(Property::CausalityTracked, &[name], || {
-                format!("{name}: the clocks of {one} and {other} contradict their contexts")
+                format!("{name}: the clocks of {this_write} and {other} contradict their contexts")
             });
         }
         if flaws.dominated > 0
@@ -120,8 +124,10 @@ impl Judge<'_> {
         }
         let key = ended.key;
         let definite = is_definite(ended.outcome);
-        let (sessions, numbers) = (&mut self.sessions, &mut self.numbers);
-        let (mut refused_led, mut versions) = (false, 0);
+        let sessions = &mut self.sessions;
+        let numbers = &mut self.numbers;
+        let mut refused_led = false;
+        let mut versions = 0;
         self.truth.key_mut(key).ended(ended.op, self.now, |version, write| {
             versions += 1;
             write.fate = match ended.outcome {
@@ -142,12 +148,13 @@ impl Judge<'_> {
         self.found.has_late_write |= versions > u32::from(ended.outcome == Outcome::Ok);
         let removed = self.sessions.items.ended(ended.op);
         if refused_led {
-            let (name, key) = (self.session_name(ended.op.session()), self.key_name(key));
+            let name = self.session_name(ended.op.session());
+            let key = self.key_name(key);
             self.violated(Property::RefusedWritesNeverAppear, &[key], || {
                 format!("{name} was told that its write of {key} was not applied, but it had been coordinated")
             });
         }
-        let version = version.filter(|_| ended.outcome == Outcome::Ok);
+        let version = if ended.outcome == Outcome::Ok { version } else { None };
         if matches!(self.scheme, Scheme::LastWriteWins) {
             self.compare_with_rival(ended.op, key, (ended.windows, ended.group), version);
         }

@@ -100,7 +100,8 @@ where
     }
 
     fn key(&mut self, key: KeyId) -> &mut KeyHistory<M> {
-        let (model, limits) = (&self.model, self.limits);
+        let model = &self.model;
+        let limits = self.limits;
         self.keys.entry(key).or_insert_with(|| KeyHistory {
             starts: vec![Configuration { placed: Vec::new(), state: model.initial() }],
             part: Vec::new(),
@@ -141,7 +142,8 @@ where
     /// If it had not begun.
     pub fn ended(&mut self, key: KeyId, operation: u64, end: Ended<M::Input>) {
         let now = self.tick();
-        let (model, limits) = (&self.model, self.limits);
+        let model = &self.model;
+        let limits = self.limits;
         let key = self.keys.get_mut(&key).expect("an operation begins before it ends");
         let (invoked, has_written) = key.under_way.remove(&operation).expect("an operation begins before it ends");
         match end {
@@ -149,7 +151,7 @@ where
                 let of_this = |(at, held): &(usize, &Operation<M::Input>)| {
                     key.names[*at] == operation && held.returned.is_none() && held.input == input
                 };
-                let known = has_written.then(|| key.part.iter().enumerate().rev().find(of_this)).flatten();
+                let known = if has_written { key.part.iter().enumerate().rev().find(of_this) } else { None };
                 match known.map(|(at, _)| at) {
                     Some(at) => key.part[at].returned = Some(now),
                     None => key.push(operation, Operation::new(invoked, now, input), limits.part_max),
@@ -193,7 +195,9 @@ impl<M: Model> KeyHistory<M> {
     /// Stores the verdict and frees the history.
     fn decide(&mut self, verdict: KeyVerdict) {
         self.verdict = Some(verdict);
-        (self.part, self.names, self.starts) = (Vec::new(), Vec::new(), Vec::new());
+        self.part = Vec::new();
+        self.names = Vec::new();
+        self.starts = Vec::new();
     }
 
     /// Judges the current part and begins a new one, if the budget allows.

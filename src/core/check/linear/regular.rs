@@ -59,16 +59,16 @@ pub fn is_regular(initial: Option<i64>, history: &[Operation<RegisterCall>]) -> 
         }
         // All that were over, but for the one that was read: it may be among them.
         let over = over_before(read.invoked);
-        let own = by_return[..over].iter().position(|&write| write == number);
-        match own {
+        let position = by_return[..over].iter().position(|&write| write == number);
+        match position {
             None => {
                 order.add_edge(gates[over - 1], nodes[number], ());
             }
-            Some(own) => {
-                if own > 0 {
-                    order.add_edge(gates[own - 1], nodes[number], ());
+            Some(position) => {
+                if position > 0 {
+                    order.add_edge(gates[position - 1], nodes[number], ());
                 }
-                for &write in &by_return[own + 1..over] {
+                for &write in &by_return[position + 1..over] {
                     order.add_edge(nodes[write], nodes[number], ());
                 }
             }

@@ -151,12 +151,12 @@ impl<'a, M: Model> Search<'a, M> {
             }
         }
         sort::ascending(&mut ends);
-        let covered = |one: &Configuration<M::State>, other: &Configuration<M::State>| {
-            one != other
-                && one.state == other.state
-                && other.placed.iter().all(|place| one.placed.binary_search(place).is_ok())
+        let covered = |left: &Configuration<M::State>, right: &Configuration<M::State>| {
+            left != right
+                && left.state == right.state
+                && right.placed.iter().all(|place| left.placed.binary_search(place).is_ok())
         };
-        let keep: Vec<bool> = ends.iter().map(|one| !ends.iter().any(|other| covered(one, other))).collect();
+        let keep: Vec<bool> = ends.iter().map(|end| !ends.iter().any(|other| covered(end, other))).collect();
         let mut keep = keep.into_iter();
         ends.retain(|_| keep.next().expect("one for each"));
         ends.dedup();
@@ -169,7 +169,9 @@ impl<'a, M: Model> Search<'a, M> {
         found: &mut dyn FnMut(Configuration<M::State>) -> bool,
     ) -> Stopped {
         self.now.placed.fill(0);
-        (self.now.low, self.now.high, self.now.writer) = (0, 0, None);
+        self.now.low = 0;
+        self.now.high = 0;
+        self.now.writer = None;
         self.now.open.fill(0);
         self.now.state = start.state.clone();
         for (number, place) in self.open.iter().enumerate() {
@@ -249,7 +251,8 @@ impl<'a, M: Model> Search<'a, M> {
     /// placed next.
     fn candidates(&self, list: &mut Vec<usize>) -> usize {
         let now = &self.now;
-        let (mut first_return, mut first) = (u64::MAX, now.low);
+        let mut first_return = u64::MAX;
+        let mut first = now.low;
         list.clear();
         for number in now.low..self.closed.len() {
             let operation = &self.history[self.closed[number]];
@@ -260,7 +263,8 @@ impl<'a, M: Model> Search<'a, M> {
                 list.push(number);
                 let returned = operation.returned.expect("it is closed");
                 if returned < first_return {
-                    (first_return, first) = (returned, number);
+                    first_return = returned;
+                    first = number;
                 }
             }
         }
@@ -291,7 +295,8 @@ impl<'a, M: Model> Search<'a, M> {
 
     fn place(&mut self, way: Candidate<M::State>, others: Candidates<M::State>) -> Frame<M::State> {
         let place = self.place_of(way.number);
-        let (now, closed) = (&mut self.now, self.closed.len());
+        let now = &mut self.now;
+        let closed = self.closed.len();
         let writer = if way.state == now.state { now.writer } else { Some(place) };
         let frame = Frame {
             number: way.number,
@@ -321,7 +326,10 @@ impl<'a, M: Model> Search<'a, M> {
         } else {
             clear(&mut now.placed, frame.number);
         }
-        (now.low, now.high, now.state, now.writer) = (frame.low, frame.high, frame.state, frame.writer);
+        now.low = frame.low;
+        now.high = frame.high;
+        now.state = frame.state;
+        now.writer = frame.writer;
         frame.others
     }
 

@@ -129,8 +129,8 @@ mod tests {
 
     /// Up to eight operations on one register; each value is written once.
     fn histories() -> impl Strategy<Value = Vec<Operation<RegisterCall>>> {
-        let one = (any::<bool>(), 0_u64..40, 1_u64..12, 0_i64..4, 0_u8..8);
-        prop::collection::vec(one, 1..9).prop_map(|list| {
+        let operation = (any::<bool>(), 0_u64..40, 1_u64..12, 0_i64..4, 0_u8..8);
+        prop::collection::vec(operation, 1..9).prop_map(|list| {
             let mut written = 0;
             let build = |(reads, from, lasts, value, fate): (bool, u64, u64, i64, u8)| {
                 if reads {

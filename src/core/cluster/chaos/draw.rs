@@ -40,7 +40,9 @@ pub struct DrawnFaults {
 
 /// Draws the random faults for a seed like [`draw`], and also counts the faults that were left out.
 pub fn draw_counting(config: &ChaosConfig, seed: u64, nodes: &Candidates) -> Option<DrawnFaults> {
-    let (down, membership, steps) = (Vec::new(), Vec::new(), Vec::new());
+    let down = Vec::new();
+    let membership = Vec::new();
+    let steps = Vec::new();
     let mut plan = Plan { config, seed, nodes, down, membership, steps, drawn: 0, left_out: 0 };
     plan.draw_downs();
     plan.draw_others();
@@ -227,7 +229,8 @@ impl Plan<'_> {
             return;
         }
         assert!(occurs.every.mean() > 0.0, "faults of a class come at intervals above 0");
-        let (mut at, mut count) = (self.config.from, 0u32);
+        let mut at = self.config.from;
+        let mut count = 0u32;
         // Drawing stops at the limit, because a run with more faults is rejected anyway.
         while self.drawn <= DRAWS_MAX {
             self.drawn += 1;
@@ -259,9 +262,9 @@ impl Plan<'_> {
     fn goes_down(&mut self, draw: &Draw) -> bool {
         let (from, to) = (draw.at, draw.at + draw.lasts);
         // A node that restarts at the same instant still counts as down.
-        let overlaps = |since: SimTime, until: SimTime| since <= to && from <= until;
+
         let overlapping: Vec<_> =
-            self.down.iter().copied().filter(|&(_, since, until)| overlaps(since, until)).collect();
+            self.down.iter().copied().filter(|&(_, since, until)| since <= to && from <= until).collect();
         if overlapping.iter().any(|&(node, ..)| node == draw.node) {
             return false;
         }

@@ -44,13 +44,13 @@ impl Shape {
 pub fn specs(shape: Shape, nodes: &[NodeId]) -> Vec<CutSpec> {
     assert!(shape.fits(nodes.len()), "{} nodes are enough for {shape:?}", nodes.len());
     let halves = |nodes: &[NodeId]| {
-        let (one, other) = nodes.split_at(nodes.len() / 2);
-        (ends(one), ends(other))
+        let (left, right) = nodes.split_at(nodes.len() / 2);
+        (ends(left), ends(right))
     };
     match shape {
         Shape::Halves => {
-            let (one, other) = halves(nodes);
-            vec![CutSpec::Between(vec![one, other])]
+            let (left, right) = halves(nodes);
+            vec![CutSpec::Between(vec![left, right])]
         }
         Shape::Isolate => vec![CutSpec::Between(vec![ends(&nodes[..1]), ends(&nodes[1..])])],
         Shape::OneWay => {
@@ -58,8 +58,8 @@ pub fn specs(shape: Shape, nodes: &[NodeId]) -> Vec<CutSpec> {
             vec![CutSpec::OneWay { from, to }]
         }
         Shape::Bridge => {
-            let (one, other) = halves(&nodes[1..]);
-            vec![CutSpec::Between(vec![one, other])]
+            let (left, right) = halves(&nodes[1..]);
+            vec![CutSpec::Between(vec![left, right])]
         }
         Shape::MajoritiesRing => {
             let count = nodes.len();

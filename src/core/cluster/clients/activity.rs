@@ -20,9 +20,10 @@ impl Clients {
 
         let groups = self.groups.iter().zip(&config.groups).zip(ends);
         let activities = groups.map(|((group, config), ended_at)| {
-            let offered_to = match group.arrivals.is_exhausted() {
-                true => group.last_arrived_at.unwrap_or(ended_at).min(config.stop),
-                false => config.stop,
+            let offered_to = if group.arrivals.is_exhausted() {
+                group.last_arrived_at.unwrap_or(ended_at).min(config.stop)
+            } else {
+                config.stop
             };
             let offered_to = offered_to.min(load_ended_at);
             Activity { from: config.start, offered_to, to: offered_to.max(ended_at), waited: group.waited }

@@ -37,7 +37,8 @@ impl Clients {
         }
         let may_succeed = |due: &SimTime| self.slowest_success.is_none_or(|slowest| env.now.since(*due) <= slowest);
         let until = self.open_before(env).filter(may_succeed).min().unwrap_or(SimTime::MAX);
-        let (before, during) = (std::mem::take(&mut env.before), env.config.mask_of(WindowSpan::During));
+        let before = std::mem::take(&mut env.before);
+        let during = env.config.mask_of(WindowSpan::During);
         let operations = self.operations.iter_mut().map(|(_, op)| (op.intended_at, &mut op.windows));
         let multi_gets = self.multi_gets.iter_mut().map(|(_, pending)| &mut pending.intent);
         let intents = multi_gets.chain(self.groups.iter_mut().flat_map(|group| group.waiting_mut()));

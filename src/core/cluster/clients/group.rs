@@ -87,8 +87,8 @@ impl Group {
 
     /// The lock that an operation of a session takes.
     pub fn lock(&mut self, session: SessionId) -> &mut Lock {
-        let own = if self.locks.len() > 1 { session.0 - self.first_session.0 } else { 0 };
-        &mut self.locks[own as usize]
+        let index = if self.locks.len() > 1 { session.0 - self.first_session.0 } else { 0 };
+        &mut self.locks[index as usize]
     }
 
     pub fn count_wait(&mut self, lasted: Span) {

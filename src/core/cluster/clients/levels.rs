@@ -38,10 +38,12 @@ impl Clients {
     pub(super) fn choose_level(&mut self, env: &mut Environment<'_>, slot: usize) {
         let op = &mut self.operations[slot];
         let chooser = self.groups.get_mut(op.group.index()).and_then(|group| group.chooser.as_deref_mut());
-        let Some(LevelChooser { choice, policy, open }) = chooser.filter(|it| it.open.get(&op.op).is_none()) else {
+        let Some(LevelChooser { choice, policy, open }) = chooser.filter(|chooser| chooser.open.get(&op.op).is_none())
+        else {
             return;
         };
-        let (request, is_write) = (request(op, choice), !op.reads());
+        let request = request(op, choice);
+        let is_write = !op.reads();
         let level = policy.call(env.now, |policy, cx| policy.level(cx, &request));
         let Some(at) = request.among.iter().position(|listed| *listed == level) else {
             policy.fail(&format!("returned the level {level}, which is not listed for a {}", request.op.name()))

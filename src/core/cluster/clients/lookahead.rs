@@ -21,13 +21,17 @@ pub(super) struct Lookahead {
 impl Lookahead {
     /// Returns `None` if the run has too few keys for prefetching to pay.
     pub fn new(env: &mut Environment<'_>) -> Option<Lookahead> {
-        let member = env.config.ring.initial_members.first().filter(|_| env.shared.keys.len() >= KEYS_MIN)?;
+        let member = env.config.ring.initial_members.first()?;
+        if env.shared.keys.len() < KEYS_MIN {
+            return None;
+        }
         Some(Lookahead { keys: [KeyId(0); 3], placement: env.placement_of(*member) })
     }
 
     /// Starts to prefetch for the key of a new operation, and continues for the keys of the previous operations.
     pub fn begins(&mut self, env: &Environment<'_>, key: KeyId) {
-        let (directory, ring) = (&env.shared.keys, &self.placement.ring);
+        let directory = &env.shared.keys;
+        let ring = &self.placement.ring;
         let [for_list, for_slots, for_versions] = self.keys;
         self.keys = [key, for_list, for_slots];
         directory.prefetch(key);

@@ -97,7 +97,8 @@ impl SessionMemory {
         let fresh = Fresh { number: self.next_item, counted, item: op.item, size: op.size };
         let made =
             values::make_from(data, op.kind, || merged.unwrap_or_else(|| merge_values(data.merge(), read)), fresh);
-        (op.value, op.size) = (made.value, made.size);
+        op.value = made.value;
+        op.size = made.size;
     }
 
     /// Records one increment of a counter by a session, or one decrement if `takes` is set. Returns the session's
@@ -119,11 +120,11 @@ mod tests {
     #[test]
     fn each_session_keeps_its_own_counter_totals() {
         let mut memory = SessionMemory::new(None, 0);
-        let (one, other, key) = (SessionId(1), SessionId(2), KeyId(0));
-        memory.count(one, key, false);
-        memory.count(one, key, true);
-        memory.count(other, key, false);
-        assert_eq!(memory.count(one, key, false), Part { writer: 1, added: 1, taken: 1 });
-        assert_eq!(memory.count(other, key, false), Part { writer: 2, added: 1, taken: 0 });
+        let (left, right, key) = (SessionId(1), SessionId(2), KeyId(0));
+        memory.count(left, key, false);
+        memory.count(left, key, true);
+        memory.count(right, key, false);
+        assert_eq!(memory.count(left, key, false), Part { writer: 1, added: 1, taken: 1 });
+        assert_eq!(memory.count(right, key, false), Part { writer: 2, added: 1, taken: 0 });
     }
 }

@@ -18,7 +18,8 @@ impl Clients {
     /// observers. Returns `None` if the values are blobs.
     #[inline(never)]
     pub(super) fn merge(&mut self, env: &mut Environment<'_>, slot: usize, siblings: &[Version]) -> Option<Value> {
-        let (op, config) = (&self.operations[slot], env.config);
+        let op = &self.operations[slot];
+        let config = env.config;
         let merged = match op.step.map(|step| &config.steps[step as usize].action) {
             Some(Action::Operation(ScriptedOp { kind: ScriptedKind::Update { merge, policy, .. }, .. })) => {
                 let draws = Stream::new(config.seed, Purpose::Merge, env.shared.draw_key(op.op));
@@ -44,9 +45,11 @@ fn merge_by(
 ) -> Value {
     let Some(policy) = policy else { return merge_values(rule, versions) };
     let mut by_age: Vec<&Version> = versions.iter().collect();
-    by_age.sort_by(|one, other| one.cmp_by_age(other));
-    let sibling =
-        |it: &Version| Sibling { items: it.value().items().into_iter().collect(), is_deleted: it.is_tombstone() };
+    by_age.sort_by(|left, right| left.cmp_by_age(right));
+    let sibling = |version: &Version| Sibling {
+        items: version.value().items().into_iter().collect(),
+        is_deleted: version.is_tombstone(),
+    };
     let siblings: Vec<Sibling> = by_age.into_iter().map(sibling).collect();
     let items: Vec<u32> = policy.call(env.now, |policy, cx| policy.merge(cx, &siblings)).into_iter().collect();
     if let Some(item) = items.iter().find(|item| siblings.iter().all(|sibling| !sibling.items.contains(item))) {

@@ -57,7 +57,8 @@ impl Clients {
 pub(super) fn notify_end(env: &mut Environment<'_>, intent: Intent, outcome: Option<Outcome>) {
     if env.interest.operations {
         let Intent { session, at, windows, .. } = intent;
-        let (group, latency) = (env.transport.group(session), env.now.since(at));
+        let group = env.transport.group(session);
+        let latency = env.now.since(at);
         env.observe_due(at, windows);
         env.observe(&Observation::MultiGetEnded(&MultiGetEnd { group, session, windows, latency, outcome }));
     }

@@ -218,14 +218,20 @@ impl PendingOperation {
     /// Clears the hedge after both requests of a hedged get have ended. A retry to the same node will go to the node of
     /// the original request.
     pub fn end_hedge(&mut self, to: RetryTo) {
-        let Some(first) = self.hedged.take().filter(|_| to != RetryTo::Next) else { return };
+        let Some(first) = self.hedged.take() else { return };
+        if to == RetryTo::Next {
+            return;
+        }
         self.contacted = first.contacted;
         self.avoided.clear();
     }
 
     /// Returns the node to which an outstanding attempt was sent.
     pub fn node_of(&self, attempt: u16) -> Option<NodeId> {
-        self.hedged.filter(|_| attempt < self.attempt).map_or(self.contacted, |first| first.contacted)
+        match self.hedged {
+            Some(first) if attempt < self.attempt => first.contacted,
+            _ => self.contacted,
+        }
     }
 
     /// Prepares an attempt at another node after a refused or closed connection.
@@ -252,8 +258,11 @@ impl PendingOperation {
         self.stage = stage;
         self.stage_at = now;
         self.first_sent_at = now;
-        (self.attempt, self.retried, self.contacted) = (0, 0, None);
-        (self.is_between_parts, self.backed_off) = (false, Span::ZERO);
+        self.attempt = 0;
+        self.retried = 0;
+        self.contacted = None;
+        self.is_between_parts = false;
+        self.backed_off = Span::ZERO;
         self.avoided.clear();
         self.context = Siblings::new();
     }

@@ -30,7 +30,8 @@ pub(super) struct Pacing {
 
 impl Pacing {
     pub fn new(group: &GroupConfig) -> Pacing {
-        let (budget, hedge) = (group.driver.retry.budget, group.driver.hedge);
+        let budget = group.driver.retry.budget;
+        let hedge = group.driver.hedge;
         let measured = match hedge {
             Hedge::Percentile(rules) => {
                 Some(Box::new(HedgeDelay::new(rules, Buckets::Fine, group.timeout, group.start)))
@@ -69,7 +70,9 @@ impl Pacing {
 
     /// Records the latency of a get that was answered or timed out, for a hedge delay that follows a percentile.
     pub fn measure(&mut self, now: SimTime, latency: Span) {
-        self.measured.iter_mut().for_each(|measured| measured.record(now, latency));
+        if let Some(measured) = &mut self.measured {
+            measured.record(now, latency);
+        }
     }
 }
 

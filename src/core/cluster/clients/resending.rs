@@ -79,7 +79,8 @@ impl Clients {
         was_in_flight: bool,
     ) {
         let Some(slot) = env.waits.end(op, attempt).map(|slot| slot as usize) else { return };
-        let (op, node) = (&self.operations[slot], from.as_node().expect("connections lead to nodes"));
+        let op = &self.operations[slot];
+        let node = from.as_node().expect("connections lead to nodes");
         let group = env.config.groups.get(op.group.index());
         self.router.give_up(env, op, node);
         if was_in_flight && !group.is_some_and(|group| group.driver.resends(op.reads())) {

@@ -162,7 +162,8 @@ impl Router {
         if std::mem::replace(&mut self.connections, connections) != connections {
             self.available.clear();
         }
-        let (network, given_up) = (&env.transport.network, &self.given_up);
+        let network = &env.transport.network;
+        let given_up = &self.given_up;
         let region = network.region_of(Endpoint::client(op.session()), op.group);
         let stays = failover == Failover::Never;
         let nodes = self.available.entry((op.group, region.unwrap_or(NOWHERE), stays)).or_insert_with(|| {
@@ -203,9 +204,9 @@ impl Router {
                 let number = (op.session().0 - first.0) as usize + self.turns[op.group.index()] as usize;
                 // A sticky session stays with its assigned node as long as that node is reachable.
                 if let Some(among) = among {
-                    let own = among[number % among.len()];
-                    if nodes.contains(&own) {
-                        return Some(own);
+                    let assigned = among[number % among.len()];
+                    if nodes.contains(&assigned) {
+                        return Some(assigned);
                     }
                 }
                 number % nodes.len()
@@ -256,7 +257,8 @@ impl Router {
     /// Chooses a reachable replica of the operation's key, according to the client's copy of the ring.
     fn replica(&mut self, env: &mut Environment<'_>, op: &PendingOperation, bits: u64) -> Option<NodeId> {
         let profile = &env.shared.config.profiles[usize::from(op.profile.0)];
-        let (n, is_strict) = (usize::from(profile.n), profile.quorum == Quorum::Strict);
+        let n = usize::from(profile.n);
+        let is_strict = profile.quorum == Quorum::Strict;
         let segment = env.shared.keys.segment(op.key);
         for is_refreshed in [false, true] {
             let known = self.known[op.group.index()].as_ref()?;
@@ -267,7 +269,9 @@ impl Router {
             let list = ring.list(segment).iter().copied().filter(|&node| is_reachable(env, &self.given_up, op, node));
             let mut reachable: SmallVec<[NodeId; 8]> = SmallVec::new();
             // Collecting into a `SmallVec` takes three times as long.
-            list.take(n.min(ring.owners_max() as usize)).for_each(|node| reachable.push(node));
+            for node in list.take(n.min(ring.owners_max() as usize)) {
+                reachable.push(node);
+            }
             // A strict quorum has no stand-ins, so other nodes come only when no replica is left to try.
             if is_strict {
                 let replicas = ring.replicas_of(segment, n as u32);

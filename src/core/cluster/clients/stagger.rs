@@ -47,7 +47,8 @@ pub(super) fn first_picks(config: &RunConfig) -> Vec<u64> {
                 Site::Rack(place) => Some(place.region),
                 Site::Nowhere => None,
             };
-            let count = taken.entry((is_sticky, among, region.filter(|_| among.is_none()))).or_insert(0);
+            let deciding_region = if among.is_none() { region } else { None };
+            let count = taken.entry((is_sticky, among, deciding_region)).or_insert(0);
             if index == 0 {
                 *first = *count;
             }

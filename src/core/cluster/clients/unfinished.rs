@@ -40,10 +40,11 @@ impl Clients {
             multi_get::notify_end(env, pending.intent, None);
         }
         for intent in self.groups.iter().flat_map(Group::waiting).collect::<Vec<Intent>>() {
-            let (kind, group) = (self.plan(env, intent).kind, env.transport.group(intent.session));
+            let kind = self.plan(env, intent).kind;
+            let group = env.transport.group(intent.session);
             let op = PendingOperation::new(OpId::of_session(intent.session, 0), group, kind, KeyId(0), intent.at);
             let op = PendingOperation { windows: intent.windows, ..op };
-            let fan_out = env.config.groups[group.index()].fan_out.filter(|_| kind == OperationKind::Get);
+            let fan_out = if kind == OperationKind::Get { env.config.groups[group.index()].fan_out } else { None };
             if fan_out.is_some() {
                 multi_get::notify_end(env, intent, None);
             }
@@ -57,7 +58,9 @@ impl Clients {
 /// that would have followed.
 fn parts_of(op: &PendingOperation, has_started: bool) -> impl Iterator<Item = (UnfinishedOperation, SimTime)> {
     let (kind, is_part) = op.counted_as();
-    let (group, session, windows) = (op.group, op.session(), op.windows);
+    let group = op.group;
+    let session = op.session();
+    let windows = op.windows;
     let current = UnfinishedOperation { kind, is_part, has_started, group, session, windows };
     let update = is_part.then_some(UnfinishedOperation { kind: OpKind::Update, is_part: false, ..current });
     let next = op.next_kind().map(|kind| UnfinishedOperation { kind, has_started: false, ..current });

@@ -53,7 +53,7 @@ pub(super) fn percentile(path: &str) -> Option<Metric> {
 impl Distribution {
     /// The distribution with this [path](Distribution::path).
     pub fn from_path(path: &str) -> Option<Distribution> {
-        Distribution::all().into_iter().find(|one| one.path() == path)
+        Distribution::all().into_iter().find(|distribution| distribution.path() == path)
     }
 
     /// All of them, in the order of the table of metrics.
@@ -173,7 +173,7 @@ impl Metric {
             (Metric::FreshAt(_), _) => Some(Distribution::Visibility),
             // The samples of a latency keep successes and failures apart.
             (_, Some(Distribution::LatencyOk(op))) => Some(Distribution::Latency(op.into())),
-            (_, own) => own,
+            (_, distribution) => distribution,
         }
     }
 }
@@ -186,7 +186,8 @@ mod tests {
     #[test]
     fn any_percentile_has_one_spelling() {
         let read = |stat: &str| {
-            Metric::from_path(&format!("put.latency.{stat}")).map(|it| (it.to_string(), it.samples_needed()))
+            Metric::from_path(&format!("put.latency.{stat}"))
+                .map(|metric| (metric.to_string(), metric.samples_needed()))
         };
         for (text, stat, needed) in [
             ("p95", "p95", 200),
@@ -206,7 +207,7 @@ mod tests {
     fn each_statistic_in_the_table_of_metrics_has_its_distribution() {
         for metric in Metric::all() {
             let family = metric.to_string().rsplit_once('.').map(|(family, _)| family.to_string());
-            let family = family.filter(|_| metric.kind() == Kind::Distribution);
+            let family = if metric.kind() == Kind::Distribution { family } else { None };
             assert_eq!(metric.distribution().map(Distribution::path), family, "{metric}");
         }
     }

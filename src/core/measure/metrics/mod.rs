@@ -280,7 +280,8 @@ impl Metric {
 
     /// The metric with this path, or with this name of a column.
     pub fn from_column(name: &str) -> Option<Metric> {
-        let with = |unit: Unit| Metric::from_path(name.strip_suffix(unit.suffix())?).filter(|it| it.unit() == unit);
+        let with =
+            |unit: Unit| Metric::from_path(name.strip_suffix(unit.suffix())?).filter(|metric| metric.unit() == unit);
         Metric::from_path(name).or_else(|| [Unit::Ms, Unit::Bytes, Unit::PerSecond].into_iter().find_map(with))
     }
 

@@ -282,7 +282,7 @@ pub struct Versions(pub u32);
 impl PathPart for Versions {
     const PLACE: &'static str = "K";
     fn parse(text: &str) -> Option<Self> {
-        text.bytes().all(|byte| byte.is_ascii_digit()).then(|| text.parse().ok().map(Versions)).flatten()
+        if text.bytes().all(|byte| byte.is_ascii_digit()) { text.parse().ok().map(Versions) } else { None }
     }
     fn text(&self) -> String {
         self.0.to_string()

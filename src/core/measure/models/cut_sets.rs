@@ -113,7 +113,8 @@ impl Cuts {
         let copies = sets.first().map(|set| set.0.len()).filter(|copies| *copies <= OWNERS_MAX)?;
         let by_size = vec![0.0; copies + 1];
         let mut cuts = Cuts { nodes: sites.len(), of_nodes: by_size.clone(), fatal: by_size, ..Cuts::default() };
-        let (mut shapes, mut steps) = (BTreeMap::new(), 0);
+        let mut shapes = BTreeMap::new();
+        let mut steps = 0;
         // A cut is known by a sum of 64 random bits for each part, so that two of 2^23 collide in one ring of 500,000.
         let mut numbers: Map<u64, u32> = Map::default();
         for &(owners, share) in sets {
@@ -126,19 +127,21 @@ impl Cuts {
             if steps > STEPS_MAX || cuts.sizes.len() > CUTS_MAX {
                 return None;
             }
-            cuts.fatal.iter_mut().zip(&found.fatal).for_each(|(all, own)| *all += share * own);
+            for (all, part) in cuts.fatal.iter_mut().zip(&found.fatal) {
+                *all += share * part;
+            }
             for &(chosen, weight) in &found.cuts {
-                let own = || bits(chosen).map(|at| parts[at]);
-                let key = own().fold(0, |sum: u64, part| sum.wrapping_add(derive(1, part.into())));
+                let chosen_parts = || bits(chosen).map(|at| parts[at]);
+                let key = chosen_parts().fold(0, |sum: u64, part| sum.wrapping_add(derive(1, part.into())));
                 let size = chosen.count_ones() as usize;
                 let number = *numbers.entry(key).or_insert_with(|| {
-                    cuts.parts.extend(own());
+                    cuts.parts.extend(chosen_parts());
                     cuts.sizes.push(size as u8);
                     cuts.shares.push(0.0);
                     cuts.sizes.len() as u32 - 1
                 });
                 cuts.shares[number as usize] += share * weight;
-                if own().all(|part| (part as usize) < sites.len()) {
+                if chosen_parts().all(|part| (part as usize) < sites.len()) {
                     cuts.of_nodes[size] += share * weight;
                 }
             }
@@ -183,12 +186,14 @@ impl Cuts {
             (part.down() + (1.0 - part.down()) * hit, part.frequency() * (1.0 - hit))
         };
         let parts: Vec<(f64, f64)> = parts.iter().enumerate().map(state).collect();
-        let (mut sum, mut ln_whole, mut rest) = (Sum::default(), 0.0, &self.parts[..]);
+        let mut sum = Sum::default();
+        let mut ln_whole = 0.0;
+        let mut rest = &self.parts[..];
         for (&size, &share) in self.sizes.iter().zip(&self.shares) {
-            let own;
-            (own, rest) = rest.split_at(size.into());
+            let cut;
+            (cut, rest) = rest.split_at(size.into());
             // A cut goes down when one part fails while the others are down.
-            let (down, frequency) = own.iter().fold((1.0, 0.0), |(down, frequency), &part| {
+            let (down, frequency) = cut.iter().fold((1.0, 0.0), |(down, frequency), &part| {
                 let (part_down, part_frequency) = parts[part as usize];
                 (down * part_down, frequency * part_down + down * part_frequency)
             });
@@ -242,7 +247,8 @@ impl Shape {
     fn of(owners: &[usize], sites: &[Site]) -> (Shape, Vec<u32>) {
         let mut nodes: Vec<(Site, u32)> = owners.iter().map(|&owner| (sites[owner], owner as u32)).collect();
         nodes.sort_unstable();
-        let (mut parts, mut masks) = (Vec::new(), Vec::new());
+        let mut parts = Vec::new();
+        let mut masks = Vec::new();
         for (width, owner) in (0..3).flat_map(|width| (0..owners.len()).map(move |owner| (width, owner))) {
             let (site, node) = nodes[owner];
             let Some(part) = [site.domains[0], site.domains[1], Some(node)][width] else { continue };
@@ -257,20 +263,15 @@ impl Shape {
     }
 
     fn cuts(&self, levels: &[Vec<Quota>], steps: &mut u64) -> ShapeCuts {
-        let (mut cuts, mut fatal) = (BTreeMap::new(), vec![0.0; self.regions.len() + 1]);
+        let mut cuts = BTreeMap::new();
+        let mut fatal = vec![0.0; self.regions.len() + 1];
         let weight = 1.0 / levels.len() as f64;
         for quotas in levels {
-            let counted = |quota: &Quota| {
-                let counts = |owner: &usize| quota.region.is_none_or(|region| region == self.regions[*owner]);
-                ((0..self.regions.len()).filter(counts).map(|owner| 1 << owner).sum::<usize>(), quota.count)
-            };
-            let quotas: Vec<(usize, u32)> = quotas.iter().map(counted).collect();
+            let quotas: Vec<(usize, u32)> =
+                quotas.iter().map(|quota| (self.counting_owners(quota), quota.count)).collect();
             let misses = |down: usize| quotas.iter().any(|(owners, count)| (owners & !down).count_ones() < *count);
             let is_fatal: Vec<bool> = (0..1 << self.regions.len()).map(misses).collect();
-            // Owners on one node share the fate of the first, whatever a burst draws for the others.
-            let shared =
-                |down: usize| (0..).zip(&self.firsts).map(|(owner, first)| (down >> first & 1) << owner).sum::<usize>();
-            for down in (0..is_fatal.len()).filter(|&down| is_fatal[shared(down)]) {
+            for down in (0..is_fatal.len()).filter(|&down| is_fatal[self.with_shared_fates(down)]) {
                 fatal[down.count_ones() as usize] += weight;
             }
             let relevant = quotas.iter().fold(0, |all, (owners, _)| all | owners);
@@ -278,9 +279,27 @@ impl Shape {
             *steps += is_fatal.len() as u64;
             let mut search = Search { masks: &masks, is_fatal: &is_fatal, found: Vec::new(), steps: &mut *steps };
             search.extend(0, 0, 0);
-            search.found.into_iter().for_each(|cut| *cuts.entry(cut).or_insert(0.0) += weight);
+            for cut in search.found {
+                *cuts.entry(cut).or_insert(0.0) += weight;
+            }
         }
         ShapeCuts { cuts: cuts.into_iter().collect(), fatal }
+    }
+
+    /// The owners that count for a quota, as bits.
+    fn counting_owners(&self, quota: &Quota) -> usize {
+        let mut bits = 0;
+        for (owner, region) in self.regions.iter().enumerate() {
+            if quota.region.is_none_or(|wanted| wanted == *region) {
+                bits |= 1 << owner;
+            }
+        }
+        bits
+    }
+
+    /// Owners on one node share the fate of the first, whatever a burst draws for the others.
+    fn with_shared_fates(&self, down: usize) -> usize {
+        (0..).zip(&self.firsts).map(|(owner, first)| (down >> first & 1) << owner).sum::<usize>()
     }
 }
 
@@ -305,13 +324,13 @@ impl Search<'_> {
                 continue;
             }
             *self.steps += 1;
-            let (chosen, down) = (chosen | 1 << part, down | self.masks[part]);
-            let without = |skipped_pings: usize| {
-                bits(chosen & !(1 << skipped_pings)).fold(0, |down, part| down | self.masks[part])
-            };
+            let chosen = chosen | 1 << part;
+            let down = down | self.masks[part];
+            let without =
+                |left_out: usize| bits(chosen & !(1 << left_out)).fold(0, |down, part| down | self.masks[part]);
             if !self.is_fatal[down] {
                 self.extend(part + 1, chosen, down);
-            } else if bits(chosen).all(|skipped_pings| !self.is_fatal[without(skipped_pings)]) {
+            } else if bits(chosen).all(|left_out| !self.is_fatal[without(left_out)]) {
                 self.found.push(chosen);
             }
         }

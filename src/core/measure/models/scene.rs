@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::wars::{CoordinatorPlace, Deployment, Legs, Seat};
-use crate::cluster::config::{Action, RunConfig, ScriptedKind, ScriptedOp};
+use crate::cluster::config::{Action, RunConfig, ScriptedKind};
 use crate::kernel::ids::{Endpoint, GroupId, NodeId, SegmentId, SessionId};
 use crate::kernel::map::Map;
 use crate::network::{Leg, Network, Site};
@@ -46,8 +46,8 @@ pub fn questions(config: &RunConfig) -> Vec<Question> {
     let profile = |group: &GroupConfig| config.node.profiles[usize::from(group.profile.0)];
     let Some(first) = config.groups.first().map(profile) else { return Vec::new() };
     let alike = |group: &GroupConfig| {
-        let own = profile(group);
-        (own.n, own.r, own.w) == (first.n, first.r, first.w)
+        let quorums = profile(group);
+        (quorums.n, quorums.r, quorums.w) == (first.n, first.r, first.w)
     };
     if config.groups.iter().all(alike) {
         return vec![Question { client: None, n: first.n, r: first.r, w: first.w }];
@@ -56,9 +56,9 @@ pub fn questions(config: &RunConfig) -> Vec<Question> {
     let groups = config.groups.iter().enumerate().filter(|(_, group)| reads(group));
     groups
         .map(|(number, group)| {
-            let own = profile(group);
-            let w = if writes(group) { own.w } else { writer.w.min(own.n) };
-            Question { client: Some(GroupId(number as u16)), n: own.n, r: own.r, w }
+            let quorums = profile(group);
+            let w = if writes(group) { quorums.w } else { writer.w.min(quorums.n) };
+            Question { client: Some(GroupId(number as u16)), n: quorums.n, r: quorums.r, w }
         })
         .collect()
 }
@@ -91,7 +91,9 @@ fn mix(group: &GroupConfig) -> Vec<(OperationKind, f64)> {
     match &group.arrival {
         Arrival::Trace(trace) => {
             let mut counts = BTreeMap::new();
-            trace.rows.iter().for_each(|row| *counts.entry(row.operation).or_default() += 1.0);
+            for row in trace.rows.iter() {
+                *counts.entry(row.operation).or_default() += 1.0;
+            }
             counts.into_iter().collect()
         }
         _ => group.mix.clone(),
@@ -212,7 +214,8 @@ fn seats(places: &mut Places<'_>, question: &Question) -> Vec<Seat> {
         let is_other = question.client.is_some_and(|client| client != id);
         if is_other {
             // Reads of other groups do not count.
-            (reads, follows) = (0.0, 0.0);
+            reads = 0.0;
+            follows = 0.0;
         }
         writes *= busy;
         reads *= busy;
@@ -229,8 +232,8 @@ fn seats(places: &mut Places<'_>, question: &Question) -> Vec<Seat> {
         }
     }
     // A group that writes reads its own writes, since others have another W.
-    let own = question.client.map(|client| usize::from(client.0));
-    if own.is_some_and(|own| writes(&config.groups[own])) {
+    let asked = question.client.map(|client| usize::from(client.0));
+    if asked.is_some_and(|index| writes(&config.groups[index])) {
         let is_own = |seat: &Seat| seat.reads > 0.0 || seat.follows > 0.0;
         if seats.iter().any(|seat| is_own(seat) && seat.writes > 0.0) {
             seats.retain(is_own);
@@ -249,16 +252,14 @@ fn seats(places: &mut Places<'_>, question: &Question) -> Vec<Seat> {
 
 /// The first write and the first read of a script, if it says which nodes they go to.
 fn scripted_seat(config: &RunConfig) -> Option<Seat> {
-    let operations = || {
-        config.steps.iter().filter_map(|step| match &step.action {
-            Action::Operation(operation) => Some(operation),
-            _ => None,
-        })
-    };
-    let is_read = |operation: &&ScriptedOp| operation.kind == ScriptedKind::Get;
-    let spot = |operation: &ScriptedOp| operation.via.map(|node| CoordinatorPlace::Spots(vec![node.0]));
-    let writes_from = operations().find(|operation| !is_read(operation)).and_then(spot)?;
-    let reads_from = operations().find(is_read).and_then(spot)?;
+    let mut operations = config.steps.iter().filter_map(|step| match &step.action {
+        Action::Operation(operation) => Some(operation),
+        _ => None,
+    });
+    let first_write = operations.clone().find(|operation| operation.kind != ScriptedKind::Get)?;
+    let first_read = operations.find(|operation| operation.kind == ScriptedKind::Get)?;
+    let writes_from = CoordinatorPlace::Spots(vec![first_write.via?.0]);
+    let reads_from = CoordinatorPlace::Spots(vec![first_read.via?.0]);
     Some(Seat { writes_from, reads_from, writes: 1.0, reads: 0.0, follows: 1.0, is_sticky: false })
 }
 
@@ -287,9 +288,9 @@ fn coordinators(
         }
         Routing::RingAware { .. } => (beside(config), CoordinatorPlace::BesideReplica, false),
         Routing::ClientDriven { .. } => {
-            let own = CoordinatorPlace::Spots(vec![places.spot(Endpoint::client(session), id)]);
+            let at_client = CoordinatorPlace::Spots(vec![places.spot(Endpoint::client(session), id)]);
             let leads_writes = config.node.versioning.scheme == Scheme::LastWriteWins;
-            (if leads_writes { own.clone() } else { beside(config) }, own, false)
+            (if leads_writes { at_client.clone() } else { beside(config) }, at_client, false)
         }
     }
 }
@@ -328,9 +329,11 @@ fn losses(network: &Network, spots: &[(Endpoint, GroupId)], seats: &[Seat], list
 
 /// The distinct legs, and their numbers by spot and node.
 fn legs(network: &Network, config: &RunConfig, spots: &[(Endpoint, GroupId)]) -> (Vec<Legs>, Vec<Vec<u32>>) {
-    let (mut all, mut known) = (Vec::new(), BTreeMap::new());
+    let mut all = Vec::new();
+    let mut known = BTreeMap::new();
     let mut number = |spot: Endpoint, node: Endpoint, group: GroupId| {
-        let (there, back) = (network.path(spot, node, group), network.path(node, spot, group));
+        let there = network.path(spot, node, group);
+        let back = network.path(node, spot, group);
         let next = all.len() as u32;
         let number = *known.entry((there.clone(), back.clone())).or_insert(next);
         if number == next {

@@ -119,7 +119,8 @@ impl Sample {
     pub fn quantile(&self, q: f64) -> Estimate {
         let count = self.0.len() as f64;
         let at = |rank: f64| self.0[(rank.ceil().clamp(1.0, count) - 1.0) as usize] as f64;
-        let (rank, spread) = (q * count, math::sqrt(count * q * (1.0 - q)));
+        let rank = q * count;
+        let spread = math::sqrt(count * q * (1.0 - q));
         // A tail of fewer than ten values is too small.
         let is_known = (1.0 - q).min(q) * count >= 9.5;
         let error = if is_known { 0.5 * (at(rank + spread) - at(rank - spread)) } else { f64::NAN };
@@ -186,11 +187,13 @@ pub fn simulate(deployment: &Deployment, pairs: &[(usize, usize)], trials: usize
     assert!(trials > 0, "without trials nothing is known");
     assert!(pairs.iter().all(|&(r, w)| (1..=n).contains(&r) && (1..=n).contains(&w)), "R and W are 1 to N");
     let (rs, ws) = pairs.iter().copied().unzip::<_, _, Vec<usize>, Vec<usize>>();
-    let (mut reads, mut writes, mut waits) =
-        (columns(rs, trials), columns(ws, trials), columns(pairs.to_vec(), trials));
+    let mut reads = columns(rs, trials);
+    let mut writes = columns(ws, trials);
+    let mut waits = columns(pairs.to_vec(), trials);
     let mut random = Stream::new(seed, Purpose::Prediction, 0);
     let cast = Cast::of(deployment);
-    let (mut written, mut acks) = (vec![0; n], vec![0; n]);
+    let mut written = vec![0; n];
+    let mut acks = vec![0; n];
     // Response time and what the replica lacks when the request is there, by replica; then in the order of responses.
     let mut answers = vec![(0, 0); n];
     for _ in 0..trials {
@@ -215,12 +218,16 @@ pub fn simulate(deployment: &Deployment, pairs: &[(usize, usize)], trials: usize
             least = least.min(answer.1);
             answer.1 = least;
         }
-        reads.iter_mut().for_each(|(r, column)| column.push(answers[*r - 1].0));
-        writes.iter_mut().for_each(|(w, column)| column.push(acks[*w - 1]));
-        waits.iter_mut().for_each(|((r, w), column)| {
+        for (r, column) in &mut reads {
+            column.push(answers[*r - 1].0);
+        }
+        for (w, column) in &mut writes {
+            column.push(acks[*w - 1]);
+        }
+        for ((r, w), column) in &mut waits {
             let wait = answers[*r - 1].1 - acks[*w - 1] as i64;
             column.push(wait.max(0) as u64);
-        });
+        }
     }
     fn sorted<K>(columns: Vec<(K, Vec<u64>)>) -> Vec<(K, Sample)> {
         columns.into_iter().map(|(key, column)| (key, Sample::new(column))).collect()
@@ -265,9 +272,10 @@ impl<'a> Cast<'a> {
         let follows = random.chance(writer.follows);
         let reader = if follows { writer } else { &deployment.seats[pick(&self.readers, random)] };
         let writes_from = spot(&writer.writes_from, list, random);
-        let reads_from = match follows && writer.is_sticky && writer.reads_from == writer.writes_from {
-            true => writes_from,
-            false => spot(&reader.reads_from, list, random),
+        let reads_from = if follows && writer.is_sticky && writer.reads_from == writer.writes_from {
+            writes_from
+        } else {
+            spot(&reader.reads_from, list, random)
         };
         (list, &deployment.between[writes_from], &deployment.between[reads_from])
     }

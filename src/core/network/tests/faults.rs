@@ -142,9 +142,9 @@ fn a_lossy_link_fault_counts_what_it_and_not_the_link_itself_lost() {
         alone.send(ms(0), &write(0, 1, op));
         faulty.send(ms(0), &write(0, 1, op));
     }
-    let (own, all) = (alone.totals().all().lost_by_chance, faulty.totals().all().lost_by_chance);
+    let (usual, all) = (alone.totals().all().lost_by_chance, faulty.totals().all().lost_by_chance);
     let hits = [0, 1, 2].map(|fault| faulty.hits(FaultId(fault)));
-    assert_eq!(own + hits[0] + hits[1], all);
+    assert_eq!(usual + hits[0] + hits[1], all);
     // Of what is left over, each fault takes half: 0.4 and 0.2 of all.
     assert!(hits[0].abs_diff(8_000) < 315 && hits[1].abs_diff(4_000) < 255 && hits[2] == 0, "{hits:?}");
 }

@@ -225,7 +225,8 @@ impl Exchange {
         }
         // A batch holds about one second's worth of bytes at most, so that throttled traffic is not bursty.
         let limit = throttle.map_or(BATCH_BYTES, |(rate, _)| rate.min(BATCH_BYTES));
-        let (mut keys, mut bytes) = (Vec::new(), 0);
+        let mut keys = Vec::new();
+        let mut bytes = 0;
         while keys.len() < BATCH && (bytes as f64) < limit {
             let Some((key, theirs)) = self.outbox.pop_front() else { break };
             bytes += bytes_of(key);

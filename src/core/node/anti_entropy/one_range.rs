@@ -12,8 +12,10 @@ impl Exchanges {
         if cx.shared.keys.is_empty() {
             return;
         }
-        let (placement, me) = (cx.placement(), cx.id);
-        let (ring, owned) = (&placement.ring, ownership::owned(cx, &placement));
+        let placement = cx.placement();
+        let me = cx.id;
+        let ring = &placement.ring;
+        let owned = ownership::owned(cx, &placement);
         let mut pairs = owned[me.index()].iter().flat_map(|&range| {
             let owners = ring.replicas_of(range, ring.replicas());
             let others = owners.iter().enumerate().filter(move |(_, peer)| **peer != me);

@@ -11,7 +11,8 @@ use super::message::RangeRoot;
 
 /// The ring segments that make up a range. `range` is the last of these segments.
 pub(super) fn segments_of(ring: &Ring, range: SegmentId) -> impl Iterator<Item = SegmentId> {
-    let (ends, all) = (ring.range_ends(), ring.segments());
+    let ends = ring.range_ends();
+    let all = ring.segments();
     let wrapped = move |segment: u32| if segment < all { segment } else { segment - all };
     let before = ends.partition_point(|&end| end < range).checked_sub(1).unwrap_or(ends.len() - 1);
     let first = wrapped(ends[before].0 + 1);

@@ -71,14 +71,9 @@ impl Exchanges {
         match config.pairs {
             Pairs::Random if owned.is_empty() => None,
             Pairs::Random => {
-                let draw = |what: u8, bound: usize| {
-                    let tag = tag(what, round, cx.disk.incarnation as u16);
-                    let bits = cx.shared.draws.bits(Purpose::AntiEntropy, u64::from(cx.id.0), tag);
-                    ((u128::from(bits) * bound as u128) >> 64) as usize
-                };
-                let range = owned[draw(1, owned.len())];
+                let range = owned[draw(cx, round, 1, owned.len())];
                 let others = owners(range).count();
-                if others == 0 { None } else { owners(range).nth(draw(2, others)) }
+                if others == 0 { None } else { owners(range).nth(draw(cx, round, 2, others)) }
             }
             Pairs::InTurn | Pairs::All | Pairs::OneRange => {
                 // An exchange covers all ranges shared with the peer, so the round robin is over peers, not ranges.
@@ -109,4 +104,11 @@ fn shares_a_range(cx: &mut Context) -> bool {
 pub(super) fn count_skipped_round(cx: &mut Context) {
     cx.stats.rounds_skipped += 1;
     cx.out.record_quiet_work(QuietWork::RoundSkipped);
+}
+
+/// A number below `bound`. `what` tells the draws of one round apart.
+fn draw(cx: &Context, round: u32, what: u8, bound: usize) -> usize {
+    let tag = tag(what, round, cx.disk.incarnation as u16);
+    let bits = cx.shared.draws.bits(Purpose::AntiEntropy, u64::from(cx.id.0), tag);
+    ((u128::from(bits) * bound as u128) >> 64) as usize
 }

@@ -66,13 +66,13 @@ fn a_machine_alone_answers_equal_roots_with_the_end_and_others_with_hashes() {
         if differs {
             update(&mut world, B, keys[3]);
         }
-        let (mut one, mut other) = (Exchanges::default(), Exchanges::default());
-        let mut roots = world.outputs(A, |cx| one.run(cx, Some(NodeId(B))));
+        let (mut left, mut right) = (Exchanges::default(), Exchanges::default());
+        let mut roots = world.outputs(A, |cx| left.run(cx, Some(NodeId(B))));
         let Some(Output::Send { op, message: Message::Exchange(roots), .. }) = roots.pop() else { panic!("{roots:?}") };
-        let answer = world.outputs(B, |cx| other.on_message(cx, NodeId(A), op, *roots));
+        let answer = world.outputs(B, |cx| right.on_message(cx, NodeId(A), op, *roots));
         let [Output::Send { message: Message::Exchange(answer), .. }] = &answer[..] else { panic!("{answer:?}") };
         assert_eq!(matches!(**answer, ExchangeMessage::Children { .. }), differs, "{answer:?}");
-        assert_eq!((one.in_progress(), other.in_progress()), (1, usize::from(differs)));
+        assert_eq!((left.in_progress(), right.in_progress()), (1, usize::from(differs)));
     }
 }
 

@@ -37,7 +37,9 @@ impl Exchanges {
             {
                 cx.report_progress(waiting.peer, waiting.op);
             }
-        } else if let Some(until) = exchange.paused_until.filter(|_| exchange.report_at <= cx.now) {
+        } else if let Some(until) = exchange.paused_until
+            && exchange.report_at <= cx.now
+        {
             cx.report_progress(exchange.peer, exchange.op);
             pause(cx, number, exchange, until);
         }
@@ -49,7 +51,8 @@ impl Exchanges {
             cx.out.set_background_timer(next.since(cx.now), BackgroundTimer::Exchange(number));
             return;
         }
-        let (peer, is_unanswered) = (exchange.peer, exchange.is_begun_here && !exchange.has_answer);
+        let peer = exchange.peer;
+        let is_unanswered = exchange.is_begun_here && !exchange.has_answer;
         self.remove(cx, number, false);
         cx.out.reach(CoveragePoint::ExchangeSilent);
         if is_unanswered {

@@ -48,7 +48,7 @@ impl Context<'_> {
         let Some(window) = self.shared.config.hints.and_then(|hints| hints.window) else { return false };
         let suspected_at = self.memory.suspected_at.get(&owner).copied();
         let suspected_at =
-            suspected_at.filter(|_| !self.trusts(owner) || mutant::is(Mutant::HINT_WINDOW_FROM_OLD_SUSPICION));
+            if !self.trusts(owner) || mutant::is(Mutant::HINT_WINDOW_FROM_OLD_SUSPICION) { suspected_at } else { None };
         suspected_at.into_iter().chain(self.disk.hints.oldest_of(owner)).any(|since| self.now.since(since) > window)
     }
 }

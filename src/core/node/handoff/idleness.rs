@@ -37,7 +37,8 @@ impl Context<'_> {
     pub(in crate::node) fn stands_in_for(&mut self, key: KeyId) {
         let Some(rule) = rule_of(self) else { return };
         let segment = self.shared.keys.segment(key);
-        let mut housekeeping_at = self.memory.stood_in.get(&segment).map_or(self.now, |it| it.housekeeping_at);
+        let mut housekeeping_at =
+            self.memory.stood_in.get(&segment).map_or(self.now, |stand_in| stand_in.housekeeping_at);
         while housekeeping_at <= self.now {
             housekeeping_at = housekeeping_after(rule, self.bits_of(segment), housekeeping_at);
         }
@@ -50,14 +51,16 @@ impl Context<'_> {
     /// housekeeping restart the timeout, but housekeeping does not stop a handoff that has begun.
     pub(super) fn is_idle(&self, segment: SegmentId) -> bool {
         let Some(rule) = rule_of(self) else { return true };
-        let (bits, started_at) = (self.bits_of(segment), self.memory.started_at);
+        let bits = self.bits_of(segment);
+        let started_at = self.memory.started_at;
         let wait = rule.idle.0.saturating_add(((u128::from(bits) * u128::from(rule.idle.0)) >> 64) as u64);
         let (mut since, mut next) = match self.memory.stood_in.get(&segment) {
             Some(activity) => (activity.requested_at, activity.housekeeping_at),
             None => (started_at, housekeeping_after(rule, bits, started_at)),
         };
         while next <= self.now && next.since(since).0 < wait {
-            (since, next) = (next, housekeeping_after(rule, bits, next));
+            since = next;
+            next = housekeeping_after(rule, bits, next);
         }
         self.now.since(since).0 >= wait
     }

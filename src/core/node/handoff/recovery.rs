@@ -56,10 +56,13 @@ impl Recovery {
 
     fn call_everybody(&mut self, cx: &mut Context) {
         let op = cx.next_background_op();
-        (self.call, self.called_at) = (cx.disk.background_op_count, cx.now);
+        self.call = cx.disk.background_op_count;
+        self.called_at = cx.now;
         self.answered.clear();
         let called = self.waits_for(cx);
-        called.iter().for_each(|&node| cx.out.send_node(node, op, Message::HintsCall { call: self.call }));
+        for &node in &called {
+            cx.out.send_node(node, op, Message::HintsCall { call: self.call });
+        }
         self.called.extend(called);
     }
 
@@ -82,8 +85,11 @@ impl Recovery {
 
     /// Repeats the request for hints to the peers that have not answered, or ends the wait at its time limit.
     pub fn on_timer(&mut self, cx: &mut Context) {
+        let Some(hints) = cx.shared.config.hints else { return };
         // The last answer may have ended the wait before this timer fires.
-        let Some(hints) = cx.shared.config.hints.filter(|_| cx.memory.waits_for_hints) else { return };
+        if !cx.memory.waits_for_hints {
+            return;
+        }
         let silent = self.waits_for(cx);
         let left = Span(hints.wait_at_most.0.saturating_sub(cx.now.since(self.began_at).0));
         if left == Span::ZERO {
@@ -97,7 +103,9 @@ impl Recovery {
         }
         if self.called_at < cx.now {
             let op = cx.next_background_op();
-            silent.into_iter().for_each(|node| cx.out.send_node(node, op, Message::HintsCall { call: self.call }));
+            for node in silent {
+                cx.out.send_node(node, op, Message::HintsCall { call: self.call });
+            }
         }
         self.finish_if_all_answered(cx);
     }

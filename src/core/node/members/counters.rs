@@ -61,13 +61,13 @@ fn choose(cx: &Context, peers: &[NodeId], round: u32) -> SmallVec<[NodeId; 3]> {
         peers.iter().copied().filter(|&peer| cx.trusts(peer)).collect()
     };
     let seeds: SmallVec<[NodeId; 8]> =
-        cx.shared.config.membership.seeds.iter().copied().filter(|it| peers.binary_search(it).is_ok()).collect();
+        cx.shared.config.membership.seeds.iter().copied().filter(|seed| peers.binary_search(seed).is_ok()).collect();
     // Picks a random element of `nodes` with probability `nodes.len() / all`, or always if `all` is smaller.
     let mut one_of =
         |nodes: &[NodeId], all: usize| nodes.get(draws.below(all.max(nodes.len()).max(1) as u64) as usize).copied();
     let first = one_of(&live, 0);
     let suspect = one_of(&suspects, live.len() + 1);
-    let seed = one_of(&seeds, peers.len()).filter(|_| first.is_none_or(|first| !seeds.contains(&first)));
+    let seed = if first.is_none_or(|first| !seeds.contains(&first)) { one_of(&seeds, peers.len()) } else { None };
     first.into_iter().chain(suspect).chain(seed).collect()
 }
 
@@ -76,10 +76,11 @@ fn choose(cx: &Context, peers: &[NodeId], round: u32) -> SmallVec<[NodeId; 3]> {
 pub fn on_round(cx: &mut Context, peers: &[NodeId], period: Span, is_watched: bool) -> bool {
     let last = cx.memory.counters.last_round_at.replace(cx.now);
     if is_watched {
-        let (me, first) = (cx.id.index(), u64::from(cx.disk.incarnation) << 32);
-        let own = &mut known(cx)[me];
-        *own = first.max(*own) + 1;
-        let round = *own as u32;
+        let me = cx.id.index();
+        let first = u64::from(cx.disk.incarnation) << 32;
+        let counter = &mut known(cx)[me];
+        *counter = first.max(*counter) + 1;
+        let round = *counter as u32;
         for peer in choose(cx, peers, round) {
             let op = cx.next_background_op();
             send(cx, peer, op, false);
@@ -92,17 +93,20 @@ pub fn on_round(cx: &mut Context, peers: &[NodeId], period: Span, is_watched: bo
 /// suspected nodes among those, and replies unless the message is itself a reply.
 #[inline(never)]
 pub fn on_counters(cx: &mut Context, (from, op): (NodeId, OpId), theirs: &[u64], answers: bool) {
-    let (me, is_quiescent) = (cx.id.index(), cx.memory.detector.is_quiescent());
+    let me = cx.id.index();
+    let is_quiescent = cx.memory.detector.is_quiescent();
     for (first, theirs) in (0..).step_by(64).zip(theirs.chunks(64)) {
         let mine = &mut known(cx)[first..first + theirs.len()];
         // A bit mask replaces branches, because the CPU cannot predict which counters have increased.
         let mut risen =
             theirs.iter().zip(&*mine).rev().fold(0u64, |bits, (theirs, mine)| bits << 1 | u64::from(theirs > mine));
-        risen &= !me.checked_sub(first).filter(|&own| own < 64).map_or(0, |own| 1 << own);
+        risen &= !me.checked_sub(first).filter(|&bit| bit < 64).map_or(0, |bit| 1 << bit);
         let places = std::iter::successors(Some(risen), |bits| Some(bits & bits.wrapping_sub(1)));
         let places = places.take_while(|&bits| bits != 0).map(|bits| bits.trailing_zeros() as usize);
         let Memory { detector, counters, .. } = &mut *cx.memory;
-        places.clone().for_each(|at| detector.prefetch_heartbeat(NodeId((first + at) as u32)));
+        for at in places.clone() {
+            detector.prefetch_heartbeat(NodeId((first + at) as u32));
+        }
         let increases = places.clone().map(|at| {
             let is_first = std::mem::replace(&mut counters.known[first + at], theirs[at]) == 0;
             CounterIncrease { peer: NodeId((first + at) as u32), incarnation: (theirs[at] >> 32) as u32, is_first }

@@ -500,23 +500,23 @@ mod tests {
     fn a_node_denies_that_it_is_dead_and_the_denial_wins_everywhere() {
         const ME: NodeId = NodeId(0);
         let config = Config::Gossiped { failures: 1, retry_every: Span::from_secs(1) };
-        let (mut one, mut other, mut peer) = (Detector::default(), Detector::default(), Detector::default());
-        assert!(one.on_timeout(&config, SimTime(1), PEER));
-        let sent = one.rumours();
+        let (mut left, mut right, mut peer) = (Detector::default(), Detector::default(), Detector::default());
+        assert!(left.on_timeout(&config, SimTime(1), PEER));
+        let sent = left.rumours();
         assert_eq!(sent, [Rumour { node: PEER, number: 0, suspected: true }]);
-        assert_eq!(other.on_rumour(ME, sent[0]), RumourEffect::Suspected);
-        assert_eq!(other.on_rumour(ME, sent[0]), RumourEffect::Nothing);
+        assert_eq!(right.on_rumour(ME, sent[0]), RumourEffect::Suspected);
+        assert_eq!(right.on_rumour(ME, sent[0]), RumourEffect::Nothing);
         assert_eq!(peer.on_rumour(PEER, sent[0]), RumourEffect::Denied { number: 1 });
         assert_eq!(peer.on_rumour(PEER, sent[0]), RumourEffect::Nothing, "it is denied already");
         let denial = peer.rumours()[0];
         assert_eq!(denial, Rumour { node: PEER, number: 1, suspected: false });
-        for detector in [&mut one, &mut other] {
+        for detector in [&mut left, &mut right] {
             assert_eq!(detector.on_rumour(ME, denial), RumourEffect::Trusted);
             assert_eq!(detector.on_rumour(ME, sent[0]), RumourEffect::Nothing, "the old suspicion does not come back");
             assert!(detector.trusts(PEER));
         }
-        assert!(one.on_timeout(&config, SimTime(7), PEER));
-        assert_eq!(peer.on_rumour(PEER, one.rumours()[0]), RumourEffect::Denied { number: 2 });
+        assert!(left.on_timeout(&config, SimTime(7), PEER));
+        assert_eq!(peer.on_rumour(PEER, left.rumours()[0]), RumourEffect::Denied { number: 2 });
         assert_eq!(peer.rumours()[0].number, 2);
     }
 

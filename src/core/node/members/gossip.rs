@@ -83,7 +83,8 @@ impl Gossip {
     /// Opens a gossip exchange by sending this node's view to `peer`.
     fn exchange_views(&mut self, cx: &mut Context, peer: NodeId, together: bool) {
         cx.stats.gossip_rounds += 1;
-        let (view, mode) = (cx.disk.view.clone(), cx.shared.config.membership.mode);
+        let view = cx.disk.view.clone();
+        let mode = cx.shared.config.membership.mode;
         send(cx, peer, GossipMessage::Tell { view, entries: self.learnt.iter().sum(), mode, together });
         rumours::send(cx, peer);
     }
@@ -170,22 +171,22 @@ mod tests {
     #[test]
     fn two_views_are_merged_by_one_message_and_its_answer() {
         let mut world = Plan::new(4, 0).world();
-        let (mut one, mut other) = (Gossip::default(), Gossip::default());
+        let (mut left, mut right) = (Gossip::default(), Gossip::default());
         let sent = world.outputs(0, |cx| {
-            assert!(one.on_admin(cx, Admin::Leave(NodeId(3))), "it has left");
-            assert!(!one.on_admin(cx, Admin::Leave(NodeId(3))), "it has left already");
-            one.run(cx, Some(NodeId(1)));
+            assert!(left.on_admin(cx, Admin::Leave(NodeId(3))), "it has left");
+            assert!(!left.on_admin(cx, Admin::Leave(NodeId(3))), "it has left already");
+            left.run(cx, Some(NodeId(1)));
         });
-        world.step(1, |cx| other.on_admin(cx, Admin::Leave(NodeId(2))));
+        world.step(1, |cx| right.on_admin(cx, Admin::Leave(NodeId(2))));
         let message = |outputs: Vec<Output>| match outputs.into_iter().next_back() {
             Some(Output::Send { message: Message::Gossip(gossip), .. }) => *gossip,
             other => panic!("{other:?} is no gossip"),
         };
         let (from, op) = (NodeId(0), OpId(7));
-        let answer = world.outputs(1, |cx| assert!(other.on_message(cx, from, op, message(sent))));
+        let answer = world.outputs(1, |cx| assert!(right.on_message(cx, from, op, message(sent))));
         let answer = message(answer.into_iter().filter(|output| matches!(output, Output::Send { .. })).collect());
         assert!(matches!(answer, GossipMessage::Answer { entries: 2, .. }), "each lacked one change: {answer:?}");
-        assert!(world.step(0, |cx| one.on_message(cx, NodeId(1), op, answer)));
+        assert!(world.step(0, |cx| left.on_message(cx, NodeId(1), op, answer)));
         assert_eq!(world.nodes[0].view(), world.nodes[1].view());
     }
 

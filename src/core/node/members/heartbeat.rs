@@ -39,7 +39,8 @@ pub fn on_peer_down(cx: &mut Context, peer: NodeId) {
 
 /// Notifies the other members that this process is shutting down.
 pub fn announce_shutdown(cx: &mut Context) {
-    let (placement, me) = (cx.placement(), cx.id);
+    let placement = cx.placement();
+    let me = cx.id;
     let op = cx.next_background_op();
     for &peer in placement.ring.members().iter().filter(|&&peer| peer != me && placement.ring.is_member(me)) {
         cx.out.send_node(peer, op, Message::ShuttingDown { life: cx.disk.incarnation });
@@ -106,9 +107,12 @@ pub fn probe_period(config: &Config) -> Option<Span> {
 
 /// Sets the timer that probes suspected peers, unless the timer is already set or this node sends no probes.
 pub fn begin_probing(cx: &mut Context) {
-    let Some(retry_every) = probe_period(&cx.shared.config).filter(|_| !ping::awaits_announcements(cx)) else {
+    let Some(retry_every) = probe_period(&cx.shared.config) else {
         return;
     };
+    if ping::awaits_announcements(cx) {
+        return;
+    }
     if !std::mem::replace(&mut cx.memory.detector.is_probing, true) {
         cx.out.set_background_timer(retry_every, BackgroundTimer::Probe);
     }
@@ -145,7 +149,8 @@ pub fn start(cx: &mut Context) {
 
 /// Makes a restarted node suspect all other members, and probes each of them.
 fn suspect_all(cx: &mut Context) {
-    let (placement, me) = (cx.placement(), cx.id);
+    let placement = cx.placement();
+    let me = cx.id;
     for &peer in placement.ring.members().iter().filter(|&&peer| peer != me && placement.ring.is_member(me)) {
         cx.memory.detector.suspect(peer);
         cx.memory.suspected_at.insert(peer, cx.now);
@@ -162,14 +167,15 @@ pub fn on_timer(cx: &mut Context) {
         return ping::on_timer(cx);
     };
     cx.out.set_background_timer(heartbeat_every, BackgroundTimer::Heartbeat);
-    let (placement, me) = (cx.placement(), cx.id);
+    let placement = cx.placement();
+    let me = cx.id;
     let watched = placement.watched(cx.shared.config.watches_joiners());
     let is_watched = watched.binary_search(&me).is_ok();
     let others = || watched.iter().copied().filter(move |&node| node != me);
     if cx.shared.config.gossips_heartbeats() {
         let mut peers = watched.to_vec();
-        if let Ok(own) = watched.binary_search(&me) {
-            peers.remove(own);
+        if let Ok(position) = watched.binary_search(&me) {
+            peers.remove(position);
         }
         // A node outside the ring receives no heartbeats, so silence gives it no reason to suspect a peer.
         if !counters::on_round(cx, &peers, heartbeat_every, is_watched) || !is_watched {

@@ -90,7 +90,9 @@ impl Arrivals {
     /// the next suspicion (as in Cassandra).
     #[inline]
     pub(crate) fn skip_interval_above(&mut self, now: SimTime, longest: Span) {
-        self.incarnation = self.incarnation.filter(|_| now.since(self.heartbeat_at) <= longest);
+        if self.incarnation.is_some() && now.since(self.heartbeat_at) > longest {
+            self.incarnation = None;
+        }
     }
 
     /// Adds an interval to the window, replacing the oldest interval if the window is full.

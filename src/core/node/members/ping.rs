@@ -47,7 +47,8 @@ pub fn start(cx: &mut Context) {
 }
 
 fn announce(cx: &mut Context, peers: &[NodeId]) {
-    let (op, me) = (cx.next_background_op(), cx.id);
+    let op = cx.next_background_op();
+    let me = cx.id;
     for &peer in peers.iter().filter(|&&peer| peer != me) {
         cx.out.send_node(peer, op, Message::Announcement { answers: false });
     }
@@ -60,7 +61,9 @@ pub fn on_timer(cx: &mut Context) {
     };
     cx.out.set_background_timer(every, BackgroundTimer::Heartbeat);
     let due = cx.memory.pings.announces_at;
-    if let Some(period) = announce_every.filter(|_| due <= cx.now) {
+    if let Some(period) = announce_every
+        && due <= cx.now
+    {
         cx.memory.pings.announces_at = due + period * (cx.now.since(due).0 / period.0 + 1);
         // The announcement goes only to suspected peers, because it would change nothing at the other peers.
         let suspects: Vec<NodeId> = cx.memory.detector.suspects().collect();

@@ -41,7 +41,8 @@ pub fn on_failure(cx: &mut Context, peer: NodeId, evidence: Evidence) {
 /// Asks the user's failure detection policy whether it suspects each member and each current suspect, and records new
 /// suspicions. Returns the suspected peers that should be trusted again.
 pub fn review_all(cx: &mut Context) -> Vec<NodeId> {
-    let (placement, me) = (cx.placement(), cx.id);
+    let placement = cx.placement();
+    let me = cx.id;
     let others = cx.memory.detector.suspects().filter(|&peer| !placement.ring.is_member(peer));
     let mut peers: Vec<NodeId> = placement.ring.members().iter().copied().chain(others).collect();
     peers.retain(|&peer| peer != me && !review(cx, peer) && !cx.trusts(peer));

@@ -100,7 +100,8 @@ impl Incoming {
         if cx.memory.admission.is_stopping {
             return self.refuse(cx, AdmissionStep::Stopping);
         }
-        let (RequestAdmission { limit, queue, .. }, admission) = (limits(cx), &cx.memory.admission);
+        let RequestAdmission { limit, queue, .. } = limits(cx);
+        let admission = &cx.memory.admission;
         let present = u64::from(admission.admitted) + admission.waiting.len() as u64;
         if limit.zip(queue).is_some_and(|(limit, queue)| present >= u64::from(limit) + u64::from(queue)) {
             return self.refuse(cx, AdmissionStep::QueueFull);
@@ -116,7 +117,8 @@ impl Incoming {
 #[inline(always)]
 fn call_next(cx: &mut Context, limit: u32) {
     let admission = &mut cx.memory.admission;
-    let (is_full, has_waiting) = (admission.admitted >= limit, !admission.waiting.is_empty());
+    let is_full = admission.admitted >= limit;
+    let has_waiting = !admission.waiting.is_empty();
     admission.is_closed = is_full || has_waiting || admission.is_stopping;
     if has_waiting && !is_full && !std::mem::replace(&mut admission.is_timer_set, true) {
         cx.out.set_background_timer(Span::ZERO, BackgroundTimer::NextRequest);

@@ -45,7 +45,8 @@ pub(super) fn refuse(cx: &mut Context, from: Endpoint, arrival: &Arrival, outcom
     match from.as_node() {
         None => cx.out.answer(arrival.header, failure_reply(outcome, arrival.again)),
         Some(_) => {
-            let (request, refused) = (arrival.forwarded, Some(outcome));
+            let request = arrival.forwarded;
+            let refused = Some(outcome);
             cx.out.send(from, op, attempt, Message::ForwardAck { request, refused });
         }
     }
@@ -89,7 +90,8 @@ fn may_coordinate(cx: &Context, placement: &Placement, key: KeyId, id: QuorumSet
     if cx.is_within_client() {
         return true;
     }
-    let (ring, segment) = (&placement.ring, cx.shared.keys.segment(key));
+    let ring = &placement.ring;
+    let segment = cx.shared.keys.segment(key);
     let list = if ring.has_vnodes() {
         &able_vnodes(ring, segment, profile(cx, id), &|node| cx.trusts(node))[..]
     } else {
@@ -109,7 +111,8 @@ fn may_coordinate(cx: &Context, placement: &Placement, key: KeyId, id: QuorumSet
 /// node is left.
 #[inline(never)]
 fn candidates(cx: &Context, placement: &Placement, header: RequestHeader, tried: &[NodeId]) -> SmallVec<[NodeId; 8]> {
-    let (ring, segment) = (&placement.ring, cx.shared.keys.segment(header.key));
+    let ring = &placement.ring;
+    let segment = cx.shared.keys.segment(header.key);
     let among = |passes: &dyn Fn(NodeId) -> bool| -> SmallVec<[NodeId; 8]> {
         let passes = |node| passes(node) && !tried.contains(&node);
         if ring.has_vnodes() {
@@ -215,7 +218,8 @@ impl Requests {
         if time_left(cx, header, began_at) == Some(Span::ZERO) {
             return cx.out.answer(header, failure_reply(Outcome::Timeout, true));
         }
-        let (placement, again) = (cx.placement(), !tried.is_empty());
+        let placement = cx.placement();
+        let again = !tried.is_empty();
         let arrival = Arrival { header, forwarded: RequestId::NONE, began_at, again, put };
         let chosen = first.or_else(|| choose_coordinator(cx, &placement, &arrival, &tried));
         self.forward_to(cx, chosen, arrival, tried);

@@ -161,7 +161,9 @@ impl HedgeDelay {
         }
         let next = self.next_renewal(now);
         let factor = pow(0.5, next.since(self.renews_at).0 as f64 / self.rules.half_life.0 as f64);
-        self.weights.values_mut().for_each(|weight| *weight *= factor);
+        for weight in self.weights.values_mut() {
+            *weight *= factor;
+        }
         self.renews_at = next;
     }
 }
@@ -186,8 +188,12 @@ mod tests {
 
     fn after_reads(rules: HedgePercentile) -> HedgeDelay {
         let mut delay = HedgeDelay::new(rules, Buckets::Coarse, Some(Span::from_secs(5)), at(0));
-        (0..995).for_each(|_| delay.record(at(1), Span::from_ms(1)));
-        (0..5).for_each(|_| delay.record(at(1), Span::from_ms(100)));
+        for _ in 0..995 {
+            delay.record(at(1), Span::from_ms(1));
+        }
+        for _ in 0..5 {
+            delay.record(at(1), Span::from_ms(100));
+        }
         delay
     }
 
@@ -204,7 +210,9 @@ mod tests {
     fn a_warm_start_ignores_a_kind_of_read_that_is_rarer_than_the_tail() {
         let mut delay = HedgeDelay::new(RULES, Buckets::Coarse, None, at(0)).warmed(false);
         let mut after = |reads: u32, us: u64| {
-            (0..reads).for_each(|_| delay.expect(|| Span::from_us(us)));
+            for _ in 0..reads {
+                delay.expect(|| Span::from_us(us));
+            }
             delay.at(at(1))
         };
         assert_eq!(after(1, 1_300), Some(Span::from_us(1_331)));

@@ -56,8 +56,10 @@ impl Requests {
                 selector.rank(cx.now, &mut replicas[..trusted]);
             }
         }
-        if let Some(picks) = cx.shared.picks_of(op).filter(|_| order.is_left_to_chance()) {
-            let rank = |node| picks.asks.iter().position(|own| *own == node).unwrap_or(usize::MAX);
+        if let Some(picks) = cx.shared.picks_of(op)
+            && order.is_left_to_chance()
+        {
+            let rank = |node| picks.asks.iter().position(|asked| *asked == node).unwrap_or(usize::MAX);
             sort::few_by_key(replicas, |replica| (!cx.trusts(replica.node), rank(replica.node)));
         }
     }

@@ -112,7 +112,8 @@ impl Read {
     pub fn next_without_quorum(&self, request: &Request, (not_found, n): (NotFound, u8), scheme: Scheme) -> Next {
         let count =
             |reply_state: ReplyState| request.targets.iter().filter(|target| target.reply_state == reply_state).count();
-        let (failed, missing) = (count(ReplyState::Failed), count(ReplyState::NotFound));
+        let failed = count(ReplyState::Failed);
+        let missing = count(ReplyState::NotFound);
         let is_majority = not_found == NotFound::Majority
             && failed + missing + usize::from(mutant::is(Mutant::HALF_IS_NOT_FOUND_MAJORITY)) > usize::from(n) / 2;
         if request.can_succeed() && !is_majority {
@@ -136,7 +137,8 @@ impl Read {
         let mut places = SmallVec::new();
         for (place, target) in targets.iter_mut().enumerate() {
             if !matches!(target.reply_state, ReplyState::Failed | ReplyState::Replaced) {
-                (target.reply_state, target.part) = (ReplyState::Waiting, ReadPart::DataAgain);
+                target.reply_state = ReplyState::Waiting;
+                target.part = ReadPart::DataAgain;
                 places.push(place);
             }
         }
@@ -194,12 +196,15 @@ mod tests {
                 Error => None,
             };
             let place = request.add((NodeId(node), 0), held.is_some()).expect("it was asked");
-            held.into_iter().for_each(|held| read.take(&mut request.targets[place], held, not_found, false));
+            if let Some(held) = held {
+                read.take(&mut request.targets[place], held, not_found, false);
+            }
             request.counted =
-                request.targets.iter().filter(|one| one.reply_state == ReplyState::Answered).count() as u8;
-            steps.push(match request.enough() {
-                true => read.next_with_quorum(&request.targets),
-                false => read.next_without_quorum(&request, (not_found, 3), scheme),
+                request.targets.iter().filter(|target| target.reply_state == ReplyState::Answered).count() as u8;
+            steps.push(if request.enough() {
+                read.next_with_quorum(&request.targets)
+            } else {
+                read.next_without_quorum(&request, (not_found, 3), scheme)
             });
         }
         (steps, read, request.targets.to_vec())

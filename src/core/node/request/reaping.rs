@@ -32,7 +32,10 @@ pub(super) fn order_if_all_agree(
     replies: &[(NodeId, Siblings)],
 ) {
     // A get whose replicas have all failed or stayed silent has no replies.
-    let Some((_, first)) = replies.first().filter(|_| is_enabled(cx)) else { return };
+    let Some((_, first)) = replies.first() else { return };
+    if !is_enabled(cx) {
+        return;
+    }
     if first.is_empty() || !first.iter().all(Version::is_tombstone) {
         return;
     }
@@ -60,7 +63,8 @@ impl Requests {
         if !is_enabled(cx) || !matches!(&write.work, Work::Put { version } if version.is_tombstone()) {
             return;
         }
-        let (header, placement) = (write.header, cx.placement());
+        let header = write.header;
+        let placement = cx.placement();
         let owners = placement.ring.replicas_of(cx.shared.keys.segment(header.key), placement.ring.replicas());
         let has_stored = |&owner: &NodeId| {
             write.targets.iter().any(|target| target.node == owner && target.reply_state == ReplyState::Answered)

@@ -2,7 +2,6 @@
 //! count: its "not found" says nothing about the key, and a write that it stores has reached no owner. The new owner is
 //! asked in its place.
 
-use crate::kernel::ids::NodeId;
 use crate::kernel::mutant::{self, Mutant};
 use crate::node::Context;
 use crate::node::outputs::RequestHeader;
@@ -27,7 +26,8 @@ impl Requests {
         let Some(request) = self.open.get_mut(id) else { return };
         let RequestHeader { op, attempt, key, .. } = request.header;
         let access = if matches!(request.work, Work::Get(_)) { Access::Read } else { Access::Write };
-        let (placement, profile) = (cx.shared.placement(view), profile(cx, request.header.profile));
+        let placement = cx.shared.placement(view);
+        let profile = profile(cx, request.header.profile);
         let owners = placement.ring.replicas_of(cx.shared.keys.segment(key), profile.n.into());
         let is_pending = request.level_state.as_ref().is_some_and(|level_state| !level_state.pending.is_empty());
         if access == Access::Write && (owners.contains(&from) || is_pending || mutant::is(Mutant::COUNTS_FORMER_OWNER))
@@ -37,20 +37,22 @@ impl Requests {
             // that gives up the range.
             return self.on_write_ack(cx, replica, id, true);
         }
+
         let is_needed = access == Access::Write || !request.replied;
         let rules = target_rules(cx, owners, profile, access);
-        let is_useful = |node| {
-            (access == Access::Write || quorum::target(rules, node, None).counts)
-                && request.level_state.as_ref().is_none_or(|level_state| level_state.needs.can_replace(node, from))
-        };
-        let may_ask =
-            |&&node: &&NodeId| !request.has_tried(node) && (cx.trusts(node) || !cx.shared.certain) && is_useful(node);
-        let Some(&new_owner) = owners.iter().find(may_ask).filter(|_| is_needed) else {
+        let new_owner = owners.iter().find(|&&node| {
+            let may_answer = cx.trusts(node) || !cx.shared.certain;
+            let counts = access == Access::Write || quorum::target(rules, node, None).counts;
+            let serves_the_level = request.level_state.as_ref().is_none_or(|level| level.needs.can_replace(node, from));
+            is_needed && !request.has_tried(node) && may_answer && counts && serves_the_level
+        });
+        let Some(&new_owner) = new_owner else {
             return match access {
                 Access::Read => self.on_read_reply(cx, replica, id, None),
                 Access::Write => self.on_write_ack(cx, replica, id, false),
             };
         };
+
         // The answer may be a duplicate, or come from a pending replica that is not a target.
         let Some(index) = request.add(replica, false) else { return };
         request.targets[index].reply_state = ReplyState::Replaced;

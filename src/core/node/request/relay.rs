@@ -11,7 +11,7 @@ use crate::node::Context;
 use crate::node::message::{Message, RelayedCopy, RelayedWrite};
 use crate::node::outputs::RequestHeader;
 use crate::node::request::put::is_durable;
-use crate::node::request::tally::Work;
+use crate::node::request::tally::{Target, Work};
 use crate::node::request::{Requests, probes};
 use crate::node::storage::queue::{Job, JobWork};
 use crate::protocol::config::RemoteWrites;
@@ -23,9 +23,8 @@ impl Requests {
     /// writes are relayed.
     pub(super) fn send_copies_by_region(&mut self, cx: &mut Context, id: RequestId, first: usize) {
         let request = self.open.get_mut(id).expect("it has just begun");
-        let (RequestHeader { op, attempt, key, .. }, Work::Put { version }) = (request.header, &request.work) else {
-            unreachable!("only a put has copies to send")
-        };
+        let RequestHeader { op, attempt, key, .. } = request.header;
+        let Work::Put { version } = &request.work else { unreachable!("only a put has copies to send") };
         let geography = &cx.shared.geography;
         let region_at = |place: usize| geography.regions[request.targets[place].node.index()];
         let local = geography.region_of(cx.id, op);
@@ -33,17 +32,13 @@ impl Requests {
         let (mut remote, direct): (SmallVec<[usize; 8]>, SmallVec<[usize; 8]>) =
             (first..request.targets.len()).partition(|&place| relays && region_at(place) != local);
         remote.sort_by_key(|&place| region_at(place));
-        for places in remote.chunk_by(|&one, &other| region_at(one) == region_at(other)) {
-            let copy = |&place: &usize| {
-                let target = request.targets[place];
-                RelayedCopy {
-                    node: target.node,
-                    vnode: target.vnode,
-                    owner: target.owner,
-                    durable: is_durable(cx, place),
-                }
-            };
-            let copies: Vec<RelayedCopy> = places.iter().map(copy).collect();
+        for places in remote.chunk_by(|&left, &right| region_at(left) == region_at(right)) {
+            let mut copies = Vec::with_capacity(places.len());
+            for &place in places {
+                let Target { node, vnode, owner, .. } = request.targets[place];
+                copies.push(RelayedCopy { node, vnode, owner, durable: is_durable(cx, place) });
+            }
+
             // A suspect is chosen as the relay only if all targets of its region are suspects.
             let mut able: SmallVec<[NodeId; 4]> = copies.iter().map(|copy| copy.node).collect();
             if able.iter().any(|&node| cx.trusts(node)) {
@@ -67,7 +62,10 @@ impl Requests {
     /// Handles a refused connection to the relaying node: the other targets of its region get the write directly.
     pub(super) fn on_relay_refused(&mut self, cx: &mut Context, from: NodeId, relay: &RelayedWrite) {
         // The put may have ended. If this node only relayed the write, the id belongs to another coordinator.
-        let Some(request) = self.open.get_mut(relay.request).filter(|_| relay.coordinator == cx.id) else { return };
+        let Some(request) = self.open.get_mut(relay.request) else { return };
+        if relay.coordinator != cx.id {
+            return;
+        }
         let is_left_out = |node: NodeId| node != from && relay.copies.iter().any(|copy| copy.node == node);
         let places: SmallVec<[usize; 4]> =
             (0..request.targets.len()).filter(|&place| is_left_out(request.targets[place].node)).collect();

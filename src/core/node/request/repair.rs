@@ -30,7 +30,7 @@ struct Repair {
 pub(super) fn draws_repair(cx: &Context, RequestHeader { op, attempt, .. }: RequestHeader) -> bool {
     cx.shared.config.read_repair.is_some_and(|repair| {
         let bits = || cx.shared.draws.bits(Purpose::ReadRepair, cx.shared.draw_key(op), tag(0, 0, attempt));
-        let picked = || cx.shared.picks_of(op)?.read_repair.filter(|_| repair.chance > 0.0);
+        let picked = || if repair.chance > 0.0 { cx.shared.picks_of(op)?.read_repair } else { None };
         repair.chance >= 1.0 || picked().unwrap_or_else(|| unit(bits()) < repair.chance)
     })
 }
@@ -46,7 +46,8 @@ fn plan_repairs(cx: &mut Context, Read { replies: held, stand_ins, .. }: &Read) 
     let passes_over = cx.shared.config.read_repair.is_some_and(|repair| repair.stand_ins == StandIns::PassedOver);
     let mut plan = Vec::new();
     for (place, lacking) in version::read_repair_plan(cx.shared.config.versioning.scheme, held) {
-        let (to, owner) = (held[place].0, stand_ins.iter().find(|(at, _)| *at == place).map(|(_, owner)| *owner));
+        let to = held[place].0;
+        let owner = stand_ins.iter().find(|(at, _)| *at == place).map(|(_, owner)| *owner);
         if held.iter().any(|(node, _)| Some(*node) == owner) {
             // The owner has answered after all and is repaired directly. It needs no hint.
             continue;
@@ -71,7 +72,8 @@ fn under_new_dots(cx: &mut Context, header: RequestHeader, mut plan: Vec<Repair>
     for Repair { lacking, .. } in &mut plan {
         for version in lacking.clone().iter() {
             if !again.iter().any(|(old, _)| old == version) {
-                let (value, context) = (version.value().clone(), Siblings::one(version.clone()));
+                let value = version.value().clone();
+                let context = Siblings::one(version.clone());
                 let put = Put { value, size: version.size(), context, client_stamp: version.stamp(), preferred: None };
                 let new = versions::make(cx, key, &cx.disk.held(key), &put, write_id(header.op, header.attempt));
                 cx.disk.issued.insert(key, new.dot().counter);
@@ -95,7 +97,8 @@ impl Requests {
         if matches!(request.work, Work::Get(Read { repairs: true, .. })) && request.is_waiting() {
             // Usually the peer timeout fires within the wait. `on_peer_timeout` then schedules the rest of the wait,
             // and no timer is needed here.
-            let (began_at, wait) = (request.began_at, late_wait(cx));
+            let began_at = request.began_at;
+            let wait = late_wait(cx);
             let timeout = profile(cx, request.header.profile).timeout;
             let is_first = |peer: Span| {
                 timeout.is_none_or(|timeout| peer < timeout)
@@ -124,10 +127,10 @@ impl Requests {
         }
         let request = self.open.remove(id).expect("it was there just now");
         let Work::Get(read) = request.work else { unreachable!("it was a get just now") };
-        if let [(_, one), (_, two), (_, three), ..] = &read.replies[..]
-            && !one.same(two)
+        if let [(_, first), (_, two), (_, three), ..] = &read.replies[..]
+            && !first.same(two)
             && !two.same(three)
-            && !one.same(three)
+            && !first.same(three)
         {
             cx.out.reach(CoveragePoint::ThreeAnswersDiffer);
         }
@@ -153,7 +156,8 @@ impl Requests {
             for version in if to == cx.id { &lacking[..] } else { &lacking[..1] } {
                 cx.out.record_change(|| NodeEvent::RepairSent { to, key, version: version.clone() });
             }
-            let (version, several) = (lacking[0].clone(), (lacking.len() > 1).then(|| Box::new(lacking)));
+            let version = lacking[0].clone();
+            let several = (lacking.len() > 1).then(|| Box::new(lacking));
             self.send(cx, to, (op, attempt), Message::Repair { request, key, owner, version, several });
         }
     }
@@ -269,9 +273,9 @@ mod tests {
     #[test]
     fn a_duplicate_repair_ack_counts_once() {
         let (mut world, key, owners, other) = world();
-        let one = world.version(owners[0], &[], Value::Blob(1));
+        let first = world.version(owners[0], &[], Value::Blob(1));
         let two = world.version(owners[1], &[], Value::Blob(2));
-        world.preload(owners[0], key, &one);
+        world.preload(owners[0], key, &first);
         world.preload(owners[1], key, &two);
         // Messages 0 to 2 are reads, 3 to 5 their answers, 6 and 7 repairs. The second repair is delayed, and the
         // acknowledgement of the first is duplicated.
@@ -283,6 +287,6 @@ mod tests {
         let (at, mut siblings) = reply(&world);
         assert_eq!(at, SimTime::ZERO + Span::from_ms(54));
         siblings.sort_by_key(Version::write);
-        assert_eq!(siblings, [one, two]);
+        assert_eq!(siblings, [first, two]);
     }
 }

@@ -66,7 +66,8 @@ impl<T> Slots<T> {
             self.grow();
         }
         let Slot { id, next_free, value: place } = &mut self.slots[self.free as usize];
-        (self.free, self.len) = (*next_free, self.len + 1);
+        self.free = *next_free;
+        self.len += 1;
         // A free slot has nothing to drop.
         std::mem::forget(place.replace(value));
         *id

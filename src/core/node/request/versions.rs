@@ -72,7 +72,8 @@ pub(super) fn remember_counter(cx: &mut Context, key: KeyId, version: &Version, 
 /// Whether this node's clock skew can affect the version `made`: through its timestamp, its expiry as a tombstone, or
 /// the truncation of its vector clock.
 fn is_affected_by_skew(cx: &Context, made: &Version) -> bool {
-    let (config, tick) = (&cx.shared.config, cx.shared.config.versioning.tick);
+    let config = &cx.shared.config;
+    let tick = cx.shared.config.versioning.tick;
     let is_stamped = matches!(config.versioning.stamp, StampClock::Node | StampClock::Wall)
         && cx.clock_reading() / tick != cx.now.0 / tick;
     let expires =

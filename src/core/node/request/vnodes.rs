@@ -10,7 +10,8 @@ use crate::ring::Ring;
 /// The preference list with one entry per vnode, so that nodes may repeat. The list ends once `n` entries pass
 /// `is_able`, which provides a stand-in for each owner that does not.
 pub(super) fn list(ring: &Ring, segment: SegmentId, n: u8, is_able: impl Fn(NodeId) -> bool) -> SmallVec<[NodeId; 8]> {
-    let (mut list, mut missing) = (SmallVec::new(), n);
+    let mut list = SmallVec::new();
+    let mut missing = n;
     for node in ring.vnodes(segment) {
         if missing == 0 {
             break;

@@ -93,7 +93,8 @@ impl SlidingPercentile {
             let up_to = below + u64::from(count);
             if up_to as f64 >= rank && count > 0 {
                 let share = ((rank - below as f64) / f64::from(count)).clamp(0.0, 1.0);
-                let (low, high) = (Histogram::lower_bound(bucket), Histogram::lower_bound(bucket + 1));
+                let low = Histogram::lower_bound(bucket);
+                let high = Histogram::lower_bound(bucket + 1);
                 return Some(Span(low + ((high - low) as f64 * share) as u64));
             }
             below = up_to;
@@ -108,7 +109,8 @@ impl SlidingPercentile {
             if passed > self.slots_max {
                 // Every slot has fallen out of the window, so reset the window instead of advancing slot by slot.
                 self.slots = VecDeque::from([Histogram::EMPTY]);
-                (self.total, self.count) = (Histogram::EMPTY, 0);
+                self.total = Histogram::EMPTY;
+                self.count = 0;
                 self.slot_began_at += Span(passed * self.slot_length.0);
                 continue;
             }

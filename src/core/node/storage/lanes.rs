@@ -86,7 +86,8 @@ impl Context<'_> {
     /// Returns the partition that puts `node` in the preference list of `key`. Walking the ring from the key, that is
     /// the node's first partition for `vnode` 0, its second for `vnode` 1, and so on.
     fn partition_of(&mut self, key: KeyId, node: NodeId, vnode: u8) -> SegmentId {
-        let (placement, first) = (self.placement(), self.shared.keys.segment(key));
+        let placement = self.placement();
+        let first = self.shared.keys.segment(key);
         let onward =
             (first.0..first.0 + SEARCHED_SEGMENTS_MAX).map(|segment| SegmentId(segment % placement.ring.segments()));
         onward.filter(|&segment| placement.ring.list(segment)[0] == node).nth(vnode.into()).unwrap_or(first)

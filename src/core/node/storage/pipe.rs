@@ -15,11 +15,11 @@ impl Context<'_> {
         if bytes == 0 {
             return Span::ZERO;
         }
-        let own = (self.shared.config.storage.transfer_ns(bytes as f64) * slowdown).round() as u64;
-        self.stats.pipe_busy = self.stats.pipe_busy.saturating_add(own);
+        let transfer_ns = (self.shared.config.storage.transfer_ns(bytes as f64) * slowdown).round() as u64;
+        self.stats.pipe_busy = self.stats.pipe_busy.saturating_add(transfer_ns);
         let free_at = &mut self.memory.storage.pipe_free_at;
         let wait = free_at.0.saturating_sub(self.now.0);
-        let time = Span(wait.saturating_add(own)).min(Span::MAX);
+        let time = Span(wait.saturating_add(transfer_ns)).min(Span::MAX);
         *free_at = self.now + time;
         time
     }

@@ -184,10 +184,11 @@ impl StorageQueue {
 
     /// Creates the empty queue of a node with this storage.
     pub(crate) fn of(storage: &Storage, slices: Option<u32>) -> StorageQueue {
+        let workers_per_lane = if storage.workers_per_partition { storage.workers } else { None };
         StorageQueue {
             pools: Stage::ALL.map(|stage| Pool::new(storage.workers_of(stage))),
             has_stages: storage.stages.is_some(),
-            lanes: storage.workers.filter(|_| storage.workers_per_partition).map(Lanes::new).map(Box::new),
+            lanes: workers_per_lane.map(Lanes::new).map(Box::new),
             ..StorageQueue::new(None, slices)
         }
     }
@@ -241,7 +242,8 @@ impl StorageQueue {
     }
 
     fn enqueue(&mut self, queued: Queued) {
-        let (is_background, pool) = (queued.job.work.is_background(), &mut self.pools[usize::from(queued.pool)]);
+        let is_background = queued.job.work.is_background();
+        let pool = &mut self.pools[usize::from(queued.pool)];
         self.waiting += 1;
         if self.slices.is_some() && is_background {
             pool.waiting_background.push_back(queued);

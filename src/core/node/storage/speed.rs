@@ -19,7 +19,8 @@ impl Node {
     /// Sets the factor by which faults slow the disk down. The rest of each access in progress goes at the new speed.
     /// The caller must move the timers of the accesses that are returned.
     pub(crate) fn set_storage_fault(&mut self, now: SimTime, factor: f64) -> Vec<MovedAccess> {
-        let (before, storage) = (self.hardware.storage_fault, &mut self.memory.storage);
+        let before = self.hardware.storage_fault;
+        let storage = &mut self.memory.storage;
         self.hardware.slow_down_storage(factor, self.hardware.storage_streams);
         if factor == before {
             return Vec::new();
@@ -33,7 +34,8 @@ impl Node {
                 .change_busy_time(storage.separate_stage(slot), |busy| busy.wrapping_sub(from.0).wrapping_add(to.0));
         }
         if storage.pipe_free_at > now {
-            let (from, to) = (storage.pipe_free_at, new_end(storage.pipe_free_at.since(now)));
+            let from = storage.pipe_free_at;
+            let to = new_end(storage.pipe_free_at.since(now));
             storage.pipe_free_at = to;
             self.stats.pipe_busy =
                 self.stats.pipe_busy.saturating_sub(from.since(now).0).saturating_add(to.since(now).0);
@@ -43,7 +45,8 @@ impl Node {
 
     /// The node's statistics, with busy times and the age of hints up to `now`.
     pub(crate) fn stats_at(&self, now: SimTime) -> Stats {
-        let (mut stats, storage) = (self.stats, &self.memory.storage);
+        let mut stats = self.stats;
+        let storage = &self.memory.storage;
         for (slot, rest) in storage.in_progress(now) {
             stats.change_busy_time(storage.separate_stage(slot), |busy| busy.wrapping_sub(rest.0));
         }

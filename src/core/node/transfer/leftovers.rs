@@ -50,7 +50,9 @@ impl Leftover {
         if left != self.shown {
             // The counter survives crashes, so a reply to an earlier incarnation cannot match the new round.
             *op_counter += 1;
-            (self.round, self.shown, self.retry) = (*op_counter, left, RETRY_FIRST);
+            self.round = *op_counter;
+            self.shown = left;
+            self.retry = RETRY_FIRST;
             self.confirmed_by.clear();
         } else if now < self.retry_at {
             return false;
@@ -116,7 +118,8 @@ impl Source {
         if !leftover.is_due(cx.now, left, &mut cx.disk.background_op_count) {
             return;
         }
-        let (round, keys) = (leftover.round, leftover.shown.clone());
+        let round = leftover.round;
+        let keys = leftover.shown.clone();
         let owners = placement.ring.replicas_of(segment, placement.ring.replicas());
         // The only owner that had not replied may have lost the range. Keys are dropped only when a reply arrives, so
         // all owners are asked again.

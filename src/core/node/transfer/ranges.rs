@@ -70,7 +70,9 @@ pub(super) fn on_new_ring(cx: &mut Context, ring: &Rc<Ring>) {
                 let roots = cx.disk.roots(cx.shared);
                 let strays =
                     roots.segments().filter(|&segment| roots.root(segment) != 0 && !ring.holds(cx.id, segment));
-                strays.for_each(|segment| leftovers.add(segment, cx.now));
+                for segment in strays {
+                    leftovers.add(segment, cx.now);
+                }
             }
         }
         // After a crash the node does not know its previous ring, so it checks the ownership of every stored key.

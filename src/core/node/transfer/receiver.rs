@@ -75,7 +75,11 @@ impl Incoming {
     /// its data over in any case. Failing that, the first offer is taken if `others_will_do` returns true.
     fn best_offer(&self, others_will_do: impl FnOnce() -> bool) -> Option<NodeId> {
         let best = self.offers.iter().find(|(_, gives_up)| *gives_up);
-        best.or_else(|| self.offers.first().filter(|_| others_will_do())).map(|&(node, _)| node)
+        match (best, self.offers.first()) {
+            (Some(&(node, _)), _) => Some(node),
+            (None, Some(&(node, _))) if others_will_do() => Some(node),
+            (None, _) => None,
+        }
     }
 }
 
@@ -99,7 +103,9 @@ impl Receiver {
     /// Discards the progress of all incoming segments, because their membership change is no longer the current one.
     pub fn forget(&mut self, now: SimTime) {
         self.incoming.clear();
-        (self.missing, self.since, self.last_tick) = (0, now, None);
+        self.missing = 0;
+        self.since = now;
+        self.last_tick = None;
     }
 
     /// Starts waiting for the segments that this node gains by `step`.
@@ -185,7 +191,9 @@ impl Receiver {
         {
             let nobody_gives_up = || step.move_of(segment).is_none_or(|moved| moved.losers.is_empty());
             let Some(source) = incoming.best_offer(|| is_urgent || nobody_gives_up()) else { continue };
-            (incoming.source, incoming.request, incoming.seen_at) = (Some(source), request, cx.now);
+            incoming.source = Some(source);
+            incoming.request = request;
+            incoming.seen_at = cx.now;
             chosen.entry(source).or_default().push(segment);
         }
         for (source, segments) in chosen {
@@ -225,7 +233,8 @@ impl Receiver {
                 continue;
             }
             incoming.has_arrived = true;
-            let (keys, bytes) = (incoming.keys, incoming.bytes);
+            let keys = incoming.keys;
+            let bytes = incoming.bytes;
             self.missing -= 1;
             cx.out.report(|| NodeEvent::RangeArrived { keys, bytes });
         }
@@ -288,13 +297,17 @@ impl Receiver {
         let Some(before) = &step.before else { return false };
         let is_gone =
             |&node: &NodeId| self.is_silent(cx.now, node) && cx.shared.changes.is_removed(&cx.disk.view, node);
-        let is_over = |&(&segment, incoming): &(&SegmentId, &Incoming)| {
-            let has_all = || self.wanted_sources(cx, step, segment).iter().all(|node| incoming.sent_by.contains(node));
-            !incoming.has_arrived
-                && (before.replicas_of(segment, before.replicas()).iter().all(is_gone)
-                    || !incoming.sent_by.is_empty() && has_all())
-        };
-        let over: Vec<SegmentId> = self.incoming.iter().filter(is_over).map(|(&segment, _)| segment).collect();
+        let mut over = Vec::new();
+        for (&segment, incoming) in self.incoming.iter().filter(|(_, incoming)| !incoming.has_arrived) {
+            let are_all_gone = before.replicas_of(segment, before.replicas()).iter().all(is_gone);
+            let have_all_sent = !are_all_gone
+                && !incoming.sent_by.is_empty()
+                && self.wanted_sources(cx, step, segment).iter().all(|node| incoming.sent_by.contains(node));
+            if are_all_gone || have_all_sent {
+                over.push(segment);
+            }
+        }
+
         for &segment in &over {
             self.waiting_for(segment).expect("it was found so").has_arrived = true;
             self.missing -= 1;

@@ -300,10 +300,15 @@ impl Source {
     /// Returns the storage task that reads the next leftover keys that an owner has requested, if the throttle allows
     /// it.
     pub fn next_wanted(&mut self, cx: &mut Context) -> Option<Task> {
-        let next = self.wanted.first_entry().filter(|_| self.wanted_timer.is_none())?;
+        let next = self.wanted.first_entry()?;
+        if self.wanted_timer.is_some() {
+            return None;
+        }
         // If keys represent bulk data, the throttle is scaled down. A late write represents only itself, so leftovers
         // then bypass the throttle.
-        if let Some(throttle) = rate(cx).filter(|_| !cx.shared.config.moves_bulk) {
+        if let Some(throttle) = rate(cx)
+            && !cx.shared.config.moves_bulk
+        {
             if cx.now < self.free_at {
                 let number = *self.wanted_timer.insert(cx.next_background_op().number());
                 cx.out.set_background_timer(self.free_at - cx.now, BackgroundTimer::TransferBatch(number));
@@ -341,12 +346,15 @@ impl Source {
         let name = (flight.op, flight.sends);
         flight.sends += 1;
         flight.last_activity_at = cx.now;
-        let (to, index) = (stream.to, stream.index);
+        let to = stream.to;
+        let index = stream.index;
         let message =
             TransferMessage::Batch { to, stream: number, index, keys: flight.keys.clone(), done: flight.done.clone() };
         // The first send of a batch that represents bulk data is not charged again: its few keys have reserved their
         // time already, and the scaled throttle would count the header as bulk data too.
-        if let Some(throttle) = rate(cx).filter(|_| flight.sends > 1 || !cx.shared.config.moves_bulk) {
+        if let Some(throttle) = rate(cx)
+            && (flight.sends > 1 || !cx.shared.config.moves_bulk)
+        {
             // A retransmission is charged to the throttle after the time that other batches have reserved.
             let from = if flight.sends > 1 { cx.now.max(self.free_at) } else { cx.now };
             self.free_at = self.free_at.max(from + Span((message.bytes() as f64 / throttle * 1e9) as u64));

@@ -172,7 +172,8 @@ impl Storage {
     /// if workers are unlimited or belong to single partitions.
     pub(crate) fn workers_of(&self, stage: Stage) -> Option<u32> {
         match (self.stages, stage) {
-            (None, _) | (_, Stage::Reads) => self.workers.filter(|_| !self.workers_per_partition),
+            (None, _) | (_, Stage::Reads) if self.workers_per_partition => None,
+            (None, _) | (_, Stage::Reads) => self.workers,
             (Some(stages), Stage::Writes) => stages.write_workers,
             (Some(_), Stage::Tasks) => None,
         }

@@ -42,8 +42,10 @@ pub(super) fn shed_in(at: &AuditedStep<'_>) -> Shed {
 impl Replica {
     /// Whether an answer refuses the newest question, which then is done with.
     pub(super) fn is_refusal(&mut self, at: &AuditedStep<'_>, mail: Mail<'_>, shed: &mut Shed) -> bool {
-        let Some(question) =
-            self.questions.iter().rposition(|it| it.from == mail.node() && answers(mail.message, &it.message))
+        let Some(question) = self
+            .questions
+            .iter()
+            .rposition(|question| question.from == mail.node() && answers(mail.message, &question.message))
         else {
             return false;
         };
@@ -87,7 +89,8 @@ impl Replica {
         let storage = &at.protocol().storage;
         for (request, expired_after) in shed {
             let waited = expired_after.unwrap_or(Span::ZERO);
-            let is_it = |it: &Question| it.request() == Some(request) && at.now.since(it.came_at) == waited;
+            let is_it =
+                |question: &Question| question.request() == Some(request) && at.now.since(question.came_at) == waited;
             let Some(question) = self.questions.iter().rposition(is_it) else {
                 return require!(at, ReplicasAnswerHonestly, false, "shed a request that it did not have");
             };
@@ -101,7 +104,10 @@ impl Replica {
                 self.refuse(at, question);
             }
         }
-        let Some(limit) = storage.queue.limit.filter(|_| !storage.workers_per_partition) else { return };
+        let Some(limit) = storage.queue.limit else { return };
+        if storage.workers_per_partition {
+            return;
+        }
         for pool in [Stage::Reads, Stage::Writes] {
             let held = self.requests(at, pool).filter(|question| !question.may_be_lost).count();
             let room = limit as usize + self.accesses[pool as usize] as usize;

@@ -121,7 +121,9 @@ impl Open {
     }
 
     fn asks_enough(&self, at: &AuditedStep<'_>) {
-        let (reads, name, asked) = (at.protocol().reads, at.names().key(self.key), self.targets.all().len());
+        let reads = at.protocol().reads;
+        let name = at.names().key(self.key);
+        let asked = self.targets.all().len();
         let least = match reads.ask {
             Fanout::All => usize::MAX,
             Fanout::Needed => 0,
@@ -141,24 +143,37 @@ impl Open {
     }
 
     fn asks_in_order(&self, at: &AuditedStep<'_>) {
-        let place = |node| self.targets.owners.iter().position(|owner| *owner == node);
-        let remoteness = |node| at.geography.remoteness(at.me, self.op, node);
-        let is_worse = |asked, spare| match at.protocol().reads.order {
-            _ if !at.trusts(asked) => true,
-            ReadOrder::List => place(asked).is_none_or(|asked| Some(asked) > place(spare)),
-            ReadOrder::Nearest => remoteness(asked) > remoteness(spare),
-            _ => false,
-        };
         // With several quotas a worse replica may be the only one for its quota.
-        for spare in self.spares().filter(|_| self.targets.quotas.len() == 1) {
-            let is_passed_over = self.targets.all().any(|target| is_worse(target.node, spare));
-            require!(at, RequestsReachReplicas, !is_passed_over, "passed over {}", at.names().node(spare));
+        if self.targets.quotas.len() == 1 {
+            for spare in self.spares() {
+                let is_passed_over = self.targets.all().any(|target| self.is_worse(at, target.node, spare));
+                require!(at, RequestsReachReplicas, !is_passed_over, "passed over {}", at.names().node(spare));
+            }
+        }
+    }
+
+    /// Whether the order of reads ranks the replica that was asked behind a spare.
+    fn is_worse(&self, at: &AuditedStep<'_>, asked: NodeId, spare: NodeId) -> bool {
+        if !at.trusts(asked) {
+            return true;
+        }
+        match at.protocol().reads.order {
+            ReadOrder::List => {
+                let [asked, spare] =
+                    [asked, spare].map(|node| self.targets.owners.iter().position(|owner| *owner == node));
+                asked.is_none() || asked > spare
+            }
+            ReadOrder::Nearest => {
+                at.geography.remoteness(at.me, self.op, asked) > at.geography.remoteness(at.me, self.op, spare)
+            }
+            _ => false,
         }
     }
 
     /// `known`: the number of targets before the step.
     pub(super) fn after_read_step(&self, at: &AuditedStep<'_>, known: usize, must_hedge: bool) {
-        let (name, has_asked) = (at.names().key(self.key), self.targets.all().len() > known);
+        let name = at.names().key(self.key);
+        let has_asked = self.targets.all().len() > known;
         require!(at, RequestsReachReplicas, has_asked || !must_hedge, "made no speculative retry of {name}");
         let has_cause = matches!(at.background_timer, Some(BackgroundTimer::Hedge(_)))
             || self.partial.is_second_round

@@ -78,7 +78,9 @@ impl Open {
             self.compare_repairs(at, count);
         }
         if !std::mem::take(&mut self.repairs.sent).is_empty() {
-            self.answers[..count].iter_mut().for_each(|(_, held)| *held = merged.clone());
+            for (_, held) in &mut self.answers[..count] {
+                *held = merged.clone();
+            }
         }
     }
 
@@ -112,7 +114,8 @@ impl Open {
 
     /// Compares the repairs that were sent with what the first so many answers lack.
     fn compare_repairs(&mut self, at: &AuditedStep<'_>, count: usize) {
-        let (answers, repair) = (&self.answers[..count], at.protocol().read_repair);
+        let answers = &self.answers[..count];
+        let repair = at.protocol().read_repair;
         if self.repairs.sent.is_empty()
             && (repair.is_none() || answers.iter().all(|(_, held)| held.same(&answers[0].1)))
         {
@@ -127,27 +130,32 @@ impl Open {
             });
             let lacks = |version: &&Version| held.iter().all(|held| held.hash() != version.hash());
             let versions: Vec<Version> = not_among(&merged, held).filter(lacks).cloned().collect();
-            lacking.extend((is_repaired && !versions.is_empty()).then_some((*node, versions)));
+            if is_repaired && !versions.is_empty() {
+                lacking.push((*node, versions));
+            }
         }
-        let (sent, names) = (&self.repairs.sent, at.names());
+        let sent = &self.repairs.sent;
+        let names = at.names();
         let is_drawn = repair.is_some_and(|repair| repair.chance >= 1.0) || !sent.is_empty();
         if !self.knows_roles() {
             return;
         }
-        for one @ (node, _) in sent {
-            let is_needed = repair.is_some() && lacking.contains(one);
+        for entry @ (node, _) in sent {
+            let is_needed = repair.is_some() && lacking.contains(entry);
             require!(at, StaleReplicasAreRepaired, is_needed, "repaired {} without need", names.node(*node));
         }
-        for one @ (node, _) in lacking.iter().filter(|_| is_drawn || self.repairs.is_drawn == Some(true)) {
-            let is_sent = sent.contains(one);
-            require!(
-                at,
-                StaleReplicasAreRepaired,
-                is_sent,
-                "left {} stale for {}",
-                names.node(*node),
-                names.key(self.key)
-            );
+        if is_drawn || self.repairs.is_drawn == Some(true) {
+            for entry @ (node, _) in &lacking {
+                let is_sent = sent.contains(entry);
+                require!(
+                    at,
+                    StaleReplicasAreRepaired,
+                    is_sent,
+                    "left {} stale for {}",
+                    names.node(*node),
+                    names.key(self.key)
+                );
+            }
         }
         if !lacking.is_empty() {
             self.repairs.is_drawn = Some(is_drawn);
@@ -159,7 +167,8 @@ impl SharedRecords {
     /// The share of reads that repair is the configured chance.
     pub fn repairs_follow_their_chance(&self, at: &EndpointAt<'_>) {
         let Some(chance) = at.protocol().read_repair.map(|repair| repair.chance) else { return };
-        let (all, some) = (self.stale_reads, self.repairing_reads);
+        let all = self.stale_reads;
+        let some = self.repairing_reads;
         let spread = (all as f64 * chance * (1.0 - chance)).sqrt();
         if (some as f64 - all as f64 * chance).abs() > DEVIATIONS * (spread + 1.0) {
             let text = format!("{some} of {all} reads that found stale replicas repaired them; the chance is {chance}");

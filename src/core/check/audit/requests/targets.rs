@@ -64,15 +64,14 @@ fn is_plain(config: &Config, profile: &QuorumSettings, is_write: bool) -> bool {
     let is_usual = config.coordination.suspects == Suspects::Asked
         && !matches!(config.deletes, Deletes::Tombstone { from: KeptFrom::AllHaveIt, .. });
     let is_direct = config.pending == Pending::Ignore && config.coordination.remote_writes == RemoteWrites::Direct;
-    match is_write {
-        true => {
-            is_usual
-                && profile.write_level.is_none()
-                && is_direct
-                && !config.coordinators_hint()
-                && config.coordination.own_copy == OwnCopy::Together
-        }
-        false => is_usual && profile.read_level.is_none() && config.reads == Reads::OF_ALL,
+    if is_write {
+        is_usual
+            && profile.write_level.is_none()
+            && is_direct
+            && !config.coordinators_hint()
+            && config.coordination.own_copy == OwnCopy::Together
+    } else {
+        is_usual && profile.read_level.is_none() && config.reads == Reads::OF_ALL
     }
 }
 
@@ -84,11 +83,14 @@ fn may_err(at: &AuditedStep<'_>) -> bool {
 impl Targets {
     /// The replicas of a request that begins now.
     pub fn plan(at: &AuditedStep<'_>, (op, key): (OpId, KeyId), profile: &QuorumSettings, is_write: bool) -> Targets {
-        let (config, segment) = (at.protocol(), at.segment(key));
+        let config = at.protocol();
+        let segment = at.segment(key);
         let owners = at.placement.ring.replicas_of(segment, profile.n.into());
-        let gaining = at.placement.gaining.get(&segment).filter(|_| is_write).into_iter().flatten();
-        let gaining =
-            gaining.filter(|&&node| at.placement.ring.is_member(node) || !at.here.has_forgotten(config, at.now, node));
+        let gaining = if is_write { at.placement.gaining.get(&segment) } else { None };
+        let gaining = gaining
+            .into_iter()
+            .flatten()
+            .filter(|&&node| at.placement.ring.is_member(node) || !at.here.has_forgotten(config, at.now, node));
         let mut targets = Targets {
             is_plain: is_plain(config, profile, is_write) && !at.config.ring.has_vnodes(),
             key,
@@ -105,10 +107,15 @@ impl Targets {
         };
         if targets.is_plain {
             let is_asked = |owner: &&NodeId| at.trusts(**owner) || profile.quorum == Quorum::Strict && may_err(at);
-            owners.iter().filter(is_asked).for_each(|&owner| targets.add(at, owner, None));
-            owners.iter().filter(|owner| !is_asked(owner)).for_each(|&owner| targets.plan_for_suspect(at, owner));
-            let copies = config.storage.buffer.filter(|_| is_write).map_or(0, |buffer| buffer.durable_copies);
-            targets.durable = i32::from(copies).min(targets.list.len() as i32);
+            for &owner in owners.iter().filter(is_asked) {
+                targets.add(at, owner, None);
+            }
+            for &owner in owners.iter().filter(|owner| !is_asked(owner)) {
+                targets.plan_for_suspect(at, owner);
+            }
+            if is_write && let Some(buffer) = config.storage.buffer {
+                targets.durable = i32::from(buffer.durable_copies).min(targets.list.len() as i32);
+            }
         }
         targets
     }
@@ -162,26 +169,26 @@ impl Targets {
 
     /// Expects one of the new owners to be asked in the place of a former one. Returns whether there is one.
     pub fn redirect(&mut self, at: &AuditedStep<'_>, (from, vnode): (NodeId, u8), owners: &[NodeId]) -> bool {
-        let region = |node: NodeId| Some(at.geography.regions[node.index()]);
-        let is_regional = self.quotas.iter().any(|quota| quota.region == region(from));
-        let counts = |node| self.is_write || node != at.me || at.protocol().own_ack == Counting::Count;
-        let is_useful = |node| counts(node) && (!is_regional || region(node) == region(from));
-        // A coordinator that stores its own copy first asks the other owners only as it answers itself.
-        let is_planned = |node| {
-            self.is_write
-                && from == at.me
-                && at.protocol().coordination.own_copy != OwnCopy::Together
-                && self.owners.contains(&node)
-                && (at.trusts(node) || at.protocol().coordination.suspects == Suspects::Asked && self.is_strict)
-        };
-        let may_ask = |&&node: &&NodeId| {
-            !self.has(node) && !is_planned(node) && (at.trusts(node) || may_err(at)) && is_useful(node)
-        };
-        let Some(&new) = owners.iter().find(may_ask) else { return false };
+        let Some(&new) = owners.iter().find(|owner| self.may_replace(at, **owner, from)) else { return false };
         if self.settle((from, vnode), State::Replaced) {
             self.add(at, new, None);
         }
         true
+    }
+
+    /// Whether `node` may be asked in place of `former`, which no longer owns the key.
+    fn may_replace(&self, at: &AuditedStep<'_>, node: NodeId, former: NodeId) -> bool {
+        let config = at.protocol();
+        let region = at.geography.regions[former.index()];
+        let is_regional = self.quotas.iter().any(|quota| quota.region == Some(region));
+        let counts = self.is_write || node != at.me || config.own_ack == Counting::Count;
+        let is_useful = counts && (!is_regional || at.geography.regions[node.index()] == region);
+
+        // A coordinator that stores its own copy first asks the other owners only as it answers itself.
+        let stores_first = self.is_write && former == at.me && config.coordination.own_copy != OwnCopy::Together;
+        let asks_suspects = config.coordination.suspects == Suspects::Asked && self.is_strict;
+        let is_planned = stores_first && self.owners.contains(&node) && (at.trusts(node) || asks_suspects);
+        is_useful && !self.has(node) && !is_planned && (at.trusts(node) || may_err(at))
     }
 
     pub fn all(&self) -> std::slice::Iter<'_, Target> {
@@ -221,7 +228,9 @@ impl Targets {
 
     /// Names those whose peer timeout has passed.
     pub fn time_out(&mut self, now: SimTime, timeout: Span, mut is_silent: impl FnMut(NodeId)) {
-        for target in self.list.iter_mut().filter(|it| it.state == State::Waiting && it.asked_at + timeout <= now) {
+        for target in
+            self.list.iter_mut().filter(|target| target.state == State::Waiting && target.asked_at + timeout <= now)
+        {
             target.state = State::Silent;
             is_silent(target.node);
         }
@@ -230,7 +239,9 @@ impl Targets {
     /// The second round of a read begins.
     pub fn ask_again(&mut self, now: SimTime) {
         for target in self.list.iter_mut().filter(|target| !matches!(target.state, State::Failed | State::Replaced)) {
-            (target.state, target.asked_at, target.is_sent) = (State::Waiting, now, false);
+            target.state = State::Waiting;
+            target.asked_at = now;
+            target.is_sent = false;
         }
     }
 

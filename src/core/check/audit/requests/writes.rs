@@ -27,8 +27,8 @@ impl Open {
         let mut reached: SmallVec<[u32; 4]> = SmallVec::new();
         let local = at.geography.region_of(at.me, self.op);
         for mail in at.sent.iter().filter(|mail| matches!(mail.message, Message::Write { .. } | Message::Relay(_))) {
-            let (region, is_relay) =
-                (at.geography.regions[mail.node().index()], matches!(mail.message, Message::Relay(_)));
+            let region = at.geography.regions[mail.node().index()];
+            let is_relay = matches!(mail.message, Message::Relay(_));
             let is_right = is_relay == (relays && region != local) && !(is_relay && reached.contains(&region));
             let name = at.names().node(mail.node());
             require!(
@@ -37,26 +37,23 @@ impl Open {
                 is_right || !self.targets.has(mail.node()),
                 "wrote to {name} by the wrong way"
             );
-            reached.extend(is_relay.then_some(region));
+            if is_relay {
+                reached.push(region);
+            }
         }
     }
 
     fn keeps_hints(&mut self, at: &AuditedStep<'_>, is_first: bool, is_open: bool) {
-        let (names, Some(version)) = (at.names(), &self.version) else { return };
+        let Some(version) = &self.version else { return };
+        let names = at.names();
         let skipped = self.targets.owners.iter().copied().filter(|&owner| is_first && !self.targets.has(owner));
         let is_due = |state| state == State::Failed || !is_open && matches!(state, State::Waiting | State::Silent);
         let missing = self.targets.all().filter(|target| is_due(target.state)).map(|target| target.node);
         let due: SmallVec<[NodeId; 4]> =
             skipped.chain(missing).filter(|node| *node != at.me && !self.hinted.contains(node)).collect();
         for &node in &due {
-            let is_noted = |node_event: &&NodeEvent| match **node_event {
-                NodeEvent::HintStored { owner, .. }
-                | NodeEvent::HintDropped { owner, .. }
-                | NodeEvent::HintPastWindow { owner, .. } => owner == node,
-                _ => false,
-            };
             let mut kept = at.here.hints().iter_key(self.key).filter(|(place, _)| place.owner == node);
-            let is_kept = at.node_events.iter().any(is_noted)
+            let is_kept = at.node_events.iter().any(|event| is_about_hint_for(event, node))
                 || kept.any(|(_, hint)| at.is_covered(version, std::slice::from_ref(&hint.version)));
             require!(at, HintsAreHandedOver, is_kept, "kept no hint for {}, which missed a write", names.node(node));
         }
@@ -71,5 +68,15 @@ impl Open {
         let is_early =
             !is_open && self.targets.count(State::Silent) > 0 && self.deadline.is_some_and(|due| at.now < due);
         require!(at, TimeoutsAreKept, !is_early, "gave up a replica of {} before the timeout", names.key(self.key));
+    }
+}
+
+/// Whether an event says what became of a hint for `node`.
+fn is_about_hint_for(node_event: &NodeEvent, node: NodeId) -> bool {
+    match *node_event {
+        NodeEvent::HintStored { owner, .. }
+        | NodeEvent::HintDropped { owner, .. }
+        | NodeEvent::HintPastWindow { owner, .. } => owner == node,
+        _ => false,
     }
 }

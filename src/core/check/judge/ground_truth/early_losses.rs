@@ -24,7 +24,9 @@ impl KeyTruth {
         self.log.may_have_lost = false;
         let Some(causes) = &mut self.loss_causes else { return };
         let mut at_risk = causes.at_risk(memo).without(&causes.found_gone, memo);
-        if let Some(deletes) = self.deletes.as_ref().filter(|_| deleted_are_gone) {
+        if let Some(deletes) = self.deletes.as_ref()
+            && deleted_are_gone
+        {
             at_risk = at_risk.without(&deletes.all, memo);
         }
         let gone = at_risk.from(there.overwrites, memo).without(&there.seen, memo);

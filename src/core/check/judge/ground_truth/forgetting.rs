@@ -76,17 +76,23 @@ impl KeyTruth {
         let in_sets = self.sets_of_each();
         let kept_before = self.log.unite(&is_asked_for, &in_sets);
         let renumber = |event: &mut Event| *event = kept_before[*event as usize];
-        self.deletes.iter_mut().flat_map(|deletes| &mut deletes.last).for_each(|delete| renumber(&mut delete.put));
+        for delete in self.deletes.iter_mut().flat_map(|deletes| &mut deletes.last) {
+            renumber(&mut delete.put);
+        }
         let mut renumbering = Renumbering::new(&kept_before, memo);
         self.each_set(|past| renumbering.renumber(past));
         self.each_bound(renumber);
-        self.loss_causes.iter_mut().for_each(|causes| causes.found_gone = Past::default());
+        if let Some(causes) = &mut self.loss_causes {
+            causes.found_gone = Past::default();
+        }
         for (at, write) in self.log.writes.iter_mut().enumerate() {
             write.event = 2 * at as Event + 1;
             renumber(&mut write.put);
             if let Some(version) = write.version.as_ref().and_then(WeakVersion::get) {
                 version.set_bookmark(at);
-                write.outline.iter().for_each(|outline| outline.set_bookmark(at));
+                if let Some(outline) = &write.outline {
+                    outline.set_bookmark(at);
+                }
             }
         }
     }
@@ -94,7 +100,9 @@ impl KeyTruth {
     /// Forgets the versions that no longer exist. Returns for each record whether a question may still name its events.
     fn forget_versions(&mut self, spent: &mut Spent) -> ByRecord<bool> {
         let Log { writes, ended, .. } = &mut self.log;
-        (0..writes.len()).for_each(|at| prefetch_entry(writes, at));
+        for at in 0..writes.len() {
+            prefetch_entry(writes, at);
+        }
         writes.iter().filter_map(|write| write.version.as_ref()).for_each(WeakVersion::prefetch);
         let mut is_asked_for: ByRecord<bool> = smallvec![false; writes.len()];
         for (at, write) in writes.iter_mut().enumerate() {
@@ -109,10 +117,13 @@ impl KeyTruth {
                 is_asked_for[at] = true;
                 is_asked_for[index_of(write.put)] = true;
             } else {
-                (write.timing, write.rare) = (None, None);
+                write.timing = None;
+                write.rare = None;
             }
         }
-        self.deletes().iter().for_each(|delete| is_asked_for[index_of(delete.put)] = true);
+        for delete in self.deletes() {
+            is_asked_for[index_of(delete.put)] = true;
+        }
         is_asked_for
     }
 
@@ -131,7 +142,9 @@ impl KeyTruth {
             visit(&mut deletes.all);
             visit(&mut deletes.erased);
             visit(&mut deletes.discarded.seen);
-            deletes.last.iter_mut().for_each(|delete| visit(&mut delete.past));
+            for delete in &mut deletes.last {
+                visit(&mut delete.past);
+            }
         }
         if let Some(causes) = &mut self.loss_causes {
             causes.sets().for_each(&mut visit);
@@ -151,9 +164,11 @@ impl KeyTruth {
     fn sets_of_each(&mut self) -> ByRecord<u64> {
         let mut sums: ByRecord<u64> = smallvec![0; self.log.writes.len() + 1];
         let changes = &mut sums[..];
-        let (mut number, mut weighing) = (0, Weighing::default());
+        let mut number = 0;
+        let mut weighing = Weighing::default();
         let mut add = |run: Range<Event>, bits: u64| {
-            let (first, behind) = (index_of(run.start + 1), index_of(run.end + 1));
+            let first = index_of(run.start + 1);
+            let behind = index_of(run.end + 1);
             changes[first] = changes[first].wrapping_add(bits);
             changes[behind] = changes[behind].wrapping_sub(bits);
         };
@@ -185,12 +200,16 @@ impl Log {
         let mut kept = 0;
         let mut kept_before = Vec::with_capacity(2 * writes.len() + 1);
         for at in 0..writes.len() {
-            let (write, before) = (&writes[at], 2 * kept as Event);
-            let (acked, has_version) = (write.acked, write.version.is_some());
-            let first = match () {
-                () if is_asked_for[at] => Some(kept),
-                () if acked == 0 => None,
-                () => Some(*united.entry((in_sets[at], write.content, write.early_loss)).or_insert(kept)),
+            let write = &writes[at];
+            let before = 2 * kept as Event;
+            let acked = write.acked;
+            let has_version = write.version.is_some();
+            let first = if is_asked_for[at] {
+                Some(kept)
+            } else if acked == 0 {
+                None
+            } else {
+                Some(*united.entry((in_sets[at], write.content, write.early_loss)).or_insert(kept))
             };
             match first {
                 Some(first) if first < kept => writes[first].acked += acked,

@@ -77,7 +77,8 @@ impl Log {
     #[inline(always)]
     pub fn set_version(&mut self, at: usize, version: &Version) -> &mut Write {
         let write = &mut self.writes[at];
-        (write.version, write.dot) = (Some(version.weak()), version.dot());
+        write.version = Some(version.weak());
+        write.dot = version.dot();
         version.set_bookmark(at);
         write
     }

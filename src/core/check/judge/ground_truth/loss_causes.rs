@@ -41,7 +41,9 @@ impl LossCauses {
     /// The puts that have any cause.
     pub fn at_risk(&self, memo: &Memo) -> Past {
         let mut all = Past::default();
-        self.by_cause.iter().for_each(|(_, puts)| all.merge(puts, memo));
+        for (_, puts) in &self.by_cause {
+            all.merge(puts, memo);
+        }
         all
     }
 
@@ -117,17 +119,21 @@ impl KeyTruth {
         let Write { put, past, .. } = &self.log.writes[index_of(version)];
         let others = winner.and_then(|winner| self.log.find(winner)).map(|winner| past.without(&winner.puts(), memo));
         let past = others.as_ref().unwrap_or(past);
-        causes
-            .sets()
-            .for_each(|puts| if puts.has(*put) { puts.merge(past, memo) } else { *puts = puts.without(past, memo) });
+        for puts in causes.sets() {
+            if puts.has(*put) {
+                puts.merge(past, memo)
+            } else {
+                *puts = puts.without(past, memo)
+            };
+        }
         causes.by_cause.retain(|(_, puts)| !puts.is_empty());
         self.log.may_have_lost |= causes.first_of(*put).is_some();
         if causes.by_cause.is_empty() && causes.overwritten.is_empty() {
             self.loss_causes = None;
         } else if causes.found_gone.has(*put) {
-            let mut own = Past::default();
-            own.add(*put);
-            causes.found_gone = causes.found_gone.without(&own, memo);
+            let mut only_this_put = Past::default();
+            only_this_put.add(*put);
+            causes.found_gone = causes.found_gone.without(&only_this_put, memo);
         }
     }
 }

@@ -36,17 +36,17 @@ impl Effects {
 impl KeyTruth {
     /// What these versions stand for, and with `tombstones_go` the tombstones that were discarded.
     pub fn effects_of<'a>(&self, held: impl Iterator<Item = &'a Version>, tombstones_go: bool, memo: &Memo) -> Effects {
-        let deletes = self.deletes.as_ref().filter(|_| tombstones_go);
+        let deletes = if tombstones_go { self.deletes.as_ref() } else { None };
         let mut effects = deletes.map_or_else(Effects::default, |deletes| deletes.discarded.clone());
         // Replicas mostly hold the very same version.
         let mut last: Option<&Version> = None;
-        held.for_each(|version| {
+        for version in held {
             if !last.replace(version).is_some_and(|last| last.same(version))
                 && let Some(write) = self.find(version)
             {
                 effects.add(write, write.overwrites(), memo);
-            }
-        });
+            };
+        }
         effects
     }
 
@@ -78,9 +78,9 @@ impl KeyTruth {
     /// The bound of a version that has just been made of a request.
     pub(super) fn overwrites_of(&self, made: &Made<'_>, request: &Write) -> Event {
         let read = made.context.iter().filter_map(|version| self.find(version)).map(Write::overwrites);
-        let own =
+        let overwritten =
             if request.remembered_until > self.log.ended { request.overwrites() } else { self.of_forgotten(made) };
-        read.max().unwrap_or(0).min(self.log.next_event()).max(own)
+        read.max().unwrap_or(0).min(self.log.next_event()).max(overwritten)
     }
 
     /// A coordinator is very late. If the put was settled meanwhile, that was before the remembered requests ended.
@@ -88,10 +88,12 @@ impl KeyTruth {
     fn of_forgotten(&self, made: &Made<'_>) -> Event {
         let is_of_update = !made.op.number().is_multiple_of(2);
         let oldest = self.log.oldest_request();
-        match () {
-            () if is_of_update || !made.may_overwrite => 0,
-            () if made.is_unsettled => UNSETTLED,
-            () => oldest.map_or(self.log.next_event(), |write| write.put),
+        if is_of_update || !made.may_overwrite {
+            0
+        } else if made.is_unsettled {
+            UNSETTLED
+        } else {
+            oldest.map_or(self.log.next_event(), |write| write.put)
         }
     }
 }

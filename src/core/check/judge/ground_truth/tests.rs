@@ -138,15 +138,15 @@ fn with_a_version_goes_all_that_only_it_had_seen() {
 #[test]
 fn two_versions_of_one_put_stand_for_each_other_and_have_not_seen_each_other() {
     let mut story = Story::new(Scheme::Dotted);
-    let (one, _) = story.made(0, &[]);
+    let (first, _) = story.made(0, &[]);
     let (other, flaws) = story.made_again(1, &[]);
     assert!(flaws.misordered.is_none());
     story.ack(&other);
-    assert_eq!([story.lost_without(&[&one]), story.lost_without(&[&other]), story.lost_without(&[])], [0, 0, 1]);
-    let (one, other) = (story.key().find(&one), story.key().find(&other));
-    let (one, other) = (one.expect("it is held"), other.expect("it is held"));
-    assert!(!one.past.has(other.event) && !other.past.has(one.event));
-    assert!(!story.key().replaced.has(one.event));
+    assert_eq!([story.lost_without(&[&first]), story.lost_without(&[&other]), story.lost_without(&[])], [0, 0, 1]);
+    let (left, right) = (story.key().find(&first), story.key().find(&other));
+    let (left, right) = (left.expect("it is held"), right.expect("it is held"));
+    assert!(!left.past.has(right.event) && !right.past.has(left.event));
+    assert!(!story.key().replaced.has(left.event));
 }
 
 #[test]
@@ -250,7 +250,9 @@ fn a_version_is_found_whatever_its_bookmark_says() {
 #[test]
 fn a_record_has_room_for_any_number_of_holders_and_answers() {
     let mut write = Write::new(OpId(0), 0);
-    [4, 4, 0, 1, 2, 3, 2, 0].into_iter().for_each(|node| write.add_holder(NodeId(node)));
+    for node in [4, 4, 0, 1, 2, 3, 2, 0] {
+        write.add_holder(NodeId(node));
+    }
     assert_eq!(write.stored_by().map(|node| node.0).collect::<Vec<_>>(), [4, 0, 1, 2, 3]);
     let is_first =
         [(0, 0), (1, 0), (0, 1), (0, 0), (1, 0)].map(|(node, attempt)| write.add_answer((NodeId(node), attempt)));

@@ -169,8 +169,8 @@ impl Write {
 
     #[inline(always)]
     pub(super) fn is_of(&self, version: &Version) -> bool {
-        self.version.as_ref().is_some_and(|own| own.is(version))
-            || self.outline.as_ref().is_some_and(|own| own.same(version))
+        self.version.as_ref().is_some_and(|made| made.is(version))
+            || self.outline.as_ref().is_some_and(|outline| outline.same(version))
     }
 
     pub(super) fn was_made(&self) -> bool {
@@ -240,7 +240,8 @@ impl Write {
         if self.answered_by == NOBODY
             && let Ok(attempt) = u8::try_from(answer.1)
         {
-            (self.answered_by, self.answered_attempt) = (answer.0, attempt);
+            self.answered_by = answer.0;
+            self.answered_attempt = attempt;
             return true;
         }
         let is_first =

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::rc::Rc;
 
-use super::tree::{Memo, Place, Tree};
+use super::tree::{Memo, Tree, TreePosition};
 use super::{BITS, Earlier, Event, Past, each_run};
 use crate::kernel::map::Map;
 
@@ -12,7 +12,7 @@ use crate::kernel::map::Map;
 #[derive(Default)]
 pub struct Weighing {
     /// By place and hash, so the highest come last.
-    waiting: BTreeMap<(Place, u64), (Tree, u64)>,
+    waiting: BTreeMap<(TreePosition, u64), (Tree, u64)>,
 }
 
 impl Weighing {
@@ -26,7 +26,7 @@ impl Weighing {
     }
 
     #[inline(never)]
-    fn put_off(&mut self, tree: &Tree, place: Place, weight: u64) {
+    fn put_off(&mut self, tree: &Tree, place: TreePosition, weight: u64) {
         let (_, sum) = self.waiting.entry((place, tree.hash())).or_insert_with(|| (tree.clone(), 0));
         *sum = sum.wrapping_add(weight);
     }
@@ -49,7 +49,7 @@ pub struct Renumbering<'a> {
     kept_before: &'a [Event],
     memo: &'a Memo,
     /// What has become of each tree, by place and hash.
-    renumbered: Map<(Place, u64), Past>,
+    renumbered: Map<(TreePosition, u64), Past>,
     /// The results by length and hash, so that equal ones share their memory.
     shared: Map<(u32, u64), Rc<Earlier>>,
 }
@@ -71,9 +71,10 @@ impl<'a> Renumbering<'a> {
     }
 
     #[inline(always)]
-    fn add_word(&self, set: &mut Past, word: u64, place: Place) {
+    fn add_word(&self, set: &mut Past, word: u64, place: TreePosition) {
         each_run(word, place, |run| {
-            let (first, behind) = (self.kept_before[run.start as usize], self.kept_before[run.end as usize]);
+            let first = self.kept_before[run.start as usize];
+            let behind = self.kept_before[run.end as usize];
             let room = BITS - first % BITS;
             match behind - first {
                 0 => {}
@@ -88,7 +89,7 @@ impl<'a> Renumbering<'a> {
         });
     }
 
-    fn of_tree(&mut self, tree: &Tree, place: Place) -> Past {
+    fn of_tree(&mut self, tree: &Tree, place: TreePosition) -> Past {
         if let Some(known) = self.renumbered.get(&(place, tree.hash())) {
             return known.clone();
         }

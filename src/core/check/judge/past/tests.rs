@@ -48,7 +48,9 @@ const ENDS: [Event; 6] = [10, 64, 66, 130, 600, 5000];
 #[test]
 fn unions_and_differences_are_those_of_plain_sets() {
     for (seed, end) in (0..60).zip(ENDS.into_iter().cycle()) {
-        drawn(seed, end).iter().for_each(|(set, plain)| assert_same(set, plain, end));
+        for (set, plain) in drawn(seed, end).iter() {
+            assert_same(set, plain, end);
+        }
     }
 }
 
@@ -60,7 +62,9 @@ fn an_event_weighs_what_the_sets_weigh_that_have_it() {
         let mut weighing = Weighing::default();
         for ((set, plain), weight) in drawn(1, end).iter().zip(1..) {
             weighing.weigh(set, weight, &mut add);
-            plain.iter().for_each(|&event| expected[event as usize] += weight);
+            for &event in plain.iter() {
+                expected[event as usize] += weight;
+            }
         }
         weighing.finish(add);
         assert_eq!(sums, expected);
@@ -72,7 +76,9 @@ fn numbers_are_given_anew_without_those_that_went() {
     for (seed, end) in (0..18).zip(ENDS.into_iter().cycle()) {
         // An event goes, stays, or takes over the number of its neighbour as well.
         let mut kept_before = vec![0];
-        (0..end).for_each(|at| kept_before.push(kept_before[at as usize] + (derive(seed, at.into()) % 3) as Event));
+        for at in 0..end {
+            kept_before.push(kept_before[at as usize] + (derive(seed, at.into()) % 3) as Event);
+        }
         let memo = Memo::default();
         let mut renumbering = Renumbering::new(&kept_before, &memo);
         for (mut set, plain) in drawn(seed, end) {

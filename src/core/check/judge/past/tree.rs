@@ -36,15 +36,15 @@ impl Operation {
 
 /// Where a tree lies within a set.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub(super) struct Place {
+pub(super) struct TreePosition {
     pub height: u32,
     pub first_word: u32,
 }
 
-impl Place {
-    pub fn half(self, side: usize) -> Place {
+impl TreePosition {
+    pub fn half(self, side: usize) -> TreePosition {
         let height = self.height - 1;
-        Place { height, first_word: self.first_word + ((side as u32) << height) }
+        TreePosition { height, first_word: self.first_word + ((side as u32) << height) }
     }
 }
 
@@ -61,8 +61,8 @@ type Remembered = Option<((Operation, u64, u64), Tree)>;
 #[derive(Default)]
 pub struct Memo(RefCell<Vec<Remembered>>);
 
-fn hash_of(one: u64, other: u64) -> u64 {
-    xxh3_64([one, other].map(u64::to_le_bytes).as_flattened())
+fn hash_of(left: u64, right: u64) -> u64 {
+    xxh3_64([left, right].map(u64::to_le_bytes).as_flattened())
 }
 
 impl Tree {
@@ -82,9 +82,9 @@ impl Tree {
         match words {
             0 => Tree::EMPTY,
             _ if words >= 1 << height => Tree::FULL,
-            _ => {
-                Tree::of_halves([words, words.saturating_sub(1 << (height - 1))].map(|it| Tree::filled(height - 1, it)))
-            }
+            _ => Tree::of_halves(
+                [words, words.saturating_sub(1 << (height - 1))].map(|count| Tree::filled(height - 1, count)),
+            ),
         }
     }
 
@@ -112,7 +112,14 @@ impl Tree {
     }
 
     /// Adds or removes a tree that may be lower. Returns `None` if that changes nothing.
-    pub fn changed(&self, height: u32, operation: Operation, part: &Tree, place: Place, memo: &Memo) -> Option<Tree> {
+    pub fn changed(
+        &self,
+        height: u32,
+        operation: Operation,
+        part: &Tree,
+        place: TreePosition,
+        memo: &Memo,
+    ) -> Option<Tree> {
         if height == place.height {
             return Some(self.combined(height, operation, part, memo)).filter(|tree| tree.hash() != self.hash());
         }

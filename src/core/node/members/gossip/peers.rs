@@ -29,12 +29,19 @@ impl Gossip {
         {
             return Some(peer);
         }
-        let drawn = (0..DRAWS_MAX).map(|_| NodeId(stream.below(u64::from(nodes)) as u32)).find(may_choose);
-        drawn.or_else(|| {
-            // All draws have missed, so few of the run's nodes are eligible, and listing them is worth the cost.
-            let peers: Vec<NodeId> = (0..nodes).map(NodeId).filter(may_choose).collect();
-            (!peers.is_empty()).then(|| peers[stream.below(peers.len() as u64) as usize])
-        })
+        for _ in 0..DRAWS_MAX {
+            let node = NodeId(stream.below(u64::from(nodes)) as u32);
+            if may_choose(&node) {
+                return Some(node);
+            }
+        }
+
+        // All draws have missed, so few of the run's nodes are eligible, and listing them is worth the cost.
+        let peers: Vec<NodeId> = (0..nodes).map(NodeId).filter(may_choose).collect();
+        if peers.is_empty() {
+            return None;
+        }
+        Some(peers[stream.below(peers.len() as u64) as usize])
     }
 }
 

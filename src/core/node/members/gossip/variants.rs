@@ -31,7 +31,10 @@ impl Gossip {
         difference: Difference,
         together: bool,
     ) -> (View, Difference) {
-        let mine = self.snapshot.as_ref().filter(|_| together).unwrap_or(&cx.disk.view).clone();
+        let mine = match &self.snapshot {
+            Some(snapshot) if together => snapshot.clone(),
+            _ => cx.disk.view.clone(),
+        };
         let lacking = if mine == cx.disk.view { difference } else { mine.difference(theirs) };
         (mine, lacking)
     }

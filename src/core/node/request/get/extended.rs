@@ -31,8 +31,9 @@ impl Requests {
             return cx.out.answer(header, without_data(cx, Outcome::TooFewReplicas));
         };
         let may_hedge = spares::reserve_spares(self, cx, header, &mut plan);
-        let hedge_after =
-            spares::delay_of_hedge(self, cx, header.op, &plan.targets, profile.timeout).filter(|_| may_hedge);
+        // A read that cannot hedge still feeds the measured delay.
+        let delay = spares::delay_of_hedge(self, cx, header.op, &plan.targets, profile.timeout);
+        let hedge_after = if may_hedge { delay } else { None };
         let target_count = plan.targets.len();
         let work = Work::Get(Read::new(draws_repair(cx, header)));
         let request = Request::new(header, profile.r, cx.now, (plan.targets, plan.next), work);
@@ -59,7 +60,9 @@ impl Requests {
             set_later_timer(cx, id, request);
         }
         let is_wider = profile(cx, request.header.profile).n > cx.shared.config.n;
-        places.iter().for_each(|&place| self.ask_target(cx, id, place, is_wider));
+        for &place in places {
+            self.ask_target(cx, id, place, is_wider);
+        }
     }
 
     /// Begins the second round of a digest read, in which every target that has not failed is asked for the full value.

@@ -83,7 +83,9 @@ impl Requests {
         if let Some(trips) = &mut self.round_trips {
             trips.answered(cx.now, id, from, load.is_none());
         }
-        if let Some(scores) = self.scores.as_mut().filter(|_| is_awaited) {
+        if let Some(scores) = self.scores.as_mut()
+            && is_awaited
+        {
             scores.answered(cx.now, id, from, load.is_none());
         }
         is_awaited

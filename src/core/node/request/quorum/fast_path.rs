@@ -18,6 +18,8 @@ pub(super) fn applies(rules: TargetRules<'_>, n: usize, healthy: &impl Fn(NodeId
 #[inline(always)]
 pub(super) fn owners(rules: TargetRules<'_>, n: usize) -> Targets {
     let mut owners = [target(rules, rules.list[0], None); INLINE];
-    owners.iter_mut().zip(&rules.list[..n]).for_each(|(target, &node)| target.node = node);
+    for (target, &node) in owners.iter_mut().zip(&rules.list[..n]) {
+        target.node = node;
+    }
     Targets::from_buf_and_len(owners, n)
 }

@@ -28,7 +28,8 @@ impl Decimal {
         if whole == 0 {
             return None;
         }
-        let (mut fraction, mut rest) = ("", &text[whole..]);
+        let mut fraction = "";
+        let mut rest = &text[whole..];
         if let Some(behind) = rest.strip_prefix('.') {
             let length = digits_of(behind);
             if length == 0 {
@@ -70,8 +71,8 @@ impl Decimal {
 
     pub fn sum(self, other: Decimal) -> Decimal {
         let scale = self.scale.max(other.scale);
-        let [one, other] = [self, other].map(|number| number.shifted(scale as i32).digits);
-        one.checked_add(other).map_or(Decimal::whole(u128::MAX), |digits| Decimal { digits, scale })
+        let [left, right] = [self, other].map(|number| number.shifted(scale as i32).digits);
+        left.checked_add(right).map_or(Decimal::whole(u128::MAX), |digits| Decimal { digits, scale })
     }
 
     pub fn floor(self) -> u128 {

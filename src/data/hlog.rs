@@ -9,8 +9,9 @@ use crate::measure::histogram::Histogram;
 
 /// One interval for each tagged histogram of nanoseconds. No tag has a comma.
 pub fn write(comment: &str, from: Duration, length: Duration, all: &[(String, &Histogram<11>)]) -> Vec<u8> {
-    let (mut bytes, mut serializer, mut builder) =
-        (Vec::new(), V2DeflateSerializer::new(), IntervalLogWriterBuilder::new());
+    let mut bytes = Vec::new();
+    let mut serializer = V2DeflateSerializer::new();
+    let mut builder = IntervalLogWriterBuilder::new();
     let mut log =
         builder.add_comment(comment).begin_log_with(&mut bytes, &mut serializer).expect("memory does not fail");
     for (tag, histogram) in all {

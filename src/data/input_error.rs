@@ -109,8 +109,8 @@ impl fmt::Display for InputError {
             write!(f, "{field}: ")?;
         }
         match reason {
-            Reason::Ambiguous { what, readings: [one, other] } => {
-                write!(f, "{what} is ambiguous; write {one:?} or {other:?}")?
+            Reason::Ambiguous { what, readings: [left, right] } => {
+                write!(f, "{what} is ambiguous; write {left:?} or {right:?}")?
             }
             Reason::OverLimit { limit, unit } => write!(f, "more than the limit of {limit} {unit}")?,
             Reason::Unknown { kind, name } => write!(f, "unknown {kind} {name:?}")?,

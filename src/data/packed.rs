@@ -79,7 +79,8 @@ impl Packer {
             return self.tagged(Kind::Other, index.expect("it is no number") as u64);
         };
         let is = |float: f64| float.to_bits() == number.to_bits();
-        let (whole, millionths) = (number as u64, (number * 1e6).round() as u64);
+        let whole = number as u64;
+        let millionths = (number * 1e6).round() as u64;
         // Larger integers would take at least as many characters as a float.
         if whole < 1 << 50 && is(whole as f64) {
             self.tagged(Kind::Whole, whole);
@@ -93,14 +94,17 @@ impl Packer {
         } else {
             let bits = number.to_bits();
             self.tagged(Kind::Float, bits >> FLOAT);
-            (0..FLOAT).step_by(6).for_each(|from| self.digit(bits >> from));
+            for from in (0..FLOAT).step_by(6) {
+                self.digit(bits >> from);
+            }
         }
     }
 
     /// Appends values in the order of `vocabulary`, marking the metrics that have no value.
     pub fn values(&mut self, vocabulary: &[Metric], values: &[(Metric, MetricValue)]) {
         let mut values = values.iter().peekable();
-        let (mut last, mut pending) = (None, (Kind::Absent, 0));
+        let mut last = None;
+        let mut pending = (Kind::Absent, 0);
         for metric in vocabulary {
             let value = values.next_if(|(known, _)| known == metric).map(|(_, value)| *value);
             let kind = match value {
@@ -132,17 +136,18 @@ impl Packer {
 }
 
 /// Whether two values are the same to the last bit.
-fn is_same(one: MetricValue, other: MetricValue) -> bool {
-    match (one, other) {
-        (MetricValue::Number(one), MetricValue::Number(other)) => one.to_bits() == other.to_bits(),
-        _ => one == other,
+fn is_same(left: MetricValue, right: MetricValue) -> bool {
+    match (left, right) {
+        (MetricValue::Number(number), MetricValue::Number(right)) => number.to_bits() == right.to_bits(),
+        _ => left == right,
     }
 }
 
 /// Finds, by continued fractions, a ratio of integers that equals this float exactly and is shorter to encode.
 fn ratio(number: f64) -> Option<(u64, u64)> {
     const MOST: f64 = (1u64 << 24) as f64;
-    let (mut before, mut now) = ((0.0, 1.0), (1.0, 0.0));
+    let mut before = (0.0, 1.0);
+    let mut now = (1.0, 0.0);
     let mut rest = number;
     while (0.0..MOST).contains(&rest) {
         let whole = rest.floor();
@@ -185,7 +190,8 @@ impl<'a> Unpacker<'a> {
 
     /// Reads an integer.
     pub fn whole(&mut self) -> Option<u64> {
-        let (mut number, mut at) = (0u64, 0);
+        let mut number = 0u64;
+        let mut at = 0;
         loop {
             let digit = self.digit()?;
             let bits = digit % 32;

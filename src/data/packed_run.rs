@@ -46,7 +46,8 @@ pub enum Column {
 
 /// Separates the values of this build's metrics, in its order, from the others.
 pub fn split(stored: Vec<(Column, MetricValue)>) -> (Values, UnknownValues) {
-    let (mut known, mut unknown) = (Vec::with_capacity(stored.len()), Vec::new());
+    let mut known = Vec::with_capacity(stored.len());
+    let mut unknown = Vec::new();
     for (column, value) in stored {
         match column {
             Column::Known(metric) => known.push((metric, value)),
@@ -71,7 +72,9 @@ pub fn unpack_answers(text: &str) -> Option<Vec<MetricValue>> {
 /// Packs a latency histogram as the gaps between its occupied buckets, and the counts that differ from one.
 pub fn pack_latency(to: &mut Packer, ((kind, outcome), cells): (&(usize, usize), &Buckets)) {
     let head = [*kind as u64, *outcome as u64, cells.min, cells.max, cells.cells.len() as u64];
-    head.into_iter().for_each(|number| to.whole(number));
+    for number in head {
+        to.whole(number);
+    }
     let mut last = 0;
     for (cell, count) in &cells.cells {
         to.whole(((cell - last) as u64) << 1 | u64::from(*count > 1));
@@ -94,9 +97,11 @@ fn next_cell(last: usize, step: u64, greatest: usize) -> Option<usize> {
 
 pub fn unpack_latency(text: &str) -> Option<BTreeMap<(usize, usize), Buckets>> {
     let greatest = Histogram::<11>::cell(LARGEST);
-    let (mut from, mut all) = (Unpacker::new(text), BTreeMap::new());
+    let mut from = Unpacker::new(text);
+    let mut all = BTreeMap::new();
     while !from.is_over() {
-        let (kind, outcome) = (from.whole()? as usize, from.whole()? as usize);
+        let kind = from.whole()? as usize;
+        let outcome = from.whole()? as usize;
         let mut cells = Buckets { min: from.whole()?, max: from.whole()?, ..Buckets::default() };
         let mut last = 0;
         for _ in 0..from.whole()? {
@@ -107,7 +112,10 @@ pub fn unpack_latency(text: &str) -> Option<BTreeMap<(usize, usize), Buckets>> {
             cells.cells.push((last, count));
         }
         let is_sound = kind < OpClass::ALL.len() && outcome < OUTCOMES && cells.min <= cells.max;
-        all.insert(Some((kind, outcome)).filter(|_| is_sound)?, cells);
+        if !is_sound {
+            return None;
+        }
+        all.insert((kind, outcome), cells);
     }
     Some(all)
 }
@@ -124,10 +132,9 @@ pub fn pack_freshness(to: &mut Packer, freshness: &Freshness) {
     for (cell, [fresh, reads]) in cells {
         let stale = reads - fresh;
         to.whole(((cell - last) as u64) << 2 | u64::from(reads > 1) << 1 | u64::from(stale > 0));
-        [(reads, 1), (stale, 0)]
-            .into_iter()
-            .filter(|(count, usual)| count > usual)
-            .for_each(|(count, _)| to.whole(count));
+        for (count, _) in [(reads, 1), (stale, 0)].into_iter().filter(|(count, usual)| count > usual) {
+            to.whole(count);
+        }
         last = cell;
     }
     for (threshold, pairs) in thresholds {
@@ -140,8 +147,11 @@ pub fn pack_freshness(to: &mut Packer, freshness: &Freshness) {
 }
 
 pub fn unpack_freshness(text: &str) -> Option<Freshness> {
-    let (mut from, mut freshness) = (Unpacker::new(text), Freshness::default());
-    let (mut last, mut reads, mut pairs) = (0, 0u64, 0u64);
+    let mut from = Unpacker::new(text);
+    let mut freshness = Freshness::default();
+    let mut last = 0;
+    let mut reads = 0u64;
+    let mut pairs = 0u64;
     for _ in 0..if from.is_over() { 0 } else { from.whole()? } {
         let step = from.whole()?;
         last = next_cell(last, step >> 2, Freshness::last_cell())?;
@@ -151,7 +161,8 @@ pub fn unpack_freshness(text: &str) -> Option<Freshness> {
         freshness.add_cell(last, [here.checked_sub(stale)?, here]);
     }
     while !from.is_over() {
-        let (count, other) = (from.whole()?, from.whole()?);
+        let count = from.whole()?;
+        let other = from.whole()?;
         let (threshold, count) =
             if count == 0 { (Threshold::Never, other) } else { (Threshold::From(Span(other)), count) };
         pairs = pairs.checked_add(count).filter(|pairs| is_count(*pairs))?;
@@ -188,13 +199,13 @@ pub fn unpack_samples(text: &str) -> Option<Samples> {
 }
 
 pub fn pack_series(to: &mut Packer, values: &[BucketValue]) {
-    for one in values {
-        to.value(one.value);
-        to.whole(one.samples);
-        to.value(MetricValue::Number(one.weight));
-        to.whole(one.failed);
-        if one.failed > 0 {
-            to.value(one.with_failures_last.map_or(MetricValue::NothingToMeasure, MetricValue::Number));
+    for bucket in values {
+        to.value(bucket.value);
+        to.whole(bucket.samples);
+        to.value(MetricValue::Number(bucket.weight));
+        to.whole(bucket.failed);
+        if bucket.failed > 0 {
+            to.value(bucket.with_failures_last.map_or(MetricValue::NothingToMeasure, MetricValue::Number));
         }
     }
 }
@@ -203,12 +214,13 @@ pub fn pack_series(to: &mut Packer, values: &[BucketValue]) {
 pub fn unpack_series(text: &str, has_weights: bool) -> Option<Vec<BucketValue>> {
     let mut from = Unpacker::new(text);
     let bucket = |from: &mut Unpacker| {
-        let mut one = BucketValue::new(from.value()?, from.whole()?);
+        let mut bucket = BucketValue::new(from.value()?, from.whole()?);
         if has_weights {
-            (one.weight, one.failed) = (from.value()?.number()?, from.whole()?);
-            one.with_failures_last = if one.failed > 0 { from.value()?.number() } else { None };
+            bucket.weight = from.value()?.number()?;
+            bucket.failed = from.whole()?;
+            bucket.with_failures_last = if bucket.failed > 0 { from.value()?.number() } else { None };
         }
-        Some(one)
+        Some(bucket)
     };
     std::iter::from_fn(|| (!from.is_over()).then(|| bucket(&mut from))).collect()
 }

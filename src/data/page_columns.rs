@@ -69,7 +69,9 @@ impl Column {
             return json!([self.form.name(), self.codes]);
         }
         let mut bytes = Vec::with_capacity(self.codes.len());
-        self.codes.iter().for_each(|code| varint(*code, &mut bytes));
+        for code in &self.codes {
+            varint(*code, &mut bytes);
+        }
         json!([self.form.name(), packed(&bytes)])
     }
 }
@@ -91,7 +93,9 @@ fn varint(mut code: u64, bytes: &mut Vec<u8>) {
 /// Not generic, so that it is optimised whichever crate calls.
 #[inline(never)]
 fn push_row(columns: &mut [Column], row: &[i64]) {
-    columns.iter_mut().zip(row).for_each(|(column, number)| column.push(*number));
+    for (column, number) in columns.iter_mut().zip(row) {
+        column.push(*number);
+    }
 }
 
 /// The numbers by which an HTML page refers to versions of values.
@@ -116,13 +120,16 @@ impl VersionNumbers {
 /// Rows of numbers as named columns.
 pub fn table<const N: usize>(columns: [(&str, Form); N], rows: impl Iterator<Item = [i64; N]>) -> Json {
     let mut filled = columns.map(|(_, form)| Column::new(form));
-    rows.for_each(|row| push_row(&mut filled, &row));
+    for row in rows {
+        push_row(&mut filled, &row);
+    }
     columns.iter().zip(&filled).map(|((name, _), column)| ((*name).to_string(), column.packed())).collect()
 }
 
 /// Encodes one list of numbers per row, as the lists' lengths and their concatenated numbers.
 pub fn lists<I: IntoIterator<Item = i64>>(form: Form, rows: impl Iterator<Item = I>) -> Json {
-    let (mut counts, mut items) = (Column::new(Form::Plain), Column::new(form));
+    let mut counts = Column::new(Form::Plain);
+    let mut items = Column::new(form);
     for row in rows {
         let mut count = 0;
         for item in row {

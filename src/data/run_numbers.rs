@@ -61,8 +61,10 @@ impl Columns {
     }
 
     pub fn push(&mut self, setting: u32, seed: u64, row: Vec<Option<f64>>) {
-        self.runs.push((setting, self.seeds.partition_point(|one| *one < seed) as u32));
-        self.columns.iter_mut().zip(row).for_each(|(column, number)| column.push(number.unwrap_or(f64::NAN)));
+        self.runs.push((setting, self.seeds.partition_point(|known| *known < seed) as u32));
+        for (column, number) in self.columns.iter_mut().zip(row) {
+            column.push(number.unwrap_or(f64::NAN));
+        }
     }
 
     /// The column at `index`, grouped by setting. Without an index, all values are missing.
@@ -78,6 +80,6 @@ impl Columns {
 /// Adds the values of the metrics that a list lacks, and keeps it in the order of the vocabulary.
 pub fn add_missing(known: &mut Vec<(Metric, MetricValue)>, more: &[(Metric, MetricValue)]) {
     known.extend_from_slice(more);
-    known.sort_by(|one, other| one.0.cmp(&other.0));
+    known.sort_by(|left, right| left.0.cmp(&right.0));
     known.dedup_by(|later, first| later.0 == first.0);
 }

@@ -65,7 +65,8 @@ pub fn read_file(path: &Path, limit: usize) -> Result<Vec<u8>, InputError> {
 /// The bytes of a stream. Reading stops as soon as the stream or one of its lines is too long.
 pub fn read_stream(mut reader: impl Read, limit: usize) -> Result<Vec<u8>, InputError> {
     const CHUNK: u64 = 1 << 20;
-    let (mut bytes, mut line_bytes) = (Vec::new(), 0);
+    let mut bytes = Vec::new();
+    let mut line_bytes = 0;
     loop {
         let count = reader.by_ref().take(CHUNK).read_to_end(&mut bytes)?;
         if count == 0 {
@@ -117,13 +118,19 @@ pub fn decode(mut bytes: Vec<u8>, limit: usize) -> Result<Text, InputError> {
 fn utf_16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Result<String, InputError> {
     let (units, rest) = bytes.as_chunks();
     let text: Result<String, _> = char::decode_utf16(units.iter().copied().map(unit)).collect();
-    text.ok().filter(|_| rest.is_empty()).ok_or_else(|| InputError::new("the UTF-16 text is damaged or cut off"))
+    match text {
+        Ok(text) if rest.is_empty() => Ok(text),
+        _ => Err(InputError::new("the UTF-16 text is damaged or cut off")),
+    }
 }
 
 fn utf_32(bytes: &[u8], unit: fn([u8; 4]) -> u32) -> Result<String, InputError> {
     let (units, rest) = bytes.as_chunks();
     let text: Option<String> = units.iter().map(|bytes| char::from_u32(unit(*bytes))).collect();
-    text.filter(|_| rest.is_empty()).ok_or_else(|| InputError::new("the UTF-32 text is damaged or cut off"))
+    match text {
+        Some(text) if rest.is_empty() => Ok(text),
+        _ => Err(InputError::new("the UTF-32 text is damaged or cut off")),
+    }
 }
 
 /// Decodes Windows-1252, the default of Excel and Windows PowerShell in western locales. A file that is partly UTF-8 is

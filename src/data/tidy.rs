@@ -71,15 +71,17 @@ impl<'a> Tidy<'a> {
 
     /// `run` has the cells of the setting, and the seed.
     pub fn slice(&mut self, run: &[String], narrow: &Narrow, values: &[(Metric, MetricValue)]) -> io::Result<()> {
-        let (window, step) = (narrow.window.clone().unwrap_or("all".into()), narrow.step.clone().unwrap_or_default());
-        let (start, mut rows) = (joined([run, &[window], &whose(narrow), &[step]].concat())?, Vec::new());
+        let window = narrow.window.clone().unwrap_or("all".into());
+        let step = narrow.step.clone().unwrap_or_default();
+        let start = joined([run, &[window], &whose(narrow), &[step]].concat())?;
+        let mut rows = Vec::new();
         for (metric, value) in values {
             let name =
                 self.metrics.entry(metric.clone()).or_insert_with(|| format!(",{metric},{},", metric.unit().name()));
             let least = if let MetricValue::AtLeast(least) = value { decimal(*least) } else { String::new() };
-            [&start, name.as_bytes(), cell(*value).as_bytes(), b",", least.as_bytes(), b"\n"]
-                .into_iter()
-                .for_each(|text| rows.extend_from_slice(text));
+            for text in [&start, name.as_bytes(), cell(*value).as_bytes(), b",", least.as_bytes(), b"\n"] {
+                rows.extend_from_slice(text);
+            }
         }
         self.out.write_all(&rows)
     }
@@ -93,14 +95,16 @@ impl<'a> Tidy<'a> {
         values: &[BucketValue],
     ) -> io::Result<()> {
         let metric = [query.metric.to_string(), query.metric.unit().name().into()];
-        let (start, mut rows) = (joined([run, &whose(&query.narrow), &metric].concat())?, Vec::new());
+        let start = joined([run, &whose(&query.narrow), &metric].concat())?;
+        let mut rows = Vec::new();
         let time = |bucket: u64| decimal(bucket.saturating_mul(bucket_ns).min(until_ns) as f64 / 1e6);
-        for (bucket, one) in (0..).zip(values) {
+        for (bucket, entry) in (0..).zip(values) {
             rows.extend_from_slice(&start);
             let [samples, failed] =
-                [one.samples, one.failed].map(|count| if count > 0 { count.to_string() } else { String::new() });
-            let weight = if one.weight > 0.0 { decimal(one.weight) } else { String::new() };
-            let (value, last) = (cell(one.value), one.with_failures_last.map(decimal).unwrap_or_default());
+                [entry.samples, entry.failed].map(|count| if count > 0 { count.to_string() } else { String::new() });
+            let weight = if entry.weight > 0.0 { decimal(entry.weight) } else { String::new() };
+            let value = cell(entry.value);
+            let last = entry.with_failures_last.map(decimal).unwrap_or_default();
             writeln!(rows, ",{},{},{value},{samples},{weight},{failed},{last}", time(bucket), time(bucket + 1))?;
         }
         self.out.write_all(&rows)

@@ -52,7 +52,8 @@ struct Mention<'a> {
 fn is_internal(keyspace: &str) -> bool {
     const OF_SYSTEM: &str = "auth auth_v2 distributed distributed_everywhere schema traces views virtual_schema backups \
                              replicated_keys cluster_metadata metrics accord";
-    let is_of_system = keyspace.strip_prefix("system_").is_some_and(|rest| OF_SYSTEM.split(' ').any(|own| own == rest));
+    let is_of_system =
+        keyspace.strip_prefix("system_").is_some_and(|rest| OF_SYSTEM.split(' ').any(|name| name == rest));
     keyspace == "system" || is_of_system || keyspace.starts_with("dse_")
 }
 
@@ -84,7 +85,9 @@ fn applied<'a>(
     statements: impl Iterator<Item = &'a Statement>,
     writer: &mut Writer,
 ) -> (Options<'a>, Option<&'a Place>) {
-    let (mut all, mut counter, mut created) = (Options::new(), None, None::<&Place>);
+    let mut all = Options::new();
+    let mut counter = None;
+    let mut created = None::<&Place>;
     for Statement { verb, options, has_counter, place, .. } in statements {
         match (verb, created) {
             (Verb::CreateIfNotExists, Some(first)) => {
@@ -93,7 +96,9 @@ fn applied<'a>(
             }
             (Verb::Create, Some(first)) => {
                 writer.leave_out("earlier CREATE", format!("{place} replaces it"), first);
-                (all, counter, created) = (Options::new(), None, Some(place));
+                all = Options::new();
+                counter = None;
+                created = Some(place);
             }
             (Verb::Create | Verb::CreateIfNotExists, None) => created = Some(place),
             (Verb::Drop, _) => (all, counter, created) = (Options::new(), None, None),
@@ -119,17 +124,17 @@ impl<'a> Schema<'a> {
             }
         }
         let declared: Vec<Mention<'_>> =
-            Vec::from_iter(contents.statements.iter().filter(|own| own.verb != Verb::Drop).map(|statement| {
-                match &statement.object {
+            Vec::from_iter(contents.statements.iter().filter(|statement| statement.verb != Verb::Drop).map(
+                |statement| match &statement.object {
                     Object::Keyspace(name) => Mention { keyspace: name, table: None, place: &statement.place },
                     Object::Table { keyspace, name } => {
                         Mention { keyspace, table: Some(name), place: &statement.place }
                     }
-                }
-            }));
+                },
+            ));
         // Latencies of a table that the schema does not have must not hide the schema.
-        let known: BTreeSet<_> = declared.iter().map(|own| (own.keyspace, own.table)).collect();
-        mentions.retain(|own| known.is_empty() || known.contains(&(own.keyspace, own.table)));
+        let known: BTreeSet<_> = declared.iter().map(|declaration| (declaration.keyspace, declaration.table)).collect();
+        mentions.retain(|mention| known.is_empty() || known.contains(&(mention.keyspace, mention.table)));
         mentions.extend(declared);
         let (wanted_keyspace, wanted_table) = match options.table.as_deref().and_then(|table| table.split_once('.')) {
             Some((keyspace, table)) => (Some(keyspace), Some(table)),
@@ -137,10 +142,11 @@ impl<'a> Schema<'a> {
         };
         let having: BTreeSet<&str> = mentions
             .iter()
-            .filter(|own| own.table.is_some() && own.table == wanted_table)
-            .map(|own| own.keyspace)
+            .filter(|mention| mention.table.is_some() && mention.table == wanted_table)
+            .map(|mention| mention.keyspace)
             .collect();
-        let mut keyspaces: Vec<(&str, &Place)> = mentions.iter().map(|own| (own.keyspace, own.place)).collect();
+        let mut keyspaces: Vec<(&str, &Place)> =
+            mentions.iter().map(|mention| (mention.keyspace, mention.place)).collect();
         keyspaces.retain(|(name, _)| !name.is_empty() && (wanted_keyspace.is_some() || !is_internal(name)));
         if wanted_keyspace.is_none() && keyspaces.iter().any(|(name, _)| having.contains(name)) {
             keyspaces.retain(|(name, _)| having.contains(name));
@@ -148,22 +154,22 @@ impl<'a> Schema<'a> {
         let for_tools = keyspaces_of_tools(contents);
         sort::by_key(&mut keyspaces, |(name, _)| for_tools.contains(name));
         let keyspace = pick("keyspace", &keyspaces, wanted_keyspace, writer)?;
-        let is_inside = |own: &str| own.is_empty() || Some(own) == keyspace;
+        let is_inside = |name: &str| name.is_empty() || Some(name) == keyspace;
         let tables: Vec<(&str, &Place)> = mentions
             .iter()
-            .filter(|own| is_inside(own.keyspace))
-            .filter_map(|own| Some((own.table?, own.place)))
+            .filter(|mention| is_inside(mention.keyspace))
+            .filter_map(|mention| Some((mention.table?, mention.place)))
             .collect();
         let table = pick("table", &tables, wanted_table, writer)?;
         let about = |is_chosen: &dyn Fn(&Object) -> bool| {
-            Vec::from_iter(contents.statements.iter().filter(|own| is_chosen(&own.object)))
+            Vec::from_iter(contents.statements.iter().filter(|statement| is_chosen(&statement.object)))
         };
         let of_keyspace = about(&|object| matches!(object, Object::Keyspace(name) if Some(name.as_str()) == keyspace));
         let of_table = about(
             &|object| matches!(object, Object::Table { keyspace, name } if is_inside(keyspace) && Some(name.as_str()) == table),
         );
-        let ((of_keyspace, _), (of_table, counter)) =
-            (applied(of_keyspace.into_iter(), writer), applied(of_table.into_iter(), writer));
+        let (of_keyspace, _) = applied(of_keyspace.into_iter(), writer);
+        let (of_table, counter) = applied(of_table.into_iter(), writer);
         Ok(Schema { keyspace, table, of_keyspace, of_table, counter })
     }
 
@@ -320,7 +326,8 @@ fn replication(
         return Err(InputError::new("more than 255 data centres"));
     }
     let class = entries.iter().find(|(key, _)| key == "class").and_then(|(_, class)| class.rsplit('.').next());
-    let (mut named, mut others) = (Vec::new(), None);
+    let mut named = Vec::new();
+    let mut others = None;
     for (key, text) in entries.iter().filter(|(key, _)| key != "class") {
         if let Some(list) = text.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')) {
             let racks: BTreeSet<&str> = list.split(',').filter(|rack| !rack.is_empty()).collect();
@@ -349,10 +356,13 @@ fn replication(
         (Some("NetworkTopologyStrategy"), Some(count)) if named.is_empty() => Ok(Copies::PerDataCentre(count)),
         (Some("NetworkTopologyStrategy"), _) if !named.is_empty() => {
             let known = topology.data_centres();
-            for name in known.iter().filter(|name| named.iter().all(|(own, _)| own != *name)).collect::<Vec<_>>() {
+            for name in known.iter().filter(|name| named.iter().all(|(listed, _)| listed != *name)).collect::<Vec<_>>()
+            {
                 named.extend(others.map(|count| (name.to_string(), count)));
             }
-            if let Some(count) = others.filter(|_| known.is_empty()) {
+            if let Some(count) = others
+                && known.is_empty()
+            {
                 let text = format!("{count} in every other data centre; add `nodetool status`, which names them");
                 writer.leave_out("replication_factor", text, place);
             }
@@ -399,21 +409,29 @@ impl Copies {
 
 /// `cluster.reads.hedge` for a value of `speculative_retry` in lower case.
 fn hedge(text: &str) -> Option<Json> {
-    let percentile = |text: &str| {
-        let percent: f64 = text.strip_suffix("percentile").or(text.strip_suffix('p'))?.parse().ok()?;
-        (percent > 0.0 && percent < 100.0).then(|| from_percent(percent))
-    };
-    let delay = |text: &str| parse_duration(text).ok().filter(|_| text.ends_with("ms")).map(time);
     let text = text.replace(' ', "");
     match text.strip_suffix(')').and_then(|call| call.split_once('(')) {
         Some((function, arguments)) => {
             let bound = [("min", "at_most"), ("max", "at_least")].into_iter().find(|(name, _)| *name == function)?.1;
-            let (one, other) = arguments.split_once(',')?;
-            let (percentile, delay) = (percentile(one).or(percentile(other))?, delay(one).or(delay(other))?);
+            let (left, right) = arguments.split_once(',')?;
+            let percentile = percentile(left).or(percentile(right))?;
+            let delay = delay(left).or(delay(right))?;
             Some(json!({ "percentile": percentile, bound: delay }))
         }
         None if text == "none" || text == "never" => Some(json!("never")),
         None if text == "always" => Some(json!("always")),
         None => percentile(&text).map(|percentile| json!({ "percentile": percentile })).or(delay(&text)),
     }
+}
+
+fn delay(text: &str) -> Option<Json> {
+    if !text.ends_with("ms") {
+        return None;
+    }
+    parse_duration(text).ok().map(time)
+}
+
+fn percentile(text: &str) -> Option<f64> {
+    let percent: f64 = text.strip_suffix("percentile").or(text.strip_suffix('p'))?.parse().ok()?;
+    (percent > 0.0 && percent < 100.0).then(|| from_percent(percent))
 }

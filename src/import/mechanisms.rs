@@ -40,32 +40,34 @@ pub(super) fn setting<'a>(contents: &'a Contents, name: &str) -> Option<&'a Sett
 
 pub(super) fn write(contents: &Contents, writer: &mut Writer) {
     let is_scylladb = writer.store == Store::ScyllaDb6;
-    let get = |name: &str| setting(contents, name).filter(|_| !(is_scylladb && is_cassandra_only(name)));
-    let is_off = |name: &str| get(name).filter(|own| own.value == SettingValue::Switch(false));
-    let is_word = |name: &str, word: &str| get(name).filter(|own| own.value == SettingValue::Word(word.into()));
+    let get = |name: &str| if is_scylladb && is_cassandra_only(name) { None } else { setting(contents, name) };
+    let is_off = |name: &str| get(name).filter(|setting| setting.value == SettingValue::Switch(false));
+    let is_word = |name: &str, word: &str| get(name).filter(|setting| setting.value == SettingValue::Word(word.into()));
     let simple_snitch = is_word("endpoint_snitch", "SimpleSnitch");
-    if let Some(own) = is_off("hinted_handoff_enabled") {
-        writer.take_field("hints", "cluster.hints", json!("off"), &own.place);
+    if let Some(found) = is_off("hinted_handoff_enabled") {
+        writer.take_field("hints", "cluster.hints", json!("off"), &found.place);
     }
-    if let Some(own) = is_off("auto_bootstrap") {
-        writer.take_field("joining nodes", "cluster.transfer.joins", json!("empty"), &own.place);
+    if let Some(found) = is_off("auto_bootstrap") {
+        writer.take_field("joining nodes", "cluster.transfer.joins", json!("empty"), &found.place);
     }
     if let Some(policy) = is_word("disk_failure_policy", "best_effort") {
         let text = "a node drops a failed disk, and answers without its data; here it stops";
         writer.leave_out("best_effort", text, &policy.place);
     }
-    if let Some(own) = is_word("disk_failure_policy", "ignore") {
-        writer.take_field("stop at a disk error", "cluster.storage.stops_on_error", json!(false), &own.place);
+    if let Some(found) = is_word("disk_failure_policy", "ignore") {
+        writer.take_field("stop at a disk error", "cluster.storage.stops_on_error", json!(false), &found.place);
     }
-    if let Some(own) = is_off("dynamic_snitch") {
+    if let Some(found) = is_off("dynamic_snitch") {
         let order = if simple_snitch.is_some() { "list" } else { "nearest" };
-        writer.take_field("order of replicas", "cluster.reads.order", json!(order), &own.place);
-    } else if let Some(own) = simple_snitch {
+        writer.take_field("order of replicas", "cluster.reads.order", json!(order), &found.place);
+    } else if let Some(found) = simple_snitch {
         let text = "it ranks replicas in ring order; here a coordinator prefers itself and its rack";
-        writer.leave_out("SimpleSnitch", text, &own.place);
+        writer.leave_out("SimpleSnitch", text, &found.place);
     }
     for (name, subject, path) in FIELDS {
-        get(name).inspect(|own| writer.take_field(subject, path, value(own), &own.place));
+        if let Some(found) = get(name) {
+            writer.take_field(subject, path, value(found), &found.place);
+        }
     }
     if !is_scylladb {
         write_workers(contents, writer);
@@ -73,37 +75,39 @@ pub(super) fn write(contents: &Contents, writer: &mut Writer) {
     if writer.store == Store::Cassandra41 {
         timeout_from_arrival(contents, writer);
     }
-    if let Some(own) = get("hinted_handoff_throttle") {
-        let rate = throughput(own);
-        writer.take("hint throttle", super::writer::shown(&rate), &own.place);
+    if let Some(found) = get("hinted_handoff_throttle") {
+        let rate = throughput(found);
+        writer.take("hint throttle", super::writer::shown(&rate), &found.place);
         writer.change("cluster.hints.throttle", if rate == "unlimited" { rate } else { json!({ "shared": rate }) });
     }
-    if let Some(own) = get("stream_throughput_outbound") {
-        writer.take_field("streaming", "cluster.transfer.throttle", throughput(own), &own.place);
+    if let Some(found) = get("stream_throughput_outbound") {
+        writer.take_field("streaming", "cluster.transfer.throttle", throughput(found), &found.place);
     }
     let group = is_word("commitlog_sync", "group");
-    if let Some(own) = is_word("commitlog_sync", "batch").or(group) {
-        writer.take_field("commit log flush", "cluster.storage.flush", json!("before_ack"), &own.place);
-        group.inspect(|own| {
-            writer.leave_out("group commit", "its wait counts only if the storage times include it", &own.place)
-        });
-    } else if let Some(own) = get("commitlog_sync_period") {
-        writer.take_field("commit log flush", "cluster.storage.flush", value(own), &own.place);
+    if let Some(found) = is_word("commitlog_sync", "batch").or(group) {
+        writer.take_field("commit log flush", "cluster.storage.flush", json!("before_ack"), &found.place);
+        if let Some(found) = group {
+            writer.leave_out("group commit", "its wait counts only if the storage times include it", &found.place);
+        }
+    } else if let Some(found) = get("commitlog_sync_period") {
+        writer.take_field("commit log flush", "cluster.storage.flush", value(found), &found.place);
     }
-    if let Some(own) = is_off("internode_timeout").filter(|_| !is_scylladb) {
+    if let Some(found) = is_off("internode_timeout")
+        && !is_scylladb
+    {
         writer.take_field(
             "deadlines at replicas",
             "cluster.coordination.propagates_deadline",
             json!(false),
-            &own.place,
+            &found.place,
         );
     }
-    if let Some(own) = get("hinted_handoff_enabled").filter(|own| matches!(own.value, SettingValue::Word(_))) {
-        writer.leave_out(&own.key, "hints are on in all data centres here", &own.place);
+    if let Some(found) = get("hinted_handoff_enabled").filter(|found| matches!(found.value, SettingValue::Word(_))) {
+        writer.leave_out(&found.key, "hints are on in all data centres here", &found.place);
     }
     let tablets = ["enable_tablets", "tablets_mode_for_new_keyspaces"].into_iter().find_map(get);
-    if let Some(own) = tablets.filter(|own| is_off(&own.key).or(is_word(&own.key, "disabled")).is_none()) {
-        writer.leave_out("tablets", TABLETS, &own.place);
+    if let Some(found) = tablets.filter(|found| is_off(&found.key).or(is_word(&found.key, "disabled")).is_none()) {
+        writer.leave_out("tablets", TABLETS, &found.place);
     }
     report_unused(contents, writer);
 }
@@ -112,8 +116,10 @@ pub(super) fn write(contents: &Contents, writer: &mut Writer) {
 fn write_workers(contents: &Contents, writer: &mut Writer) {
     let usual = writer.default("cluster.storage.workers");
     let [reads, writes] = ["concurrent_reads", "concurrent_writes"].map(|name| setting(contents, name));
-    let [for_reads, for_writes] = [reads, writes].map(|own| own.map_or(usual.clone(), value));
-    writes.inspect(|own| writer.take("write workers", &for_writes, &own.place));
+    let [for_reads, for_writes] = [reads, writes].map(|found| found.map_or(usual.clone(), value));
+    if let Some(found) = writes {
+        writer.take("write workers", &for_writes, &found.place);
+    }
     if for_writes != for_reads {
         writer.change("cluster.storage.write_workers", for_writes);
     }
@@ -123,16 +129,20 @@ fn write_workers(contents: &Contents, writer: &mut Writer) {
 /// version that has no such limit.
 fn timeout_from_arrival(contents: &Contents, writer: &mut Writer) {
     const PATH: &str = "cluster.coordination.admission.timeout";
-    if let Some(own) = setting(contents, "native_transport_timeout").filter(|_| writer.store == Store::Cassandra50) {
-        writer.change("cluster.membership.drain_timeout", value(own));
+    if let Some(found) = setting(contents, "native_transport_timeout")
+        && writer.store == Store::Cassandra50
+    {
+        writer.change("cluster.membership.drain_timeout", value(found));
     }
     let mut all_settings = contents.settings.iter().flat_map(|settings| &settings.values);
-    let old = all_settings
-        .find(|(name, own)| own.key != **name)
-        .filter(|_| setting(contents, "native_transport_timeout").is_none());
-    if let Some((_, own)) = old {
+    let old = if setting(contents, "native_transport_timeout").is_none() {
+        all_settings.find(|(name, found)| found.key != **name)
+    } else {
+        None
+    };
+    if let Some((_, found)) = old {
         writer.change(PATH, json!("never"));
-        let text = format!("none, as before Cassandra 4.1.6, since {} is an old name", own.key);
+        let text = format!("none, as before Cassandra 4.1.6, since {} is an old name", found.key);
         writer.assume_field("timeout from arrival", PATH, text, &format!("--set {PATH}=12s"));
     }
 }
@@ -142,14 +152,14 @@ fn report_unused(contents: &Contents, writer: &mut Writer) {
     for settings in &contents.settings {
         let foreign =
             settings.values.iter().filter(|(name, _)| writer.store == Store::ScyllaDb6 && is_cassandra_only(name));
-        let foreign: Vec<&Setting> = foreign.map(|(_, own)| own).collect();
+        let foreign: Vec<&Setting> = foreign.map(|(_, found)| found).collect();
         if let Some(first) = foreign.first() {
             let text = format!("the model of ScyllaDB has no use for {}", listed(foreign.iter().map(|own| &own.key)));
             writer.leave_out("Cassandra's settings", text, &first.place);
         }
-        for (name, own) in &settings.values {
-            if let Some(first) = setting(contents, name).filter(|first| first.value != own.value) {
-                writer.leave_out(&own.key, format!("all nodes have the value of {} here", first.place), &own.place);
+        for (name, found) in &settings.values {
+            if let Some(first) = setting(contents, name).filter(|first| first.value != found.value) {
+                writer.leave_out(&found.key, format!("all nodes have the value of {} here", first.place), &found.place);
             }
         }
     }

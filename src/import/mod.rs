@@ -126,13 +126,15 @@ pub fn import(contents: &Contents, options: &ImportOptions) -> Result<Imported, 
     let loaded = written(&writer, options)?.1;
     let mut shares = Shares::new(&loaded, &printed)?;
     let sets_ring = options.set.iter().any(|(path, _)| path.to_lowercase().starts_with("cluster.ring"));
-    let placed = shares.as_ref().filter(|_| !sets_ring).and_then(Shares::tokens);
+    let placed = if sets_ring { None } else { shares.as_ref().and_then(Shares::tokens) };
     if let Some(ring) = placed.clone() {
         writer.set("cluster.ring", ring);
         shares = Shares::new(&written(&writer, options)?.1, &printed)?;
     }
     topology.report_token_positions(placed.is_some(), contents, &mut writer);
-    if let Some((shares, place)) = shares.zip(place).filter(|_| topology.has_tokens || placed.is_some()) {
+    if let Some((shares, place)) = shares.zip(place)
+        && (topology.has_tokens || placed.is_some())
+    {
         shares.compare(placed.is_some(), place, &mut writer);
     }
     report_unused(contents, &mut writer);
@@ -177,7 +179,7 @@ fn report_unused(contents: &Contents, writer: &mut Writer) {
     for file in &contents.skipped {
         writer.leave_out("skipped file", "nothing in it is recognised", file);
     }
-    for places in contents.unread.chunk_by(|one, other| one.file == other.file) {
+    for places in contents.unread.chunk_by(|left, right| left.file == right.file) {
         let lines = listed(places.iter().map(|place| place.line).collect::<std::collections::BTreeSet<_>>());
         writer.leave_out("not understood", format!("these lines may bear on the model: {lines}"), &places[0]);
     }
@@ -192,7 +194,8 @@ fn store(contents: &Contents, options: &ImportOptions, findings: &mut Findings) 
     let of_cassandra = contents.settings.iter().find(|settings| settings.is_whole);
     // ScyllaDB also has a release 5, but its manifests already identify the store as ScyllaDB.
     let of_five = contents.version.as_ref().filter(|(version, _)| version.starts_with("5."));
-    let of_five = of_five.map(|(_, place)| place).or(contents.settings.iter().find_map(|own| own.cassandra_5.as_ref()));
+    let of_five =
+        of_five.map(|(_, place)| place).or(contents.settings.iter().find_map(|setting| setting.cassandra_5.as_ref()));
     let (store, source, list) = match (&options.store, sign, of_five, of_cassandra) {
         (Some(name), ..) => {
             let lower = name.to_lowercase();

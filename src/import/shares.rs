@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use serde_json::{Map, Value as Json, json};
 
 use super::writer::{Writer, listed};
-use crate::kernel::ids::{NodeId, SegmentId};
+use crate::kernel::ids::NodeId;
 use crate::kernel::math::pow;
 use crate::kernel::rng::{Purpose, Stream};
 use crate::kernel::sort;
@@ -47,7 +47,8 @@ impl<'a> Shares<'a> {
         let spec = &mut loaded.settings[0].spec.clone();
         spec.cluster.placement.tokens = TokenChoice::Random;
         let built = run_config(spec, 1, &loaded.files).map_err(|wrong| InputError::new(wrong.join("\n")))?;
-        let (per_region, config) = (Replicas::of(spec, &built.world).per_region, built.config.ring);
+        let per_region = Replicas::of(spec, &built.world).per_region;
+        let config = built.config.ring;
         let copies = if printed.iter().sum::<f64>() < 150.0 { 1 } else { config.replicas };
         let holds = |node: &NodeId| config.nodes[node.index()].capacity > 0.0;
         let is_whole = printed.len() == config.initial_members.len() && config.initial_members.iter().all(holds);
@@ -87,7 +88,8 @@ impl<'a> Shares<'a> {
             return None;
         }
         let owners = self.order(per_node);
-        let (mut tokens, mut end) = (vec![Vec::new(); self.names.len()], 0.0);
+        let mut tokens = vec![Vec::new(); self.names.len()];
+        let mut end = 0.0;
         for (at, (owner, length)) in owners.iter().zip(self.lengths(&owners)).enumerate() {
             // Positions are rounded to millionths of a degree to keep the file short. No two tokens get the same
             // position.
@@ -95,7 +97,7 @@ impl<'a> Shares<'a> {
             let position = (end * (360e6 - 1.0 - owners.len() as f64)) as usize + at;
             tokens[owner.index()].push(json!(format!("{}.{:06}deg", position / 1_000_000, position % 1_000_000)));
         }
-        let named = self.names.iter().cloned().zip(tokens).filter(|(_, own)| !own.is_empty());
+        let named = self.names.iter().cloned().zip(tokens).filter(|(_, tokens)| !tokens.is_empty());
         Some(json!({ "tokens": Map::from_iter(named.map(|(name, own)| (name, Json::Array(own)))) }))
     }
 
@@ -105,7 +107,8 @@ impl<'a> Shares<'a> {
         for &node in &self.config.initial_members {
             racks.entry(self.config.nodes[node.index()].rack).or_default().push(node);
         }
-        let (mut stream, mut owners) = (Stream::new(1, Purpose::Placement, 0), Vec::new());
+        let mut stream = Stream::new(1, Purpose::Placement, 0);
+        let mut owners = Vec::new();
         for _ in 0..per_node {
             let mut round = Vec::new();
             for nodes in racks.values_mut() {
@@ -115,7 +118,7 @@ impl<'a> Shares<'a> {
                 round
                     .extend(nodes.iter().enumerate().map(|(at, node)| ((at as f64 + 0.5) / nodes.len() as f64, *node)));
             }
-            sort::by(&mut round, |one, other| one.0.total_cmp(&other.0));
+            sort::by(&mut round, |left, right| left.0.total_cmp(&right.0));
             owners.extend(round.into_iter().map(|(_, node)| node));
         }
         owners
@@ -125,18 +128,24 @@ impl<'a> Shares<'a> {
     fn lengths(&self, owners: &[NodeId]) -> Vec<f64> {
         const WORK_MAX: usize = 1 << 20;
         let mut tokens: BTreeMap<NodeId, Vec<u128>> = BTreeMap::new();
-        owners.iter().zip(1..).for_each(|(owner, at)| tokens.entry(*owner).or_default().push(at));
+        for (owner, at) in owners.iter().zip(1..) {
+            tokens.entry(*owner).or_default().push(at);
+        }
         let members = &self.config.initial_members;
         let (layout, ring) = self.ring(Config { kind: RingKind::Tokens(tokens), ..self.config.clone() });
-        let place = |node: &NodeId| members.binary_search(node).ok();
-        let of_range =
-            |segment: SegmentId| Vec::from_iter(ring.replicas_of(segment, self.copies).iter().filter_map(place));
-        let replicas: Vec<Vec<usize>> = (1..=owners.len() as u128).map(|at| of_range(layout.segment_of(at))).collect();
+        let mut replicas: Vec<Vec<usize>> = Vec::new();
+        for token in 1..=owners.len() as u128 {
+            let nodes = ring.replicas_of(layout.segment_of(token), self.copies);
+            replicas.push(nodes.iter().filter_map(|node| members.binary_search(node).ok()).collect());
+        }
+
         let mut lengths = vec![1.0 / owners.len() as f64; owners.len()];
         for _ in 0..(WORK_MAX / owners.len()).min(3_000) {
             let mut shares = vec![0.0; members.len()];
             for (nodes, length) in replicas.iter().zip(&lengths) {
-                nodes.iter().for_each(|node| shares[*node] += 100.0 * length);
+                for node in nodes {
+                    shares[*node] += 100.0 * length;
+                }
             }
             if self.are_printed(&shares, 0.004) {
                 break;
@@ -149,7 +158,9 @@ impl<'a> Shares<'a> {
                 *length *= nodes.iter().map(|node| factors[*node]).product::<f64>();
             }
             let sum: f64 = lengths.iter().sum();
-            lengths.iter_mut().for_each(|length| *length /= sum);
+            for length in &mut lengths {
+                *length /= sum;
+            }
         }
         lengths
     }

@@ -23,10 +23,11 @@ pub(super) fn write(contents: &Contents, schema: &Schema<'_>, writer: &mut Write
     let is_chosen =
         |(keyspace, table): (String, String)| schema.keyspace == Some(&keyspace) && schema.table == Some(&table);
     let storage_tables: Vec<&Histograms> = contents.histograms.iter().filter(|table| name(table).is_some()).collect();
-    let own = storage_tables.iter().find(|table| name(table).flatten().is_some_and(is_chosen));
+    let of_table = storage_tables.iter().find(|table| name(table).flatten().is_some_and(is_chosen));
     // If there is only one table, it is used whatever its name.
-    let table =
-        own.or(storage_tables.iter().find(|table| storage_tables.len() == 1 || name(table) == Some(None))).copied();
+    let table = of_table
+        .or(storage_tables.iter().find(|table| storage_tables.len() == 1 || name(table) == Some(None)))
+        .copied();
     if let Some(other) = storage_tables.iter().find(|other| table.is_none_or(|table| table.place != other.place)) {
         let text = "only the first one of the chosen table is used, for all nodes";
         writer.leave_out("other tablehistograms", text, &other.place);
@@ -36,7 +37,8 @@ pub(super) fn write(contents: &Contents, schema: &Schema<'_>, writer: &mut Write
         ("write", table.and_then(|table| table.write.as_ref()), "50us"),
     ];
     for (access, column, typical) in columns {
-        let (path, subject) = (format!("cluster.storage.{access}"), format!("storage {access}"));
+        let path = format!("cluster.storage.{access}");
+        let subject = format!("storage {access}");
         match table.zip(column) {
             Some((table, column)) => {
                 writer.set(&path, json!({ "quantiles": { "points": points(column) } }));
@@ -73,7 +75,8 @@ pub(super) fn write(contents: &Contents, schema: &Schema<'_>, writer: &mut Write
 
 /// A straight line from the last percentile to the maximum would make one access in a thousand almost that slow.
 fn points(column: &Percentiles) -> Json {
-    let (first, (last_at, last)) = (column.points[0].1, column.points[column.points.len() - 1]);
+    let first = column.points[0].1;
+    let (last_at, last) = column.points[column.points.len() - 1];
     let max = column.max.unwrap_or(last);
     let beyond =
         [0.99, 0.997, 0.999, 0.9999].into_iter().filter(|fraction| *fraction > last_at && max > last).map(|fraction| {

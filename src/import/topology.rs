@@ -59,7 +59,8 @@ fn allocation(contents: &Contents) -> Allocation<'_> {
 
 impl<'a> Topology<'a> {
     pub fn from_contents(contents: &'a Contents, writer: &mut Writer) -> Result<Topology<'a>, InputError> {
-        let (of_ring, of_status) = (nodes(&contents.ring, true, writer)?, nodes(&contents.status, false, writer)?);
+        let of_ring = nodes(&contents.ring, true, writer)?;
+        let of_status = nodes(&contents.status, false, writer)?;
         let token_counts: Vec<u32> = of_status.iter().filter_map(|node| node.row.token_count).collect();
         let tokens = |nodes: &[Node<'_>]| nodes.iter().map(|node| node.tokens.len()).sum::<usize>();
         let is_cut = |table: &NodeTable| {
@@ -68,7 +69,9 @@ impl<'a> Topology<'a> {
         let is_whole = !contents.ring.iter().any(is_cut)
             && of_ring.len() >= of_status.len()
             && tokens(&of_ring) >= token_counts.iter().map(|count| *count as usize).sum();
-        if let Some(table) = contents.ring.first().filter(|_| !is_whole) {
+        if let Some(table) = contents.ring.first()
+            && !is_whole
+        {
             writer.leave_out(
                 "tokens",
                 "the ring lacks rows, so its tokens are not used; paste all of it",
@@ -101,8 +104,8 @@ impl<'a> Topology<'a> {
 
     /// The racks of a data centre, by their names in the files.
     pub fn racks(&self, data_centre: &str) -> BTreeSet<&'a str> {
-        let own = self.nodes.iter().filter(|node| node.row.data_centre == data_centre);
-        own.map(|node| node.row.rack.as_str()).collect()
+        let members = self.nodes.iter().filter(|node| node.row.data_centre == data_centre);
+        members.map(|node| node.row.rack.as_str()).collect()
     }
 
     fn members(&self) -> impl Iterator<Item = &Node<'a>> {
@@ -206,12 +209,16 @@ impl<'a> Topology<'a> {
             self.nodes.iter().map(|node| (&*node.row.data_centre, &*node.row.rack)).collect();
         // A rack's name counts within its data centre, but `rack:a` would select all racks of that name.
         let is_shared = racks.iter().map(|(_, rack)| rack).collect::<BTreeSet<_>>().len() < racks.len();
-        let (mut taken, mut names) = (BTreeSet::new(), BTreeMap::new());
+        let mut taken = BTreeSet::new();
+        let mut names = BTreeMap::new();
         for &(data_centre, rack) in &racks {
-            let own = self.name(rack, "rack", &mut if is_shared { BTreeSet::new() } else { taken.clone() });
-            let short = own.strip_prefix("rack-").filter(|_| !rack.starts_with("rack-")).unwrap_or(&own);
+            let rack_name = self.name(rack, "rack", &mut if is_shared { BTreeSet::new() } else { taken.clone() });
+            let short = match rack_name.strip_prefix("rack-") {
+                Some(rest) if !rack.starts_with("rack-") => rest,
+                _ => &rack_name,
+            };
             let wanted =
-                if is_shared { shortened(&format!("{}-{short}", self.region(data_centre))) } else { own.clone() };
+                if is_shared { shortened(&format!("{}-{short}", self.region(data_centre))) } else { rack_name.clone() };
             let numbered = (2..).map(|number| format!("{wanted}-{number}"));
             let name = std::iter::once(wanted.clone()).chain(numbered).find(|name| taken.insert(name.clone()));
             names.insert((data_centre, rack), name.unwrap_or_default());
@@ -236,12 +243,12 @@ impl<'a> Topology<'a> {
         }
         let order = if has_addresses { "their addresses" } else { "the manifest" };
         for (data_centre, region) in &self.regions {
-            let own: Vec<usize> =
+            let members: Vec<usize> =
                 (0..self.nodes.len()).filter(|number| self.nodes[*number].row.data_centre == *data_centre).collect();
-            let racks = listed(names.iter().filter(|((own, _), _)| own == data_centre).map(|(_, name)| name));
-            let nodes = counted(own.len(), "node");
-            let text = format!("{nodes} from {} on, in the order of {order}; racks {racks}", node_name(own[0]));
-            writer.take(&format!("region {region}"), text, &self.nodes[own[0]].table.place);
+            let racks = listed(names.iter().filter(|((centre, _), _)| centre == data_centre).map(|(_, name)| name));
+            let nodes = counted(members.len(), "node");
+            let text = format!("{nodes} from {} on, in the order of {order}; racks {racks}", node_name(members[0]));
+            writer.take(&format!("region {region}"), text, &self.nodes[members[0]].table.place);
         }
         type Test = fn(&NodeRow) -> bool;
         let states: [(&str, &str, Test); 3] = [
@@ -250,9 +257,9 @@ impl<'a> Topology<'a> {
             ("leaving or moving", "a normal member here", |row| matches!(row.state, State::Leaving | State::Moving)),
         ];
         for (state, here, is) in states {
-            let own: Vec<usize> = (0..self.nodes.len()).filter(|number| is(self.nodes[*number].row)).collect();
-            if let Some(Node { row, table, .. }) = own.first().map(|first| &self.nodes[*first]) {
-                let text = format!("{}: {here}", listed(own.iter().map(|number| node_name(*number))));
+            let members: Vec<usize> = (0..self.nodes.len()).filter(|number| is(self.nodes[*number].row)).collect();
+            if let Some(Node { row, table, .. }) = members.first().map(|first| &self.nodes[*first]) {
+                let text = format!("{}: {here}", listed(members.iter().map(|number| node_name(*number))));
                 writer.leave_out(state, text, Place { line: row.line, ..table.place.clone() });
             }
         }
@@ -302,10 +309,10 @@ impl<'a> Topology<'a> {
         let position = |token: &i128| {
             if is_random { json!(format!("0x{:032x}", (*token as u128) << 1)) } else { json!(*token as i64) }
         };
-        let own = |(number, node): (usize, &Node<'_>)| {
+        let entry = |(number, node): (usize, &Node<'_>)| {
             (node_name(number), node.tokens.iter().map(position).collect::<Json>())
         };
-        writer.set("cluster.ring", json!({ "tokens": Map::from_iter(self.nodes.iter().enumerate().map(own)) }));
+        writer.set("cluster.ring", json!({ "tokens": Map::from_iter(self.nodes.iter().enumerate().map(entry)) }));
         let count: usize = self.nodes.iter().map(|node| node.tokens.len()).sum();
         let scaled = if is_random { ", scaled from the range of RandomPartitioner" } else { "" };
         writer.take("tokens", format!("all {count} of the ring{scaled}"), &self.nodes[0].table.place);
@@ -315,7 +322,7 @@ impl<'a> Topology<'a> {
         const PATH: &str = "cluster.ring.random_tokens.per_node";
         Self::write_allocation(contents, writer);
         let of_settings = ["num_tokens", "initial_token"].into_iter().find_map(|name| match setting(contents, name)? {
-            own @ Setting { value: SettingValue::Count(count), .. } => Some((*count, &own.place)),
+            found @ Setting { value: SettingValue::Count(count), .. } => Some((*count, &found.place)),
             _ => None,
         });
         let left_out = contents.settings.iter().find(|settings| settings.is_whole).map(|settings| (1, &settings.place));
@@ -329,7 +336,7 @@ impl<'a> Topology<'a> {
             Some((count, place)) => {
                 writer.take("tokens", format!("{count} for each node"), place);
                 writer.change(PATH, json!(count));
-                if self.token_counts.iter().any(|own| u64::from(*own) != count) {
+                if self.token_counts.iter().any(|tokens| u64::from(*tokens) != count) {
                     writer.leave_out("unequal tokens", "all nodes get the largest number; add `nodetool ring`", place);
                 }
             }
@@ -343,22 +350,27 @@ impl<'a> Topology<'a> {
             return;
         }
         let is_allocated = matches!(allocation(contents), Allocation::Preset | Allocation::Set(_));
-        let how = match are_placed {
-            true => "made up to give the printed shares",
-            false if is_allocated && writer.default(TOKEN_CHOICE) == "allocated" => "allocated for 3 copies",
-            false => "random",
+        let how = if are_placed {
+            "made up to give the printed shares"
+        } else if is_allocated && writer.default(TOKEN_CHOICE) == "allocated" {
+            "allocated for 3 copies"
+        } else {
+            "random"
         };
         writer.assume_field("positions of tokens", "cluster.ring", how, "nodetool ring");
         let unlike = match allocation(contents) {
-            Allocation::Set(own) if !matches!(own.value, SettingValue::Count(3)) => Some(own),
-            Allocation::Set(own) => Some(own).filter(|_| writer.default(TOKEN_CHOICE) != "allocated"),
+            Allocation::Set(found) if !matches!(found.value, SettingValue::Count(3)) => Some(found),
+            Allocation::Set(_) if writer.default(TOKEN_CHOICE) == "allocated" => None,
+            Allocation::Set(found) => Some(found),
             Allocation::Preset | Allocation::None(_) => setting(contents, "initial_token"),
         };
-        if let Some(own) = unlike.filter(|_| !are_placed) {
+        if let Some(found) = unlike
+            && !are_placed
+        {
             writer.leave_out(
                 "token allocation",
                 "the real tokens may be more even or less; add `nodetool ring`",
-                &own.place,
+                &found.place,
             );
         }
     }
@@ -371,8 +383,8 @@ impl<'a> Topology<'a> {
                 writer.take("token allocation", "none", place);
                 writer.set(TOKEN_CHOICE, json!("random"));
             }
-            Allocation::Set(own @ Setting { value: SettingValue::Count(3), .. }) => {
-                writer.take("token allocation", "for 3 copies", &own.place)
+            Allocation::Set(found @ Setting { value: SettingValue::Count(3), .. }) => {
+                writer.take("token allocation", "for 3 copies", &found.place)
             }
             Allocation::Set(_) | Allocation::Preset => {}
         }
@@ -390,7 +402,8 @@ impl<'a> Topology<'a> {
             Copies::PerDataCentre(count) => self.data_centres().into_iter().map(|name| (Some(name), *count)).collect(),
             Copies::Named(named) => named.iter().map(|(name, count)| (Some(name.as_str()), *count)).collect(),
         };
-        let (mut bytes, mut held) = (0.0, 0);
+        let mut bytes = 0.0;
+        let mut held = 0;
         for (name, count) in groups {
             let members = || self.members().filter(|node| name.is_none_or(|name| node.row.data_centre == name));
             let loads: Vec<f64> = members().filter_map(|node| node.row.load).collect();
@@ -418,7 +431,7 @@ fn shortened(name: &str) -> String {
 
 /// A key by which `10.0.0.9` comes before `10.0.0.10`.
 fn numeric_order(address: &str) -> Vec<(usize, &[u8])> {
-    let runs = address.as_bytes().chunk_by(|one, other| one.is_ascii_digit() == other.is_ascii_digit());
+    let runs = address.as_bytes().chunk_by(|left, right| left.is_ascii_digit() == right.is_ascii_digit());
     runs.map(|run| (if run[0].is_ascii_digit() { run.len() } else { 0 }, run)).collect()
 }
 
@@ -429,9 +442,11 @@ fn node_name(number: usize) -> String {
 /// The nodes of some tables. If a data centre is shown again, the first table counts.
 fn nodes<'a>(tables: &'a [NodeTable], is_ring: bool, writer: &mut Writer) -> Result<Vec<Node<'a>>, InputError> {
     let mut nodes: Vec<Node<'a>> = Vec::new();
-    let (mut first_tables, mut by_address, mut owners) = (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
+    let mut first_tables = BTreeMap::new();
+    let mut by_address = BTreeMap::new();
+    let mut owners = BTreeMap::new();
     for (number, table) in tables.iter().enumerate() {
-        let (own, repeated): (Vec<&NodeRow>, Vec<&NodeRow>) =
+        let (fresh, repeated): (Vec<&NodeRow>, Vec<&NodeRow>) =
             table.rows.iter().partition(|row| *first_tables.entry(&row.data_centre).or_insert(number) == number);
         if !repeated.is_empty() {
             writer.leave_out(
@@ -440,14 +455,14 @@ fn nodes<'a>(tables: &'a [NodeTable], is_ring: bool, writer: &mut Writer) -> Res
                 &table.place,
             );
         }
-        if let Some(row) = own.iter().find(|row| row.has_remark) {
+        if let Some(row) = fresh.iter().find(|row| row.has_remark) {
             writer.leave_out(
                 "remarks",
                 "words after a rack are no part of its name",
                 Place { line: row.line, ..table.place.clone() },
             );
         }
-        for row in own {
+        for row in fresh {
             if row.token_count == Some(0) {
                 let place = Place { line: row.line, ..table.place.clone() };
                 writer.leave_out("node without tokens", "it holds no data, and gets no name", place);

@@ -114,7 +114,8 @@ impl<'a> Workload<'a> {
         for (weight, name) in weights.iter_mut().zip(NAMES) {
             *weight = self.number(name, *weight, PROPORTION_MAX)?;
         }
-        let ([read, update, insert, cycle], total) = (weights, weights.iter().sum::<f64>());
+        let [read, update, insert, cycle] = weights;
+        let total = weights.iter().sum::<f64>();
         if total == 0.0 {
             return Err(self.by_name[NAMES[0]].error("all proportions are 0").hint("give one a share"));
         }
@@ -126,9 +127,10 @@ impl<'a> Workload<'a> {
         self.take("mix", Vec::from_iter(mix.map(|(op, part)| format!("{} {op}s", share(part)))).join(", "), &NAMES);
         let is_latest = self.has("requestdistribution", "latest") == Some(true);
         if insert > 0.0 {
-            let text = match is_latest {
-                true => "an insert overwrites the oldest key, which reads may choose before it is acknowledged",
-                false => "an insert is a put of an existing key, so keys are written more often than in YCSB",
+            let text = if is_latest {
+                "an insert overwrites the oldest key, which reads may choose before it is acknowledged"
+            } else {
+                "an insert is a put of an existing key, so keys are written more often than in YCSB"
             };
             self.leave_out("new records", text, &["insertproportion"]);
         }
@@ -248,7 +250,8 @@ impl<'a> Workload<'a> {
             None => ("quorum", "as on YCSB's main branch; 0.17.0 uses one"),
         };
         for (side, field, option) in [("read", "r", "--level"), ("write", "w", "--write-level")] {
-            let (subject, path) = (format!("{side} level"), format!("cluster.replication.{field}"));
+            let subject = format!("{side} level");
+            let path = format!("cluster.replication.{field}");
             if !self.writer.retract(&subject, &path) {
                 continue;
             }
@@ -270,13 +273,13 @@ impl<'a> Workload<'a> {
                 self.leave_out(name, "a run lasts the scenario's `duration`", &[name]);
             }
         }
-        let is_replaced = |own: &&Property| self.by_name[own.name.as_str()].value != own.value;
-        for of_file in all.chunk_by(|one, other| one.place.file == other.place.file) {
+        let is_replaced = |property: &&Property| self.by_name[property.name.as_str()].value != property.value;
+        for of_file in all.chunk_by(|left, right| left.place.file == right.place.file) {
             let (replaced, mut unused): (Vec<_>, Vec<_>) = of_file.iter().partition(is_replaced);
-            unused.retain(|own| !self.used.contains(own.name.as_str()));
+            unused.retain(|property| !self.used.contains(property.name.as_str()));
             for (subject, list) in [("set again later", replaced), ("unused properties", unused)] {
                 if let Some(first) = list.first() {
-                    let names = wording::list(list.iter().map(|own| own.name.as_str()), LISTED_MAX);
+                    let names = wording::list(list.iter().map(|property| property.name.as_str()), LISTED_MAX);
                     self.writer.leave_out(subject, names, &first.place);
                 }
             }

@@ -40,7 +40,8 @@ impl Writer {
 
     /// Sets a field unless the scenario means the same without it.
     pub fn change(&mut self, path: &str, value: Json) {
-        let (without, mut with) = (skeleton(self.store), skeleton(self.store));
+        let without = skeleton(self.store);
+        let mut with = skeleton(self.store);
         insert(&mut with, path, value.clone());
         if understood(&with).is_none_or(|with| Some(with) != understood(&without)) {
             self.set(path, value);

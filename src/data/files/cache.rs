@@ -24,10 +24,11 @@ impl ParsedFiles {
         bytes: Vec<u8>,
         parse: impl FnOnce(Vec<u8>) -> Result<T, E>,
     ) -> Result<T, E> {
-        let (key, hash) = ((name, TypeId::of::<T>()), hash(&bytes));
+        let key = (name, TypeId::of::<T>());
+        let hash = hash(&bytes);
         let mut entries = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(known) =
-            entries.get(&key).filter(|(own, _)| *own == hash).and_then(|(_, any)| any.downcast_ref::<T>())
+            entries.get(&key).filter(|(stored, _)| *stored == hash).and_then(|(_, any)| any.downcast_ref::<T>())
         {
             return Ok(known.clone());
         }

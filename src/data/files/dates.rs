@@ -19,7 +19,8 @@ pub(super) enum DateOrder {
 impl DateOrder {
     /// Infers the order that fits all these cells. If all cells have the same date, the order does not matter.
     pub fn infer(cells: impl Iterator<Item = String>) -> DateOrder {
-        let (mut first, mut is_one_day) = (None, true);
+        let mut first = None;
+        let mut is_one_day = true;
         for cell in cells {
             let [day_first, month_first] = [DateOrder::DayFirst, DateOrder::MonthFirst].map(|order| order.split(&cell));
             match (day_first, month_first) {

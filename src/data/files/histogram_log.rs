@@ -98,7 +98,7 @@ impl<'a> Log<'a> {
         if encoded.starts_with("DHIST") {
             return Err(InputError::new("histograms of floating-point values (DoubleHistogram) are not read"));
         }
-        let bytes = from_base64(encoded).filter(|_| encoded.starts_with("HIST"));
+        let bytes = if encoded.starts_with("HIST") { from_base64(encoded) } else { None };
         let bytes = unpacked(bytes.ok_or_else(|| InputError::new("not an entry of an HdrHistogram log"))?)?;
         self.byte_count += bytes.len();
         if self.byte_count > MAX_LOG_BYTES {
@@ -138,8 +138,11 @@ struct Histogram {
 impl Histogram {
     /// All values, or [`MAX_REPRESENTATIVES`] with the same quantiles.
     fn representatives(&self) -> Values {
-        let (total, kept) = (u128::from(self.count), u128::from(self.count.min(MAX_REPRESENTATIVES)));
-        let (mut values, mut below, mut taken) = (Values::default(), 0, 0);
+        let total = u128::from(self.count);
+        let kept = u128::from(self.count.min(MAX_REPRESENTATIVES));
+        let mut values = Values::default();
+        let mut below = 0;
+        let mut taken = 0;
         for (&value, &count) in &self.counts {
             below += u128::from(count);
             // The i-th kept value is the quantile (i + 1/2) / `kept`.
@@ -200,9 +203,12 @@ impl<'a> Encoded<'a> {
         let [length, offset] = if version == 0 { [0, 0] } else { [take(&mut bytes, 4)?, take(&mut bytes, 4)?] };
         let buckets = Buckets::new(take(&mut bytes, 4)?, take(&mut bytes, 8)?)?;
         // V0 has the total count here, the others a factor for floating-point values.
-        let (_highest, factor) = (take(&mut bytes, 8)?, take(&mut bytes, 8)?);
+        let _highest = take(&mut bytes, 8)?;
+        let factor = take(&mut bytes, 8)?;
         if version > 0 {
-            (offset == 0 && factor == 1f64.to_bits()).then_some(())?;
+            if offset != 0 || factor != 1f64.to_bits() {
+                return None;
+            }
             bytes = bytes.get(..usize::try_from(length).ok()?)?;
         }
         let word_size = (version < 2).then_some((cookie & WORD_SIZE_BITS) as usize >> 4);

@@ -89,11 +89,11 @@ fn too_many() -> InputError {
     InputError::over_limit(MAX_REGIONS, "regions")
 }
 
-fn is_alike(one: &str, other: &str) -> bool {
+fn is_alike(left: &str, right: &str) -> bool {
     fn letters(name: &str) -> impl Iterator<Item = char> {
         name.chars().filter(|c| c.is_alphanumeric()).flat_map(char::to_lowercase)
     }
-    letters(one).eq(letters(other))
+    letters(left).eq(letters(right))
 }
 
 impl RoundTrips {
@@ -137,7 +137,8 @@ impl RoundTrips {
         };
         let mark = sheet.mark(&[number]);
         let column = self.column(sheet, number, mark)?;
-        let (mut errors, width) = (FileErrors::default(), sheet.headings.len());
+        let mut errors = FileErrors::default();
+        let width = sheet.headings.len();
         for row in sheet.rows() {
             let [from, to] = ends.map(|end| self.regions.add(row.cell(end)).map_err(|error| error.on_line(row.line)));
             let (from, to) = (from?, to?);
@@ -161,7 +162,8 @@ impl RoundTrips {
             (0..sheet.headings.len()).filter(|at| *at != labels && !sheet.headings[*at].text.is_empty()).collect();
         let mark = sheet.mark(&numbers);
         let common = self.column(sheet, labels, mark)?;
-        let (mut errors, mut columns) = (FileErrors::default(), BTreeMap::new());
+        let mut errors = FileErrors::default();
+        let mut columns = BTreeMap::new();
         let names: Vec<&str> = rows.iter().map(|row| row.cell(labels)).collect();
         for number in numbers {
             let (name, unit) = region_and_unit(&sheet.headings[number], &names);
@@ -226,13 +228,15 @@ impl RoundTrips {
         let labels = self.regions.0.iter().filter(|(label, _)| !is_alike(label, name) && has_name(label));
         let (rows, columns): (Vec<_>, Vec<_>) =
             labels.partition(|(_, number)| self.entries.get(**number).is_some_and(|row| !row.is_empty()));
-        if let ([(one, _), (other, _), ..], _) | (_, [(one, _), (other, _), ..]) = (&rows[..], &columns[..]) {
-            let error = InputError::new(format!("the region {name:?} may be {} or {}", excerpt(one), excerpt(other)));
+        if let ([(first, _), (other, _), ..], _) | (_, [(first, _), (other, _), ..]) = (&rows[..], &columns[..]) {
+            let error = InputError::new(format!("the region {name:?} may be {} or {}", excerpt(first), excerpt(other)));
             let hint = "call it by a word that only one label has, such as its code";
             return if numbers.is_empty() { Err(error.hint(hint)) } else { Ok(numbers) };
         }
         for (label, number) in rows.into_iter().chain(columns) {
-            notices.extend((!is_code).then(|| format!("the region {name:?} is taken to be {}", excerpt(label))));
+            if !is_code {
+                notices.push(format!("the region {name:?} is taken to be {}", excerpt(label)));
+            }
             numbers.push(*number);
         }
         if numbers.is_empty() {
@@ -247,10 +251,12 @@ impl RoundTrips {
     /// # Errors
     /// The table lacks a region or a pair, or a needed cell is invalid.
     pub fn ways(&self, regions: &[String]) -> Result<OneWayDelays, FileErrors> {
-        let (mut numbers, mut notices, mut errors) = (Vec::new(), Vec::new(), FileErrors::default());
+        let mut numbers = Vec::new();
+        let mut notices = Vec::new();
+        let mut errors = FileErrors::default();
         for name in regions {
             match self.numbers_of(name, regions, &mut notices) {
-                Ok(own) => numbers.push(own),
+                Ok(found) => numbers.push(found),
                 Err(error) => errors.add(self.first_line, error),
             }
         }
@@ -259,7 +265,8 @@ impl RoundTrips {
             let rows = numbers[from].iter().filter_map(|from| self.entries.get(*from));
             rows.flat_map(|row| numbers[to].iter().filter_map(move |to| row.get(*to)?.as_ref())).next()
         };
-        let (mut all, mut mirrored) = (Vec::new(), Vec::new());
+        let mut all = Vec::new();
+        let mut mirrored = Vec::new();
         for (from, to) in (0..regions.len())
             .flat_map(|from| (0..regions.len()).filter(move |to| *to != from).map(move |to| (from, to)))
         {
@@ -331,10 +338,12 @@ fn region_and_unit<'a>(heading: &'a Heading, labels: &[&'a str]) -> (&'a str, Op
     let Unit::Known(unit) = heading.unit_of(Dimension::Time) else { return (&heading.text, None) };
     let label = |name: &str| labels.iter().copied().find(|label| is_alike(label, name));
     // A unit that is not in the heading's text comes from a row of units.
-    let is_own = Heading::new(&heading.text).unit == heading.unit;
-    match label(&heading.name).filter(|_| is_own && label(&heading.text).is_none()) {
-        Some(label) => (label, Some(unit)),
-        None => (&heading.text, (!is_own).then_some(unit)),
+    if Heading::new(&heading.text).unit != heading.unit {
+        return (&heading.text, Some(unit));
+    }
+    match (label(&heading.text), label(&heading.name)) {
+        (None, Some(without_unit)) => (without_unit, Some(unit)),
+        _ => (&heading.text, None),
     }
 }
 

@@ -97,16 +97,21 @@ impl Samples {
     /// The samples with this tag. Without a tag, the file must have exactly one set of samples.
     pub fn by_tag(&self, tag: Option<&str>) -> Result<&Values, InputError> {
         const SHOWN: usize = 20;
-        let only = || self.tagged.values().next().filter(|_| self.tagged.len() == 1);
+        if let Some(values) = tag.and_then(|tag| self.tagged.get(tag)) {
+            return Ok(values);
+        }
         // For compatibility, the empty tag selects the only column of a table.
-        tag.map_or_else(only, |tag| self.tagged.get(tag).or_else(|| only().filter(|_| tag.is_empty()))).ok_or_else(
-            || {
-                let tags: Vec<String> = self.tagged.keys().take(SHOWN).map(|tag| excerpt(tag)).collect();
-                let more = if self.tagged.len() > SHOWN { ", …" } else { "" };
-                let kind = if self.is_log { "tags" } else { "columns" };
-                InputError::new(format!("`tag` must be one of its {kind}: {}{more}", tags.join(", ")))
-            },
-        )
+        if tag.is_none_or(str::is_empty)
+            && self.tagged.len() == 1
+            && let Some(only) = self.tagged.values().next()
+        {
+            return Ok(only);
+        }
+
+        let tags: Vec<String> = self.tagged.keys().take(SHOWN).map(|tag| excerpt(tag)).collect();
+        let more = if self.tagged.len() > SHOWN { ", …" } else { "" };
+        let kind = if self.is_log { "tags" } else { "columns" };
+        Err(InputError::new(format!("`tag` must be one of its {kind}: {}{more}", tags.join(", "))))
     }
 
     /// A notice if the values of a log are too small to be durations in nanoseconds.
@@ -132,7 +137,8 @@ fn read_columns(
 ) -> Result<BTreeMap<String, Values>, FileErrors> {
     let name = |column: &Column| sheet.headings.get(column.number).map_or("", |heading| &heading.text).to_string();
     let mut by_column: Vec<(String, Values)> = columns.iter().map(|column| (name(column), Values::default())).collect();
-    let (mut errors, mut missing) = (FileErrors::default(), 0);
+    let mut errors = FileErrors::default();
+    let mut missing = 0;
     for row in sheet.rows() {
         if let Err(reason) = sheet.check_width(&row, width, width) {
             errors.add(row.line, reason);
@@ -187,11 +193,15 @@ fn value_columns(sheet: &mut Sheet<'_>, first: &Row<'_>, dimension: Dimension) -
         }
         _ => {}
     }
-    let name = |at: usize| &sheet.headings[chosen[at]].text;
-    match (1..chosen.len()).find(|at| (0..*at).any(|earlier| name(earlier) == name(*at))) {
-        Some(second) => Err(FileErrors::of_line(sheet.line, format!("a second column {}", excerpt(name(second))))),
-        None => Ok(chosen),
+    let mut names = Vec::new();
+    for &column in &chosen {
+        let name = &sheet.headings[column].text;
+        if names.contains(&name) {
+            return refuse(format!("a second column {}", excerpt(name)));
+        }
+        names.push(name);
     }
+    Ok(chosen)
 }
 
 /// Says so if the rows that count have `values` of several metrics. The columns in `used` have another known meaning.
@@ -219,7 +229,8 @@ pub(super) fn mixed_metrics(
             }
         }
         let shown = Vec::from_iter(names.iter().take(SHOWN).map(|name| excerpt(name))).join(", ");
-        let (column, more) = (excerpt(&sheet.headings[at].text), if names.len() > SHOWN { ", …" } else { "" });
+        let column = excerpt(&sheet.headings[at].text);
+        let more = if names.len() > SHOWN { ", …" } else { "" };
         (names.len() > 1).then(|| format!("by the column {column}, the rows measure different things: {shown}{more}"))
     })
 }

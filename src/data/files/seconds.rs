@@ -7,7 +7,7 @@ use crate::workload::config::TraceRow;
 const SECOND_NS: u64 = 1_000_000_000;
 
 fn by_second(rows: &[TraceRow]) -> impl Iterator<Item = &[TraceRow]> {
-    rows.chunk_by(|one, next| one.at.0 / SECOND_NS == next.at.0 / SECOND_NS)
+    rows.chunk_by(|row, next| row.at.0 / SECOND_NS == next.at.0 / SECOND_NS)
 }
 
 /// Whether all times are whole seconds, and most rows share theirs with another row.
@@ -20,7 +20,8 @@ pub fn are_truncated(rows: &[TraceRow]) -> bool {
 pub fn spread(rows: &[TraceRow]) -> Vec<TraceRow> {
     let mut spread = Vec::with_capacity(rows.len());
     for second in by_second(rows) {
-        let (start, count) = (second[0].at.0 / SECOND_NS * SECOND_NS, second.len() as u64);
+        let start = second[0].at.0 / SECOND_NS * SECOND_NS;
+        let count = second.len() as u64;
         let at = |index: u64| Span(start + index * SECOND_NS / count);
         spread.extend(second.iter().zip(0..).map(|(row, index)| TraceRow { at: at(index), ..*row }));
     }

@@ -121,7 +121,8 @@ impl<'a> Sheet<'a> {
     }
 
     fn below(table: Table<'a>, header: Row<'a>) -> Sheet<'a> {
-        let (mut headings, mut body) = (headings(&header), header.onward.below_first_line());
+        let mut headings = headings(&header);
+        let mut body = header.onward.below_first_line();
         if let Some(units) = body.rows().next().filter(is_row_of_units) {
             headings.resize(headings.len().max(units.width()), Heading::default());
             for (heading, cell) in headings.iter_mut().zip(&units.cells) {
@@ -175,7 +176,9 @@ impl<'a> Sheet<'a> {
 
     /// The decimal mark of the numbers in these columns.
     pub fn mark(&mut self, columns: &[usize]) -> DecimalMark {
-        let (mut mark, mut if_point, mut if_comma) = (DecimalMark::Unknown, None, None);
+        let mut mark = DecimalMark::Unknown;
+        let mut if_point = None;
+        let mut if_comma = None;
         // In most files nothing can contradict the first decimal point, which saves a pass over their rows.
         let is_plain = !self.body.may_have_commas_or_groups();
         if is_plain && !self.body.has_points() {
@@ -256,7 +259,8 @@ impl Column {
     fn plain_amount(&self, cell: &str) -> Option<u64> {
         let unit = u64::try_from(self.context.unit.filter(|unit| unit.scale == 0)?.digits).ok()?;
         let is_point_decimal = matches!(self.context.mark, DecimalMark::Point | DecimalMark::Unknown);
-        let (mut digits, mut decimals) = (0_u64, None);
+        let mut digits = 0_u64;
+        let mut decimals = None;
         for (at, byte) in cell.bytes().enumerate() {
             match byte {
                 b'0'..=b'9' => digits = digits.checked_mul(10)?.checked_add(u64::from(byte - b'0'))?,
@@ -300,7 +304,8 @@ impl<'a> Layout<'a> {
         let numeric: Vec<bool> =
             rows.iter().map(|row| !row.is_comment() && row.cells.iter().any(|cell| is_numeric(cell))).collect();
         // Notes such as `Rows,1000` may stand above the header, which has more cells than any of them.
-        let (mut fullest, mut header) = (0, 0);
+        let mut fullest = 0;
+        let mut header = 0;
         for (at, row) in rows.iter().enumerate().filter(|(_, row)| !row.is_comment()) {
             if !numeric[at] && filled(row) > fullest.max(2) && numeric.get(at + 1) == Some(&true) {
                 header = at;
@@ -318,7 +323,11 @@ impl<'a> Layout<'a> {
         let cells = &self.first.cells;
         let before = self.above.iter().rfind(|row| !row.is_comment()).cloned();
         let before = before.or_else(|| {
-            self.commented_header(1).filter(|_| least_columns == 1 && self.commented_header(cells.len()).is_none())
+            if least_columns == 1 && self.commented_header(cells.len()).is_none() {
+                self.commented_header(1)
+            } else {
+                None
+            }
         });
         let is_padding = cells.iter().any(|cell| cell.ends_with([',', ';']));
         let agrees =

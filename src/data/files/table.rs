@@ -64,7 +64,8 @@ impl<'a> Table<'a> {
         let mut onward = self;
         let rows = self.text.split_inclusive('\n').map(move |text| {
             let row = Row::new(text.trim_end_matches(['\n', '\r']), onward);
-            (onward.text, onward.first_line) = (&onward.text[text.len()..], onward.first_line + 1);
+            onward.text = &onward.text[text.len()..];
+            onward.first_line += 1;
             row
         });
         let is_rule = |cell: &str| cell.bytes().all(|byte| matches!(byte, b'-' | b'=' | b':' | b'+' | b' '));
@@ -190,7 +191,8 @@ fn bare_cells(text: &str, separator: Separator) -> Option<Vec<Cow<'_, str>>> {
     if text.len() >= MAX_COLUMNS || separator == Separator::Character('|') {
         return None;
     }
-    let (mut cells, mut start) = (Vec::with_capacity(8), 0);
+    let mut cells = Vec::with_capacity(8);
+    let mut start = 0;
     for (at, byte) in text.bytes().enumerate() {
         if byte.is_ascii() && separator == Separator::Character(byte.into()) {
             cells.push(Cow::Borrowed(&text[start..at]));

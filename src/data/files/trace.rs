@@ -121,7 +121,9 @@ impl Trace {
         // A key may begin with `#`. A time, an operation and a size cannot.
         let may_look_like_comment =
             reader.op != 0 && [reader.at, reader.size].iter().flatten().all(|column| column.number != 0);
-        let (mut rows, mut errors, mut marked) = (Vec::<TraceRow>::new(), FileErrors::default(), None);
+        let mut rows = Vec::<TraceRow>::new();
+        let mut errors = FileErrors::default();
+        let mut marked = None;
         for row in sheet.rows_and_comments().filter(|row| may_look_like_comment || !row.is_comment()) {
             let width = sheet.headings.len();
             match sheet.check_width(&row, width, width).and_then(|()| reader.row(&row)) {
@@ -129,7 +131,9 @@ impl Trace {
                     return Err(InputError::over_limit(MAX_LINES, "operations").on_line(row.line).into());
                 }
                 Ok((read, repeats)) => {
-                    if let Some(at) = reader.at.filter(|_| rows.last().is_some_and(|last| last.at > read.at)) {
+                    if let Some(at) = reader.at
+                        && rows.last().is_some_and(|last| last.at > read.at)
+                    {
                         let error =
                             InputError::new("the rows are not in the order of time").field(&reader.names[at.number]);
                         errors.add(row.line, error.got(excerpt(row.cell(at.number))).hint("sort them"));
@@ -221,7 +225,7 @@ fn column_indices(sheet: &mut Sheet<'_>) -> Result<[Option<usize>; COLUMNS.len()
     let unused: Vec<String> = unused.map(|(heading, _)| excerpt(&heading.text)).collect();
     match &unused[..] {
         [] => {}
-        [one] => sheet.notices.push(format!("the column {one} is not used")),
+        [only] => sheet.notices.push(format!("the column {only} is not used")),
         many => sheet.notices.push(format!("the columns {} are not used", many.join(", "))),
     }
     Ok(column_indices)
@@ -301,7 +305,7 @@ impl Reader {
         let Some(at) = &self.at else { return Ok(0) };
         let cell = row.cell(at.number);
         let is_date = |cell: &str| cell.len() >= 8 && !cell.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.');
-        let date = is_date(cell).then(|| dates::instant(&ascii(cell), self.date_order)).flatten();
+        let date = if is_date(cell) { dates::instant(&ascii(cell), self.date_order) } else { None };
         date.unwrap_or_else(|| at.required(row)).map_err(|error| error.field(&self.names[at.number]))
     }
 

@@ -120,7 +120,9 @@ pub struct Reader<'a> {
 impl<'a> Reader<'a> {
     /// Continues with the fields of a row of the same file.
     pub fn begin_row(&mut self, row: &'a str, line: u32) {
-        (self.rest, self.line, self.is_row) = (row, line, true);
+        self.rest = row;
+        self.line = line;
+        self.is_row = true;
     }
 
     /// The input that has not been read yet.
@@ -183,14 +185,16 @@ impl<'a> Reader<'a> {
                 if nodes.len() % 2 == 1 {
                     return Err(Malformed::KeyWithoutValue);
                 }
-                let (mut entries, mut nodes) = (Vec::with_capacity(nodes.len() / 2), nodes.into_iter());
+                let mut entries = Vec::with_capacity(nodes.len() / 2);
+                let mut nodes = nodes.into_iter();
                 entries.extend(std::iter::from_fn(|| Some((nodes.next()?, nodes.next()?))));
                 Edn::Map(entries)
             }
             '[' => Edn::List(self.until(']', 1, depth)?),
             '(' => Edn::List(self.until(')', 1, depth)?),
             '"' => {
-                let (start, text) = (self.rest, self.text()?);
+                let start = self.rest;
+                let text = self.text()?;
                 let written = &start[1..start.len() - self.rest.len() - 1];
                 if self.is_json && written == text { Edn::Keyword(written) } else { Edn::Text(text) }
             }

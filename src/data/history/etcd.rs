@@ -11,18 +11,21 @@ use crate::check::linear::models::RegisterCall;
 
 /// Whether a log is like those of the corpus: no time or thread stands before the logger, and there is one register.
 pub fn is_etcd_corpus(text: &str) -> bool {
-    let is_plain = |line: &str| {
-        let is_bare = jepsen_log::split(line).is_some_and(|(before, _)| before.trim_end().ends_with("INFO"));
-        let has_key = |[_, _, call, value, _]: [&str; 5]| matches!(call, ":read" | ":write") && value.starts_with('[');
-        is_bare && !jepsen_log::row(line).and_then(fields).is_some_and(has_key)
-    };
     let lines = || text.lines().filter(|line| !is_remark(line));
     let mut events = lines().filter(|line| jepsen_log::row(line).is_some()).peekable();
     if events.peek().is_some() { events.all(is_plain) } else { lines().next().is_none_or(is_plain) }
 }
 
+/// Whether a line has the bare prefix of the corpus, and no key.
+fn is_plain(line: &str) -> bool {
+    let is_bare = jepsen_log::split(line).is_some_and(|(before, _)| before.trim_end().ends_with("INFO"));
+    let has_key = |[_, _, call, value, _]: [&str; 5]| matches!(call, ":read" | ":write") && value.starts_with('[');
+    is_bare && !jepsen_log::row(line).and_then(fields).is_some_and(has_key)
+}
+
 pub fn parse(text: &str, problems: &mut Problems) -> History {
-    let (mut pairs, mut skipped) = (Pairs::default(), 0);
+    let mut pairs = Pairs::default();
+    let mut skipped = 0;
     for (number, line) in (1_u32..).zip(text.lines()).filter(|(_, line)| !is_remark(line)) {
         let Some((_, event)) = jepsen_log::split(line) else {
             let words = || line.split_whitespace();

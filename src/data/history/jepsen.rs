@@ -130,7 +130,8 @@ pub fn is_row(line: &str) -> bool {
 /// Converts rows of `history.txt` into the equivalent EDN maps. The error after the value is free text.
 fn rows<'a>(numbered: impl Iterator<Item = (u32, &'a str)>, problems: &mut Problems) -> Vec<Node<'a>> {
     const FIELDS: [&str; 5] = ["process", "type", "f", "value", "error"];
-    let (mut nodes, mut reader) = (Vec::new(), Reader::default());
+    let mut nodes = Vec::new();
+    let mut reader = Reader::default();
     for (line, row) in numbered {
         let mut words = row.split_whitespace().map(|word| word.trim_start_matches(':'));
         if words.next() == Some(FIELDS[0]) && words.next() == Some(FIELDS[1]) {
@@ -163,22 +164,12 @@ fn rows<'a>(numbered: impl Iterator<Item = (u32, &'a str)>, problems: &mut Probl
 /// Histories of many objects have the key in the value: `[key value]`, and for a cas also `[key from to]`. Moves the key
 /// into a field of its own, if every client invocation has that form.
 fn extract_keys(nodes: &mut [Node]) {
-    let is_asked = |node: &&Node| {
-        keyword(&node.value, "type") == Some("invoke") && matches!(node.value.get("process"), Some(Edn::Int(_)))
-    };
-    let has_key = |node: &Node| match (keyword(&node.value, "f"), node.value.get("value")) {
-        // A plain `[4 1]` of a cas means from 4 to 1, and has no key.
-        (Some("cas"), Some(Edn::List(pair))) => {
-            pair.len() == 3 || pair.len() == 2 && matches!(pair[1].value, Edn::List(_))
-        }
-        (_, Some(Edn::List(pair))) => pair.len() == 2,
-        _ => false,
-    };
-    if !nodes.iter().any(|node| is_asked(&node)) || !nodes.iter().filter(is_asked).all(has_key) {
+    if !nodes.iter().any(|node| is_invocation(&node)) || !nodes.iter().filter(is_invocation).all(has_key) {
         return;
     }
     for node in nodes {
-        let (line, is_cas) = (node.line, keyword(&node.value, "f") == Some("cas"));
+        let line = node.line;
+        let is_cas = keyword(&node.value, "f") == Some("cas");
         let Edn::Map(entries) = &mut node.value else { continue };
         let is_value = |(name, _): &&mut (Node, Node)| name.value == Edn::Keyword("value");
         let Some((_, value)) = entries.iter_mut().find(is_value) else { continue };
@@ -191,6 +182,21 @@ fn extract_keys(nodes: &mut [Node]) {
             }
             entries.push((Node { line, value: Edn::Keyword("key") }, key));
         }
+    }
+}
+
+fn is_invocation(node: &&Node) -> bool {
+    keyword(&node.value, "type") == Some("invoke") && matches!(node.value.get("process"), Some(Edn::Int(_)))
+}
+
+fn has_key(node: &Node) -> bool {
+    match (keyword(&node.value, "f"), node.value.get("value")) {
+        // A plain `[4 1]` of a cas means from 4 to 1, and has no key.
+        (Some("cas"), Some(Edn::List(pair))) => {
+            pair.len() == 3 || pair.len() == 2 && matches!(pair[1].value, Edn::List(_))
+        }
+        (_, Some(Edn::List(pair))) => pair.len() == 2,
+        _ => false,
     }
 }
 

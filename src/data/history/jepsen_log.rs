@@ -25,7 +25,8 @@ pub fn is_logged(line: &str) -> bool {
 }
 
 pub fn parse(text: &str, problems: &mut Problems) -> History {
-    let (mut rows, mut skipped) = (Vec::new(), 0);
+    let mut rows = Vec::new();
+    let mut skipped = 0;
     for (number, line) in (1_u32..).zip(text.lines()).filter(|(_, line)| !is_remark(line)) {
         // A pasted row may have lost its prefix.
         match row(line).or_else(|| jepsen::is_row(line).then_some(line)) {

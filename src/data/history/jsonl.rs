@@ -77,7 +77,9 @@ const MAX_EVENT_BYTES: usize = 16 << 20;
 /// Parses a history of JSON lines. Events may also stand in one array, or on several lines each, as `jq` and pandas
 /// write them.
 pub fn parse(text: &str, problems: &mut Problems) -> History {
-    let (mut reader, mut rest, mut number) = (Reader::default(), text, 1);
+    let mut reader = Reader::default();
+    let mut rest = text;
+    let mut number = 1;
     while let Some(first) = rest.bytes().next() {
         let line_length = || rest.find('\n').unwrap_or(rest.len());
         let length = match first {
@@ -184,9 +186,9 @@ impl Reader {
             "invoke" => self.invoke(at, event, object),
             "write" => {
                 let id = integer(event, "write")?;
-                let context = match event.get("context").filter(|_| object == Object::Siblings) {
-                    Some(list) => numbers(integers(list, "context")?, "context")?,
-                    None => Vec::new(),
+                let context = match event.get("context") {
+                    Some(list) if object == Object::Siblings => numbers(integers(list, "context")?, "context")?,
+                    _ => Vec::new(),
                 };
                 let begun = self.operation(event)?;
                 if !matches!(begun.kind, OperationKind::Put | OperationKind::Delete) {
@@ -326,7 +328,8 @@ impl Reader {
         let deleted: BTreeSet<i64> =
             deletes.flat_map(|begun| begun.writes.iter().filter_map(|write| write.id)).collect();
         let mut unused = self.largest_number();
-        let (mut operations, mut void) = (Vec::new(), Vec::new());
+        let mut operations = Vec::new();
+        let mut void = Vec::new();
         for (line, key, write, instant) in self.first {
             let call = match object {
                 Object::Siblings => {
@@ -420,7 +423,7 @@ impl PendingOperation {
                 lines: (at.line, returned.map(|end| end.line)),
                 at_ns: at.ns.map(|from| (from, returned.and_then(|end| end.ns))),
                 operation: Operation { invoked: at.instant, returned: returned.map(|end| end.instant), input: call },
-                failure: failure.clone().filter(|_| returned.is_none()),
+                failure: if returned.is_none() { failure.clone() } else { None },
             });
         };
         match (kind, answer) {
@@ -447,9 +450,8 @@ impl PendingOperation {
             (OperationKind::Whole(Call::Register(RegisterCall::Cas { from, to, .. })), Some(Answer::Mismatch)) => {
                 push(Call::Register(RegisterCall::Cas { from, to, done: false }), returned);
             }
-            (OperationKind::Whole(call), answer) => {
-                push(call, returned.filter(|_| matches!(answer, Some(Answer::Wrote(_)))))
-            }
+            (OperationKind::Whole(call), Some(Answer::Wrote(_))) => push(call, returned),
+            (OperationKind::Whole(call), _) => push(call, None),
             (kind @ (OperationKind::Put | OperationKind::Delete), answer) => {
                 let deletes = kind == OperationKind::Delete;
                 for Written { id, context: mut replaces } in writes {
@@ -458,9 +460,10 @@ impl PendingOperation {
                             replaces.sort_unstable();
                             Call::Siblings(MultiValueCall::Write { id: id as u64, replaces, deletes })
                         }
-                        (_, id) => Call::Register(RegisterCall::Write(id.filter(|_| !deletes))),
+                        _ if deletes => Call::Register(RegisterCall::Write(None)),
+                        (_, id) => Call::Register(RegisterCall::Write(id)),
                     };
-                    push(call, returned.filter(|_| answer == Some(Answer::Wrote(Some(id)))));
+                    push(call, if answer == Some(Answer::Wrote(Some(id))) { returned } else { None });
                 }
             }
         }

@@ -67,15 +67,22 @@ fn keys(history: &History) -> Vec<(String, Vec<usize>)> {
 /// write had returned. No call observes any other initial value, so one such value represents them all.
 fn possible_initial_values(history: &History, key: &str, indices: &[usize]) -> BTreeSet<Option<i64>> {
     let calls = || indices.iter().map(|&index| &history.operations[index].operation);
-    let tells = |call: &&Operation<Call>| !matches!(call.input, Call::Register(RegisterCall::Cas { done: false, .. }));
-    let first_return = calls().filter(tells).filter_map(|call| call.returned).min().unwrap_or(u64::MAX);
+    let first_return = calls().filter(tells_the_value).filter_map(|call| call.returned).min().unwrap_or(u64::MAX);
     let mut values = BTreeSet::from([None]);
     for call in calls().filter(|call| call.invoked <= first_return) {
         let Call::Register(input) = call.input else { continue };
         let is_initial = |value: &i64| failed_write(history, key, *value, call.returned.unwrap_or(u64::MAX)).is_none();
-        values.extend([observed_value(input).filter(is_initial), (!tells(&call)).then_some(i64::MIN)]);
+        values.insert(observed_value(input).filter(is_initial));
+        if !tells_the_value(&call) {
+            values.insert(Some(i64::MIN));
+        }
     }
     values
+}
+
+/// A failed compare-and-set only says what the value was not.
+fn tells_the_value(call: &&Operation<Call>) -> bool {
+    !matches!(call.input, Call::Register(RegisterCall::Cas { done: false, .. }))
 }
 
 fn judge_key(history: &History, key: String, indices: Vec<usize>, initial: Option<i64>, budget: u64) -> KeyReport {
@@ -90,7 +97,7 @@ fn judge_key(history: &History, key: String, indices: Vec<usize>, initial: Optio
     };
     let is_illegal = matches!(verdict, HistoryVerdict::Illegal { .. });
     let is_open = is_illegal && initial.is_none() && history.object == Object::Register;
-    let begins_with = is_open.then(|| infer_initial_value(history, &key, &each(&calls, register), budget)).flatten();
+    let begins_with = if is_open { infer_initial_value(history, &key, &each(&calls, register), budget) } else { None };
     let verdict = match verdict {
         HistoryVerdict::Illegal { witness, involved } => HistoryVerdict::Illegal {
             witness: indices[witness],
@@ -99,15 +106,16 @@ fn judge_key(history: &History, key: String, indices: Vec<usize>, initial: Optio
         verdict => verdict,
     };
     let is_register = history.object == Object::Register;
-    let regular = is_register.then(|| is_regular(initial, &each(&calls, register))).flatten();
-    let widening_ns = is_register.then(|| widening(history, &indices, initial)).flatten();
+    let regular = if is_register { is_regular(initial, &each(&calls, register)) } else { None };
+    let widening_ns = if is_register { widening(history, &indices, initial) } else { None };
     KeyReport { key, operations: count, verdict, begins_with, regular, widening_ns }
 }
 
 /// Leaves out writes of unknown outcome that cannot explain any answer: nobody read their value, and they remove no
 /// sibling. The verdict is the same without them, and each could double the search.
 fn without_unseen_writes(history: &History, mut indices: Vec<usize>) -> Vec<usize> {
-    let (mut values, mut siblings) = (BTreeSet::new(), BTreeSet::new());
+    let mut values = BTreeSet::new();
+    let mut siblings = BTreeSet::new();
     for &index in &indices {
         match &history.operations[index].operation.input {
             Call::Register(RegisterCall::Read(value)) => _ = values.insert(*value),
@@ -157,15 +165,16 @@ pub(super) fn observed_value(call: RegisterCall) -> Option<i64> {
 
 /// The last write or compare-and-set of `value` that began before the instant `by` and is known to have had no effect.
 pub(super) fn failed_write<'a>(history: &'a History, key: &str, value: i64, by: u64) -> Option<&'a OperationRecord> {
-    let is_mismatch =
-        |one: &&OperationRecord| matches!(one.operation.input, Call::Register(RegisterCall::Cas { done: false, .. }));
+    let is_mismatch = |record: &&OperationRecord| {
+        matches!(record.operation.input, Call::Register(RegisterCall::Cas { done: false, .. }))
+    };
     let failed = history.void.iter().chain(history.operations.iter().filter(is_mismatch));
-    let has_value = |one: &&OperationRecord| match register(&one.operation.input) {
+    let has_value = |record: &&OperationRecord| match register(&record.operation.input) {
         Some(RegisterCall::Write(sent) | RegisterCall::Cas { to: sent, .. }) => sent == Some(value),
         Some(RegisterCall::Read(_)) | None => false,
     };
-    let earlier = failed.filter(has_value).filter(|one| one.operation.invoked < by && one.key == key);
-    earlier.max_by_key(|one| one.operation.invoked)
+    let earlier = failed.filter(has_value).filter(|record| record.operation.invoked < by && record.key == key);
+    earlier.max_by_key(|record| record.operation.invoked)
 }
 
 fn with<I, J>(operation: &Operation<I>, input: J) -> Operation<J> {

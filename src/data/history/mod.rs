@@ -216,7 +216,6 @@ fn is_remark(line: &str) -> bool {
 
 /// Detects the format of a history; `None` if no format matches. An empty text is an empty log.
 pub fn detect(text: &str) -> Option<Format> {
-    let is_json = |line: &str| line.trim_start_matches(['[', '{', ' ']).starts_with(['"', '}']);
     let is_bracket = |line: &&str| line.chars().all(|c| "[{( ".contains(c));
     let mut lines = text
         .lines()
@@ -225,7 +224,7 @@ pub fn detect(text: &str) -> Option<Format> {
         .take(1_000)
         .peekable();
     let Some(&first) = lines.peek() else { return Some(Format::Etcd) };
-    if first.starts_with(['{', '[']) && lines.clone().find(|line| !is_bracket(line)).is_some_and(is_json) {
+    if first.starts_with(['{', '[']) && lines.clone().find(|line| !is_bracket(line)).is_some_and(begins_like_json) {
         Some(if jepsen::is_json(text) { Format::Edn } else { Format::Jsonl })
     } else if lines.clone().any(|line| jepsen_log::row(line).is_some()) {
         Some(Format::Etcd)
@@ -260,4 +259,8 @@ pub fn parse(text: &str, format: Option<Format>) -> Result<History, Problems> {
         }
     };
     if problems.is_empty() { Ok(history) } else { Err(problems) }
+}
+
+fn begins_like_json(line: &str) -> bool {
+    line.trim_start_matches(['[', '{', ' ']).starts_with(['"', '}'])
 }

@@ -120,21 +120,23 @@ impl Pairs {
     }
 
     pub fn finish(mut self, object: Object, mut notices: Vec<String>) -> History {
-        let runs_backwards = |one: &&OperationRecord| {
-            let failed_at = one.failure.as_ref().and_then(|failure| failure.at_ns);
-            one.at_ns.is_some_and(|(from, to)| to.or(failed_at).is_some_and(|to| to < from))
+        let runs_backwards = |record: &&OperationRecord| {
+            let failed_at = record.failure.as_ref().and_then(|failure| failure.at_ns);
+            record.at_ns.is_some_and(|(from, to)| to.or(failed_at).is_some_and(|to| to < from))
         };
         if let Some(first) = self.operations.iter().flatten().chain(&self.void).find(runs_backwards) {
             notices.push(format!(
                 "times are ignored, because the operation of line {} ends before it begins; the order of lines counts",
                 first.lines.0
             ));
-            for one in self.operations.iter_mut().flatten().chain(&mut self.void) {
-                one.at_ns = None;
-                one.failure.iter_mut().for_each(|failure| failure.at_ns = None);
+            for record in self.operations.iter_mut().flatten().chain(&mut self.void) {
+                record.at_ns = None;
+                if let Some(failure) = &mut record.failure {
+                    failure.at_ns = None;
+                }
             }
         }
-        let tells = |one: &OperationRecord| one.operation.returned.is_some() || !one.operation.input.is_read();
+        let tells = |record: &OperationRecord| record.operation.returned.is_some() || !record.operation.input.is_read();
         let (operations, mut void): (Vec<_>, Vec<_>) = self.operations.into_iter().flatten().partition(tells);
         void.extend(self.void);
         History { object, operations, void, notices, texts: Vec::new() }

@@ -66,9 +66,11 @@ fn remark(history: &History, witness: usize) -> Option<String> {
         return Some("Knossos, Jepsen's checker, lets a read of nil match any value, so it accepts this read".into());
     }
     let value = observed_value(call)?;
-    let (returned, written) = (recorded.operation.returned?, history.written(value));
-    let is_earlier =
-        |one: &OperationRecord| one.key == recorded.key && one.operation.returned.is_some_and(|at| at < returned);
+    let returned = recorded.operation.returned?;
+    let written = history.written(value);
+    let is_earlier = |record: &OperationRecord| {
+        record.key == recorded.key && record.operation.returned.is_some_and(|at| at < returned)
+    };
     let may_be_source = |other: &OperationRecord| {
         let has_value = matches!(other.operation.input, Call::Register(call) if written_value(call) == Some(value));
         has_value && other.key == recorded.key && other.operation.invoked < returned && other != recorded
@@ -84,21 +86,24 @@ fn remark(history: &History, witness: usize) -> Option<String> {
 
 /// Formats the verdicts on a file as text.
 pub fn text(file: &str, history: &History, reports: &[KeyReport]) -> String {
-    let (file, count) = (printable(file), history.operations.len());
+    let file = printable(file);
+    let count = history.operations.len();
     if count == 0 && !history.void.is_empty() {
         return format!("{file}: inconclusive: no operation succeeded\n");
     }
     if count == 0 {
         return format!("{file}: valid, 0 operations\n");
     }
-    let (keys, object) = (reports.len(), history.object.name());
+    let keys = reports.len();
+    let object = history.object.name();
     let mut out = format!("{file}: {object}, {} on {}\n", counted(count, "operation"), counted(keys, "key"));
     if let Some(lack) = history.lack_of_evidence()
         && !reports.iter().any(|report| matches!(report.verdict, HistoryVerdict::Illegal { .. }))
     {
         return format!("{out}  inconclusive: {lack}\n");
     }
-    let (mut well, is_one_value_enough) = (0, share_initial_value(history, reports));
+    let mut well = 0;
+    let is_one_value_enough = share_initial_value(history, reports);
     for report in reports {
         if report.verdict.is_legal() && reports.len() > KEYS_SHOWN {
             well += 1;
@@ -155,51 +160,53 @@ fn share_initial_value(history: &History, reports: &[KeyReport]) -> bool {
         |call: &Call| matches!(call, Call::Register(RegisterCall::Read(None) | RegisterCall::Cas { from: None, .. }));
     let first = values.next();
     values.all(|value| Some(value) == first)
-        && (reports.len() == 1 || !history.operations.iter().any(|one| finds_nothing(&one.operation.input)))
+        && (reports.len() == 1 || !history.operations.iter().any(|operation| finds_nothing(&operation.operation.input)))
 }
 
 /// Formats the verdicts on a file as JSON.
 pub fn json(file: &str, history: &History, reports: &[KeyReport]) -> Json {
-    let operation = |&index: &usize| {
-        let recorded = &history.operations[index];
-        json!({
-            "line": recorded.lines.0, "returned_line": recorded.lines.1, "client": recorded.client,
-            "did": describe(history, &recorded.operation.input),
-        })
-    };
     let has_evidence = history.lack_of_evidence().is_none();
-    let key = |report: &KeyReport| {
-        let mut key = json!({ "key": report.key, "operations": report.operations });
-        match &report.verdict {
-            HistoryVerdict::Legal if !has_evidence => {
-                key["verdict"] = json!("undecided");
-                key["states"] = json!(0);
-            }
-            HistoryVerdict::Legal => key["verdict"] = json!("linearizable"),
-            HistoryVerdict::Illegal { .. } if report.begins_with.is_some() => {
-                key["verdict"] = json!("initial_value_missing");
-                key["initial"] = json!(report.begins_with.map(|value| history.written(value)));
-            }
-            HistoryVerdict::Illegal { witness, involved } => {
-                key["verdict"] = json!("not_linearizable");
-                key["witness"] = operation(witness);
-                key["beside"] = json!(involved.iter().map(operation).collect::<Vec<_>>());
-                key["note"] = json!(remark(history, *witness));
-            }
-            HistoryVerdict::Undecided { states } => {
-                key["verdict"] = json!("undecided");
-                key["states"] = json!(states);
-            }
-        }
-        key["regular"] = json!(report.regular.filter(|_| has_evidence));
-        key["widening_ns"] = json!(report.widening_ns);
-        key
-    };
     json!({
         "file": file,
         "object": history.object.name(),
         "operations": history.operations.len(),
-        "keys": reports.iter().map(key).collect::<Vec<_>>(),
+        "keys": reports.iter().map(|report| key_json(history, report, has_evidence)).collect::<Vec<_>>(),
         "notices": history.notices,
+    })
+}
+
+fn key_json(history: &History, report: &KeyReport, has_evidence: bool) -> Json {
+    let mut key = json!({ "key": report.key, "operations": report.operations });
+    match &report.verdict {
+        HistoryVerdict::Legal if !has_evidence => {
+            key["verdict"] = json!("undecided");
+            key["states"] = json!(0);
+        }
+        HistoryVerdict::Legal => key["verdict"] = json!("linearizable"),
+        HistoryVerdict::Illegal { .. } if report.begins_with.is_some() => {
+            key["verdict"] = json!("initial_value_missing");
+            key["initial"] = json!(report.begins_with.map(|value| history.written(value)));
+        }
+        HistoryVerdict::Illegal { witness, involved } => {
+            key["verdict"] = json!("not_linearizable");
+            key["witness"] = operation_json(history, *witness);
+            key["beside"] = json!(involved.iter().map(|index| operation_json(history, *index)).collect::<Vec<_>>());
+            key["note"] = json!(remark(history, *witness));
+        }
+        HistoryVerdict::Undecided { states } => {
+            key["verdict"] = json!("undecided");
+            key["states"] = json!(states);
+        }
+    }
+    key["regular"] = json!(if has_evidence { report.regular } else { None });
+    key["widening_ns"] = json!(report.widening_ns);
+    key
+}
+
+fn operation_json(history: &History, index: usize) -> Json {
+    let recorded = &history.operations[index];
+    json!({
+        "line": recorded.lines.0, "returned_line": recorded.lines.1, "client": recorded.client,
+        "did": describe(history, &recorded.operation.input),
     })
 }

@@ -158,9 +158,12 @@ impl Names<'_> {
                 None => (client, Some(1)),
             };
             if let Some(group) = config.groups.iter().find(|group| group.name == client) {
-                let reason = || format!("no such session in {name:?}: {client} has 1 to {}", group.sessions);
-                let session = session.filter(|session| (1..=group.sessions).contains(session));
-                let session = session.ok_or_else(|| InputError::new(reason()))?;
+                let Some(session) = session.filter(|session| (1..=group.sessions).contains(session)) else {
+                    return Err(InputError::new(format!(
+                        "no such session in {name:?}: {client} has 1 to {}",
+                        group.sessions
+                    )));
+                };
                 return Ok(OpOf::Op(OpId::of_session(SessionId(group.first_session.0 + session - 1), 2 * number)));
             }
             if let Some(at) = config.scripted.iter().position(|scripted| scripted == client) {

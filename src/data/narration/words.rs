@@ -449,12 +449,16 @@ impl Names<'_> {
                 listed(each, " and ")
             }
             Fault::Link { ends, degrade } => {
-                let how = [
-                    (degrade.loss > 0.0).then(|| format!("loses {}%", degrade.loss * 100.0)),
-                    (degrade.duplicate > 0.0).then(|| format!("duplicates {}%", degrade.duplicate * 100.0)),
-                    (degrade.slower != 1.0).then(|| format!("{} times slower", degrade.slower)),
-                ];
-                let how: Vec<String> = how.into_iter().flatten().collect();
+                let mut how = Vec::new();
+                if degrade.loss > 0.0 {
+                    how.push(format!("loses {}%", degrade.loss * 100.0));
+                }
+                if degrade.duplicate > 0.0 {
+                    how.push(format!("duplicates {}%", degrade.duplicate * 100.0));
+                }
+                if degrade.slower != 1.0 {
+                    how.push(format!("{} times slower", degrade.slower));
+                }
                 let how = if how.is_empty() { "slower".into() } else { how.join(", ") };
                 format!("link {}: {how}", self.ends(ends))
             }

@@ -129,7 +129,10 @@ pub fn count<T: TryFrom<u128>>(text: &str, mark: DecimalMark) -> Result<T, Refus
     // Traces have millions of plain ones.
     let whole = match text.parse::<u64>() {
         Ok(plain) => Some(plain.into()),
-        Err(_) => number(text, Context { mark, ..Context::default() })?.times(1).ok().filter(|_| !text.contains('%')),
+        Err(_) => {
+            let number = number(text, Context { mark, ..Context::default() })?;
+            if text.contains('%') { None } else { number.times(1).ok() }
+        }
     };
     whole.and_then(|whole| T::try_from(whole).ok()).ok_or(Refusal::NotANumber)
 }
@@ -173,9 +176,12 @@ fn compound(mut text: &str) -> Option<Result<Decimal, Refusal>> {
     {
         return Some(Err(Refusal::Ambiguous([format!("{first}h{second}min"), format!("{first}min{second}s")])));
     }
-    let (mut sum, mut larger) = (Decimal::whole(0), u128::MAX);
+    let mut sum = Decimal::whole(0);
+    let mut larger = u128::MAX;
     while !text.is_empty() {
-        if let Some(clock) = clock(text).filter(|_| larger >= TIME_UNITS[6].0) {
+        if let Some(clock) = clock(text)
+            && larger >= TIME_UNITS[6].0
+        {
             return Some(Ok(sum.sum(clock)));
         }
         let (number, rest) = leading(text, Context::default()).ok()?;
@@ -183,8 +189,12 @@ fn compound(mut text: &str) -> Option<Result<Decimal, Refusal>> {
         // Next to other units, `m` can only be minutes.
         let Unit::Known(unit) = of_time(if word == "m" { "min" } else { word }) else { return None };
         (unit.digits < larger).then_some(())?;
-        (sum, larger, text) = (sum.sum(number.product(unit)), unit.digits, rest.trim_start_matches([' ', ',']));
-        text.chars().next().is_none_or(|next| next.is_ascii_digit()).then_some(())?;
+        sum = sum.sum(number.product(unit));
+        larger = unit.digits;
+        text = rest.trim_start_matches([' ', ',']);
+        if !text.chars().next().is_none_or(|next| next.is_ascii_digit()) {
+            return None;
+        }
     }
     Some(Ok(sum))
 }
@@ -291,7 +301,7 @@ mod tests {
 
     #[test]
     fn a_spelling_with_two_readings_is_refused_with_both() {
-        let both = |one: &str, other: &str| Some(Refusal::Ambiguous([one.into(), other.into()]));
+        let both = |left: &str, right: &str| Some(Refusal::Ambiguous([left.into(), right.into()]));
         assert_eq!(time("5m").err(), both("5ms", "5min"));
         assert_eq!(time("1,500 ms").err(), both("1500ms", "1.5ms"));
         assert_eq!(time("1:30").err(), both("1h30min", "1min30s"));

@@ -114,7 +114,8 @@ impl<'a> Numeral<'a> {
 /// The length of the leading digits, with the marks and separators between them.
 fn mantissa_length(bytes: &[u8]) -> usize {
     let digits = |from: usize| bytes[from..].iter().take_while(|byte| byte.is_ascii_digit()).count();
-    let (mut length, mut has_mark) = (digits(0), false);
+    let mut length = digits(0);
+    let mut has_mark = false;
     let has_groups = (1..=3).contains(&length) && bytes[0] != b'0';
     while let Some(&next) = bytes.get(length) {
         let following = digits(length + 1);

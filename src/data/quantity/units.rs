@@ -54,8 +54,10 @@ pub fn of_time(word: &str) -> Unit {
 pub fn of_size(word: &str, small_b: SmallB) -> Unit {
     let lower = word.to_ascii_lowercase();
     let prefixed = PREFIXES.iter().zip(1..).find_map(|((symbol, decimal, binary), power)| {
-        let (of_ten, of_two) = (1000u128.pow(power), 1 << (10 * power));
-        let (letter, capital) = (symbol.to_ascii_lowercase(), symbol.to_ascii_uppercase());
+        let of_ten = 1000u128.pow(power);
+        let of_two = 1 << (10 * power);
+        let letter = symbol.to_ascii_lowercase();
+        let capital = symbol.to_ascii_uppercase();
         let spellings = [
             (decimal.to_string(), of_ten, symbol.to_string()),
             (binary.to_string(), of_two, format!("{capital}i")),

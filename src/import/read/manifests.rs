@@ -37,7 +37,9 @@ pub(super) fn read(paste: &mut Paste<'_>, contents: &mut Contents) -> Result<(),
             // A line that has lost its indentation ends the YAML.
             let next = paste.lines.get(lines.end).filter(|line| line.role == Role::Unused && line.text.contains(':'));
             contents.unread.extend(next.map(|_| paste.place(lines.end)));
-            paste.lines[lines].iter_mut().for_each(|line| line.role = Role::Used);
+            for line in &mut paste.lines[lines] {
+                line.role = Role::Used;
+            }
         }
     }
     Ok(())
@@ -56,16 +58,16 @@ impl Reader<'_> {
         let mut name = None;
         for &document in all {
             let kind = document.text_at("kind").unwrap_or("");
-            let own = document.text_at("spec/clusterName").or(document.text_at("metadata/name"));
+            let cluster_name = document.text_at("spec/clusterName").or(document.text_at("metadata/name"));
             let has_shape = ["spec/cassandra/datacenters", "spec/datacenter/racks", "cassandra/datacenters"]
                 .iter()
                 .any(|path| document.at(path).is_some());
-            if KINDS.contains(&kind) && *name.get_or_insert((kind, own)) != (kind, own) {
+            if KINDS.contains(&kind) && *name.get_or_insert((kind, cluster_name)) != (kind, cluster_name) {
                 self.leave_out("other cluster", "only the first cluster of the file is simulated", document);
             } else if kind == "K8ssandraCluster" {
                 let cluster = self.required(document, "spec/cassandra")?;
-                for own in self.list(cluster, "datacenters")? {
-                    self.cassandra(own, own, Some(cluster))?;
+                for datacenter in self.list(cluster, "datacenters")? {
+                    self.cassandra(datacenter, datacenter, Some(cluster))?;
                 }
             } else if kind == "CassandraDatacenter" {
                 self.cassandra(document, self.required(document, "spec")?, None)?;
@@ -74,7 +76,7 @@ impl Reader<'_> {
                 self.scylla(data_centre, Some(self.required(data_centre, "name")?), document.at("spec/version"))?;
                 self.scylla_arguments(document.at("spec/scyllaArgs"))?;
             } else if kind.is_empty() && document.at("racks").is_some() {
-                name = Some((kind, own));
+                name = Some((kind, cluster_name));
                 self.scylla(document, document.at("datacenter"), document.at("scyllaImage/tag"))?;
                 self.scylla_arguments(document.at("scyllaArgs"))?;
             } else if has_shape || UNREAD_KINDS.contains(&kind) {
@@ -90,9 +92,9 @@ impl Reader<'_> {
     }
 
     /// Reads a Cassandra data centre, which inherits unset fields from its cluster.
-    fn cassandra(&mut self, named: &Node, own: &Node, cluster: Option<&Node>) -> Result<(), InputError> {
-        let inherited = |path: &str| own.at(path).or_else(|| cluster?.at(path));
-        let name = match own.at("datacenterName") {
+    fn cassandra(&mut self, named: &Node, datacenter: &Node, cluster: Option<&Node>) -> Result<(), InputError> {
+        let inherited = |path: &str| datacenter.at(path).or_else(|| cluster?.at(path));
+        let name = match datacenter.at("datacenterName") {
             Some(name) => name,
             None => self.required(named, "metadata/name")?,
         };
@@ -101,12 +103,12 @@ impl Reader<'_> {
             racks.push(self.name(self.required(rack, "name")?)?);
         }
         let rack = |node: usize| racks.get(node % racks.len().max(1)).copied().unwrap_or("default");
-        let racks = (0..self.count(own, "size")?).map(rack).collect();
-        self.data_centre(self.name(name)?, racks, own)?;
+        let racks = (0..self.count(datacenter, "size")?).map(rack).collect();
+        self.data_centre(self.name(name)?, racks, datacenter)?;
         let mut entries = Vec::new();
         // K8ssandra's operator gives Cassandra 3 this number.
         if let Some(version) = inherited("serverVersion")
-            .filter(|own| cluster.is_some() && own.text().is_some_and(|text| text.starts_with("3.")))
+            .filter(|version| cluster.is_some() && version.text().is_some_and(|text| text.starts_with("3.")))
         {
             entries.push(Entry {
                 key: "num_tokens".into(),
@@ -114,7 +116,7 @@ impl Reader<'_> {
                 node: Node::of_text("256", version.line),
             });
         }
-        for config in cluster.into_iter().chain([own]).filter_map(|node| node.at("config")) {
+        for config in cluster.into_iter().chain([datacenter]).filter_map(|node| node.at("config")) {
             for Entry { key, node, line } in config.entries() {
                 if ["cassandraYaml", "cassandra-yaml"].contains(&key.as_str()) && node.text().is_none() {
                     entries.extend_from_slice(node.entries());
@@ -125,20 +127,20 @@ impl Reader<'_> {
                 }
             }
         }
-        self.add_settings(&entries, own, 0)?;
+        self.add_settings(&entries, datacenter, 0)?;
         // K8ssandra's operator sets 16 tokens. A data centre by itself has Cassandra's default, which is one.
         if let Some(settings) = self.contents.settings.last_mut() {
-            settings.is_whole |= cluster.is_none() && own.at("configSecret").is_none();
+            settings.is_whole |= cluster.is_none() && datacenter.at("configSecret").is_none();
         }
         match inherited("serverType").filter(|kind| kind.text() != Some("cassandra")) {
             // Other server types have their own version numbers.
             Some(kind) => self.leave_out("server type", "it is not Apache Cassandra, whose rules are simulated", kind),
             None => self.version(inherited("serverVersion")),
         }
-        if let Some(map) = own.at("perNodeConfigMapRef/name").or(own.at("configSecret")) {
+        if let Some(map) = datacenter.at("perNodeConfigMapRef/name").or(datacenter.at("configSecret")) {
             self.leave_out("further settings", "they are in another object; pass cassandra.yaml of a pod", map);
         }
-        if let Some(stopped) = own.at("stopped").filter(|stopped| stopped.text() == Some("true")) {
+        if let Some(stopped) = datacenter.at("stopped").filter(|stopped| stopped.text() == Some("true")) {
             self.leave_out("stopped", "the data centre runs here", stopped);
         }
         Ok(())
@@ -167,10 +169,12 @@ impl Reader<'_> {
     fn scylla_arguments(&mut self, arguments: Option<&Node>) -> Result<(), InputError> {
         let Some(arguments) = arguments else { return Ok(()) };
         let text = format!(" {}", arguments.text().unwrap_or("").replace(char::is_whitespace, " "));
-        let (mut entries, mut has_others) = (Vec::new(), arguments.text().is_none());
+        let mut entries = Vec::new();
+        let mut has_others = arguments.text().is_none();
         for argument in text.split(" --").map(str::trim).filter(|argument| !argument.is_empty()) {
             let (name, value) = argument.split_once(['=', ' ']).unwrap_or((argument, "true"));
-            let (key, line) = (name.replace('-', "_"), arguments.line);
+            let key = name.replace('-', "_");
+            let line = arguments.line;
             let value = match value.trim().trim_matches(['"', '\'']) {
                 "0" if settings::is_switch(&key) => "false",
                 "1" if settings::is_switch(&key) => "true",
@@ -192,13 +196,13 @@ impl Reader<'_> {
     /// Takes the settings of a ConfigMap that the cluster refers to.
     fn config_map(&mut self, document: &Node) -> Result<(), InputError> {
         let is_wanted =
-            document.text_at("metadata/name").is_some_and(|name| self.wanted_maps.iter().any(|own| own == name));
+            document.text_at("metadata/name").is_some_and(|name| self.wanted_maps.iter().any(|wanted| wanted == name));
         for Entry { key, line, node } in
             document.entries().iter().flat_map(|entry| entry.node.entries()).chain(document.entries())
         {
             let text = node.text().unwrap_or("");
             if is_wanted && key == "scylla.yaml" {
-                for inner in yaml::parse(text, &|own| (self.place)(line + 1 + own))? {
+                for inner in yaml::parse(text, &|offset| (self.place)(line + 1 + offset))? {
                     self.add_settings(inner.entries(), document, line + 1)?;
                 }
             } else if text
@@ -246,8 +250,8 @@ impl Reader<'_> {
         let is_version = |text: &&str| {
             text.len() < 20 && text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b".-".contains(&byte))
         };
-        let own = node.and_then(|node| Some((node.text().filter(is_version)?.into(), (self.place)(node.line))));
-        self.contents.version = self.contents.version.take().or(own);
+        let found = node.and_then(|node| Some((node.text().filter(is_version)?.into(), (self.place)(node.line))));
+        self.contents.version = self.contents.version.take().or(found);
     }
 
     fn required<'a>(&self, node: &'a Node, path: &str) -> Result<&'a Node, InputError> {

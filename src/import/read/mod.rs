@@ -93,7 +93,10 @@ impl Contents {
 
     /// Fails if none of the files was recognised.
     pub fn check(&self) -> Result<(), InputError> {
-        let Some(file) = self.skipped.first().filter(|_| self.count() == 0) else { return Ok(()) };
+        let Some(file) = self.skipped.first() else { return Ok(()) };
+        if self.count() != 0 {
+            return Ok(());
+        }
         let reason = if self.skipped.len() == 1 { "nothing in it" } else { "nothing in it or in the other files" };
         Err(InputError::new(format!("{reason} is recognised")).in_file(file).hint(format!("import reads {FORMATS}")))
     }

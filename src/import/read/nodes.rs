@@ -95,11 +95,13 @@ pub(super) struct NodeTables {
 pub(super) fn read(paste: &mut Paste<'_>) -> Result<NodeTables, InputError> {
     let mut tables: Vec<(Vec<Column>, NodeTable)> = Vec::new();
     // `stray` is the first line of the open table that is not a row. It ends the table unless another row follows.
-    let (mut data_centre, mut is_open, mut stray) = (String::new(), false, None);
+    let mut data_centre = String::new();
+    let mut is_open = false;
+    let mut stray = None;
     for index in 0..paste.lines.len() {
         let line = &paste.lines[index];
         let words = words(&line.text);
-        let open = tables.last_mut().filter(|_| is_open);
+        let open = if is_open { tables.last_mut() } else { None };
         let not_a_row = |index: usize| {
             paste.place(index).error("not a row of this table of nodes").hint("correct or remove the line")
         };
@@ -111,13 +113,15 @@ pub(super) fn read(paste: &mut Paste<'_>) -> Result<NodeTables, InputError> {
             data_centre.clear();
             continue;
         } else if let Some(name) = heading(&line.text) {
-            (data_centre, is_open) =
-                (before_remark(name, &name.split_whitespace().collect::<Vec<_>>()).join(" "), false);
+            data_centre = before_remark(name, &name.split_whitespace().collect::<Vec<_>>()).join(" ");
+            is_open = false;
         } else if let Some(columns) = header(&words) {
-            let (place, is_effective) = (paste.place(index), line.text.to_lowercase().contains("effective"));
+            let place = paste.place(index);
+            let is_effective = line.text.to_lowercase().contains("effective");
             let table = NodeTable { place, is_effective, has_gap: false, last_token: None, rows: Vec::new() };
             tables.push((columns, table));
-            (is_open, stray) = (true, None);
+            is_open = true;
+            stray = None;
         } else if let Some((columns, table)) = open {
             match words[..] {
                 ["..." | "…" | "[...]" | "(...)" | "."] => table.has_gap = true,
@@ -199,7 +203,7 @@ fn bytes(unit: &str) -> Option<f64> {
     let prefix = if unit == "bytes" { "" } else { unit.strip_suffix('B')?.trim_end_matches('i') };
     ["", "K", "M", "G", "T", "P"]
         .iter()
-        .position(|own| own.eq_ignore_ascii_case(prefix))
+        .position(|known| known.eq_ignore_ascii_case(prefix))
         .map(|at| (1_u64 << (10 * at)) as f64)
 }
 
@@ -220,7 +224,22 @@ fn header(words: &[&str]) -> Option<Vec<Column>> {
     if !words.contains(&"Address") || words[0].starts_with('#') {
         return None;
     }
-    let column = |word: &&str| match *word {
+    let mut columns: Vec<Column> = words.iter().filter_map(column_of).collect();
+    let has = |wanted: Column| columns.contains(&wanted);
+    if has(Column::State) && has(Column::Token) {
+        return Some(columns);
+    }
+    let is_status = has(Column::Letters) && has(Column::Rack) || has(Column::Load) && has(Column::HostId);
+    if is_status && !has(Column::Letters) {
+        // Markdown and mail programs swallow the two hyphens.
+        columns.insert(0, Column::Letters);
+    }
+    is_status.then_some(columns)
+}
+
+/// The column that a word of the header begins.
+fn column_of(word: &&str) -> Option<Column> {
+    match *word {
         "--" | "-" => Some(Column::Letters),
         "Address" => Some(Column::Address),
         "DC" => Some(Column::DataCentre),
@@ -234,18 +253,7 @@ fn header(words: &[&str]) -> Option<Vec<Column>> {
         "Token" => Some(Column::Token),
         "ID" | "(effective)" => None,
         _ => Some(Column::Unknown),
-    };
-    let mut columns: Vec<Column> = words.iter().filter_map(column).collect();
-    let has = |wanted: Column| columns.contains(&wanted);
-    if has(Column::State) && has(Column::Token) {
-        return Some(columns);
     }
-    let is_status = has(Column::Letters) && has(Column::Rack) || has(Column::Load) && has(Column::HostId);
-    if is_status && !has(Column::Letters) {
-        // Markdown and mail programs swallow the two hyphens.
-        columns.insert(0, Column::Letters);
-    }
-    is_status.then_some(columns)
 }
 
 fn is_row(words: &[&str], columns: &[Column]) -> bool {
@@ -286,7 +294,8 @@ fn parse(mut row: NodeRow, line: &str, words: &[&str], columns: &[Column]) -> Re
     if rack < columns.len() {
         let words = Vec::from(words);
         let name = before_remark(line, &words);
-        (row.rack, row.has_remark) = (name.join(" "), name.len() < words.len());
+        row.rack = name.join(" ");
+        row.has_remark = name.len() < words.len();
     }
     Ok(row)
 }
@@ -334,7 +343,10 @@ fn take(row: &mut NodeRow, column: Column, words: &mut VecDeque<&str>, is_left: 
 
 /// Parses the two status letters, such as `UN`, into whether the node is down and its state.
 fn letters(word: &str) -> Option<(bool, State)> {
-    let (status, letter) = word.split_at_checked(1).filter(|_| word.len() == 2)?;
+    let (status, letter) = word.split_at_checked(1)?;
+    if word.len() != 2 {
+        return None;
+    }
     let (_, state) = STATES.iter().find(|(name, _)| name.starts_with(letter))?;
     "UDX?".contains(status).then_some(("DX".contains(status), *state))
 }

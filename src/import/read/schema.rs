@@ -63,7 +63,9 @@ type NamedOption = (String, (Place, OptionValue));
 type Tokens = Vec<(Token, usize)>;
 
 pub(super) fn read(paste: &mut Paste<'_>) -> Result<Vec<Statement>, InputError> {
-    let (mut statements, mut current_keyspace, mut index) = (Vec::new(), String::new(), 0);
+    let mut statements = Vec::new();
+    let mut current_keyspace = String::new();
+    let mut index = 0;
     while index < paste.lines.len() {
         let line = &paste.lines[index];
         if line.role != Role::Unused || !(begins_statement(&line.text) || line.text.trim_start().starts_with("/*")) {
@@ -71,7 +73,9 @@ pub(super) fn read(paste: &mut Paste<'_>) -> Result<Vec<Statement>, InputError> 
             continue;
         }
         let (statement_tokens, end) = tokens(paste, index)?;
-        paste.lines[index..end].iter_mut().for_each(|line| line.role = Role::Used);
+        for line in &mut paste.lines[index..end] {
+            line.role = Role::Used;
+        }
         for tokens in statement_tokens.split(|(token, _)| *token == Token::Sign(';')) {
             statements.extend(Parser { paste, tokens }.statement(&mut current_keyspace)?);
         }
@@ -154,12 +158,16 @@ impl Lexer {
                     continue;
                 }
                 let text = std::mem::take(&mut self.quoted);
-                self.tokens.extend((closer != "*/").then_some((Token::Quoted(text), self.opened_at)));
+                if closer != "*/" {
+                    self.tokens.push((Token::Quoted(text), self.opened_at));
+                }
                 self.closer = None;
             } else if rest.starts_with("--") || rest.starts_with("//") {
                 return;
             } else if let Some((opener, closer)) = PAIRS.iter().find(|(opener, _)| rest.starts_with(opener)) {
-                (self.closer, self.opened_at, rest) = (Some(*closer), index, &rest[opener.len()..]);
+                self.closer = Some(*closer);
+                self.opened_at = index;
+                rest = &rest[opener.len()..];
             } else if first.is_alphanumeric() || first == '-' {
                 let is_number = first.is_ascii_digit() || first == '-';
                 let is_part = |next: char| next.is_alphanumeric() || next == '_' || is_number && ".-".contains(next);
@@ -167,7 +175,9 @@ impl Lexer {
                 self.tokens.push((Token::Word(word.to_lowercase()), index));
                 rest = after;
             } else {
-                self.tokens.extend((!first.is_whitespace()).then_some((Token::Sign(first), index)));
+                if !first.is_whitespace() {
+                    self.tokens.push((Token::Sign(first), index));
+                }
                 rest = &rest[first.len_utf8()..];
             }
         }
@@ -199,10 +209,12 @@ impl Parser<'_> {
         }
         let mut name = || self.value().ok_or_else(|| place.error("a name is missing"));
         let first_name = name()?;
-        let object = match () {
-            () if is_keyspace => Object::Keyspace(first_name),
-            () if self.skip_sign('.') => Object::Table { keyspace: first_name, name: self.value().unwrap_or_default() },
-            () => Object::Table { keyspace: current_keyspace.clone(), name: first_name },
+        let object = if is_keyspace {
+            Object::Keyspace(first_name)
+        } else if self.skip_sign('.') {
+            Object::Table { keyspace: first_name, name: self.value().unwrap_or_default() }
+        } else {
+            Object::Table { keyspace: current_keyspace.clone(), name: first_name }
         };
         let has_counter = self.columns().ok_or_else(|| place.error("the list of columns is not closed"))?;
         let mut options = BTreeMap::new();
@@ -212,8 +224,8 @@ impl Parser<'_> {
             goes_on = self.skip("and");
         }
         // Prose may follow a statement that has lost its semicolon.
-        if let Some((_, index)) =
-            self.tokens.first().filter(|_| self.tokens.iter().any(|own| own.0 == Token::Sign('=')))
+        if let Some((_, index)) = self.tokens.first()
+            && self.tokens.iter().any(|token| token.0 == Token::Sign('='))
         {
             return Err(self.paste.place(*index).error("an option is not understood").hint("is WITH or AND missing?"));
         }
@@ -225,7 +237,8 @@ impl Parser<'_> {
         if !self.skip_sign('(') {
             return Some(false);
         }
-        let (mut depth, mut has_counter) = (1, false);
+        let mut depth = 1;
+        let mut has_counter = false;
         while depth > 0 {
             // The type follows the name, and a column may be called `counter`.
             has_counter |= matches!(self.tokens, [(Token::Word(_) | Token::Quoted(_), _), (Token::Word(kind), _), ..] if kind == "counter");
@@ -265,7 +278,10 @@ impl Parser<'_> {
     fn map(&mut self) -> Option<Vec<(String, String)>> {
         let mut entries = Vec::new();
         while !self.skip_sign('}') {
-            let key = self.value().filter(|_| self.skip_sign(':'))?;
+            let key = self.value()?;
+            if !self.skip_sign(':') {
+                return None;
+            }
             // ScyllaDB takes a list of racks in place of a number of copies.
             let value = if self.skip_sign('[') {
                 let racks = Vec::from_iter(std::iter::from_fn(|| self.value().inspect(|_| _ = self.skip_sign(','))));

@@ -157,8 +157,8 @@ pub(super) fn read(paste: &mut Paste<'_>, contents: &mut Contents) -> Result<(),
     for (lines, documents) in yaml::find(paste, &is_setting)? {
         let place = |line: usize| paste.place(lines.start + line);
         for document in documents {
-            let own = settings(document.entries(), place(document.line), &place)?;
-            contents.settings.push(own);
+            let found = settings(document.entries(), place(document.line), &place)?;
+            contents.settings.push(found);
             // Cassandra would refuse a key that is misspelled, or indented by mistake.
             let is_inner = |entry: &&Entry| !entry.key.ends_with("_options");
             let inner = document.entries().iter().filter(is_inner).flat_map(|entry| entry.node.entries());
@@ -166,7 +166,9 @@ pub(super) fn read(paste: &mut Paste<'_>, contents: &mut Contents) -> Result<(),
             let misspelled = document.entries().iter().filter(|entry| is_misspelled(&entry.key));
             contents.unread.extend(misplaced.chain(misspelled).map(|entry| place(entry.line)));
         }
-        paste.lines[lines].iter_mut().for_each(|line| line.role = Role::Used);
+        for line in &mut paste.lines[lines] {
+            line.role = Role::Used;
+        }
     }
     Ok(())
 }
@@ -232,8 +234,8 @@ pub(super) fn settings(
         place: start,
         values,
         unsimulated: given()
-            .filter(|own| is_unsimulated(&own.key))
-            .map(|own| (own.key.clone(), place(own.line)))
+            .filter(|entry| is_unsimulated(&entry.key))
+            .map(|entry| (entry.key.clone(), place(entry.line)))
             .collect(),
         is_whole: COMPLETE_FILE_KEYS.iter().all(|key| line_of(key).is_some()),
         scylladb: SCYLLADB_ONLY.iter().find_map(|key| line_of(key)).map(place),

@@ -81,7 +81,8 @@ pub(super) type Found = (Range<usize>, Vec<Rc<Node>>);
 
 /// The YAML in the unused lines whose top level has a wanted key, without the notes around it.
 pub(super) fn find(paste: &Paste<'_>, is_wanted: &dyn Fn(&str) -> bool) -> Result<Vec<Found>, InputError> {
-    let (mut found, mut first) = (Vec::new(), 0);
+    let mut found = Vec::new();
+    let mut first = 0;
     for block in paste.lines.split(|line| line.role != Role::Unused) {
         if let Some((lines, text)) = extent(block, is_wanted) {
             let lines = first + lines.start..first + lines.end;
@@ -94,25 +95,28 @@ pub(super) fn find(paste: &Paste<'_>, is_wanted: &dyn Fn(&str) -> bool) -> Resul
 
 /// The key that a line begins with, and its indentation.
 fn key(line: &Line) -> Option<(&str, usize)> {
-    let own = line.text.trim_start();
-    let key = own.split_once(':')?.0.trim_end().trim_matches(['"', '\'']);
+    let content = line.text.trim_start();
+    let key = content.split_once(':')?.0.trim_end().trim_matches(['"', '\'']);
     let is_name = !key.is_empty() && key.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_');
-    is_name.then_some((key, line.text.len() - own.len()))
+    is_name.then_some((key, line.text.len() - content.len()))
 }
 
 /// The lines from the first key of the top level to the end of the last, and their text without its indentation.
 fn extent(block: &[Line], is_wanted: &dyn Fn(&str) -> bool) -> Option<(Range<usize>, String)> {
     let indent = block.iter().filter_map(key).filter(|(key, _)| is_wanted(key)).map(|(_, indent)| indent).min()?;
-    let is_top = |line: &Line| key(line).is_some_and(|(_, own)| own == indent);
-    let (first, last) = (block.iter().position(is_top)?, block.iter().rposition(is_top)?);
+    let is_top = |line: &Line| key(line).is_some_and(|(_, depth)| depth == indent);
+    let first = block.iter().position(is_top)?;
+    let last = block.iter().rposition(is_top)?;
     let is_inner = |line: &&Line| {
-        let own = line.text.trim_start();
-        own.is_empty() || line.text.len() - own.len() > indent || own.starts_with(['-', '#']) && !own.starts_with("--")
+        let content = line.text.trim_start();
+        content.is_empty()
+            || line.text.len() - content.len() > indent
+            || content.starts_with(['-', '#']) && !content.starts_with("--")
     };
     let end = last + 1 + block[last + 1..].iter().take_while(is_inner).count();
     let lines = block[first..end].iter().map(|line| match line.text.trim_start() {
         "..." | "…" => "",
-        own => line.text.get(indent.min(line.text.len() - own.len())..).unwrap_or(own),
+        content => line.text.get(indent.min(line.text.len() - content.len())..).unwrap_or(content),
     });
     Some((first..end, lines.collect::<Vec<_>>().join("\n")))
 }
@@ -163,7 +167,8 @@ pub(super) fn parse(text: &str, place: &dyn Fn(usize) -> Place) -> Result<Vec<Rc
 
 /// Pairs the keys and values of a map. Merged entries come first, so that the map's own entries override them.
 fn entries(nodes: &[Rc<Node>], merged: &mut usize) -> Vec<Entry> {
-    let (mut entries, mut own) = (Vec::new(), Vec::new());
+    let mut entries = Vec::new();
+    let mut written = Vec::new();
     for pair in nodes.chunks_exact(2) {
         match pair[0].text().unwrap_or("") {
             "<<" => {
@@ -175,9 +180,11 @@ fn entries(nodes: &[Rc<Node>], merged: &mut usize) -> Vec<Entry> {
                     entries.extend_from_slice(map.entries());
                 }
             }
-            key => own.push(Entry { key: key.chars().take(200).collect(), line: pair[0].line, node: pair[1].clone() }),
+            key => {
+                written.push(Entry { key: key.chars().take(200).collect(), line: pair[0].line, node: pair[1].clone() })
+            }
         }
     }
-    entries.extend(own);
+    entries.extend(written);
     entries
 }

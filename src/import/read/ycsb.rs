@@ -18,7 +18,8 @@ pub struct Property {
 /// read. If that output holds other content too, a line must be a marker or contain `=`, since Java would accept any
 /// line as a property.
 pub(super) fn read(paste: &mut Paste<'_>) -> Vec<Property> {
-    let (mut found, mut start) = (Vec::new(), 0);
+    let mut found = Vec::new();
+    let mut start = 0;
     while start < paste.lines.len() {
         let end = start + paste.lines[start..].iter().take_while(|line| line.role != Role::Prompt).count();
         found.extend(read_output(paste, start..end));
@@ -28,7 +29,8 @@ pub(super) fn read(paste: &mut Paste<'_>) -> Vec<Property> {
 }
 
 fn read_output(paste: &mut Paste<'_>, output: Range<usize>) -> Vec<Property> {
-    let (lines, mut found) = (joined_lines(paste, output.clone()), Vec::new());
+    let lines = joined_lines(paste, output.clone());
+    let mut found = Vec::new();
     if !lines.iter().any(|(_, text)| is_marker(text)) {
         return found;
     }
@@ -39,7 +41,9 @@ fn read_output(paste: &mut Paste<'_>, output: Range<usize>) -> Vec<Property> {
             && (is_alone || separator == '=' || is_marker(&text))
         {
             found.push(Property { name: name.into(), value: unescaped(value), place: paste.place(indices.start) });
-            paste.lines[indices].iter_mut().for_each(|line| line.role = Role::Used);
+            for line in &mut paste.lines[indices] {
+                line.role = Role::Used;
+            }
         }
     }
     found
@@ -47,12 +51,14 @@ fn read_output(paste: &mut Paste<'_>, output: Range<usize>) -> Vec<Property> {
 
 /// The unused lines, with their indices. An odd number of backslashes at its end continues a line, but not a comment.
 fn joined_lines(paste: &Paste<'_>, output: Range<usize>) -> Vec<(Range<usize>, String)> {
-    let (mut lines, mut continued) = (Vec::<(Range<usize>, String)>::new(), None);
+    let mut lines = Vec::<(Range<usize>, String)>::new();
+    let mut continued = None;
     for at in output.filter(|at| paste.lines[*at].role == Role::Unused) {
         let text = paste.lines[at].text.as_str();
         let goes_on = (text.len() - text.trim_end_matches('\\').len()) % 2 == 1;
         let text = &text[..text.len() - usize::from(goes_on)];
-        match lines.last_mut().filter(|_| continued == Some(at)) {
+        let unfinished = if continued == Some(at) { lines.last_mut() } else { None };
+        match unfinished {
             Some((indices, joined)) => {
                 indices.end = at + 1;
                 joined.push_str(text.trim_start());
@@ -67,7 +73,8 @@ fn joined_lines(paste: &Paste<'_>, output: Range<usize>) -> Vec<(Range<usize>, S
 
 /// Resolves Java's escapes. A malformed one becomes U+FFFD, which no number or name has.
 fn unescaped(value: &str) -> String {
-    let (mut text, mut chars) = (String::new(), value.chars());
+    let mut text = String::new();
+    let mut chars = value.chars();
     while let Some(next) = chars.next() {
         text.push(match (next == '\\').then(|| chars.next()).flatten() {
             None => next,

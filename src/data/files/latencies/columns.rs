@@ -118,7 +118,9 @@ pub fn read(text: &str, selection: Selection<'_>) -> Result<Option<Parsed<Vec<Se
     let text = tools::with_whole_rows(text);
     let Some(mut sheet) = tools::sheet_of_vegeta(&text).or_else(|| sheet(&text)) else { return Ok(None) };
     let Some(columns) = Columns::new(&mut sheet, selection)? else { return Ok(None) };
-    let (mut all, mut errors, mut skipped) = (AllCells::new(), FileErrors::default(), BTreeMap::new());
+    let mut all = AllCells::new();
+    let mut errors = FileErrors::default();
+    let mut skipped = BTreeMap::new();
     let mut failures = BTreeMap::new();
     for row in sheet.rows().filter(|row| columns.is_selected(row) && !columns.is_row_of_means(row)) {
         if let Some(label) = columns.reason_to_skip(&row, &sheet.headings) {
@@ -140,42 +142,47 @@ pub fn read(text: &str, selection: Selection<'_>) -> Result<Option<Parsed<Vec<Se
         .iter()
         .map(|(label, (line, count))| format!("skipped: {} with {label}, from line {line} on", counted(count, "row")));
     let mut notices: Vec<String> = skipped.chain(columns.column_notice(&sheet.headings)).chain(sheet.notices).collect();
-    if columns.time.is_some() || sheet.headings.iter().any(|own| ycsb_name_in_heading(&own.text).is_some()) {
+    if columns.time.is_some() || sheet.headings.iter().any(|heading| ycsb_name_in_heading(&heading.text).is_some()) {
         all.values_mut().for_each(medians);
         notices.push(
             "each percentile is the median of its rows; over the whole time it is higher if it has spikes".into(),
         );
     }
     if let Some(failed) = text.lines().take(sheet.line as usize - 1).find_map(rows::stated_failures) {
-        all.values_mut().for_each(|cells| cells.failed = cells.failed.max(failed));
+        for cells in all.values_mut() {
+            cells.failed = cells.failed.max(failed);
+        }
     }
     errors.or(Some(Parsed { value: all.into_values().collect(), notices }))
 }
 
 fn sheet(text: &str) -> Option<Sheet<'_>> {
-    let is_percentile = |heading: &&Heading| matches!(Meaning::from_heading(heading).content, Content::Percentile(_));
     let sheet = Sheet::of_numbers(text, 1).ok()?;
     // Headings such as `95%` look like data.
     let are_headings =
         |row: Row<'_>| row.cells.iter().filter(|cell| cell.ends_with('%') || cell.ends_with("th")).count() > 1;
     if sheet.rows().next().is_some_and(are_headings) && !sheet.headings.iter().any(Heading::names_a_quantity) {
         let score = |headings: &[Heading]| {
-            headings.iter().filter(|own| !own.text.ends_with(char::is_numeric)).filter(is_percentile).count()
+            headings.iter().filter(|heading| !heading.text.ends_with(char::is_numeric)).filter(is_percentile).count()
         };
         return Sheet::with_names(text, score).ok();
     }
     Some(sheet)
 }
 
+fn is_percentile(heading: &&Heading) -> bool {
+    matches!(Meaning::from_heading(heading).content, Content::Percentile(_))
+}
+
 /// Replaces the values of each percentile over time by their median. An interval without requests has zeros.
 fn medians(cells: &mut SeriesCells) {
     cells.quantiles.retain(|row| row.value.0 > 0);
-    sort::by(&mut cells.quantiles, |one, other| {
-        one.fraction.total_cmp(&other.fraction).then(one.value.cmp(&other.value))
+    sort::by(&mut cells.quantiles, |left, right| {
+        left.fraction.total_cmp(&right.fraction).then(left.value.cmp(&right.value))
     });
     cells.quantiles = cells
         .quantiles
-        .chunk_by(|one, other| one.fraction == other.fraction)
+        .chunk_by(|left, right| left.fraction == right.fraction)
         .map(|rows| rows[rows.len() / 2])
         .collect();
     cells.count = None;
@@ -211,9 +218,9 @@ impl Columns {
         }
         let of_tool = columns.tool.and_then(Tool::unit);
         let has_fixed_unit = columns.tool == Some(Tool::Hey) || columns.tool == Some(Tool::K6) && tag.is_none();
-        if let Some((given, own)) = unit.zip(of_tool).filter(|(given, own)| has_fixed_unit && given != own) {
+        if let Some((given, fixed)) = unit.zip(of_tool).filter(|(given, fixed)| has_fixed_unit && given != fixed) {
             let error =
-                InputError::new(format!("this load generator writes units of {own}, and the label says {given}"));
+                InputError::new(format!("this load generator writes units of {fixed}, and the label says {given}"));
             return Err(error.hint("leave `unit` out").on_line(sheet.line).into());
         }
         let unit = unit.or(of_tool);
@@ -224,8 +231,8 @@ impl Columns {
         let mut chosen = chosen.map_err(|error| error.on_line(sheet.line))?;
         // If one column names the requested operation, columns that name no operation measure something else, such as
         // scans.
-        if wanted.is_some() && chosen.iter().any(|(_, own)| own.kind == wanted) {
-            chosen.retain(|(_, own)| own.kind.is_some());
+        if wanted.is_some() && chosen.iter().any(|(_, meaning)| meaning.kind == wanted) {
+            chosen.retain(|(_, meaning)| meaning.kind.is_some());
         }
         if chosen.is_empty() {
             return Ok(None);
@@ -237,9 +244,10 @@ impl Columns {
                 "with a count, rows are not single samples; give samples or quantiles",
             ));
         }
-        columns.time = columns.time.filter(|_| is_across);
         if is_across {
             columns.find_failures(&sheet.headings, &first);
+        } else {
+            columns.time = None;
         }
         columns.select_rows(sheet, selection, chosen[0].0).map_err(|error| error.on_line(sheet.line))?;
         let mark = sheet.mark(&chosen.iter().map(|(number, _)| *number).chain(columns.quantile).collect::<Vec<_>>());
@@ -250,10 +258,8 @@ impl Columns {
             sheet.inherit_unit(&mut column);
             let lacks_unit =
                 |row: Row<'_>| Dimension::Time.read(row.cell(number), column.context) == Err(Refusal::NoUnit);
-            if let Some(heading) = sheet
-                .headings
-                .get(number)
-                .filter(|_| sheet.rows().filter(|row| columns.counts(row, &sheet.headings)).take(1).any(lacks_unit))
+            if let Some(heading) = sheet.headings.get(number)
+                && sheet.rows().filter(|row| columns.counts(row, &sheet.headings)).take(1).any(lacks_unit)
             {
                 let error = InputError::new(format!("the column {} has no unit", excerpt(&heading.text)));
                 return Err(error
@@ -277,7 +283,7 @@ impl Columns {
 
     /// Finds the columns that count the requests and the failures behind a row of percentiles.
     fn find_failures(&mut self, headings: &[Heading], first: &Row<'_>) {
-        let of_tool = called(headings, "n").filter(|_| self.tool == Some(Tool::BashoBench));
+        let of_tool = if self.tool == Some(Tool::BashoBench) { called(headings, "n") } else { None };
         self.count = self.count.or(called(headings, "request_count requests reqs")).or(of_tool);
         self.failures = called(headings, "failure_count failures fails errors error_count error failed").filter(|at| {
             is_numeric(first.cell(*at))
@@ -295,7 +301,6 @@ impl Columns {
         let having = |names: &str, is_right: &dyn Fn(&str) -> bool| {
             called(names).filter(|at| sheet.rows().take(100).any(|row| is_right(row.cell(*at))))
         };
-        let is_level = |cell: &str| is_among(cell.rsplit('_').next().unwrap_or(cell), "one two three quorum all any");
         let label = having("label", &|cell| tools::operation(None, true, cell).is_some());
         let op = called("op operation")
             .or(having("type op_type optype command kind request request_type method name", &|cell| {
@@ -309,8 +314,6 @@ impl Columns {
             _ => having("method", &|cell| is_among(cell, "get put post patch delete"))
                 .filter(|at| op.is_none_or(|op| op == *at)),
         };
-        let is_status =
-            |cell: &str| rows::is_success(cell) || matches!(quantity::unambiguous_count(cell), Some(300..600_u16));
         Columns {
             tool,
             width,
@@ -359,13 +362,17 @@ impl Columns {
 
     /// A notice that lists the columns that are used and those that are ignored.
     fn column_notice(&self, headings: &[Heading]) -> Option<String> {
-        let names = |is_wanted: &dyn Fn(usize) -> bool| {
-            let texts = headings.iter().enumerate().filter(|(at, own)| is_wanted(*at) && !own.text.is_empty());
-            list(texts.map(|(_, own)| excerpt(&own.text)).collect::<Vec<_>>().iter().map(String::as_str), 12)
-        };
-        let is_taken = |at: usize| self.values.iter().chain(&self.means).any(|(column, _)| column.number == at);
-        let (taken, others) =
-            (names(&is_taken), names(&|at| !is_taken(at) && self.used().chain(self.time).all(|used| used != at)));
+        let mut taken = Vec::new();
+        let mut others = Vec::new();
+        for (index, heading) in headings.iter().enumerate().filter(|(_, heading)| !heading.text.is_empty()) {
+            if self.values.iter().chain(&self.means).any(|(column, _)| column.number == index) {
+                taken.push(excerpt(&heading.text));
+            } else if self.used().chain(self.time).all(|used| used != index) {
+                others.push(excerpt(&heading.text));
+            }
+        }
+        let [taken, others] = [taken, others].map(|names| list(names.iter().map(String::as_str), 12));
+
         // The other columns of k6 are tags.
         let is_complete = others.is_empty() || self.tool == Some(Tool::K6);
         let left_out = if is_complete { String::new() } else { format!("; left out: {others}") };
@@ -380,7 +387,8 @@ impl Columns {
         let level = level.transpose()?;
         for (column, meaning) in &self.values {
             let Some(value) = column.amount(row).map_err(|error| error.field("latency"))? else { continue };
-            let (kind, client) = (meaning.kind.or(self.operation(row)), cell(row, self.client).map(String::from));
+            let kind = meaning.kind.or(self.operation(row));
+            let client = cell(row, self.client).map(String::from);
             let is_rounded =
                 self.tool == Some(Tool::Locust) && column.context.unit.is_some_and(|ns| ns.floor() == 1_000_000);
             let key = (client.clone(), level.clone(), kind.map(word));
@@ -420,4 +428,12 @@ impl Columns {
         }
         Ok(())
     }
+}
+
+fn is_level(cell: &str) -> bool {
+    is_among(cell.rsplit('_').next().unwrap_or(cell), "one two three quorum all any")
+}
+
+fn is_status(cell: &str) -> bool {
+    rows::is_success(cell) || matches!(quantity::unambiguous_count(cell), Some(300..600_u16))
 }

@@ -48,19 +48,20 @@ impl Meaning {
             return Meaning { content: if kind.is_some() { content } else { Content::Other }, kind };
         }
         // A plural such as `reads` names an operation only next to a percentile. Otherwise the column is a count.
-        let singular = |word: &String| word.strip_suffix('s').filter(|_| percentile.is_some()).and_then(kind);
+        let singular = |word: &String| if percentile.is_some() { word.strip_suffix('s').and_then(kind) } else { None };
         Meaning { content, kind: words.iter().find_map(|word| kind(word).or_else(|| singular(word))) }
     }
 }
 
 pub(super) fn is_among(word: &str, known: &str) -> bool {
-    known.split(' ').any(|own| own.eq_ignore_ascii_case(word))
+    known.split(' ').any(|listed| listed.eq_ignore_ascii_case(word))
 }
 
 /// The words and numbers of a heading, in lower case: `readP99_9Ms` has read, p, 99.9 and ms.
 pub(super) fn words(text: &str) -> Vec<String> {
     let signs: Vec<char> = text.chars().take(200).collect();
-    let (mut words, mut last) = (Vec::<String>::new(), ' ');
+    let mut words = Vec::<String>::new();
+    let mut last = ' ';
     for (at, &sign) in signs.iter().enumerate() {
         let is_point =
             last.is_ascii_digit() && "._,".contains(sign) && signs.get(at + 1).is_some_and(char::is_ascii_digit);

@@ -21,7 +21,10 @@ impl Setup {
     }
 
     pub fn level_of(&self, kind: OpKind) -> Option<&str> {
-        self.write_level.as_deref().filter(|_| kind != OpKind::Get).or(self.level.as_deref())
+        match &self.write_level {
+            Some(level) if kind != OpKind::Get => Some(level),
+            _ => self.level.as_deref(),
+        }
     }
 }
 

@@ -79,7 +79,9 @@ pub(super) fn with_whole_rows(text: &str) -> Cow<'_, str> {
     if !text.get(..9).is_some_and(|first| first.eq_ignore_ascii_case("timeStamp")) {
         return text.into();
     }
-    let (mut rows, mut is_quoted, mut joined) = (String::with_capacity(text.len()), false, 0);
+    let mut rows = String::with_capacity(text.len());
+    let mut is_quoted = false;
+    let mut joined = 0;
     for line in text.lines() {
         is_quoted ^= line.matches('"').count() % 2 == 1;
         rows += line;
@@ -110,12 +112,17 @@ pub(super) fn sub_results(sheet: &Sheet<'_>, label: usize) -> BTreeSet<String> {
 /// The operation of a request with a method and a name. Some stores take all requests by POST, as in `POST /GetItem`.
 pub(super) fn of_request(method: &str, name: &str) -> Option<OpKind> {
     let path = name.split_once("://").map_or(name, |(_, rest)| rest.split_once('/').map_or("", |(_, path)| path));
-    let by_name = || operation(None, true, path).filter(|_| !is_among(method, "head options"));
-    let is_write = is_among(method, "post patch");
-    // `POST /update` is one request, and an update is two.
-    kind(method)
-        .or_else(|| by_name().filter(|kind| !is_write || *kind != OpKind::Update))
-        .or(is_write.then_some(OpKind::Put))
+    if let Some(kind) = kind(method) {
+        return Some(kind);
+    }
+    if is_among(method, "head options") {
+        return None;
+    }
+    match operation(None, true, path) {
+        // `POST /update` is one request, and an update is two.
+        None | Some(OpKind::Update) if is_among(method, "post patch") => Some(OpKind::Put),
+        by_name => by_name,
+    }
 }
 
 /// The operation that a cell names. A label is free text, such as "Read user", and must name only one.

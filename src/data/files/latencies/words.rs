@@ -7,9 +7,10 @@ use crate::workload::OpKind;
 /// exists.
 pub fn level(word: &str) -> Option<String> {
     let is_word = word.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_');
-    (is_word && !word.is_empty()).then(|| {
-        word.to_lowercase().replace("localq", "local_q").replace("localo", "local_o").replace("eachq", "each_q")
-    })
+    if !is_word || word.is_empty() {
+        return None;
+    }
+    Some(word.to_lowercase().replace("localq", "local_q").replace("localo", "local_o").replace("eachq", "each_q"))
 }
 
 /// The name of an operation in results.

@@ -25,11 +25,12 @@ const POSITIONS: &str = "index id seq unnamed key token user session shard parti
 
 /// The column with this heading, or with this name before its unit.
 pub(super) fn named_column(headings: &[Heading], name: &str) -> Result<(usize, Meaning), InputError> {
-    let similar = |own: &Heading| own.text.eq_ignore_ascii_case(name) || own.name.eq_ignore_ascii_case(name);
-    let at = headings.iter().position(|own| own.text == name).or_else(|| headings.iter().position(similar));
+    let similar =
+        |heading: &Heading| heading.text.eq_ignore_ascii_case(name) || heading.name.eq_ignore_ascii_case(name);
+    let at = headings.iter().position(|heading| heading.text == name).or_else(|| headings.iter().position(similar));
     let unknown = || {
         InputError::new(format!("no column {}", excerpt(name)))
-            .suggest(name, headings.iter().map(|own| own.text.as_str()))
+            .suggest(name, headings.iter().map(|heading| heading.text.as_str()))
     };
     let at = at.ok_or_else(unknown)?;
     let meaning = Meaning::from_heading(&headings[at]);
@@ -84,25 +85,26 @@ impl Columns {
                 Meaning::from_heading(heading) == plain && (is_elapsed() || is_time_of_day(sheet, at))
             }
         };
-        let clock = sheet.headings.iter().enumerate().position(is_the_clock).filter(|_| self.quantile.is_none());
+        let clock =
+            if self.quantile.is_none() { sheet.headings.iter().enumerate().position(is_the_clock) } else { None };
         let Some(clock) = clock else { return self.latencies(&sheet.headings, first) };
         let mut headings = sheet.headings.clone();
         // Renaming the time column to `count` hides it from the search for latencies.
         let clock_name = std::mem::replace(&mut headings[clock], Heading::new("count"));
         let mut others = self.latencies(&headings, first)?;
-        others.retain(|(at, own)| *own != plain || headings[*at].names_a_quantity());
-        match () {
-            () if !others.is_empty() => {
-                self.time = Some(clock);
-                Ok(others)
-            }
+        others.retain(|(at, meaning)| *meaning != plain || headings[*at].names_a_quantity());
+        if !others.is_empty() {
+            self.time = Some(clock);
+            Ok(others)
+        } else if clock_name.name != "elapsed" {
             // Sorted samples may be evenly spaced too.
-            () if clock_name.name != "elapsed" => self.latencies(&sheet.headings, first),
-            () => Err(InputError::new(format!(
+            self.latencies(&sheet.headings, first)
+        } else {
+            Err(InputError::new(format!(
                 "the column {} rises in even steps, as a clock does",
                 excerpt(&clock_name.text)
             ))
-            .hint("name the column of latencies, as in `column:NAME=FILE`")),
+            .hint("name the column of latencies, as in `column:NAME=FILE`"))
         }
     }
 
@@ -110,55 +112,57 @@ impl Columns {
     fn latencies(&self, headings: &[Heading], first: &Row<'_>) -> Result<Vec<(usize, Meaning)>, InputError> {
         if headings.is_empty() {
             let bare = Meaning { content: Content::Values, kind: None };
-            return Ok(Vec::from_iter(matches!(self.width, 1 | 2).then(|| (self.width - 1, bare))));
+            return Ok(if matches!(self.width, 1 | 2) { vec![(self.width - 1, bare)] } else { Vec::new() });
         }
         let meanings = headings.iter().map(Meaning::from_heading).enumerate();
         let candidates: Vec<(usize, Meaning)> = meanings
             .filter(|(at, _)| self.used().all(|used| used != *at))
-            .filter(|(_, own)| self.quantile.is_none() || !matches!(own.content, Content::Percentile(_)))
+            .filter(|(_, meaning)| self.quantile.is_none() || !matches!(meaning.content, Content::Percentile(_)))
             .collect();
         let those = |is_wanted: &dyn Fn(usize, Meaning) -> bool| {
-            Vec::from_iter(candidates.iter().copied().filter(|(at, own)| is_wanted(*at, *own)))
+            Vec::from_iter(candidates.iter().copied().filter(|(at, meaning)| is_wanted(*at, *meaning)))
         };
-        let of_operations = those(&|_, own| own.content == Content::Values && own.kind.is_some());
-        let plain = those(&|_, own| own.content == Content::Values && own.kind.is_none());
-        let only_plain = |(at, heading): (usize, &Heading)| {
-            if plain.iter().any(|own| own.0 == at) { heading.clone() } else { Heading::default() }
-        };
-        let likely =
-            likely_columns(&headings.iter().enumerate().map(only_plain).collect::<Vec<_>>(), first, Dimension::Time);
+        let of_operations = those(&|_, meaning| meaning.content == Content::Values && meaning.kind.is_some());
+        let plain = those(&|_, meaning| meaning.content == Content::Values && meaning.kind.is_none());
+        let mut plain_headings = vec![Heading::default(); headings.len()];
+        for &(index, _) in &plain {
+            plain_headings[index] = headings[index].clone();
+        }
+        let likely = likely_columns(&plain_headings, first, Dimension::Time);
         let plain: Vec<(usize, Meaning)> = plain.iter().copied().filter(|(at, _)| likely.contains(at)).collect();
-        // Locust has the median twice.
-        let is_repeated = |at: usize| {
-            self.tool == Some(Tool::Locust)
-                && headings[at].name.starts_with("median")
-                && headings.iter().any(|own| own.text == "50%")
-        };
-        let percentiles = those(&|at, own| matches!(own.content, Content::Percentile(_)) && !is_repeated(at));
+        let percentiles =
+            those(&|at, meaning| matches!(meaning.content, Content::Percentile(_)) && !self.is_repeated(headings, at));
         let is_named = plain.iter().any(|(at, _)| headings[*at].is_named_for(Dimension::Time));
         // Next to `latency_ms`, a column such as `read_repair_ms` is only a component of the latency.
         let is_part = |(at, _): &(usize, Meaning)| {
             headings[*at].name.contains('_') && !headings[*at].is_named_for(Dimension::Time)
         };
-        let summary = those(&|at, own| own.content == Content::Summary && headings[at].names_a_quantity());
-        let chosen = match () {
-            () if is_named
-                && (self.op.is_some() || of_operations.iter().all(is_part))
-                && (percentiles.is_empty() || percentiles.len() == 1 && summary.is_empty()) =>
-            {
-                plain
-            }
-            () if !percentiles.is_empty() => percentiles,
-            () if !of_operations.is_empty() => of_operations,
-            () if plain.iter().any(|(at, _)| headings[*at].names_a_quantity()) || summary.is_empty() => plain,
-            () => {
-                let reason =
-                    format!("the column {} has neither samples nor percentiles", excerpt(&headings[summary[0].0].text));
-                return Err(InputError::new(reason).hint("export those, with headings such as `read_p99_ms`"));
-            }
+        let summary = those(&|at, meaning| meaning.content == Content::Summary && headings[at].names_a_quantity());
+        let chosen = if is_named
+            && (self.op.is_some() || of_operations.iter().all(is_part))
+            && (percentiles.is_empty() || percentiles.len() == 1 && summary.is_empty())
+        {
+            plain
+        } else if !percentiles.is_empty() {
+            percentiles
+        } else if !of_operations.is_empty() {
+            of_operations
+        } else if plain.iter().any(|(at, _)| headings[*at].names_a_quantity()) || summary.is_empty() {
+            plain
+        } else {
+            let reason =
+                format!("the column {} has neither samples nor percentiles", excerpt(&headings[summary[0].0].text));
+            return Err(InputError::new(reason).hint("export those, with headings such as `read_p99_ms`"));
         };
         refuse_rivals(&chosen, &candidates, headings, first)?;
         Ok(chosen)
+    }
+
+    /// Locust has the median twice.
+    fn is_repeated(&self, headings: &[Heading], at: usize) -> bool {
+        self.tool == Some(Tool::Locust)
+            && headings[at].name.starts_with("median")
+            && headings.iter().any(|heading| heading.text == "50%")
     }
 }
 
@@ -170,20 +174,21 @@ fn refuse_rivals(
     first: &Row<'_>,
 ) -> Result<(), InputError> {
     let those = |is_wanted: &dyn Fn(usize, Meaning) -> bool| {
-        Vec::from_iter(candidates.iter().copied().filter(|(at, own)| is_wanted(*at, *own)))
+        Vec::from_iter(candidates.iter().copied().filter(|(at, meaning)| is_wanted(*at, *meaning)))
     };
-    let percentiles = those(&|_, own| matches!(own.content, Content::Percentile(_)));
-    let durations = those(&|at, own| own.content == Content::Values && is_duration(&headings[at], first.cell(at)));
-    let numbers = those(&|at, own| {
+    let percentiles = those(&|_, meaning| matches!(meaning.content, Content::Percentile(_)));
+    let durations =
+        those(&|at, meaning| meaning.content == Content::Values && is_duration(&headings[at], first.cell(at)));
+    let numbers = those(&|at, meaning| {
         let is_position =
             has_word(&headings[at], POSITIONS) || has_word(&headings[at], INSTANTS) || headings[at].text.is_empty();
         let is_clock = is_among(&headings[at].text, "time t");
-        durations.contains(&(at, own))
-            || own.content == Content::Values && is_numeric(first.cell(at)) && !is_position && !is_clock
+        durations.contains(&(at, meaning))
+            || meaning.content == Content::Values && is_numeric(first.cell(at)) && !is_position && !is_clock
     });
-    let repeated = chosen.iter().filter(|one| chosen.iter().any(|other| other.0 != one.0 && other.1 == one.1));
+    let repeated = chosen.iter().filter(|column| chosen.iter().any(|other| other.0 != column.0 && other.1 == column.1));
     let mut doubtful = BTreeSet::from_iter(repeated.map(|(at, _)| *at));
-    for (at, meaning) in chosen.iter().filter(|(_, own)| own.content == Content::Values) {
+    for (at, meaning) in chosen.iter().filter(|(_, meaning)| meaning.content == Content::Values) {
         // If nothing speaks for a column, any number is as likely. Bare seconds are often a clock.
         let is_guess = !durations.contains(&(*at, *meaning)) || is_among(&headings[*at].text, "s sec secs seconds");
         let is_sure = !is_guess && (meaning.kind.is_some() || is_whole(&headings[*at]));
@@ -191,8 +196,8 @@ fn refuse_rivals(
             .iter()
             .chain(&percentiles)
             .filter(|other| !chosen.contains(other));
-        let is_rival = |(other, own): &&(usize, Meaning)| match &headings[*other] {
-            _ if !is_sure || own.content != Content::Values => true,
+        let is_rival = |(other, rival): &&(usize, Meaning)| match &headings[*other] {
+            _ if !is_sure || rival.content != Content::Values => true,
             // A `value` without a unit is what was stored.
             other if is_among(&other.text, "value") => false,
             other if meaning.kind.is_none() => is_whole(other),

@@ -24,17 +24,17 @@ impl Columns {
         selection: Selection<'_>,
         values: usize,
     ) -> Result<(), InputError> {
-        // A tag such as `2` may also occur among the measurements, which stand to the right of what names a row.
-        let column_of =
-            |text: &str| sheet.rows().filter_map(|row| row.cells.iter().position(|cell| cell == text)).min();
         if let Some(tag) = selection.tag {
-            let unknown = || {
-                InputError::new(format!("no row has the tag {}", excerpt(tag)))
-                    .hint("a tag is a whole cell, such as the name of a metric")
+            // A tag such as `2` may also occur among the measurements, which stand to the right of what names a row.
+            let Some(column) = sheet.rows().filter_map(|row| row.cells.iter().position(|cell| cell == tag)).min()
+            else {
+                let error = InputError::new(format!("no row has the tag {}", excerpt(tag)));
+                return Err(error.hint("a tag is a whole cell, such as the name of a metric"));
             };
-            self.required.push((column_of(tag).ok_or_else(unknown)?, tag.into()));
+            self.required.push((column, tag.into()));
         }
-        if let Some(at) = called(&sheet.headings, "metric_name").filter(|_| self.tool == Some(Tool::K6))
+        if let Some(at) = called(&sheet.headings, "metric_name")
+            && self.tool == Some(Tool::K6)
             && self.required.iter().all(|(other, _)| *other != at)
             && sheet.rows().any(|row| row.cell(at) == K6_METRIC)
         {
@@ -43,12 +43,17 @@ impl Columns {
         self.op = self.op.filter(|at| sheet.rows().any(|row| self.is_selected(&row) && !row.cell(*at).is_empty()));
         if selection.tag.is_some() || self.request.is_some() {
             // The label names the operation of a tag, or of a method such as POST, unless there are several to choose from.
-            let (mut kinds, mut has_plain_method) = (Vec::new(), false);
+            let mut kinds = Vec::new();
+            let mut has_plain_method = false;
             for row in sheet.rows().filter(|row| self.is_selected(row) && cell(row, self.op).is_some()) {
-                kinds.extend(Some(self.operation(&row)).filter(|own| !kinds.contains(own)));
+                let operation = self.operation(&row);
+                if !kinds.contains(&operation) {
+                    kinds.push(operation);
+                }
                 has_plain_method |= cell(&row, self.op).and_then(kind).is_some();
             }
-            self.kind = selection.kind.filter(|_| kinds.len() == 1 && (selection.tag.is_some() || !has_plain_method));
+            self.kind =
+                if kinds.len() == 1 && (selection.tag.is_some() || !has_plain_method) { selection.kind } else { None };
             self.has_no_operations = kinds == [None];
         }
         let counts = |row: &Row<'_>| self.counts(row, &sheet.headings);
@@ -79,9 +84,9 @@ impl Columns {
             return Some(cell(row, self.request).map_or("no operation".into(), excerpt));
         }
         let is_total = |first: &&str| is_summary(first) && !(self.quantile.is_some() && named(first).is_some());
-        let reason = Some(row.cell(0))
-            .filter(is_total)
-            .or(cell(row, self.op).filter(|_| !self.has_no_operations && self.operation(row).is_none()));
+        let unknown_operation =
+            if !self.has_no_operations && self.operation(row).is_none() { cell(row, self.op) } else { None };
+        let reason = Some(row.cell(0)).filter(is_total).or(unknown_operation);
         reason.or(self.sign_of_failure(row, headings)).map(excerpt)
     }
 
@@ -92,10 +97,15 @@ impl Columns {
             return None;
         }
         // A status of 1 may be a success or a failure.
-        let is_flag = || self.outcome.is_some_and(|at| is_among(&headings[at].name, "success ok"));
-        let is_failure = |cell: &&str| !(is_success(cell) || unambiguous_count(cell) == Some(1) && is_flag());
-        let is_error = |cell: &&str| !is_missing(cell) && !is_among(cell, "false no") && !is_zero(cell);
-        cell(row, self.outcome).filter(is_failure).or(cell(row, self.error).filter(is_error))
+        if let Some(outcome) = cell(row, self.outcome)
+            && !is_success(outcome)
+        {
+            let is_flag = self.outcome.is_some_and(|at| is_among(&headings[at].name, "success ok"));
+            if !is_flag || unambiguous_count(outcome) != Some(1) {
+                return Some(outcome);
+            }
+        }
+        cell(row, self.error).filter(|error| !is_missing(error) && !is_among(error, "false no") && !is_zero(error))
     }
 
     /// Keeps the latency of a skipped row under its series, if it is that of a failed request.

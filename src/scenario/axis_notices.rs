@@ -28,7 +28,10 @@ fn members(list: &Node) -> &[Node] {
 /// A `null` takes a member out of any list, but whoever writes it among values means a setting without the field.
 pub(super) fn of_null_values(tree: &Node, cx: &mut Errors) {
     for (name, _, list) in axes(tree) {
-        if members(list).iter().any(|one| one.value == Value::Null && matches!(one.origin, Origin::File { .. })) {
+        if members(list)
+            .iter()
+            .any(|member| member.value == Value::Null && matches!(member.origin, Origin::File { .. }))
+        {
             cx.notice(format!(
                 r#"sweep.axes.{name}: `null` is no value, so it has no setting; for one without the field, give the axis `points`, with {{ "label": "without", "set": {{ PATH: null }} }}"#
             ));
@@ -39,8 +42,8 @@ pub(super) fn of_null_values(tree: &Node, cx: &mut Errors) {
 /// A range of seeds in a base leaves no room for the `seed` of a file that extends it.
 pub(super) fn of_an_unused_seed(tree: &Node, sweep: &Sweep, bases: &Bases, cx: &mut Errors) {
     let file = |path: &str| bases.file_of(&paths::get(tree, path).filter(|node| node.value != Value::Null)?.origin);
-    if let (Seeds::Range(..), Some(own), Some(base)) = (sweep.seeds, file("seed"), file("sweep.seeds"))
-        && own < base
+    if let (Seeds::Range(..), Some(seed_file), Some(base)) = (sweep.seeds, file("seed"), file("sweep.seeds"))
+        && seed_file < base
     {
         cx.notice(r#"seed has no effect: a base has a range of `sweep.seeds`; "sweep": { "seeds": 1 } runs this seed"#);
     }
@@ -74,12 +77,12 @@ impl<'a> Replaced<'a> {
         for (name, axis, list) in axes(tree) {
             let sets = members(list).iter().filter_map(|point| point.get("set"));
             let of_points = sets.flat_map(|set| if let Value::Map(entries) = &set.value { &entries[..] } else { &[] });
-            let paths = axis.get("path").and_then(Node::as_text).into_iter().chain(of_points.map(|it| &*it.name));
+            let paths = axis.get("path").and_then(Node::as_text).into_iter().chain(of_points.map(|point| &*point.name));
             for path in std::collections::BTreeSet::from_iter(paths) {
                 all.add(path.into(), Err(name), &list.origin);
             }
         }
-        all.unused.retain(|one| one.file < last);
+        all.unused.retain(|value| value.file < last);
         Some(all)
     }
 
@@ -92,21 +95,23 @@ impl<'a> Replaced<'a> {
         match &node.value {
             _ if path == "sweep" || path == "expect" => {}
             Value::Map(entries) => entries.iter().for_each(|entry| self.add_values(&entry.node, below(&entry.name))),
-            Value::List(list) => (0..).zip(list).for_each(|(at, one)| self.add_values(one, below(&at.to_string()))),
+            Value::List(list) => {
+                (0..).zip(list).for_each(|(at, member)| self.add_values(member, below(&at.to_string())))
+            }
             _ => self.add(path, Ok(node), &node.origin),
         }
     }
 
     /// Takes the tree of the next combination.
     pub fn see(&mut self, combination: &Node) {
-        self.unused.retain_mut(|one| {
-            let (node, is_exact) = nearest(combination, &one.path);
-            let is_kept = match one.written {
+        self.unused.retain_mut(|written| {
+            let (node, is_exact) = nearest(combination, &written.path);
+            let is_kept = match written.written {
                 Ok(value) if value.value == Value::Null && !is_exact => true,
                 Ok(value) => is_exact && (node == value || is_opened(value, node)),
                 Err(name) => has_value_of(name, node),
             };
-            one.replaced_by = axis_in(node).map(String::from).or(one.replaced_by.take());
+            written.replaced_by = axis_in(node).map(String::from).or(written.replaced_by.take());
             !is_kept
         });
     }
@@ -115,12 +120,13 @@ impl<'a> Replaced<'a> {
         let files =
             BTreeMap::from_iter(axes(self.tree).map(|(name, _, list)| (name, self.bases.file_of(&list.origin))));
         let mut by_axis: BTreeMap<(&str, usize), Vec<&str>> = BTreeMap::new();
-        for one in &self.unused {
-            let Some((axis, Some(file))) = one.replaced_by.as_deref().and_then(|it| files.get_key_value(it)) else {
+        for unused in &self.unused {
+            let Some((axis, Some(file))) = unused.replaced_by.as_deref().and_then(|axis| files.get_key_value(axis))
+            else {
                 continue;
             };
-            if *file > one.file {
-                by_axis.entry((axis, *file)).or_default().push(&one.path);
+            if *file > unused.file {
+                by_axis.entry((axis, *file)).or_default().push(&unused.path);
             }
         }
         for ((axis, file), paths) in by_axis {
@@ -138,7 +144,8 @@ impl<'a> Replaced<'a> {
 /// The node at a path, or else the last one on the way there.
 fn nearest<'a>(tree: &'a Node, path: &str) -> (&'a Node, bool) {
     let above = path.rmatch_indices('.').map(|(end, _)| &path[..end]);
-    let found = [path].into_iter().chain(above).find_map(|own| Some((paths::get(tree, own)?, own == path)));
+    let found =
+        [path].into_iter().chain(above).find_map(|candidate| Some((paths::get(tree, candidate)?, candidate == path)));
     found.unwrap_or((tree, false))
 }
 

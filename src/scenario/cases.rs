@@ -10,14 +10,14 @@ use super::{Setting, Skipped, metrics, rules};
 
 /// If an expectation does not apply to a case, returns the expectation's field and the reason.
 pub(crate) fn exemption(expectation: &Expectation, case: &Spec) -> Option<(&'static str, String)> {
-    let metric = metrics::parse(expectation.metric.as_deref().filter(|_| case.has_cases())?).ok()?;
-    let steps = |is_wanted: fn(&Step) -> bool, name: &str| {
-        case.script.iter().any(|step| is_wanted(step) && step.name.as_deref() == Some(name))
-    };
+    if !case.has_cases() {
+        return None;
+    }
+    let metric = metrics::parse(expectation.metric.as_deref()?).ok()?;
     let is_disturbed = case.script.iter().any(|step| step.action.disturbs());
     let is_random = case.chaos.is_some() || case.failures.is_some();
     let has_window = |name: &str| match name {
-        _ if case.windows.get(name).is_some() || steps(rules::lasts, name) => true,
+        _ if case.windows.get(name).is_some() || has_step(case, rules::lasts, name) => true,
         "all" | "settle" => true,
         "before" | "during" | "after" => is_disturbed || is_random,
         _ => name == "recovery" && is_disturbed,
@@ -28,23 +28,29 @@ pub(crate) fn exemption(expectation: &Expectation, case: &Spec) -> Option<(&'sta
     if let Some(window) = expectation.window.as_ref().filter(|window| !has_window(window)) {
         return Some(("window", format!("no case has the window \"{window}\"")));
     }
-    if let Some(step) = expectation.step.as_ref().filter(|name| !steps(|step| step.action.disturbs(), name)) {
+    if let Some(step) = expectation.step.as_ref().filter(|name| !has_step(case, |step| step.action.disturbs(), name)) {
         return Some(("step", format!("no case has the fault \"{step}\"")));
     }
     let path = metric.to_string();
-    let reason = match () {
-        () if path.starts_with("movement.") && !changes_membership && !is_random => "changes the members",
-        () if is_of_faults && !has_faults && !(changes_membership && path == "recovered.after") => "has a fault",
-        () => return None,
+    let reason = if path.starts_with("movement.") && !changes_membership && !is_random {
+        "changes the members"
+    } else if is_of_faults && !has_faults && !(changes_membership && path == "recovered.after") {
+        "has a fault"
+    } else {
+        return None;
     };
     Some(("metric", format!("`{path}` has no value: no case {reason}")))
+}
+
+fn has_step(case: &Spec, is_wanted: fn(&Step) -> bool, name: &str) -> bool {
+    case.script.iter().any(|step| is_wanted(step) && step.name.as_deref() == Some(name))
 }
 
 /// Reports skipped cases and bounds that apply to no case, which would otherwise pass silently.
 pub(super) fn check(base: &Spec, tree: &Node, settings: &[Setting], skipped: &[Skipped], cx: &mut Errors) {
     let Some(axis) = base.sweep.axes.iter().find(|axis| axis.cases) else { return };
-    let is_same_choice = |one: &[AxisValue], other: &[AxisValue]| {
-        base.sweep.axes.iter().zip(one.iter().zip(other)).all(|(axis, (one, other))| axis.cases || one == other)
+    let is_same_choice = |left: &[AxisValue], right: &[AxisValue]| {
+        base.sweep.axes.iter().zip(left.iter().zip(right)).all(|(axis, (left, right))| axis.cases || left == right)
     };
     let has_sibling = |case: &&Skipped| settings.iter().any(|setting| is_same_choice(&setting.values, &case.values));
     if let Some(case) = skipped.iter().find(has_sibling) {

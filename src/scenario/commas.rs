@@ -7,7 +7,9 @@ use super::{layout, paths};
 pub(super) fn notice(path: &str, typed: &str, understood: impl FnOnce() -> Node) -> Option<String> {
     let list = typed.trim().strip_prefix('[').and_then(|rest| rest.strip_suffix(']'));
     let parts = Vec::from_iter(list.unwrap_or(typed).split(',').map(str::trim));
-    (parts.len() > 1 && parts.iter().all(|part| part.starts_with(|c: char| c.is_ascii_digit()))).then_some(())?;
+    if parts.len() <= 1 || !parts.iter().all(|part| part.starts_with(|c: char| c.is_ascii_digit())) {
+        return None;
+    }
     let reading = match (list, path.rsplit('.').next()?) {
         (Some(_), "r" | "w") => "one level, whose counts must all be met".into(),
         (Some(_), _) => return None,

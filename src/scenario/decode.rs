@@ -150,7 +150,8 @@ impl<'a> Fields<'a> {
 /// Unlike a list of names that users have chosen, a list of fields is never cut short.
 fn nearest_or_all_fields(name: &str, fields: &[&str]) -> String {
     // Any short word is near another: `set` is no misspelled `get`.
-    match nearest(name, fields.iter().copied()).filter(|_| name.len() > 3) {
+    let similar = if name.len() > 3 { nearest(name, fields.iter().copied()) } else { None };
+    match similar {
         None if !fields.is_empty() => format!("; known: {}", fields.join(", ")),
         _ => suggestion(name, fields.iter().copied()),
     }
@@ -181,7 +182,8 @@ pub fn decoded<T: Decode>(json: &Json) -> Option<T> {
 
 fn decoded_node<T: Decode>(node: &Node) -> Option<T> {
     let mut cx = Errors::default();
-    T::decode(node, &mut cx).filter(|_| cx.is_empty())
+    let value = T::decode(node, &mut cx);
+    if cx.is_empty() { value } else { None }
 }
 
 /// An object whose fields are all left out.
@@ -222,9 +224,10 @@ pub fn open_choice<'a>(node: &'a Node, forms: &[&str], cx: &mut Errors) -> Optio
         }
         Value::Map(entries) if entries.len() > 1 => {
             let names: Vec<&str> = entries.iter().map(|entry| entry.name.as_str()).collect();
-            let (got, allowed) = (names.join(" and "), forms.join(", "));
+            let got = names.join(" and ");
+            let allowed = forms.join(", ");
             let message = format!("a choice is an object with one field (got {got}, allowed one of {allowed})");
-            let added = entries.iter().map(|entry| &entry.origin).find(|own| matches!(own, Origin::Command(_)));
+            let added = entries.iter().map(|entry| &entry.origin).find(|origin| matches!(origin, Origin::Command(_)));
             cx.mistake(MistakeKind::Shape, added.unwrap_or(&node.origin), message);
             return None;
         }

@@ -35,11 +35,8 @@ pub(super) type InFiles<'a, T> = (&'a Tables<T>, &'a Tables<Span>);
 pub(super) fn dist<T: Quantity>(
     spec: &DistSpec<T>,
     leg: Option<Leg>,
-    files @ (own, durations): InFiles<'_, T>,
+    files @ (of_values, durations): InFiles<'_, T>,
 ) -> Result<Dist, InputError> {
-    let float = |value: T| value.amount() as f64;
-    let constant = |value: T| Dist::Constant(value.amount());
-    let unread = |file: &str| InputError::new("the file was not read").in_file(file);
     // A distribution of zero width becomes a constant, because the samplers require positive widths.
     Ok(match spec {
         DistSpec::Constant(value) => constant(*value),
@@ -73,14 +70,14 @@ pub(super) fn dist<T: Quantity>(
         DistSpec::Quantiles(quantiles) => {
             let points = match (&quantiles.points, &quantiles.file) {
                 (Some(points), _) => points.as_slice(),
-                (None, Some(file)) => own.quantiles.get(file).ok_or_else(|| unread(file))?,
+                (None, Some(file)) => of_values.quantiles.get(file).ok_or_else(|| unread(file))?,
                 (None, None) => return Err(InputError::new("`points` or `file` is missing")),
             };
             Dist::Quantiles(points.iter().map(|point| (point.at.0, float(point.value))).collect())
         }
         DistSpec::Samples(samples) => {
             let file = &samples.file;
-            let read = own.samples.get(file).ok_or_else(|| unread(file))?;
+            let read = of_values.samples.get(file).ok_or_else(|| unread(file))?;
             let values = read.by_tag(samples.tag.as_deref()).map_err(|error| error.in_file(file))?;
             values.shared().map_or_else(|| Dist::Samples(values.expanded()), |shared| shared.reference())
         }
@@ -100,6 +97,18 @@ pub(super) fn dist<T: Quantity>(
             dist(of_leg, Some(leg), (durations, durations))?
         }
     })
+}
+
+fn float(value: impl Quantity) -> f64 {
+    value.amount() as f64
+}
+
+fn constant(value: impl Quantity) -> Dist {
+    Dist::Constant(value.amount())
+}
+
+fn unread(file: &str) -> InputError {
+    InputError::new("the file was not read").in_file(file)
 }
 
 /// A published fit. The write to a replica has its own distribution where the paper measured it as slower. All other

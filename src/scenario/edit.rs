@@ -16,7 +16,9 @@ impl Spec {
         let sweep = Sweep { seeds: Seeds::Count(1), axes: Vec::new() };
         // `show` and `series` are dropped because they may refer to axes, or to faults and clients that the caller will
         // remove.
-        let (series, show, claims) = (Vec::new(), None, Map(Vec::new()));
+        let series = Vec::new();
+        let show = None;
+        let claims = Map(Vec::new());
         Spec { seed: Seed(seed), sweep, name: None, digest: None, claims, series, show, ..self.clone() }
     }
 
@@ -57,7 +59,9 @@ fn collect(value: &Json, path: &str, paths: &mut Vec<String>) {
             }
         }
         Json::Array(list) => {
-            list.iter().enumerate().for_each(|(number, value)| collect(value, &format!("{path}/{number}"), paths));
+            for (number, value) in list.iter().enumerate() {
+                collect(value, &format!("{path}/{number}"), paths);
+            }
         }
         _ => {}
     }

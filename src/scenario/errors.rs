@@ -284,7 +284,8 @@ impl Errors {
                 Origin::File { .. } if is_marked => out.push_str(&format!("error: {title}")),
                 Origin::File { start, end, .. } if (*end as usize) <= text.len() && !text.is_empty() => {
                     // A whole object as excerpt would bury the reason, so only its first line is marked.
-                    let (start, end) = (*start as usize, *end as usize);
+                    let start = *start as usize;
+                    let end = *end as usize;
                     let marked = text.get(start..end).unwrap_or("").chars().take(LONGEST_PATH);
                     let end = start + marked.take_while(|c| *c != '\n').map(char::len_utf8).sum::<usize>();
                     let (from, first_line, excerpt) = excerpt(text, start, end);

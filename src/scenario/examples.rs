@@ -81,7 +81,7 @@ pub fn purposes() -> impl Iterator<Item = (&'static str, Vec<&'static str>)> {
 /// If `source` is a built-in example and an earlier release shipped `text` for it, returns the example with that text.
 pub(crate) fn as_released(source: &dyn super::Source, text: String) -> Option<Memory> {
     let of = super::identity::of_data;
-    let (stem, _) = files().find(|(_, own)| of(own) == of(source.text()))?;
+    let (stem, _) = files().find(|(_, text)| of(text) == of(source.text()))?;
     let line = format!("{stem} {:032x}", of(&text));
     include_str!("earlier_examples.txt").lines().find(|known| *known == line)?;
     let mut earlier = Memory::new(source.stem(), &text);

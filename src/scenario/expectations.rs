@@ -242,12 +242,15 @@ fn check_percentile(checker: &mut Checker<'_>, metric: &Metric) {
 fn check_shares(checker: &mut Checker<'_>, resolved: &Resolved) {
     // Data can move several times, and a link can be given more than it carries.
     let may_exceed_one = matches!(resolved.metric, Metric::MovementShare | Metric::NetworkUtilization);
-    for bound in resolved.bounds.iter().filter(|_| resolved.metric.unit() == Unit::Fraction && !may_exceed_one) {
-        let Some(value) = bound.values.as_slice().iter().flatten().find(|value| **value > 1.0) else { continue };
-        let outcome = if matches!(bound.kind, BoundKind::Below | BoundKind::AtMost) { "fail" } else { "pass" };
-        let path = format!("expect.{}.{}", checker.number, bound.kind.word());
-        let text = format!("{path}: a share is at most 1, so this bound cannot {outcome}; did you mean \"{value}%\"?");
-        checker.cx.notice_of_kind(crate::cluster::notice::NoticeKind::Untested, &text);
+    if resolved.metric.unit() == Unit::Fraction && !may_exceed_one {
+        for bound in &resolved.bounds {
+            let Some(value) = bound.values.as_slice().iter().flatten().find(|value| **value > 1.0) else { continue };
+            let outcome = if matches!(bound.kind, BoundKind::Below | BoundKind::AtMost) { "fail" } else { "pass" };
+            let path = format!("expect.{}.{}", checker.number, bound.kind.word());
+            let text =
+                format!("{path}: a share is at most 1, so this bound cannot {outcome}; did you mean \"{value}%\"?");
+            checker.cx.notice_of_kind(crate::cluster::notice::NoticeKind::Untested, &text);
+        }
     }
 }
 
@@ -288,7 +291,7 @@ fn check_failure_rates(checker: &mut Checker<'_>, expectation: &Expectation, set
         let has_cause = |setting: &Setting| {
             setting.spec.failures.as_ref().is_some_and(|failures| failures.loses_disks() || !risk.is_loss())
         };
-        if !settings.iter().filter(|one| matches(&one.values, expectation.where_.as_ref())).all(has_cause) {
+        if !settings.iter().filter(|setting| matches(&setting.values, expectation.where_.as_ref())).all(has_cause) {
             let what = if risk.is_loss() { "failures that destroy disks" } else { "failure rates" };
             checker.fail(field, format!("`{}` needs {what}, such as {}", risk.word(), Failures::EXAMPLE));
         }
@@ -385,15 +388,19 @@ None => "; docs/reference/properties.md lists all, such as no_lost_acknowledged_
             Guarantee::NotGuaranteed(_) => {
                 // Any of them may be what a run shows.
                 let threats = setting.spec.threats();
-                let reason =
-                    Vec::from_iter(property.threats().filter(|it| threats.has(*it)).map(|it| it.reason())).join("; ");
+                let reason = Vec::from_iter(
+                    property.threats().filter(|threat| threats.has(*threat)).map(|threat| threat.reason()),
+                )
+                .join("; ");
                 checker.cx.notice_of_kind(NoticeKind::Unguaranteed, &can_fail_notice(name, &reason));
             }
             Guarantee::Guaranteed => {}
         }
     }
     // A sweep skips the settings in which the property cannot hold. It is an error only if no setting remains.
-    if let Some(reason) = reasons.first().filter(|_| reasons.len() == named.len()) {
+    if let Some(reason) = reasons.first()
+        && reasons.len() == named.len()
+    {
         checker.fail("property", format!("`{name}` cannot hold: {reason} – remove it, or set `must` to \"break\""));
     } else if let Some(reason) = reasons.first() {
         let text =
@@ -461,7 +468,7 @@ fn check_settings(checker: &mut Checker<'_>, expectation: &Expectation, settings
     let condition = expectation.where_.as_ref();
     let named: Vec<&Setting> = settings.iter().filter(|setting| matches(&setting.values, condition)).collect();
     if named.is_empty() {
-        let message = match skipped.iter().find(|one| matches(&one.values, condition)) {
+        let message = match skipped.iter().find(|setting| matches(&setting.values, condition)) {
             Some(Skipped { values, because }) => {
                 format!("matches only combinations that are invalid and skipped ({}): {because}", describe(values))
             }

@@ -28,12 +28,16 @@ impl Bases {
         let parts: Vec<&Node> = match &merged.value {
             Value::List(list) => list.iter().collect(),
             Value::Map(entries) => {
-                entries.iter().zip(&written.parts).for_each(|(entry, part)| self.add(&entry.origin, &part.name));
+                for (entry, part) in entries.iter().zip(&written.parts) {
+                    self.add(&entry.origin, &part.name);
+                }
                 entries.iter().map(|entry| &entry.node).collect()
             }
             _ => Vec::new(),
         };
-        parts.into_iter().zip(&written.parts).for_each(|(node, part)| self.trace(node, part));
+        for (node, part) in parts.into_iter().zip(&written.parts) {
+            self.trace(node, part);
+        }
     }
 
     fn add(&mut self, merged: &Origin, written: &(usize, Origin)) {
@@ -70,15 +74,16 @@ struct Merged {
 }
 
 /// The source with its bases merged in, if it names one. What is wrong with them is reported when the scenario is read.
-pub(crate) fn resolved(own: Arc<dyn Source + Send>) -> Arc<dyn Source + Send> {
-    let has_word = own.text().as_bytes().windows(FIELD.len()).any(|word| word.eq_ignore_ascii_case(FIELD.as_bytes()));
-    let tree = has_word.then(|| json::parse(own.text(), own.comments(), &mut Errors::default())).flatten();
-    let Some(tree) = tree.filter(|tree| field(tree, FIELD).is_some()) else { return own };
-    let (text, bases) = match merge_all(&*own, tree) {
+pub(crate) fn resolved(source: Arc<dyn Source + Send>) -> Arc<dyn Source + Send> {
+    let has_word =
+        source.text().as_bytes().windows(FIELD.len()).any(|word| word.eq_ignore_ascii_case(FIELD.as_bytes()));
+    let tree = if has_word { json::parse(source.text(), source.comments(), &mut Errors::default()) } else { None };
+    let Some(tree) = tree.filter(|tree| field(tree, FIELD).is_some()) else { return source };
+    let (text, bases) = match merge_all(&*source, tree) {
         Ok((text, bases)) => (text, Ok(Arc::new(bases))),
-        Err(errors) => (own.text().into(), Err(errors)),
+        Err(errors) => (source.text().into(), Err(errors)),
     };
-    Arc::new(Merged { own, text, bases })
+    Arc::new(Merged { own: source, text, bases })
 }
 
 /// Adds to each error about a conflict with an inherited field where that comes from, since the user does not see it.
@@ -112,15 +117,23 @@ fn without(tree: &mut Node, names: &[&str]) {
 
 /// A path that a file names, from the scenario's folder. It has slashes on any system, since it is part of the merged text.
 fn beside(file: &str, path: &str) -> String {
-    let folder = file.rfind(['/', '\\']).filter(|_| !Path::new(path).has_root()).map_or("", |end| &file[..=end]);
+    let folder = match file.rfind(['/', '\\']) {
+        Some(end) if !Path::new(path).has_root() => &file[..=end],
+        _ => "",
+    };
     format!("{folder}{}", path.strip_prefix("./").unwrap_or(path))
 }
 
 /// Reads the chain of bases, each with its path from the scenario's folder.
-fn read_chain(own: &dyn Source, tree: Node, files: &mut Vec<(String, String)>) -> Result<Vec<(String, Node)>, Errors> {
+fn read_chain(
+    source: &dyn Source,
+    tree: Node,
+    files: &mut Vec<(String, String)>,
+) -> Result<Vec<(String, Node)>, Errors> {
     let mut chain = vec![(String::new(), tree)];
     loop {
-        let ((path, tree), (name, text)) = (&chain[chain.len() - 1], &files[files.len() - 1]);
+        let (path, tree) = &chain[chain.len() - 1];
+        let (name, text) = &files[files.len() - 1];
         let refuse = |field: &str, node: &Node, reason: String| {
             let mut errors = Errors::new(name, text);
             errors.error_at(field.into(), &node.origin, reason);
@@ -140,11 +153,11 @@ fn read_chain(own: &dyn Source, tree: Node, files: &mut Vec<(String, String)>) -
         let path = named.as_text().filter(|path| !path.is_empty()).map(|base| beside(path, &base.replace('\\', "/")));
         let path = path
             .ok_or_else(|| wrong(format!("needs the path of one file, like \"base.json\", got {}", named.brief())))?;
-        let bytes = own
+        let bytes = source
             .file(&path)
             .map_err(|reason| wrong(format!("{path}: {reason}; the path begins at this file's folder")))?;
         let text = text::decode(bytes, MAX_BYTES).map_err(|error| wrong(error.in_file(&path).into()))?.text;
-        let name = beside(own.name(), &path);
+        let name = beside(source.name(), &path);
         if let Some(first) =
             files.iter().position(|(_, known)| *known == text).filter(|at| is_same(&files[*at].0, &name))
         {
@@ -156,7 +169,10 @@ fn read_chain(own: &dyn Source, tree: Node, files: &mut Vec<(String, String)>) -
         }
         let mut errors = Errors::new(&name, &text);
         let base = json::parse(&text, path.to_ascii_lowercase().ends_with(".jsonc"), &mut errors);
-        let base = base.filter(|_| errors.is_empty()).ok_or(errors)?;
+        let base = match base {
+            Some(base) if errors.is_empty() => base,
+            _ => return Err(errors),
+        };
         if !matches!(base.value, Value::Map(_)) {
             return Err(wrong(format!("{path} must hold an object, got {}", base.brief())));
         }
@@ -171,17 +187,20 @@ fn repeated_field(node: &Node) -> Option<(String, &Origin)> {
     let mut names = BTreeSet::new();
     match &node.value {
         Value::List(list) => list.iter().enumerate().find_map(|(number, node)| within(&number.to_string(), node)),
-        Value::Map(entries) => entries.iter().find_map(|Entry { name, origin, node }| match names.insert(name) {
-            true => within(name, node),
-            false => Some((name.clone(), origin)),
-        }),
+        Value::Map(entries) => {
+            entries.iter().find_map(
+                |Entry { name, origin, node }| {
+                    if names.insert(name) { within(name, node) } else { Some((name.clone(), origin)) }
+                },
+            )
+        }
         _ => None,
     }
 }
 
 /// Whether two paths may lead to one file.
-fn is_same(one: &str, other: &str) -> bool {
-    let [one, other] = [one, other].map(|path| {
+fn is_same(left: &str, right: &str) -> bool {
+    let [left, right] = [left, right].map(|path| {
         path.split(['/', '\\']).filter(|step| *step != ".").fold(Vec::new(), |mut steps, step| {
             if step != ".." || steps.pop_if(|last| *last != "..").is_none() {
                 steps.push(step);
@@ -189,12 +208,13 @@ fn is_same(one: &str, other: &str) -> bool {
             steps
         })
     });
-    one.ends_with(&other) || other.ends_with(&one)
+    left.ends_with(&right) || right.ends_with(&left)
 }
 
-fn merge_all(own: &dyn Source, tree: Node) -> Result<(String, Bases), Errors> {
-    let mut bases = Bases { files: vec![(own.name().into(), own.text().into())], ..Bases::default() };
-    let (chain, schema) = (read_chain(own, tree, &mut bases.files)?, shared_schema());
+fn merge_all(source: &dyn Source, tree: Node) -> Result<(String, Bases), Errors> {
+    let mut bases = Bases { files: vec![(source.name().into(), source.text().into())], ..Bases::default() };
+    let chain = read_chain(source, tree, &mut bases.files)?;
+    let schema = shared_schema();
     let layers = chain.into_iter().enumerate().rev().map(|(file, (path, mut tree))| {
         without(&mut tree, &[FIELD]);
         if file > 0 {
@@ -203,19 +223,21 @@ fn merge_all(own: &dyn Source, tree: Node) -> Result<(String, Bases), Errors> {
         }
         (Written::new(&tree, &tree.origin, file), tree)
     });
-    let merged = layers.reduce(|(mut written, mut base), (own_written, own)| {
+    let merged = layers.reduce(|(mut written, mut base), (layer_written, layer)| {
         if field(&base, "clients").is_some() {
             let written = |name: &str| Some((name.into(), field(&base, name)?.to_json().to_string()));
             bases.workload = ["clients", "chaos"].into_iter().filter_map(written).collect();
         }
-        forget_replaced_origins(&mut base, &mut written, &own);
-        merge((&mut base, &mut written), (own, own_written), &Shapes::new(&schema, [&*schema]));
+        forget_replaced_origins(&mut base, &mut written, &layer);
+        merge((&mut base, &mut written), (layer, layer_written), &Shapes::new(&schema, [&*schema]));
         (written, base)
     });
     let (written, tree) = merged.expect("a chain has the scenario itself");
     let text = layout::text(&tree.to_json());
     json::parse(&text, false, &mut Errors::default()).inspect(|parsed| bases.trace(parsed, &written));
-    bases.files.iter_mut().for_each(|(_, text)| *text = text::with_line_feeds(text).into());
+    for (_, text) in &mut bases.files {
+        *text = text::with_line_feeds(text).into();
+    }
     Ok((text, bases))
 }
 
@@ -237,7 +259,7 @@ fn move_data_files(node: &mut Node, is_file: bool, path: &str) {
 }
 
 /// A value that the base calls measured is no longer so once it is replaced.
-fn forget_replaced_origins(base: &mut Node, written: &mut Written, own: &Node) {
+fn forget_replaced_origins(base: &mut Node, written: &mut Written, layer: &Node) {
     fn leaves(node: &Node, path: &str, all: &mut Vec<String>) {
         match &node.value {
             Value::Map(entries) => {
@@ -248,56 +270,61 @@ fn forget_replaced_origins(base: &mut Node, written: &mut Written, own: &Node) {
     }
     let (Value::Map(entries), mut paths) = (&base.value, Vec::new()) else { return };
     let Some(at) = entries.iter().position(|entry| entry.name == "origins") else { return };
-    leaves(own, "", &mut paths);
-    paths.iter().for_each(|path| forget_origins(base, path));
+    leaves(layer, "", &mut paths);
+    for path in &paths {
+        forget_origins(base, path);
+    }
     if let Some(origins) = base.get("origins") {
         written.parts[at] = Written::new(origins, &written.parts[at].name.1, written.parts[at].place.0);
     }
 }
 
 /// Fields are of different forms if no kind of object that may stand here has both.
-pub(super) fn are_forms(shapes: &Shapes, one: &str, other: &str) -> bool {
-    let [Some(one), Some(other)] = [one, other].map(|name| shapes.field_name(name)) else {
-        return one != other && shapes.with("maxProperties").any(|most| most == 1);
+pub(super) fn are_forms(shapes: &Shapes, left: &str, right: &str) -> bool {
+    let [Some(first), Some(right)] = [left, right].map(|name| shapes.field_name(name)) else {
+        return left != right && shapes.with("maxProperties").any(|most| most == 1);
     };
-    shapes.with("properties").all(|fields| fields.get(one).is_none() || fields.get(other).is_none())
+    shapes.with("properties").all(|fields| fields.get(first).is_none() || fields.get(right).is_none())
 }
 
 /// Whether no field of one object is of another form than a field of the other.
-fn have_one_form(shapes: &Shapes, one: &[Entry], other: &[Entry]) -> bool {
+fn have_one_form(shapes: &Shapes, left: &[Entry], right: &[Entry]) -> bool {
     // An object may have thousands of free names, such as keys, which are forms only where it takes a single one.
     let is_choice = shapes.with("maxProperties").any(|most| most == 1);
-    let [one, other] = [one, other].map(|entries| {
+    let [left, right] = [left, right].map(|entries| {
         Vec::from_iter(entries.iter().filter(|entry| is_choice || shapes.field_name(&entry.name).is_some()))
     });
-    !other.iter().any(|own| one.iter().any(|known| are_forms(shapes, &own.name, &known.name)))
+    !right.iter().any(|entry| left.iter().any(|known| are_forms(shapes, &entry.name, &known.name)))
 }
 
 /// Objects merge field by field, unless they are different forms of a choice. Anything else replaces what the base has.
-fn merge((base, written): (&mut Node, &mut Written), (mut own, mut own_written): (Node, Written), shapes: &Shapes) {
+fn merge((base, written): (&mut Node, &mut Written), (mut layer, mut layer_written): (Node, Written), shapes: &Shapes) {
     // A short form, such as a list of faults, stands for an object.
     let has_regions =
-        shapes.is("RegionalCopies") && base.get("per_region").is_some() != own.get("per_region").is_some();
+        shapes.is("RegionalCopies") && base.get("per_region").is_some() != layer.get("per_region").is_some();
     if has_regions {
-        short_forms::expand(shapes, &mut own);
-        own_written = Written::new(&own, &own_written.name.1, own_written.place.0);
+        short_forms::expand(shapes, &mut layer);
+        layer_written = Written::new(&layer, &layer_written.name.1, layer_written.place.0);
     }
     let lists_faults = |chaos: &Node| shapes.is("Chaos") && chaos.get("faults").is_some();
-    let has_own_list = lists_faults(&own);
+    let has_own_list = lists_faults(&layer);
     let is_short = has_regions || lists_faults(base) && !has_own_list;
-    if is_short || matches!((&base.value, &own.value), (Value::List(_) | Value::Number(_), Value::Map(_))) {
+    if is_short || matches!((&base.value, &layer.value), (Value::List(_) | Value::Number(_), Value::Map(_))) {
         short_forms::expand(shapes, base);
         *written = Written::new(base, &written.name.1, written.place.0);
     }
-    match (&mut base.value, own.value) {
+    match (&mut base.value, layer.value) {
         (Value::Map(known), Value::Map(entries)) if have_one_form(shapes, known, &entries) => {
             // What the object as a whole lacks is reported in the scenario's own file.
-            (written.name, written.place) = (own_written.name, own_written.place);
+            written.name = layer_written.name;
+            written.place = layer_written.place;
             // Two spellings of one field must both stay, to be reported.
             let name_of = |entry: &Entry| shapes.field_name(&entry.name).unwrap_or(&entry.name).to_string();
             let mut open = BTreeMap::<String, Vec<usize>>::new();
-            known.iter().enumerate().rev().for_each(|(at, entry)| open.entry(name_of(entry)).or_default().push(at));
-            for (entry, part) in entries.into_iter().zip(own_written.parts) {
+            for (at, entry) in known.iter().enumerate().rev() {
+                open.entry(name_of(entry)).or_default().push(at);
+            }
+            for (entry, part) in entries.into_iter().zip(layer_written.parts) {
                 let name = name_of(&entry);
                 match open.get_mut(&name).and_then(Vec::pop) {
                     Some(at) => {
@@ -316,7 +343,7 @@ fn merge((base, written): (&mut Node, &mut Written), (mut own, mut own_written):
                 expand_faults(known, written);
             }
         }
-        (_, value) => (base.value, *written) = (value, own_written),
+        (_, value) => (base.value, *written) = (value, layer_written),
     }
 }
 

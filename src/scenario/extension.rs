@@ -16,7 +16,7 @@ pub(crate) fn changes(base: &Json, wanted: &Json) -> Map<String, Json> {
 
 fn of_fields(base: &Map<String, Json>, wanted: &Map<String, Json>, shapes: &Shapes) -> Map<String, Json> {
     // Another form of a choice replaces that of the base.
-    if wanted.keys().any(|one| base.keys().any(|other| are_forms(shapes, one, other))) {
+    if wanted.keys().any(|name| base.keys().any(|other| are_forms(shapes, name, other))) {
         return wanted.clone();
     }
     let is_removed = |(name, value): &(&String, &Json)| !value.is_null() && wanted.get(*name).is_none_or(Json::is_null);
@@ -25,7 +25,7 @@ fn of_fields(base: &Map<String, Json>, wanted: &Map<String, Json>, shapes: &Shap
         let change = match (base.get(name), value) {
             (Some(old), _) if old == value => return None,
             (Some(Json::Object(old)), Json::Object(new)) => {
-                Some(of_fields(old, new, &shapes.field(name))).filter(|it| !it.is_empty())?.into()
+                Some(of_fields(old, new, &shapes.field(name))).filter(|fields| !fields.is_empty())?.into()
             }
             _ => value.clone(),
         };

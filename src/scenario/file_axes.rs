@@ -17,7 +17,8 @@ pub(super) struct FileAxes(Option<Vec<Axis>>);
 impl FileAxes {
     /// `tree` does not have the overrides yet.
     pub fn new(tree: &Node, overrides: &[(String, String)], schema: &Json) -> FileAxes {
-        let is_of_the_sweep = |path: &str| path.split('.').next().is_some_and(|it| it.eq_ignore_ascii_case("sweep"));
+        let is_of_the_sweep =
+            |path: &str| path.split('.').next().is_some_and(|first| first.eq_ignore_ascii_case("sweep"));
         FileAxes(overrides.iter().any(|(path, _)| is_of_the_sweep(path)).then(|| {
             let mut tree = tree.clone();
             spelling::respell_axes(&mut tree, schema);
@@ -28,7 +29,7 @@ impl FileAxes {
 
     /// Whether the file has this axis, perhaps with other values.
     pub fn has(&self, axis: &Axis) -> bool {
-        self.0.as_ref().is_none_or(|all| all.iter().any(|own| own.name == axis.name && own.path == axis.path))
+        self.0.as_ref().is_none_or(|all| all.iter().any(|known| known.name == axis.name && known.path == axis.path))
     }
 
     /// The points that these axes lack although the file's axes of their names have them, as in `r=1`.
@@ -36,8 +37,8 @@ impl FileAxes {
         let dropped = |written: &Axis| {
             let kept = points_of(axes.iter().find(|axis| axis.name == written.name)?);
             let labels = points_of(written).into_iter().map(|point| point.label());
-            let gone =
-                labels.filter(|label| !kept.iter().any(|it| it.label() == *label || same_label(&it.label(), label)));
+            let gone = labels
+                .filter(|label| !kept.iter().any(|value| value.label() == *label || same_label(&value.label(), label)));
             Some(Vec::from_iter(gone.map(|label| format!("{}={label}", written.name))))
         };
         self.0.iter().flatten().filter_map(dropped).flatten().collect()

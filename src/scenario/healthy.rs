@@ -11,8 +11,11 @@ impl Spec {
     pub(crate) fn healthy(&self) -> Spec {
         let mut healthy = Spec { chaos: None, failures: None, ..self.clone() };
         healthy.script.retain(|step| !step.action.disturbs());
-        (healthy.network.loss.0, healthy.network.duplicate.0) = (0.0, 0.0);
-        healthy.network.links.iter_mut().for_each(|link| (link.loss, link.duplicate) = (None, None));
+        healthy.network.loss.0 = 0.0;
+        healthy.network.duplicate.0 = 0.0;
+        for link in &mut healthy.network.links {
+            (link.loss, link.duplicate) = (None, None);
+        }
         healthy
     }
 

@@ -43,13 +43,15 @@ impl QuorumOverride {
     /// The group's overrides for each read level that it lists, and for each write level. Without a list, the group's
     /// own R or W is used.
     pub fn listed(group: &ClientGroup) -> [Vec<QuorumOverride>; 2] {
-        let own = QuorumOverride::of_group(group);
-        let Some(LevelChoice { r, w, .. }) = &group.levels else { return [vec![own], vec![own]] };
+        let overrides = QuorumOverride::of_group(group);
+        let Some(LevelChoice { r, w, .. }) = &group.levels else { return [vec![overrides], vec![overrides]] };
         [
-            r.as_ref()
-                .map_or(vec![own], |all| all.iter().map(|it| QuorumOverride { r: (it.0, it.1), ..own }).collect()),
-            w.as_ref()
-                .map_or(vec![own], |all| all.iter().map(|it| QuorumOverride { w: (it.0, it.1), ..own }).collect()),
+            r.as_ref().map_or(vec![overrides], |all| {
+                all.iter().map(|level| QuorumOverride { r: (level.0, level.1), ..overrides }).collect()
+            }),
+            w.as_ref().map_or(vec![overrides], |all| {
+                all.iter().map(|level| QuorumOverride { w: (level.0, level.1), ..overrides }).collect()
+            }),
         ]
     }
 
@@ -81,7 +83,8 @@ pub struct Replicas<'a> {
 impl<'a> Replicas<'a> {
     /// The replication that a scenario starts with.
     pub fn of(spec: &'a Spec, name_table: &NameTable) -> Replicas<'a> {
-        let (replication, regions) = (&spec.cluster.replication, &name_table.regions);
+        let replication = &spec.cluster.replication;
+        let regions = &name_table.regions;
         let per_region = replication.per_region.as_ref().map_or_else(Vec::new, |copies| copies.of(regions));
         Replicas { replication, per_region, regions: regions.len() as u32, change: name_table.replicates }
     }
@@ -93,16 +96,18 @@ impl<'a> Replicas<'a> {
 
     /// The responses that reads and writes wait for. An R or W inherited from the cluster is capped at an overridden
     /// `n`.
-    pub fn answers(&self, own: QuorumOverride) -> [Answers; 2] {
+    pub fn answers(&self, overrides: QuorumOverride) -> [Answers; 2] {
         let Replication { r, w, read_level, write_level, .. } = *self.replication;
-        let copies = self.copies(own.n);
-        [(own.r, r, read_level), (own.w, w, write_level)].map(|(own, usual, usual_level)| match (own, usual_level) {
-            ((Some(count), None), _) => Answers { count, level: None },
-            ((_, Some(level)), _) | (_, Some(level)) => Answers {
-                count: level.fewest_answers(copies),
-                level: Some(level).filter(|level| self.change || !self.is_count(level)),
-            },
-            ((None, None), None) => Answers { count: usual.min(copies.n), level: None },
+        let copies = self.copies(overrides.n);
+        [(overrides.r, r, read_level), (overrides.w, w, write_level)].map(|(overridden, usual, usual_level)| {
+            match (overridden, usual_level) {
+                ((Some(count), None), _) => Answers { count, level: None },
+                ((_, Some(level)), _) | (_, Some(level)) => Answers {
+                    count: level.fewest_answers(copies),
+                    level: Some(level).filter(|level| self.change || !self.is_count(level)),
+                },
+                ((None, None), None) => Answers { count: usual.min(copies.n), level: None },
+            }
         })
     }
 
@@ -190,28 +195,33 @@ impl<'a> Demands<'a> {
         for group in &clients.groups {
             let region = home_region(group, name_table).and_then(region_of);
             let writes_there = stays && !matches!(group.routing, Routing::ClientDriven(_));
-            for own in QuorumOverride::all_of_group(group) {
+            for overrides in QuorumOverride::all_of_group(group) {
+                let write_region = if writes_there { region } else { None };
                 demands.add(
-                    own,
+                    overrides,
                     [
                         (nobody_reads || group.reads()).then_some(region),
-                        (nobody_writes || group.writes()).then_some(region.filter(|_| writes_there)),
+                        (nobody_writes || group.writes()).then_some(write_region),
                     ],
                 );
             }
         }
-        for step in spec.script.iter().filter(|_| clients.has_script) {
-            let Some(operation) = step.action.operation() else { continue };
-            let via = operation.via.as_ref().and_then(|via| name_table.node(via));
-            let region = via.and_then(|node| region_of(&name_table.nodes[node].region));
-            let reads = !matches!(step.action, Action::Put(_) | Action::Delete(_));
-            let writes = !matches!(step.action, Action::Get(_));
-            demands.add(
-                QuorumOverride::of_operation(&operation),
-                [reads.then_some(region), writes.then_some(region.filter(|_| stays))],
-            );
+        if clients.has_script {
+            for step in &spec.script {
+                let Some(operation) = step.action.operation() else { continue };
+                let via = operation.via.as_ref().and_then(|via| name_table.node(via));
+                let region = via.and_then(|node| region_of(&name_table.nodes[node].region));
+                let reads = !matches!(step.action, Action::Put(_) | Action::Delete(_));
+                let writes = !matches!(step.action, Action::Get(_));
+                let write_region = if stays { region } else { None };
+                demands.add(
+                    QuorumOverride::of_operation(&operation),
+                    [reads.then_some(region), writes.then_some(write_region)],
+                );
+            }
         }
-        let (has_reads, has_writes) = (!demands.reads.is_empty(), !demands.writes.is_empty());
+        let has_reads = !demands.reads.is_empty();
+        let has_writes = !demands.writes.is_empty();
         let quorum = demands.reads.iter().chain(&demands.writes).next().map(|demand| demand.quorum);
         demands.add(
             QuorumOverride { quorum, ..QuorumOverride::default() },
@@ -222,10 +232,13 @@ impl<'a> Demands<'a> {
 
     /// Adds the requirements of a read and a write. In `coordinator_regions`, `None` skips that operation, and
     /// `Some(None)` means that its coordinator's region is unknown.
-    fn add(&mut self, own: QuorumOverride, coordinator_regions: [Option<Option<u32>>; 2]) {
-        let (n, quorum) = (self.replicas.copies(own.n).n, own.quorum.unwrap_or(self.replicas.replication.quorum));
-        let each =
-            [&mut self.reads, &mut self.writes].into_iter().zip(self.replicas.answers(own)).zip(coordinator_regions);
+    fn add(&mut self, overrides: QuorumOverride, coordinator_regions: [Option<Option<u32>>; 2]) {
+        let n = self.replicas.copies(overrides.n).n;
+        let quorum = overrides.quorum.unwrap_or(self.replicas.replication.quorum);
+        let each = [&mut self.reads, &mut self.writes]
+            .into_iter()
+            .zip(self.replicas.answers(overrides))
+            .zip(coordinator_regions);
         for ((known, answers), coordinator_region) in each {
             let demand = coordinator_region.map(|region| Demand { answers, n, quorum, region });
             known.extend(demand.filter(|demand| !known.contains(demand)));
@@ -244,9 +257,10 @@ impl<'a> Demands<'a> {
 
     /// Whether every quorum of `these` intersects every quorum of `those`.
     pub fn meet(&self, these: &[Demand], those: &[Demand]) -> bool {
-        let [these, those] = [these, those].map(|all| all.iter().flat_map(|one| self.quotas(one)).collect::<Vec<_>>());
+        let [these, those] =
+            [these, those].map(|all| all.iter().flat_map(|demand| self.quotas(demand)).collect::<Vec<_>>());
         let copies = self.replicas.copies(Some(self.n()));
-        these.iter().all(|one| those.iter().all(|other| quotas_meet(one, other, copies)))
+        these.iter().all(|quotas| those.iter().all(|other| quotas_meet(quotas, other, copies)))
     }
 
     /// The quotas of replicas that a demand requires, for each coordinator that it may have.
@@ -272,15 +286,15 @@ pub fn copies_at_ack(spec: &Spec, name_table: &NameTable, group: Option<&ClientG
             steps.filter_map(|step| Some(QuorumOverride::of_operation(&step.action.operation()?))).collect()
         }
     };
-    let answers = levels.into_iter().map(|own| Replicas::of(spec, name_table).answers(own)[1]);
+    let answers = levels.into_iter().map(|level| Replicas::of(spec, name_table).answers(level)[1]);
     answers.map(|w| if w.level.is_some_and(|level| level.has(Scope::HintsToo)) { 0 } else { w.count }).min()
 }
 
-/// Whether every set of responses that satisfies `one` shares a replica with every set that satisfies `other`.
-pub fn quotas_meet(one: &[Quota], other: &[Quota], copies: Copies<'_>) -> bool {
+/// Whether every set of responses that satisfies `left` shares a replica with every set that satisfies `right`.
+pub fn quotas_meet(left: &[Quota], right: &[Quota], copies: Copies<'_>) -> bool {
     let mut regions = copies.per_region.iter().zip(0..);
-    u64::from(answers_for(one)) + u64::from(answers_for(other)) > u64::from(copies.n)
-        || regions.any(|(&copies, region)| answers_in(one, region) + answers_in(other, region) > copies)
+    u64::from(answers_for(left)) + u64::from(answers_for(right)) > u64::from(copies.n)
+        || regions.any(|(&copies, region)| answers_in(left, region) + answers_in(right, region) > copies)
 }
 
 /// R or W as a scenario writes it: the level if there is one, otherwise the count.

@@ -93,19 +93,36 @@ fn moved_share(spec: &Spec, name_table: &NameTable) -> f64 {
         Action::Crash(crash) if crash.disk == DiskFate::Lost => of_nodes(&crash.nodes),
         Action::Wipe(wipe) => of_nodes(&wipe.nodes),
         Action::Replicate(_) => 1.0,
-        _ => 0.0,
+        Action::Get(_)
+        | Action::Put(_)
+        | Action::Delete(_)
+        | Action::Update(_)
+        | Action::Inspect(_)
+        | Action::Crash(_)
+        | Action::Restart(_)
+        | Action::Pause(_)
+        | Action::Slow(_)
+        | Action::DiskError(_)
+        | Action::Skew(_)
+        | Action::Cut(_)
+        | Action::Link(_)
+        | Action::Run(_)
+        | Action::Cleanup(_)
+        | Action::Repair(_)
+        | Action::Load(_) => 0.0,
     };
-    let changes_membership = |chaos: &Chaos| {
-        [&chaos.join, &chaos.leave].iter().any(|class| class.as_on().is_some())
-            || chaos.wipe.as_on().is_some()
-            || chaos.crash.as_on().is_some_and(|crash| crash.disk.lost > 0.0)
-    };
-    let at_random = spec.failures.is_some() || spec.chaos.as_ref().is_some_and(changes_membership);
+    let at_random = spec.failures.is_some() || spec.chaos.as_ref().is_some_and(moves_data);
     if at_random { 1.0 } else { spec.script.iter().map(of_step).sum::<f64>().min(1.0) }
 }
 
+fn moves_data(chaos: &Chaos) -> bool {
+    [&chaos.join, &chaos.leave].iter().any(|class| class.as_on().is_some())
+        || chaos.wipe.as_on().is_some()
+        || chaos.crash.as_on().is_some_and(|crash| crash.disk.lost > 0.0)
+}
+
 /// One contribution to the estimate: its bytes, the path of the field that causes it, and a description.
-type Part = (f64, String, String);
+type Contribution = (f64, String, String);
 
 /// Keys that groups share, and the sums of what each group does with them.
 #[derive(Default)]
@@ -121,9 +138,11 @@ struct KeySet {
 }
 
 impl KeySet {
-    fn part(self, is_judged: bool, moved_share: f64) -> Part {
+    fn part(self, is_judged: bool, moved_share: f64) -> Contribution {
         let KeySet { path, count, preloaded, n, used, written, records } = self;
-        let (used, written, records) = (used.min(count), written.min(count), records.min(count * RECORDS_PER_KEY));
+        let used = used.min(count);
+        let written = written.min(count);
+        let records = records.min(count * RECORDS_PER_KEY);
         let moved = preloaded * moved_share;
         let stored = count * KEY_BYTES
             + preloaded * n * LISTED
@@ -145,12 +164,13 @@ fn keeps_contexts(group: &ClientGroup) -> bool {
 }
 
 /// The memory that the client groups and their keys need.
-fn client_parts(spec: &Spec, files: &Files, name_table: &NameTable) -> Vec<Part> {
+fn client_parts(spec: &Spec, files: &Files, name_table: &NameTable) -> Vec<Contribution> {
     let pace = Pace::from_spec(spec, files, name_table);
     let (mut parts, mut key_sets, mut by_group) = (Vec::new(), BTreeMap::<_, KeySet>::new(), Vec::new());
     for group in &spec.clients {
         let path = |field: &str| format!("clients.{}.{field}", group.name);
-        let (sessions, n) = (f64::from(group.count), f64::from(group.n.unwrap_or(spec.cluster.replication.n)));
+        let sessions = f64::from(group.count);
+        let n = f64::from(group.n.unwrap_or(spec.cluster.replication.n));
         let Load { operations, writes, in_flight } = pace.load(group);
         parts.push((sessions * SESSION, path("count"), format!("{sessions} sessions")));
         by_group.push(operations);
@@ -175,9 +195,11 @@ fn client_parts(spec: &Spec, files: &Files, name_table: &NameTable) -> Vec<Part>
             (_, KeyChoice::Only(keys)) => (keys.len() as f64, "keys", ("group", &group.name.0)),
             (_, keys) => (keys.count().map_or(0.0, f64::from), "keys", ("prefix", &group.key_prefix.0)),
         };
-        let (set, popularity) = (key_sets.entry(shared_by).or_default(), Popularity::from_group(group, keys));
+        let set = key_sets.entry(shared_by).or_default();
+        let popularity = Popularity::from_group(group, keys);
         if keys > set.count {
-            (set.count, set.path) = (keys, path(field));
+            set.count = keys;
+            set.path = path(field);
         }
         if group.preload && group.keys != KeyChoice::New {
             set.preloaded = set.preloaded.max(keys);
@@ -203,9 +225,10 @@ fn client_parts(spec: &Spec, files: &Files, name_table: &NameTable) -> Vec<Part>
 }
 
 /// The tallies of groups and regions in all windows. `by_group` has the operations of each group.
-fn histograms(spec: &Spec, name_table: &NameTable, by_group: &[f64]) -> Part {
+fn histograms(spec: &Spec, name_table: &NameTable, by_group: &[f64]) -> Contribution {
     let tally = |operations: f64| (TALLY_BYTES + operations * TALLIED).min(TALLY_MAX);
-    let (regions, windows) = (name_table.regions.len(), spec.windows.iter().count() + 1);
+    let regions = name_table.regions.len();
+    let windows = spec.windows.iter().count() + 1;
     let mut of_a_window: f64 = by_group.iter().copied().map(tally).sum();
     let mut whose = counted(by_group.len(), "group");
     if regions > 1 {
@@ -250,7 +273,7 @@ pub(super) fn estimate_with(spec: &Spec, files: &Files) -> (u64, String, String)
     };
     parts.push((ranges * RANGE_BYTES, "cluster.ring".into(), format!("{ranges} ranges of the ring")));
     let total: f64 = parts.iter().map(|(bytes, ..)| bytes).sum();
-    let (_, path, what) = parts.into_iter().max_by(|one, other| one.0.total_cmp(&other.0)).expect("there are parts");
+    let (_, path, what) = parts.into_iter().max_by(|left, right| left.0.total_cmp(&right.0)).expect("there are parts");
     // The conversion saturates.
     (total as u64, path, what)
 }
@@ -258,7 +281,8 @@ pub(super) fn estimate_with(spec: &Spec, files: &Files) -> (u64, String, String)
 impl Needs {
     /// The error message for an estimate that exceeds the limit.
     pub fn message(bytes: u64, what: &str) -> String {
-        let (needed, enough) = (size(bytes), bytes.div_ceil(1 << 30).max(1));
+        let needed = size(bytes);
+        let enough = bytes.div_ceil(1 << 30).max(1);
         format!(
             "the run needs about {needed} of memory, most of it for {what}; use `--max-memory {enough}GiB` to run it"
         )

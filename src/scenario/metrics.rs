@@ -160,7 +160,9 @@ impl Expectation {
                 (Some(Scalar::Number(value.to_string())), None)
             }
         };
-        self.bounds_mut().into_iter().for_each(|bound| *bound = None);
+        for bound in self.bounds_mut() {
+            *bound = None;
+        }
         let slot = if within.is_some() { &mut self.close_to } else { &mut self.equals };
         *slot = Some(OneOrMany::One(bound));
         self.within = within;

@@ -212,9 +212,10 @@ impl<'a> Draft<'a> {
         for (path, value) in overrides {
             let origin = Origin::Command(format!("{path}={value}").into());
             let node = command_value(value, &origin);
-            let field = match source.is_before_0_11() {
-                true => path.clone(),
-                false => short_forms::path_for(&node, path, &draft.tree, &draft.schema),
+            let field = if source.is_before_0_11() {
+                path.clone()
+            } else {
+                short_forms::path_for(&node, path, &draft.tree, &draft.schema)
             };
             if value.contains(',') {
                 draft.with_commas.push((spelling::respell_path(&field, &draft.schema), value.clone()));
@@ -246,9 +247,9 @@ impl<'a> Draft<'a> {
 
     /// Whether two paths lead to the same field, however they are spelled.
     #[cfg(feature = "cli")]
-    pub(crate) fn is_same_path(&self, one: &str, other: &str) -> bool {
-        let [one, other] = [one, other].map(|path| spelling::respell_path(path, &self.schema));
-        path_lookup::canonical(&self.tree, &one) == path_lookup::canonical(&self.tree, &other)
+    pub(crate) fn is_same_path(&self, left: &str, right: &str) -> bool {
+        let [left, right] = [left, right].map(|path| spelling::respell_path(path, &self.schema));
+        path_lookup::canonical(&self.tree, &left) == path_lookup::canonical(&self.tree, &right)
     }
 
     /// Whether a short form in an axis replaces a whole object, and not only the field that it stands for.
@@ -354,19 +355,21 @@ impl<'a> Draft<'a> {
         }
         sweep::check_axes(&base, tree, cx);
         axis_notices::of_null_values(tree, cx);
-        source
-            .bases()
-            .into_iter()
-            .flatten()
-            .for_each(|bases| axis_notices::of_an_unused_seed(tree, &base.sweep, bases, cx));
+        for bases in source.bases().into_iter().flatten() {
+            axis_notices::of_an_unused_seed(tree, &base.sweep, bases, cx);
+        }
         if !cx.is_empty() {
             return None;
         }
         let only_setting = base.sweep.axes.is_empty().then(|| (base.clone(), with_defaults.clone()));
         expectations::normalize_where_values(&mut base);
-        source.notice().into_iter().for_each(|notice| cx.notice(notice));
+        if let Some(notice) = source.notice() {
+            cx.notice(notice);
+        }
         let misread = with_commas.iter().filter_map(|(path, value)| commas::notice(path, value, || base.encode_node()));
-        misread.for_each(|notice| cx.notice(notice));
+        for notice in misread {
+            cx.notice(notice);
+        }
         let mut files = Files::default();
         let Expanded { mut settings, notices, mut skipped } = expand(&base, only_setting, self, &mut files, cx)?;
         match base.sweep.axes[..] {
@@ -380,8 +383,10 @@ impl<'a> Draft<'a> {
         let name = base.name.as_ref().map_or_else(|| source.stem().to_string(), |name| name.to_string());
         // The description is printed, and a terminal would interpret control characters.
         let about = base.about.replace(char::is_control, " ");
-        let (hash, text) = (overrides.hash(source.text()), source.text().to_string());
-        let (assumes_one_worker, overrides) = (self.assumes_one_worker(&base, &settings), overrides.clone());
+        let hash = overrides.hash(source.text());
+        let text = source.text().to_string();
+        let assumes_one_worker = self.assumes_one_worker(&base, &settings);
+        let overrides = overrides.clone();
         let mut loaded = Loaded {
             name,
             about,
@@ -399,8 +404,8 @@ impl<'a> Draft<'a> {
             notice_kinds: Default::default(),
         };
         loaded.add_notices(cx.typed_notices());
-        for (setting, own) in notices.into_iter().enumerate() {
-            loaded.settings[setting].notices = loaded.texts_for_part(own);
+        for (setting, of_setting) in notices.into_iter().enumerate() {
+            loaded.settings[setting].notices = loaded.texts_for_part(of_setting);
         }
         Some(loaded)
     }
@@ -410,42 +415,47 @@ impl<'a> Draft<'a> {
     fn shown(&self, base: &Spec, settings: &[Setting], cx: &mut Errors) -> show::Shown {
         let (shown, wrong) = show::Shown::from_spec(base, settings, self.source);
         let is_overridden = self.overrides != Overrides::default();
-        let file = (is_overridden && !wrong.is_empty()).then(|| load(self.source, &[]).ok()).flatten();
+        let file = if is_overridden && !wrong.is_empty() { load(self.source, &[]).ok() } else { None };
         for (path, error) in wrong {
             let is_right_in_the_file = file.as_ref().is_some_and(|file| match path.split('.').next() {
                 Some("show") => file.base.show == base.show,
                 Some("series") => file.base.series == base.series && file.base.measure == base.measure,
                 _ => false,
             });
-            match is_right_in_the_file {
-                true => cx.notice_of_kind(
+            if is_right_in_the_file {
+                cx.notice_of_kind(
                     NoticeKind::Remark,
                     &format!(
                         "{} is left out, since it does not fit the overrides",
                         Vec::from_iter(path.split('.').take(3)).join(".")
                     ),
-                ),
-                false => cx.error_in(&self.tree, &path, error.to_string()),
+                )
+            } else {
+                cx.error_in(&self.tree, &path, error.to_string())
             }
         }
         shown
     }
 
     fn assumes_one_worker(&self, base: &Spec, settings: &[Setting]) -> bool {
-        let specs = || settings.iter().map(|setting| &setting.spec);
-        let is_default =
-            |spec: &Spec| spec.expanded_store.is_none() && spec.cluster.storage.workers == base.cluster.storage.workers;
-        let instant = spec::DistSpec::Constant(Default::default());
-        let takes_time = |spec: &Spec| spec.cluster.storage.read != instant || spec.cluster.storage.write != instant;
         let is_given = self.says("cluster.storage.workers") || self.says("cluster.storage.workers_per");
-        !is_given && !base.clients.is_empty() && specs().all(is_default) && specs().any(takes_time)
+        let has_store = settings.iter().any(|setting| setting.spec.expanded_store.is_some());
+        let mut storages = settings.iter().map(|setting| &setting.spec.cluster.storage);
+        let is_varied = storages.clone().any(|storage| storage.workers != base.cluster.storage.workers);
+        let instant = spec::DistSpec::Constant(Default::default());
+        let takes_time = storages.any(|storage| storage.read != instant || storage.write != instant);
+        takes_time && !base.clients.is_empty() && !is_given && !has_store && !is_varied
     }
 }
 
 /// Decodes a scenario with the defaults of its store and version. Also returns the tree that has these defaults.
 fn decode_with_defaults(tree: &Node, source: &dyn Source) -> Option<(Spec, Node)> {
-    let (with_defaults, cx) = (version::with_defaults(tree), &mut Errors::default());
-    let mut spec = Spec::decode(&with_defaults, cx).filter(|_| cx.is_empty())?;
+    let with_defaults = version::with_defaults(tree);
+    let cx = &mut Errors::default();
+    let mut spec = Spec::decode(&with_defaults, cx)?;
+    if !cx.is_empty() {
+        return None;
+    }
     spec.derives_peer_timeout = version::is_second(tree) && peer_timeout::is_omitted(&with_defaults);
     if !source.is_before_0_11() {
         write_coordinator::derive(&mut spec, &with_defaults);
@@ -478,7 +488,8 @@ fn expand(
     files: &mut Files,
     cx: &mut Errors,
 ) -> Option<Expanded> {
-    let (mut settings, mut notices) = (Vec::new(), Vec::new());
+    let mut settings = Vec::new();
+    let mut notices = Vec::new();
     let mut skipped: Vec<Skipped> = Vec::new();
     let mut broken = errors_of(source);
     let mut common: Option<Vec<Problem>> = None;
@@ -486,7 +497,9 @@ fn expand(
     let mut replaced = source.bases().and_then(|bases| axis_notices::Replaced::new(tree, bases.as_ref().ok()?));
     for number in 0..sweep::size(&base.sweep) {
         let Some(mut combination) = draft.combination(number, &base.sweep, cx) else { continue };
-        replaced.iter_mut().for_each(|replaced| replaced.see(&combination.tree));
+        if let Some(replaced) = &mut replaced {
+            replaced.see(&combination.tree);
+        }
         let store = stores::Store::from_tree(&combination.tree);
         let Some((mut spec, with_defaults)) =
             only_setting.take().or_else(|| decode_with_defaults(&combination.tree, source))
@@ -541,7 +554,9 @@ fn expand(
     if undecodable.has_any() {
         return None;
     }
-    replaced.into_iter().for_each(|replaced| replaced.add_notices(cx));
+    if let Some(replaced) = replaced {
+        replaced.add_notices(cx);
+    }
     expectations::check(base, tree, &settings, &skipped, cx);
     cases::check(base, tree, &settings, &skipped, cx);
     lift_common_notices(&mut notices, cx);
@@ -568,12 +583,14 @@ fn complete(spec: &mut Spec, tree: &Node, source: &dyn Source, files: &mut Files
 
 /// Moves the notices that all settings share to the scenario, so that they are reported once.
 fn lift_common_notices(by_setting: &mut [Vec<Notice>], cx: &mut Errors) {
-    let texts = by_setting.iter().map(|own| BTreeSet::from_iter(own.iter().map(|notice| notice.text.clone())));
-    let common = texts.reduce(|common, own| &common & &own).unwrap_or_default();
+    let texts = by_setting.iter().map(|notices| BTreeSet::from_iter(notices.iter().map(|notice| notice.text.clone())));
+    let common = texts.reduce(|common, texts| &common & &texts).unwrap_or_default();
     for notice in by_setting[0].iter().filter(|notice| common.contains(&notice.text)) {
         cx.notice_of_kind(notice.kind, &notice.text);
     }
-    by_setting.iter_mut().for_each(|own| own.retain(|notice| !common.contains(&notice.text)));
+    for notices in by_setting.iter_mut() {
+        notices.retain(|notice| !common.contains(&notice.text));
+    }
 }
 
 /// Making the schema takes longer than reading most scenarios, and `shrink` reads thousands.

@@ -156,8 +156,8 @@ impl NameTable {
     pub fn listed(&self, spec: &Spec) -> Spec {
         let nodes = self.nodes.iter().map(|node| {
             NodeEntry(NodeSpec {
-                region: Some(Name(node.region.clone())).filter(|_| self.regions.len() > 1),
-                rack: Some(Name(node.rack.clone())).filter(|_| self.racks.len() > 1),
+                region: if self.regions.len() > 1 { Some(Name(node.region.clone())) } else { None },
+                rack: if self.racks.len() > 1 { Some(Name(node.rack.clone())) } else { None },
                 capacity: node.capacity,
                 ..plain(node.name.clone(), node.member)
             })
@@ -186,9 +186,9 @@ impl NameTable {
     }
 
     /// Two nodes, if they differ in rack or region.
-    pub(crate) fn in_different_racks(&self, one: &str, other: &str) -> Option<[&NodeInfo; 2]> {
-        let [one, other] = [&self.nodes[self.node(one)?], &self.nodes[self.node(other)?]];
-        ((&one.rack, &one.region) != (&other.rack, &other.region)).then_some([one, other])
+    pub(crate) fn in_different_racks(&self, left: &str, right: &str) -> Option<[&NodeInfo; 2]> {
+        let [left, right] = [&self.nodes[self.node(left)?], &self.nodes[self.node(right)?]];
+        ((&left.rack, &left.region) != (&right.rack, &right.region)).then_some([left, right])
     }
 
     /// Names of all nodes.

@@ -147,7 +147,7 @@ impl Decode for Selector {
     }
     fn encode(&self) -> Json {
         match self.0.as_slice() {
-            [one] => json!(one.to_string()),
+            [only] => json!(only.to_string()),
             parts => json!(parts.iter().map(Select::to_string).collect::<Vec<_>>()),
         }
     }

@@ -44,7 +44,9 @@ fn allow_nulls(schema: &mut Json, bare: &[Json]) {
             ("oneOf", Json::Array(cases)) => {
                 let bare: Vec<Json> =
                     cases.iter().filter_map(|case| case["enum"].as_array()).flatten().cloned().collect();
-                cases.iter_mut().for_each(|case| allow_nulls(case, &bare));
+                for case in cases.iter_mut() {
+                    allow_nulls(case, &bare);
+                }
             }
             ("allOf", groups) => ignore_nulls(groups),
             _ => {}

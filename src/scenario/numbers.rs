@@ -25,8 +25,8 @@ pub(crate) fn parse_count(text: &str) -> Result<u64, InputError> {
 /// Records an error for a value that should be a JSON number.
 fn refuse_text<T>(node: &Node, cx: &mut Errors, what: &str, allowed: &str) -> Option<T> {
     match node.as_text().map(|text| (text, quantity::number(text, Context::default()))) {
-        Some((text, Err(Refusal::Ambiguous([one, other])))) => {
-            cx.refuse(&node.origin, format!("{text:?} is ambiguous; write {one} or {other}"))
+        Some((text, Err(Refusal::Ambiguous([left, right])))) => {
+            cx.refuse(&node.origin, format!("{text:?} is ambiguous; write {left} or {right}"))
         }
         Some((text, Ok(_))) if !text.contains('%') => wrong(node, cx, what, &format!("{allowed}, without quotes")),
         _ => wrong(node, cx, what, allowed),
@@ -147,7 +147,8 @@ pub struct Seed(pub u64);
 /// The seed that a text spells: decimal, or `0x` and hexadecimal digits.
 pub fn parse_seed(text: &str) -> Result<u64, String> {
     let value = match text.trim().strip_prefix("0x").or_else(|| text.trim().strip_prefix("0X")) {
-        Some(digits) => u64::from_str_radix(digits, 16).ok().filter(|_| !digits.starts_with('+')),
+        Some(digits) if digits.starts_with('+') => None,
+        Some(digits) => u64::from_str_radix(digits, 16).ok(),
         None => match quantity::number(text, Context::default()) {
             Err(refusal @ Refusal::Ambiguous(_)) => return Err(refusal.error(text, "seed", "").into()),
             _ => parse_count(text).ok(),
@@ -209,7 +210,8 @@ pub fn parse_seeds(text: &str) -> Result<Seeds, String> {
         };
     };
     // `1...5` would otherwise end at 0.5.
-    let (first, last) = (parse_seed(first)?, parse_seed(last.trim_start_matches(['.', '=']))?);
+    let first = parse_seed(first)?;
+    let last = parse_seed(last.trim_start_matches(['.', '=']))?;
     if first > last {
         return Err(format!("the range is reversed (got {text:?}) – did you mean \"{last}..{first}\"?"));
     }

@@ -13,13 +13,13 @@ pub fn get<'a>(tree: &'a Node, path: &str) -> Option<&'a Node> {
 pub(super) fn canonical(tree: &Node, path: &str) -> String {
     let mut node = Some(tree);
     let steps = path.split('.').map(|step| {
-        let own = match node.map(|node| &node.value) {
+        let found = match node.map(|node| &node.value) {
             Some(Value::List(list)) => member(list, step).map(|number| number.to_string()),
             Some(Value::Map(entries)) if step == "*" && entries.len() == 1 => Some(entries[0].name.clone()),
             _ => None,
         };
         node = node.and_then(|node| child(node, step));
-        own.unwrap_or_else(|| step.into())
+        found.unwrap_or_else(|| step.into())
     });
     steps.collect::<Vec<_>>().join(".")
 }

@@ -107,7 +107,8 @@ pub(super) fn set_as_spelled(tree: &mut Node, path: &str, value: Node, schema: &
         };
     }
     *node = value;
-    if let Some(Node { value: Value::Map(chaos), .. }) = tree.get_mut("chaos").filter(|_| steps == ["chaos", "faults"])
+    if let Some(Node { value: Value::Map(chaos), .. }) = tree.get_mut("chaos")
+        && steps == ["chaos", "faults"]
     {
         super::short_forms::expand_faults(chaos);
     }

@@ -22,7 +22,10 @@ impl Spec {
     /// Sets a peer timeout that follows the delays to four times the P99 of the slowest one. The scenario must keep
     /// the rules between fields, and its files must have been read.
     pub(crate) fn derive_peer_timeout(&mut self, files: &Files) {
-        let Some(p99) = self.derives_peer_timeout.then(|| build::slowest_delay(self, files, 0.99)).flatten() else {
+        if !self.derives_peer_timeout {
+            return;
+        }
+        let Some(p99) = build::slowest_delay(self, files, 0.99) else {
             return;
         };
         // Whole microseconds, so that a rounding error does not lift a P99 of 25 ms to the next step.
@@ -38,7 +41,8 @@ impl Spec {
         if !self.derives_peer_timeout {
             return;
         }
-        let (mut errors, mut files) = (Errors::default(), Files::default());
+        let mut errors = Errors::default();
+        let mut files = Files::default();
         rules::check(self, tree, &mut errors);
         if errors.is_empty() {
             files.read_distributions(self, tree, source, &mut errors);
@@ -71,6 +75,8 @@ pub(super) fn add_notice(settings: &[Setting], cx: &mut Errors) {
 /// A sentence for a comparison in which the default has changed the timeout, although no edit names it.
 pub(crate) fn change([old, new]: [&Spec; 2]) -> Option<String> {
     let (before, after) = old.cluster.coordination.peer_timeout.0.zip(new.cluster.coordination.peer_timeout.0)?;
-    ((old.derives_peer_timeout || new.derives_peer_timeout) && before != after)
-        .then(|| format!("{PATH} went from {before} to {after}; in version 2 its default follows the delays"))
+    if !old.derives_peer_timeout && !new.derives_peer_timeout || before == after {
+        return None;
+    }
+    Some(format!("{PATH} went from {before} to {after}; in version 2 its default follows the delays"))
 }

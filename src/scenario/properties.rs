@@ -25,7 +25,8 @@ use crate::protocol::config::{Quorum, RepairMode, WriteCoordinator};
 /// all of them are strict.
 pub fn weakest_quorum(spec: &Spec) -> (u32, u32, u32, bool) {
     let demands = Demands::from_spec(spec, &NameTable::of(spec));
-    let least = |all: &[Demand]| all.iter().map(|one| one.answers.count).min().expect("there is a read and a write");
+    let least =
+        |all: &[Demand]| all.iter().map(|demand| demand.answers.count).min().expect("there is a read and a write");
     let is_strict = demands.all().all(|demand| demand.quorum == Quorum::Strict);
     (least(&demands.reads), least(&demands.writes), demands.n(), is_strict)
 }
@@ -148,14 +149,14 @@ impl<'a> Facts<'a> {
     /// Whether vector clocks may be truncated, because there are more writers than entries or nodes restart under new
     /// identities.
     fn prunes_clocks(&self) -> bool {
-        let own = self.groups().filter(|group| matches!(group.routing, Routing::ClientDriven(_))).count();
+        let client_driven = self.groups().filter(|group| matches!(group.routing, Routing::ClientDriven(_))).count();
         let only_owners_coordinate = self.demands.writes.iter().all(|write| write.quorum == Quorum::Strict)
             && self.spec.cluster.coordination.write_coordinator != WriteCoordinator::Contacted
             && !self.changes_membership()
             && !self.has(Threat::CopiesChange)
             && self.spec.failures.is_none();
         let nodes = self.name_table().nodes.len();
-        let actors = own + if only_owners_coordinate { nodes.min(self.demands.n() as usize) } else { nodes };
+        let actors = client_driven + if only_owners_coordinate { nodes.min(self.demands.n() as usize) } else { nodes };
         self.entries_max()
             .is_some_and(|max| actors > max as usize || self.loses_data() || self.loses_unflushed_writes())
     }
@@ -203,7 +204,9 @@ pub(crate) struct Threats<'a>(Vec<Facts<'a>>);
 impl Threats<'_> {
     /// Includes the threats that need more time than the run has.
     pub fn in_the_long_run(mut self) -> Self {
-        self.0.iter_mut().for_each(|facts| facts.is_endless = true);
+        for facts in &mut self.0 {
+            facts.is_endless = true;
+        }
         self
     }
 
@@ -228,7 +231,8 @@ impl Threats<'_> {
 
     /// Whether the threat applies to the keys of the named group. Any other name stands for all clients.
     pub fn reach(&self, group: Option<&str>, threat: Threat) -> bool {
-        let own = group.and_then(|name| self.0.iter().find(|facts| facts.groups().any(|group| *group.name == *name)));
-        own.map_or_else(|| self.has(threat), |facts| facts.has(threat))
+        let of_group =
+            group.and_then(|name| self.0.iter().find(|facts| facts.groups().any(|group| *group.name == *name)));
+        of_group.map_or_else(|| self.has(threat), |facts| facts.has(threat))
     }
 }

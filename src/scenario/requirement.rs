@@ -72,7 +72,9 @@ pub fn parse(text: &str) -> Result<Json, InputError> {
         ("node", json!(narrow.nodes)),
         ("step", json!(narrow.step)),
     ];
-    parts.into_iter().filter(|(_, name)| !name.is_null()).for_each(|(field, name)| expectation[field] = name);
+    for (field, name) in parts.into_iter().filter(|(_, name)| !name.is_null()) {
+        expectation[field] = name;
+    }
     Ok(expectation)
 }
 

@@ -38,7 +38,8 @@ pub(super) fn duration(text: &str) -> Result<Span, InputError> {
 /// An amount as a decimal of the largest of `units` that is no larger, exactly. Units are powers of ten, the largest first.
 fn decimal_text(amount: u64, units: &[(u64, &str)], of_zero: &str) -> String {
     let Some((unit, name)) = units.iter().find(|(unit, _)| amount >= *unit) else { return format!("0{of_zero}") };
-    let (whole, rest) = (amount / unit, amount % unit);
+    let whole = amount / unit;
+    let rest = amount % unit;
     if rest == 0 {
         return format!("{whole}{name}");
     }
@@ -246,7 +247,8 @@ pub fn parse_position(text: &str) -> Result<Position, String> {
     if divisor > 1 << 126 {
         return Err(not());
     }
-    let (mut remainder, mut position) = (number.digits, 0u128);
+    let mut remainder = number.digits;
+    let mut position = 0u128;
     for _ in 0..128 {
         remainder <<= 1;
         position <<= 1;

@@ -14,7 +14,9 @@ pub(super) struct Shapes<'a> {
 impl<'a> Shapes<'a> {
     pub fn new(root: &'a Json, schemas: impl IntoIterator<Item = &'a Json>) -> Shapes<'a> {
         let mut shapes = Shapes { root, all: Vec::new(), types: Vec::new() };
-        schemas.into_iter().for_each(|schema| shapes.add(schema));
+        for schema in schemas {
+            shapes.add(schema);
+        }
         shapes
     }
 
@@ -64,7 +66,10 @@ impl<'a> Shapes<'a> {
     /// What one step of a path leads to: a field, a member of a list, or with `*` any form.
     pub fn step(&self, step: &str) -> Shapes<'a> {
         let inner = self.field(step).all.into_iter().chain(self.item(0).all);
-        Shapes::new(self.root, inner.chain(self.fields().filter(|_| step == "*").map(|(_, field)| field)))
+        if step == "*" {
+            return Shapes::new(self.root, inner.chain(self.fields().map(|(_, field)| field)));
+        }
+        Shapes::new(self.root, inner)
     }
 
     pub fn at(&self, steps: &[String]) -> Shapes<'a> {

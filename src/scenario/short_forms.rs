@@ -87,12 +87,14 @@ fn is_count_of_keys(shapes: &Shapes<'_>, node: &Node) -> bool {
 
 /// The name of an axis that is given by its path alone: as many of its last steps as tell it from the other `paths`.
 pub(crate) fn axis_name<'a>(path: &str, paths: impl IntoIterator<Item = &'a str>) -> String {
-    let own = long_path(path).to_lowercase();
-    let others = Vec::from_iter(paths.into_iter().map(|one| long_path(one).to_lowercase()).filter(|one| *one != own));
-    let ends = own.rmatch_indices('.').map(|(at, _)| &own[at..]);
+    let full_path = long_path(path).to_lowercase();
+    let others = Vec::from_iter(
+        paths.into_iter().map(|path| long_path(path).to_lowercase()).filter(|other| *other != full_path),
+    );
+    let ends = full_path.rmatch_indices('.').map(|(at, _)| &full_path[at..]);
     let mut distinct = ends.enumerate().filter(|(_, end)| !others.iter().any(|other| other.ends_with(end)));
     let end = distinct.find(|(more, end)| *more == 0 || end[1..].starts_with(char::is_alphabetic));
-    end.map_or(&own[..], |(_, end)| &end[1..]).replace(".*", "").replace('.', "_")
+    end.map_or(&full_path[..], |(_, end)| &end[1..]).replace(".*", "").replace('.', "_")
 }
 
 /// Expands a value if it is a short form of what `shapes` describes. What is inside it stays as it is.
@@ -126,7 +128,9 @@ pub(super) fn expand(shapes: &Shapes<'_>, node: &mut Node) {
         }
         Value::Map(entries) if shapes.is("Chaos") && unlisted_class(entries).is_none() => expand_faults(entries),
         Value::Map(entries)
-            if shapes.is("RegionalCopies") && !entries.is_empty() && entries.iter().all(|one| is_region(&one.name)) =>
+            if shapes.is("RegionalCopies")
+                && !entries.is_empty()
+                && entries.iter().all(|entry| is_region(&entry.name)) =>
         {
             *node = node.clone().under("per_region")
         }
@@ -139,7 +143,7 @@ pub(super) fn expand(shapes: &Shapes<'_>, node: &mut Node) {
         Value::Map(_) if shapes.is("Axis") => expand_objects(node),
         // One long axis that lacks the brackets around it is a mistake, and no map of paths.
         Value::Map(entries)
-            if shapes.item(0).is("Axis") && !entries.iter().any(|one| matches!(&*one.name, "path" | "points")) =>
+            if shapes.item(0).is("Axis") && !entries.iter().any(|entry| matches!(&*entry.name, "path" | "points")) =>
         {
             entries.retain(|entry| entry.node.value != Value::Null);
             // More axes than these are refused later, and comparing all their paths would take long.
@@ -174,7 +178,7 @@ pub(super) fn unlisted_class(chaos: &[Entry]) -> Option<&str> {
     let faults =
         &chaos.iter().find(|entry| entry.name.eq_ignore_ascii_case("faults") && entry.node.value != Value::Null)?.node;
     let is_listed =
-        |name: &str| members(faults).iter().filter_map(Node::as_text).any(|own| own.eq_ignore_ascii_case(name));
+        |name: &str| members(faults).iter().filter_map(Node::as_text).any(|fault| fault.eq_ignore_ascii_case(name));
     chaos
         .iter()
         .filter(|entry| matches!(entry.node.value, Value::Map(_)))
@@ -199,7 +203,7 @@ pub(super) fn expand_faults(chaos: &mut Vec<Entry>) {
         !is_replaced || matches!(entry.node.value, Value::Map(_)) && names.iter().any(|name| is(entry, name))
     });
     for class in only_classes(listed, &faults.origin) {
-        if !chaos.iter().any(|own| is(own, &class.name)) {
+        if !chaos.iter().any(|entry| is(entry, &class.name)) {
             chaos.push(class);
         }
     }
@@ -215,7 +219,8 @@ fn expand_rate(group: &mut Vec<Entry>) {
     group.retain(|entry| entry.node.value != Value::Null || !is(entry, "rate") && !is(entry, "arrival"));
     if !group.iter().any(|entry| is(entry, "arrival")) {
         for entry in group.iter_mut().filter(|entry| is(entry, "rate")) {
-            (entry.name, entry.node) = ("arrival".into(), entry.node.clone().under("rate").under("open"));
+            entry.name = "arrival".into();
+            entry.node = entry.node.clone().under("rate").under("open");
         }
     }
 }
@@ -233,7 +238,9 @@ fn expand_objects(axis: &mut Node) {
     else {
         return;
     };
-    if axis.given("points").is_some() || !values.iter().any(|one| matches!(one.value, Value::Map(_) | Value::List(_))) {
+    if axis.given("points").is_some()
+        || !values.iter().any(|value| matches!(value.value, Value::Map(_) | Value::List(_)))
+    {
         return;
     }
     let points = values.iter().map(|value| {
@@ -255,11 +262,12 @@ fn expand_objects(axis: &mut Node) {
 fn label(value: &Node) -> String {
     match &value.value {
         Value::Map(entries) if !entries.is_empty() => {
-            let fields = BTreeSet::from_iter(entries.iter().map(|one| format!("{} {}", one.name, label(&one.node))));
+            let fields =
+                BTreeSet::from_iter(entries.iter().map(|entry| format!("{} {}", entry.name, label(&entry.node))));
             Vec::from_iter(fields).join(" ")
         }
         Value::List(list) if !list.is_empty() => {
-            let has_lists = list.iter().any(|one| matches!(one.value, Value::List(_) | Value::Map(_)));
+            let has_lists = list.iter().any(|member| matches!(member.value, Value::List(_) | Value::Map(_)));
             Vec::from_iter(list.iter().map(label)).join(if has_lists { " / " } else { " " })
         }
         Value::Text(text) | Value::Number(text) => text.clone(),

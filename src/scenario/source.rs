@@ -181,7 +181,7 @@ impl Source for CachingSource {
         self.1.clone()
     }
     fn parsed_files(&self) -> Option<&ParsedFiles> {
-        self.2.as_ref().map(|own| self.0.parsed_files().unwrap_or(own))
+        self.2.as_ref().map(|cache| self.0.parsed_files().unwrap_or(cache))
     }
     fn bases(&self) -> Option<&Result<Arc<Bases>, Errors>> {
         self.0.bases()

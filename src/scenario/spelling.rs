@@ -19,7 +19,8 @@ pub(super) fn respell(tree: &mut Node, schema: &Json) {
 /// Respells a value that is to be set at a path, and returns the respelled path.
 pub(super) fn respell_at(path: &str, value: &mut Node, schema: &Json) -> String {
     let mut shapes = Shapes::new(schema, [schema]);
-    let (path, mut steps) = (short_forms::long_path(path), Vec::new());
+    let path = short_forms::long_path(path);
+    let mut steps = Vec::new();
     for step in path.split('.') {
         let step = shapes.field_name(step).unwrap_or(step);
         shapes = shapes.step(step);
@@ -42,7 +43,9 @@ pub(super) fn respell_axes(tree: &mut Node, schema: &Json) {
         }
         for point in members(axis.get_mut("points")) {
             if let Some(Node { value: Value::Map(entries), .. }) = point.get_mut("set") {
-                entries.iter_mut().for_each(|entry| respell(&mut entry.name));
+                for entry in entries.iter_mut() {
+                    respell(&mut entry.name);
+                }
             }
         }
     }
@@ -107,7 +110,10 @@ impl Shapes<'_> {
             return word.or(self.has_type("boolean").then_some(Value::Bool(is_on)));
         }
         let is_numeric = (self.has_type("integer") || self.has_type("number")) && !self.takes_names();
-        let number = quantity::number(text, Context::default()).ok().filter(|_| is_numeric && !text.contains('%'))?;
+        let number = quantity::number(text, Context::default()).ok()?;
+        if !is_numeric || text.contains('%') {
+            return None;
+        }
         Some(Value::Number(number.times(1).map_or_else(|_| number.to_f64().to_string(), |whole| whole.to_string())))
     }
 }

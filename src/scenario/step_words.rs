@@ -61,24 +61,31 @@ fn who(selector: &Selector) -> String {
 }
 
 /// The subject with the singular or the plural of its verb.
-fn doing(selector: &Selector, [one, several]: [&str; 2]) -> String {
+fn doing(selector: &Selector, [singular, several]: [&str; 2]) -> String {
     let is_one = matches!(
         selector.0[..],
         [Select::Node(_) | Select::Rack(_) | Select::Region(_) | Select::Client(_) | Select::Some(1, _)]
     );
-    format!("{} {}", who(selector), if is_one { one } else { several })
+    format!("{} {}", who(selector), if is_one { singular } else { several })
 }
 
 fn crash_words(crash: &Crash, is_an_event: bool, spec: &Spec) -> (String, String) {
     // A node without power refuses no request, so real clients would wait for it.
     let is_known = spec.clients.iter().any(ClientGroup::knows_failures_at_once);
-    let how = [
-        crash.announced.then_some("clean shutdown"),
-        crash.silent.then_some(if is_known { "power failure, which clients know at once" } else { "power failure" }),
-        (crash.disk == DiskFate::TailLost).then_some("unflushed writes lost"),
-        (crash.disk == DiskFate::Lost).then_some("disk lost"),
-    ];
-    let how = Vec::from_iter(how.into_iter().flatten()).join(", ");
+    let mut details = Vec::new();
+    if crash.announced {
+        details.push("clean shutdown");
+    }
+    if crash.silent {
+        details.push(if is_known { "power failure, which clients know at once" } else { "power failure" });
+    }
+    match crash.disk {
+        DiskFate::Kept => {}
+        DiskFate::TailLost => details.push("unflushed writes lost"),
+        DiskFate::Lost => details.push("disk lost"),
+    }
+
+    let how = details.join(", ");
     let verb = if is_an_event { ["crashes", "crash"] } else { ["is down", "are down"] };
     (doing(&crash.nodes, verb), if how.is_empty() { how } else { format!(" ({how})") })
 }
@@ -135,7 +142,8 @@ fn action_words(action: &Action) -> Option<String> {
             format!("{} of disk {on} fail on {}", share(error.chance.0), who(&error.nodes))
         }
         Action::Skew(skew) => {
-            let (by, side) = (length(Span(skew.by.0.unsigned_abs())), if skew.by.0 < 0 { "behind" } else { "ahead" });
+            let by = length(Span(skew.by.0.unsigned_abs()));
+            let side = if skew.by.0 < 0 { "behind" } else { "ahead" };
             format!("{} {by} {side}", doing(&skew.nodes, ["has a clock", "have clocks"]))
         }
         Action::Cut(cut) => {
@@ -151,7 +159,14 @@ fn action_words(action: &Action) -> Option<String> {
         Action::Load(load) if load.hot.0 == 0.0 => format!("the load is {} times as high", brief(load.factor)),
         Action::Load(load) if load.factor == 1.0 => format!("one key gets {} of the load", share(load.hot.0)),
         Action::Load(load) => format!("one key gets {} of {} times the load", share(load.hot.0), brief(load.factor)),
-        _ => return None,
+        Action::Get(_)
+        | Action::Put(_)
+        | Action::Delete(_)
+        | Action::Update(_)
+        | Action::Inspect(_)
+        | Action::Crash(_)
+        | Action::Wipe(_)
+        | Action::Run(_) => return None,
     })
 }
 

@@ -41,7 +41,7 @@ impl StoryFile {
         // A node that is back can be read before it has its hints, and one that has joined before it has its ranges.
         let names = NameTable::of(spec);
         let slow_legs =
-            [("hint", spec.cluster.hints.as_on().is_some()), ("transfer", names.nodes.iter().any(|it| !it.member))];
+            [("hint", spec.cluster.hints.as_on().is_some()), ("transfer", names.nodes.iter().any(|node| !node.member))];
         let slow_legs = slow_legs.iter().filter(|(_, is_used)| *is_used).map(|(leg, _)| (*leg, slow.encode()));
         let delay = |hop: Span| match slow_legs.clone().count() {
             0 => hop.encode(),
@@ -61,8 +61,11 @@ impl StoryFile {
 
     /// The text with the times, the keys and the script of a story.
     pub fn with_script(&self, story: &Spec, expected: Expected<'_>, about: &str) -> String {
-        let (mut file, story) = (json!({ "version": self.0["version"], "about": about }), story.encode());
-        self.0.as_object().into_iter().flatten().for_each(|(field, value)| file[field] = value.clone());
+        let mut file = json!({ "version": self.0["version"], "about": about });
+        let story = story.encode();
+        for (field, value) in self.0.as_object().into_iter().flatten() {
+            file[field] = value.clone();
+        }
         for field in ["duration", "settle", "measure", "keys", "script"] {
             file[field] = story[field].clone();
         }

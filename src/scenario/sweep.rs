@@ -64,9 +64,9 @@ pub(crate) fn axis_paths(base: &Spec) -> Vec<(String, String)> {
     for (name, path) in base.sweep.axes.iter().filter_map(|axis| Some((&axis.name.0, axis.path.as_ref()?))) {
         all.push((name.clone(), path.clone()));
         for (number, group) in base.clients.iter().enumerate() {
-            let [one, other] = [format!("clients.{number}."), format!("clients.{}.", group.name)];
+            let [left, right] = [format!("clients.{number}."), format!("clients.{}.", group.name)];
             let twin = |from: &str, to: &str| Some((name.clone(), format!("{to}{}", path.strip_prefix(from)?)));
-            all.extend(twin(&one, &other).or_else(|| twin(&other, &one)));
+            all.extend(twin(&left, &right).or_else(|| twin(&right, &left)));
         }
     }
     all
@@ -76,7 +76,7 @@ pub(crate) fn axis_paths(base: &Spec) -> Vec<(String, String)> {
 pub(crate) fn axis_at<'a>(path: &str, axes: &'a [(String, String)]) -> Option<&'a str> {
     // A word without a dot is a name.
     let path = super::short_forms::long_path(Some(path).filter(|path| path.contains('.'))?);
-    let found = axes.iter().find(|(_, own)| super::short_forms::long_path(own).eq_ignore_ascii_case(&path));
+    let found = axes.iter().find(|(_, axis_path)| super::short_forms::long_path(axis_path).eq_ignore_ascii_case(&path));
     found.map(|(name, _)| written_name(name))
 }
 
@@ -235,7 +235,7 @@ pub(super) fn combination_of(
                 }
                 field = path.into();
             }
-            if let Some(given) = paths::get(&tree, &field).and_then(|own| overridden_by_axis(axis, path, own)) {
+            if let Some(given) = paths::get(&tree, &field).and_then(|value| overridden_by_axis(axis, path, value)) {
                 let reason =
                     format!("the axis {:?} of the sweep sets this field, so --set would have no effect", axis.name.0);
                 cx.error_at(path.to_string(), &given, reason);

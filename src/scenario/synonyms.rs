@@ -78,7 +78,8 @@ const SYNONYMS: &[(&str, &str)] = &[
 ];
 
 pub(super) fn synonyms(word: &str) -> impl Iterator<Item = &'static str> {
-    let rows = SYNONYMS.iter().filter(move |(words, _)| words.split(' ').any(|own| own.eq_ignore_ascii_case(word)));
+    let rows =
+        SYNONYMS.iter().filter(move |(words, _)| words.split(' ').any(|listed| listed.eq_ignore_ascii_case(word)));
     rows.flat_map(|(_, meanings)| meanings.split(' '))
 }
 
@@ -86,11 +87,12 @@ pub(super) fn synonyms(word: &str) -> impl Iterator<Item = &'static str> {
 pub(crate) fn nearest_by_words<'a>(name: &str, known: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
     let name = name.get(..name.len().min(200))?.to_lowercase().replace("p99.9", "p999");
     let words = Vec::from_iter(
-        name.split(['.', '_']).map(|word| Vec::from_iter(synonyms(word).map(|own| -> &str { own }).chain([word]))),
+        name.split(['.', '_'])
+            .map(|word| Vec::from_iter(synonyms(word).map(|synonym| -> &str { synonym }).chain([word]))),
     );
     let of_whole_name = Vec::from_iter(synonyms(&name));
     let has_all = |known: &&str| {
-        words.iter().all(|meanings| known.split(['.', '_']).any(|own| meanings.contains(&own)))
+        words.iter().all(|meanings| known.split(['.', '_']).any(|word| meanings.contains(&word)))
             || of_whole_name.contains(known)
     };
     known.into_iter().filter(has_all).min_by_key(|known| (known.split(['.', '_']).count(), !known.starts_with("ops.")))

@@ -24,6 +24,9 @@ pub(super) fn derive(spec: &mut Spec, tree: &Node) {
 
 fn names_a_local_level(spec: &Spec) -> bool {
     let of_steps = spec.script.iter().filter_map(|step| Some(QuorumOverride::of_operation(&step.action.operation()?)));
-    let own = spec.clients.iter().flat_map(QuorumOverride::all_of_group).chain(of_steps);
-    own.filter_map(|own| own.w.1).chain(spec.cluster.replication.write_level).any(|level| level.has(Scope::Local))
+    let overrides = spec.clients.iter().flat_map(QuorumOverride::all_of_group).chain(of_steps);
+    overrides
+        .filter_map(|overrides| overrides.w.1)
+        .chain(spec.cluster.replication.write_level)
+        .any(|level| level.has(Scope::Local))
 }

@@ -37,8 +37,8 @@ impl Builder<'_> {
                 drawn.left_out, self.seed, config.down_at_once
             ));
         }
-        if let (Some(skew), Some(own)) = (&config.skew, chaos.skew.as_on()) {
-            self.skew_clients(&mut drawn.steps, &skew.occurs, own.among.0 == [Select::All]);
+        if let (Some(skew), Some(written)) = (&config.skew, chaos.skew.as_on()) {
+            self.skew_clients(&mut drawn.steps, &skew.occurs, written.among.0 == [Select::All]);
         }
         drawn.steps
     }
@@ -57,11 +57,13 @@ impl Builder<'_> {
             groups.extend(writers.enumerate().filter(|(_, writes)| *writes).map(|(at, _)| GroupId(at as u16)));
         }
         let mut stream = Stream::new(self.seed, Purpose::Chaos, SKEWED_CLIENTS);
-        for step in steps.iter_mut().filter(|_| !groups.is_empty()) {
-            let Action::Fault(Fault::Skew { nodes, clients, .. }) = &mut step.action else { continue };
-            clients.push(groups[stream.below(groups.len() as u64) as usize]);
-            if !is_among_all && occurs.among.is_none() {
-                nodes.clear();
+        if !groups.is_empty() {
+            for step in steps.iter_mut() {
+                let Action::Fault(Fault::Skew { nodes, clients, .. }) = &mut step.action else { continue };
+                clients.push(groups[stream.below(groups.len() as u64) as usize]);
+                if !is_among_all && occurs.among.is_none() {
+                    nodes.clear();
+                }
             }
         }
     }

@@ -53,24 +53,28 @@ impl Builder<'_> {
     /// The R and W of a group that wait for the fewest responses.
     fn weakest(&self, group: &from::ClientGroup) -> QuorumOverride {
         let replicas = Replicas::of(self.spec, &self.name_table);
-        let counts = |own: &QuorumOverride| replicas.answers(*own).map(|answers| answers.count);
+        let counts = |quorums: &QuorumOverride| replicas.answers(*quorums).map(|answers| answers.count);
         QuorumOverride::all_of_group(group).into_iter().min_by_key(counts).expect("no list of levels is empty")
     }
 
     fn levels(&mut self, path: &str, group: &from::ClientGroup, weakest: QuorumOverride) -> Option<to::LevelChoice> {
         let policy = self.plugin(&self.files.policies.levels, Some(&group.levels.as_ref()?.by))?;
-        let (listed, usual) = (QuorumOverride::listed(group), &self.spec.cluster.replication);
+        let listed = QuorumOverride::listed(group);
+        let usual = &self.spec.cluster.replication;
         let replicas = Replicas::of(self.spec, &self.name_table);
-        let name = |side: usize, own: &QuorumOverride| match [own.r, own.w][side] {
-            (None, None) => {
-                from::ListedLevel(Some(replicas.answers(*own)[side].count), [usual.read_level, usual.write_level][side])
-                    .name()
-            }
+        let name = |side: usize, quorums: &QuorumOverride| match [quorums.r, quorums.w][side] {
+            (None, None) => from::ListedLevel(
+                Some(replicas.answers(*quorums)[side].count),
+                [usual.read_level, usual.write_level][side],
+            )
+            .name(),
             (count, level) => from::ListedLevel(count, level).name(),
         };
-        let among = [0, 1].map(|side| listed[side].iter().map(|own| name(side, own)).collect());
-        let reads = listed[0].iter().map(|own| self.profile(path, QuorumOverride { r: own.r, ..weakest })).collect();
-        let writes = listed[1].iter().map(|own| self.profile(path, QuorumOverride { w: own.w, ..weakest })).collect();
+        let among = [0, 1].map(|side| listed[side].iter().map(|quorums| name(side, quorums)).collect());
+        let reads =
+            listed[0].iter().map(|quorums| self.profile(path, QuorumOverride { r: quorums.r, ..weakest })).collect();
+        let writes =
+            listed[1].iter().map(|quorums| self.profile(path, QuorumOverride { w: quorums.w, ..weakest })).collect();
         Some(to::LevelChoice { policy, among, profiles: [reads, writes] })
     }
 

@@ -22,14 +22,14 @@ impl Builder<'_> {
     }
 
     /// Returns the id of the quorum settings of a group or a step. Equal settings share an id.
-    pub(super) fn profile(&mut self, path: &str, own: QuorumOverride) -> to::QuorumSettingsId {
+    pub(super) fn profile(&mut self, path: &str, overrides: QuorumOverride) -> to::QuorumSettingsId {
         let cluster = &self.spec.cluster;
-        let [r, w] = Replicas::of(self.spec, &self.name_table).answers(own);
+        let [r, w] = Replicas::of(self.spec, &self.name_table).answers(overrides);
         let profile = to::QuorumSettings {
-            n: self.byte(&format!("{path}.n"), own.n.unwrap_or(cluster.replication.n)),
+            n: self.byte(&format!("{path}.n"), overrides.n.unwrap_or(cluster.replication.n)),
             r: self.byte(&format!("{path}.r"), r.count),
             w: self.byte(&format!("{path}.w"), w.count),
-            quorum: own.quorum.unwrap_or(cluster.replication.quorum),
+            quorum: overrides.quorum.unwrap_or(cluster.replication.quorum),
             timeout: cluster.coordination.timeout.0,
             put_timeout: cluster.coordination.timeout_of_puts(),
             read_level: r.level,
@@ -54,8 +54,11 @@ impl Builder<'_> {
         let cluster = &self.spec.cluster;
         let replication = &cluster.replication;
         let policies = &self.files.policies;
-        let named =
-            cluster.detector_policy.as_ref().filter(|_| matches!(cluster.detector, to::Detector::Policy { .. }));
+        let named = if matches!(cluster.detector, to::Detector::Policy { .. }) {
+            cluster.detector_policy.as_ref()
+        } else {
+            None
+        };
         let detection = self.plugin(&policies.detectors, named);
         let period = detection.as_ref().map(|policy| Span(policy.ask(|detector| detector.period()).as_nanos() as u64));
         to::Config {

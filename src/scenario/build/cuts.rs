@@ -52,41 +52,44 @@ impl Builder<'_> {
     }
 
     /// The name of an endpoint that is in both sets, if there is one.
-    fn shared(&self, one: &EndpointSet, other: &EndpointSet) -> Option<String> {
-        let region_of = |node: usize| self.region(&self.name_table.nodes[node].region);
-        let has_node = |set: &EndpointSet, node: usize| {
-            set.nodes.iter().any(|known| known.index() == node)
-                || region_of(node).is_some_and(|region| set.regions.contains(&region))
-        };
-        if let Some(node) = (0..self.name_table.nodes.len()).find(|&node| has_node(one, node) && has_node(other, node))
+    fn shared(&self, left: &EndpointSet, right: &EndpointSet) -> Option<String> {
+        if let Some(node) =
+            (0..self.name_table.nodes.len()).find(|&node| self.has_node(left, node) && self.has_node(right, node))
         {
             return Some(self.name_table.nodes[node].name.clone());
         }
-        if let Some(region) = one.regions.iter().find(|region| other.regions.contains(region)) {
+        if let Some(region) = left.regions.iter().find(|region| right.regions.contains(region)) {
             return Some(self.name_table.regions[*region as usize].clone());
         }
-        let some_of = |set: &EndpointSet, group: GroupId| {
-            let Some(spec) = self.spec.clients.get(group.index()) else { return false };
-            let at = |region: &str| self.region(region).is_some_and(|region| set.regions.contains(&region));
-            match &spec.location {
-                Location::Spread => !set.regions.is_empty(),
-                Location::Nowhere => false,
-                Location::Region(name) => at(name),
-                Location::Rack(name) => {
-                    self.name_table.racks.iter().any(|(rack, region)| *rack == name.0 && at(region))
-                }
-            }
-        };
         let groups = self.name_table.groups.iter().chain(&self.name_table.scripted).enumerate();
         groups.map(|(at, name)| (GroupId(at as u16), name)).find_map(|(group, name)| {
-            let (in_one, in_other) = (one.groups.contains(&group), other.groups.contains(&group));
-            let in_both = match (in_one, in_other) {
+            let in_left = left.groups.contains(&group);
+            let in_right = right.groups.contains(&group);
+            let in_both = match (in_left, in_right) {
                 (true, true) => true,
-                (true, false) => some_of(other, group),
-                (false, true) => some_of(one, group),
+                (true, false) => self.has_some_of(right, group),
+                (false, true) => self.has_some_of(left, group),
                 (false, false) => false,
             };
             in_both.then(|| name.clone())
         })
+    }
+
+    fn has_node(&self, set: &EndpointSet, node: usize) -> bool {
+        let region = self.region(&self.name_table.nodes[node].region);
+        set.nodes.iter().any(|known| known.index() == node)
+            || region.is_some_and(|region| set.regions.contains(&region))
+    }
+
+    /// Whether some clients of a group are in the regions of a set.
+    fn has_some_of(&self, set: &EndpointSet, group: GroupId) -> bool {
+        let Some(spec) = self.spec.clients.get(group.index()) else { return false };
+        let at = |region: &str| self.region(region).is_some_and(|region| set.regions.contains(&region));
+        match &spec.location {
+            Location::Spread => !set.regions.is_empty(),
+            Location::Nowhere => false,
+            Location::Region(name) => at(name),
+            Location::Rack(name) => self.name_table.racks.iter().any(|(rack, region)| *rack == name.0 && at(region)),
+        }
     }
 }

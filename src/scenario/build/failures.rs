@@ -98,7 +98,8 @@ impl FailureClass {
 
 /// Groups the initial members into domains that fail independently. For bursts, the whole cluster is one domain.
 pub fn domains(name_table: &NameTable, failure_domain: FailureDomain) -> Vec<Vec<usize>> {
-    let (mut members_by_domain, mut domain_indices) = (Vec::<Vec<usize>>::new(), BTreeMap::new());
+    let mut members_by_domain = Vec::<Vec<usize>>::new();
+    let mut domain_indices = BTreeMap::new();
     for (number, node) in name_table.nodes.iter().enumerate().filter(|(_, node)| node.member) {
         let key = match failure_domain {
             FailureDomain::Node => (&*node.name, ""),
@@ -131,33 +132,32 @@ pub fn without_failures(spec: &Spec, seed: u64, files: &Files) -> Result<Scripte
     let (Some(section), Some(end)) = (&spec.failures, spec.duration) else {
         return Ok(with_steps(spec, &[], Span::MAX));
     };
-    let (classes, name_table) = (FailureClass::all(section, files)?, NameTable::of(spec));
-    let too_many = |most: usize, what: &str| {
-        let error = InputError::new(format!("more than {most} {what} in this run")).field("failures");
-        error.hint("shorten `duration`, or use `nines`")
-    };
-    let (mut failures, mut misses) = (Vec::new(), 0);
+    let classes = FailureClass::all(section, files)?;
+    let name_table = NameTable::of(spec);
+    let mut failures = Vec::new();
+    let mut misses = 0;
     for class in &classes {
         for domain in domains(&name_table, class.failure_domain) {
             let (cause, stream) = class.cause_and_stream(domain[0]);
-            let (mut stream, mut at) = (Stream::new(seed, Purpose::Chaos, stream), spec.warmup);
+            let mut stream = Stream::new(seed, Purpose::Chaos, stream);
+            let mut at = spec.warmup;
             loop {
                 at = at + Span(((-math::ln_1p(-stream.unit()) / class.rate) as u64).max(1));
                 if at >= end {
                     break;
                 }
                 let down_for = Span((class.down_for.quantile(stream.unit()).round() as u64).clamp(1, VALUE_MAX));
-                let is_hit = |_: &&usize| {
-                    if let FailureDomain::Burst(share) = class.failure_domain { stream.chance(share) } else { true }
-                };
-                let (loses_disk, before) = (class.loses_disks, failures.len());
-                failures.extend(domain.iter().filter(is_hit).map(|&node| Failure {
-                    at,
-                    node,
-                    loses_disk,
-                    down_for,
-                    cause,
-                }));
+                let loses_disk = class.loses_disks;
+                let before = failures.len();
+                for &node in &domain {
+                    let is_hit = match class.failure_domain {
+                        FailureDomain::Burst(share) => stream.chance(share),
+                        _ => true,
+                    };
+                    if is_hit {
+                        failures.push(Failure { at, node, loses_disk, down_for, cause });
+                    }
+                }
                 misses += usize::from(failures.len() == before);
                 if failures.len() + misses > FAILURES_MAX {
                     return Err(too_many(FAILURES_MAX, "failures"));
@@ -166,19 +166,25 @@ pub fn without_failures(spec: &Spec, seed: u64, files: &Files) -> Result<Scripte
         }
     }
     sort::by_key(&mut failures, |failure| (failure.at, failure.node));
-    if section.replaces() && failures.iter().filter(|one| one.loses_disk).count() > REPLACEMENTS_MAX {
+    if section.replaces() && failures.iter().filter(|failure| failure.loses_disk).count() > REPLACEMENTS_MAX {
         return Err(too_many(REPLACEMENTS_MAX, "disks to replace"));
     }
     Ok(with_steps(spec, &failures, end))
+}
+
+fn too_many(most: usize, what: &str) -> InputError {
+    let error = InputError::new(format!("more than {most} {what} in this run")).field("failures");
+    error.hint("shorten `duration`, or use `nines`")
 }
 
 /// The scenario with these failures as steps. They are in the order of time, and all that last beyond `end` are healed
 /// there. A failure of a node that is down has no effect.
 pub fn with_steps(spec: &Spec, failures: &[Failure], end: Span) -> Scripted {
     let mut timeline = Timeline::new(NameTable::of(spec), end);
-    let (replaces, given) = (spec.failures.as_ref().is_some_and(Failures::replaces), timeline.slots.len());
-    let are_one = |one: &Failure, other: &Failure| {
-        *other == Failure { node: other.node, ..*one } && !["disk", "machine"].contains(&one.cause)
+    let replaces = spec.failures.as_ref().is_some_and(Failures::replaces);
+    let given = timeline.slots.len();
+    let are_one = |left: &Failure, right: &Failure| {
+        *right == Failure { node: right.node, ..*left } && !["disk", "machine"].contains(&left.cause)
     };
     for together in failures.chunk_by(are_one) {
         timeline.replace_before(together[0].at);
@@ -222,7 +228,8 @@ impl Timeline {
     /// Adds the steps for simultaneous failures, which differ only in their nodes.
     fn fail(&mut self, together: &[Failure], replaces: bool) {
         let Failure { at, loses_disk, cause, .. } = together[0];
-        let (until, is_for_good) = (together[0].until().min(self.end), replaces && loses_disk);
+        let until = together[0].until().min(self.end);
+        let is_for_good = replaces && loses_disk;
         let mut nodes = Vec::new();
         for failure in together {
             let node = self.occupants[failure.node];
@@ -230,7 +237,9 @@ impl Timeline {
                 nodes.push(Select::Node(self.name(node)));
                 self.up_after[node] = (!is_for_good).then_some(until);
                 // No step begins at the end itself.
-                self.due.extend(is_for_good.then_some((until.min(self.end - Span(1)), failure.node)));
+                if is_for_good {
+                    self.due.push((until.min(self.end - Span(1)), failure.node));
+                }
             }
         }
         if !nodes.is_empty() {

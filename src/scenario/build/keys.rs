@@ -21,7 +21,8 @@ impl Builder<'_> {
     /// Numbers all keys, and sets their ring positions and initial values.
     pub(super) fn place_keys(&mut self) {
         self.count_keys();
-        let (spec, files) = (self.spec, self.files);
+        let spec = self.spec;
+        let files = self.files;
         for (name, key) in spec.keys.iter() {
             let id = self.keys.enter(name);
             let path = format!("keys.{name}");

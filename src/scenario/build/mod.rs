@@ -277,7 +277,8 @@ impl<'a> Builder<'a> {
                 let (crashed, lost) = &mut counts[node.index()];
                 *crashed += incarnations;
                 *lost += identities;
-                let (crashed, lost) = (*crashed, *lost);
+                let crashed = *crashed;
+                let lost = *lost;
                 let name = &self.name_table.nodes[node.index()].name;
                 let reason = if crashed >= u64::from(INCARNATIONS_MAX) {
                     format!("{name} crashes {crashed} times (allowed fewer than {INCARNATIONS_MAX})")

@@ -18,8 +18,10 @@ pub(in crate::scenario) fn slowest_delay(spec: &Spec, files: &Files, quantile: f
     let mut builder = Builder::new(spec, 1, files);
     let mut network = builder.network();
     network.links.extend(builder.links());
-    (builder.wrong.is_empty() && crate::network::check(&network).is_empty())
-        .then(|| Topology::new(&network).slowest_between_nodes(&network, quantile))
+    if !builder.wrong.is_empty() || !crate::network::check(&network).is_empty() {
+        return None;
+    }
+    Some(Topology::new(&network).slowest_between_nodes(&network, quantile))
 }
 
 impl Builder<'_> {
@@ -99,7 +101,6 @@ impl Builder<'_> {
         }
         let map = Topology::new(network);
         let name = |region: u32| &self.name_table.regions[region as usize];
-        let time = |ns: u64| duration_text(Span(ns.next_multiple_of(1_000)));
         let mut notices = Vec::new();
         let detours = map.detours();
         let gain =
@@ -141,9 +142,11 @@ impl Builder<'_> {
 
     /// Whether a node that owns no copy forwards to any owner a write that one region could acknowledge.
     fn forwards_writes_needlessly(&self) -> bool {
-        let (cluster, regions) = (&self.spec.cluster, self.name_table.regions.len() as u32);
+        let cluster = &self.spec.cluster;
+        let regions = self.name_table.regions.len() as u32;
         let is_forwarded = |group: &crate::scenario::spec::ClientGroup| {
-            let (n, w) = (group.n.unwrap_or(cluster.replication.n), group.w.unwrap_or(cluster.replication.w));
+            let n = group.n.unwrap_or(cluster.replication.n);
+            let w = group.w.unwrap_or(cluster.replication.w);
             let is_balanced = matches!(group.routing, crate::scenario::spec::Routing::LoadBalancer(_));
             group.writes() && is_balanced && w <= n / regions && self.name_table.holders() > n as usize
         };
@@ -176,6 +179,11 @@ impl Builder<'_> {
         }
         rules
     }
+}
+
+/// A duration in words, rounded up to a microsecond.
+fn time(ns: u64) -> String {
+    duration_text(Span(ns.next_multiple_of(1_000)))
 }
 
 #[cfg(test)]

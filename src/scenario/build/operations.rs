@@ -75,7 +75,7 @@ impl Builder<'_> {
             match fates {
                 from::LegFates::All(all) => legs.push((leg, None, *all)),
                 from::LegFates::ByNode(nodes) => {
-                    legs.extend(nodes.iter().map(|(node, one)| (leg, Some(self.node_id(node)), *one)));
+                    legs.extend(nodes.iter().map(|(node, fate)| (leg, Some(self.node_id(node)), *fate)));
                 }
             }
         }
@@ -98,8 +98,11 @@ impl Builder<'_> {
                     }
                     Some(_) => return None,
                     None => {
+                        let at = self.name_table.scripted_number(name)?;
                         // A scripted client is one session.
-                        let at = self.name_table.scripted_number(name).filter(|_| session == 0)?;
+                        if session != 0 {
+                            return None;
+                        }
                         OpId::scripted(SessionId(first_scripted + at as u32), number)
                     }
                 },

@@ -46,8 +46,11 @@ pub(crate) fn value_size(group: &ClientGroup, files: &Files) -> f64 {
 pub(crate) fn real_keys_per_counted_key(spec: &Spec, files: &Files) -> f64 {
     let mut bytes = BTreeMap::new();
     for group in &spec.clients {
-        let own = f64::from(group.keys.count().unwrap_or(0)) * value_size(group, files);
-        bytes.entry(&group.key_prefix).and_modify(|most: &mut f64| *most = most.max(own)).or_insert(own);
+        let group_bytes = f64::from(group.keys.count().unwrap_or(0)) * value_size(group, files);
+        bytes
+            .entry(&group.key_prefix)
+            .and_modify(|most: &mut f64| *most = most.max(group_bytes))
+            .or_insert(group_bytes);
     }
     let bytes: f64 = bytes.into_values().sum();
     spec.cluster.data.filter(|data| data.0 > 0 && bytes > 0.0).map_or(1.0, |data| data.0 as f64 / bytes)
@@ -74,14 +77,17 @@ fn real_choice(ClientGroup { keys, scrambled, .. }: &ClientGroup) -> Option<to::
 /// since nodes charge them for the real keys and hints.
 pub(crate) fn simulated<'a>(spec: &'a Spec, files: &Files) -> Cow<'a, Spec> {
     let Some(whole) = spec.sample.filter(|sample| *sample > 1) else { return Cow::Borrowed(spec) };
-    let (mut thin, sample) = (spec.clone(), f64::from(whole));
+    let mut thin = spec.clone();
+    let sample = f64::from(whole);
     let part = |count: f64| (count / sample).round().max(1.0);
     for (group, keys) in thin.clients.iter_mut().zip(KeySample::from_spec(spec, files, whole).groups) {
         if let Arrival::Open(open) = &mut group.arrival {
             open.rate.events /= sample;
         }
         group.operations.0 = group.operations.0.map(|each| part(each as f64) as u64);
-        keys.into_iter().for_each(|keys| group.keys.set_count(keys.count));
+        if let Some(keys) = keys {
+            group.keys.set_count(keys.count);
+        }
     }
     if let Mechanism::On(buffer) = &mut thin.cluster.storage.buffer {
         buffer.count = part(buffer.count.into()) as u32;
@@ -112,9 +118,9 @@ pub(super) fn run_config(spec: &Spec, sample: u32, seed: u64, files: &Files) -> 
 
 /// Tells the run which real keys each of its keys stands for.
 fn weigh_keys(spec: &Spec, config: &mut RunConfig, keys: KeySample) {
-    for ((group, written), own) in config.groups.iter_mut().zip(&spec.clients).zip(keys.groups) {
-        if let Some((real, own)) = real_choice(written).zip(own) {
-            let strata = keys.strata[own.used].to_vec();
+    for ((group, written), sampled) in config.groups.iter_mut().zip(&spec.clients).zip(keys.groups) {
+        if let Some((real, sampled)) = real_choice(written).zip(sampled) {
+            let strata = keys.strata[sampled.used].to_vec();
             group.keys = to::KeyChoice::Sampled { real: Box::new(real), strata, sample: config.sample };
         }
     }
@@ -129,8 +135,10 @@ pub(crate) fn has_starved_keys(config: &RunConfig) -> bool {
 }
 
 fn starved_keys(config: &RunConfig) -> Option<String> {
-    has_starved_keys(config)
-        .then(|| "sample: keys get too few writes, so stale reads, read repairs and conflicts are rough".into())
+    if !has_starved_keys(config) {
+        return None;
+    }
+    Some("sample: keys get too few writes, so stale reads, read repairs and conflicts are rough".into())
 }
 
 /// Replaces percentile-based client hedging by a fixed delay, because a sample has too few reads to estimate a
@@ -150,9 +158,10 @@ fn starved_detector_notice(config: &RunConfig) -> Option<String> {
     let counts_requests = matches!(config.node.detector, Detector::Local { .. } | Detector::Gossiped { .. });
     let has_fault = config.steps.iter().any(|step| matches!(step.action, Action::Fault(_)));
     let has_no_way_round = config.node.coordination.peer_timeout.is_none() && config.node.reads.ask != Fanout::All;
-    (counts_requests && has_fault && has_no_way_round).then(|| {
-        "sample: the failure detector counts requests and gets few, so more operations fail than at full load".into()
-    })
+    if !counts_requests || !has_fault || !has_no_way_round {
+        return None;
+    }
+    Some("sample: the failure detector counts requests and gets few, so more operations fail than at full load".into())
 }
 
 /// Slows the streams down until the simulated keys take as long as the real data. Keys of every weight are spread evenly,
@@ -191,6 +200,7 @@ fn slow_streams_to_real_size(
     if config.network.links.iter().any(|link| link.bandwidth.is_some()) {
         notices.push("network.links: their bandwidth does not slow a stream of real size down".into());
     }
-    (config.bulk, config.node.moves_bulk) = (Some(bulk), true);
+    config.bulk = Some(bulk);
+    config.node.moves_bulk = true;
     Ok(())
 }

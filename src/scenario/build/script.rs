@@ -30,9 +30,10 @@ impl Builder<'_> {
                 let awaited = self.step_number(after);
                 let plus =
                     step.plus.as_ref().map_or(Dist::Constant(0), |plus| self.dist(&format!("{path}.plus"), plus));
-                match step.awaits_recovery {
-                    true => When::Recovered { step: awaited, plus },
-                    false => When::After { step: awaited, plus },
+                if step.awaits_recovery {
+                    When::Recovered { step: awaited, plus }
+                } else {
+                    When::After { step: awaited, plus }
                 }
             }
         };
@@ -52,7 +53,8 @@ impl Builder<'_> {
 
     fn picks(&self, written: &from::Picks) -> Picks {
         let mut picks = Picks::default();
-        (picks.asks, picks.forwards_to) = (self.node_ids(&written.asks), self.node_ids(&written.forwards_to));
+        picks.asks = self.node_ids(&written.asks);
+        picks.forwards_to = self.node_ids(&written.forwards_to);
         picks.read_repair = written.read_repair;
         picks
     }
@@ -97,7 +99,8 @@ impl Builder<'_> {
                 self.admin(Admin::Leave(node), &admin.via, &[node])
             }
             from::Action::Replace(replace) => {
-                let (old, new) = (self.node_id(&replace.node), self.node_id(&replace.with));
+                let old = self.node_id(&replace.node);
+                let new = self.node_id(&replace.with);
                 self.admin(Admin::Replace { old, new }, &replace.via, &[old, new])
             }
             from::Action::Repair(repair) => to::Action::Repair {

@@ -38,7 +38,8 @@ impl Builder<'_> {
 
     /// The nodes and the client groups that a selector names. The selector may name clients only.
     pub(super) fn selected(&mut self, path: &str, selector: &Selector) -> (Vec<NodeId>, Vec<GroupId>) {
-        let (mut nodes, mut groups) = (Vec::new(), Vec::new());
+        let mut nodes = Vec::new();
+        let mut groups = Vec::new();
         for part in &selector.0 {
             for end in self.select(path, part, &BTreeSet::new()) {
                 match end {

@@ -13,7 +13,8 @@ impl Builder<'_> {
         let mut last_turns: Vec<u32> = (0..steps.len() as u32).collect();
         for (first, written) in self.spec.script.iter().enumerate() {
             let (Some(in_turn), Action::Fault(fault)) = (&written.in_turn, &steps[first].action) else { continue };
-            let (turns, whole) = (self.turns(fault, in_turn), steps[first].clone());
+            let turns = self.turns(fault, in_turn);
+            let whole = steps[first].clone();
             let count = turns.len();
             for (number, fault) in turns.into_iter().enumerate() {
                 let turn = Some(Turn { first: first as u32, is_last: number + 1 == count });

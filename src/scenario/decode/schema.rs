@@ -73,7 +73,8 @@ pub fn doc_text(lines: &[&str]) -> String {
 
 /// The schema of an object. Of each group one field is given: exactly one if its flag is set, otherwise at most one.
 pub fn object_schema(doc: &[&str], fields: &[&[Field]], groups: &[(&[&str], bool)], defs: &mut Definitions) -> Json {
-    let (mut properties, mut required) = (JsonMap::new(), Vec::new());
+    let mut properties = JsonMap::new();
+    let mut required = Vec::new();
     for field in fields.iter().copied().flatten() {
         if field.default.is_none() && !(field.is_optional)() {
             required.push(field.name);

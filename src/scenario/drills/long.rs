@@ -4,7 +4,7 @@ use serde_json::{Value as Json, json};
 
 use super::short::crash;
 use super::spare::with_spare;
-use super::{Case, START, Subject, span, until_recovered};
+use super::{DrillCase, START, Subject, span, until_recovered};
 use crate::cluster::config::Bulk;
 use crate::kernel::time::Span;
 use crate::measure::wording::significant;
@@ -37,7 +37,8 @@ fn bulk(subject: &Subject<'_>) -> Bulk {
 
 /// The seconds that a single source would need to stream all the victim's data.
 fn time_to_move(subject: &Subject<'_>) -> Result<f64, &'static str> {
-    let (data, limit) = (data(subject)?, bulk(subject).limit(subject.config.network.bandwidth));
+    let data = data(subject)?;
+    let limit = bulk(subject).limit(subject.config.network.bandwidth);
     if !subject.spec.clients.iter().any(|group| group.preload && group.keys.count().is_some()) {
         return Err("no keys exist at the start");
     }
@@ -65,7 +66,7 @@ struct Times {
 }
 
 /// Completes a drill's fields with a `sample` that keeps it to about `operations_max` simulated operations.
-fn sampled(subject: &Subject<'_>, mut set: Json, times: Times, operations_max: f64) -> Result<Case, &'static str> {
+fn sampled(subject: &Subject<'_>, mut set: Json, times: Times, operations_max: f64) -> Result<DrillCase, &'static str> {
     if times.busy > super::LENGTH_MAX.as_secs() {
         return Err("it would take more than 30 d");
     }
@@ -80,7 +81,8 @@ fn sampled(subject: &Subject<'_>, mut set: Json, times: Times, operations_max: f
     }
     let keys = clients.iter().filter_map(|group| group.keys.count()).max().map_or(f64::INFINITY, f64::from);
     let lasts = (times.busy + times.recovery).min(RECOVERY_WAIT_MAX + times.busy);
-    let (busy, all) = (subject.rate() * times.busy, subject.rate() * lasts);
+    let busy = subject.rate() * times.busy;
+    let all = subject.rate() * lasts;
     let sample = (busy / OPERATIONS).min(keys / KEYS_WANTED).max(all / operations_max);
     // A sample of 1 would simulate every round of gossip, and put all of `cluster.data` into the keys of the file.
     let sample = significant(sample.ceil(), 2).clamp(2.0, u32::MAX.into()) as u32;
@@ -88,7 +90,7 @@ fn sampled(subject: &Subject<'_>, mut set: Json, times: Times, operations_max: f
     set["sample"] = json!(sample);
     set["duration"] = until_recovered(START + seconds((at_most.min(1e9) / 3_600.0).ceil() * 3_600.0));
     set["measure.bucket"] = span(seconds(significant(lasts.min(1e9) / 100.0, 1)));
-    Ok(Case { set, lasts: seconds(lasts.min(1e9)), sample })
+    Ok(DrillCase { set, lasts: seconds(lasts.min(1e9)), sample })
 }
 
 fn join(subject: &Subject<'_>) -> Result<Json, &'static str> {
@@ -105,19 +107,21 @@ fn join(subject: &Subject<'_>) -> Result<Json, &'static str> {
 }
 
 /// The beginning of a join at full load.
-pub(super) fn streaming(subject: &Subject<'_>, length: Option<Span>) -> Result<Case, &'static str> {
+pub(super) fn streaming(subject: &Subject<'_>, length: Option<Span>) -> Result<DrillCase, &'static str> {
     time_to_move(subject)?;
     let limit = bulk(subject).limit(subject.config.network.bandwidth);
     limit.ok_or("without `cluster.storage.throughput` or `network.bandwidth` a stream costs nothing")?;
     // By this time the sources of the streams have learned of the change.
     let from = START + subject.config.node.transfer.wait + Span::from_secs(10);
-    let (mut set, lasts) = (join(subject)?, from + length.unwrap_or(Span::from_secs(30)));
-    (set["sample"], set["duration"]) = (json!(1), span(lasts));
+    let mut set = join(subject)?;
+    let lasts = from + length.unwrap_or(Span::from_secs(30));
+    set["sample"] = json!(1);
+    set["duration"] = span(lasts);
     set["windows"] = json!({ "streaming": { "from": span(from), "to": span(lasts) } });
-    Ok(Case { set, lasts, sample: 1 })
+    Ok(DrillCase { set, lasts, sample: 1 })
 }
 
-pub(super) fn add_node(subject: &Subject<'_>, _: Option<Span>) -> Result<Case, &'static str> {
+pub(super) fn add_node(subject: &Subject<'_>, _: Option<Span>) -> Result<DrillCase, &'static str> {
     let alone = time_to_move(subject)?;
     sampled(
         subject,
@@ -127,23 +131,26 @@ pub(super) fn add_node(subject: &Subject<'_>, _: Option<Span>) -> Result<Case, &
     )
 }
 
-pub(super) fn replace_node(subject: &Subject<'_>, length: Option<Span>) -> Result<Case, &'static str> {
-    let (alone, wait) = (time_to_move(subject)?, length.unwrap_or(Span::from_secs(600)));
+pub(super) fn replace_node(subject: &Subject<'_>, length: Option<Span>) -> Result<DrillCase, &'static str> {
+    let alone = time_to_move(subject)?;
+    let wait = length.unwrap_or(Span::from_secs(600));
     if subject.config.node.n < 2 {
         return Err("there is no second copy");
     }
-    let ((mut set, name), old) = (with_spare(subject, false), &subject.victim.name);
+    let (mut set, name) = with_spare(subject, false);
+    let old = &subject.victim.name;
     set["script"] = json!([
         { "name": "fault", "at": span(START), "crash": { "nodes": old, "disk": "lost" } },
         { "name": "change", "at": span(START + wait), "replace": { "node": old, "with": name } },
     ]);
-    let (busy, longest) = (wait.as_secs() + alone / 2.0, wait.as_secs() + 4.0 * alone);
+    let busy = wait.as_secs() + alone / 2.0;
+    let longest = wait.as_secs() + 4.0 * alone;
     let replay = |outage| time_to_replay(subject, outage).unwrap_or(0.0);
     let times = Times { busy, recovery: replay(busy) / 4.0, at_most: longest + 2.0 * replay(longest) };
     sampled(subject, set, times, OPERATIONS_OF_CHANGE)
 }
 
-pub(super) fn long_outage(subject: &Subject<'_>, length: Option<Span>) -> Result<Case, &'static str> {
+pub(super) fn long_outage(subject: &Subject<'_>, length: Option<Span>) -> Result<DrillCase, &'static str> {
     data(subject)?;
     let window = subject.config.node.hints.and_then(|hints| hints.window);
     let outage =
@@ -156,7 +163,9 @@ pub(super) fn long_outage(subject: &Subject<'_>, length: Option<Span>) -> Result
         { "name": "repair", "after": { "recovered": "fault" }, "repair": { "nodes": node } },
     ] });
     // Only what is written in the run can be stale or missing.
-    subject.spec.clients.iter().for_each(|group| set[format!("clients.{}.preload", group.name)] = json!(false));
+    for group in &subject.spec.clients {
+        set[format!("clients.{}.preload", group.name)] = json!(false);
+    }
     let busy = outage.as_secs();
     sampled(subject, set, Times { busy, recovery: replay / 4.0, at_most: 2.0 * (busy + replay) }, OPERATIONS_OF_OUTAGE)
 }

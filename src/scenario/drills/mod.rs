@@ -45,7 +45,7 @@ pub(crate) const REPLACED: [&str; 8] =
     ["warmup", "duration", "script", "chaos", "failures", "windows", "sample", "sweep"];
 
 /// A drill, expressed as the fields that its point of the sweep sets.
-pub(super) struct Case {
+pub(super) struct DrillCase {
     set: Json,
     /// How long the drill's load is expected to last. `sample` is the number of real operations per simulated one.
     lasts: Span,
@@ -53,7 +53,7 @@ pub(super) struct Case {
 }
 
 /// Writes a drill of the given length or of its default length, or returns why the drill does not apply.
-type Writer = fn(&Subject<'_>, Option<Span>) -> Result<Case, &'static str>;
+type Writer = fn(&Subject<'_>, Option<Span>) -> Result<DrillCase, &'static str>;
 
 /// When a drill runs.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -135,8 +135,10 @@ pub(crate) fn write(
     keeps: &[bool],
     named: &[Named],
 ) -> Result<Written, InputError> {
-    let (mut points, mut operations) = (Vec::new(), 0.0);
-    let (places, mut not_run) = (Locations::new(subject), Vec::<(&str, Vec<String>)>::new());
+    let mut points = Vec::new();
+    let mut operations = 0.0;
+    let places = Locations::new(subject);
+    let mut not_run = Vec::<(&str, Vec<String>)>::new();
     let mut leave_out = |what: String, why: &'static str| match not_run.iter_mut().find(|(known, _)| *known == why) {
         Some((_, all)) => all.push(what),
         None => not_run.push((why, vec![what])),
@@ -146,7 +148,8 @@ pub(crate) fn write(
         if asked.is_none() && runs != Runs::Always && (!named.is_empty() || runs == Runs::IfNamed) {
             continue;
         }
-        let (mut cases, mut refused) = (Vec::new(), Vec::new());
+        let mut cases = Vec::new();
+        let mut refused = Vec::new();
         for location in places.for_drill(target) {
             match write(&location.subject, asked.and_then(|(_, length)| *length)) {
                 Ok(case) => cases.push((location.name, case)),
@@ -187,20 +190,29 @@ pub(crate) fn write(
 /// Reduces a file to the cluster under its steady load, and to the expectations that `keeps` marks.
 pub(crate) fn remove_faults(file: &mut Json, keeps: &[bool]) {
     let without = |object: &mut Json, fields: &[&str]| {
-        object.as_object_mut().into_iter().for_each(|object| object.retain(|name, _| !fields.contains(&name.as_str())));
+        if let Some(object) = object.as_object_mut() {
+            object.retain(|name, _| !fields.contains(&name.as_str()));
+        }
     };
     without(file, &[&REPLACED[..], &["name", "claims", "digest", "series", "show"]].concat());
     for group in file.get_mut("clients").and_then(Json::as_array_mut).into_iter().flatten() {
         without(group, &["start", "stop", "operations"]);
-        group.pointer_mut("/arrival/open").into_iter().for_each(|open| without(open, &["phases"]));
+        if let Some(open) = group.pointer_mut("/arrival/open") {
+            without(open, &["phases"]);
+        }
     }
     if let Some(expect) = file.get_mut("expect").and_then(Json::as_array_mut) {
         let mut keeps = keeps.iter();
-        expect.retain(|one| !one.is_null() && keeps.next() == Some(&true));
-        expect.iter_mut().for_each(|one| without(one, &["claim"]));
+        expect.retain(|expectation| !expectation.is_null() && keeps.next() == Some(&true));
+        for expectation in expect.iter_mut() {
+            without(expectation, &["claim"]);
+        }
     }
-    file.get_mut("measure").into_iter().for_each(|measure| without(measure, &["bucket", "history"]));
-    (file["warmup"], file["duration"]) = (span(WARMUP), span(START));
+    if let Some(measure) = file.get_mut("measure") {
+        without(measure, &["bucket", "history"]);
+    }
+    file["warmup"] = span(WARMUP);
+    file["duration"] = span(START);
 }
 
 /// A duration in the largest unit that keeps it whole.

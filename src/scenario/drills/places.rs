@@ -44,13 +44,17 @@ struct LossSignature {
 
 impl LossSignature {
     fn new(subject: &Subject<'_>, nodes: &[NodeId]) -> LossSignature {
-        let (config, layout) = (subject.config, subject.config.layout());
-        let (ring, mut copies) = (layout.initial_ring(&config.ring.initial_members), Vec::new());
+        let config = subject.config;
+        let layout = subject.config.layout();
+        let ring = layout.initial_ring(&config.ring.initial_members);
+        let mut copies = Vec::new();
         for segment in (0..ring.segments()).map(SegmentId) {
             let owners = ring.votes_of(segment, config.ring.replicas);
             let here = owners.iter().filter(|owner| nodes.binary_search(owner).is_ok()).count();
             copies.resize(copies.len().max(here), 0.0);
-            copies[..here].iter_mut().for_each(|share| *share += layout.share_of(segment));
+            for share in &mut copies[..here] {
+                *share += layout.share_of(segment);
+            }
         }
         let mut capacities: Vec<f64> =
             nodes.iter().map(|node| subject.name_table.nodes[node.index()].capacity).collect();
@@ -68,7 +72,7 @@ impl LossSignature {
         self.capacities == other.capacities
             && self.clients == other.clients
             && self.copies.len() == other.copies.len()
-            && self.copies.iter().zip(&other.copies).all(|(own, other)| *other <= own * (1.0 + TOLERANCE))
+            && self.copies.iter().zip(&other.copies).all(|(copies, other)| *other <= copies * (1.0 + TOLERANCE))
     }
 }
 
@@ -97,11 +101,11 @@ impl Region {
         sort::ascending(&mut nodes);
         let whole = nodes.first().map(|_| LossSignature::new(subject, &nodes))?;
         sort::by_key(&mut nodes, |node| (location(node).rack, *node));
-        let racks = nodes.chunk_by(|one, other| location(one).rack == location(other).rack);
+        let racks = nodes.chunk_by(|left, right| location(left).rack == location(right).rack);
         let mut racks: Vec<LossSignature> = racks.map(|nodes| LossSignature::new(subject, nodes)).collect();
         // Sums of equal shares differ by rounding.
         let weight = |rack: &LossSignature| {
-            [rack.copies.last().copied().unwrap_or(0.0), rack.fullest.1].map(|it| (it * 1e6).round() as u64)
+            [rack.copies.last().copied().unwrap_or(0.0), rack.fullest.1].map(|share| (share * 1e6).round() as u64)
         };
         sort::by_key(&mut racks, |rack| (std::cmp::Reverse((rack.copies.len(), weight(rack))), rack.fullest.0));
         let loads = loads(subject.config, &subject.rates).iter().map(|group| group[region as usize]).collect();
@@ -109,19 +113,19 @@ impl Region {
     }
 
     fn stands_for(&self, other: &Region) -> bool {
-        let is_near = |(one, other): (&f64, &f64)| (one - other).abs() <= TOLERANCE * one.max(*other);
+        let is_near = |(left, right): (&f64, &f64)| (left - right).abs() <= TOLERANCE * left.max(*right);
         self.whole.stands_for(&other.whole)
             && self.loads.iter().zip(&other.loads).all(is_near)
-            && other.racks.iter().all(|rack| self.racks.iter().any(|own| own.stands_for(rack)))
+            && other.racks.iter().all(|rack| self.racks.iter().any(|known| known.stands_for(rack)))
     }
 }
 
 /// Keeps one representative of each kind: an item is dropped if an earlier item stands for it.
 fn distinct_kinds<T>(all: impl IntoIterator<Item = T>, stands_for: impl Fn(&T, &T) -> bool) -> Vec<T> {
     let mut kept: Vec<T> = Vec::new();
-    for one in all {
-        if !kept.iter().any(|known| stands_for(known, &one)) {
-            kept.push(one);
+    for candidate in all {
+        if !kept.iter().any(|known| stands_for(known, &candidate)) {
+            kept.push(candidate);
         }
     }
     kept
@@ -143,8 +147,9 @@ impl<'s, 'a> Locations<'s, 'a> {
         sort::by_key(&mut regions, |region| (is_elsewhere(region), region.whole.fullest.0));
         // Links give each region delays of its own, unless there is just the one between two regions.
         let has_one_link = regions.len() == 2 && matches!(&network.links[..], [link] if link.symmetric);
-        let (region_count, have_equal_links) = (regions.len(), network.links.is_empty() || has_one_link);
-        let regions = distinct_kinds(regions, |one, other| have_equal_links && one.stands_for(other));
+        let region_count = regions.len();
+        let have_equal_links = network.links.is_empty() || has_one_link;
+        let regions = distinct_kinds(regions, |left, right| have_equal_links && left.stands_for(right));
         Locations { subject, regions, region_count }
     }
 
@@ -161,7 +166,7 @@ impl<'s, 'a> Locations<'s, 'a> {
                 let racks = self
                     .regions
                     .iter()
-                    .flat_map(|region| distinct_kinds(&region.racks, |one, other| one.stands_for(other)));
+                    .flat_map(|region| distinct_kinds(&region.racks, |left, right| left.stands_for(right)));
                 racks.map(|rack| rack.fullest).collect()
             }
         };

@@ -2,7 +2,7 @@
 
 use serde_json::{Value as Json, json};
 
-use super::{AFTER, Case, START, Subject, span, until_recovered};
+use super::{AFTER, DrillCase, START, Subject, span, until_recovered};
 use crate::kernel::time::Span;
 use crate::protocol::config::{CrashedPeers, Flush};
 use crate::scenario::name_table::NodeInfo;
@@ -17,17 +17,17 @@ const TURNS_MAX: usize = 12;
 const ONE_REGION: &str = "there is one region";
 
 /// A drill of one step with this length and number of turns, whose load continues until the cluster has recovered.
-fn case(length: Span, turns: u64, action: Json) -> Result<Case, &'static str> {
+fn case(length: Span, turns: u64, action: Json) -> Result<DrillCase, &'static str> {
     let mut step = json!({ "name": "fault", "at": span(START), "for": span(length) });
     step.as_object_mut().expect("it is an object").extend(action.as_object().cloned().unwrap_or_default());
     let at_most = START + length * turns + Span(RECOVERY_WAIT_MAX.0 / 2) * (turns + 1);
     let set = json!({ "duration": until_recovered(at_most), "script": [step] });
-    Ok(Case { set, lasts: START + (length + USUAL_RECOVERY) * turns + AFTER, sample: 1 })
+    Ok(DrillCase { set, lasts: START + (length + USUAL_RECOVERY) * turns + AFTER, sample: 1 })
 }
 
-pub(super) fn none(_: &Subject<'_>, length: Option<Span>) -> Result<Case, &'static str> {
+pub(super) fn none(_: &Subject<'_>, length: Option<Span>) -> Result<DrillCase, &'static str> {
     let lasts = START + length.unwrap_or(Span::from_secs(30));
-    Ok(Case { set: json!({ "duration": span(lasts) }), lasts, sample: 1 })
+    Ok(DrillCase { set: json!({ "duration": span(lasts) }), lasts, sample: 1 })
 }
 
 /// The length of an outage. By default it is long enough to show the behaviour after the failure is detected.
@@ -44,17 +44,17 @@ pub(super) fn crash(subject: &Subject<'_>, nodes: Json) -> Json {
 }
 
 /// A power failure, which closes no connection.
-fn power_failure(subject: &Subject<'_>, length: Option<Span>, nodes: Json) -> Result<Case, &'static str> {
+fn power_failure(subject: &Subject<'_>, length: Option<Span>, nodes: Json) -> Result<DrillCase, &'static str> {
     let mut crash = crash(subject, nodes);
     crash["silent"] = json!(true);
     case(outage(subject, length), 1, json!({ "crash": crash }))
 }
 
-pub(super) fn node_down(subject: &Subject<'_>, length: Option<Span>) -> Result<Case, &'static str> {
+pub(super) fn node_down(subject: &Subject<'_>, length: Option<Span>) -> Result<DrillCase, &'static str> {
     power_failure(subject, length, json!(subject.victim.name))
 }
 
-pub(super) fn node_killed(subject: &Subject<'_>, length: Option<Span>) -> Result<Case, &'static str> {
+pub(super) fn node_killed(subject: &Subject<'_>, length: Option<Span>) -> Result<DrillCase, &'static str> {
     let config = subject.config;
     if config.node.coordination.crashed_peers == CrashedPeers::Silent
         && config.groups.iter().all(|group| group.driver.reconnect.is_none())
@@ -64,11 +64,11 @@ pub(super) fn node_killed(subject: &Subject<'_>, length: Option<Span>) -> Result
     case(outage(subject, length), 1, json!({ "crash": crash(subject, json!(subject.victim.name)) }))
 }
 
-pub(super) fn node_pause(subject: &Subject<'_>, length: Option<Span>) -> Result<Case, &'static str> {
+pub(super) fn node_pause(subject: &Subject<'_>, length: Option<Span>) -> Result<DrillCase, &'static str> {
     case(length.unwrap_or(Span::from_secs(10)), 1, json!({ "pause": { "nodes": subject.victim.name } }))
 }
 
-pub(super) fn node_slow(subject: &Subject<'_>, length: Option<Span>) -> Result<Case, &'static str> {
+pub(super) fn node_slow(subject: &Subject<'_>, length: Option<Span>) -> Result<DrillCase, &'static str> {
     let slow = json!({ "nodes": subject.victim.name, "storage": 10, "network": 10 });
     case(length.unwrap_or(Span::from_secs(30)), 1, json!({ "slow": slow }))
 }
@@ -79,14 +79,14 @@ fn region(subject: &Subject<'_>, nodes: &[&NodeInfo]) -> Json {
     subject.selector(short, nodes)
 }
 
-pub(super) fn rolling_restart(subject: &Subject<'_>, length: Option<Span>) -> Result<Case, &'static str> {
+pub(super) fn rolling_restart(subject: &Subject<'_>, length: Option<Span>) -> Result<DrillCase, &'static str> {
     let nodes: Vec<&NodeInfo> = subject.neighbours().take(TURNS_MAX).collect();
     let crash = json!({ "nodes": region(subject, &nodes), "announced": true });
     let action = json!({ "in_turn": { "by": "node", "wait": "recovered" }, "crash": crash });
     case(length.unwrap_or(Span::from_secs(20)), nodes.len() as u64, action)
 }
 
-pub(super) fn rack_down(subject: &Subject<'_>, length: Option<Span>) -> Result<Case, &'static str> {
+pub(super) fn rack_down(subject: &Subject<'_>, length: Option<Span>) -> Result<DrillCase, &'static str> {
     let nodes: Vec<&NodeInfo> = subject.neighbours().filter(|node| node.rack == subject.victim.rack).collect();
     if nodes.len() == subject.neighbours().count() {
         return Err(if subject.name_table.regions.len() > 1 { "the region has one rack" } else { "there is one rack" });
@@ -95,7 +95,7 @@ pub(super) fn rack_down(subject: &Subject<'_>, length: Option<Span>) -> Result<C
     power_failure(subject, length, nodes)
 }
 
-pub(super) fn region_down(subject: &Subject<'_>, length: Option<Span>) -> Result<Case, &'static str> {
+pub(super) fn region_down(subject: &Subject<'_>, length: Option<Span>) -> Result<DrillCase, &'static str> {
     let nodes: Vec<&NodeInfo> = subject.neighbours().collect();
     if nodes.len() == subject.members().count() {
         return Err(ONE_REGION);
@@ -103,25 +103,25 @@ pub(super) fn region_down(subject: &Subject<'_>, length: Option<Span>) -> Result
     power_failure(subject, length, region(subject, &nodes))
 }
 
-pub(super) fn region_cut(subject: &Subject<'_>, length: Option<Span>) -> Result<Case, &'static str> {
+pub(super) fn region_cut(subject: &Subject<'_>, length: Option<Span>) -> Result<DrillCase, &'static str> {
     if subject.neighbours().count() == subject.members().count() {
         return Err(ONE_REGION);
     }
-    let own = &subject.victim.region;
+    let home = &subject.victim.region;
     let has_nodes = |region: &&String| subject.name_table.nodes.iter().any(|node| node.region == **region);
-    let others = subject.name_table.regions.iter().filter(|region| *region != own).filter(has_nodes);
+    let others = subject.name_table.regions.iter().filter(|region| *region != home).filter(has_nodes);
     let others: Vec<String> = others.map(|region| format!("region:{region}")).collect();
-    case(outage(subject, length), 1, json!({ "cut": { "between": [format!("region:{own}"), others] } }))
+    case(outage(subject, length), 1, json!({ "cut": { "between": [format!("region:{home}"), others] } }))
 }
 
-pub(super) fn double_load(subject: &Subject<'_>, length: Option<Span>) -> Result<Case, &'static str> {
+pub(super) fn double_load(subject: &Subject<'_>, length: Option<Span>) -> Result<DrillCase, &'static str> {
     if !subject.spec.clients.iter().all(|group| matches!(group.arrival, Arrival::Open(_))) {
         return Err("only open clients have a rate to double");
     }
     case(length.unwrap_or(Span::from_secs(20)), 1, json!({ "load": { "factor": 2 } }))
 }
 
-pub(super) fn hot_key(subject: &Subject<'_>, length: Option<Span>) -> Result<Case, &'static str> {
+pub(super) fn hot_key(subject: &Subject<'_>, length: Option<Span>) -> Result<DrillCase, &'static str> {
     if subject.spec.clients.iter().all(|group| group.keys == KeyChoice::New) {
         return Err("all keys are new");
     }

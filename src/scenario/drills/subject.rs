@@ -33,7 +33,8 @@ pub(crate) struct Subject<'a> {
 
 /// For each client group, the operations per second of its clients in each region.
 pub(super) fn loads(config: &RunConfig, rates: &[f64]) -> Vec<Vec<f64>> {
-    let (regions, mut first) = (config.network.regions, 0);
+    let regions = config.network.regions;
+    let mut first = 0;
     let mut by_group = Vec::new();
     for ((group, site), rate) in config.groups.iter().zip(&config.network.groups).zip(rates) {
         let mut loads = vec![0.0; regions as usize];
@@ -57,10 +58,12 @@ fn largest(shares: impl Iterator<Item = (NodeId, f64)>) -> Option<(NodeId, f64)>
 impl<'a> Subject<'a> {
     /// `config` must be a run of `spec` without faults.
     pub fn new(spec: &'a Spec, files: &'a Files, config: &'a RunConfig, rates: Vec<f64>) -> Subject<'a> {
-        let (name_table, layout) = (NameTable::of(spec), config.layout());
+        let name_table = NameTable::of(spec);
+        let layout = config.layout();
         let ring = layout.initial_ring(&config.ring.initial_members);
         let shares = ring.holders().iter().copied().zip(shares_any(&layout, &ring, config.ring.replicas));
-        let (shares, loads): (Vec<(NodeId, f64)>, _) = (shares.collect(), loads(config, &rates));
+        let shares: Vec<(NodeId, f64)> = shares.collect();
+        let loads = loads(config, &rates);
         let load = |node: &NodeId| -> f64 {
             loads.iter().map(|group| group[config.network.nodes[node.index()].region as usize]).sum()
         };
@@ -106,9 +109,10 @@ impl<'a> Subject<'a> {
     pub(super) fn selector(&self, short: String, nodes: &[&NodeInfo]) -> Json {
         let part = crate::scenario::names::parse_select(&short).ok();
         let selected = part.and_then(|part| self.name_table.nodes_of(&crate::scenario::names::Selector(vec![part])));
-        match selected.is_some_and(|selected| selected.len() == nodes.len()) {
-            true => json!(short),
-            false => nodes.iter().map(|node| node.name.as_str()).collect(),
+        if selected.is_some_and(|selected| selected.len() == nodes.len()) {
+            json!(short)
+        } else {
+            nodes.iter().map(|node| node.name.as_str()).collect()
         }
     }
 
@@ -118,7 +122,8 @@ impl<'a> Subject<'a> {
 
     /// `12 nodes in dub, fra; 3 copies in each; R=local_quorum W=local_quorum; 1,000/s`.
     pub(super) fn about(&self) -> String {
-        let (replication, regions) = (&self.spec.cluster.replication, &self.name_table.regions);
+        let replication = &self.spec.cluster.replication;
+        let regions = &self.name_table.regions;
         let place = if regions.len() > 1 {
             format!(" in {}", list(regions.iter().map(String::as_str), 4))
         } else {
@@ -132,28 +137,31 @@ impl<'a> Subject<'a> {
         };
         let groups = || self.spec.clients.iter();
         let r = levels(
-            groups().filter(|it| it.reads()).map(|it| (it.r, it.read_level)),
+            groups().filter(|group| group.reads()).map(|group| (group.r, group.read_level)),
             label(replication.r, replication.read_level),
         );
         let w = levels(
-            groups().filter(|it| it.writes()).map(|it| (it.w, it.write_level)),
+            groups().filter(|group| group.writes()).map(|group| (group.w, group.write_level)),
             label(replication.w, replication.write_level),
         );
         let are_open = self.spec.clients.iter().all(|group| matches!(group.arrival, Arrival::Open(_)));
-        let (nodes, about) = (counted(self.members().count(), "node"), if are_open { "" } else { "about " });
+        let nodes = counted(self.members().count(), "node");
+        let about = if are_open { "" } else { "about " };
         let has_policy = self.spec.clients.iter().any(|group| group.levels.is_some());
         let levels = if has_policy { "levels by a policy".into() } else { format!("R={r}, W={w}") };
         format!("{nodes}{place}; N={copies}, {levels}; {about}{} operations a second", brief(self.rate()))
     }
 }
 
-/// The distinct consistency levels of some client groups: each group's `own`, or else the cluster's.
-fn levels(own: impl Iterator<Item = (Option<u32>, Option<Level>)>, of_cluster: String) -> String {
+/// The distinct consistency levels of some client groups: each group's own, or else the cluster's.
+fn levels(of_groups: impl Iterator<Item = (Option<u32>, Option<Level>)>, of_cluster: String) -> String {
     let mut distinct_levels = Vec::new();
-    for (count, level) in own {
+    for (count, level) in of_groups {
         let used =
             if count.is_none() && level.is_none() { of_cluster.clone() } else { label(count.unwrap_or(0), level) };
-        distinct_levels.extend((!distinct_levels.contains(&used)).then_some(used));
+        if !distinct_levels.contains(&used) {
+            distinct_levels.push(used);
+        }
     }
     if distinct_levels.is_empty() { of_cluster } else { distinct_levels.join(" and ") }
 }

@@ -28,7 +28,7 @@ impl ClientGroup {
 
     /// The summary of the group's trace; `None` if it has no trace or the trace has not been read.
     pub(crate) fn trace(&self) -> Option<&TraceContents> {
-        self.trace_contents.as_deref().filter(|_| self.is_trace())
+        if self.is_trace() { self.trace_contents.as_deref() } else { None }
     }
 
     pub(crate) fn reads(&self) -> bool {
@@ -99,7 +99,10 @@ impl ClientGroup {
         let pause = if self.shares().write_then_read > 0.0 { bounds(&self.read_after)[1] } else { 0 };
         // An update has two parts, and each retry may begin it again.
         let parts = 2 * (u64::from(self.retries) + 1);
-        let timeout = self.timeout.0.filter(|_| !has_backlog)?;
+        let timeout = self.timeout.0?;
+        if has_backlog {
+            return None;
+        }
         Some(self.all_tries_ns(timeout).saturating_mul(parts).saturating_add(pause))
     }
 
@@ -110,7 +113,8 @@ impl ClientGroup {
 
     /// An upper bound on the group's arrivals in a run of this duration.
     fn most_arrivals(&self, duration: Span, load_factor: f64) -> f64 {
-        let (seconds, sessions) = (duration.as_secs(), f64::from(self.count));
+        let seconds = duration.as_secs();
+        let sessions = f64::from(self.count);
         let by_time = match &self.arrival {
             Arrival::Open(open) => {
                 let factor: f64 = open.phases.iter().map(|phase| phase.factor.max(1.0)).product();
@@ -135,7 +139,8 @@ impl Spec {
             Action::Load(load) => Some(load.factor.max(1.0)),
             _ => None,
         });
-        let (factor, duration) = (factors.product(), self.duration.unwrap_or_default());
+        let factor = factors.product();
+        let duration = self.duration.unwrap_or_default();
         let of_group = |group: &ClientGroup| {
             let tries = f64::from(group.retries) + 1.0;
             group.most_arrivals(duration, factor) * tries * tries
@@ -156,18 +161,24 @@ pub(super) fn bounds(dist: &DistSpec<Span>) -> [u64; 2] {
 
 /// For each of N, R and W: the client groups that override the value, and whether no group uses the cluster's value.
 pub(crate) fn own_quorums(spec: &Spec) -> [(Vec<&str>, bool); 3] {
-    let has_own = |group: &ClientGroup| {
-        [
-            group.n.is_some(),
-            group.r.is_some() || group.read_level.is_some() || group.levels.iter().any(|listed| listed.r.is_some()),
-            group.w.is_some() || group.write_level.is_some() || group.levels.iter().any(|listed| listed.w.is_some()),
-        ]
-    };
-    let uses = |group: &ClientGroup| [true, group.reads(), group.writes()];
     std::array::from_fn(|at| {
         let users = || spec.clients.iter().filter(|group| uses(group)[at]);
         let names: Vec<&str> = users().filter(|group| has_own(group)[at]).map(|group| &*group.name).collect();
         let is_unused = !names.is_empty() && names.len() == users().count();
         (names, is_unused)
     })
+}
+
+/// Whether a group has an N, an R and a W of its own.
+fn has_own(group: &ClientGroup) -> [bool; 3] {
+    [
+        group.n.is_some(),
+        group.r.is_some() || group.read_level.is_some() || group.levels.iter().any(|listed| listed.r.is_some()),
+        group.w.is_some() || group.write_level.is_some() || group.levels.iter().any(|listed| listed.w.is_some()),
+    ]
+}
+
+/// Whether a group uses N, R and W.
+fn uses(group: &ClientGroup) -> [bool; 3] {
+    [true, group.reads(), group.writes()]
 }

@@ -29,13 +29,17 @@ impl Fingerprint {
     pub fn of(spec: &Spec, common_name: &dyn Fn(&str) -> String) -> Fingerprint {
         let name_table = NameTable::of(spec);
         let events = Events::from_timeline(Timeline::of(spec, &name_table), common_name);
-        let (mut faults, mut others) = (Vec::new(), Vec::new());
+        let mut faults = Vec::new();
+        let mut others = Vec::new();
         for (at, step) in spec.script.iter().enumerate() {
-            let (fields, hash_lists) = (events.fields(at), if is_fault(step) { &mut faults } else { &mut others });
+            let fields = events.fields(at);
+            let hash_lists = if is_fault(step) { &mut faults } else { &mut others };
             hash_lists.extend(events.begins(at).map(|begin| hash(&json!([events.time(begin), fields]))));
         }
         let mut hash_lists = [faults, events.faults_by_node(), others];
-        hash_lists.iter_mut().for_each(|hashes| sort::ascending(hashes));
+        for hashes in &mut hash_lists {
+            sort::ascending(hashes);
+        }
         let [faults, faults_by_node, others] = hash_lists;
         Fingerprint { faults, faults_by_node, others }
     }
@@ -66,7 +70,8 @@ impl<'a> Events<'a> {
         let mut events = Events { timeline, identities: Vec::new(), clients, numbers: step_numbers(spec) };
         for (at, step) in spec.script.iter().enumerate() {
             let begin = events.timeline.begin(at);
-            let when = match events.timeline.awaited[at].filter(|_| begin.anchor == Some(Anchor::BeginOf(at))) {
+            let anchor = if begin.anchor == Some(Anchor::BeginOf(at)) { events.timeline.awaited[at] } else { None };
+            let when = match anchor {
                 Some(awaited) => json!([events.identities[awaited], step.awaits_recovery, step.plus.encode()]),
                 None => events.time(begin),
             };
@@ -92,7 +97,8 @@ impl<'a> Events<'a> {
     /// The beginning of each repetition.
     fn begins(&self, at: usize) -> impl Iterator<Item = StepTime> {
         let repeat = self.timeline.spec.script[at].repeat.as_ref().filter(|repeat| repeat.times <= REPETITIONS_MAX);
-        let (begin, (every, times)) = (self.timeline.begin(at), repeat.map_or((0, 1), |it| (it.every.0, it.times)));
+        let begin = self.timeline.begin(at);
+        let (every, times) = repeat.map_or((0, 1), |repeat| (repeat.every.0, repeat.times));
         (0..times).map(move |round| begin.plus(every.saturating_mul(round.into())))
     }
 
@@ -100,7 +106,9 @@ impl<'a> Events<'a> {
     fn fields(&self, at: usize) -> Json {
         let step = &self.timeline.spec.script[at];
         let repeat = step.repeat.clone().filter(|repeat| repeat.times > REPETITIONS_MAX);
-        let (for_, in_turn, draws) = (step.for_, step.in_turn.clone(), step.draws.clone());
+        let for_ = step.for_;
+        let in_turn = step.in_turn.clone();
+        let draws = step.draws.clone();
         let mut fields = Step {
             for_,
             in_turn,
@@ -117,7 +125,9 @@ impl<'a> Events<'a> {
             *context = step.map_or_else(|| context.clone(), |at| self.identities[*at].into());
         }
         for selector in ["nodes", "between", "from", "to", "with"] {
-            action.get_mut(selector).into_iter().for_each(|selector| self.normalize(selector));
+            if let Some(selector) = action.get_mut(selector) {
+                self.normalize(selector);
+            }
         }
         fields
     }
@@ -125,7 +135,9 @@ impl<'a> Events<'a> {
     /// Sorts the parts of selectors, and gives clients their common names.
     fn normalize(&self, selector: &mut Json) {
         if let Json::Array(parts) = selector {
-            parts.iter_mut().for_each(|part| self.normalize(part));
+            for part in parts.iter_mut() {
+                self.normalize(part);
+            }
             sort::by_key(parts, Json::to_string);
         } else if let Some(name) = selector.as_str().and_then(|text| self.clients.get(text.strip_prefix("client:")?)) {
             *selector = format!("client:{name}").into();
@@ -133,8 +145,11 @@ impl<'a> Events<'a> {
     }
 
     fn faults_by_node(&self) -> Vec<u64> {
-        let (timeline, spec) = (&self.timeline, self.timeline.spec);
-        let (mut all, mut restarts, mut used) = (Vec::new(), Vec::new(), BTreeSet::new());
+        let timeline = &self.timeline;
+        let spec = self.timeline.spec;
+        let mut all = Vec::new();
+        let mut restarts = Vec::new();
+        let mut used = BTreeSet::new();
         for (at, step) in spec.script.iter().enumerate().filter(|(_, step)| is_fault(step)) {
             let mut fields = self.fields(at);
             let Some(targets) = timeline.turns(at) else {
@@ -144,15 +159,18 @@ impl<'a> Events<'a> {
                 continue;
             };
             fields["in_turn"] = Json::Null;
-            (fields["for"], fields[step.action.name()]["nodes"]) = (Json::Null, Json::Null);
+            fields["for"] = Json::Null;
+            fields[step.action.name()]["nodes"] = Json::Null;
             let fields = hash(&fields);
             for (target, delay) in targets {
                 for begin in self.begins(at).map(|begin| begin.plus(delay)) {
-                    let own = step.for_.map(|lasts| begin.plus(lasts.0));
+                    let scheduled_end = step.for_.map(|lasts| begin.plus(lasts.0));
                     let is_crash = matches!(step.action, Action::Crash(_));
-                    let restart = is_crash.then(|| timeline.restart_after(&target, at, begin)).flatten();
-                    let restart = restart.filter(|it| own.is_none_or(|own| timeline.begin(*it).latest <= own.earliest));
-                    let end = restart.map(|restart| timeline.begin(restart)).or(own);
+                    let restart = if is_crash { timeline.restart_after(&target, at, begin) } else { None };
+                    let restart = restart.filter(|restart| {
+                        scheduled_end.is_none_or(|end| timeline.begin(*restart).latest <= end.earliest)
+                    });
+                    let end = restart.map(|restart| timeline.begin(restart)).or(scheduled_end);
                     let event = hash(&json!([self.time(begin), end.map(|end| self.time(end)), fields, target]));
                     used.extend(restart);
                     if matches!(step.action, Action::Restart(_)) { restarts.push((at, event)) } else { all.push(event) }

@@ -62,7 +62,10 @@ fn named_keys(group: &ClientGroup) -> Option<&[String]> {
 
 /// The prefix and the number of a group's keys, if they are given by a count.
 fn counted_keys(group: &ClientGroup) -> Option<(&str, u32)> {
-    Some((&group.key_prefix, group.keys.count().filter(|_| !group.is_trace())?))
+    if group.is_trace() {
+        return None;
+    }
+    Some((&group.key_prefix, group.keys.count()?))
 }
 
 /// The keys, plus the prefix of each generated key range that may contain one of them.
@@ -77,14 +80,17 @@ fn families<'k>(keys: impl Iterator<Item = &'k str>, prefixes: &[(&'k str, u32)]
 
 /// The connected component of each list, where two lists are connected if they share a name.
 fn components<'k>(lists: impl Iterator<Item = Vec<&'k str>>) -> Vec<usize> {
-    let (mut numbers, mut first_with) = (Vec::new(), BTreeMap::new());
+    let mut numbers = Vec::new();
+    let mut first_with = BTreeMap::new();
     for (at, names) in lists.enumerate() {
         numbers.push(at);
         for name in names {
             match (numbers[at], numbers[*first_with.entry(name).or_insert(at)]) {
-                (own, other) if own == other => {}
-                (own, other) if own == at => numbers[at] = other,
-                (own, other) => numbers.iter_mut().filter(|number| **number == own).for_each(|number| *number = other),
+                (current, other) if current == other => {}
+                (current, other) if current == at => numbers[at] = other,
+                (current, other) => {
+                    numbers.iter_mut().filter(|number| **number == current).for_each(|number| *number = other)
+                }
             }
         }
     }

@@ -50,7 +50,8 @@ impl StepTime {
         if least == most {
             return self.plus(least);
         }
-        let (earliest, latest) = (self.earliest.saturating_add(least), self.latest.saturating_add(most));
+        let earliest = self.earliest.saturating_add(least);
+        let latest = self.latest.saturating_add(most);
         StepTime { earliest, latest, anchor: Some(anchor), offset: 0 }
     }
 }
@@ -78,16 +79,21 @@ pub(crate) struct Timeline<'a> {
 
 impl<'a> Timeline<'a> {
     pub fn of(spec: &'a Spec, name_table: &'a NameTable) -> Timeline<'a> {
-        let (script, numbers) = (&spec.script, step_numbers(spec));
+        let script = &spec.script;
+        let numbers = step_numbers(spec);
         // A step that waits for a later one is an error, which a rule reports.
-        let awaited = |(at, step): (usize, &Step)| numbers.get(&**step.after.as_ref()?).copied().filter(|it| *it < at);
+        let awaited =
+            |(at, step): (usize, &Step)| numbers.get(&**step.after.as_ref()?).copied().filter(|awaited| *awaited < at);
         let awaited = Vec::from_iter(script.iter().enumerate().map(awaited));
-        let (mut chain_starts, mut has_follower) = (Vec::with_capacity(script.len()), vec![false; script.len()]);
+        let mut chain_starts = Vec::with_capacity(script.len());
+        let mut has_follower = vec![false; script.len()];
         for (at, awaited) in awaited.iter().enumerate() {
             let continued = awaited.filter(|awaited| !std::mem::replace(&mut has_follower[*awaited], true));
             chain_starts.push(continued.map_or(at, |awaited| chain_starts[awaited]));
         }
-        let (begins, ends, restarts) = (vec![StepTime::at(0); script.len()], vec![None; script.len()], BTreeMap::new());
+        let begins = vec![StepTime::at(0); script.len()];
+        let ends = vec![None; script.len()];
+        let restarts = BTreeMap::new();
         let mut timeline = Timeline { spec, name_table, awaited, chain_starts, begins, ends, restarts };
         for _ in 0..PASSES {
             timeline.follow_script();
@@ -129,8 +135,11 @@ impl<'a> Timeline<'a> {
 
     /// The longest that one repetition of a step lasts, if that is known.
     pub fn lasts(&self, step: usize) -> Option<Span> {
-        let (begin, end) =
-            (self.last_begin(step), self.ends[step].filter(|_| self.spec.script[step].action.may_last())?);
+        let begin = self.last_begin(step);
+        let end = self.ends[step]?;
+        if !self.spec.script[step].action.may_last() {
+            return None;
+        }
         self.spec.script[step]
             .for_
             .or((begin.anchor == end.anchor).then(|| Span(end.offset.saturating_sub(begin.offset))))
@@ -172,10 +181,15 @@ impl<'a> Timeline<'a> {
             return Some(self.targets(selector).into_iter().map(|target| (target, 0)).collect());
         };
         let period = turns.wait.0?.0.saturating_add(step.for_.unwrap_or_default().0);
-        let (mut offsets, mut seen, mut turn_numbers) = (Vec::new(), BTreeSet::new(), BTreeMap::new());
+        let mut offsets = Vec::new();
+        let mut seen = BTreeSet::new();
+        let mut turn_numbers = BTreeMap::new();
         for part in &selector.0 {
-            for number in
-                self.name_table.nodes_of(&Selector(vec![part.clone()]))?.into_iter().filter(|it| seen.insert(*it))
+            for number in self
+                .name_table
+                .nodes_of(&Selector(vec![part.clone()]))?
+                .into_iter()
+                .filter(|number| seen.insert(*number))
             {
                 let node = &self.name_table.nodes[number];
                 let turn_key =
@@ -198,7 +212,8 @@ impl<'a> Timeline<'a> {
 
     fn last_begin(&self, step: usize) -> StepTime {
         let repeat = self.spec.script[step].repeat.as_ref();
-        self.begins[step].plus(repeat.map_or(0, |it| it.every.0.saturating_mul(it.times.saturating_sub(1).into())))
+        self.begins[step]
+            .plus(repeat.map_or(0, |repeat| repeat.every.0.saturating_mul(repeat.times.saturating_sub(1).into())))
     }
 
     fn follow_script(&mut self) {
@@ -224,7 +239,7 @@ impl<'a> Timeline<'a> {
         let step = &self.spec.script[at];
         if let Some(operation) = step.action.operation() {
             let parts = if matches!(step.action, Action::Update(_)) { 2 } else { 1 };
-            let timeout = operation.timeout.as_ref().map_or(Some(TIMEOUT), |own| own.0);
+            let timeout = operation.timeout.as_ref().map_or(Some(TIMEOUT), |timeout| timeout.0);
             return Some([0, timeout.map_or(UNKNOWN, |timeout| timeout.0.saturating_mul(parts))]);
         }
         let each = match &step.action {
@@ -257,19 +272,25 @@ impl<'a> Timeline<'a> {
                 parts if parts.iter().any(|part| matches!(part, Select::Some(..))) => Vec::new(),
                 _ => self.targets(&restart.nodes),
             };
-            targets.into_iter().for_each(|target| self.restarts.entry(target).or_default().push(at));
+            for target in targets {
+                self.restarts.entry(target).or_default().push(at);
+            }
         }
         let begins = &self.begins;
-        self.restarts.values_mut().for_each(|all| sort::by_key(all, |at| (begins[*at].earliest, *at)));
+        for all in self.restarts.values_mut() {
+            sort::by_key(all, |at| (begins[*at].earliest, *at));
+        }
         let mut has_changed = false;
-        for (at, step) in self.spec.script.iter().enumerate().filter(|_| !self.restarts.is_empty()) {
-            let (Action::Crash(crash), None) = (&step.action, &step.in_turn) else { continue };
-            let restart = |target: &String| Some(self.begins[self.restart_after(target, at, self.last_begin(at))?]);
-            let restarts: Option<Vec<StepTime>> = self.targets(&crash.nodes).iter().map(restart).collect();
-            let last = restarts.and_then(|all| all.into_iter().max_by_key(|time| time.latest));
-            let own = self.ends[at].filter(|_| step.for_.is_some());
-            let end = own.into_iter().chain(last).min_by_key(|end| end.latest);
-            has_changed |= std::mem::replace(&mut self.ends[at], end) != end;
+        if !self.restarts.is_empty() {
+            for (at, step) in self.spec.script.iter().enumerate() {
+                let (Action::Crash(crash), None) = (&step.action, &step.in_turn) else { continue };
+                let restart = |target: &String| Some(self.begins[self.restart_after(target, at, self.last_begin(at))?]);
+                let restarts: Option<Vec<StepTime>> = self.targets(&crash.nodes).iter().map(restart).collect();
+                let last = restarts.and_then(|all| all.into_iter().max_by_key(|time| time.latest));
+                let scheduled_end = if step.for_.is_some() { self.ends[at] } else { None };
+                let end = scheduled_end.into_iter().chain(last).min_by_key(|end| end.latest);
+                has_changed |= std::mem::replace(&mut self.ends[at], end) != end;
+            }
         }
         has_changed
     }

@@ -78,7 +78,10 @@ impl<'a> Messages<'a> {
         let near = || [within_region].into_iter().chain(within_rack);
         let mut all = Messages {
             between_nodes: near().chain(between_regions).collect(),
-            of_clients: near().filter(|_| client.is_none()).chain(client).chain(between_regions).collect(),
+            of_clients: match client {
+                Some(delay) => [delay].into_iter().chain(between_regions).collect(),
+                None => near().chain(between_regions).collect(),
+            },
             are_measured: round_trips.is_some(),
             can_queue: bandwidth.0.is_some(),
             are_ordered: *fifo,
@@ -167,7 +170,11 @@ impl Requests {
                     peer_timeout.0
                 }
             },
-            shortest_timeout: [timeout, peer_timeout].into_iter().chain(put_timeout).filter_map(|it| it.0).min(),
+            shortest_timeout: [timeout, peer_timeout]
+                .into_iter()
+                .chain(put_timeout)
+                .filter_map(|timeout| timeout.0)
+                .min(),
             can_queue: cpu != Span::ZERO || limit.0.is_some() && queue.0 != Some(0),
             longest_stay: [coordination.longest_timeout(), coordination.timeout_of_puts()]
                 .map(|timeout| admission.longest_stay(timeout)),
@@ -221,9 +228,10 @@ impl<'a> Timing<'a> {
 
     /// The longest time until a node has an answer that needs no storage.
     fn round_trip(&self, legs: &[Leg]) -> f64 {
-        match self.messages.can_queue || self.requests.can_queue {
-            true => f64::INFINITY,
-            false => 2.0 * self.messages.slowest(legs, SLOW_TAIL, f64::INFINITY),
+        if self.messages.can_queue || self.requests.can_queue {
+            f64::INFINITY
+        } else {
+            2.0 * self.messages.slowest(legs, SLOW_TAIL, f64::INFINITY)
         }
     }
 
@@ -304,14 +312,16 @@ impl Spec {
         let mut ideal = self.clone();
         let [instant, far] = [Span::ZERO, Span::from_secs(1)].map(DistSpec::Constant);
         ideal.network = Network { within_region: instant, client: Some(far), ..defaults() };
-        (ideal.cluster.storage, ideal.cluster.cpu) = (defaults(), Span::ZERO);
+        ideal.cluster.storage = defaults();
+        ideal.cluster.cpu = Span::ZERO;
         self.with_speeds_of(&ideal)
     }
 
     /// This scenario on the machines and the network of another. Its protocol and its faults stay.
     pub(crate) fn with_speeds_of(&self, other: &Spec) -> Spec {
-        let (mut spec, own) = (self.clone(), &self.network);
-        let faults = own.links.iter().map(|link| Link { delay: None, bandwidth: None, ..link.clone() });
+        let mut spec = self.clone();
+        let network = &self.network;
+        let faults = network.links.iter().map(|link| Link { delay: None, bandwidth: None, ..link.clone() });
         let speeds =
             other.network.links.iter().map(|link| Link { loss: None, duplicate: None, fifo: None, ..link.clone() });
         let Network { loss, duplicate, fifo, connections, .. } = spec.network;

@@ -68,7 +68,9 @@ struct Columns {
 /// Reads a table of points or of predictions, with notices of what was guessed or skipped.
 pub(crate) fn read(file: &str, text: &str) -> Result<(Reference, Vec<String>), InputError> {
     let text = plain(text);
-    let is_known = |one: &&Heading| is_called(one, "x") || is_called(one, "y") || OF_PREDICTIONS.contains(&&*one.name);
+    let is_known = |heading: &&Heading| {
+        is_called(heading, "x") || is_called(heading, "y") || OF_PREDICTIONS.contains(&&*heading.name)
+    };
     let sheet = Sheet::with_names(&text, |headings| headings.iter().filter(is_known).count());
     let mut sheet = sheet.map_err(|wrong: FileErrors| wrong.errors[0].clone().in_file(file))?;
     let column = |name: &str| sheet.headings.iter().rposition(|heading| heading.name == name);
@@ -111,12 +113,17 @@ fn by_header(sheet: &mut Sheet<'_>, text: &str) -> Option<Columns> {
 
 /// The names of curves that stand side by side, from the row above the header.
 fn titles(sheet: &mut Sheet<'_>, text: &str, pairs: &[[usize; 2]]) -> Option<Vec<String>> {
-    let separator = sheet.rows().next().filter(|_| pairs.len() > 1)?.onward.separator;
+    if pairs.len() < 2 {
+        return None;
+    }
+    let separator = sheet.rows().next()?.onward.separator;
     let table = Table::candidates(text).ok()?.into_iter().find(|table| table.separator == separator)?;
     let above = table.rows().take_while(|row| row.line < sheet.line).last()?;
     let title = |[x, y]: &[usize; 2]| [above.cell(*y), above.cell(*x)].into_iter().find(|cell| !cell.is_empty());
     let titles: Vec<&str> = pairs.iter().filter_map(title).collect();
-    (BTreeSet::from_iter(&titles).len() == pairs.len()).then_some(())?;
+    if BTreeSet::from_iter(&titles).len() != pairs.len() {
+        return None;
+    }
     // This replaces the notice that the row is skipped.
     sheet.notices = vec![format!("the names of the curves are taken from line {}", above.line)];
     Some(titles.into_iter().map(String::from).collect())
@@ -164,11 +171,13 @@ fn without_summaries<'a>(sheet: &mut Sheet<'a>, names: Option<usize>) -> Vec<Row
 }
 
 fn curves(sheet: &mut Sheet<'_>, Columns { pairs, titles, names, width }: &Columns) -> Result<Curves, InputError> {
-    let (rows, numbers) = (without_summaries(sheet, *names), pairs.concat());
+    let rows = without_summaries(sheet, *names);
+    let numbers = pairs.concat();
     let context = Context { mark: sheet.mark(&numbers), unit: None, is_measured: true };
     let is_other = |at: &usize| !numbers.contains(at) && sheet.headings[*at].name != CURVE_NAME_HEADINGS[0];
     let others: Vec<usize> = (0..sheet.headings.len()).filter(is_other).collect();
-    let (mut points, mut incomplete) = (Vec::new(), 0_usize);
+    let mut points = Vec::new();
+    let mut incomplete = 0_usize;
     for (pair, title) in pairs.iter().zip(titles) {
         let [x, y] =
             [NumberColumn::from_sheet(sheet, pair[0], context)?, NumberColumn::from_sheet(sheet, pair[1], context)?];
@@ -186,12 +195,15 @@ fn curves(sheet: &mut Sheet<'_>, Columns { pairs, titles, names, width }: &Colum
                 name => name.unwrap_or(title).into(),
             };
             let other = |at: &usize| Some(unguarded(row.cell(*at)).to_string()).filter(|cell| !cell.is_empty());
-            let (series, others) = (printable(&series).into(), others.iter().map(other).collect());
+            let series = printable(&series).into();
+            let others = others.iter().map(other).collect();
             points.push(ReferencePoint { line: row.line, series, x: x.amount(row)?, y: y.amount(row)?, others });
         }
     }
     points.first().ok_or_else(|| InputError::new("has no rows with x and y below its header"))?;
-    sheet.notices.extend((incomplete > 0).then(|| format!("skipped {} without x or y", counted(incomplete, "point"))));
+    if incomplete > 0 {
+        sheet.notices.push(format!("skipped {} without x or y", counted(incomplete, "point")));
+    }
     Ok(Curves { others: others.iter().map(|at| sheet.headings[*at].text.clone()).collect(), points })
 }
 
@@ -228,10 +240,10 @@ impl NumberColumn {
             let error = refusal.error(cell, "number", "a number ≥ 0 with or without a unit, or a percentage");
             error.on_line(row.line).field(&self.name)
         })?;
-        Ok(self
-            .unit_amount
-            .filter(|_| amount.unit.is_none())
-            .map_or(amount, |one| Amount { value: amount.value * one.value, ..one }))
+        match self.unit_amount {
+            Some(unit) if amount.unit.is_none() => Ok(Amount { value: amount.value * unit.value, ..unit }),
+            _ => Ok(amount),
+        }
     }
 }
 
@@ -245,32 +257,35 @@ impl Amount {
     }
 
     fn read(text: &str, context: Context) -> Result<Amount, Refusal> {
-        let per_second = |unit| {
-            move |(count, ns): (Decimal, u128)| Amount { value: count.to_f64() * 1e9 / ns as f64, unit: Some(unit) }
-        };
         let of_share = quantity::ascii(text).ends_with('%').then_some(AxisUnit::None);
         let readings = [
             quantity::number(text, context).map(|number| Amount { value: number.to_f64(), unit: of_share }),
             Dimension::Time.read(text, context).map(Amount::time),
             Dimension::Size.read(text, context).map(Amount::size),
-            quantity::rate(text).map(per_second(AxisUnit::PerSecond)),
-            quantity::throughput(text).map(per_second(AxisUnit::BytesPerSecond)),
+            quantity::rate(text).map(|rate| Amount::per_second(rate, AxisUnit::PerSecond)),
+            quantity::throughput(text).map(|rate| Amount::per_second(rate, AxisUnit::BytesPerSecond)),
         ];
         let is_decisive =
             |reading: &Result<_, _>| matches!(reading, Ok(_) | Err(Refusal::Ambiguous(_) | Refusal::Negative));
         readings.into_iter().find(is_decisive).unwrap_or(Err(Refusal::NotANumber))
     }
+
+    fn per_second((count, ns): (Decimal, u128), unit: AxisUnit) -> Amount {
+        Amount { value: count.to_f64() * 1e9 / ns as f64, unit: Some(unit) }
+    }
 }
 
 fn predictions(sheet: &mut Sheet<'_>, [source, metric, value]: [usize; 3]) -> Result<Vec<Prediction>, InputError> {
     let context = Context { mark: sheet.mark(&[value]), unit: None, is_measured: true };
-    let (fresh, mut all) = (NumberColumn::from_sheet(sheet, value, context)?, Vec::new());
+    let fresh = NumberColumn::from_sheet(sheet, value, context)?;
+    let mut all = Vec::new();
     for row in sheet.rows().filter(|row| row.cell(source) == "predicted") {
         let Some(after) = row.cell(metric).strip_prefix("fresh_at(").and_then(|rest| rest.strip_suffix(')')) else {
             continue;
         };
         let after = parse_duration(after).map_err(|error| InputError::new(error).on_line(row.line).field("metric"))?;
-        let cells = sheet.headings.iter().zip(&row.cells).map(|(one, cell)| (one.text.clone(), unguarded(cell).into()));
+        let cells =
+            sheet.headings.iter().zip(&row.cells).map(|(heading, cell)| (heading.text.clone(), unguarded(cell).into()));
         sheet.check_width(&row, value + 1, sheet.headings.len()).map_err(|error| error.on_line(row.line))?;
         let stale = 1.0 - fresh.amount(&row)?.value;
         all.push(Prediction { cells: cells.collect(), after_ms: after.as_ms(), stale });

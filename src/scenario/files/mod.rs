@@ -112,8 +112,12 @@ impl Files {
             group.trace_contents = Some(Arc::clone(contents));
             let says_count = paths::get(tree, &format!("clients.{}.count", group.name)).is_some();
             let findings = TimedTrace::prepare(trace, group).fit(group, says_count, spec.duration);
-            findings.notices.into_iter().for_each(|notice| reader.cx.notice(notice));
-            findings.wrong.into_iter().for_each(|(path, reason)| reader.cx.error_in(tree, &path, reason));
+            for notice in findings.notices {
+                reader.cx.notice(notice);
+            }
+            for (path, reason) in findings.wrong {
+                reader.cx.error_in(tree, &path, reason);
+            }
         }
     }
 }
@@ -175,7 +179,9 @@ impl Reader<'_> {
             Ok((identity::of_data(&decoded.text), decoded.notice, parse(&text::plain(&decoded.text))))
         };
         let parsed = self.source.file(file).map_err(FileErrors::of_file).and_then(|bytes| {
-            self.copies.extend((bytes.len() <= COPY_MAX).then(|| (file.to_string(), bytes[..].into())));
+            if bytes.len() <= COPY_MAX {
+                self.copies.insert(file.to_string(), bytes[..].into());
+            }
             let found: Result<_, InputError> = match self.source.parsed_files() {
                 Some(files) => files.get(format!("{dimension:?} {file}"), bytes, read),
                 None => read(bytes),
@@ -195,7 +201,9 @@ impl Reader<'_> {
     }
 
     fn notice(&mut self, path: &str, file: &str, notices: impl IntoIterator<Item = String>) {
-        notices.into_iter().for_each(|notice| self.cx.notice(format!("{path}: {file}: {notice}")));
+        for notice in notices {
+            self.cx.notice(format!("{path}: {file}: {notice}"));
+        }
     }
 
     fn complain(&mut self, path: &str, file: &str, wrong: FileErrors) {

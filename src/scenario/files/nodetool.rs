@@ -45,7 +45,7 @@ pub struct Histograms {
 }
 
 /// A fraction, which is 0 for `Min` and 1 for `Max`, with the line and the cells of its row.
-struct Row {
+struct PercentileRow {
     fraction: f64,
     index: usize,
     cells: Vec<f64>,
@@ -66,7 +66,8 @@ pub fn read(paste: &mut Paste<'_>) -> Result<Vec<Histograms>, InputError> {
         };
         let size = columns.iter().position(|column| column.ends_with("Size"));
         let median = rows.iter().find(|row| row.fraction == 0.5).zip(size).map(|(row, size)| row.cells[size] as u64);
-        let (read, write) = (of("Read Latency")?, of("Write Latency")?);
+        let read = of("Read Latency")?;
+        let write = of("Write Latency")?;
         let is_other = |(at, name): &(usize, String)| {
             !["Read Latency", "Write Latency", "Partition Size", "Cell Count", "SSTables"].contains(&name.as_str())
                 && rows.iter().any(|row| row.cells[*at] > 0.0)
@@ -89,15 +90,20 @@ fn columns(line: &str) -> Option<Vec<String>> {
     let mut words = line.split_whitespace();
     words.next().filter(|first| *first == "Percentile" && line.contains(" Latency"))?;
     // The header of a table of quantiles has units.
-    words.clone().all(|word| word.bytes().all(|byte| byte.is_ascii_alphabetic())).then_some(())?;
-    let (mut columns, mut name) = (Vec::new(), Vec::new());
+    if !words.clone().all(|word| word.bytes().all(|byte| byte.is_ascii_alphabetic())) {
+        return None;
+    }
+    let mut columns = Vec::new();
+    let mut name = Vec::new();
     for word in words {
         name.push(word);
         if ["Latency", "Size", "Count", "SSTables"].contains(&word) {
             columns.push(std::mem::take(&mut name).join(" "));
         }
     }
-    columns.extend((!name.is_empty()).then(|| name.join(" ")));
+    if !name.is_empty() {
+        columns.push(name.join(" "));
+    }
     Some(columns)
 }
 
@@ -115,7 +121,8 @@ fn subject(paste: &mut Paste<'_>, header: usize, columns: &[String]) -> Option<S
             [both] => both.split_once('.'),
             _ => None,
         },
-        None => words.first().filter(|_| words.len() == 2).and_then(|title| title.split_once('/')),
+        None if words.len() == 2 => words[0].split_once('/'),
+        None => None,
     };
     if command.is_some() || table.is_some() || columns.iter().any(|column| !column.ends_with("Latency")) {
         return Some(Subject::Storage(table.map(|(keyspace, table)| (keyspace.into(), table.into()))));
@@ -124,9 +131,9 @@ fn subject(paste: &mut Paste<'_>, header: usize, columns: &[String]) -> Option<S
     is_proxy.then_some(Subject::Requests)
 }
 
-fn rows(paste: &mut Paste<'_>, header: usize, width: usize) -> Result<Vec<Row>, InputError> {
+fn rows(paste: &mut Paste<'_>, header: usize, width: usize) -> Result<Vec<PercentileRow>, InputError> {
     const ROWS_MAX: usize = 100;
-    let mut rows: Vec<Row> = Vec::new();
+    let mut rows: Vec<PercentileRow> = Vec::new();
     paste.lines[header].role = Role::Used;
     for index in header + 1..paste.lines.len() {
         let words: Vec<&str> = paste.lines[index].text.split_whitespace().collect();
@@ -163,14 +170,14 @@ fn rows(paste: &mut Paste<'_>, header: usize, width: usize) -> Result<Vec<Row>, 
             if rows.len() == ROWS_MAX {
                 return Err(wrong(&format!("more than {ROWS_MAX} rows of percentiles")));
             }
-            rows.push(Row { fraction, index, cells });
+            rows.push(PercentileRow { fraction, index, cells });
         }
         paste.lines[index].role = Role::Used;
     }
     if rows.is_empty() {
         return Err(paste.place(header).error("no rows of percentiles follow this header"));
     }
-    sort::by(&mut rows, |one, other| one.fraction.total_cmp(&other.fraction));
+    sort::by(&mut rows, |left, right| left.fraction.total_cmp(&right.fraction));
     Ok(rows)
 }
 
@@ -191,7 +198,12 @@ pub fn is_row(line: &str) -> bool {
     numbers.len() >= others.len().max(1)
 }
 
-fn percentiles(paste: &Paste<'_>, rows: &[Row], column: usize, name: &str) -> Result<Option<Percentiles>, InputError> {
+fn percentiles(
+    paste: &Paste<'_>,
+    rows: &[PercentileRow],
+    column: usize,
+    name: &str,
+) -> Result<Option<Percentiles>, InputError> {
     const HOUR_US: f64 = 3.6e9;
     let mut found = Percentiles { points: Vec::new(), min: None, max: None };
     // A column without data has zeros or NaN.

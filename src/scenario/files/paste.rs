@@ -127,12 +127,14 @@ fn unprefixed(mut text: &str) -> &str {
 fn after_time(text: &str) -> Option<&str> {
     const PATTERN: &str = "0000-00-00T00:00:00";
     let (time, rest) = text.strip_prefix('[').unwrap_or(text).split_at_checked(PATTERN.len())?;
-    let fits = |(own, wanted): (u8, u8)| match wanted {
-        b'0' => own.is_ascii_digit(),
-        b'T' => own == b'T' || own == b' ',
-        sign => own == sign,
+    let fits = |(byte, wanted): (u8, u8)| match wanted {
+        b'0' => byte.is_ascii_digit(),
+        b'T' => byte == b'T' || byte == b' ',
+        sign => byte == sign,
     };
-    time.bytes().zip(PATTERN.bytes()).all(fits).then_some(())?;
+    if !time.bytes().zip(PATTERN.bytes()).all(fits) {
+        return None;
+    }
     let rest = rest.trim_start_matches(|sign: char| sign.is_ascii_digit() || ".,:+-Z]".contains(sign));
     // The log files of Kubernetes name the stream.
     Some(rest.strip_prefix(" stdout F").unwrap_or(rest))
@@ -145,7 +147,7 @@ fn after_container(text: &str) -> Option<&str> {
     }
     let (name, rest) = text.split_once(' ')?;
     let is_numbered = name.rsplit_once(['-', '_']).is_some_and(|(_, number)| number.parse::<u8>().is_ok());
-    rest.trim_start().strip_prefix('|').filter(|_| is_numbered)
+    if is_numbered { rest.trim_start().strip_prefix('|') } else { None }
 }
 
 /// Splits a line into a prompt such as `ann@db1:~$` and what was typed after it.
@@ -156,17 +158,19 @@ fn prompt(line: &str) -> Option<(&str, &str)> {
     let (at, sign) = line.char_indices().find(is_end)?;
     let head = &line[..at];
     // The name of a virtual environment may stand before the prompt.
-    let own = head.strip_prefix('(').and_then(|rest| rest.split_once(") ")).map_or(head, |(_, own)| own);
-    let first = own.split(' ').next().unwrap_or("");
+    let prompt_text = head.strip_prefix('(').and_then(|rest| rest.split_once(") ")).map_or(head, |(_, rest)| rest);
+    let first = prompt_text.split(' ').next().unwrap_or("");
     let is_prompt = match sign {
         // In YAML this begins a comment.
         _ if head.starts_with('#') || first.ends_with(':') => false,
-        '#' if own.is_empty() => false,
+        '#' if prompt_text.is_empty() => false,
         // An arrow such as `->` is not a prompt.
-        '>' if own.bytes().all(|byte| b"-=".contains(&byte)) => false,
+        '>' if prompt_text.bytes().all(|byte| b"-=".contains(&byte)) => false,
         // `50%` begins a row of percentiles.
-        '%' => own.is_empty() || first.contains('@') && own.split_whitespace().count() <= 2,
-        _ => first == own || first.contains('@') && own.split_whitespace().count() <= 2 || first == "PS",
+        '%' => prompt_text.is_empty() || first.contains('@') && prompt_text.split_whitespace().count() <= 2,
+        _ => {
+            first == prompt_text || first.contains('@') && prompt_text.split_whitespace().count() <= 2 || first == "PS"
+        }
     };
     is_prompt.then(|| (head, line[at + 1..].trim_start()))
 }

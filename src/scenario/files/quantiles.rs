@@ -35,7 +35,8 @@ pub(super) fn read<T: Quantity>(text: &str, dimension: Dimension) -> Result<Pars
             .map(|value| QuantilePoint { at: Fraction(at), value: T::of(value) })
             .map_err(|error| error.field("value"))
     };
-    let (mut points, mut errors) = (Vec::new(), FileErrors::default());
+    let mut points = Vec::new();
+    let mut errors = FileErrors::default();
     for row in sheet.rows().filter(is_point) {
         match point(&row) {
             Ok(point) => points.push(point),
@@ -75,8 +76,8 @@ fn columns(sheet: &mut Sheet<'_>, first: &Row<'_>, dimension: Dimension) -> Resu
         _ if headings.len() <= 2 => Ok([0, 1]),
         (named, &[values]) if named.unwrap_or(0) != values => {
             let [fractions, values] = [named.unwrap_or(0), values];
-            let [one, other] = [fractions, values].map(|at| excerpt(&headings[at].text));
-            sheet.notices.push(format!("the quantiles are those of the columns {one} and {other}"));
+            let [left, right] = [fractions, values].map(|at| excerpt(&headings[at].text));
+            sheet.notices.push(format!("the quantiles are those of the columns {left} and {right}"));
             Ok([fractions, values])
         }
         _ => Err(FileErrors::of_line(

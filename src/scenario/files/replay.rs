@@ -103,7 +103,8 @@ impl TimedTrace {
         let path = format!("clients.{}", group.name);
         let Findings { wrong: mut reasons, mut notices } = Findings::default();
         let mut wrong = |field: &str, reason| reasons.push((format!("{path}.{field}"), reason));
-        let ([first, last], all) = (self.ends(), self.rows.len());
+        let [first, last] = self.ends();
+        let all = self.rows.len();
         if how.period.is_some_and(|period| period.0 <= last.0 - first.0) {
             wrong(
                 "arrival.trace.loop",

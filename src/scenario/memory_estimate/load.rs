@@ -51,18 +51,21 @@ struct Request {
 
 impl<'a> Pace<'a> {
     pub fn from_spec(spec: &'a Spec, files: &'a Files, name_table: &'a NameTable) -> Pace<'a> {
-        let (network, storage) = (&spec.network, &spec.cluster.storage);
+        let network = &spec.network;
+        let storage = &spec.cluster.storage;
         let mean = |dist| mean(dist, files);
-        let table = network.round_trips.as_ref().and_then(|it| files.round_trips.get(&it.file));
-        let ways: Vec<f64> = match (table.and_then(|it| it.ways(&name_table.regions).ok()), &network.between_regions) {
-            _ if name_table.regions.len() < 2 => Vec::new(),
-            (Some(ways), _) => ways.all.iter().map(|(.., delay)| delay.as_secs()).collect(),
-            (None, Some(delay)) => vec![mean(delay)],
-            (None, None) => network.links.iter().filter_map(|link| link.delay.as_ref()).map(mean).collect(),
-        };
+        let table = network.round_trips.as_ref().and_then(|table| files.round_trips.get(&table.file));
+        let ways: Vec<f64> =
+            match (table.and_then(|table| table.ways(&name_table.regions).ok()), &network.between_regions) {
+                _ if name_table.regions.len() < 2 => Vec::new(),
+                (Some(ways), _) => ways.all.iter().map(|(.., delay)| delay.as_secs()).collect(),
+                (None, Some(delay)) => vec![mean(delay)],
+                (None, None) => network.links.iter().filter_map(|link| link.delay.as_ref()).map(mean).collect(),
+            };
         let phase = |step: &Step| {
             let Action::Load(load) = &step.action else { return None };
-            let (from, every) = (step.at.unwrap_or_default(), step.repeat.as_ref().map(|repeat| repeat.every));
+            let from = step.at.unwrap_or_default();
+            let every = step.repeat.as_ref().map(|repeat| repeat.every);
             Some(Phase { from, for_: step.for_.unwrap_or(Span::MAX), every, factor: load.factor })
         };
         let steps: Vec<Phase> = spec.script.iter().filter_map(phase).collect();
@@ -86,11 +89,14 @@ impl<'a> Pace<'a> {
         if stop <= group.start {
             return Load::default();
         }
-        let (lasts, sessions) = (Span(stop.0 - group.start.0).as_secs(), f64::from(group.count));
+        let lasts = Span(stop.0 - group.start.0).as_secs();
+        let sessions = f64::from(group.count);
         let Mix { get, update, remove, put, delete, write_then_read } = group.shares();
         let share = |weight: f64| weight / (get + update + remove + put + delete + write_then_read);
-        let (reads, mut writes) = (1.0 - share(put + delete), write_share(group));
-        let (width, [read, write]) = (group.operations_per_arrival(), self.requests(group));
+        let reads = 1.0 - share(put + delete);
+        let mut writes = write_share(group);
+        let width = group.operations_per_arrival();
+        let [read, write] = self.requests(group);
 
         // These times are per arrival. Each is at least one clock tick, which keeps rates finite.
         let pause = share(write_then_read) * mean(&group.read_after, self.files);
@@ -103,8 +109,9 @@ impl<'a> Pace<'a> {
         let open_at = |rate: f64| rate.min(rate_max) * (latency + lingers_for);
         let (arrivals, together) = match &group.arrival {
             Arrival::Open(open) => {
-                let (rate, own) = (open.rate.per_second(), Factor::from_phases(&open.phases, group.start, stop));
-                (rate * lasts * own.mean * self.scripted.mean, open_at(rate * own.max * self.scripted.max))
+                let rate = open.rate.per_second();
+                let factor = Factor::from_phases(&open.phases, group.start, stop);
+                (rate * lasts * factor.mean * self.scripted.mean, open_at(rate * factor.max * self.scripted.max))
             }
             Arrival::Closed(closed) => {
                 let think = mean(&closed.think, self.files);
@@ -131,8 +138,10 @@ impl<'a> Pace<'a> {
 
     /// A read and a write of a group.
     fn requests(&self, group: &ClientGroup) -> [Request; 2] {
-        let (cluster, regions) = (&self.spec.cluster, self.name_table.regions.len().max(1) as u32);
-        let (n, nodes) = (group.n.unwrap_or(cluster.replication.n), self.name_table.nodes.len() as f64);
+        let cluster = &self.spec.cluster;
+        let regions = self.name_table.regions.len().max(1) as u32;
+        let n = group.n.unwrap_or(cluster.replication.n);
+        let nodes = self.name_table.nodes.len() as f64;
         let to_coordinator = match &group.routing {
             Routing::RingAware(ring) if ring.among == Reach::All && ring.order != ReplicaOrder::Nearest => {
                 self.client_trip + self.remote_trip * (1.0 - 1.0 / f64::from(regions))
@@ -142,10 +151,12 @@ impl<'a> Pace<'a> {
         let workers = cluster
             .storage
             .workers_by_side()
-            .map(|own| own.filter(|_| cluster.storage.workers_per != WorkersPer::Partition));
+            .map(|workers| if cluster.storage.workers_per != WorkersPer::Partition { workers } else { None });
         let request = |answers: Answers, asked: u32, side: usize| {
-            let (storage, workers) = (self.storage[side], workers[side]);
-            let is_local = answers.count <= n.div_ceil(regions) || answers.level.is_some_and(|it| it.has(Scope::Local));
+            let storage = self.storage[side];
+            let workers = workers[side];
+            let is_local =
+                answers.count <= n.div_ceil(regions) || answers.level.is_some_and(|level| level.has(Scope::Local));
             let to_replicas = match group.routing {
                 _ if !is_local => self.remote_trip,
                 Routing::ClientDriven(_) => 0.0,
@@ -154,7 +165,8 @@ impl<'a> Pace<'a> {
                 Routing::RingAware(_) => 0.0,
                 Routing::LoadBalancer(_) => self.local_trip * (1.0 - f64::from(n) / nodes).max(0.0),
             };
-            let (cpu, timeout) = (cluster.cpu.as_secs(), group.timeout.0.unwrap_or(Span::MAX).as_secs());
+            let cpu = cluster.cpu.as_secs();
+            let timeout = group.timeout.0.unwrap_or(Span::MAX).as_secs();
             let of_a_node = workers.map_or(0.0, |workers| storage / f64::from(workers)).max(cpu);
             Request {
                 latency: (to_coordinator + to_replicas + storage + cpu).min(timeout),
@@ -194,7 +206,9 @@ struct Factor {
 
 impl Factor {
     fn from_phases(phases: &[Phase], start: Span, stop: Span) -> Factor {
-        let (mut sum, mut covered, mut max) = (0.0, 0.0, 1.0);
+        let mut sum = 0.0;
+        let mut covered = 0.0;
+        let mut max = 1.0;
         for phase in phases {
             let every = phase.every.unwrap_or(Span::MAX).0.max(1);
             let until = |end: Span| {
@@ -203,7 +217,9 @@ impl Factor {
             };
             let share = (until(stop) - until(start)) as f64 / (stop.0 - start.0).max(1) as f64;
             if share > 0.0 {
-                (sum, covered, max) = (sum + share * phase.factor, covered + share, phase.factor.max(max));
+                sum += share * phase.factor;
+                covered += share;
+                max = phase.factor.max(max);
             }
         }
         Factor { mean: sum + f64::max(1.0 - covered, 0.0), max }

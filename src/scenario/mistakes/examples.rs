@@ -48,10 +48,13 @@ pub(super) fn of_missing<'a>(object: &Shapes<'_>, name: &'a str) -> (&'a str, No
 
 /// Gives an object examples of the fields that it requires and lacks.
 pub(super) fn complete(object: &mut Node, shapes: &Shapes<'_>) {
-    for group in required(shapes).filter(|_| !shapes.is_choice()) {
-        if group.iter().all(|name| object.given(name).is_none()) && !(shapes.is("ClientGroup") && group == ["name"]) {
-            let (name, value) = of_missing(shapes, group[0]);
-            object.set_if_absent(name, value);
+    if !shapes.is_choice() {
+        for group in required(shapes) {
+            if group.iter().all(|name| object.given(name).is_none()) && !(shapes.is("ClientGroup") && group == ["name"])
+            {
+                let (name, value) = of_missing(shapes, group[0]);
+                object.set_if_absent(name, value);
+            }
         }
     }
     if shapes.is("Slow") && ["storage", "network"].iter().all(|factor| object.given(factor).is_none()) {
@@ -88,12 +91,13 @@ fn required<'a>(shapes: &Shapes<'a>) -> impl Iterator<Item = Vec<&'a str>> {
 
 fn example(shapes: &Shapes<'_>, name: &str) -> Json {
     let is_telling = |value: &&Json| ![json!({}), json!([]), json!("")].contains(value);
-    let of_type = || {
-        let (_, text) = OF_TYPES.iter().find(|(own, _)| shapes.is(own))?;
-        Some(serde_json::from_str(text).expect("an example is JSON"))
-    };
-    let word = || shapes.with("const").chain(shapes.with("enum").map(|words| &words[0])).next().cloned();
-    if let Some(value) = shapes.with("default").find(is_telling).cloned().or_else(of_type).or_else(word) {
+    if let Some(value) = shapes
+        .with("default")
+        .find(is_telling)
+        .cloned()
+        .or_else(|| example_of_type(shapes))
+        .or_else(|| first_word(shapes))
+    {
         return value;
     }
     match (shapes.with("type").next().and_then(|kind| kind.as_str().or(kind[0].as_str())), name) {
@@ -128,6 +132,15 @@ fn example(shapes: &Shapes<'_>, name: &str) -> Json {
     }
 }
 
+fn example_of_type(shapes: &Shapes<'_>) -> Option<Json> {
+    let (_, text) = OF_TYPES.iter().find(|(name, _)| shapes.is(name))?;
+    Some(serde_json::from_str(text).expect("an example is JSON"))
+}
+
+fn first_word(shapes: &Shapes<'_>) -> Option<Json> {
+    shapes.with("const").chain(shapes.with("enum").map(|words| &words[0])).next().cloned()
+}
+
 #[cfg(test)]
 mod tests {
     use std::collections::BTreeSet;
@@ -152,12 +165,11 @@ mod tests {
                 let json = path.iter().rev().fold(example(&inner, name), nest);
                 let mut tree = Node::from_json(&json, &Origin::Nowhere);
                 spelling::respell(&mut tree, &schema);
-                let inside = super::super::mistakes_of(&tree).into_iter().filter(|one| one.steps.len() >= path.len());
-                wrong.extend(
-                    inside
-                        .filter(|_| name != "#" || !inner.types.is_empty())
-                        .map(|one| format!("{json}: {}", one.problem.message)),
-                );
+                let inside =
+                    super::super::mistakes_of(&tree).into_iter().filter(|mistake| mistake.steps.len() >= path.len());
+                if name != "#" || !inner.types.is_empty() {
+                    wrong.extend(inside.map(|mistake| format!("{json}: {}", mistake.problem.message)));
+                }
                 tried += 1;
                 open.push((path, inner));
             }

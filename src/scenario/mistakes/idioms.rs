@@ -29,7 +29,7 @@ const IDIOMS: [(&str, &str, &str, &str); 9] = [
 ];
 
 pub(super) fn advice(word: &str) -> Option<String> {
-    let (_, what, object, fields) = IDIOMS.iter().find(|(words, ..)| words.split(' ').any(|own| own == word))?;
+    let (_, what, object, fields) = IDIOMS.iter().find(|(words, ..)| words.split(' ').any(|listed| listed == word))?;
     let object = object.strip_suffix(".0").map_or(format!("`{object}`"), |list| format!("a member of `{list}`"));
     Some(format!("for {what}, write `{fields}` in {object}"))
 }
@@ -47,7 +47,9 @@ mod tests {
             let fields: serde_json::Map<_, _> = serde_json::from_str(&format!("{{{fields}}}")).unwrap();
             let mut set =
                 Vec::from_iter(fields.iter().map(|(name, value)| (format!("{object}.{name}"), value.to_string())));
-            set.extend((object == "script.0").then(|| ("script.0.at".into(), "1s".into())));
+            if object == "script.0" {
+                set.push(("script.0.at".into(), "1s".into()));
+            }
             load(&Memory::new("a.json", text), &set).unwrap_or_else(|errors| panic!("{errors}"));
         }
     }

@@ -24,18 +24,20 @@ const PERCENT: [&str; 3] = ["percent", "percentage", "pct"];
 /// The mend for the unknown field at `steps` of `object`, whose name is `name` in snake case.
 pub(super) fn translated(root: &Shapes<'_>, object: &Node, steps: &[String], name: &str) -> Option<Mend> {
     let (written, above) = steps.split_last()?;
-    let (value, shapes) = (object.get(written)?, root.at(above));
+    let value = object.get(written)?;
+    let shapes = root.at(above);
     let inside = |field: &str| [above, &[field.into()]].concat();
     let (to, meant) = match value.value {
         Value::Bool(is_true) => {
             let negated = ["no_", "disable_", "skip_", "without_"].iter().find_map(|prefix| name.strip_prefix(prefix));
             let negated = negated.or(name.strip_suffix("_disabled"));
-            let (name, is_on) = (negated.unwrap_or(name), is_true == negated.is_none());
-            match SWITCHES.iter().find(|(names, ..)| names.split(' ').any(|own| own == name)) {
+            let name = negated.unwrap_or(name);
+            let is_on = is_true == negated.is_none();
+            match SWITCHES.iter().find(|(names, ..)| names.split(' ').any(|listed| listed == name)) {
                 Some((_, path, words)) => {
                     // A group of clients and a step have a `quorum` of their own.
-                    let own = shapes.field_name(path.rsplit('.').next()?).map(inside);
-                    let to = own.unwrap_or_else(|| path.split('.').map(String::from).collect());
+                    let field = shapes.field_name(path.rsplit('.').next()?).map(inside);
+                    let to = field.unwrap_or_else(|| path.split('.').map(String::from).collect());
                     (to, json!(words[usize::from(!is_on)]))
                 }
                 None => (places::meant(root, above, negated?).into_iter().next()?, json!(is_on)),
@@ -71,12 +73,13 @@ fn share(name: &str, node: &Node) -> Option<f64> {
 
 /// The weights that give each operation its share. Those of `mix` are relative, so the rest needs a weight too.
 fn mix(group: &Node, name: &str, weight: f64) -> Option<Json> {
-    let (own, Value::Map(entries)) = (operation(name)?, &group.value) else { return None };
+    let kind = operation(name)?;
+    let Value::Map(entries) = &group.value else { return None };
     if let Some(mix) = group.given("mix") {
-        return (share(own, mix.get(own)?)? == weight).then(|| mix.to_json());
+        return (share(kind, mix.get(kind)?)? == weight).then(|| mix.to_json());
     }
     let shares = entries.iter().filter_map(|entry| operation(&entry.name).zip(share(&entry.name, &entry.node)));
-    let mut mix = Json::from_iter(shares.chain([(own, weight)]));
+    let mut mix = Json::from_iter(shares.chain([(kind, weight)]));
     let total: f64 = mix.as_object()?.values().filter_map(Json::as_f64).sum();
     // Unless they are percentages, `"writes": 2` may as well be W.
     if weight > 1.0 || weight == 1.0 && ["read", "write"].contains(&name.trim_end_matches('s')) {
@@ -92,7 +95,8 @@ fn mix(group: &Node, name: &str, weight: f64) -> Option<Json> {
 /// The message for an unknown field of a group that counts operations, if no fragment is sure to say the same.
 pub(super) fn unclear_share(group: &Node, name: &str) -> Option<String> {
     operation(name)?;
-    mix(group, &name.to_lowercase(), share(name, group.get(name)?)?).is_none().then(|| {
-        "unknown field; the shares of operations are the weights of `mix`, and the replicas that must answer are `r` and `w`".into()
-    })
+    if mix(group, &name.to_lowercase(), share(name, group.get(name)?)?).is_some() {
+        return None;
+    }
+    Some("unknown field; the shares of operations are the weights of `mix`, and the replicas that must answer are `r` and `w`".into())
 }

@@ -51,7 +51,8 @@ impl Mend {
 
     /// The mended tree; `None` if the mend would overwrite something that the user wrote.
     pub fn applied_to(&self, tree: &Node, schema: &Json) -> Option<Node> {
-        let (mut tree, mut value) = (tree.clone(), self.value.clone());
+        let mut tree = tree.clone();
+        let mut value = self.value.clone();
         if self.from == self.to {
             *node_at_mut(&mut tree, &self.to)? = value;
             return Some(tree);
@@ -86,7 +87,8 @@ impl Mend {
     pub fn advice(&self, origin: &Origin, tree: &Node) -> String {
         let Some((name, above)) = self.to.split_last() else { return format!("write `{}`", fragment(&self.value)) };
         if matches!(origin, Origin::Command(_) | Origin::Point { .. }) {
-            let (mut path, mut value) = (self.to.join("."), &self.value);
+            let mut path = self.to.join(".");
+            let mut value = &self.value;
             // A whole list would replace the groups that are there.
             if let Value::List(groups) = &value.value
                 && let [group] = &groups[..]
@@ -100,7 +102,8 @@ impl Mend {
                 && let [only] = &entries[..]
                 && self.from != self.to
             {
-                (path, value) = (format!("{path}.{}", only.name), &only.node);
+                path = format!("{path}.{}", only.name);
+                value = &only.node;
             }
             let value = value.as_text().map_or_else(|| fragment(value), String::from);
             return format!("set `{path}` to `{value}`");
@@ -118,19 +121,19 @@ impl Mend {
     }
 }
 
-/// Adds `new` to `own`. Returns false if they contradict each other. An example gives way to anything, and
+/// Adds `new` to `existing`. Returns false if they contradict each other. An example gives way to anything, and
 /// anything to an override.
-fn merge(own: &mut Node, new: Node) -> bool {
+fn merge(existing: &mut Node, new: Node) -> bool {
     let is_override =
         matches!(new.origin, Origin::Command(_) | Origin::Point { .. }) && !matches!(new.value, Value::Map(_));
-    let gives_way = own.value == Value::Null || examples::is_example(own) || is_override;
+    let gives_way = existing.value == Value::Null || examples::is_example(existing) || is_override;
     // `"on"` and the bare name of a form stand for an object without fields.
-    if gives_way || own.as_text().is_some_and(|word| word == "on" || new.get(word).is_some()) {
-        *own = new;
+    if gives_way || existing.as_text().is_some_and(|word| word == "on" || new.get(word).is_some()) {
+        *existing = new;
         return true;
     }
-    match (&mut own.value, new.value) {
-        (Value::Number(own), Value::Number(new)) => *own == new,
+    match (&mut existing.value, new.value) {
+        (Value::Number(number), Value::Number(new)) => *number == new,
         (Value::List(list), Value::List(more)) => {
             list.extend(more);
             true

@@ -44,10 +44,11 @@ pub(super) fn explain(tree: &Node, schema: &Json, cx: &mut Errors) -> Option<Nod
     };
     let mut mender =
         Mender { schema, root: Shapes::new(schema, [schema]), tree: tree.clone(), mistakes, work: Cell::new(0) };
-    let (mut explained, mut unmended) = (Vec::new(), Vec::new());
+    let mut explained = Vec::new();
+    let mut unmended = Vec::new();
     // A field may only seem to be missing, because it has another name.
-    while let Some(mistake) = (mender.mistakes.iter().filter(|one| !unmended.contains(*one)))
-        .min_by_key(|one| matches!(one.kind, MistakeKind::MissingField(_)))
+    while let Some(mistake) = (mender.mistakes.iter().filter(|mistake| !unmended.contains(*mistake)))
+        .min_by_key(|mistake| matches!(mistake.kind, MistakeKind::MissingField(_)))
         .cloned()
     {
         match mender.mend(&mistake) {
@@ -60,13 +61,14 @@ pub(super) fn explain(tree: &Node, schema: &Json, cx: &mut Errors) -> Option<Nod
                     None => trial.mend.message(&mistake, &mender.tree),
                 };
                 explained.push((message, mistake));
-                (mender.tree, mender.mistakes) = (trial.tree, trial.mistakes);
+                mender.tree = trial.tree;
+                mender.mistakes = trial.mistakes;
             }
             None => unmended.push(mistake),
         }
     }
-    let left = mender.mistakes.iter().filter(|one| !mender.follows_from_another(one));
-    explained.extend(left.map(|one| (mender.with_example(one), one.clone())));
+    let left = mender.mistakes.iter().filter(|mistake| !mender.follows_from_another(mistake));
+    explained.extend(left.map(|mistake| (mender.with_example(mistake), mistake.clone())));
     sort::by_key(&mut explained, |(_, mistake)| match mistake.problem.origin {
         Origin::File { start, .. } => start,
         _ => u32::MAX,
@@ -90,7 +92,7 @@ impl Combinations {
     /// Records the errors of a combination that does not decode, unless earlier ones had them all.
     pub fn explain(&mut self, tree: &Node, schema: &Json, cx: &mut Errors) {
         let known = self.0.len();
-        self.0.extend(mistakes_of(tree).into_iter().map(|one| (one.problem.path, one.problem.message)));
+        self.0.extend(mistakes_of(tree).into_iter().map(|mistake| (mistake.problem.path, mistake.problem.message)));
         match self.0.len() - known {
             0 => {}
             new if known >= SHOWN_AT_MOST => cx.count_more(new),
@@ -152,7 +154,8 @@ impl Mender<'_> {
             _ if self.work.get() > WORK_MAX || self.about_short_form(mistake).is_some() => None,
             MistakeKind::UnknownField if not_modelled(name).is_some() => None,
             MistakeKind::UnknownField => {
-                let (object, shapes) = (node_at(&self.tree, above)?, self.root.at(above));
+                let object = node_at(&self.tree, above)?;
+                let shapes = self.root.at(above);
                 let replace =
                     |values: Vec<Node>| self.best(mistake, values.into_iter().map(|value| Mend::replace(above, value)));
                 let translated =
@@ -189,23 +192,29 @@ impl Mender<'_> {
         places.retain(|place| *place != mistake.steps);
         let to = |place: &[String], value| Mend { from: mistake.steps.clone(), to: place.into(), value };
         let as_axis = reshape::as_axis(&self.root, above, &name, &value);
-        let with_own_value = |place: &Vec<String>| {
+        if let Some(trial) = self.best(mistake, as_axis.map(|axis| to(&["sweep".into(), "axes".into()], axis))) {
+            return Some(trial);
+        }
+        for place in &places {
             let values = [value.clone()].into_iter().chain(reshape::variants(&value, &self.root.at(place)));
-            self.best(mistake, values.map(|value| to(place, value)))
-        };
-        let with_example = || {
-            let place = places.first().filter(|_| mistake.kind == MistakeKind::UnknownField)?;
-            let shapes = self.root.at(place);
-            let example = Some(examples::of(&shapes, place.last()?)).filter(|one| !examples::reverses(one, &value))?;
-            let trial = self.best(mistake, [to(place, example)])?;
-            Some(Trial {
-                example_of: Some(format!("`{}`{}", place.join(".").replace(places::MEMBER, "0"), choices(&shapes))),
-                ..trial
-            })
-        };
-        self.best(mistake, as_axis.map(|axis| to(&["sweep".into(), "axes".into()], axis)))
-            .or_else(|| places.iter().find_map(with_own_value))
-            .or_else(with_example)
+            if let Some(trial) = self.best(mistake, values.map(|value| to(place, value))) {
+                return Some(trial);
+            }
+        }
+
+        // The value fits nowhere, so the likeliest place gets an example.
+        let place = places.first()?;
+        if mistake.kind != MistakeKind::UnknownField {
+            return None;
+        }
+        let shapes = self.root.at(place);
+        let example =
+            Some(examples::of(&shapes, place.last()?)).filter(|example| !examples::reverses(example, &value))?;
+        let trial = self.best(mistake, [to(place, example)])?;
+        Some(Trial {
+            example_of: Some(format!("`{}`{}", place.join(".").replace(places::MEMBER, "0"), choices(&shapes))),
+            ..trial
+        })
     }
 
     /// The first mend that leaves its value without a mistake, or else the first that leaves only inner ones.
@@ -222,21 +231,19 @@ impl Mender<'_> {
 
     fn try_mend(&self, mistake: &Mistake, mend: Mend) -> Option<Trial> {
         self.work.set(self.work.get() + self.tree.value_count() + WORK_OF_DEFAULTS);
-        (self.work.get() <= WORK_MAX).then_some(())?;
+        if self.work.get() > WORK_MAX {
+            return None;
+        }
         if self.has_unknown_location(&mend) {
             return None;
         }
-        let (old, depth) = (node_at(&self.tree, &mend.from)?, mend.to.len());
+        let old = node_at(&self.tree, &mend.from)?;
+        let depth = mend.to.len();
         let mend = mend.nested(&self.tree, &self.root);
         let mut tree = mend.applied_to(&self.tree, self.schema)?;
         spelling::respell(&mut tree, self.schema);
         let mistakes = mistakes_of(&tree);
-        let is_known = |new: &Mistake| {
-            let is_it = |old: &Mistake| {
-                (&old.problem.origin, &old.problem.message) == (&new.problem.origin, &new.problem.message)
-            };
-            !is_it(mistake) && self.mistakes.iter().any(is_it)
-        };
+        let is_known = |new: &Mistake| !is_same(mistake, new) && self.mistakes.iter().any(|old| is_same(old, new));
         let has_inside = matches!(old.value, Value::Map(_) | Value::List(_));
         let is_inner = |new: &Mistake| match new.kind {
             MistakeKind::MissingField(_) => has_inside,
@@ -247,9 +254,12 @@ impl Mender<'_> {
                     && new.problem.origin != mistake.problem.origin
             }
         };
-        let new = Vec::from_iter(mistakes.iter().filter(|one| !is_known(one)));
+        let new = Vec::from_iter(mistakes.iter().filter(|mistake| !is_known(mistake)));
         let has_inner_mistakes = !new.is_empty();
-        new.into_iter().all(is_inner).then_some(Trial { mend, tree, mistakes, has_inner_mistakes, example_of: None })
+        if !new.into_iter().all(is_inner) {
+            return None;
+        }
+        Some(Trial { mend, tree, mistakes, has_inner_mistakes, example_of: None })
     }
 
     /// The names in the cluster, if that section decodes.
@@ -295,9 +305,10 @@ impl Mender<'_> {
         let written = node_at(&self.tree, &mistake.steps)?;
         let present = node_at(&self.tree, &place).filter(|node| !examples::is_example(node))?;
         let are_plain = [written, present].iter().all(|node| matches!(node.value, Value::Number(_) | Value::Text(_)));
-        are_plain.then(|| {
-            format!("unknown field; did you mean `{}`? That is already {}", place.join("."), present.to_json())
-        })
+        if !are_plain {
+            return None;
+        }
+        Some(format!("unknown field; did you mean `{}`? That is already {}", place.join("."), present.to_json()))
     }
 
     /// Whether a field is missing from an object that has an unknown one, which was probably meant as that field.
@@ -316,9 +327,10 @@ impl Mender<'_> {
         match &Vec::from_iter(mistake.steps.iter().map(String::as_str))[..] {
             ["expect", _] => {
                 let text = node_at(&self.tree, &mistake.steps)?.as_text()?;
-                Some(match text.contains(requirement::SIGN_STARTS) {
-                    true => requirement::parse(text).err()?.to_string(),
-                    false => r#"neither a property nor a bound, like "convergence" or "convergence.time < 20s""#.into(),
+                Some(if text.contains(requirement::SIGN_STARTS) {
+                    requirement::parse(text).err()?.to_string()
+                } else {
+                    r#"neither a property nor a bound, like "convergence" or "convergence.time < 20s""#.into()
                 })
             }
             ["expect", _, "window"] => Some(format!("{}; {WINDOWS}", mistake.problem.message)),
@@ -351,7 +363,8 @@ impl Mender<'_> {
 
     /// The message of a mistake that could not be mended.
     fn with_example(&self, mistake: &Mistake) -> String {
-        let (message, shapes) = (&mistake.problem.message, self.root.at(&mistake.steps));
+        let message = &mistake.problem.message;
+        let shapes = self.root.at(&mistake.steps);
         if let Some(advice) = self.idiom(mistake) {
             return format!("{}; {advice}", message.split("; ").next().unwrap_or_default());
         }
@@ -368,7 +381,8 @@ impl Mender<'_> {
                 if (shapes.has_type("object") || shapes.has_type("array")) && !shapes.has_type("integer") =>
             {
                 let mend = Mend::replace(&mistake.steps, examples::of(&shapes, name));
-                let fits = node_at(&self.tree, &mistake.steps).is_none_or(|own| !examples::reverses(&mend.value, own));
+                let fits =
+                    node_at(&self.tree, &mistake.steps).is_none_or(|node| !examples::reverses(&mend.value, node));
                 let advice = mend.advice(&mistake.problem.origin, &self.tree);
                 fits.then(|| format!("for example, {advice}{}", choices(&shapes)))
             }
@@ -378,4 +392,8 @@ impl Mender<'_> {
             example.map(|example| format!("{message}{} {example}", if message.ends_with('?') { " –" } else { ";" }));
         self.about_short_form(mistake).or(whole).unwrap_or_else(|| message.clone())
     }
+}
+
+fn is_same(old: &Mistake, new: &Mistake) -> bool {
+    old.problem.origin == new.problem.origin && old.problem.message == new.problem.message
 }

@@ -14,13 +14,15 @@ const CLOSED: [&str; 5] = ["script", "chaos", "failures", "expect", "show"];
 /// itself below it, synonyms and the name elsewhere, and last a similar spelling.
 pub(super) fn meant(root: &Shapes<'_>, above: &[String], name: &str) -> Vec<Vec<String>> {
     let is_closed = above.first().is_some_and(|section| CLOSED.contains(&section.as_str()));
-    let (absolute, relative): (Vec<&str>, Vec<&str>) = synonyms(name).partition(|own| own.starts_with('/'));
+    let (absolute, relative): (Vec<&str>, Vec<&str>) = synonyms(name).partition(|synonym| synonym.starts_with('/'));
     let search = |start: &[String], names: &[&str], depth| {
         let found = below(root.at(start), names, depth);
         Vec::from_iter(found.into_iter().map(|rest| [start, &rest].concat()))
     };
     let mut places = search(above, &[&[name], &relative[..]].concat(), 1);
-    places.extend(absolute.iter().filter(|_| !is_closed).map(|path| path[1..].split('.').map(String::from).collect()));
+    if !is_closed {
+        places.extend(absolute.iter().map(|path| path[1..].split('.').map(String::from).collect()));
+    }
     places.extend(search(above, &[name], 5));
     if let Some((_, outer)) = above.split_last() {
         places.extend(search(above, &relative, 2));
@@ -28,14 +30,22 @@ pub(super) fn meant(root: &Shapes<'_>, above: &[String], name: &str) -> Vec<Vec<
     }
     // What is said of one node is not meant for all.
     let is_of_a_node = above.len() > 2 && above[1] == "nodes";
-    for length in (usize::from(is_closed)..above.len()).rev().filter(|_| !is_of_a_node) {
-        let found = search(&above[..length], &[name], if is_closed { 1 } else { 3 });
-        // A name that many mechanisms have belongs to the one in which it stands.
-        let is_common = ["every", "mode", "window", "wait", "throttle", "count", "name"].contains(&name);
-        places.extend(found.into_iter().filter(|_| !is_common));
+    if !is_of_a_node {
+        for length in (usize::from(is_closed)..above.len()).rev() {
+            let found = search(&above[..length], &[name], if is_closed { 1 } else { 3 });
+            // A name that many mechanisms have belongs to the one in which it stands.
+            let is_common = ["every", "mode", "window", "wait", "throttle", "count", "name"].contains(&name);
+            if !is_common {
+                places.extend(found);
+            }
+        }
     }
     let similar = nearest(name, root.at(above).fields().map(|(field, _)| field.as_str()));
-    places.extend(similar.filter(|_| name.len() > 3).map(|field| [above, &[field.into()]].concat()));
+    if let Some(field) = similar
+        && name.len() > 3
+    {
+        places.push([above, &[field.into()]].concat());
+    }
     let mut seen = std::collections::BTreeSet::new();
     places.retain(|place| seen.insert(place.clone()));
     places
@@ -43,7 +53,8 @@ pub(super) fn meant(root: &Shapes<'_>, above: &[String], name: &str) -> Vec<Vec<
 
 /// The relative paths of the fields with one of these names, down to `depth` steps, the shortest first.
 fn below(start: Shapes<'_>, names: &[&str], depth: usize) -> Vec<Vec<String>> {
-    let (mut level, mut found) = (vec![(Vec::<String>::new(), start)], Vec::new());
+    let mut level = vec![(Vec::<String>::new(), start)];
+    let mut found = Vec::new();
     for _ in 0..depth {
         let mut next = Vec::new();
         for (path, shapes) in &level {
@@ -52,7 +63,9 @@ fn below(start: Shapes<'_>, names: &[&str], depth: usize) -> Vec<Vec<String>> {
             for (field, _) in shapes.fields().filter(|(field, _)| !CLOSED.contains(&field.as_str())) {
                 next.push((to(field), shapes.field(field)));
             }
-            next.extend(shapes.item(0).is("ClientGroup").then(|| (to(MEMBER), shapes.item(0))));
+            if shapes.item(0).is("ClientGroup") {
+                next.push((to(MEMBER), shapes.item(0)));
+            }
         }
         next.retain(|(_, shapes)| !shapes.types.iter().any(|name| name.starts_with("DistSpec")));
         level = next;

@@ -33,11 +33,11 @@ pub(super) fn variants(node: &Node, shapes: &Shapes<'_>) -> Vec<Node> {
         Value::Text(text) => {
             all.extend(words_meant(text, shapes.allowed_words()).map(|word| here(Value::Text(word.into()))));
             let is_location =
-                shapes.with("pattern").any(|pattern| pattern.as_str().is_some_and(|it| it.starts_with("^(region")));
+                shapes.with("pattern").any(|pattern| pattern.as_str().is_some_and(|text| text.starts_with("^(region")));
             if is_location {
                 all.extend(["region", "rack"].map(|prefix| here(Value::Text(format!("{prefix}:{text}")))));
             }
-            let form = shapes.field_name(text).filter(|_| shapes.is_choice());
+            let form = if shapes.is_choice() { shapes.field_name(text) } else { None };
             all.extend(form.map(|form| examples::of(&shapes.field(form), form).under(form)));
         }
         Value::Map(entries) => all.extend(of_object(node, entries, shapes)),
@@ -53,22 +53,29 @@ pub(super) fn variants(node: &Node, shapes: &Shapes<'_>) -> Vec<Node> {
 }
 
 fn of_object(node: &Node, entries: &[Entry], shapes: &Shapes<'_>) -> Vec<Node> {
-    let (mut all, member) = (Vec::new(), shapes.item(0));
-    let forms = || shapes.fields().map(|(form, _)| form.as_str()).filter(|_| shapes.is_choice());
+    let mut all = Vec::new();
+    let member = shapes.item(0);
+    let mut forms = Vec::new();
+    if shapes.is_choice() {
+        forms.extend(shapes.fields().map(|(form, _)| form.as_str()));
+    }
     if let [only] = entries {
-        all.extend(["constant", "fixed", "count"].contains(&only.name.as_str()).then(|| only.node.clone()));
-        let meant = words_meant(&only.name, forms()).chain(nearest(&only.name, forms()));
+        if ["constant", "fixed", "count"].contains(&only.name.as_str()) {
+            all.push(only.node.clone());
+        }
+        let meant = words_meant(&only.name, forms.iter().copied()).chain(nearest(&only.name, forms.iter().copied()));
         all.extend(meant.map(|form| only.node.clone().under(form)));
     }
     // An override has added a second form to that of the file.
     if let [first, last] = entries
         && matches!(first.origin, Origin::File { .. })
         && !matches!(last.origin, Origin::File { .. })
+        && shapes.is_choice()
     {
-        all.extend(shapes.is_choice().then(|| last.node.clone().under(&last.name)));
+        all.push(last.node.clone().under(&last.name));
     }
     let has_all = |form: &&str| entries.iter().all(|entry| shapes.field(form).field_name(&entry.name).is_some());
-    all.extend(forms().filter(has_all).map(|form| node.clone().under(form)));
+    all.extend(forms.iter().copied().filter(has_all).map(|form| node.clone().under(form)));
     let is_named_member =
         |entry: &Entry| matches!(entry.node.value, Value::Map(_)) && member.field_name(&entry.name).is_none();
     if member.field_name("name").is_some() && entries.iter().all(is_named_member) {
@@ -93,27 +100,32 @@ fn as_required_field(node: &Node, shapes: &Shapes<'_>) -> Option<Node> {
     let inner = if shapes.is_choice() { as_required_field(node, &shapes.field(name))? } else { node.clone() };
     let mut object = inner.under(name);
     examples::complete(&mut object, shapes);
-    Some(object).filter(|_| !matches!(name, "name" | "version" | "at"))
+    if !matches!(name, "name" | "version" | "at") { Some(object) } else { None }
 }
 
 /// A word as the inner field that allows it, or a quantity as one of the first fields of its object.
 fn as_optional_field(node: &Node, shapes: &Shapes<'_>) -> Vec<Node> {
-    let names = || shapes.fields().map(|(name, _)| name.as_str());
+    let names = shapes.fields().map(|(name, _)| name.as_str());
     match &node.value {
         _ if ["integer", "string"].iter().any(|kind| shapes.has_type(kind)) => Vec::new(),
         // The only weight of a mix would be all of it.
         _ if shapes.is("Mix") => Vec::new(),
         Value::Text(word) if word.starts_with(char::is_alphabetic) => {
-            let of_field = |name: &str| {
+            let mut variants = Vec::new();
+            for name in names {
                 let field = shapes.field(name);
                 let meant = words_meant(word, field.allowed_words()).next();
-                let meant = meant.map(|word| Node::new(Value::Text(word.into()), node.origin.clone()));
-                Some(meant.or_else(|| shapes.is_choice().then(|| as_optional_field(node, &field).pop())?)?.under(name))
-            };
-            names().filter_map(of_field).collect()
+                let value = match meant {
+                    Some(word) => Some(Node::new(Value::Text(word.into()), node.origin.clone())),
+                    None if shapes.is_choice() => as_optional_field(node, &field).pop(),
+                    None => None,
+                };
+                variants.extend(value.map(|value| value.under(name)));
+            }
+            variants
         }
         Value::Text(_) | Value::Number(_) if !shapes.is_choice() && shapes.with("required").next().is_none() => {
-            names().take(2).map(|name| node.clone().under(name)).collect()
+            names.take(2).map(|name| node.clone().under(name)).collect()
         }
         _ => Vec::new(),
     }
@@ -122,7 +134,9 @@ fn as_optional_field(node: &Node, shapes: &Shapes<'_>) -> Vec<Node> {
 /// The allowed words that are synonyms of `text`, or begin with it, as `cassandra-4.1` does with `cassandra`.
 fn words_meant<'a>(text: &str, allowed: impl Iterator<Item = &'a str>) -> impl Iterator<Item = &'a str> {
     let text = text.to_lowercase();
-    allowed.filter(move |word| synonyms(&text).any(|own| own == *word) || text.len() > 2 && word.starts_with(&text))
+    allowed.filter(move |word| {
+        synonyms(&text).any(|synonym| synonym == *word) || text.len() > 2 && word.starts_with(&text)
+    })
 }
 
 /// An object that names its form in a field, or has a field `enabled`, as this format writes it.
@@ -138,7 +152,7 @@ pub(super) fn untagged(node: &Node, shapes: &Shapes<'_>) -> Option<Node> {
         });
     }
     let (tag, text) = TAGS.iter().find_map(|tag| Some((tag, node.get(tag)?.as_text()?)))?;
-    let form = shapes.field_name(text).or_else(|| synonyms(text).find_map(|own| shapes.field_name(own)))?;
+    let form = shapes.field_name(text).or_else(|| synonyms(text).find_map(|synonym| shapes.field_name(synonym)))?;
     let (outer, inner) = without(tag).into_iter().partition(|entry| shapes.field_name(&entry.name).is_some());
     let mut outer = object(outer);
     outer.set_if_absent(form, object(inner));
@@ -149,7 +163,9 @@ pub(super) fn untagged(node: &Node, shapes: &Shapes<'_>) -> Option<Node> {
 pub(super) fn with_unit_of_name(name: &str, node: &Node) -> (String, Node) {
     let mut snake = String::new();
     for (before, letter) in " ".chars().chain(name.chars()).zip(name.chars().take(200)) {
-        snake.extend((before.is_lowercase() && letter.is_uppercase()).then_some('_'));
+        if before.is_lowercase() && letter.is_uppercase() {
+            snake.push('_');
+        }
         snake.push(if letter == '-' { '_' } else { letter.to_ascii_lowercase() });
     }
     for (suffix, unit) in
@@ -164,7 +180,9 @@ pub(super) fn with_unit_of_name(name: &str, node: &Node) -> (String, Node) {
 
 /// A list that stands directly in `sweep`, as the short form of an axis.
 pub(super) fn as_axis(root: &Shapes<'_>, above: &[String], name: &str, values: &Node) -> Option<Node> {
-    (above == ["sweep"] && matches!(values.value, Value::List(_))).then_some(())?;
+    if above != ["sweep"] || !matches!(values.value, Value::List(_)) {
+        return None;
+    }
     let elsewhere = || Some(places::meant(root, &[], name).first()?.join(".").replace(places::MEMBER, "0"));
     let path = long_path(name).contains('.').then(|| name.into()).or_else(elsewhere)?;
     Some(values.clone().under(&path))
@@ -177,8 +195,14 @@ pub(super) fn regions_with_nodes(tree: &Node, steps: &[String]) -> Option<Mend> 
     let regions = cluster.get("regions")?;
     let count = |region: &Json| region.as_u64().or(region["nodes"].as_u64());
     let counts: Vec<(Json, u64)> = match regions.to_json() {
-        Json::Object(all) => all.iter().map(|(name, one)| Some((json!(name), count(one)?))).collect::<Option<_>>()?,
-        all => all.as_array()?.iter().map(|one| Some((one["name"].clone(), count(one)?))).collect::<Option<_>>()?,
+        Json::Object(all) => {
+            all.iter().map(|(name, member)| Some((json!(name), count(member)?))).collect::<Option<_>>()?
+        }
+        all => all
+            .as_array()?
+            .iter()
+            .map(|member| Some((member["name"].clone(), count(member)?)))
+            .collect::<Option<_>>()?,
     };
     let mut value = json!({ "regions": Json::from_iter(counts.iter().map(|(name, _)| name.clone())) });
     // A count of nodes is dealt out to the regions evenly.

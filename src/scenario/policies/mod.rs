@@ -157,7 +157,8 @@ impl<T: ?Sized + 'static> Registry<T> {
 
     /// The policy for a run; `None` if there is none of this name.
     pub(super) fn plugin(&self, policy: &NamedPolicy) -> Option<Plugin<T>> {
-        let (new, given) = (Arc::clone(self.0.get(&policy.name.0)?), policy.parameters.clone());
+        let new = Arc::clone(self.0.get(&policy.name.0)?);
+        let given = policy.parameters.clone();
         Some(Plugin::new(&policy.name, &given.encode().to_string(), move || new(&mut Parameters::new(&given))))
     }
 }
@@ -181,13 +182,12 @@ impl Uses<'_> {
     ) {
         let Some(policy @ NamedPolicy { name, .. }) = policy else { return };
         let Some(new) = registry.0.get(&name.0) else {
-            let hint = match registry.0.is_empty() {
-                true => {
-                    "; this program has none for this field: run the program that registers it, or give its source \
+            let hint = if registry.0.is_empty() {
+                "; this program has none for this field: run the program that registers it, or give its source \
                          to the Python package as `policies`"
-                        .into()
-                }
-                false => suggestion(name, registry.names()),
+                    .into()
+            } else {
+                suggestion(name, registry.names())
             };
             return self.cx.error_in(self.tree, path, format!("unknown policy {:?}{hint}", name.0));
         };

@@ -72,7 +72,9 @@ impl Parameters {
         self.read.push(name.into());
         let mut cx = Errors::default();
         let value = T::decode(&self.given.get(name)?.encode_node(), &mut cx);
-        cx.problems().iter().for_each(|problem| self.reject(name, &problem.message));
+        for problem in cx.problems() {
+            self.reject(name, &problem.message);
+        }
         value
     }
 

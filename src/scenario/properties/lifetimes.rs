@@ -9,7 +9,10 @@ use crate::scenario::spec::*;
 impl Facts<'_> {
     /// Whether something with this lifetime can expire before the run ends.
     pub(super) fn outlives(&self, lifetime: Span) -> bool {
-        let Some(duration) = self.spec.duration.filter(|_| !self.is_endless) else { return true };
+        let Some(duration) = self.spec.duration else { return true };
+        if self.is_endless {
+            return true;
+        }
         let settle = self.spec.settle.0;
         let cool_down = self.drain_time_ns(duration).unwrap_or(u64::MAX).min(settle.saturating_add(DRAIN_LIMIT.0));
         lifetime.0 <= duration.0.saturating_add(cool_down.max(settle)).saturating_add(self.greatest_skew())
@@ -28,7 +31,7 @@ impl Facts<'_> {
     fn greatest_skew(&self) -> u64 {
         let by = |step: &Step| match &step.action {
             Action::Skew(skew) => {
-                skew.by.0.unsigned_abs().saturating_mul(step.repeat.as_ref().map_or(1, |it| it.times.into()))
+                skew.by.0.unsigned_abs().saturating_mul(step.repeat.as_ref().map_or(1, |repeat| repeat.times.into()))
             }
             _ => 0,
         };

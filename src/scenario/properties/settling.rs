@@ -62,9 +62,10 @@ impl Facts<'_> {
             self.script_or_chaos_does(|action| matches!(action, Action::Cut(_)), |chaos| chaos.cut != Mechanism::Off);
         let links =
             self.script_or_chaos_does(|action| matches!(action, Action::Link(_)), |chaos| chaos.link != Mechanism::Off);
-        match cuts || links || self.loses_messages() {
-            true => self.timing.longest_stall(cuts, self.spec.duration.unwrap_or(Span::MAX)),
-            false => Span::ZERO,
+        if cuts || links || self.loses_messages() {
+            self.timing.longest_stall(cuts, self.spec.duration.unwrap_or(Span::MAX))
+        } else {
+            Span::ZERO
         }
     }
 
@@ -80,10 +81,12 @@ impl Facts<'_> {
 
     /// The number of rounds that follow the last suspicion. A round that a fault has broken blocks others for `timeout`.
     fn rounds_after(&self, timeout: Span, every: Span) -> u64 {
-        let blocked = match () {
-            () if self.has_faults() => timeout.0.saturating_add(self.timing.distrust().0),
-            () if self.timing.may_answer_late() => self.timing.distrust().0,
-            () => 0,
+        let blocked = if self.has_faults() {
+            timeout.0.saturating_add(self.timing.distrust().0)
+        } else if self.timing.may_answer_late() {
+            self.timing.distrust().0
+        } else {
+            0
         };
         // The required numbers of rounds have a reserve of a tenth.
         let time = self.settling_time();
@@ -100,7 +103,7 @@ impl Facts<'_> {
         };
         self.timing.longest_request().is_some_and(|timeout| {
             let tries =
-                |group: &ClientGroup| group.all_tries_ns(group.timeout.0.map_or(timeout, |own| own.max(timeout)));
+                |group: &ClientGroup| group.all_tries_ns(group.timeout.0.map_or(timeout, |limit| limit.max(timeout)));
             let last = self.groups().map(tries).max().unwrap_or(0);
             self.settling_time() > last.saturating_add(timeout.0.saturating_mul(requests))
         })

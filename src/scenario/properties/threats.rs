@@ -117,23 +117,11 @@ impl Facts<'_> {
                 }) && self.demands.all().any(may_rest_on_hints)
             }
             HintsThrottled => hints.is_some_and(|hints| hints.throttle.is_some()),
-            FewHintScans => {
-                let scans = |hints: &Hints, every: Span| match hints.deliver {
-                    Deliver::Scan | Deliver::Recovery => HINT_SCANS,
-                    Deliver::SecondScan => HINT_SCANS + 1,
-                    // Requests keep arriving until the owner is trusted again, so one more idle period is allowed.
-                    Deliver::Idle(rule) => {
-                        HINT_SCANS
-                            + (rule.longest().map_or(Span::MAX, |wait| wait.min(Span::MAX)).0 + rule.idle.0)
-                                .div_ceil(every.0.max(1))
-                    }
-                };
-                let scans =
-                    |hints: &Hints, every: Span| scans(hints, every) + hints.flush_every.0.div_ceil(every.0.max(1));
-                hints.is_some_and(|it| {
-                    it.scan_every.is_none_or(|every| self.rounds_while_settling(Leg::Hint, every) < scans(it, every))
-                })
-            }
+            FewHintScans => hints.is_some_and(|hints| {
+                hints
+                    .scan_every
+                    .is_none_or(|every| self.rounds_while_settling(Leg::Hint, every) < scans_needed(hints, every))
+            }),
             HintsOfLeavers => {
                 hints.is_some()
                     && self.changes_membership()
@@ -152,7 +140,7 @@ impl Facts<'_> {
                 self.groups().any(|group| group.merge_policy.is_some())
                     || self
                         .operations()
-                        .any(|step| matches!(&step.action, Action::Update(it) if it.merge_policy.is_some()))
+                        .any(|step| matches!(&step.action, Action::Update(update) if update.merge_policy.is_some()))
             }
             Shedding => cluster.storage.queue.sheds(),
             ConnectionsStall => self.longest_stall() > Span::ZERO,
@@ -194,4 +182,20 @@ impl Facts<'_> {
             }
         }
     }
+}
+
+/// How many scans, one in `every`, deliver all hints.
+fn scans_needed(hints: &Hints, every: Span) -> u64 {
+    let until_flushed = hints.flush_every.0.div_ceil(every.0.max(1));
+    let until_delivered = match hints.deliver {
+        Deliver::Scan | Deliver::Recovery => HINT_SCANS,
+        Deliver::SecondScan => HINT_SCANS + 1,
+        // Requests keep arriving until the owner is trusted again, so one more idle period is allowed.
+        Deliver::Idle(rule) => {
+            HINT_SCANS
+                + (rule.longest().map_or(Span::MAX, |wait| wait.min(Span::MAX)).0 + rule.idle.0)
+                    .div_ceil(every.0.max(1))
+        }
+    };
+    until_flushed + until_delivered
 }

@@ -47,7 +47,10 @@ impl Facts<'_> {
     /// Whether two sequential writes may get the same timestamp. At least two client messages lie between their
     /// timestamps.
     pub(super) fn has_tied_timestamps(&self) -> bool {
-        let Some(timestamps) = self.timestamps().filter(|_| !self.has_lamport_clocks()) else { return false };
+        let Some(timestamps) = self.timestamps() else { return false };
+        if self.has_lamport_clocks() {
+            return false;
+        }
         let legs = [Leg::ClientRequest, Leg::ClientResponse];
         let is_scripted = |step: &Step| {
             let fates = step.action.operation().and_then(|operation| operation.legs.as_ref());

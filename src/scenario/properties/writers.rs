@@ -23,16 +23,20 @@ pub(super) fn contexts(facts: &Facts<'_>) -> Vec<ContextRule> {
 /// Whether the script sends a write to a key while the previous write to it may still be unanswered.
 pub(super) fn has_overlapping_writes(spec: &Spec, timeline: &Timeline<'_>) -> bool {
     let write = |(at, step): (usize, &Step)| {
-        let key = step.action.operation().filter(|_| is_write(&step.action))?.key.clone();
+        if !is_write(&step.action) {
+            return None;
+        }
+        let key = step.action.operation()?.key.clone();
         Some((key, timeline.begin(at).earliest, at))
     };
     let mut writes = Vec::from_iter(spec.script.iter().enumerate().filter_map(write));
     sort::ascending(&mut writes);
     let timeout = Timing::of(spec).longest_put().unwrap_or(Span::MAX);
     writes.windows(2).any(|pair| {
-        let ((key, _, one), (next_key, next_begins, next)) = (&pair[0], &pair[1]);
-        let has_ended = next_begins.saturating_sub(timeline.begin(*one).latest) >= timeout.0;
-        key == next_key && !has_ended && !timeline.waits_for(*next, *one)
+        let (key, _, write) = &pair[0];
+        let (next_key, next_begins, next) = &pair[1];
+        let has_ended = next_begins.saturating_sub(timeline.begin(*write).latest) >= timeout.0;
+        key == next_key && !has_ended && !timeline.waits_for(*next, *write)
     })
 }
 
@@ -100,7 +104,7 @@ impl Facts<'_> {
             || self.has_faults()
             || self.changes_membership();
         of_groups
-            .chain(scripted.map(|operation| operation.timeout.as_ref().is_none_or(|own| own.0.is_some())))
+            .chain(scripted.map(|operation| operation.timeout.as_ref().is_none_or(|timeout| timeout.0.is_some())))
             .any(|gives_up| gives_up || may_fail)
     }
 }

@@ -53,7 +53,7 @@ impl AxisUnit {
 }
 
 /// Whether two labels are the same text or equal quantities, as `10ms` and `0.01s` are.
-pub fn same_label(one: &str, other: &str) -> bool {
+pub fn same_label(left: &str, right: &str) -> bool {
     fn equal<T: PartialEq, E>(labels: [&str; 2], parse: impl Fn(&str) -> Result<T, E>) -> Option<bool> {
         Some(parse(labels[0]).ok()? == parse(labels[1]).ok()?)
     }
@@ -61,9 +61,9 @@ pub fn same_label(one: &str, other: &str) -> bool {
         let number = if label.ends_with('%') { parse_number(label).ok() } else { AxisUnit::None.number(label) };
         number.ok_or(())
     };
-    let labels = [one, other];
+    let labels = [left, right];
     // Whole numbers come first: seeds and tokens have more digits than a float.
-    one == other
+    left == right
         || equal(labels, str::parse::<u128>)
             .or_else(|| equal(labels, str::parse::<i128>))
             .or_else(|| equal(labels, number))
@@ -103,8 +103,8 @@ mod tests {
         let different = "1ms=1 1s=1/s 1kB=1KiB 1kB=1kB/s 1/s=1.000001/s 1%=1 off=Off inf=infinity =0 \
                          9007199254740992=9007199254740993 200d=17280000000000001ns";
         for (pairs, expected) in [(same, true), (different, false)] {
-            for (one, other) in pairs.split(' ').filter_map(|pair| pair.split_once('=')) {
-                assert_eq!([same_label(one, other), same_label(other, one)], [expected; 2], "{one} and {other}");
+            for (left, right) in pairs.split(' ').filter_map(|pair| pair.split_once('=')) {
+                assert_eq!([same_label(left, right), same_label(right, left)], [expected; 2], "{left} and {right}");
             }
         }
     }

@@ -29,7 +29,8 @@ pub(super) fn check(rules: &mut Rules<'_>) {
 }
 
 fn nodes(rules: &mut Rules<'_>) {
-    let (spec, name_table) = (rules.spec, rules.name_table);
+    let spec = rules.spec;
+    let name_table = rules.name_table;
     let (count, any_member) = match &spec.cluster.nodes {
         Nodes::Count(count) => (u64::from(*count), *count > 0),
         Nodes::List(list) => (
@@ -113,7 +114,8 @@ fn ring(rules: &mut Rules<'_>) {
         _ => (format!("{path}.partitions"), partitions.map(u64::from)),
     };
     if let Some(partitions) = partitions.filter(|partitions| *partitions < members) {
-        let (partitions, members) = (counted(partitions, "partition"), counted(members, "member"));
+        let partitions = counted(partitions, "partition");
+        let members = counted(members, "member");
         rules.fail(path, format!("{partitions} for {members} (allowed at least one for each)"));
     }
 }
@@ -201,7 +203,8 @@ fn replication(rules: &mut Rules<'_>) {
 
 /// Checks for hints that the file asks for or would need, but that no node can ever store.
 fn hints(rules: &mut Rules<'_>) {
-    let (spec, cluster) = (rules.spec, &rules.spec.cluster);
+    let spec = rules.spec;
+    let cluster = &rules.spec.cluster;
     let are_given = rules.tree.get("cluster").and_then(|cluster| cluster.get("hints")).is_some();
     let (.., is_strict) = weakest_quorum(rules.spec);
     let has_stand_ins = !is_strict || cluster.replication.stand_in_acks == Counting::Ignore;
@@ -260,11 +263,13 @@ fn mechanisms(rules: &mut Rules<'_>) {
     for (path, count) in [
         ("cluster.membership.fan_out", Some(cluster.membership.fan_out)),
         ("cluster.storage.workers", cluster.storage.workers.0),
-        ("cluster.storage.write_workers", cluster.storage.write_workers.as_ref().and_then(|own| own.0)),
+        ("cluster.storage.write_workers", cluster.storage.write_workers.as_ref().and_then(|workers| workers.0)),
         ("cluster.storage.buffer.count", cluster.storage.buffer.as_on().map(|buffer| buffer.count)),
         ("cluster.storage.cache.count", cluster.storage.cache.as_on().map(|cache| cache.count)),
     ] {
-        count.into_iter().for_each(|count| rules.positive(path, count));
+        if let Some(count) = count {
+            rules.positive(path, count);
+        }
     }
     if cluster.storage.write_workers.is_some() && cluster.storage.workers_per != WorkersPer::Stage {
         rules.fail(
@@ -320,7 +325,9 @@ fn periods_and_limits(rules: &mut Rules<'_>) {
         ("measure.load_window", Some(rules.spec.measure.load_window)),
     ];
     for (path, period) in periods {
-        period.into_iter().for_each(|period| rules.nonzero(path, period));
+        if let Some(period) = period {
+            rules.nonzero(path, period);
+        }
     }
     if let Some(ticks) = cluster.membership.handoff_ticks.as_on() {
         rules.positive("cluster.membership.handoff_ticks.partitions", ticks.partitions);
@@ -361,7 +368,9 @@ fn detector(rules: &mut Rules<'_>) {
             rules.nonzero("cluster.detector.phi.heartbeat_every", *heartbeat_every);
         }
         Detector::Ping { every, timeout, failures, announce_every } => {
-            announce_every.iter().for_each(|period| rules.nonzero("cluster.detector.ping.announce_every", *period));
+            if let Some(period) = announce_every {
+                rules.nonzero("cluster.detector.ping.announce_every", *period);
+            }
             rules.nonzero("cluster.detector.ping.every", *every);
             rules.nonzero("cluster.detector.ping.timeout", *timeout);
             rules.positive("cluster.detector.ping.failures", *failures);
@@ -378,17 +387,24 @@ pub(super) fn finite(rules: &mut Rules<'_>, path: &str, weights: impl Iterator<I
 }
 
 fn network(rules: &mut Rules<'_>) {
-    let (spec, name_table) = (rules.spec, rules.name_table);
+    let spec = rules.spec;
+    let name_table = rules.name_table;
     for (number, link) in spec.network.links.iter().enumerate() {
         let path = format!("network.links.{number}");
         for (at, end) in link.between.iter().flatten().enumerate() {
             rules.selector(&format!("{path}.between.{at}"), end, true);
         }
-        link.from.iter().for_each(|end| rules.selector(&format!("{path}.from"), end, true));
-        link.to.iter().for_each(|end| rules.selector(&format!("{path}.to"), end, true));
+        if let Some(end) = &link.from {
+            rules.selector(&format!("{path}.from"), end, true);
+        }
+        if let Some(end) = &link.to {
+            rules.selector(&format!("{path}.to"), end, true);
+        }
     }
     let is_given = spec.network.between_regions.is_some() || spec.network.round_trips.is_some();
-    if let Some((from, to)) = disconnected_regions(spec, name_table).filter(|_| !is_given) {
+    if let Some((from, to)) = disconnected_regions(spec, name_table)
+        && !is_given
+    {
         let is_single =
             |link: &Link| link.delay.is_some() && ends(link).any(|end| whole_regions(name_table, end).is_none());
         let (from, to) = (&name_table.regions[from], &name_table.regions[to]);
@@ -426,7 +442,9 @@ fn disconnected_regions(spec: &Spec, name_table: &NameTable) -> Option<(usize, u
         let Some([first, second]) = ends.as_deref() else { continue };
         for (&from, &to) in first.iter().flat_map(|from| second.iter().map(move |to| (from, to))) {
             wires.push((from, to));
-            wires.extend(link.between.is_some().then_some((to, from)));
+            if link.between.is_some() {
+                wires.push((to, from));
+            }
         }
     }
     // Each region is reached from the first one, and the first one from each.
@@ -440,7 +458,9 @@ fn disconnected_regions(spec: &Spec, name_table: &NameTable) -> Option<(usize, u
 fn unreachable_region(regions: usize, wires: impl Iterator<Item = (usize, usize)> + Clone) -> Option<usize> {
     let mut reached: Vec<bool> = (0..regions).map(|region| region == 0).collect();
     for _ in 0..regions {
-        wires.clone().for_each(|(from, to)| reached[to] |= reached[from]);
+        for (from, to) in wires.clone() {
+            reached[to] |= reached[from];
+        }
     }
     reached.iter().position(|reached| !reached)
 }

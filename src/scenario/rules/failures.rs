@@ -14,7 +14,7 @@ pub(super) fn check(rules: &mut Rules<'_>) {
     if entries.is_empty() {
         rules.fail("failures", "nothing fails: give `disk`, `machine`, `rack`, `region` or `burst`");
     }
-    if spec.cluster.data.zip(failures.data).is_some_and(|(one, other)| one != other) {
+    if spec.cluster.data.zip(failures.data).is_some_and(|(left, right)| left != right) {
         rules.fail("failures.data", "is another name of `cluster.data`, which has another value; keep one");
     }
     for entry in &entries {

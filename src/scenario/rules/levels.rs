@@ -18,12 +18,12 @@ pub(super) fn check(rules: &mut Rules<'_>) {
     if replication.per_region.is_some() && !per_region(rules) {
         return;
     }
-    let own = QuorumOverride {
+    let overrides = QuorumOverride {
         r: (None, replication.read_level),
         w: (None, replication.write_level),
         ..QuorumOverride::default()
     };
-    levels(rules, "cluster.replication", own);
+    levels(rules, "cluster.replication", overrides);
     overridden_in_vain(rules);
     for group in &spec.clients {
         levels(rules, &format!("clients.{}", group.name), QuorumOverride::of_group(group));
@@ -61,9 +61,12 @@ fn known_regions(rules: &mut Rules<'_>, path: &str, copies: &PerRegion) {
 /// Checks that a new replication factor has the same form as the old one, and is large enough for the quorums of
 /// operations.
 fn replicate(rules: &mut Rules<'_>, path: &str, new: &Replicate) {
-    let (spec, name_table) = (rules.spec, rules.name_table);
+    let spec = rules.spec;
+    let name_table = rules.name_table;
     let (n, per_region) = new.copies(&name_table.regions);
-    new.per_region.iter().for_each(|copies| known_regions(rules, &format!("{path}.per_region"), copies));
+    if let Some(copies) = &new.per_region {
+        known_regions(rules, &format!("{path}.per_region"), copies);
+    }
     let has_members = |(region, copies): (&String, &u32)| *copies > 0 && name_table.holders_in(region) > 0;
     let nodes = name_table.nodes.iter().filter(|node| node.capacity > 0.0).count();
     if !(1..=u8::MAX.into()).contains(&n) {
@@ -94,9 +97,12 @@ fn replicate(rules: &mut Rules<'_>, path: &str, new: &Replicate) {
 /// Checks the replication factors of regions. Returns whether consistency levels can be computed from them.
 fn per_region(rules: &mut Rules<'_>) -> bool {
     const PATH: &str = "cluster.replication.n.per_region";
-    let (replication, name_table) = (&rules.spec.cluster.replication, rules.name_table);
+    let replication = &rules.spec.cluster.replication;
+    let name_table = rules.name_table;
     let problems = rules.cx.problems().len();
-    replication.per_region.iter().for_each(|copies| known_regions(rules, PATH, copies));
+    if let Some(copies) = &replication.per_region {
+        known_regions(rules, PATH, copies);
+    }
     let mut placed = 0;
     for (region, copies) in name_table.regions.iter().zip(Replicas::of(rules.spec, name_table).per_region) {
         let holders = name_table.holders_in(region) as u64;
@@ -123,15 +129,15 @@ fn per_region(rules: &mut Rules<'_>) -> bool {
 }
 
 /// Checks the consistency levels that the cluster, a group or a step sets.
-fn levels(rules: &mut Rules<'_>, path: &str, own: QuorumOverride) {
+fn levels(rules: &mut Rules<'_>, path: &str, overrides: QuorumOverride) {
     let replicas = Replicas::of(rules.spec, rules.name_table);
-    if own.n.is_some() && !replicas.per_region.is_empty() {
+    if overrides.n.is_some() && !replicas.per_region.is_empty() {
         rules.fail(format!("{path}.n"), "cannot be used with `cluster.replication.n.per_region`");
     }
-    for (field, level) in [("r", own.r.1), ("w", own.w.1)] {
+    for (field, level) in [("r", overrides.r.1), ("w", overrides.w.1)] {
         let path = format!("{path}.{field}");
         for need in level.iter().flat_map(Level::needs) {
-            let room = max_answers(need, replicas.copies(own.n));
+            let room = max_answers(need, replicas.copies(overrides.n));
             let is_alone = level == Some(Level::of(Count::Number(1), Scope::HintsToo));
             let is_regional = replicas.per_region.is_empty() && rules.name_table.regions.len() > 1;
             match (need.of, need.count) {
@@ -155,14 +161,15 @@ fn levels(rules: &mut Rules<'_>, path: &str, own: QuorumOverride) {
 /// Checks the list of levels among which a policy chooses.
 fn listed(rules: &mut Rules<'_>, group: &ClientGroup) {
     let Some(choice) = &group.levels else { return };
-    let (path, own) = (format!("clients.{}.levels", group.name), QuorumOverride::of_group(group));
+    let path = format!("clients.{}.levels", group.name);
+    let overrides = QuorumOverride::of_group(group);
     let n = group.n.unwrap_or(rules.spec.cluster.replication.n);
-    for (field, list, fixed) in [("r", &choice.r, own.r), ("w", &choice.w, own.w)] {
+    for (field, list, fixed) in [("r", &choice.r, overrides.r), ("w", &choice.w, overrides.w)] {
         if list.is_some() && fixed != (None, None) {
             rules.notice(&format!("clients.{}.{field}", group.name), format!("has no effect beside `levels.{field}`"));
         }
         for &ListedLevel(count, level) in list.iter().flatten() {
-            let alone = QuorumOverride { n: own.n, ..QuorumOverride::default() };
+            let alone = QuorumOverride { n: overrides.n, ..QuorumOverride::default() };
             match count {
                 Some(count) if count > n => rules.fail(format!("{path}.{field}"), format!("{count} exceeds n {n}")),
                 Some(count) => rules.positive(format!("{path}.{field}"), count),
@@ -178,7 +185,8 @@ fn listed(rules: &mut Rules<'_>, group: &ClientGroup) {
 
 /// Checks the rules that concern the quorums of all operations together.
 fn demands(rules: &mut Rules<'_>) {
-    let (cluster, demands) = (&rules.spec.cluster, Demands::from_spec(rules.spec, rules.name_table));
+    let cluster = &rules.spec.cluster;
+    let demands = Demands::from_spec(rules.spec, rules.name_table);
     let holder = cluster.hints.as_on().map(|hints| hints.holder);
     if holder == Some(HintHolder::Coordinator) && demands.writes.iter().any(|write| write.quorum == Quorum::Sloppy) {
         rules.fail(
@@ -210,7 +218,8 @@ fn demands(rules: &mut Rules<'_>) {
 }
 
 fn driver(rules: &mut Rules<'_>, group: &ClientGroup) {
-    let (path, cluster) = (format!("clients.{}", group.name), &rules.spec.cluster);
+    let path = format!("clients.{}", group.name);
+    let cluster = &rules.spec.cluster;
     if let FailuresKnown::ByEffects(driver) = &group.failures_known {
         rules.nonzero(format!("{path}.failures_known.by_effects.reconnect"), driver.reconnect);
     }
@@ -233,7 +242,7 @@ fn driver(rules: &mut Rules<'_>, group: &ClientGroup) {
         rules.notice(&format!("{path}.routing"), "clients that coordinate keep no hints");
     }
     let replicas = Replicas::of(rules.spec, rules.name_table);
-    let mut answers = QuorumOverride::all_of_group(group).into_iter().flat_map(|own| replicas.answers(own));
+    let mut answers = QuorumOverride::all_of_group(group).into_iter().flat_map(|overrides| replicas.answers(overrides));
     let is_local = answers.any(|answers| answers.level.is_some_and(|level| level.has(Scope::Local)));
     if is_local && group.location == Location::Nowhere {
         rules.fail(format!("{path}.location"), "clients that coordinate at a local level must be in a region");
@@ -271,7 +280,9 @@ fn early_fault(rules: &mut Rules<'_>) {
     };
     let hedges = spec.cluster.reads.ask != Fanout::All && spec.clients.iter().any(|group| group.reads());
     let is_early = |step: &Step| step.action.may_last() && step.at.is_some_and(|at| at < every);
-    if let Some(number) = spec.script.iter().position(is_early).filter(|_| hedges) {
+    if let Some(number) = spec.script.iter().position(is_early)
+        && hedges
+    {
         let why = format!(
             "is before coordinators first compute the delay of speculative retry, at {every}, so reads wait longer than in a \
              cluster that has been running"
@@ -304,10 +315,10 @@ fn overridden_in_vain(rules: &mut Rules<'_>) {
         let is_axis = rules.spec.sweep.axes.iter().any(|axis| axis.path.as_ref() == Some(&path));
         let is_set = || paths::get(rules.tree, &path).is_some_and(|node| matches!(node.origin, Origin::Command(_)));
         if is_unused && (is_axis || is_set()) {
-            let own = format!("clients.{}.{field}", groups[0]);
+            let group_path = format!("clients.{}.{field}", groups[0]);
             rules.notice(
                 &path,
-                format!("every group of clients has its own `{field}`, and keeps it; set {own} instead"),
+                format!("every group of clients has its own `{field}`, and keeps it; set {group_path} instead"),
             );
         }
     }

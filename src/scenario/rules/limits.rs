@@ -76,7 +76,9 @@ pub(in crate::scenario) fn check_sessions(spec: &Spec, tree: &Node, cx: &mut Err
 /// If the parts add up to more than `most`, reports an error at the largest part.
 fn check_total(rules: &mut Rules<'_>, what: &str, most: u64, parts: Vec<(String, u32)>) {
     let total: u64 = parts.iter().map(|(_, count)| u64::from(*count)).sum();
-    if let Some((path, _)) = parts.into_iter().max_by_key(|(_, count)| *count).filter(|_| total > most) {
+    if let Some((path, _)) = parts.into_iter().max_by_key(|(_, count)| *count)
+        && total > most
+    {
         rules.fail(path, format!("{total} {what} (allowed at most {most})"));
     }
 }
@@ -84,7 +86,8 @@ fn check_total(rules: &mut Rules<'_>, what: &str, most: u64, parts: Vec<(String,
 fn ring(rules: &mut Rules<'_>) {
     let nodes = rules.name_table.nodes.len() as u64;
     let ring = &rules.spec.cluster.ring;
-    let (form, (tokens, partitions)) = (ring.form(), ring.counts());
+    let form = ring.form();
+    let (tokens, partitions) = ring.counts();
     if let Some(tokens) = tokens.map(|tokens| u64::from(tokens) * nodes).filter(|tokens| *tokens > PARTITIONS) {
         let message = format!("{tokens} tokens of {nodes} nodes (allowed at most {PARTITIONS})");
         rules.fail(format!("cluster.ring.{form}.per_node"), message);

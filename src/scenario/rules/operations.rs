@@ -116,15 +116,15 @@ fn shared_coordinator(rules: &mut Rules<'_>, group: &ClientGroup) {
 }
 
 /// Checks the quorum of a group or an operation. Values that it does not set are the cluster's.
-fn own_quorum(rules: &mut Rules<'_>, path: &str, own: QuorumOverride) {
-    if own.n.is_none() && own.r == (None, None) && own.w == (None, None) {
+fn own_quorum(rules: &mut Rules<'_>, path: &str, overrides: QuorumOverride) {
+    if overrides.n.is_none() && overrides.r == (None, None) && overrides.w == (None, None) {
         return;
     }
-    let longest = longest_list(rules, path, own.n);
+    let longest = longest_list(rules, path, overrides.n);
     let base = &rules.spec.cluster.replication;
-    let answers = Replicas::of(rules.spec, rules.name_table).answers(own);
+    let answers = Replicas::of(rules.spec, rules.name_table).answers(overrides);
     // Levels have rules of their own.
-    let [r, w] = [(own.r, answers[0]), (own.w, answers[1])]
+    let [r, w] = [(overrides.r, answers[0]), (overrides.w, answers[1])]
         .map(|((count, _), answers)| count.unwrap_or(answers.count.clamp(1, longest.max(1))));
     let before = rules.cx.problems().len();
     quorum(rules, path, longest, r, w);
@@ -137,7 +137,8 @@ fn own_quorum(rules: &mut Rules<'_>, path: &str, own: QuorumOverride) {
 
 /// The length of the preference list that operations with this `n` use. Reports an error if there are too few nodes.
 fn longest_list(rules: &mut Rules<'_>, path: &str, n: Option<u32>) -> u32 {
-    let (usual, holders) = (rules.spec.cluster.replication.n, rules.name_table.holders());
+    let usual = rules.spec.cluster.replication.n;
+    let holders = rules.name_table.holders();
     let longest = n.unwrap_or(usual);
     if longest > usual && longest as usize > holders {
         rules.fail(format!("{path}.n"), format!("{longest} is more than the {}", counted(holders, "member")));
@@ -228,7 +229,9 @@ fn estimate(rules: &mut Rules<'_>) {
             largest = Some((operations, format!("clients.{}.arrival.open.rate", group.name)));
         }
     }
-    if let Some((_, path)) = largest.filter(|_| total > MAX_OPERATIONS) {
+    if let Some((_, path)) = largest
+        && total > MAX_OPERATIONS
+    {
         rules.fail(
             path,
             format!("`duration` {duration} at this rate is about {total:.3e} operations (allowed at most 2^32)"),

@@ -78,7 +78,9 @@ fn step(rules: &mut Rules<'_>, number: usize) {
     match action {
         Action::Get(_) | Action::Put(_) | Action::Delete(_) | Action::Update(_) => operation(rules, &here, number),
         Action::Inspect(inspect) => {
-            inspect.node.iter().for_each(|node| rules.known(&format!("{here}.node"), node));
+            if let Some(node) = &inspect.node {
+                rules.known(&format!("{here}.node"), node);
+            }
         }
         Action::Crash(Crash { nodes, .. })
         | Action::Restart(NodesOnly { nodes })
@@ -89,27 +91,41 @@ fn step(rules: &mut Rules<'_>, number: usize) {
         | Action::Cleanup(NodesOnly { nodes }) => rules.selector(&format!("{here}.nodes"), nodes, false),
         Action::Skew(Skew { nodes, .. }) => rules.selector(&format!("{here}.nodes"), nodes, true),
         Action::Cut(Cut { between, from, to }) | Action::Link(LinkFault { between, from, to, .. }) => {
-            between.iter().for_each(|between| groups(rules, &here, between, matches!(action, Action::Cut(_))));
-            from.iter().for_each(|end| rules.selector(&format!("{here}.from"), end, true));
-            to.iter().for_each(|end| rules.selector(&format!("{here}.to"), end, true));
+            if let Some(between) = between {
+                groups(rules, &here, between, matches!(action, Action::Cut(_)));
+            }
+            if let Some(end) = from {
+                rules.selector(&format!("{here}.from"), end, true);
+            }
+            if let Some(end) = to {
+                rules.selector(&format!("{here}.to"), end, true);
+            }
         }
         Action::Join(admin) | Action::Leave(admin) => {
             rules.node(&format!("{here}.node"), &admin.node);
-            admin.via.iter().for_each(|via| rules.known(&format!("{here}.via"), via));
+            if let Some(via) = &admin.via {
+                rules.known(&format!("{here}.via"), via);
+            }
         }
         Action::Replace(replace) => {
             rules.node(&format!("{here}.node"), &replace.node);
             rules.node(&format!("{here}.with"), &replace.with);
-            replace.via.iter().for_each(|via| rules.known(&format!("{here}.via"), via));
+            if let Some(via) = &replace.via {
+                rules.known(&format!("{here}.via"), via);
+            }
         }
         Action::Repair(RepairRanges { nodes, with }) => {
             rules.selector(&format!("{here}.nodes"), nodes, false);
-            with.iter().for_each(|with| rules.selector(&format!("{here}.with"), with, false));
+            if let Some(with) = with {
+                rules.selector(&format!("{here}.with"), with, false);
+            }
         }
         Action::Replicate(_) | Action::Load(_) => {}
         Action::Run(run) => {
             rules.node(&format!("{here}.node"), &run.node);
-            run.with.iter().for_each(|with| rules.known(&format!("{here}.with"), with));
+            if let Some(with) = &run.with {
+                rules.known(&format!("{here}.with"), with);
+            }
         }
     }
     if let Some(after) = &step.after {
@@ -124,7 +140,9 @@ fn operation(rules: &mut Rules<'_>, here: &str, number: usize) {
     let Some(Operation { key, via, reaches, legs, context, .. }) = rules.spec.script[number].action.operation() else {
         return;
     };
-    via.iter().for_each(|via| rules.known(&format!("{here}.via"), via));
+    if let Some(via) = via {
+        rules.known(&format!("{here}.via"), via);
+    }
     for (number, node) in reaches.iter().flatten().enumerate() {
         rules.node(&format!("{here}.reaches.{number}"), node);
     }
@@ -137,7 +155,9 @@ fn operation(rules: &mut Rules<'_>, here: &str, number: usize) {
     }
     for (leg, fate) in legs.iter().flat_map(Map::iter) {
         if let LegFates::ByNode(nodes) = fate {
-            nodes.names().for_each(|node| rules.known(&format!("{here}.legs.{leg}.{node}"), node));
+            for node in nodes.names() {
+                rules.known(&format!("{here}.legs.{leg}.{node}"), node);
+            }
         }
     }
     let Some(PutContext::Step(name)) = context else { return };
@@ -206,7 +226,9 @@ fn expected_nodes(rules: &mut Rules<'_>, path: &str, expect: &StepExpect) {
             rules.node(&format!("{path}.{field}.{number}"), node);
         }
     }
-    expect.coordinator.iter().for_each(|node| rules.known(&format!("{path}.coordinator"), node));
+    if let Some(node) = &expect.coordinator {
+        rules.known(&format!("{path}.coordinator"), node);
+    }
     let context = expect.context.iter().flat_map(Map::names).map(|node| ("context", node));
     let holders = expect.holders.iter().flat_map(Map::names).map(|node| ("holders", node));
     let hints = expect.hints.iter().flat_map(Map::names).map(|node| ("hints", node));
@@ -220,7 +242,9 @@ fn expected_nodes(rules: &mut Rules<'_>, path: &str, expect: &StepExpect) {
     }
     for (number, version) in expect.versions.iter().flatten().enumerate() {
         let clock = version.clock.iter().flat_map(Map::names);
-        clock.for_each(|node| rules.known(&format!("{path}.versions.{number}.clock.{node}"), node));
+        for node in clock {
+            rules.known(&format!("{path}.versions.{number}.clock.{node}"), node);
+        }
         if let Some((node, _)) = version.dot.as_deref().and_then(|dot| dot.split_once(':')) {
             rules.node(&format!("{path}.versions.{number}.dot"), node);
         }
@@ -296,16 +320,22 @@ fn expectations(rules: &mut Rules<'_>) {
             ),
         ];
         for (path, window, client, node) in here {
-            window.into_iter().for_each(|window| known_window(rules, &format!("{path}.window"), window));
-            client
-                .into_iter()
-                .for_each(|client| rules.select(&format!("{path}.client"), &Select::Client(client.clone()), true));
-            node.into_iter().for_each(|node| rules.selector(&format!("{path}.node"), node, false));
+            if let Some(window) = window {
+                known_window(rules, &format!("{path}.window"), window);
+            }
+            if let Some(client) = client {
+                rules.select(&format!("{path}.client"), &Select::Client(client.clone()), true);
+            }
+            if let Some(node) = node {
+                rules.selector(&format!("{path}.node"), node, false);
+            }
         }
         if let Some(region) = &expectation.region {
             rules.select(&format!("{path}.region"), &Select::Region(region.clone()), false);
         }
-        if let Some(name) = expectation.step.as_ref().filter(|_| !spec.has_cases()) {
+        if let Some(name) = expectation.step.as_ref()
+            && !spec.has_cases()
+        {
             known_fault(rules, &format!("{path}.step"), name);
         }
     }
@@ -321,9 +351,10 @@ fn known_window(rules: &mut Rules<'_>, path: &str, name: &str) {
         return;
     }
     let endless = spec.script.iter().any(|step| step.name.as_deref() == Some(name));
-    let message = match endless {
-        true => format!("step {name:?} has no end, so it is not a window – give it `for`"),
-        false => format!("unknown window {name:?}{}", suggestion(name, known)),
+    let message = if endless {
+        format!("step {name:?} has no end, so it is not a window – give it `for`")
+    } else {
+        format!("unknown window {name:?}{}", suggestion(name, known))
     };
     rules.fail(path, message);
 }

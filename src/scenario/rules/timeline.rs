@@ -138,7 +138,8 @@ struct NodeState {
 /// member, or a leave that leaves too few members. Steps that wait for other steps, and random selectors, make the
 /// nodes that they touch uncertain.
 fn node_states(rules: &mut Rules<'_>) {
-    let (spec, name_table) = (rules.spec, rules.name_table);
+    let spec = rules.spec;
+    let name_table = rules.name_table;
     let mut node_states: Vec<NodeState> = name_table
         .nodes
         .iter()
@@ -166,7 +167,9 @@ fn node_states(rules: &mut Rules<'_>) {
             Action::Crash(Crash { nodes, .. }) | Action::Restart(NodesOnly { nodes })
                 if name_table.nodes_of(nodes).is_none() =>
             {
-                node_states.iter_mut().for_each(|state| state.uncertain = true);
+                for state in &mut node_states {
+                    state.uncertain = true;
+                }
             }
             Action::DiskError(_) => {
                 touched(rules, step).into_iter().for_each(|node| node_states[node].uncertain = true)
@@ -175,7 +178,8 @@ fn node_states(rules: &mut Rules<'_>) {
                 let until = step.for_.map(|length| Span(at.0.saturating_add(length.0)));
                 for node in name_table.nodes_of(nodes).into_iter().flatten() {
                     if let (Some((earlier, _)), false) = (node_states[node].down, node_states[node].uncertain) {
-                        let (name, earlier) = (&name_table.nodes[node].name, rules.step_name(earlier));
+                        let name = &name_table.nodes[node].name;
+                        let earlier = rules.step_name(earlier);
                         let message = format!("node {name:?} is already down, since step {earlier}");
                         rules.fail(format!("{path}.crash.nodes"), message);
                     }
@@ -193,7 +197,9 @@ fn node_states(rules: &mut Rules<'_>) {
             }
             Action::Join(admin) => {
                 membership(rules, &format!("{path}.join.node"), &admin.node, true, number, &mut node_states);
-                name_table.node(&admin.node).into_iter().for_each(|node| node_states[node].uncertain |= joins_may_fail);
+                if let Some(node) = name_table.node(&admin.node) {
+                    node_states[node].uncertain |= joins_may_fail;
+                }
             }
             Action::Leave(admin) => {
                 membership(rules, &format!("{path}.leave.node"), &admin.node, false, number, &mut node_states);
@@ -204,7 +210,22 @@ fn node_states(rules: &mut Rules<'_>) {
                 membership(rules, &format!("{path}.replace.node"), &replace.node, false, number, &mut node_states);
                 membership(rules, &format!("{path}.replace.with"), &replace.with, true, number, &mut node_states);
             }
-            _ => {}
+            Action::Get(_)
+            | Action::Put(_)
+            | Action::Delete(_)
+            | Action::Update(_)
+            | Action::Inspect(_)
+            | Action::Wipe(_)
+            | Action::Pause(_)
+            | Action::Slow(_)
+            | Action::Skew(_)
+            | Action::Cut(_)
+            | Action::Link(_)
+            | Action::Run(_)
+            | Action::Cleanup(_)
+            | Action::Repair(_)
+            | Action::Replicate(_)
+            | Action::Load(_) => {}
         }
     }
 }
@@ -231,7 +252,22 @@ fn touched(rules: &Rules<'_>, step: &Step) -> Vec<usize> {
         Action::Replace(replace) => {
             name_table.node(&replace.node).into_iter().chain(name_table.node(&replace.with)).collect()
         }
-        _ => Vec::new(),
+        Action::Get(_)
+        | Action::Put(_)
+        | Action::Delete(_)
+        | Action::Update(_)
+        | Action::Inspect(_)
+        | Action::Wipe(_)
+        | Action::Pause(_)
+        | Action::Slow(_)
+        | Action::Skew(_)
+        | Action::Cut(_)
+        | Action::Link(_)
+        | Action::Run(_)
+        | Action::Cleanup(_)
+        | Action::Repair(_)
+        | Action::Replicate(_)
+        | Action::Load(_) => Vec::new(),
     }
 }
 

@@ -151,16 +151,16 @@ impl Plotted {
     }
 
     fn parse(text: &str, window: Option<&str>, parts: &Parts) -> Result<Plotted, InputError> {
-        let mut own = Plotted::named(text, &parts.other_columns)?;
-        own.narrow.window = own.narrow.window.or(window.map(String::from)).filter(|name| name != "all");
-        match own.within(&Split::new()) {
+        let mut plotted = Plotted::named(text, &parts.other_columns)?;
+        plotted.narrow.window = plotted.narrow.window.or(window.map(String::from)).filter(|name| name != "all");
+        match plotted.within(&Split::new()) {
             Some(query) => check_parts(query.clone()).and_then(|()| parts.check(&query))?,
-            None if (Narrow { window: None, ..own.narrow.clone() }) != Narrow::default() => {
-                return Err(own.no_parts_error());
+            None if (Narrow { window: None, ..plotted.narrow.clone() }) != Narrow::default() => {
+                return Err(plotted.no_parts_error());
             }
             None => {}
         }
-        Ok(own)
+        Ok(plotted)
     }
 
     fn no_parts_error(&self) -> InputError {
@@ -241,7 +241,8 @@ impl CustomFigure {
         axes: &[(&str, usize)],
         parts: &Parts,
     ) -> Result<CustomFigure, OptionError> {
-        let (window, names) = (options.window.as_deref(), Vec::from_iter(axes.iter().map(|(name, _)| *name)));
+        let window = options.window.as_deref();
+        let names = Vec::from_iter(axes.iter().map(|(name, _)| *name));
         window.iter().try_for_each(|name| parts.check_window(name)).map_err(|error| ("window", error))?;
         let y = options.y.iter().map(|text| Plotted::parse(text, window, parts));
         let y: Vec<Plotted> = y.collect::<Result<_, _>>().map_err(|error| ("y", error))?;
@@ -264,7 +265,7 @@ impl CustomFigure {
             None => {
                 let free = axes.iter().rev().map(|(name, count)| (Dimension::Axis(name.to_string()), *count));
                 let longest =
-                    free.filter(|(axis, count)| *count > 1 && Some(axis) != by.as_ref()).max_by_key(|it| it.1);
+                    free.filter(|(axis, count)| *count > 1 && Some(axis) != by.as_ref()).max_by_key(|entry| entry.1);
                 let none = || {
                     InputError::new("no axis is left to draw against")
                         .hint("give `time`, `region`, `client`, `node` or `window`")
@@ -293,9 +294,13 @@ impl CustomFigure {
             figure.split(&dimension, parts).map_err(|error| ("x", error))?;
         }
         figure.by.clone().iter().try_for_each(|by| figure.split(by, parts)).map_err(|error| ("by", error))?;
-        figure.queries().iter().try_for_each(|one| query(&one.to_string()).map(drop)).map_err(|error| ("y", error))?;
+        figure
+            .queries()
+            .iter()
+            .try_for_each(|asked| query(&asked.to_string()).map(drop))
+            .map_err(|error| ("y", error))?;
         let has_parts = figure.x == Abscissa::Time || !figure.splits[0].is_empty();
-        if let Some(column) = figure.numbers().find(|one| has_parts && one.source == Source::Column) {
+        if let Some(column) = figure.numbers().find(|number| has_parts && number.source == Source::Column) {
             return Err(("y", column.no_parts_error()));
         }
         if figure.x == Abscissa::Time {
@@ -350,7 +355,7 @@ impl CustomFigure {
                 return Err(error.hint(format!("name some, as in `{} at {}`", self.y[0], parts.nodes[0])));
             }
             Dimension::Node
-                if self.queries().iter().any(|one| one.metric.is_of_balance() && !one.metric.needs_node()) =>
+                if self.queries().iter().any(|query| query.metric.is_of_balance() && !query.metric.needs_node()) =>
             {
                 return Err(InputError::new("a balance compares nodes, so one node has none")
                     .hint("draw their `load.share` or `stored.share`"));
@@ -361,10 +366,10 @@ impl CustomFigure {
         if values.is_empty() {
             return Err(InputError::new(format!("the scenario has no {none}")));
         }
-        let is_taken = |one: &Query| match dimension {
-            Dimension::Window => one.narrow.window.is_some(),
-            Dimension::Node => one.narrow.nodes.is_some(),
-            _ => one.narrow.client.is_some(),
+        let is_taken = |query: &Query| match dimension {
+            Dimension::Window => query.narrow.window.is_some(),
+            Dimension::Node => query.narrow.nodes.is_some(),
+            _ => query.narrow.client.is_some(),
         };
         if let Some(taken) = self.queries().into_iter().find(is_taken) {
             return Err(InputError::new(format!("`{taken}` cannot also be split by {}", dimension.name())));
@@ -381,7 +386,7 @@ impl CustomFigure {
 
     /// The queries of all numbers that the figure draws.
     pub fn queries(&self) -> Vec<Query> {
-        self.numbers().flat_map(|one| self.splits.iter().filter_map(|split| one.within(split))).collect()
+        self.numbers().flat_map(|number| self.splits.iter().filter_map(|split| number.within(split))).collect()
     }
 }
 
@@ -401,27 +406,27 @@ fn is_field(name: &str) -> bool {
 
 /// Whether the figure is one of distributions. Fails if its options do not suit that.
 fn has_distributions(y: &[Plotted], options: &FigureOptions) -> Result<bool, OptionError> {
-    let unit = |one: &Plotted| if let Source::Samples(of) = one.source { Some(of.p99().unit()) } else { None };
+    let unit = |plotted: &Plotted| if let Source::Samples(of) = plotted.source { Some(of.p99().unit()) } else { None };
     let x = options.x.as_ref().and_then(|x| Plotted::named(x, &[]).ok());
     let wrong = |option, reason: &str, hint: String| Err((option, InputError::new(reason).hint(hint)));
-    match y.iter().chain(&x).find(|one| unit(one).is_some()) {
+    match y.iter().chain(&x).find(|plotted| unit(plotted).is_some()) {
         None if options.tail => wrong(
             "tail",
             "only a distribution has a tail",
             "name one without a statistic, such as `get.latency`".into(),
         ),
         None => Ok(false),
-        Some(one) if options.x.is_some() => wrong(
+        Some(distribution) if options.x.is_some() => wrong(
             "x",
             "a distribution is drawn against its own values",
-            format!("use `by`, or a statistic such as `{}.p99`", one.column),
+            format!("use `by`, or a statistic such as `{}.p99`", distribution.column),
         ),
-        Some(one) if options.medians => wrong(
+        Some(distribution) if options.medians => wrong(
             "medians",
             "a distribution is of all runs together",
-            format!("name a statistic such as `{}.p99`", one.column),
+            format!("name a statistic such as `{}.p99`", distribution.column),
         ),
-        Some(one) if y.iter().any(|other| unit(other) != unit(one)) => {
+        Some(distribution) if y.iter().any(|other| unit(other) != unit(distribution)) => {
             wrong("y", "a distribution shares its figure only with others of its unit", "make two figures".into())
         }
         Some(_) => Ok(true),

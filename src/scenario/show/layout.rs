@@ -30,7 +30,7 @@ impl Layout {
     /// This layout, with what it leaves open taken from another.
     pub(crate) fn or(&self, other: &Layout) -> Layout {
         // A height was chosen for its width.
-        let height = self.height.or(other.height.filter(|_| self.width.is_none()));
+        let height = if self.width.is_none() { self.height.or(other.height) } else { self.height };
         Layout {
             width: self.width.or(other.width),
             height,
@@ -55,7 +55,8 @@ impl Layout {
             Sheet { width: self.width.unwrap_or(width), height, text, has_title: !no_title, has_text: keep_text };
         let in_mm = |width: &f64| width * sheet.scale() * 25.4 / 96.0;
         if !(text > 0.0 && WIDTHS.contains(&(sheet.width / sheet.scale()))) {
-            let (least, most) = (in_mm(WIDTHS.start()).ceil(), in_mm(WIDTHS.end()).floor());
+            let least = in_mm(WIDTHS.start()).ceil();
+            let most = in_mm(WIDTHS.end()).floor();
             return Err(InputError::new(format!("with this size of text it must be from {least}mm to {most}mm"))
                 .field("--width"));
         }

@@ -53,7 +53,9 @@ pub(crate) struct Shown {
 pub(super) type FieldProblem = (String, InputError);
 
 fn add(list: &mut Vec<Query>, query: Query) {
-    list.extend((!list.contains(&query)).then_some(query));
+    if !list.contains(&query) {
+        list.push(query);
+    }
 }
 
 /// Of a topic, only the numbers that can be recorded over time.
@@ -64,7 +66,9 @@ fn series_named(text: &str, parts: &Parts) -> Result<Vec<Query>, InputError> {
 
 fn parts_of(settings: &[Setting]) -> Parts {
     let mut parts = Parts::default();
-    settings.iter().for_each(|setting| parts.add(&setting.spec));
+    for setting in settings {
+        parts.add(&setting.spec);
+    }
     parts
 }
 
@@ -75,7 +79,8 @@ impl Shown {
     }
     /// Resolves the valid entries of `series` and `show`, and returns the errors of the others.
     pub(super) fn from_spec(base: &Spec, settings: &[Setting], source: &dyn Source) -> (Shown, Vec<FieldProblem>) {
-        let (mut shown, mut wrong) = (Shown::default(), Vec::new());
+        let mut shown = Shown::default();
+        let mut wrong = Vec::new();
         if settings.iter().any(|setting| (&setting.spec.series, &setting.spec.show) != (&base.series, &base.show)) {
             wrong.push(("sweep.axes".into(), InputError::new("an axis cannot vary `series` or `show`")));
         }
@@ -93,15 +98,15 @@ impl Shown {
         }
         shown.replaces_columns = !shown.columns.is_empty();
         let problem_of_defaults = base.show.as_ref().and_then(|show| check_defaults(show).err());
-        let show = base.show.iter().filter(|_| problem_of_defaults.is_none());
+        let show = if problem_of_defaults.is_none() { base.show.as_ref() } else { None };
         for (number, (show, figure)) in
-            show.flat_map(|show| show.figures.iter().map(move |one| (show, one))).enumerate()
+            show.into_iter().flat_map(|show| show.figures.iter().map(move |figure| (show, figure))).enumerate()
         {
             let is_table = FigureOptions::from_spec(figure, number).kind().is_ok_and(|kind| kind == Kind::Table);
             let figure = &show.completed(figure, is_table);
             let files = figure.reference.iter().flat_map(|all| all.as_slice());
             let added =
-                files.map(|one| reference(&one.file, source)).collect::<Result<_, _>>().and_then(|references| {
+                files.map(|file| reference(&file.file, source)).collect::<Result<_, _>>().and_then(|references| {
                     let mut options = FigureOptions { references, ..FigureOptions::from_spec(figure, number) };
                     options.name_axes(&axis_paths(base));
                     shown.add_figure(options, base, &parts, settings)
@@ -131,7 +136,8 @@ impl Shown {
     pub fn store(&mut self, query: &Query, parts: &Parts) {
         if !parts.stores(query) {
             add(&mut self.numbers, parts.stored_name(query));
-        } else if let Some(of) = query.metric.pooled_from().filter(|_| query.metric.quantile().is_some_and(|q| q < 1.0))
+        } else if let Some(of) = query.metric.pooled_from()
+            && query.metric.quantile().is_some_and(|q| q < 1.0)
             && !parts.stores_samples(query)
         {
             add(&mut self.pooled, Query { metric: of.p99(), ..parts.stored_name(query) });
@@ -141,10 +147,13 @@ impl Shown {
     fn add_series(&mut self, more: Vec<Query>, parts: &Parts, settings: &[Setting]) -> Result<(), InputError> {
         more.iter().try_for_each(check_series)?;
         let mut queries = self.series.clone();
-        more.into_iter().for_each(|query| add(&mut queries, query));
+        for query in more {
+            add(&mut queries, query);
+        }
         // For such series, a run keeps the loads or levels of all nodes until it ends.
-        let keeps_nodes =
-            |one: &Query| one.metric.is_of_balance() || one.metric.has_nodes() && one.metric.has_windows_on_request();
+        let keeps_nodes = |query: &Query| {
+            query.metric.is_of_balance() || query.metric.has_nodes() && query.metric.has_windows_on_request()
+        };
         let series = queries.len().max(if queries.iter().any(keeps_nodes) { parts.nodes.len() } else { 0 }) as u64;
         for Setting { spec, .. } in settings {
             let duration = spec.duration.ok_or_else(|| InputError::new("a series needs `duration`"))?;
@@ -255,16 +264,21 @@ fn check_options(options: &FigureOptions) -> Result<(), OptionError> {
             wrong("y", "a figure needs `y`, or `figure` with the name of a built-in one")
         }
         None if options.percentile.is_some() => wrong("percentile", "requires `figure`; `y` names its own percentile"),
-        own if built_in().any(|known| known.eq_ignore_ascii_case(&options.name) && Some(known) != own) => {
+        other if built_in().any(|known| known.eq_ignore_ascii_case(&options.name) && Some(known) != other) => {
             wrong("name", "a built-in figure has this name, and would lose its file")
         }
         _ if options.rename.iter().any(|rule| !rule.contains('=')) => wrong("rename", "needs the form OLD=NEW"),
         _ => Ok(()),
     }?;
     options.layout()?;
-    let formats = || FORMATS.into_iter().chain(TABLE_FORMATS.into_iter().filter(|_| is_table));
-    if let Some(format) = options.format.as_deref().filter(|own| formats().all(|known| known != *own)) {
-        return Err(("format", InputError::unknown("format", format, formats())));
+    let mut formats = Vec::from(FORMATS);
+    if is_table {
+        formats.extend(TABLE_FORMATS);
+    }
+    if let Some(format) = options.format.as_deref()
+        && !formats.contains(&format)
+    {
+        return Err(("format", InputError::unknown("format", format, formats)));
     }
     options.percentile.as_deref().map(percentile).transpose().map_err(|error| ("percentile", error))?;
     for (field, text) in [("x_axis", &options.x_axis), ("y_axis", &options.y_axis)] {
@@ -278,11 +292,12 @@ fn check_options(options: &FigureOptions) -> Result<(), OptionError> {
 
 fn check_point(base: &Spec, axis: &str, value: &str) -> Result<(), InputError> {
     let names = || base.sweep.axes.iter().map(|axis| &*axis.name);
-    let found = base.sweep.axes.iter().find(|one| Some(&*one.name) == axis_called(axis, names()));
+    let found = base.sweep.axes.iter().find(|known| Some(&*known.name) == axis_called(axis, names()));
     let found = found.ok_or_else(|| InputError::unknown("axis", axis, names().map(written_name)))?;
     let labels = Vec::from_iter(points_of(found).iter().map(|point| point.label()));
-    match labels.iter().any(|label| same_label(label, value)) {
-        true => Ok(()),
-        false => Err(InputError::unknown("point", value, labels.iter().map(String::as_str))),
+    if labels.iter().any(|label| same_label(label, value)) {
+        Ok(())
+    } else {
+        Err(InputError::unknown("point", value, labels.iter().map(String::as_str)))
     }
 }

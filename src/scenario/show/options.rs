@@ -80,12 +80,10 @@ impl FigureOptions {
             _ => return None,
         };
         let y = y.iter().map(ToString::to_string).collect();
-        (self.by.is_some() || self.window.is_some()).then(|| FigureOptions {
-            figure: None,
-            y,
-            tail: true,
-            ..self.clone()
-        })
+        if self.by.is_none() && self.window.is_none() {
+            return None;
+        }
+        Some(FigureOptions { figure: None, y, tail: true, ..self.clone() })
     }
 
     /// Puts the name of an axis wherever its path is given. `axes` has names and paths.
@@ -127,11 +125,6 @@ impl FigureOptions {
 
     /// `number` is the figure's index in `show.figures`.
     pub(super) fn from_spec(figure: &ShowFigure, number: usize) -> FigureOptions {
-        let list = |texts: &Option<OneOrMany<String>>| texts.as_ref().map_or(Vec::new(), |all| all.as_slice().to_vec());
-        let pairs = |conditions: &Option<Where>| {
-            let all = conditions.iter().flat_map(|all| all.iter());
-            all.flat_map(|(axis, values)| values.as_slice().iter().map(move |one| (axis.into(), one.label()))).collect()
-        };
         let mut options = FigureOptions {
             name: String::new(),
             figure: figure.figure.clone(),
@@ -162,8 +155,10 @@ impl FigureOptions {
             (None, Some(built_in), None) if options.only.is_empty() && options.by.is_none() => built_in.clone(),
             _ => format!("figure-{}", number + 1),
         };
-        let custom =
-            options.figure.as_ref().filter(|_| options.y.is_empty()).and_then(|figure| options.of_latencies(figure));
+        let custom = match &options.figure {
+            Some(figure) if options.y.is_empty() => options.of_latencies(figure),
+            _ => None,
+        };
         custom.unwrap_or(options)
     }
 }
@@ -258,7 +253,8 @@ impl AxisChange {
             return Ok(AxisChange { is_log, ..AxisChange::default() });
         }
         let (least, most) = limits.split_once("..").ok_or_else(wrong)?;
-        let limit = |text: &str| (!text.is_empty()).then(|| parse_number(text).map_err(|_| wrong())).transpose();
+        let limit =
+            |text: &str| if text.is_empty() { Ok(None) } else { parse_number(text).map(Some).map_err(|_| wrong()) };
         match (limit(least.trim())?, limit(most.trim())?) {
             (least, Some(most)) if least.unwrap_or(0.0) >= most => {
                 Err(InputError::new("the limits must rise").got(format!("{text:?}")))
@@ -272,4 +268,14 @@ impl AxisChange {
 pub(crate) fn no_window_error(figure: &str) -> InputError {
     InputError::new(format!("`{figure}` cannot be narrowed to a window"))
         .allowed(WINDOWED_FIGURES.join(", ") + ", and the figures of latency")
+}
+
+fn list(texts: &Option<OneOrMany<String>>) -> Vec<String> {
+    texts.as_ref().map_or(Vec::new(), |all| all.as_slice().to_vec())
+}
+
+/// Each axis with each of its values.
+fn pairs(conditions: &Option<Where>) -> Vec<(String, String)> {
+    let all = conditions.iter().flat_map(|all| all.iter());
+    all.flat_map(|(axis, values)| values.as_slice().iter().map(move |value| (axis.into(), value.label()))).collect()
 }

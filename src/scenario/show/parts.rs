@@ -52,7 +52,7 @@ fn join<'a>(known: &mut Vec<String>, names: impl IntoIterator<Item = &'a str>) {
     let was_empty = known.is_empty();
     // Settings mostly have the same names in the same order, and there may be many.
     for (at, name) in names.into_iter().enumerate() {
-        if was_empty || known.get(at).is_none_or(|own| own != name) && known.iter().all(|own| own != name) {
+        if was_empty || known.get(at).is_none_or(|listed| listed != name) && known.iter().all(|listed| listed != name) {
             known.push(name.into());
         }
     }
@@ -70,7 +70,7 @@ impl Parts {
         let named = || spec.script.iter().filter_map(|step| Some((step.name.as_deref()?, step)));
         join(&mut self.faults, named().filter(|(_, step)| step.action.disturbs()).map(|(name, _)| name));
         let (faults, others): (Vec<_>, Vec<_>) =
-            named().filter(|it| lasts(it.1)).partition(|it| it.1.action.may_last());
+            named().filter(|entry| lasts(entry.1)).partition(|entry| entry.1.action.may_last());
         join(&mut self.lasting_faults, faults.into_iter().map(|(name, _)| name));
         join(&mut self.other_windows, others.into_iter().map(|(name, _)| name).chain(spec.windows.names()));
         join(&mut self.own_windows, spec.windows.names());
@@ -88,20 +88,26 @@ impl Parts {
 
     /// Adds the windows that results have, for a scenario that this build cannot read.
     pub fn add_windows<'a>(&mut self, names: impl Iterator<Item = &'a str>) {
-        names.for_each(|name| join(&mut self.other_windows, [name]));
+        for name in names {
+            join(&mut self.other_windows, [name]);
+        }
     }
 
     /// The windows that a figure sets side by side.
     pub fn compared_windows(&self) -> Vec<String> {
         let during = if self.lasting_faults.is_empty() { vec!["during".into()] } else { self.lasting_faults.clone() };
         let phases = [vec!["before".into()], during, vec!["after".into()]].concat();
-        phases.into_iter().filter(|_| self.is_disturbed).chain(self.other_windows.clone()).collect()
+        if !self.is_disturbed {
+            return self.other_windows.clone();
+        }
+        phases.into_iter().chain(self.other_windows.clone()).collect()
     }
 
     pub fn check_window(&self, name: &str) -> Result<(), InputError> {
-        let phases = PHASES.into_iter().filter(|_| self.is_disturbed);
-        let own = self.lasting_faults.iter().chain(&self.other_windows).map(String::as_str);
-        known("window", name, &Vec::from_iter(["all", "settle"].into_iter().chain(phases).chain(own)))
+        let phases = if self.is_disturbed { &PHASES[..] } else { &[] };
+        let phases = phases.iter().copied();
+        let named = self.lasting_faults.iter().chain(&self.other_windows).map(String::as_str);
+        known("window", name, &Vec::from_iter(["all", "settle"].into_iter().chain(phases).chain(named)))
     }
 
     /// Fails if no setting has a part that the query names.
@@ -109,12 +115,12 @@ impl Parts {
         narrow.window.iter().try_for_each(|name| self.check_window(name))?;
         if let Some(name) = narrow.group() {
             known("group", name, &[&self.groups[..], &self.scripted].concat()).map_err(|error| {
-                match self.regions.iter().any(|region| region == name) {
-                    true => InputError::new(format!("{name:?} is a region")).hint(format!("write `of region:{name}`")),
-                    false if self.check_window(name).is_ok() => {
-                        InputError::new(format!("{name:?} is a window")).hint(format!("write `in {name}`"))
-                    }
-                    false => error,
+                if self.regions.iter().any(|region| region == name) {
+                    InputError::new(format!("{name:?} is a region")).hint(format!("write `of region:{name}`"))
+                } else if self.check_window(name).is_ok() {
+                    InputError::new(format!("{name:?} is a window")).hint(format!("write `in {name}`"))
+                } else {
+                    error
                 }
             })?;
         }
@@ -178,5 +184,5 @@ impl Parts {
 
 fn known(kind: &'static str, name: &str, all: &[impl AsRef<str>]) -> Result<(), InputError> {
     let names = || all.iter().map(AsRef::as_ref);
-    if names().any(|own| own == name) { Ok(()) } else { Err(InputError::unknown(kind, name, names())) }
+    if names().any(|known| known == name) { Ok(()) } else { Err(InputError::unknown(kind, name, names())) }
 }

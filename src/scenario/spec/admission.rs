@@ -24,12 +24,14 @@ impl AdmissionLimits {
     /// The longest time from a request's arrival to its reply, if it has `timeout` once it is admitted.
     pub(crate) fn longest_stay(&self, timeout: Option<Span>) -> Option<Span> {
         let may_wait = self.limit.0.is_some() && self.queue.0 != Some(0);
-        timeout.filter(|_| !may_wait).or(self.timeout.0)
+        if may_wait { self.timeout.0 } else { timeout.or(self.timeout.0) }
     }
 
     pub(crate) fn config(&self) -> RequestAdmission {
         let mut config = RequestAdmission::default();
-        (config.limit, config.queue, config.timeout) = (self.limit.0, self.queue.0, self.timeout.0);
+        config.limit = self.limit.0;
+        config.queue = self.queue.0;
+        config.timeout = self.timeout.0;
         config
     }
 }

@@ -68,14 +68,16 @@ impl Chaos {
         let named = Vec::from_iter(named.map(|class| format!("{class:?}"))).join(", ");
         // Whoever gives a class its fields may take them for a model of real failures.
         let has_fields =
-            Chaos::USUAL.iter().any(|class| chaos.get(class).is_some_and(|it| matches!(it.value, Value::Map(_))));
-        let (field, rates) = match has_fields {
-            true => ("faults", ". For real rates of failure, use `failures` and `dynamo-sim nines`"),
-            false => ("chaos", ""),
+            Chaos::USUAL.iter().any(|class| chaos.get(class).is_some_and(|node| matches!(node.value, Value::Map(_))));
+        let (field, rates) = if has_fields {
+            ("faults", ". For real rates of failure, use `failures` and `dynamo-sim nines`")
+        } else {
+            ("chaos", "")
         };
-        (!unnamed.is_empty()).then(|| {
-            format!("also on by default: {}; \"{field}\": [{named}] draws no others{rates}", unnamed.join(", "))
-        })
+        if unnamed.is_empty() {
+            return None;
+        }
+        Some(format!("also on by default: {}; \"{field}\": [{named}] draws no others{rates}", unnamed.join(", ")))
     }
 
     /// The classes of faults that are enabled.

@@ -55,7 +55,8 @@ impl Retries {
     fn rule(self) -> RetryRule {
         let budget =
             |&RetryBudget { ratio, burst }| Budget { deposit: (ratio * Budget::TOKEN as f64).round() as u64, burst };
-        let (backoff, budget) = (self.backoff.as_on().copied(), self.budget.as_on().map(budget));
+        let backoff = self.backoff.as_on().copied();
+        let budget = self.budget.as_on().map(budget);
         RetryRule { on: self.on, to: self.to, backoff, budget }
     }
 

@@ -136,8 +136,10 @@ impl FailureEntry<'_> {
 fn named<'a, T>(field: &str, members: Option<&'a OneOrMany<T>>) -> Vec<(String, &'a T)> {
     match members {
         None => Vec::new(),
-        Some(OneOrMany::One(one)) => vec![(field.into(), one)],
-        Some(OneOrMany::Many(many)) => many.iter().zip(0..).map(|(one, at)| (format!("{field}.{at}"), one)).collect(),
+        Some(OneOrMany::One(only)) => vec![(field.into(), only)],
+        Some(OneOrMany::Many(many)) => {
+            many.iter().zip(0..).map(|(member, at)| (format!("{field}.{at}"), member)).collect()
+        }
     }
 }
 
@@ -149,7 +151,8 @@ impl Failures {
     pub fn entries<'a>(&'a self) -> Vec<FailureEntry<'a>> {
         let mut all = Vec::new();
         let mut add = |name: &str, failure_domain, mtbf, afr, [back, replaced]: [Option<&'a DistSpec<Span>>; 2]| {
-            let (name, loses_disks) = (name.to_string(), replaced.is_some());
+            let name = name.to_string();
+            let loses_disks = replaced.is_some();
             all.extend(replaced.or(back).map(|wait| FailureEntry {
                 name,
                 failure_domain,
@@ -192,9 +195,16 @@ impl Failures {
     /// One action of each kind that the failures may become. They name no nodes.
     pub fn actions(&self) -> impl Iterator<Item = Action> {
         let crash = |disk| Action::Crash(Crash { nodes: Selector(Vec::new()), disk, announced: false, silent: false });
-        let replace = || Action::Replace(Replace { node: Name(String::new()), with: Name(String::new()), via: None });
-        let disk = self.loses_disks().then(|| crash(DiskFate::Lost));
-        let machine = self.entries().iter().any(|entry| !entry.loses_disks).then(|| crash(DiskFate::Kept));
-        [disk, machine, self.replaces().then(replace)].into_iter().flatten()
+        let mut actions = Vec::new();
+        if self.loses_disks() {
+            actions.push(crash(DiskFate::Lost));
+        }
+        if self.entries().iter().any(|entry| !entry.loses_disks) {
+            actions.push(crash(DiskFate::Kept));
+        }
+        if self.replaces() {
+            actions.push(Action::Replace(Replace { node: Name(String::new()), with: Name(String::new()), via: None }));
+        }
+        actions.into_iter()
     }
 }

@@ -44,7 +44,7 @@ impl ListedLevel {
     /// The consistency level as it is passed to a policy.
     pub fn name(self) -> ConsistencyLevel {
         let named = NAMED.iter().find(|(_, need)| self.1 == Some(Level::of(need.count, need.of)));
-        let count = self.0.filter(|_| self.1.is_none()).map(ConsistencyLevel::Count);
+        let count = if self.1.is_none() { self.0.map(ConsistencyLevel::Count) } else { None };
         count.or(named.map(|(name, _)| ConsistencyLevel::Named(name))).unwrap_or(UNNAMED)
     }
 }

@@ -160,7 +160,7 @@ impl Decode for Level {
     }
     fn encode(&self) -> Json {
         match self.needs().map(WrittenNeed).collect::<Vec<_>>() {
-            one if one.len() == 1 => one[0].encode(),
+            needs if needs.len() == 1 => needs[0].encode(),
             several => several.encode(),
         }
     }

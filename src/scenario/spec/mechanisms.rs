@@ -184,7 +184,7 @@ impl Decode for Deliver {
     fn encode(&self) -> serde_json::Value {
         match *self {
             Deliver::Idle(idle) => idle.encode(),
-            word => DELIVERIES.iter().find(|(_, it)| *it == word).map(|(word, _)| *word).into(),
+            word => DELIVERIES.iter().find(|(_, delivery)| *delivery == word).map(|(word, _)| *word).into(),
         }
     }
     fn schema(defs: &mut Definitions) -> serde_json::Value {
@@ -544,6 +544,6 @@ impl Storage {
 
     /// The workers that serve reads and those that serve writes, which are the same without stages. `None` is any number.
     pub(crate) fn workers_by_side(&self) -> [Option<u32>; 2] {
-        [self.workers.0, self.write_workers.as_ref().map_or(self.workers.0, |own| own.0)]
+        [self.workers.0, self.write_workers.as_ref().map_or(self.workers.0, |workers| workers.0)]
     }
 }

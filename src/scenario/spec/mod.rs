@@ -221,7 +221,7 @@ impl Decode for Digest {
         const ALLOWED: &str = "32 hexadecimal digits in quotes";
         from_text(node, cx, "not a digest", ALLOWED, |text| {
             let is_whole = text.len() == 32 && text.bytes().all(|byte| byte.is_ascii_hexdigit());
-            let digest = u128::from_str_radix(text, 16).ok().filter(|_| is_whole);
+            let digest = if is_whole { u128::from_str_radix(text, 16).ok() } else { None };
             digest.map(Digest).ok_or_else(|| format!("not a digest (got {}, allowed {ALLOWED})", node.brief()))
         })
     }

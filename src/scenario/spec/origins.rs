@@ -29,8 +29,8 @@ const OTHER_DELAYS: [&str; 5] =
 impl Spec {
     /// The origin that the scenario states for the value at a path, or for an object around it.
     pub(crate) fn origin_of(&self, path: &str) -> Option<ValueOrigin> {
-        let around = self.origins.iter().filter(|(own, _)| is_within(path, own));
-        around.max_by_key(|(own, _)| own.len()).map(|(_, origin)| *origin)
+        let around = self.origins.iter().filter(|(outer, _)| is_within(path, outer));
+        around.max_by_key(|(outer, _)| outer.len()).map(|(_, origin)| *origin)
     }
 
     /// The paths of the assumed delays, on which all latencies of a setting rest.
@@ -63,18 +63,21 @@ fn is_within(path: &str, outer: &str) -> bool {
 
 /// Removes the origins that an override of `path` outdates, so that its value counts as given.
 pub(crate) fn forget_origins(tree: &mut Node, path: &str) {
-    // Changing only the spread keeps the median, and so the origin.
-    let Some(Value::Map(entries)) = tree.get("origins").map(|node| &node.value).filter(|_| !path.ends_with(".sigma"))
-    else {
+    let Some(Value::Map(entries)) = tree.get("origins").map(|node| &node.value) else {
         return;
     };
+    // Changing only the spread keeps the median, and so the origin.
+    if path.ends_with(".sigma") {
+        return;
+    }
     let changed = path_lookup::canonical(tree, path);
     let mut kept = entries.clone();
     kept.retain(|entry| {
-        let own = path_lookup::canonical(tree, &entry.name);
+        let canonical = path_lookup::canonical(tree, &entry.name);
         // One given delay says nothing about the others of `network` or `cluster.storage`.
-        let has_several_delays = DEFAULTED_DELAYS.iter().any(|delay| *delay != own && is_within(delay, &own));
-        !(is_within(&own, &changed) || is_within(&changed, &own) && !has_several_delays)
+        let has_several_delays =
+            DEFAULTED_DELAYS.iter().any(|delay| *delay != canonical && is_within(delay, &canonical));
+        !(is_within(&canonical, &changed) || is_within(&changed, &canonical) && !has_several_delays)
     });
     if let Value::Map(fields) = &mut tree.value
         && let Some(origins) = fields.iter_mut().find(|field| field.name == "origins")
@@ -98,8 +101,8 @@ pub(super) fn check_origins(origins: &Map<ValueOrigin>, tree: &Node, cx: &mut Er
 impl Map<ValueOrigin> {
     /// Sets the origin of a path.
     pub(crate) fn set(&mut self, path: &str, origin: ValueOrigin) {
-        match self.0.iter_mut().find(|(own, _)| own == path) {
-            Some((_, own)) => *own = origin,
+        match self.0.iter_mut().find(|(known, _)| known == path) {
+            Some((_, stored)) => *stored = origin,
             None => self.0.push((path.into(), origin)),
         }
     }
@@ -137,8 +140,8 @@ mod tests {
         assert_eq!(with("network", r#"{ "within_region": "2ms" }"#), [""]);
         assert_eq!(with("network", "{}"), ["network.within_region"], "it is at its default");
         let points = r#"[{ "label": "best", "set": {} }, { "label": "b", "set": { "network.within_region": "2ms" } }]"#;
-        let [own, fits] = ["delay", "fit"].map(|name| format!(r#"[{{ "name": "{name}", "points": {points} }}]"#));
-        assert_eq!(with("sweep.axes", &own), ["network.within_region", ""]);
+        let [plain, fits] = ["delay", "fit"].map(|name| format!(r#"[{{ "name": "{name}", "points": {points} }}]"#));
+        assert_eq!(with("sweep.axes", &plain), ["network.within_region", ""]);
         assert_eq!(with("sweep.axes", &fits), ["network.within_region"; 2]);
     }
 

@@ -105,7 +105,10 @@ impl<T: Pluggable> Decode for OrPolicy<T> {
         T::absent().map(|value| OrPolicy(value, None))
     }
     fn encode(&self) -> Json {
-        self.1.as_ref().filter(|_| self.0 == T::WITH_POLICY).map_or_else(|| self.0.encode(), NamedPolicy::encode)
+        match &self.1 {
+            Some(policy) if self.0 == T::WITH_POLICY => policy.encode(),
+            _ => self.0.encode(),
+        }
     }
     fn schema(defs: &mut Definitions) -> Json {
         json!({ "oneOf": [T::schema(defs), NamedPolicy::schema(defs)] })

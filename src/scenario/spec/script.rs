@@ -215,17 +215,23 @@ impl Action {
     pub fn operation(&self) -> Option<Operation<'_>> {
         Some(match self {
             Action::Get(Get { key, via, r, read_level, n, quorum, timeout, reaches, legs }) => {
-                let (w, read_level, write_level) = (&None, *read_level, None);
+                let w = &None;
+                let read_level = *read_level;
+                let write_level = None;
                 Operation { key, via, n, r, w, read_level, write_level, quorum, timeout, reaches, legs, context: None }
             }
             Action::Put(Put { key, via, w, write_level, n, quorum, timeout, reaches, legs, context, .. })
             | Action::Delete(Delete { key, via, w, write_level, n, quorum, timeout, reaches, legs, context }) => {
-                let (r, read_level, write_level, context) = (&None, None, *write_level, Some(context));
+                let r = &None;
+                let read_level = None;
+                let write_level = *write_level;
+                let context = Some(context);
                 Operation { key, via, n, r, w, read_level, write_level, quorum, timeout, reaches, legs, context }
             }
             Action::Update(Update { key, via, r, w, read_level, write_level, timeout, n, quorum, legs, .. }) => {
                 let reaches = &None;
-                let (read_level, write_level) = (*read_level, *write_level);
+                let read_level = *read_level;
+                let write_level = *write_level;
                 Operation { key, via, n, r, w, read_level, write_level, quorum, timeout, reaches, legs, context: None }
             }
             _ => return None,
@@ -274,7 +280,8 @@ fn check_step(step: &Step, node: &Node, cx: &mut Errors) {
     let may_repeat = action.is_fault() || matches!(action, Action::Repair(_));
     misplaced("repeat", step.repeat.is_some() && !may_repeat, "only a fault or a repair can be repeated");
     let is_of_nodes = matches!(action, Action::Crash(_) | Action::Pause(_) | Action::Slow(_) | Action::DiskError(_));
-    let (takes_turns, is_wipe) = (step.in_turn.is_some(), matches!(action, Action::Wipe(_)));
+    let takes_turns = step.in_turn.is_some();
+    let is_wipe = matches!(action, Action::Wipe(_));
     let only = "only a crash, pause, slow, disk_error or wipe can take turns";
     misplaced("in_turn", takes_turns && !is_of_nodes && !is_wipe, only);
     misplaced("in_turn", takes_turns && is_of_nodes && step.for_.is_none(), "requires `for`, the length of a turn");

@@ -83,16 +83,16 @@ object! {
 impl Show {
     /// A figure with what it leaves open taken from here. A table has formats of its own, and the height of its rows.
     pub(crate) fn completed(&self, figure: &ShowFigure, is_table: bool) -> ShowFigure {
-        let own = figure.clone();
-        let of_drawing = |default: &Option<String>| default.clone().filter(|_| !is_table);
+        let written = figure.clone();
+        let of_drawing = |default: &Option<String>| if !is_table { default.clone() } else { None };
         ShowFigure {
-            width: own.width.or(self.width.clone()),
-            height: own.height.or(of_drawing(&self.height)),
-            font_size: own.font_size.or(self.font_size.clone()),
-            no_title: own.no_title.or(self.no_title),
-            text: own.text.or(self.text),
-            format: own.format.or(of_drawing(&self.format)),
-            ..own
+            width: written.width.or(self.width.clone()),
+            height: written.height.or(of_drawing(&self.height)),
+            font_size: written.font_size.or(self.font_size.clone()),
+            no_title: written.no_title.or(self.no_title),
+            text: written.text.or(self.text),
+            format: written.format.or(of_drawing(&self.format)),
+            ..written
         }
     }
 }

@@ -312,7 +312,7 @@ fn timeouts(run: &Measured, op: MetricOp) -> f64 {
 fn reads_time_out_at_coordinators(config: &RunConfig, run: &Measured) -> bool {
     let outwaits_coordinator = config.groups.iter().any(|group| {
         let coordinator = config.node.profiles[usize::from(group.profile.0)].timeout;
-        coordinator.is_some_and(|coordinator| group.timeout.is_none_or(|own| own > coordinator))
+        coordinator.is_some_and(|coordinator| group.timeout.is_none_or(|timeout| timeout > coordinator))
     });
     outwaits_coordinator && timeouts(run, MetricOp::Get) > 0.0
 }
@@ -480,7 +480,7 @@ impl Store {
         let row = |gap: &Gap| {
             let names = [(Cassandra41, "Cassandra"), (ScyllaDb6, "ScyllaDB"), (Riak3, "Riak")];
             let names: Vec<&str> =
-                names.iter().filter(|(store, _)| gap.stores.contains(store)).map(|it| it.1).collect();
+                names.iter().filter(|(store, _)| gap.stores.contains(store)).map(|entry| entry.1).collect();
             let notice = match gap.sign {
                 Sign::None => "",
                 Sign::Scenario(_) => "scenario",

@@ -101,7 +101,8 @@ impl Store {
 /// The tree with `store` replaced by that store's defaults; `None` if it names no store. The defaults get the source
 /// location of `store`.
 pub fn expanded(tree: &Node) -> Option<Node> {
-    let (store, origin) = (Store::from_tree(tree)?, &tree.get("store")?.origin);
+    let store = Store::from_tree(tree)?;
+    let origin = &tree.get("store")?.origin;
     let defaults = Node::from_json(store.shared_defaults(), origin);
     let mut tree = tree.clone();
     let Value::Map(entries) = &mut tree.value else { return None };
@@ -175,19 +176,19 @@ fn renew_hedge_at_each_timeout(cluster: &mut Node) -> Option<()> {
 
 /// Fills in the parts that a field's value omits. Objects are merged field by field; any other value from the file is
 /// kept.
-fn merge_defaults(own: &mut Node, default: &Node, field: &str) {
+fn merge_defaults(written: &mut Node, default: &Node, field: &str) {
     let defaults = if let Value::Map(defaults) = &default.value { &defaults[..] } else { &[] };
-    let form = defaults.first().filter(|_| CHOICES.contains(&field)).map(|form| form.name.as_str());
+    let form = if CHOICES.contains(&field) { defaults.first().map(|form| form.name.as_str()) } else { None };
     let is_bare = |text: &str| form.unwrap_or("on").eq_ignore_ascii_case(text) && !defaults.is_empty();
     // Such a store schedules no repairs by default. `"off"` only confirms that, so the store's settings still apply to
     // repair steps.
     if field == "anti_entropy" && default.get("every").and_then(Node::as_text) == Some("never") {
-        return merge_repair_defaults(own, default);
+        return merge_repair_defaults(written, default);
     }
-    match &mut own.value {
-        Value::Null => *own = default.clone(),
-        Value::Text(text) if is_bare(text) => *own = default.clone(),
-        Value::Bool(true) if is_bare("on") => *own = default.clone(),
+    match &mut written.value {
+        Value::Null => *written = default.clone(),
+        Value::Text(text) if is_bare(text) => *written = default.clone(),
+        Value::Bool(true) if is_bare("on") => *written = default.clone(),
         Value::Map(entries) if form.is_none_or(|form| entries.iter().any(|entry| entry.name == form)) => {
             // A number of partitions for each node excludes one for the ring.
             let has_partitions = entries.iter().any(|entry| entry.name == "per_node");
@@ -205,20 +206,20 @@ fn merge_defaults(own: &mut Node, default: &Node, field: &str) {
 
 /// Fills in the anti-entropy defaults of a store without scheduled repairs. A file that switches repairs on does not
 /// inherit the store's `every`.
-fn merge_repair_defaults(own: &mut Node, default: &Node) {
+fn merge_repair_defaults(written: &mut Node, default: &Node) {
     let is = |word: &str, flag| {
-        own.as_text().is_some_and(|text| text.eq_ignore_ascii_case(word)) || own.value == Value::Bool(flag)
+        written.as_text().is_some_and(|text| text.eq_ignore_ascii_case(word)) || written.value == Value::Bool(flag)
     };
-    if own.value == Value::Null || is("off", false) {
-        *own = default.clone();
+    if written.value == Value::Null || is("off", false) {
+        *written = default.clone();
         return;
     }
     if is("on", true) {
-        own.value = Value::Map(Vec::new());
+        written.value = Value::Map(Vec::new());
     }
     let mut rest = default.clone();
     if let Value::Map(entries) = &mut rest.value {
         entries.retain(|entry| entry.name != "every");
     }
-    merge_defaults(own, &rest, "anti_entropy");
+    merge_defaults(written, &rest, "anti_entropy");
 }

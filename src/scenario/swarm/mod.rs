@@ -171,7 +171,10 @@ impl<'a> Swarm<'a> {
 
     /// The notice about classes of faults that the file does not name. The draws name them all, so a drawn scenario lacks it.
     pub(crate) fn unnamed_classes(&self) -> Option<String> {
-        let notice = Chaos::unnamed_classes(&self.draft.tree).filter(|_| self.additions == Additions::Chaos)?;
+        let notice = Chaos::unnamed_classes(&self.draft.tree)?;
+        if self.additions != Additions::Chaos {
+            return None;
+        }
         (!self.is_built_in).then(|| format!("chaos: {notice}"))
     }
 
@@ -262,11 +265,14 @@ impl<'a> Swarm<'a> {
     /// A setting that was decoded for another seed, with the draws of this one.
     pub(crate) fn redrawn<'s>(&self, other: &'s Spec, seed: u64) -> Cow<'s, Spec> {
         let mut spec = Cow::Borrowed(other);
-        if let Some(own) =
-            self.chaos.as_ref().filter(|_| self.additions == Additions::Chaos && !self.decodes_each_seed())
+        if let Some(written) = self.chaos.as_ref()
+            && self.additions == Additions::Chaos
+            && !self.decodes_each_seed()
             && let Some(chaos) = &mut spec.to_mut().chaos
         {
-            self.draw_chaos(&Draws::new(seed, self.chaos_for), own).iter().for_each(|drawn| drawn.apply(chaos));
+            for drawn in &self.draw_chaos(&Draws::new(seed, self.chaos_for), written) {
+                drawn.apply(chaos);
+            }
         }
         spec
     }
@@ -294,7 +300,7 @@ impl<'a> Swarm<'a> {
 
     /// Whether the command line has set this path, one above it or one below it.
     fn is_set(&self, path: &str) -> bool {
-        let above = |one: &str, other: &str| other.strip_prefix(one).is_some_and(|rest| rest.starts_with('.'));
+        let above = |outer: &str, inner: &str| inner.strip_prefix(outer).is_some_and(|rest| rest.starts_with('.'));
         self.overrides.iter().any(|(set, _)| set == path || above(set, path) || above(path, set))
     }
 
@@ -364,10 +370,10 @@ mod tests {
         let source = Memory::new("x.json", &FILE.replace("CHAOS", chaos));
         let swarm = swarm_of(&source);
         assert!(!swarm.has_added_chaos());
-        let (one, other) = (swarm.drawn(1), swarm.drawn(2));
-        assert_eq!(one, swarm.drawn(1), "a seed draws one thing");
-        assert_ne!(one, other);
-        let paths: Vec<&str> = one.iter().map(|(path, _)| path.as_str()).collect();
+        let (left, right) = (swarm.drawn(1), swarm.drawn(2));
+        assert_eq!(left, swarm.drawn(1), "a seed draws one thing");
+        assert_ne!(left, right);
+        let paths: Vec<&str> = left.iter().map(|(path, _)| path.as_str()).collect();
         assert!(paths.contains(&"chaos.crash.for") && paths.contains(&"chaos.wipe.every"), "{paths:?}");
         assert!(!paths.contains(&"chaos.crash.every"), "the file says that");
         assert!(paths.iter().all(|path| !path.starts_with("chaos.cut") && path.starts_with("chaos.")), "{paths:?}");
@@ -393,7 +399,7 @@ mod tests {
             for seed in 2..8 {
                 let decoded = swarm.loaded(seed).unwrap().settings;
                 assert_eq!(decoded.len(), first.len());
-                for (first, decoded) in first.iter().zip(&decoded).map(|(one, other)| (&one.spec, &other.spec)) {
+                for (first, decoded) in first.iter().zip(&decoded).map(|(left, right)| (&left.spec, &right.spec)) {
                     assert_eq!(*swarm.redrawn(first, seed), *decoded, "{case}, {seed}");
                     assert_ne!(first, decoded);
                     let (before, now) = (first.guarantees(), decoded.guarantees());

@@ -75,14 +75,12 @@ pub(super) fn draw_cluster(draws: &mut Draws) {
             (8, Detector::Perfect),
         ],
     );
-    let gossip = |mode| Membership { mode, ..defaults() };
     let modes = [(4, GossipMode::PushPull), (1, GossipMode::Push), (1, GossipMode::Pull)];
-    draws.pick("cluster.membership", &modes.map(|(weight, mode)| (weight, gossip(mode))));
+    draws.pick("cluster.membership", &modes.map(|(weight, mode)| (weight, Membership { mode, ..defaults() })));
     let kept = Deletes::kept_for;
     draws.pick("cluster.deletes", &[(7, kept(None)), (2, kept(Some(Span::from_secs(10)))), (1, Deletes::Remove)]);
     let plain: Storage = defaults();
-    let slow = |read, write| Storage { read, write, ..plain.clone() };
-    let times = slow(exponential(Span::from_ms(1)), exponential(Span::from_ms(2)));
+    let times = Storage { read: exponential(Span::from_ms(1)), write: exponential(Span::from_ms(2)), ..plain.clone() };
     let flushes_late = Storage { flush: Flush::Every(Span::from_ms(500)), ..plain.clone() };
     let buffer = Mechanism::On(Buffer { count: 10, ..defaults() });
     let buffered = Storage { write: DistSpec::Constant(Span::from_ms(2)), buffer, ..plain.clone() };
@@ -214,7 +212,8 @@ pub(super) fn draw_classes(draws: &mut Draws) {
     let [crash, _, _, cut, _] = ["crash", "pause", "slow", "cut", "link"]
         .map(|class| draws.pick(&format!("chaos.{class}"), &[(1, ON), (1, OFF)]).as_on().is_some());
     if cut {
-        let (nodes, everybody) = (Selector(vec![Select::All]), Selector(vec![Select::All, Select::Clients]));
+        let nodes = Selector(vec![Select::All]);
+        let everybody = Selector(vec![Select::All, Select::Clients]);
         draws.pick("chaos.cut.among", &[(3, nodes), (1, everybody)]);
     }
     draws.pick("chaos.skew", &[(1, ON), (3, OFF)]);
@@ -230,9 +229,10 @@ pub(super) fn draw_classes(draws: &mut Draws) {
     }
     if crash {
         let disk = |kept, tail_lost, lost| DiskWeights { kept, tail_lost, lost };
-        let disks = match loses_data {
-            true => [(2, disk(2.0, 2.0, 1.0)), (1, disk(1.0, 0.0, 1.0))],
-            false => [(2, disk(1.0, 0.0, 0.0)), (1, disk(1.0, 1.0, 0.0))],
+        let disks = if loses_data {
+            [(2, disk(2.0, 2.0, 1.0)), (1, disk(1.0, 0.0, 1.0))]
+        } else {
+            [(2, disk(1.0, 0.0, 0.0)), (1, disk(1.0, 1.0, 0.0))]
         };
         draws.pick("chaos.crash.disk", &disks);
         // A process that restarts immediately receives responses to the requests of its previous incarnation.

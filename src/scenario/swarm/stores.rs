@@ -85,7 +85,9 @@ pub(super) fn draw_for(draws: &mut Draws, store: Store) {
         _ => false,
     };
     draws.drawn.retain(|(path, _)| !is_the_stores(path));
-    ["cluster.ring", "cluster.versioning", "cluster.hints"].into_iter().for_each(|path| put(draws, path, Json::Null));
+    for path in ["cluster.ring", "cluster.versioning", "cluster.hints"] {
+        put(draws, path, Json::Null);
+    }
     if defaults["cluster"]["replication"]["quorum"] == "sloppy" {
         draw_owners(draws);
         // Riak's fallback nodes hand off their data late.

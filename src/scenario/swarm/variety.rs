@@ -13,7 +13,7 @@ use crate::scenario::json::Node;
 /// Sets a path to one of `values` in `percent` per cent of the seeds. Returns whether it did.
 fn vary(draws: &mut Draws, percent: u64, path: &str, values: Json) -> bool {
     let mut stream = draws.stream(&format!("variety.{path}"));
-    let values = values.as_array().filter(|_| stream.below(100) < percent);
+    let values = if stream.below(100) < percent { values.as_array() } else { None };
     values.map(|values| put(draws, path, values[stream.below(values.len() as u64) as usize].clone())).is_some()
 }
 

@@ -121,7 +121,8 @@ impl Sizes {
     fn needed(&self, group: &Group<'_>, part: &Range<u64>) -> f64 {
         let keys =
             |rate: f64, each: f64| (rate * self.seconds / self.sample / each).min(KEYS_WANTED).max(self.keys_min);
-        let (of_operations, of_keys) = (group.share(part), (part.end - part.start) as f64 / group.count as f64);
+        let of_operations = group.share(part);
+        let of_keys = (part.end - part.start) as f64 / group.count as f64;
         let if_hot = keys(group.operation_rate, OPERATIONS_OF_HOT_KEY) * of_operations;
         if_hot.max(keys(group.write_rate, WRITES_PER_KEY) * of_operations.min(of_keys))
     }
@@ -151,7 +152,9 @@ impl KeySample {
             if simulated > 0.0 {
                 keys.add(Stratum::default(), cold.round() as u64, simulated as u64);
                 let count = keys.count() - first;
-                keys.groups[group.number].iter_mut().for_each(|own| own.count = count);
+                if let Some(sampled) = &mut keys.groups[group.number] {
+                    sampled.count = count;
+                }
             }
         }
         keys
@@ -164,10 +167,14 @@ impl KeySample {
 
     /// Adds the keys that the groups of one prefix use.
     fn add_used(&mut self, groups: &[Group<'_>], sizes: &Sizes) {
-        let (first_stratum, first_key, mut start) = (self.strata.len(), self.count(), 0);
+        let first_stratum = self.strata.len();
+        let first_key = self.count();
+        let mut start = 0;
         for end in groups.iter().flat_map(Group::boundaries).collect::<BTreeSet<u64>>() {
-            let (part, real) = (start..end, (end - start) as f64);
-            let (mut stratum, mut simulated) = (Stratum::default(), real / sizes.sample);
+            let part = start..end;
+            let real = (end - start) as f64;
+            let mut stratum = Stratum::default();
+            let mut simulated = real / sizes.sample;
             for group in groups.iter().filter(|group| end <= group.count) {
                 simulated = simulated.max(sizes.needed(group, &part));
                 stratum.operation_rate += group.operation_rate * group.share(&part) / real;
@@ -187,11 +194,15 @@ impl KeySample {
     /// Adds a stratum, dividing its real keys among the simulated ones. Weights are integers, so the first keys may
     /// represent one more real key.
     fn add(&mut self, mut stratum: Stratum, real: u64, simulated: u64) {
-        let (weight, heavier) = (real / simulated, real % simulated);
+        let weight = real / simulated;
+        let heavier = real % simulated;
         for (count, weight) in [(heavier, weight.saturating_add(1)), (simulated - heavier, weight)] {
-            (stratum.first, stratum.count, stratum.weight) =
-                (self.count(), count.try_into().unwrap_or(u32::MAX), weight);
-            self.strata.extend((count > 0).then_some(stratum));
+            stratum.first = self.count();
+            stratum.count = count.try_into().unwrap_or(u32::MAX);
+            stratum.weight = weight;
+            if count > 0 {
+                self.strata.push(stratum);
+            }
         }
     }
 }

@@ -23,7 +23,9 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
         return Ok(None);
     }
     let second_run = |line| InputError::new("a second run").hint("give each run a file of its own").on_line(line);
-    let (mut report, mut is_finished, mut failures) = (Report::default(), false, BTreeMap::new());
+    let mut report = Report::default();
+    let mut is_finished = false;
+    let mut failures = BTreeMap::new();
     for (number, line) in lines(text) {
         if line.contains("Run finished") && std::mem::replace(&mut is_finished, true) {
             return Err(second_run(number).into());
@@ -77,7 +79,9 @@ fn summary(fields: &str, line: u32) -> Result<SeriesCells, InputError> {
     // Old releases count in buckets, print their upper edges, and have no median.
     let is_edge = |row: &QuantileRow| row.fraction > 0.5 && row.value.0 > 0 && row.value.0.is_multiple_of(BUCKET.0);
     if cells.quantiles.iter().filter(|row| row.fraction < 1.0).all(is_edge) {
-        cells.quantiles.iter_mut().filter(|row| row.fraction < 1.0).for_each(|row| row.value.0 -= BUCKET.0);
+        for row in cells.quantiles.iter_mut().filter(|row| row.fraction < 1.0) {
+            row.value.0 -= BUCKET.0;
+        }
         centre_in_buckets(&mut cells, fastest);
     }
     Ok(cells)

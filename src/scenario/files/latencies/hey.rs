@@ -16,8 +16,11 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
     if !contains(text, "Latency distribution:") || !contains(text, "% in ") {
         return Ok(None);
     }
-    let (mut responded, mut refused, mut unanswered) = (0_u64, 0_u64, None::<u64>);
-    let (mut seconds, mut rate) = (None, None);
+    let mut responded = 0_u64;
+    let mut refused = 0_u64;
+    let mut unanswered = None::<u64>;
+    let mut seconds = None;
+    let mut rate = None;
     let report = Report::of_lines(text, |report, line, words| {
         match *words {
             // hey prints this for a percentile that has too few requests.

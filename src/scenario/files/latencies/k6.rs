@@ -17,7 +17,10 @@ pub(super) fn read(text: &str, tag: Option<&str>) -> Result<Option<Report>, File
     }
     // A full summary goes on to repeat the metrics for each scenario and group.
     let totals = ["█ SCENARIO:", "█ GROUP:"].iter().fold(text, |text, title| text.split(title).next().unwrap_or(text));
-    let (mut metric, mut trends, mut all, mut failed) = (String::new(), Vec::new(), None, 0.0);
+    let mut metric = String::new();
+    let mut trends = Vec::new();
+    let mut all = None;
+    let mut failed = 0.0;
     let mut report = Report::of_lines(totals, |report, line, words| {
         let joined = words.join(" ");
         let Some((name, values)) = joined.split_once("..: ") else { return Ok(()) };
@@ -28,10 +31,15 @@ pub(super) fn read(text: &str, tag: Option<&str>) -> Result<Option<Report>, File
         }
         let first = values.split(' ').next().unwrap_or(values);
         match name {
-            "http_reqs" => (all, report.load) = (Some(count(first)?), Some(line)),
+            "http_reqs" => {
+                all = Some(count(first)?);
+                report.load = Some(line);
+            }
             "http_req_failed" => {
                 failed = share(first)?;
-                report.errors.extend((failed > 0.0).then_some(line));
+                if failed > 0.0 {
+                    report.errors.push(line);
+                }
             }
             _ if first.contains('=') && (!is_part || metric == K6_METRIC) => {
                 trends.push((name.to_string(), values.to_string(), line))
@@ -67,8 +75,11 @@ pub(super) fn read(text: &str, tag: Option<&str>) -> Result<Option<Report>, File
         all = all.map(|all| (all as f64 * (1.0 - failed)) as u64);
         failed = 0.0;
     }
-    let mut report = report.with_requests(all.filter(|_| tag.is_none()), failed);
-    report.operations.iter_mut().for_each(|(_, cells)| cells.count_at_most = all);
+    let requests = if tag.is_none() { all } else { None };
+    let mut report = report.with_requests(requests, failed);
+    for (_, cells) in &mut report.operations {
+        cells.count_at_most = all;
+    }
     Ok(Some(report))
 }
 

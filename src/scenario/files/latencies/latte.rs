@@ -20,20 +20,25 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
     if !has_functions && !OF_ALL.iter().any(|title| contains(text, title)) {
         return Ok(None);
     }
-    let (mut report, mut wrong) = (Report::default(), FileErrors::default());
+    let mut report = Report::default();
+    let mut wrong = FileErrors::default();
     // The function that the current section measures, and whether the section's rows are used.
     let mut section = None::<(String, bool)>;
-    let (mut counts_requests, mut cycles, mut errors) = (false, None, 0);
+    let mut counts_requests = false;
+    let mut cycles = None;
+    let mut errors = 0;
     for (number, line) in lines(text) {
         let words: Vec<&str> = line.split_whitespace().collect();
         if let Some((name, _)) = line.split_once(OF_FUNCTION).and_then(|(_, rest)| rest.split_once(" [ms]")) {
             section = Some((name.trim().into(), true));
         } else if OF_ALL.iter().any(|title| line.contains(title)) {
             section = Some((String::new(), !has_functions));
-            report.notes.extend(
-                has_functions.then(|| format!("the section in line {number} is left out: it mixes all functions")),
-            );
-        } else if let Some((name, counts)) = section.as_ref().filter(|_| !line.contains("══")) {
+            if has_functions {
+                report.notes.push(format!("the section in line {number} is left out: it mixes all functions"));
+            }
+        } else if let Some((name, counts)) = section.as_ref()
+            && !line.contains("══")
+        {
             if *counts {
                 row(&mut report, name, &words, number).unwrap_or_else(|error| wrong.add(number, error));
             }
@@ -72,7 +77,9 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
     }
     let failed = cycles.map_or(0.0, |all| share_of_failures(all.saturating_sub(errors), errors));
     for (name, cells) in &mut report.operations {
-        (cells.kind, cells.count_at_most, cells.failed) = (name.split('_').find_map(kind), cycles, failed);
+        cells.kind = name.split('_').find_map(kind);
+        cells.count_at_most = cycles;
+        cells.failed = failed;
     }
     wrong.or(Some(report))
 }

@@ -51,7 +51,8 @@ const USABLE: std::ops::RangeInclusive<f64> = 0.01..=0.999;
 /// The file is none of the [`FORMATS`], or is damaged.
 pub fn read(file: &str, text: &str, label: &Label) -> Result<Parsed<Vec<Series>>, FileErrors> {
     let text = &*plain(text);
-    let (tables, lower) = (read_histograms(file, text)?, ascii_lowercase(text));
+    let tables = read_histograms(file, text)?;
+    let lower = ascii_lowercase(text);
     let reports = [
         ycsb::read(text, &lower)?,
         go_ycsb::read(text)?,
@@ -65,7 +66,8 @@ pub fn read(file: &str, text: &str, label: &Label) -> Result<Parsed<Vec<Series>>
     ];
     let reports: Vec<Report> = reports.into_iter().flatten().filter(|report| !report.operations.is_empty()).collect();
     let mut found = Found { file, label, series: Vec::new(), unusable: Vec::new(), notes: Vec::new() };
-    let (is_log, is_printed) = (histogram_log::is_log(text), !tables.is_empty() || !reports.is_empty());
+    let is_log = histogram_log::is_log(text);
+    let is_printed = !tables.is_empty() || !reports.is_empty();
     if label.tag.is_some() && is_printed && reports.is_empty() {
         return Err(FileErrors::of_file("the label does not fit: nodetool prints no tags"));
     }
@@ -108,7 +110,7 @@ struct Found<'a> {
 impl Found<'_> {
     /// Whether the label admits this operation. What is wrong with the series of another one is no error.
     fn wants(&self, cells: &SeriesCells) -> bool {
-        self.label.kind.zip(cells.kind).is_none_or(|(wanted, own)| wanted == own)
+        self.label.kind.zip(cells.kind).is_none_or(|(wanted, found)| wanted == found)
     }
 
     /// Adds a note that several series may share.
@@ -140,8 +142,8 @@ impl Found<'_> {
         cells.sort_samples();
         if !cells.samples.is_empty() {
             cells.quantiles = of_sorted_samples(&cells.samples);
-            (cells.resolution, cells.count) =
-                (Resolution::of_samples(&cells.samples), Some(cells.samples.len() as u64));
+            cells.resolution = Resolution::of_samples(&cells.samples);
+            cells.count = Some(cells.samples.len() as u64);
         }
         let LeftOut { for_failures: failed, notes } = match trust::keep_trusted(&mut cells) {
             Ok(left_out) => left_out,
@@ -150,7 +152,9 @@ impl Found<'_> {
                 return Ok(None);
             }
         };
-        notes.into_iter().for_each(|note| self.note(note));
+        for note in notes {
+            self.note(note);
+        }
         let SeriesCells { kind, client, level, samples, quantiles, resolution, count, has_synthetic_samples, .. } =
             cells;
         let (points, max) = of_quantiles(quantiles)?;
@@ -160,8 +164,10 @@ impl Found<'_> {
             return Err(error.hint("are they timestamps, or in another unit?").into());
         }
         let label = self.label;
-        if let Some((own, given)) = level.as_ref().zip(label.setup.level.as_ref()).filter(|(own, given)| own != given) {
-            return Err(FileErrors::of_file(format!("it was measured at {own}, and its label says {given}")));
+        if let Some((found, given)) =
+            level.as_ref().zip(label.setup.level.as_ref()).filter(|(found, given)| found != given)
+        {
+            return Err(FileErrors::of_file(format!("it was measured at {found}, and its label says {given}")));
         }
         self.series.push(Series {
             source: self.file.into(),
@@ -184,7 +190,10 @@ impl Found<'_> {
     fn histograms(&mut self, tables: &[Histograms]) -> Result<(), FileErrors> {
         let (of_requests, of_storage): (Vec<_>, Vec<_>) =
             tables.iter().partition(|table| table.subject == Subject::Requests);
-        if let Some(first) = of_storage.first().filter(|_| of_requests.is_empty() && self.series.is_empty()) {
+        if let Some(first) = of_storage.first()
+            && of_requests.is_empty()
+            && self.series.is_empty()
+        {
             let hint = "`dynamo-sim import` takes it, and fit takes `nodetool proxyhistograms`";
             let error = first.place.error("tablehistograms times one replica's storage, not whole requests");
             return Err(error.hint(hint).into());
@@ -211,9 +220,12 @@ impl Found<'_> {
         self.notes.extend(report.notes(self.label.setup.rate.is_some()));
         let names: Vec<_> = report.operations.iter().map(|(name, cells)| (name.as_str(), cells.kind)).collect();
         let chosen = self.chosen(&names)?;
-        let (label, printed) = (&self.label.setup, report.write_level.as_ref());
-        if let Some((own, given)) = printed.zip(label.write_level.as_ref()).filter(|(own, given)| own != given) {
-            return Err(FileErrors::of_file(format!("its writes were measured at {own}, and its label says {given}")));
+        let label = &self.label.setup;
+        let printed = report.write_level.as_ref();
+        if let Some((found, given)) = printed.zip(label.write_level.as_ref()).filter(|(found, given)| found != given) {
+            return Err(FileErrors::of_file(format!(
+                "its writes were measured at {found}, and its label says {given}"
+            )));
         }
         for ((_, cells), _) in report.operations.into_iter().zip(chosen).filter(|(_, is_chosen)| *is_chosen) {
             if !self.wants(&cells) {
@@ -234,12 +246,12 @@ impl Found<'_> {
     fn chosen(&mut self, all: &[(&str, Option<OpKind>)]) -> Result<Vec<bool>, FileErrors> {
         let has = |wanted: &str| all.iter().any(|(name, _)| *name == wanted);
         if let Some(tag) = &self.label.tag {
-            let error = match () {
-                () if !has(tag) => InputError::new(format!("no tag {tag:?}")).suggest(tag, all.iter().map(|own| own.0)),
-                () if tag.ends_with("-wt") => {
-                    InputError::new(format!("{tag:?} is the wait before a request")).hint("take -rt or -st")
-                }
-                () => return Ok(all.iter().map(|(name, _)| name == tag).collect()),
+            let error = if !has(tag) {
+                InputError::new(format!("no tag {tag:?}")).suggest(tag, all.iter().map(|entry| entry.0))
+            } else if tag.ends_with("-wt") {
+                InputError::new(format!("{tag:?} is the wait before a request")).hint("take -rt or -st")
+            } else {
+                return Ok(all.iter().map(|(name, _)| name == tag).collect());
             };
             return Err(error.into());
         }
@@ -248,23 +260,30 @@ impl Found<'_> {
                 || has(&format!("Intended-{name}"))
                 || name == "uncorrected" && has("recorded")
                 || name.strip_prefix("raw").is_some_and(|rest| has(&format!("co-fixed{rest}")))
-                || name.strip_suffix("-st").is_some_and(|own| has(&format!("{own}-rt")))
+                || name.strip_suffix("-st").is_some_and(|stem| has(&format!("{stem}-rt")))
         };
         let is_alone = all.iter().filter(|(name, _)| !is_part(name)).count() == 1;
-        let choose = |&(name, kind): &(&str, Option<OpKind>)| {
-            let note = match kind {
-                _ if is_part(name) => "it is only a part of the latency",
-                None if !is_alone => "`get,tag:TAG=FILE` reads a tag as gets",
-                _ => return true,
+
+        let mut chosen = Vec::new();
+        for &(name, kind) in all {
+            let objection = if is_part(name) {
+                Some("it is only a part of the latency")
+            } else if kind.is_none() && !is_alone {
+                Some("`get,tag:TAG=FILE` reads a tag as gets")
+            } else {
+                None
             };
-            self.notes.push(format!("the tag {} is skipped; {note}", excerpt(name)));
-            false
-        };
-        Ok(all.iter().map(choose).collect())
+            if let Some(objection) = objection {
+                self.notes.push(format!("the tag {} is skipped; {objection}", excerpt(name)));
+            }
+            chosen.push(objection.is_none());
+        }
+        Ok(chosen)
     }
 
     fn log(&mut self, text: &str) -> Result<(), FileErrors> {
-        let (label, log) = (self.label, histogram_log::read(text)?);
+        let label = self.label;
+        let log = histogram_log::read(text)?;
         // YCSB has a log for each operation, in microseconds.
         let of_ycsb = text.strip_prefix("#[Logging for: ").and_then(|rest| rest.split(']').next());
         let operation = |tag: &str| match of_ycsb {
@@ -274,7 +293,9 @@ impl Found<'_> {
         };
         let names: Vec<_> = log.tagged.keys().map(|tag| (tag.as_str(), operation(tag))).collect();
         let unit = label.unit.or(of_ycsb.map(|_| Span(1_000)));
-        for ((values, (_, kind)), _) in log.tagged.values().zip(&names).zip(self.chosen(&names)?).filter(|own| own.1) {
+        for ((values, (_, kind)), _) in
+            log.tagged.values().zip(&names).zip(self.chosen(&names)?).filter(|entry| entry.1)
+        {
             if unit.is_none() && log.unit_warning(values).is_some() {
                 return Err(FileErrors::of_file(
                     "the log may not be in nanoseconds; name its unit: unit:us=FILE or unit:ns=FILE",
@@ -357,7 +378,7 @@ fn without_summary(text: &str) -> Option<FileErrors> {
 
 fn of_quantiles(mut rows: Vec<QuantileRow>) -> Result<Points, FileErrors> {
     drop_rounded_repeats(&mut rows, |row| (row.fraction, row.value));
-    sort::by(&mut rows, |one, other| one.fraction.total_cmp(&other.fraction));
+    sort::by(&mut rows, |left, right| left.fraction.total_cmp(&right.fraction));
     if let Some(pair) =
         rows.windows(2).find(|pair| pair[0].fraction == pair[1].fraction || pair[0].value > pair[1].value)
     {

@@ -38,7 +38,8 @@ impl Report {
         text: &str,
         mut read: impl FnMut(&mut Report, u32, &[&str]) -> Result<(), InputError>,
     ) -> Result<Report, FileErrors> {
-        let (mut report, mut errors) = (Report::default(), FileErrors::default());
+        let mut report = Report::default();
+        let mut errors = FileErrors::default();
         for (number, line) in lines(text) {
             read(&mut report, number, &Vec::from_iter(line.split_whitespace()))
                 .unwrap_or_else(|error| errors.add(number, error));
@@ -86,12 +87,14 @@ impl Report {
 
     /// Gives all operations the number of their requests, and the share of these that failed.
     pub fn with_requests(mut self, count: Option<u64>, failed: f64) -> Report {
-        self.operations.iter_mut().for_each(|(_, cells)| (cells.count, cells.failed) = (count, failed));
+        for (_, cells) in &mut self.operations {
+            (cells.count, cells.failed) = (count, failed);
+        }
         self
     }
 
     pub fn operation(&mut self, name: &str) -> Result<&mut SeriesCells, InputError> {
-        let at = self.operations.iter().position(|(own, _)| own == name).unwrap_or(self.operations.len());
+        let at = self.operations.iter().position(|(known, _)| known == name).unwrap_or(self.operations.len());
         if at == NAMES_MAX {
             return Err(InputError::over_limit(NAMES_MAX, "operations"));
         } else if at == self.operations.len() {
@@ -119,7 +122,8 @@ impl Report {
         let lines: Vec<String> = self.unread.iter().map(u32::to_string).collect();
         let unread =
             format!("these lines are not understood, and left out: {}", list(lines.iter().map(String::as_str), 8));
-        let load = self.load.filter(|_| !has_rate).map(|line| {
+        let unused_load = if !has_rate { self.load } else { None };
+        let load = unused_load.map(|line| {
             format!("the load in line {line} is left out, and the scenario's is simulated; `rate:RATE=FILE` sets it")
         });
         let errors = self.errors.first().map(|line| {
@@ -147,10 +151,12 @@ pub(super) fn latency(text: &str, unit_ns: f64) -> Result<Span, InputError> {
     const HOUR_NS: f64 = 3.6e12;
     let digits: String = text.chars().filter(|sign| !sign.is_whitespace() && *sign != '\'').collect();
     let has_decimal_comma = digits.rsplit_once(',').is_some_and(|(_, decimals)| decimals.len() == 1);
-    let plain = match () {
-        () if has_decimal_comma => digits.replace('.', "").replace(',', "."),
-        () if digits.rfind(',') < digits.rfind('.') => digits.replace(',', ""),
-        () => digits,
+    let plain = if has_decimal_comma {
+        digits.replace('.', "").replace(',', ".")
+    } else if digits.rfind(',') < digits.rfind('.') {
+        digits.replace(',', "")
+    } else {
+        digits
     };
     let ns =
         plain.parse::<f64>().ok().map(|number| (number * unit_ns).round()).filter(|ns| (0.0..=HOUR_NS).contains(ns));

@@ -12,7 +12,10 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
     if !contains(text, "99.9th:") || !["Time (avg):", "latency :"].iter().any(|sign| contains(text, sign)) {
         return Ok(None);
     }
-    let (mut section, mut mode, mut succeeded, mut failed) = (None::<String>, None, None, 0);
+    let mut section = None::<String>;
+    let mut mode = None;
+    let mut succeeded = None;
+    let mut failed = 0;
     let mut report = Report::of_lines(text, |report, line, words| {
         match (words, &section) {
             (["Mode:", name @ ("read" | "write" | "mixed")], _) => mode = kind(name),
@@ -26,7 +29,9 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
             (["Total", "ops:", number], _) => succeeded = Some(count(number)?),
             (["Total", "errors:", number], _) => {
                 failed = count(number)?;
-                report.errors.extend((failed > 0).then_some(line));
+                if failed > 0 {
+                    report.errors.push(line);
+                }
             }
             (["Operations/s:", _], _) => report.load = Some(line),
             ([name @ .., "latency", ":"] | [name @ .., "latency:" | "Latency:"], _) => {
@@ -44,7 +49,8 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
     for (name, cells) in &mut report.operations {
         cells.kind = operation(name).or(mode);
         // A mixed run counts its reads and writes together.
-        (cells.count, cells.count_at_most) = (succeeded.filter(|_| operation(name).is_none()), succeeded);
+        cells.count = if operation(name).is_none() { succeeded } else { None };
+        cells.count_at_most = succeeded;
         cells.failed = succeeded.map_or(0.0, |succeeded| share_of_failures(succeeded, failed));
     }
     Ok(Some(report))

@@ -24,7 +24,8 @@ pub(super) fn read(text: &str, lower: &str) -> Result<Option<Report>, FileErrors
     if !["latency median", "th percentile"].iter().any(|sign| lower.match_indices(sign).any(is_key)) {
         return Ok(None);
     }
-    let (mut report, mut wrong) = (Report::default(), FileErrors::default());
+    let mut report = Report::default();
+    let mut wrong = FileErrors::default();
     let mut totals = Totals::default();
     for (number, line) in lines(text) {
         // A log may have a time before each line.
@@ -37,7 +38,9 @@ pub(super) fn read(text: &str, lower: &str) -> Result<Option<Report>, FileErrors
         let done = match key.split_whitespace().collect::<Vec<_>>()[..] {
             ["consistency", "level"] => {
                 report.level = level(value.trim());
-                report.unread.extend(report.level.is_none().then_some(number));
+                if report.level.is_none() {
+                    report.unread.push(number);
+                }
                 Ok(())
             }
             ["op", "rate"] => {
@@ -51,7 +54,9 @@ pub(super) fn read(text: &str, lower: &str) -> Result<Option<Report>, FileErrors
             }
             ["total", "errors"] => {
                 totals.errors = counts(value);
-                report.errors.extend(totals.errors.get("").is_some_and(|count| *count > 0).then_some(number));
+                if totals.errors.get("").is_some_and(|count| *count > 0) {
+                    report.errors.push(number);
+                }
                 Ok(())
             }
             ["total", "operation", "time"] => {
@@ -73,9 +78,9 @@ pub(super) fn read(text: &str, lower: &str) -> Result<Option<Report>, FileErrors
                 let signs = ["percentile", "median", "latency max", "ms ["];
                 let is_level = key.contains("consistency") && !key.contains("serial")
                     || key.trim().ends_with(" level") && !key.contains("serial");
-                report.unread.extend(
-                    (is_level || signs.iter().any(|sign| line.to_lowercase().contains(sign))).then_some(number),
-                );
+                if is_level || signs.iter().any(|sign| line.to_lowercase().contains(sign)) {
+                    report.unread.push(number);
+                }
                 Ok(())
             }
         };
@@ -160,7 +165,7 @@ fn quantile(report: &mut Report, name: &str, text: &str, line: u32) -> Result<()
     let fraction =
         named(name).map(|at| at.to_f64()).filter(|at| *at <= 1.0).ok_or_else(|| InputError::new("not a percentile"))?;
     for (operation, value) in latencies(text)? {
-        let is_new = report.operations.iter().all(|(own, _)| *own != operation);
+        let is_new = report.operations.iter().all(|(known, _)| *known != operation);
         if is_new && fraction > 0.5 && !report.operations.is_empty() {
             return Err(
                 InputError::new("its operations are not those of the median above").hint("is a line cut or missing?")

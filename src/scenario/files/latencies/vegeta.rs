@@ -10,7 +10,8 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
     if !contains(text, "Latencies") || !contains(text, "mean, 50") {
         return Ok(None);
     }
-    let (mut all, mut failed) = (None, 0.0);
+    let mut all = None;
+    let mut failed = 0.0;
     let mut absent = 0;
     let mut report = Report::of_lines(text, |report, line, words| {
         if let ["Status", "Codes", codes @ ..] = words
@@ -26,7 +27,9 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
             "Requests" => (all, report.load) = (Some(count(values[0])?), Some(line)),
             "Success" => {
                 failed = 1.0 - share(values[0])?;
-                report.errors.extend((failed > 0.0).then_some(line));
+                if failed > 0.0 {
+                    report.errors.push(line);
+                }
             }
             "Latencies" if names.len() != values.len() => {
                 return Err(

@@ -16,8 +16,14 @@ pub(super) fn read(text: &str) -> Result<Option<Report>, FileErrors> {
     if !contains(text, "Thread Stats") && !contains(text, "Latency Distribution (HdrHistogram") {
         return Ok(None);
     }
-    let (mut section, mut all, mut refused, mut broken) = (None, None, 0, 0_u64);
-    let (mut connections, mut mean, mut slowest, mut duration) = (None, None, None, None);
+    let mut section = None;
+    let mut all = None;
+    let mut refused = 0;
+    let mut broken = 0_u64;
+    let mut connections = None;
+    let mut mean = None;
+    let mut slowest = None;
+    let mut duration = None;
     let is_wrk2 = contains(text, "HdrHistogram");
     let mut idle = 0;
     let report = Report::of_lines(text, |report, line, words| {

@@ -29,8 +29,11 @@ pub(super) fn read(text: &str, lower: &str) -> Result<Option<Report>, FileErrors
     if !is_summary && !contains(lower, RAW) {
         return Ok(None);
     }
-    let (mut report, mut errors, mut raw) = (Report::default(), FileErrors::default(), None::<String>);
-    let (mut fastest, mut returns) = (BTreeMap::new(), BTreeMap::new());
+    let mut report = Report::default();
+    let mut errors = FileErrors::default();
+    let mut raw = None::<String>;
+    let mut fastest = BTreeMap::new();
+    let mut returns = BTreeMap::new();
     let [read_level, write_level] =
         ["readconsistencylevel=", "writeconsistencylevel="].map(|name| property(lower, name));
     for (number, line) in lines(text) {
@@ -41,8 +44,8 @@ pub(super) fn read(text: &str, lower: &str) -> Result<Option<Report>, FileErrors
         let done = if let Some(end) = first.to_ascii_lowercase().find(RAW) {
             raw = Some(first[..end].trim_start_matches(['#', ' ']).into());
             Ok(())
-        } else if let Some(name) =
-            first.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')).filter(|_| cells.len() > 1)
+        } else if let Some(name) = first.strip_prefix('[').and_then(|rest| rest.strip_suffix(']'))
+            && cells.len() > 1
         {
             count_returns(returns.entry(name.to_string()).or_default(), &cells[1..]);
             metric(&mut report, &mut fastest, name, &cells[1..], number)
@@ -56,9 +59,9 @@ pub(super) fn read(text: &str, lower: &str) -> Result<Option<Report>, FileErrors
                 _ => Err(InputError::new("a row of raw data needs an operation, a time and a latency")),
             }
         } else {
-            report
-                .unread
-                .extend((raw.is_some() || line.contains(['[', ']']) && !line.contains(" sec: ")).then_some(number));
+            if raw.is_some() || line.contains(['[', ']']) && !line.contains(" sec: ") {
+                report.unread.push(number);
+            }
             Ok(())
         };
         done.unwrap_or_else(|error| errors.add(number, error));
@@ -71,7 +74,7 @@ pub(super) fn read(text: &str, lower: &str) -> Result<Option<Report>, FileErrors
     for (name, cells) in &mut report.operations {
         cells.kind = ycsb_operation(name);
         // A series has one level for all requests unless it has another for writes, and YCSB's default differs by release.
-        cells.level = read_level.clone().filter(|_| cells.kind == Some(OpKind::Get) || write_level.is_some());
+        cells.level = if cells.kind == Some(OpKind::Get) || write_level.is_some() { read_level.clone() } else { None };
     }
     report.write_level = write_level;
     add_failures_of_parts(&mut report);
@@ -79,7 +82,9 @@ pub(super) fn read(text: &str, lower: &str) -> Result<Option<Report>, FileErrors
     let percentiles = report.operations.iter().flat_map(|(_, cells)| &cells.quantiles).filter(|row| row.fraction < 1.0);
     let are_whole = percentiles.into_iter().all(|row| row.value.0.is_multiple_of(BUCKET.0));
     if are_whole && ["latencyvariance", "percentilelatency(ms)"].iter().any(|sign| contains(lower, sign)) {
-        report.operations.iter_mut().for_each(|(name, cells)| centre_in_buckets(cells, fastest.get(name).copied()));
+        for (name, cells) in &mut report.operations {
+            centre_in_buckets(cells, fastest.get(name).copied());
+        }
         let note = "its percentiles are the lower edges of buckets of 1 ms, whose middles are taken; \
                     `measurementtype=hdrhistogram` gives exact ones";
         report.notes.push(note.into());
@@ -142,7 +147,7 @@ pub(super) fn centre_in_buckets(cells: &mut SeriesCells, fastest: Option<Span>) 
     let slowest = cells.quantiles.iter().find(|row| row.fraction == 1.0).map(|row| row.value);
     for row in cells.quantiles.iter_mut().filter(|row| row.fraction < 1.0) {
         let (low, high) = (row.value, row.value + BUCKET);
-        let within = |edge: Option<Span>, own: Span| edge.map_or(own, |edge| edge.clamp(low, high)).0;
+        let within = |edge: Option<Span>, default: Span| edge.map_or(default, |edge| edge.clamp(low, high)).0;
         row.value = Span(u64::midpoint(within(fastest, low), within(slowest, high)));
     }
     cells.resolution = Resolution::Step(BUCKET);

@@ -31,7 +31,8 @@ pub(super) fn check(rules: &mut Rules<'_>) {
 
 /// The fields of a step that have no effect with this cluster's configuration, each with the reason.
 fn voided(cluster: &Cluster, action: &Action) -> Vec<(&'static str, &'static str)> {
-    let (storage, hints) = (&cluster.storage, cluster.hints.as_on());
+    let storage = &cluster.storage;
+    let hints = cluster.hints.as_on();
     let rows = match action {
         Action::Run(run) if run.task == Task::Hints => vec![
             (hints.is_none(), "run.task", "has no effect, since `cluster.hints` is off and no node holds any"),
@@ -69,7 +70,7 @@ fn idle_picks(cluster: &Cluster, step: &Step) -> Vec<(&'static str, &'static str
     let Some(Picks { asks, forwards_to, read_repair }) = &step.picks else { return Vec::new() };
     let reads = matches!(step.action, Action::Get(_) | Action::Update(_));
     let has_order = cluster.reads.ask != Fanout::All && cluster.reads.order.is_left_to_chance();
-    let has_chance = cluster.read_repair.as_on().is_some_and(|it| it.chance > 0.0 && it.chance < 1.0);
+    let has_chance = cluster.read_repair.as_on().is_some_and(|repair| repair.chance > 0.0 && repair.chance < 1.0);
     let rows = [
         (
             !(asks.is_empty() || reads && has_order),
@@ -102,6 +103,19 @@ fn selectors(action: &Action) -> Vec<&Selector> {
         Action::Cut(Cut { between, from, to }) | Action::Link(LinkFault { between, from, to, .. }) => {
             between.iter().flatten().chain(from).chain(to).collect()
         }
-        _ => Vec::new(),
+        Action::Get(_)
+        | Action::Put(_)
+        | Action::Delete(_)
+        | Action::Update(_)
+        | Action::Inspect(_)
+        | Action::Restart(_)
+        | Action::Join(_)
+        | Action::Leave(_)
+        | Action::Replace(_)
+        | Action::Run(_)
+        | Action::Cleanup(_)
+        | Action::Repair(_)
+        | Action::Replicate(_)
+        | Action::Load(_) => Vec::new(),
     }
 }
